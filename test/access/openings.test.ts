@@ -1,4 +1,4 @@
-/** What each target opens, to whom and for what: the same in every preset. */
+/** The ports that each target exposes, to whom and for what purpose, must be the same in every preset. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { environmentNames, sizeNames, type Validation } from "@quorumkit/schema";
@@ -147,7 +147,7 @@ const targets: { name: string; openings: (args: Args) => Opening[]; args: Args; 
 const presets: Args[] = [{}, ...environmentNames.map((preset) => ({ preset })), ...sizeNames.map((size) => ({ size }))];
 
 for (const { name, openings, args, opens } of targets) {
-  test(`${name} opens the same in every preset`, (t) => {
+  test(`${name} exposes the same ports in every preset`, (t) => {
     const found = presets.map((preset) =>
       describeOpenings(openings({ name: "orders", system: "coordinator", ...preset, ...args })),
     );

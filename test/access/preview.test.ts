@@ -1,9 +1,9 @@
-/** What people are told before they publish a cluster. */
+/** The warnings that a preview shows before a cluster is exposed. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { makeProject } from "../support/pulumi-project.ts";
 
-test("a preview says what others reach, what it asks for, and how to keep it open", async (t) => {
+test("a preview shows what is exposed, which authentication it requires, and how to keep it open", async (t) => {
   const project = await makeProject();
   t.after(project.remove);
   await project.stack("published");

@@ -1,4 +1,4 @@
-/** The table of routes and roles, made with real requests: who gets past the guard of a node. */
+/** Checks with real requests which roles a node authorizes for each route. */
 import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
 import { readClusterSpec } from "@quorumkit/schema";
@@ -8,7 +8,7 @@ import { freePorts } from "../support/ports.ts";
 import { makePlace, RunningCluster, spawnNode } from "../support/running-cluster.ts";
 import { type Asked, askedTable, callers, expectedTable, keysOfCallers, printTable, readOperations } from "./table.ts";
 
-/** Starts a lone node on this machine's own address; it ends with the test. @returns its address */
+/** Starts a single node on loopback and stops it after the test. @returns its address */
 async function startNode(t: TestContext, config: Readonly<Record<string, unknown>>): Promise<string> {
   const place = await makePlace(config);
   t.after(place.remove);
@@ -37,7 +37,7 @@ for (const { name, system = "coordinator", security, asked } of [
     asked: { auth: true },
   },
 ] satisfies { name: string; system?: "coordinator" | "ollamamax"; security: object; asked: Asked }[]) {
-  test(`a lone node on loopback, ${name}`, async (t) => {
+  test(`a single node on loopback, ${name}`, async (t) => {
     const operations = await readOperations(system);
     const found = await askedTable(operations, await startNode(t, { system, security }));
     for (const line of [`${t.name}:`, ...printTable(found)]) t.diagnostic(line);
@@ -45,7 +45,7 @@ for (const { name, system = "coordinator", security, asked } of [
   });
 }
 
-test("a cluster behind its load balancer, by a client that is seen by its own address", async (t) => {
+test("a cluster behind its load balancer, with the client's address preserved", async (t) => {
   const client = "127.0.0.2";
   const cluster = await RunningCluster.start(t, 3, {
     api: { trusted_proxies: ["127.0.0.1"] },

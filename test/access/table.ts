@@ -1,4 +1,4 @@
-/** Who may call what: every operation of a node's OpenAPI document, asked for by nobody and with a key of each role. */
+/** The access table: every operation in a node's OpenAPI document, called anonymously and with each role's key. */
 import { randomBytes } from "node:crypto";
 import { readFile } from "node:fs/promises";
 import { request as requestPlain, type RequestOptions } from "node:http";
@@ -7,36 +7,36 @@ import { readNodeConfig, type SystemName } from "@quorumkit/schema";
 import { grants } from "../../node-runtime/http/access/permissions.ts";
 import { openApiFile } from "../../toolchain/release/codegen/write-openapi.ts";
 
-/** The roles that there are by default. */
+/** The default roles. */
 const { roles } = readNodeConfig({ system: "coordinator", node: { id: "node-1" } }).value?.security.rbac ?? {
   roles: [],
 };
 
-/** Somebody who asks; nobody in particular where there is no key. */
+/** A client. It is anonymous if it has no key. */
 export interface Caller {
   name: string;
   key?: string;
 }
 
-/** Nobody, and a program of each role. */
+/** An anonymous caller, and one caller per role. */
 export const callers: readonly Caller[] = [
   { name: "anonymous" },
   ...roles.map(({ name }) => ({ name, key: randomBytes(24).toString("hex") })).toReversed(),
 ];
 
-/** `security.api_keys` of a node that knows them. `limits` are laid over each key. */
+/** Returns `security.api_keys` for the callers. `limits` is merged into each key. */
 export function keysOfCallers(limits: Readonly<Record<string, unknown>> = {}): Record<string, unknown>[] {
   return callers.flatMap(({ name, key }) => (key === undefined ? [] : [{ name, key, permissions: [name], ...limits }]));
 }
 
-/** An operation, and each way to call it; an empty one goes without a credential while `security.auth` is off. */
+/** An operation and its alternative security requirements. An empty one allows anonymous calls while `security.auth` is off. */
 interface Operation {
   method: string;
   path: string;
   security: Record<string, string[]>[];
 }
 
-/** Every operation that a system describes. */
+/** Reads all operations from a system's OpenAPI document. */
 export async function readOperations(system: SystemName): Promise<Operation[]> {
   const { paths } = JSON.parse(await readFile(openApiFile(system), "utf8")) as {
     paths: Record<string, Record<string, Pick<Operation, "security">>>;
@@ -46,18 +46,17 @@ export async function readOperations(system: SystemName): Promise<Operation[]> {
   );
 }
 
-/** What a node asks for. */
 export interface Asked {
   /** `security.auth.enabled`. */
   auth: boolean;
-  /** Who needs no credential for admin paths: whoever is on its machine and shows none, or whoever is there. */
+  /** Which localhost callers may use admin paths without a credential: those that send none, or all of them. */
   admin?: "without a key" | "everybody";
 }
 
-/** For each operation the callers who get past the guard. */
+/** The callers that are authorized for each operation. */
 export type Table = Map<Operation, string[]>;
 
-/** The table as the document and the default roles have it. */
+/** Computes the table from the OpenAPI document and the default roles. */
 export function expectedTable(operations: readonly Operation[], asked: Asked): Table {
   const passes = ({ security }: Operation, { name, key }: Caller): boolean => {
     if (security.length === 0) return true;
@@ -72,8 +71,8 @@ export function expectedTable(operations: readonly Operation[], asked: Asked): T
 }
 
 /**
- * The table as requests find it. `connection` says how to get there, for example by which certificates. What changes
- * something has a body that no route takes, so that nothing comes of it.
+ * Builds the table from real requests. `connection` holds request options such as certificates. Mutating requests carry an
+ * invalid body, so they have no effect.
  */
 export async function askedTable(
   operations: readonly Operation[],
@@ -102,7 +101,7 @@ function statusOf(
   connection: RequestOptions,
 ): Promise<number> {
   const request = url.startsWith("https:") ? requestSecure : requestPlain;
-  // The signature of nodes is looked at after the body, so there it has to be one.
+  // The peer signature is checked after the body is parsed, so those routes need valid JSON.
   const body = method === "GET" ? "" : security.some(({ bearer }) => bearer !== undefined) ? "{" : "{}";
   const headers = {
     ...(key === undefined ? {} : { authorization: `Bearer ${key}` }),
@@ -111,7 +110,7 @@ function statusOf(
   return new Promise((resolve, reject) => {
     const sent = request(`${url}${path.replaceAll(/\{\w+\}/g, "x")}`, { ...connection, method, headers, agent: false });
     sent.once("response", ({ statusCode = 0 }) => {
-      // A watch has no end of its own.
+      // A watch never ends unless it is closed.
       sent.destroy();
       if (statusCode === 429) reject(new Error(`${method} ${path}: a limit answers, not the guard`));
       else resolve(statusCode);
@@ -121,7 +120,7 @@ function statusOf(
   });
 }
 
-/** The table for people, a line for all operations that are open to the same callers. */
+/** Formats the table, with one line for all operations that are open to the same callers. */
 export function printTable(table: Table): string[] {
   const lines = Map.groupBy(table, ([, passing]) =>
     callers.map(({ name }) => (passing.includes(name) ? "yes" : "-").padEnd(name.length)).join("  "),
@@ -130,7 +129,7 @@ export function printTable(table: Table): string[] {
   return [head, ...[...lines].map(([marks, rows]) => `${marks}  ${namesOf(rows.map(([row]) => row))}`)];
 }
 
-/** `GET /api/v1/{nodes,load}`: what has a folder in common is named together. */
+/** Groups operations by path prefix: `GET /api/v1/{nodes,load}`. */
 function namesOf(operations: readonly Operation[]): string {
   const names = operations.map(({ method, path }) => `${method} ${path.replaceAll(/\{(\w+)\}/g, "<$1>")}`);
   const folders = Map.groupBy(names, (name) => name.slice(0, name.lastIndexOf("/") + 1));

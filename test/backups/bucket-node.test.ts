@@ -1,4 +1,4 @@
-/** A node that backs up to a bucket, and is brought back from there by a config that names another one. */
+/** A node backs up to a bucket, and is restored from it with a config that names a different bucket. */
 import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
 import { readdirSync } from "node:fs";
@@ -12,7 +12,7 @@ import { startBuckets } from "../support/versitygw.ts";
 import { password, restored, runProcess } from "./restore-support.ts";
 import { folderFor } from "../support/temporary.ts";
 
-test("a lone node backs up to a bucket, and a key that was kept away brings another one back from it", async (t) => {
+test("a single node backs up to a bucket, and a separately stored key restores a different node from it", async (t) => {
   const buckets = await startBuckets();
   t.after(() => buckets.stop());
   for (const name of ["backups", "elsewhere"]) await buckets.makeBucket(name);
@@ -73,7 +73,7 @@ test("a lone node backs up to a bucket, and a key that was kept away brings anot
   assert.deepEqual((body as { value: unknown }).value, { count: 7 });
 });
 
-test("while a bucket hangs in the middle of a backup, the log of the node's store doesn't grow", async (t) => {
+test("the store's WAL does not grow while a bucket hangs during a backup", async (t) => {
   const buckets = await startBuckets();
   t.after(() => buckets.stop());
   await buckets.makeBucket("backups");
@@ -96,7 +96,7 @@ test("while a bucket hangs in the middle of a backup, the log of the node's stor
   for (let number = 0; number < 50; number += 1) await write(`kept-${number}`);
   process.kill(buckets.pid, "SIGSTOP");
   const made = askJson(`${place.url}/api/v1/backups`, { method: "POST", timeout: 120_000 });
-  // 160 MB: the log takes at least as much where nothing of it can be given up.
+  // 160 MB: the WAL grows at least this large if none of it can be reclaimed.
   await Promise.all(
     Array.from({ length: 8 }, async (_each, writer) => {
       for (let number = 0; number < 250; number += 1) await write(`changed-${writer}`);

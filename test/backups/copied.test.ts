@@ -1,4 +1,4 @@
-/** Backups in a place that they are copied to, file by file and in no order. TEST_SEED repeats the order. */
+/** Backups that are copied to another location file by file, in random order. TEST_SEED reproduces the order. */
 import assert from "node:assert/strict";
 import { cp, readdir } from "node:fs/promises";
 import { join, relative } from "node:path";
@@ -14,7 +14,7 @@ import { makerOf, run, runProcess } from "./restore-support.ts";
 
 const storage = { encryption: false, prefix: "" };
 
-/** Two full backups, each with changes after it. Each revision adds a key. */
+/** Writes two full backups, each followed by incremental backups. Each revision adds a key. */
 async function backUp(folder: string): Promise<BackupRecord[]> {
   const repository = await openRepository(folderSettings(folder, { storage, password: undefined }));
   const began = Date.now() - 3_600_000;
@@ -31,7 +31,7 @@ async function backUp(folder: string): Promise<BackupRecord[]> {
   return records;
 }
 
-test(`after each file the newest whole state is restored, and the rest is named (seed ${testSeed})`, async (t) => {
+test(`after each file, restores the newest complete state and reports the rest (seed ${testSeed})`, async (t) => {
   const source = folderFor(t);
   const records = await backUp(source);
   const files = (await readdir(source, { recursive: true, withFileTypes: true }))
@@ -69,7 +69,7 @@ test(`after each file the newest whole state is restored, and the rest is named 
   }
 });
 
-test("a drill fails on a copy that stays empty, and tells the age of one that has stopped", async (t) => {
+test("a drill fails on a copy that stays empty, and reports the age of a stale copy", async (t) => {
   const [source, copy] = [folderFor(t), folderFor(t)];
   const [first, , third] = await backUp(source);
   assert.ok(first !== undefined && third !== undefined);

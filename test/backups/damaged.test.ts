@@ -1,4 +1,4 @@
-/** Fifty damaged backups, each refused with its reason. */
+/** Fifty corrupted backups, each rejected with its reason. */
 import assert from "node:assert/strict";
 import { cpSync, readdirSync, readFileSync, renameSync, rmSync, truncateSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -32,12 +32,12 @@ const numbers = fc.sample(fc.nat(), { seed: testSeed, numRuns: 10_000 }).values(
 const now = Date.now();
 const ago = (minutes: number): Date => new Date(now - minutes * 60_000);
 
-/** A number from 0 to below the limit. */
+/** Returns a random integer in [0, limit). */
 function pick(limit: number): number {
   return (numbers.next().value ?? 0) % limit;
 }
 
-/** Backups of one cluster: a full one, changes in two segments, a later full one, which the tests damage. */
+/** One cluster's backups: a full backup, two incremental segments, and a later full backup that the tests corrupt. */
 interface Stored {
   folder: string;
   encrypted: boolean;
@@ -79,15 +79,15 @@ after(() => {
   sources[Symbol.dispose]();
 });
 
-/** What is damaged, in a copy; and what reads it. */
+/** A corruption to apply to a copy, and how to read that copy. */
 interface Damage {
   name: string;
   of: Stored;
   damage: (copy: Stored) => void | Promise<void>;
-  /** Default: the newer full backup, which is the one that the refusal has to name. */
+  /** Defaults to reading the newer full backup, which the error must then name. */
   read?: (copy: Stored) => Promise<void>;
   code?: BackupErrorCode;
-  /** What the refusal names beside its reason. */
+  /** What the error must name besides its reason. */
   names?: (copy: Stored) => string;
   reason: RegExp;
 }
@@ -109,7 +109,7 @@ function swap(one: string, other: string): void {
   renameSync(`${one}.kept`, other);
 }
 
-/** Reads a full backup, or the state of a time, as a restore does. */
+/** Reads a full backup, or the state at a point in time, as a restore does. */
 async function readBack(copy: Stored, backupId: string, at?: Date, settings = settingsOf(copy)): Promise<void> {
   const repository = await openRepository(settings);
   try {
@@ -119,10 +119,10 @@ async function readBack(copy: Stored, backupId: string, at?: Date, settings = se
   }
 }
 
-/** The state between the two full backups. */
+/** Reads the state between the two full backups. */
 const readChanges = (copy: Stored): Promise<void> => readBack(copy, "latest", new Date(copy.second.toTime));
 
-/** Writes content anew, with the key of the repository, and a record that says it was always so. */
+/** Rewrites the content with the repository's key, along with a matching record. */
 async function rewrite(
   copy: Stored,
   record: BackupRecord,
@@ -155,7 +155,7 @@ async function inFormat(copy: Stored, record: BackupRecord, format: number): Pro
 const entries = (values: readonly string[]): string[] =>
   values.map((value, index) => `["kv/${String(index).padStart(3, "0")}","${value}"]\n`);
 
-/** Damages that both an encrypted and a plain repository have to tell. */
+/** Corruptions that both encrypted and plain repositories must detect. */
 function damagesOf(of: Stored): Damage[] {
   const kind = of.encrypted ? "encrypted" : "plain";
   const damage = (name: string, rest: Omit<Damage, "name" | "of">): Damage => ({
@@ -209,7 +209,7 @@ function damagesOf(of: Stored): Damage[] {
     }),
     damage("a bit of the record flipped", {
       damage: (copy) => {
-        // The first digits are the format, which has a case of its own.
+        // The first digits are the format, which has its own test case.
         flip(record(copy), 20);
       },
       reason: /^the record of backup .* is damaged: /,
@@ -362,11 +362,11 @@ const damages: Damage[] = [
   },
 ];
 
-test("there are fifty of them", () => {
+test("there are fifty cases", () => {
   assert.equal(damages.length, 50);
 });
 
-test("undamaged they are read", async () => {
+test("reads intact backups", async () => {
   for (const stored of [encrypted, plain]) {
     await readBack(stored, stored.newer.id);
     await readChanges(stored);
@@ -374,7 +374,7 @@ test("undamaged they are read", async () => {
 });
 
 for (const { name, of, damage, read, code = "backup-damaged", names, reason } of damages) {
-  test(`refused: ${name}`, async () => {
+  test(`rejects: ${name}`, async () => {
     using folder = temporaryFolder();
     const copy = { ...of, folder: join(folder.path, "copy") };
     cpSync(of.folder, copy.folder, { recursive: true });

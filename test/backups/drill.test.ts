@@ -1,4 +1,4 @@
-/** Restore drills by the real command: what they measure, tell, refuse, and leave behind. */
+/** Restore drills with the real CLI: their measurements, reports, rejections and cleanup. */
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
@@ -50,7 +50,7 @@ async function drill(...words: readonly string[]) {
 }
 
 for (const engine of ["embedded", "etcd"]) {
-  test(`a drill with engine ${engine} gives back the newest state, and nothing of it stays`, async (t) => {
+  test(`a drill with engine ${engine} restores the newest state and leaves nothing behind`, async (t) => {
     const folder = await makeBackupFolder(t);
     const { file } = await place(t, folder, { engine });
     const spare = folderFor(t);
@@ -84,7 +84,7 @@ for (const engine of ["embedded", "etcd"]) {
   });
 }
 
-test("the running cluster is told, and a scheduled drill leaves that to its caller", async (t) => {
+test("reports to the running cluster, except for a scheduled drill, whose caller does that", async (t) => {
   const folder = await makeBackupFolder(t);
   const running = await place(t, folder, { enabled: true });
   const node = await spawnNode(running);
@@ -94,7 +94,7 @@ test("the running cluster is told, and a scheduled drill leaves that to its call
     node.process.kill("SIGKILL");
     await node.ended;
   });
-  // A reported drill only accepts the cluster's own timeline.
+  // A reported drill accepts only the cluster's own timeline.
   await until("the node has made a backup", 30_000, async () => {
     const { body: listed } = await askJson(`${running.url}/api/v1/backups`);
     return (listed as { latest: { last_full: string | null } | null }).latest?.last_full ?? undefined;
@@ -120,7 +120,7 @@ test("the running cluster is told, and a scheduled drill leaves that to its call
   );
 });
 
-test("a damaged backup fails the drill, with the reason", async (t) => {
+test("a corrupted backup fails the drill, with the reason", async (t) => {
   const folder = await makeBackupFolder(t);
   const { file } = await place(t, folder);
   const spare = folderFor(t);
@@ -135,7 +135,7 @@ test("a damaged backup fails the drill, with the reason", async (t) => {
   assert.deepEqual(await readdir(spare), []);
 });
 
-test("without backups, room or memory a drill says so and leaves nothing", async (t) => {
+test("a drill reports missing backups, disk space or memory, and leaves nothing behind", async (t) => {
   const folder = await makeBackupFolder(t);
   const { file } = await place(t, folder);
   const none = await drill("--config", file);
@@ -158,7 +158,7 @@ test("without backups, room or memory a drill says so and leaves nothing", async
   assert.deepEqual(await readdir(disk), []);
 });
 
-test("told to end, a drill stops its node and removes its folder", async (t) => {
+test("on SIGTERM, a drill stops its node and removes its folder", async (t) => {
   const folder = await makeBackupFolder(t);
   const { file } = await place(t, folder);
   const spare = folderFor(t);
@@ -170,7 +170,7 @@ test("told to end, a drill stops its node and removes its folder", async (t) => 
   let [said, told] = ["", false];
   child.stderr.on("data", (chunk: Buffer) => {
     said += chunk.toString();
-    // Once: a second one ends it at once.
+    // Only once: a second signal terminates it immediately.
     if (!told && said.includes("starting a node")) told = child.kill("SIGTERM");
   });
   const [code] = (await once(child, "close")) as [number | null];
@@ -179,7 +179,7 @@ test("told to end, a drill stops its node and removes its folder", async (t) => 
   assert.deepEqual(await readdir(spare), []);
 });
 
-test("the throwaway node's config is one for every system", (t) => {
+test("the throwaway node's config is valid for every system", (t) => {
   const directory = folderFor(t);
   const config = testConfig(join(directory, "data"));
   for (const system of ["ollamamax", "coordinator", "grape", "maif"]) {

@@ -1,11 +1,11 @@
-/** Begins a large backup and never comes to its end, until it is killed. Takes the settings of a repository as JSON. */
+/** Starts a large backup that hangs until the process is killed. Takes the repository settings as JSON. */
 import { randomBytes } from "node:crypto";
 import { openRepository } from "../../node-runtime/backup/repository/open.ts";
 import type { RepositorySettings } from "../../node-runtime/backup/repository/location.ts";
 import { testMaker } from "../../node-runtime/backup/repository/testing/fixtures.ts";
 
 const repository = await openRepository(JSON.parse(process.argv[2] ?? "") as RepositorySettings);
-// Something has to keep the process.
+// Keeps the process alive.
 setInterval(() => undefined, 60_000);
 await repository.writeFull(
   {

@@ -1,4 +1,7 @@
-/** Restores to random times of a real cluster that was under load while it changed leaders and crashed. TEST_SEED repeats the choices. */
+/**
+ * Point-in-time restores of a real cluster that was under load during leader changes and crashes. TEST_SEED reproduces the
+ * random choices.
+ */
 import assert from "node:assert/strict";
 import { rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
@@ -62,7 +65,7 @@ test(`${restores} restores to random times have every acknowledged write (seed $
       cluster.launch(leader);
       await cluster.ready();
     } else if (fault === "pause") {
-      // Its etcd keeps leading, so writes continue while the node that records them stands still.
+      // Its etcd stays leader, so writes continue while the node that records them is frozen.
       cluster.process(leader).kill("SIGSTOP");
       await delay(2_000);
       cluster.process(leader).kill("SIGCONT");

@@ -1,6 +1,6 @@
 /**
- * 200 restores of random states at random points in time, each compared key by key, through a real repository on disk,
- * encrypted, with backups of changes. The seed is printed; TEST_SEED runs the same states again.
+ * 200 point-in-time restores of random states, each compared key by key. Uses a real encrypted repository on disk with
+ * incremental backups. The seed is printed, and TEST_SEED reproduces the states.
  */
 import assert from "node:assert/strict";
 import { mkdir, rm } from "node:fs/promises";
@@ -19,17 +19,17 @@ import { makeBackupFolder, makerOf } from "./restore-support.ts";
 import { testSeed, Random } from "../support/random.ts";
 import { folderFor } from "../support/temporary.ts";
 
-/** Histories, and restores of each: all but the last of a history's restores go to the embedded engine. */
+/** All restores of a history except the last use the embedded engine. */
 const histories = 20;
 const restoresOfEach = 10;
 const mebibyte = 1024 * 1024;
 
 type State = ReadonlyMap<string, string>;
 
-/** What was backed up, and what the state was at every moment. */
+/** The backups, and the state at every point in time. */
 interface History {
   repository: BackupRepository;
-  /** Times from the first full backup on, each with the state of then. */
+  /** Times since the first full backup, each with the state at that time. */
   moments: { at: number; state: State }[];
 }
 
@@ -110,7 +110,7 @@ async function readEtcd(
   }
 }
 
-/** A random life of a cluster, backed up as it goes on: full backups, and changes between them. */
+/** Generates a random cluster history with full backups and incremental backups between them. */
 async function makeHistory(t: TestContext, random: Generator): Promise<History> {
   const folder = await makeBackupFolder(t, "random");
   const repository = await folder.open();
@@ -141,7 +141,7 @@ async function makeHistory(t: TestContext, random: Generator): Promise<History> 
       changes: [encodedChanges(changes)],
     };
     await repository.writeDelta(content, maker);
-    // Changes go on over a full backup.
+    // Incremental backups continue across a full backup.
     if (random.below(3) === 0) await repository.writeFull(imageOf(state, revision, new Date(at)), maker);
   }
   return { repository, moments };
@@ -164,7 +164,7 @@ function change(state: Map<string, string>, random: Generator): { key: string; v
 
 const letters = ["a", "b", "/", "0", "ä", "€", "\u{ffff}", "\u{1f600}", " ", '"', "\n", "\u{1}"];
 
-/** Draws keys and values, too. */
+/** Also generates keys and values. */
 class Generator extends Random {
   key(): string {
     return `kv/${this.#text(1 + this.below(12))}`;

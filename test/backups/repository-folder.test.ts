@@ -1,4 +1,4 @@
-/** Backups in folders of real file systems that refuse. */
+/** Backups to folders on real file systems that fail. */
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { randomBytes } from "node:crypto";
@@ -48,7 +48,7 @@ function refusedWith(code: string, sentence: RegExp): (error: unknown) => boolea
   };
 }
 
-test("a folder without room is told, and nothing is left in it", async () => {
+test("reports a full disk and leaves nothing in the folder", async () => {
   using small = smallFileSystem();
   const repository = await openRepository(folderSettings(small.path));
   const large = new Map(
@@ -69,7 +69,7 @@ test("a folder without room is told, and nothing is left in it", async () => {
   );
 });
 
-test("a folder that became read-only is told, and is still read", async () => {
+test("reports a folder that became read-only, and still reads from it", async () => {
   using small = smallFileSystem();
   const repository = await openRepository(folderSettings(small.path));
   const state = imageOf(new Map([["kv/a", "one"]]), 10, noon);
@@ -84,7 +84,7 @@ test("a folder that became read-only is told, and is still read", async () => {
   assert.equal((await allEntries(restored.entries())).length, 1);
 });
 
-test("a folder on the disk of the node's data leaves the node its reserve", async () => {
+test("a folder on the node's data disk leaves the node's disk reserve free", async () => {
   using small = smallFileSystem();
   const settings = folderSettings(join(small.path, "data-backups"), { dataDirectory: join(small.path, "data") });
   mkdirSync(join(small.path, "data"));
@@ -111,7 +111,7 @@ test("a folder on the disk of the node's data leaves the node its reserve", asyn
   );
 });
 
-test("a node's own backups and checkpoints never take the room that it writes to", async (t) => {
+test("a node's own backups and checkpoints never use up the space that it needs for writes", async (t) => {
   using small = smallFileSystem(48);
   const place = await makePlace({
     storage: { data_dir: join(small.path, "data") },
@@ -145,10 +145,10 @@ test("a node's own backups and checkpoints never take the room that it writes to
   }
 });
 
-test("a folder that hangs fails what is under way, and is used again when it answers", async (t) => {
+test("fails operations in progress if a folder hangs, and uses it again when it responds", async (t) => {
   const path = folderFor(t);
   const place = new TimeoutObjectStore(new FilesystemObjectStore(backupStoreOwner, path), 1_000);
-  // A pipe without a writer is opened as late as a file of a server that is gone.
+  // Opening a pipe without a writer blocks, like opening a file on an unreachable server.
   execFileSync("mkfifo", [join(path, "key")]);
   const content = await place.get("key");
   assert.ok(content);

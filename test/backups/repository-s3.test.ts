@@ -44,7 +44,7 @@ after(async () => {
   await buckets.stop();
 });
 
-/** Names of the objects that are going up in parts. */
+/** Returns the keys of the multipart uploads in progress. */
 async function openUploads(): Promise<string[]> {
   const { Uploads = [] } = await client.send(new ListMultipartUploadsCommand({ Bucket: "backups" }));
   return Uploads.map(({ Key = "" }) => Key).sort();
@@ -60,7 +60,7 @@ function settings(
   });
 }
 
-/** Code and sentence of the refusal. */
+/** Returns the error's code and message. */
 async function refusal(work: () => Promise<unknown>): Promise<{ code: string; message: string }> {
   try {
     await work();
@@ -71,7 +71,7 @@ async function refusal(work: () => Promise<unknown>): Promise<{ code: string; me
   throw new Error("it was not refused");
 }
 
-test("what was stored comes back, encrypted in between", async () => {
+test("round-trips a state and stores it encrypted", async () => {
   const repository = await openRepository(settings("round/trip"));
   assert.equal(repository.place, "s3://backups/round/trip");
   const state = new Map([
@@ -101,9 +101,9 @@ test("what was stored comes back, encrypted in between", async () => {
 });
 
 for (const checksums of [undefined, true])
-  test(`a state of many parts goes up in parts and comes back, checksums: ${String(checksums)}`, async () => {
+  test(`round-trips a large state as a multipart upload, checksums: ${String(checksums)}`, async () => {
     const repository = await openRepository(settings("parts", { checksums }));
-    // Random bytes don't shrink: three parts of 8 MiB.
+    // Random bytes do not compress: three parts of 8 MiB.
     const state = new Map(
       Array.from({ length: 20 }, (_, index) => [`kv/${index}`, randomBytes(1024 * 1024).toString("base64")] as const),
     );
@@ -114,7 +114,7 @@ for (const checksums of [undefined, true])
     await repository.close();
   });
 
-test("two that make the key at once end with the same one", async () => {
+test("writers that create the key concurrently end up with the same key", async () => {
   const opened = await Promise.all(Array.from({ length: 4 }, () => openRepository(settings("race"))));
   const records = await Promise.all(
     opened.map((repository, index) =>
@@ -130,20 +130,20 @@ test("two that make the key at once end with the same one", async () => {
   await Promise.all([...opened, reader].map((repository) => repository.close()));
 });
 
-test("the wrong password is told at once", async () => {
+test("reports a wrong password immediately", async () => {
   await (await openRepository(settings("password"))).close();
   const { code, message } = await refusal(() => openRepository({ ...settings("password"), password: "another" }));
   assert.equal(code, "backup-wrong-key");
   assert.match(message, /^the password doesn't open the backups in s3:\/\/backups\/password: /);
 });
 
-test("a place without backups is told where none is to be made", async () => {
+test("reports a location without backups if `create` is off", async () => {
   const { code, message } = await refusal(() => openRepository({ ...settings("nothing"), create: false }));
   assert.equal(code, "backup-not-found");
   assert.match(message, /^there are no backups in s3:\/\/backups\/nothing: /);
 });
 
-test("what the service refuses is told with what to do", async () => {
+test("reports service errors with a fix", async () => {
   const stranger = await buckets.addStranger("stranger");
   const [unused = 0] = await freePorts(1);
   const refused = [
@@ -175,7 +175,7 @@ test("a reader with the wrong region switches to the bucket's region", async () 
   await reader.close();
 });
 
-test("a bucket without room is told, and nothing is left in it", async () => {
+test("reports a full bucket and leaves nothing in it", async () => {
   using folder = temporaryFolder();
   const directory = join(folder.path, "small");
   mkdirSync(directory);
@@ -192,7 +192,7 @@ test("a bucket without room is told, and nothing is left in it", async () => {
       assert.equal(code, "backup-storage-full", message);
       assert.match(message, /^the bucket of s3:\/\/backups\/full has no room left: .*backup\.retention/);
       assert.deepEqual(await repository.list(), { backups: [], problems: [] });
-      // What was half written is gone: there is room for a small one.
+      // The partial upload has been removed, so a small backup fits.
       await repository.writeFull(imageOf(new Map([["kv/a", "one"]]), 11, noon), testMaker);
       await repository.close();
     } finally {
@@ -203,7 +203,7 @@ test("a bucket without room is told, and nothing is left in it", async () => {
   }
 });
 
-test("uploads that a killed process left open are ended by the next one, and those of other clusters aren't", async () => {
+test("aborts uploads that a killed process left open, but not those of other clusters", async () => {
   const program = fileURLToPath(new URL("endless-backup.ts", import.meta.url));
   const leave = async (prefix: string): Promise<void> => {
     const child = spawn(process.execPath, [program, JSON.stringify(settings(prefix))], { stdio: "inherit" });
@@ -227,7 +227,7 @@ test("uploads that a killed process left open are ended by the next one, and tho
   assert.deepEqual(await openUploads(), []);
 });
 
-test("a service that hangs fails what is under way, and is used again when it answers", async () => {
+test("fails operations in progress if the service hangs, and uses it again when it responds", async () => {
   const { bucket = "", ...storage } = settings("hangs").storage;
   const place = new TimeoutObjectStore(openS3Store(backupStoreOwner, { ...storage, bucket }, "hangs"), 1_000);
   await place.put("full/before.data", only(Buffer.from("content")));
@@ -248,7 +248,7 @@ test("a service that hangs fails what is under way, and is used again when it an
   await place.close();
 });
 
-test("a check of a bucket leaves nothing there, and names the right that is missing", async () => {
+test("a bucket check leaves nothing behind and names the missing permission", async () => {
   const place = "s3://backups/checked";
   assert.deepEqual(await checkPlace(settings("checked")), { place, warnings: [] });
   assert.deepEqual(

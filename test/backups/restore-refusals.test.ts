@@ -1,4 +1,4 @@
-/** What `restore-data` refuses: in one sentence, with the data as it was; and what is left when it is killed. */
+/** Cases that `restore-data` rejects, with a one-sentence error and the data untouched, and the state after it is killed. */
 import assert from "node:assert/strict";
 import { execFile, spawn } from "node:child_process";
 import { once } from "node:events";
@@ -24,7 +24,7 @@ import { folderFor } from "../support/temporary.ts";
 
 const minute = 60_000;
 
-/** A config file of a lone node that was never started. */
+/** Writes the config file of a single node that has never started. */
 async function lone(
   t: TestContext,
   folder: Pick<BackupFolder, "config">,
@@ -56,7 +56,7 @@ async function refused(
   assert.deepEqual(await fingerprint(data), before);
 }
 
-test("backups that may not be restored here are refused, each with its reason", async (t) => {
+test("rejects backups that must not be restored here, each with its reason", async (t) => {
   const folder = await makeBackupFolder(t);
   const { file, data } = await lone(t, folder);
   const at = new Date(Date.now() - 60 * minute);
@@ -97,7 +97,7 @@ test("backups that may not be restored here are refused, each with its reason", 
   assert.match(String((await restored(...words, "--backup-id", late.id))["warnings"]), /dated in the future/);
 });
 
-test("backups of other clusters and systems are taken only by force", async (t) => {
+test("restores backups of other clusters and systems only with --force", async (t) => {
   const folder = await makeBackupFolder(t);
   const { file, data } = await lone(t, folder);
   const foreign = await backUpMap(folder, state(4), { maker: makerOf("elsewhere", "maif") });
@@ -109,7 +109,7 @@ test("backups of other clusters and systems are taken only by force", async (t) 
   assert.deepEqual([report["backup"], report["keys"], report["replaced"]], [foreign.id, 4, null]);
 });
 
-test("data that is there is moved aside only by force, and a running node is never touched", async (t) => {
+test("moves existing data aside only with --force, and never touches a running node", async (t) => {
   const folder = await makeBackupFolder(t);
   const place = await makePlace({ cluster: { name: "test" }, ...folder.config });
   t.after(() => place.remove());
@@ -121,7 +121,7 @@ test("data that is there is moved aside only by force, and a running node is nev
     assert.equal(code, 1);
     assert.match(errors, /node-1 runs \(it answers on port \d+\); stop it first/);
   }
-  // Its API elsewhere: the lock on its data says it.
+  // With a different API port, the lock on the data still reveals the running node.
   const moved = join(place.directory, "moved.yaml");
   await writeFile(moved, (await readFile(place.file, "utf8")).replace(/(api:\n\s+port:) \d+/, "$1 1"));
   assert.match(
@@ -141,7 +141,7 @@ test("data that is there is moved aside only by force, and a running node is nev
   assert.deepEqual(Object.values(replaced).sort(), Object.values(before).sort());
 });
 
-test("too little room and no permission are told before anything is written", async (t) => {
+test("reports insufficient space and missing permissions before writing anything", async (t) => {
   if (process.getuid?.() !== 0) {
     t.skip("mounts need root");
     return;
@@ -155,7 +155,7 @@ test("too little room and no permission are told before anything is written", as
     error: "restore-no-room",
     says: /has \d+ MiB free, and this takes about \d+ MiB; make space there, or set storage\.data_dir/,
   });
-  // A state that is larger than its backup lets one think fills the disk while it is made.
+  // A state that is larger than its backup suggests fills the disk during the restore.
   await promisify(execFile)("mount", ["-o", "remount,size=8m", disk]);
   await backUpMap(folder, new Map([...state(10), ["kv/large", "x".repeat(900_000)], ["kv/more", "y".repeat(900_000)]]));
   const many = Array.from({ length: 12 }, (_, index) => [`kv/large-${index}`, "x".repeat(900_000)] as const);
@@ -165,10 +165,10 @@ test("too little room and no permission are told before anything is written", as
   await refused(["--config", small.file, "--force"], data, { error: "restore-no-room", says: /became full/ });
 });
 
-test("a directory that can't be written is told with what to do", async (t) => {
+test("reports an unwritable directory with a fix", async (t) => {
   const folder = await makeBackupFolder(t);
   await backUpMap(folder, state(10));
-  // Root may write where nobody may, but not on a disk that is mounted so.
+  // Root ignores permissions, but cannot write to a read-only mount.
   const data = process.getuid?.() === 0 ? await smallDisk(t, "64m,ro") : folderFor(t);
   if (process.getuid?.() !== 0) await chmod(data, 0o500);
   const { file } = await lone(t, folder, { storage: { data_dir: data } });
@@ -178,7 +178,7 @@ test("a directory that can't be written is told with what to do", async (t) => {
   });
 });
 
-test("nodes without state of their own are told so", async (t) => {
+test("rejects nodes that have no local state", async (t) => {
   const folder = await makeBackupFolder(t);
   const external = await lone(t, folder, {
     consensus: { engine: "etcd", mode: "external", endpoints: ["http://127.0.0.1:1"] },
@@ -188,7 +188,7 @@ test("nodes without state of their own are told so", async (t) => {
   assert.match(ended.errors, /consensus\.mode is external/);
 });
 
-test("killed at any moment, the old data or the new is there whole, and a further restore tidies up", async (t) => {
+test("a restore killed at any point leaves the old or the new data intact, and the next restore cleans up", async (t) => {
   const folder = await makeBackupFolder(t);
   const { file, data } = await lone(t, folder);
   const [old, fresh] = [state(50), new Map([...state(3_000)].map(([key, value]) => [`${key}-new`, value]))];
@@ -198,7 +198,7 @@ test("killed at any moment, the old data or the new is there whole, and a furthe
   let before = "";
   for (const marker of ["looking for", "restoring full", "reading them back", "are the same"]) {
     await killAt(file, marker);
-    // What a node would do at its start.
+    // A node would do this at startup.
     await finishSwitch(data);
     const [size, revision] = await restoredKeys(data);
     assert.ok(size === old.size || size === fresh.size, `${size} keys after a kill at "${marker}"`);
@@ -214,7 +214,7 @@ test("killed at any moment, the old data or the new is there whole, and a furthe
   assert.equal((await restoredKeys(data))[0], fresh.size);
 });
 
-/** Runs a restore by force and kills it as soon as it says this. */
+/** Runs a forced restore and kills it as soon as it prints `marker`. */
 async function killAt(file: string, marker: string): Promise<void> {
   const child = spawn(nodeCommand, ["restore-data", "--config", file, "--force"], {
     env: nodeEnvironment(),
@@ -229,7 +229,7 @@ async function killAt(file: string, marker: string): Promise<void> {
   assert.ok(said.includes(marker), said);
 }
 
-/** Keys of users in a store, and its revision. */
+/** Returns the number of user keys in a store, and its revision. */
 async function restoredKeys(data: string): Promise<[number, number]> {
   const store = await openEmbeddedStore({ directory: join(data, "store") });
   try {
@@ -240,7 +240,7 @@ async function restoredKeys(data: string): Promise<[number, number]> {
   }
 }
 
-test("a node without data doesn't begin beside a restore that was cut off", async (t) => {
+test("a node without data does not start next to an interrupted restore", async (t) => {
   const folder = await makeBackupFolder(t);
   const { file, data } = await lone(t, folder);
   await backUpMap(folder, state(3_000));
@@ -253,7 +253,7 @@ test("a node without data doesn't begin beside a restore that was cut off", asyn
   assert.equal((await restoredKeys(data))[0], 3_000);
 });
 
-test("a switch that stops after any of its steps is brought to its end", async (t) => {
+test("completes a switch that was interrupted after any of its steps", async (t) => {
   const names = ["store", "etcd", "formation.json"];
   for (let stopAfter = 0; stopAfter <= 2 * names.length; stopAfter += 1) {
     const data = folderFor(t);
@@ -269,7 +269,7 @@ test("a switch that stops after any of its steps is brought to its end", async (
       ...names.map((name) => ({ from: join(work, name), to: join(data, name) })),
     ];
     const note = { at: new Date().toISOString(), moves, remove: [work] };
-    // As far as a process came that was killed: the note is there, and some of the moves are done.
+    // The state that a killed process leaves: the journal exists, and some of the moves are done.
     await mkdir(aside, { recursive: true });
     await writeFile(join(data, "restore.json"), JSON.stringify(note));
     for (const { from, to } of moves.slice(0, stopAfter)) await rename(from, to);
@@ -283,7 +283,7 @@ test("a switch that stops after any of its steps is brought to its end", async (
   }
 });
 
-test("a damaged note of a switch keeps a node from starting, and says what to do", async (t) => {
+test("a corrupted switch journal prevents a node from starting, and the error explains the fix", async (t) => {
   const data = folderFor(t);
   await switchData(data, { at: new Date().toISOString(), moves: [], remove: [] });
   await appendFile(join(data, "restore.json"), "{");

@@ -1,4 +1,4 @@
-/** Backups and restores of real nodes, by the real command. */
+/** Helpers that back up real nodes and restore them with the real CLI. */
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import { readdir, readFile, writeFile } from "node:fs/promises";
@@ -18,14 +18,13 @@ import { mountDisk, unmountDisk } from "../support/disk.ts";
 
 export const password = "correct horse battery staple";
 
-/** Says how a command ended. */
 export interface Ended {
   code: number;
   out: string;
   errors: string;
 }
 
-/** Runs the command to its end, in this process: its exit code and what it prints are those of the real one. */
+/** Runs the CLI in this process, with the same exit code and output as a separate process. */
 export async function run(...words: readonly string[]): Promise<Ended> {
   const [out, errors]: [string[], string[]] = [[], []];
   const code = await main(words, {
@@ -37,13 +36,13 @@ export async function run(...words: readonly string[]): Promise<Ended> {
   return { code, out: out.join("\n"), errors: errors.join("\n") };
 }
 
-/** Runs the command to its end, in a process of its own. */
+/** Runs the CLI in a separate process. */
 export async function runProcess(...words: readonly string[]): Promise<Ended> {
   const { code, stdout, stderr } = await attempt(nodeCommand, words, { env: nodeEnvironment() });
   return { code, out: stdout, errors: stderr };
 }
 
-/** A folder of backups with its password in a file, and the part of a config that names it. */
+/** A backup folder, its password file and the config section that references them. */
 export interface BackupFolder {
   path: string;
   passwordFile: string;
@@ -74,7 +73,7 @@ export function makerOf(cluster = "test", system = "coordinator"): BackupWriter 
   return { ...testTimeline, cluster, system, nodeId: "node-1", version: "0.0.0-test", now: Date.now };
 }
 
-/** Backs up what a running member of several holds. */
+/** Backs up a running member of a multi-member cluster. */
 export async function backUpMember(folder: BackupFolder, { engineUrl }: MemberPlace): Promise<BackupRecord> {
   const client = new EtcdClient({ endpoints: [engineUrl], timeoutMilliseconds: 5_000 });
   try {
@@ -84,13 +83,13 @@ export async function backUpMember(folder: BackupFolder, { engineUrl }: MemberPl
   }
 }
 
-/** Backs up what a running lone node holds. */
+/** Backs up a running single node. */
 export async function backUpLone(folder: BackupFolder, dataDirectory: string): Promise<BackupRecord> {
   const file = join(dataDirectory, "store", "store.sqlite");
   return writeImage(folder, await embeddedSource({ file, store: noStore, now: Date.now }).image());
 }
 
-/** Backs up a state that no node ever had. */
+/** Backs up a synthetic state. */
 export async function backUpMap(
   folder: BackupFolder,
   state: ReadonlyMap<string, string>,
@@ -114,7 +113,7 @@ const notWatched = (): never => {
 };
 const noStore = { watch: notWatched, revisions: notWatched };
 
-/** A disk of memory, of a size as mount(8) writes it, that is gone with the test. Needs root. */
+/** Mounts a tmpfs until the test ends. `size` is in mount(8) notation. Requires root. */
 export async function smallDisk(t: Pick<TestContext, "after">, size: string): Promise<string> {
   const folder = temporaryFolder();
   await mountDisk(folder.path, size);
@@ -125,7 +124,7 @@ export async function smallDisk(t: Pick<TestContext, "after">, size: string): Pr
   return folder.path;
 }
 
-/** Every file of a directory with a digest of what is in it; the locks, which are taken to look, left out. */
+/** Returns a digest of every file in a directory, except lock files, which even a read touches. */
 export async function fingerprint(directory: string): Promise<Record<string, string>> {
   const entries = await readdir(directory, { recursive: true, withFileTypes: true }).catch(() => []);
   const files: Record<string, string> = {};
@@ -139,7 +138,7 @@ export async function fingerprint(directory: string): Promise<Record<string, str
   return files;
 }
 
-/** Runs `restore-data`, which has to do it. */
+/** Runs `restore-data` and asserts that it succeeds. */
 export async function restored(...words: readonly string[]): Promise<Record<string, unknown>> {
   const { code, out, errors } = await run("restore-data", ...words, "--json");
   assert.equal(code, 0, errors);

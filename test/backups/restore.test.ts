@@ -1,4 +1,4 @@
-/** Real nodes brought back from backups: to as many nodes as before, to more, to fewer, on either engine. */
+/** Restores real nodes from backups: to the same number of nodes, more or fewer, on either engine. */
 import assert from "node:assert/strict";
 import { readdir, rm } from "node:fs/promises";
 import { join } from "node:path";
@@ -19,7 +19,7 @@ import {
 import { folderFor } from "../support/temporary.ts";
 
 const keys = 50;
-/** Short, so that tasks of the time of the backup are taken up soon. */
+/** Short, so that tasks that were running at backup time are soon reassigned. */
 const tasks = { heartbeat_timeout: "3s" };
 
 interface Claimed {
@@ -27,13 +27,13 @@ interface Claimed {
   token: number;
 }
 
-/** What clients know of the cluster that is lost. */
+/** What clients remember from the lost cluster. */
 interface Known extends Claimed {
-  /** Of key-0. */
+  /** The revision of key-0. */
   revision: number;
 }
 
-/** Asks the API at an URL. */
+/** Sends a request to a node's API. */
 type Ask = (
   path: string,
   method?: string,
@@ -47,7 +47,7 @@ function asker(url: string): Ask {
   };
 }
 
-/** Keys, and a task that a worker is at. */
+/** Creates keys and a claimed task. */
 async function fill(ask: Ask): Promise<Known> {
   const revisions: number[] = [];
   for (let number = 0; number < keys; number += 1) {
@@ -68,8 +68,8 @@ async function claimOne(ask: Ask): Promise<Claimed> {
 }
 
 /**
- * The keys are there, a claim that had no heartbeat before the backup is void, and the task goes to the next worker. Who goes on from a
- * revision of before learns that it is over.
+ * Asserts that the keys exist, that a claim without a heartbeat before the backup is void, and that the task goes to the
+ * next worker. A watch that resumes from an old revision must learn that the revision is gone.
  */
 async function isBack(ask: Ask, claimed: Known): Promise<void> {
   const watched = await ask(`/api/v1/kv-watch?prefix=key&from_revision=${claimed.revision}`);
@@ -94,7 +94,7 @@ async function isBack(ask: Ask, claimed: Known): Promise<void> {
   assert.equal((body["events"] as unknown[]).length, 1, JSON.stringify(body));
 }
 
-/** Makes a cluster, fills it, backs it up, changes it, and ends it as a lost machine would. */
+/** Creates a cluster, fills it, backs it up, changes it, and kills it as a host loss would. */
 async function lostCluster(t: TestContext, folder: BackupFolder, count: number): Promise<Known> {
   const cluster = await RunningCluster.make(t, count, { ...folder.config, tasks });
   for (const { id } of cluster.cluster.members) cluster.launch(id);
@@ -106,7 +106,7 @@ async function lostCluster(t: TestContext, folder: BackupFolder, count: number):
   return claimed;
 }
 
-/** Starts one after the other, since one joins at a time; in the end all are voters. */
+/** Starts the nodes one at a time, because only one can join at once, until all are voters. */
 async function startInTurn(t: TestContext, cluster: RunningCluster): Promise<void> {
   const begin = performance.now();
   for (const id of cluster.others()) {
@@ -117,7 +117,7 @@ async function startInTurn(t: TestContext, cluster: RunningCluster): Promise<voi
   await cluster.voters("node-1", cluster.others());
 }
 
-/** Starts `count` nodes after the first one was restored from the folder; the others come empty. */
+/** Restores the first of `count` nodes from the folder and starts them all. The others start empty. */
 async function restoreTo(t: TestContext, folder: BackupFolder, count: number): Promise<RunningCluster> {
   const cluster = await RunningCluster.make(t, count, { ...folder.config, tasks });
   const { file } = cluster.place("node-1");
@@ -148,7 +148,7 @@ test("three nodes are lost; one is restored over its own data, and the others jo
   const report = await restored("--config", cluster.place("node-1").file, "--force");
   assert.match(String(report["replaced"]), /recovery\/replaced-/);
   assert.deepEqual(report["start_empty"], ["node-2", "node-3"]);
-  // A member of before doesn't start beside the restored node: two of them would bring the lost cluster back.
+  // A former member must not start next to the restored node: two of them would revive the lost cluster.
   cluster.launch("node-1");
   await cluster.ready(["node-1"]);
   cluster.launch("node-2");
@@ -157,7 +157,7 @@ test("three nodes are lost; one is restored over its own data, and the others jo
   for (const id of ["node-2", "node-3"]) await rm(cluster.place(id).dataDirectory, { recursive: true, force: true });
   await startInTurn(t, cluster);
   await isBack(asker(cluster.place("node-3").url), claimed);
-  // The restored cluster lives on without the node that it was restored on.
+  // The restored cluster survives the loss of the node that it was restored on.
   await cluster.kill("node-1");
   await until("the others serve", 30_000, async () => {
     const { status } = await asker(cluster.place("node-2").url)("/api/v1/kv/after", "PUT", { well: true });
@@ -165,14 +165,14 @@ test("three nodes are lost; one is restored over its own data, and the others jo
   });
 });
 
-test("a backup of three nodes comes back on five", async (t) => {
+test("restores a backup of three nodes to five", async (t) => {
   const folder = await makeBackupFolder(t);
   const claimed = await lostCluster(t, folder, 3);
   const cluster = await restoreTo(t, folder, 5);
   await isBack(asker(cluster.place("node-5").url), claimed);
 });
 
-test("a backup of three nodes comes back on a lone one", async (t) => {
+test("restores a backup of three nodes to a single node", async (t) => {
   const folder = await makeBackupFolder(t);
   const claimed = await lostCluster(t, folder, 3);
   const place = await makePlace({ cluster: { name: "test" }, ...folder.config, tasks });
@@ -187,7 +187,7 @@ test("a backup of three nodes comes back on a lone one", async (t) => {
   await isBack(asker(place.url), claimed);
 });
 
-test("a backup of a lone node comes back on three", async (t) => {
+test("restores a backup of a single node to three", async (t) => {
   const folder = await makeBackupFolder(t);
   const place = await makePlace({ cluster: { name: "test" }, ...folder.config, tasks });
   t.after(() => place.remove());
@@ -202,7 +202,7 @@ test("a backup of a lone node comes back on three", async (t) => {
   await isBack(asker(cluster.place("node-2").url), claimed);
 });
 
-test("a log of etcd with a directory of its own is restored there, and the old one is kept", async (t) => {
+test("restores etcd's WAL to its separate directory, and keeps the old WAL", async (t) => {
   const folder = await makeBackupFolder(t);
   const log = folderFor(t);
   const place = await makePlace({

@@ -1,4 +1,4 @@
-/** Backups as real nodes make them: a cluster whose leader is killed, another storage, and a storage that fails. */
+/** Backups taken by real nodes: with the leader killed, after a storage change, and with failing storage. */
 import assert from "node:assert/strict";
 import { mkdir, readdir, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
@@ -12,10 +12,10 @@ import { until } from "../support/until.ts";
 import { folderFor } from "../support/temporary.ts";
 import { makeBackupFolder } from "./restore-support.ts";
 
-/** How long nodes may take to reach a state, in ms; two cores may have other work. */
+/** Timeout for nodes to reach a state, in ms. Allows for two cores that are busy with other work. */
 const limit = 60_000;
 const password = "a password of backups";
-/** What can be lost with the cluster. */
+/** The window of writes that can be lost with the cluster. */
 const intervalMilliseconds = 5_000;
 
 function repositoryAt(path: string): Promise<BackupRepository> {
@@ -23,12 +23,12 @@ function repositoryAt(path: string): Promise<BackupRepository> {
   return openRepository({ storage, defaults: { path, prefix: "test" }, password, create: false });
 }
 
-/** Keys and values of users, as the newest backup has them. */
+/** Returns the user keys and values in the newest backup. */
 async function stateIn(path: string): Promise<{ keys: Map<string, string>; at: Date }> {
   const repository = await repositoryAt(path);
   try {
     const { backups, problems } = await repository.list();
-    // The killed leader may have been at one.
+    // The killed leader may have been in the middle of a backup.
     assert.deepEqual(
       problems.filter(({ code }) => code !== "backup-unfinished"),
       [],
@@ -51,7 +51,7 @@ async function json(...args: string[]): Promise<{ code: number; document: Record
   return { code, document: JSON.parse(stdout) as Record<string, unknown>, stderr };
 }
 
-/** What a node knows of the cluster's backups. */
+/** Returns the cluster's backups as a node lists them. */
 async function listedBy(nodes: RunningCluster, id: string) {
   return (await nodes.yes(id, "/api/v1/backups")) as {
     place: string;
@@ -61,7 +61,7 @@ async function listedBy(nodes: RunningCluster, id: string) {
   };
 }
 
-test("three nodes: the leader is killed, and nothing that was acknowledged in time is missing", async (t) => {
+test("three nodes: if the leader is killed, no write acknowledged before the last interval is missing", async (t) => {
   const [first, second] = [folderFor(t), folderFor(t)];
   const passwordFile = join(second, "password");
   await writeFile(passwordFile, `${password}\n`);
@@ -74,7 +74,7 @@ test("three nodes: the leader is killed, and nothing that was acknowledged in ti
   const nodes = await RunningCluster.make(t, 3, { backup: backupTo(first) });
   for (const id of nodes.others()) nodes.launch(id);
   await nodes.ready();
-  // On a busy machine members may choose anew right after the start.
+  // On a busy host, members may hold a new election right after startup.
   const leader = await until("a follower asks the leader", limit, async () => {
     const leading = await nodes.leader();
     const [follower = ""] = nodes.others(leading);
@@ -104,7 +104,7 @@ test("three nodes: the leader is killed, and nothing that was acknowledged in ti
   await write(300);
   await covered(follower, first);
 
-  // What was acknowledged more than an interval ago is in the storage when the machine is gone.
+  // Writes acknowledged more than one interval ago are in the storage when the host is lost.
   const begin = Date.now();
   while (Date.now() - begin < 2 * intervalMilliseconds) await write(20);
   const killedAt = Date.now();
@@ -122,7 +122,7 @@ test("three nodes: the leader is killed, and nothing that was acknowledged in ti
   const newLeader = await nodes.leader(others);
   assert.equal((await listedBy(nodes, newLeader)).made_by, newLeader);
 
-  // As a user has a backup made, by a node that doesn't lead.
+  // Request a backup from a follower, as a user would.
   const asked = others.find((id) => id !== newLeader) ?? "";
   const made = await json("backup-data", "--config", nodes.place(asked).file);
   assert.equal(made.code, 0, made.stderr);
@@ -137,7 +137,7 @@ test("three nodes: the leader is killed, and nothing that was acknowledged in ti
   };
   assert.ok(events.some(({ backup }) => backup === record.id));
 
-  // Another storage, without a restart: it begins with a full backup of its own.
+  // Change the storage without a restart: the new storage starts with its own full backup.
   for (const id of others) {
     await nodes.place(id).write({ backup: backupTo(second) });
     await nodes.yes(id, "/api/v1/config/reload", { method: "POST" });
@@ -151,7 +151,7 @@ function missing(wanted: readonly { key: string }[], found: ReadonlyMap<string, 
   return wanted.flatMap(({ key }) => (found.has(key) ? [] : [key]));
 }
 
-test("a storage that can't be used: said once, counted each time, and nothing else suffers", async (t) => {
+test("unusable storage is logged once, counted on each failure, and affects nothing else", async (t) => {
   const path = join(folderFor(t), "storage");
   await writeFile(path, "a file where a folder should be");
   const place = await makePlace({
@@ -194,7 +194,7 @@ test("a storage that can't be used: said once, counted each time, and nothing el
   assert.equal(node.records.filter(({ msg }) => msg === "a full backup succeeded again").length, 1);
 });
 
-test("a copy of a running cluster, with its config, stays out of its backups", async (t) => {
+test("a clone of a running cluster with the same config does not write to its backups", async (t) => {
   const folder = await makeBackupFolder(t);
   const { storage } = folder.config["backup"] ?? {};
   const config = { cluster: { name: "test" }, backup: { enabled: true, drill: { enabled: false }, storage } };
@@ -227,7 +227,7 @@ test("a copy of a running cluster, with its config, stays out of its backups", a
   assert.equal(new Set(backups.map(({ toRevision }) => toRevision > 1e9)).size, 1, "none is the copy's");
 });
 
-test("backups that are off, or that can't be encrypted, are refused with what to do", async (t) => {
+test("rejects a backup with a fix if backups are disabled or cannot be encrypted", async (t) => {
   const place = await makePlace();
   t.after(() => place.remove());
   const off = await spawnNode(place);

@@ -1,6 +1,6 @@
 /**
- * What nodes are measured against: fastify with one route that has its answer ready. `node bare-fastify.ts <port> [etcd]`.
- * With the URL of an etcd each answer waits for the store's read barrier: the least that a linearizable read can cost.
+ * The baseline for nodes: fastify with one route and a constant response. `node bare-fastify.ts <port> [etcd]`. With an etcd
+ * URL, each response waits for the store's read barrier, the minimum cost of a linearizable read.
  */
 import fastify from "fastify";
 import { sampleValue } from "./measure.ts";
@@ -24,7 +24,7 @@ async function openStore(url: string) {
   const { openEtcdStore } = await import("../../node-runtime/store/etcd/etcd-store.ts");
   const { startMemberMonitor } = await import("../../node-runtime/store/etcd/monitor.ts");
   const client = new EtcdClient({ endpoints: [url], timeoutMilliseconds: 5_000 });
-  // The node beside it looks at this etcd already.
+  // The node already polls this etcd.
   const monitor = startMemberMonitor(client, { intervalMilliseconds: 3_600_000 });
   return openEtcdStore({ client, monitor, cacheBytes: 2 ** 26, maximumBatch: 1, requestTimeoutMilliseconds: 5_000 });
 }

@@ -1,4 +1,4 @@
-/** Starts `bare-fastify.ts` in a process of its own. */
+/** Starts `bare-fastify.ts` in a separate process. */
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { fileURLToPath } from "node:url";
@@ -10,11 +10,11 @@ export interface BareServer {
   stop: () => void;
 }
 
-/** @param etcd the URL of the one whose read barrier each answer waits for */
+/** @param etcd URL of the etcd whose read barrier each response waits for */
 export async function startBareServer(etcd?: string): Promise<BareServer> {
   const [port = 0] = await freePorts(1);
   const file = fileURLToPath(new URL("bare-fastify.ts", import.meta.url));
-  // Where requests wait, V8 would take them for long-lived; see the node's tuned-process.ts.
+  // V8 would pretenure waiting requests as long-lived objects; the node sets the same flag.
   const words =
     etcd === undefined ? [file, String(port)] : ["--no-allocation-site-pretenuring", file, String(port), etcd];
   const child = spawn(process.execPath, words, { stdio: ["ignore", "pipe", "inherit"] });

@@ -1,4 +1,4 @@
-/** What three members do, beside etcd itself in the same run: load, failover and memory. */
+/** Benchmarks three members against plain etcd in the same run: load, failover and memory. */
 import { setTimeout as delay } from "node:timers/promises";
 import { TestCluster } from "../../node-runtime/store/etcd/testing/etcd-cluster.ts";
 import {
@@ -14,7 +14,7 @@ import { fillRaw, fillThroughApi } from "./fill.ts";
 import { childrenOf, percentile, rssOf, type Kind } from "./measure.ts";
 import { describeRounds, inTurn, manyClients, ratioOf, type Rounds, type Side, usedBy, warmUp } from "./rounds.ts";
 
-/** What is aimed for; with many clients, beside plain etcd: so many times its rate, and so much of its processor time. */
+/** Targets. `rate` and `cost` (CPU time) are ratios to plain etcd with many clients. */
 const aims = {
   write: { rate: 2, cost: 1 },
   read: { rate: 2, cost: 0.5 },
@@ -24,7 +24,7 @@ const aims = {
 
 const kinds = ["write", "read"] as const;
 
-/** What the preset of system coordinator has. */
+/** The timing of the coordinator preset. */
 const presetTiming = { election_timeout: "300ms", heartbeat_interval: "50ms" };
 
 interface Member {
@@ -35,17 +35,17 @@ interface Member {
 export interface ClusterReport {
   loads: Rounds[];
   ratio: Record<Kind, { rate: number; cost: number }>;
-  /** The cost of reads where bare fastify is in the place of the nodes. */
+  /** The cost of reads with bare fastify instead of the nodes. */
   least_read_cost: number;
-  /** Percent of one core that three take without any client. */
+  /** Idle CPU usage of three members, in percent of one core. */
   rest: { members: number; plain: number };
-  /** From the kill of the leader until a write is acknowledged again, milliseconds. */
+  /** Milliseconds from killing the leader until a write is acknowledged again. */
   failover: { kills: number; p50: number; p95: number; longest: number };
   rss_megabytes: { node: number[]; etcd: number[] };
   aims: typeof aims;
 }
 
-/** Measures a cluster of three. @param command the node's program */
+/** Measures a three-member cluster. @param command the node executable */
 export async function measureCluster(seconds: number, kills: number, command: string): Promise<ClusterReport> {
   const cluster = await makeCluster(3, { consensus: presetTiming });
   const places = cluster.members.map((place) => ({ ...place, command }));
@@ -70,7 +70,7 @@ export async function measureCluster(seconds: number, kills: number, command: st
   }
 }
 
-/** Plain etcd is a cluster of its own: with nodes beside them, its members would serve their watches too. */
+/** Plain etcd runs as a separate cluster, because the nodes' etcd members also serve the nodes' watches. */
 async function besidePlainEtcd(
   members: readonly Member[],
   seconds: number,
@@ -114,7 +114,7 @@ async function besidePlainEtcd(
   }
 }
 
-/** What is left of a linearizable read without anything of the node but its barrier, on the members' own etcd. */
+/** Measures a linearizable read that consists only of the read barrier, on the members' own etcd. */
 async function leastReadCost(members: readonly Member[], plain: Side, seconds: number): Promise<number> {
   const servers: BareServer[] = [];
   try {
@@ -153,8 +153,8 @@ async function memoryOf(members: readonly Member[]): Promise<ClusterReport["rss_
 }
 
 /**
- * Kills the node that leads, and its etcd with it, while clients write to all of them.
- * @returns milliseconds until a write that began after the kill was acknowledged
+ * Kills the leader node and its etcd, then writes to the other members. @returns milliseconds until a write that began after
+ * the kill was acknowledged
  */
 async function killLeader(members: Member[]): Promise<number> {
   const leader = await leadingMember(members);
@@ -170,7 +170,7 @@ async function killLeader(members: Member[]): Promise<number> {
   });
   const took = performance.now() - killed;
   leader.node = await spawnNode(leader.place);
-  // Followers need a moment to be even; the next kill must not take the majority with it.
+  // Let followers catch up, so that the next kill does not break the quorum.
   await delay(500);
   return Math.round(took);
 }

@@ -1,17 +1,15 @@
-/** A kept HTTP/1.1 connection that costs little: one request at a time, and no more parsing than the load generator needs. */
+/** A cheap HTTP/1.1 keep-alive connection: one request at a time, and only the parsing that the load generator needs. */
 import { connect, type Socket } from "node:net";
 
-/** How an exchange ended. */
 export interface Ended {
-  /** Of the answer; 0 where none came. */
+  /** 0 if no response arrived. */
   status: number;
-  /** `cut`: the connection ended in the middle of the answer. `broken`: before it. */
+  /** `cut`: the connection closed during the response. `broken`: it closed before the response. */
   how: "whole" | "cut" | "broken";
 }
 
-/** Who is told of an exchange. */
 export interface Listener {
-  /** A part of the answer's body, its chunked framing still in it. */
+  /** Receives part of the response body, including any chunked framing. */
   part?: (bytes: Buffer) => void;
   ended: (ended: Ended) => void;
 }
@@ -26,14 +24,14 @@ export class Connection {
   #head = "";
   #inBody = false;
   #status = 0;
-  /** Bytes of the body that are still to come; undefined where it is chunked or ends with the connection. */
+  /** Body bytes still expected. Undefined if the body is chunked or ends with the connection. */
   #rest: number | undefined;
   #chunked = false;
   #closes = false;
   /** The last bytes of a chunked body. */
   #tail: Buffer = nothing;
 
-  /** @param onGone told once, when it can't be used again */
+  /** @param onGone called once, when the connection can no longer be reused */
   constructor(port: number, onGone: (connection: Connection) => void) {
     this.#onGone = onGone;
     this.#socket = connect({ port, host: "127.0.0.1", noDelay: true });
@@ -87,7 +85,7 @@ export class Connection {
       this.#rest -= bytes.length;
       if (this.#rest <= 0) this.#end("whole");
     } else if (this.#chunked) {
-      // There is never more than one answer under way, so the last chunk is at the end.
+      // Only one response is ever in flight, so the last chunk is at the end.
       this.#tail =
         bytes.length >= lastChunk.length ? bytes.subarray(-5) : Buffer.concat([this.#tail, bytes]).subarray(-5);
       if (this.#tail.equals(lastChunk)) this.#end("whole");

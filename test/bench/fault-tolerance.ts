@@ -1,9 +1,9 @@
 /**
- * What fault tolerance and backups cost while nothing fails: nodes with everything on and nodes with
- * everything off are loaded at the same time, so that what the machine does falls on both alike (one after the other, two
- * processes of the same config differ by 9 %). Only the config differs: they are the program as it is shipped, and until
- * all is measured neither side is asked anything that the other isn't. The first request to another route has V8 compile
- * much of the way of all requests anew, which takes a tenth of the next seconds.
+ * Measures the overhead of fault tolerance and backups while nothing fails. Nodes with all features on and all off are
+ * loaded at the same time, so that host noise affects both equally (run in sequence, two processes with the same config
+ * differ by 9 %). Both run the shipped program and differ only in config. Both get the same requests until the measurement
+ * ends, because the first request to another route causes V8 to recompile much of the request path, which costs a tenth of
+ * the following seconds.
  */
 import { mkdir, mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
@@ -26,20 +26,20 @@ import { fillThroughApi } from "./fill.ts";
 import { measure, percentile, rssOf } from "./measure.ts";
 import { usedBy } from "./rounds.ts";
 
-/** What they may cost. */
+/** The allowed overhead. */
 const aims = { costPercent: 5, rssMegabytes: 20 } as const;
 
 const clients = 64;
-/** The aims are for the loads of all benches; unique values show what compressing and encrypting add. */
+/** The targets apply to the standard benchmark loads. Unique values show the added cost of compression and encryption. */
 const judged = ["write", "read"] as const;
 const kinds = ["write", "unique", "read"] as const;
 type Kind = (typeof kinds)[number];
 const kindNames = { write: "writes", unique: "writes of unique values (not judged)", read: "reads" } as const;
-/** Between backups of changes, the shortest that the config allows. */
+/** The shortest incremental backup interval that the config allows. */
 const backupSeconds = 5;
 /**
- * Loads that are not counted, in seconds. V8 compiles for half a minute, and again after the first clients have hung up.
- * Writes come last, so that each second of their measurement has a second's work for backups in it.
+ * Warm-up loads, in seconds. V8 compiles for half a minute, and again after the first clients disconnect. Writes come last,
+ * so that each measured second of writes includes a second of backup work.
  */
 const warmUp = [
   ["read", 5],
@@ -49,11 +49,11 @@ const warmUp = [
   ["write", 10],
 ] as const;
 
-/** Nodes that answer in one of two ways. */
+/** Whether the features are enabled. */
 type Mode = "on" | "off";
 const modes = ["on", "off"] as const;
 
-/** One node or the members of a cluster, stopped. */
+/** A single node or the members of a cluster, not yet started. */
 interface Site {
   places: readonly NodePlace[];
   remove: () => Promise<void>;
@@ -61,34 +61,34 @@ interface Site {
 
 interface Setup {
   make: (config: Config, command: string) => Promise<Site>;
-  /** Nodes are started so often: two processes of the same program differ, too. Each start gives one pair of each kind. */
+  /** How often the nodes are started, since two processes of one program also differ. Each start yields one pair per kind. */
   starts: number;
-  /** Whether all nodes are measured on one core, and the clients on another. */
+  /** Whether all nodes are pinned to one core and the clients to another. */
   onOneCore: boolean;
 }
 
 /**
- * A busy process stays on its core, and those of a virtual machine differ in speed: lone nodes on a core each seem to differ by
- * up to a tenth, on the same one by a few hundredths. With half a core, what a node does by the clock counts twice. The
- * many processes of members mix by themselves.
+ * A busy process stays on its core, and a VM's cores differ in speed: single nodes differ by up to 10 % on separate cores,
+ * and by a few percent on the same core. With half a core, a node's timer-driven work counts twice. The many processes of a
+ * cluster spread over the cores without help.
  */
 const setups = {
   lone: { make: makeLone, starts: 4, onOneCore: true },
   members: { make: makeMembers, starts: 6, onOneCore: false },
 } satisfies Record<string, Setup>;
 
-/** At the same time. */
+/** Two loads measured at the same time. */
 type Pair = Record<Mode, Load>;
 
 interface Load {
   perSecond: number;
   refused: number;
-  /** Processor time for an answered request: of all nodes with their etcd, and of the clients. */
+  /** CPU time per successful request: of all nodes including their etcd, and of the clients. */
   nodeMicroseconds: number;
   clientMicroseconds: number;
 }
 
-/** Percent, below 0 where there is none. `low` and `high` are the quartiles of pairs. */
+/** Overhead in percent; negative if there is none. `low` and `high` are the quartiles over the pairs. */
 interface Cost {
   median: number;
   low: number;
@@ -97,17 +97,17 @@ interface Cost {
 
 interface Comparison {
   pairs: Record<Kind, Pair[]>;
-  /** Medians, of nodes that share the machine. */
+  /** Medians, with the nodes sharing the host. */
   perSecond: Record<Mode, Record<Kind, number>>;
   nodeMicroseconds: Record<Mode, Record<Kind, number>>;
-  /** Of the throughput of a machine that nodes and clients use up, by the processor time that goes into a request. */
+  /** Throughput lost on a host that nodes and clients saturate, derived from the CPU time per request. */
   cost: Record<Kind, Cost>;
-  /** The same without the time of the clients: for nodes that use up a machine of their own. */
+  /** The same without the clients' CPU time, for nodes that saturate a dedicated host. */
   nodeCost: Record<Kind, Cost>;
-  /** Megabytes of a node after the load, the median; of a cluster the largest, since one member makes the backups. */
+  /** Median RSS of a node after the load. For a cluster it is the largest, since one member writes the backups. */
   rssMegabytes: Record<Mode, number>;
   rssCost: number;
-  /** Percent of a core that all nodes of a mode take with their etcd while nobody asks them anything, the median. */
+  /** Median idle CPU usage of all nodes of a mode, including their etcd, in percent of a core. */
   restPercent: Record<Mode, number>;
 }
 
@@ -115,11 +115,11 @@ export interface FaultToleranceReport {
   lone_node: Comparison;
   cluster: Comparison;
   aims: typeof aims;
-  /** Whether all figures are within the aims. */
+  /** Whether all results meet the targets. */
   within: boolean;
 }
 
-/** Measures a lone node, then three members. @param seconds a quarter of each measurement */
+/** Measures a single node, then three members. @param seconds a quarter of each measurement's duration */
 export async function measureFaultTolerance(seconds: number): Promise<FaultToleranceReport> {
   const folder = await mkdtemp(join(tmpdir(), "quorumkit-backups-"));
   try {
@@ -141,14 +141,14 @@ function isWithin({ pairs, cost, rssCost }: Comparison): boolean {
   return isCheap && rssCost <= aims.rssMegabytes && refusedIn(pairs) === 0;
 }
 
-/** With refusals something has failed, and the figures are those of another case. */
+/** Rejected requests mean that something failed, which invalidates the measurement. */
 function refusedIn(pairs: Comparison["pairs"]): number {
   return kinds.flatMap((kind) => pairs[kind]).reduce((sum, { on, off }) => sum + on.refused + off.refused, 0);
 }
 
 type Config = Readonly<Record<string, unknown>>;
 
-/** Every switch of fault tolerance, checkpoints, backups and drills, against none of them. */
+/** Returns configs with all of fault tolerance, checkpoints, backups and drills on, and all off. */
 function configs(backups: string, passwordFile: string): Record<Mode, Config> {
   const parts = ["predictive_detection", "self_healing", "redundancy", "performance_tracking", "config_adaptation"];
   const faultTolerance = (enabled: boolean): Config => ({
@@ -191,7 +191,7 @@ async function compare(
   const sites = { on: await make(config.on, command), off: await make(config.off, command) };
   try {
     const rounds: Round[] = [];
-    // What comes first is a little slower (measured: 1.4 % between nodes of one config), so they take turns.
+    // Alternate the order: the first is slightly slower (measured: 1.4 % between nodes with the same config).
     for (let start = 0; start < starts; start += 1) {
       const order = start % 2 === 0 ? modes : modes.toReversed();
       rounds.push(await round(sites, seconds, { isFirst: start === 0, order, onOneCore }));
@@ -202,7 +202,7 @@ async function compare(
   }
 }
 
-/** From a start of all nodes to their end. */
+/** Results of one start of all nodes. */
 interface Round {
   pairs: Record<Kind, Pair>;
   rss: Record<Mode, number>;
@@ -232,13 +232,13 @@ async function round(
     const write = await loadBoth("write", length);
     await loadBoth("unique", backupSeconds);
     const unique = await loadBoth("unique", length);
-    // Meanwhile the last of the writes go into a backup.
+    // Meanwhile, the last writes are backed up.
     await loadBoth("read", 2 * backupSeconds);
     const read = await loadBoth("read", length);
     const rss = await ofBoth((mode) => largestRss(nodes[mode]));
     const rest = await ofBoth((mode) => restOf(nodes[mode]));
     const [writer] = sites.on.places;
-    // Nodes whose backups fail would have cost little.
+    // Failing backups would make the overhead look low.
     if (writer !== undefined) await untilBackedUp(writer);
     return { pairs: { write, unique, read }, rss, rest };
   } finally {
@@ -270,12 +270,12 @@ async function largestRss(nodes: readonly SpawnedNode[]): Promise<number> {
   return Math.max(...(await Promise.all(nodes.map(({ process }) => rssOf(process.pid)))));
 }
 
-/** Of all of them with their etcd, in seconds. */
+/** Includes the nodes' etcd processes. */
 function processorTimeOf(nodes: readonly SpawnedNode[]): Promise<number> {
   return usedBy(nodes.map(({ process: { pid } }) => pid ?? 0));
 }
 
-/** Percent of a core that nodes and their etcd take at rest. */
+/** Measures the idle CPU usage of nodes and their etcd, in percent of a core. */
 async function restOf(nodes: readonly SpawnedNode[]): Promise<number> {
   const before = await processorTimeOf(nodes);
   await delay(2 * backupSeconds * 1_000);
@@ -309,12 +309,12 @@ function costOf(pairs: readonly Pair[], timeOf: (load: Load) => number): Cost {
   return { median: medianOf(costs), low: tenths(percentile(costs, 0.25)), high: tenths(percentile(costs, 0.75)) };
 }
 
-/** Not `percentile`, which takes the lower of the two in the middle: that would flatter. */
+/** Not `percentile`, which picks the lower of the two middle values and would understate the cost. */
 function medianOf(values: readonly number[]): number {
   return tenths(median(values));
 }
 
-/** Writes once more, and waits until that is in a backup. */
+/** Writes one more key and waits until it is in a backup. */
 async function untilBackedUp({ url, file }: NodePlace): Promise<void> {
   const init = { method: "PUT", headers: { "content-type": "application/json" }, body: "true" };
   const answer = await fetch(`${url}/api/v1/kv/backed-up`, init);
@@ -327,7 +327,6 @@ async function untilBackedUp({ url, file }: NodePlace): Promise<void> {
   });
 }
 
-/** For people. */
 export function describeFaultTolerance({ lone_node: lone, cluster, within }: FaultToleranceReport): string {
   const spread = (cost: Cost): string => `${cost.median} % (half of the starts: ${cost.low} to ${cost.high})`;
   const lines = (name: string, { perSecond, nodeMicroseconds, cost, pairs, ...rest }: Comparison): string[] => [

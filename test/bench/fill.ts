@@ -1,10 +1,9 @@
-/** Writes every key once before the load, so that each read finds one. */
+/** Writes every key once before the load, so that no read misses. */
 import { EtcdClient } from "../../node-runtime/store/etcd/client.ts";
 import { keyCount, sampleValue } from "./measure.ts";
 
 const atOnce = 100;
 
-/** Through the API of a node. */
 export async function fillThroughApi(url: string): Promise<void> {
   for (let first = 0; first < keyCount; first += atOnce) {
     const answers = await Promise.all(
@@ -23,7 +22,7 @@ export async function fillThroughApi(url: string): Promise<void> {
   }
 }
 
-/** Into etcd itself. */
+/** Writes directly to etcd. */
 export async function fillRaw(endpoint: string): Promise<void> {
   const client = new EtcdClient({ endpoints: [endpoint], timeoutMilliseconds: 10_000 });
   const value = Buffer.from(sampleValue);

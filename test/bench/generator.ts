@@ -1,14 +1,14 @@
-/** What the load generators share. Each is a process of its own: `node FILE <addresses> <kind> <clients> <seconds>`. */
+/** Shared code of the load generators. Each runs as a process: `node FILE <addresses> <kind> <clients> <seconds>`. */
 import { keyCount, type Load, percentile } from "./measure.ts";
 
-/** Asks for one key, and tells whether it was answered. */
+/** Sends a request for one key and reports whether it succeeded. */
 export type Ask = (key: number, done: (answered: boolean) => void) => void;
 
 const [addresses = "", kind = "read", clients = "1", seconds = "5"] = process.argv.slice(2);
 
 export { kind };
 
-/** Each client asks again as soon as it is answered, for every key in turn. Prints the {@link Load} and ends the process. */
+/** Runs closed-loop clients that cycle through all keys, then prints the {@link Load} and exits. */
 export async function generate(clientOf: (address: string) => Ask): Promise<never> {
   const spread = addresses.split(",");
   const latencies: number[] = [];

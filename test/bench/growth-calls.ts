@@ -1,4 +1,4 @@
-/** The requests of the growth table, and the state that they are made on. */
+/** The requests of the growth benchmark, and the state that they run against. */
 import assert from "node:assert/strict";
 import { EventEmitter, once } from "node:events";
 import { Agent } from "node:http";
@@ -6,7 +6,7 @@ import { askJson } from "../support/ask.ts";
 import { until } from "../support/until.ts";
 import { type GrowthNode, repeat, sample } from "./growth-node.ts";
 
-/** One line of the table, on one node. */
+/** One row of the table, for one node. */
 export interface Call {
   readonly name: string;
   /** Requests in one round. */
@@ -21,7 +21,7 @@ interface Task {
 
 const types = 50;
 
-/** Requests in a round: of most calls, of pages, and of pages that look at a thousand tasks. */
+/** Requests per round: for most calls, for list pages, and for pages that scan a thousand tasks. */
 const [many, some, few] = [50, 20, 5];
 
 const keyPath = (index: number) => `/api/v1/kv/growth/${String(index).padStart(6, "0")}`;
@@ -38,16 +38,13 @@ async function claim(node: GrowthNode, body: object): Promise<Task> {
   return tasks[0];
 }
 
-/** Gives numbers below a size, spread over all of it. */
+/** Returns a generator of numbers spread evenly below `size`. */
 function spread(size: number): () => number {
   let count = 0;
   return () => (count++ * 7_919) % size;
 }
 
-/**
- * Fills a node: so many tasks wait, it has so many keys, and about as many records in its operations log.
- * @returns the calls that change nothing
- */
+/** Fills a node with `size` pending tasks, `size` keys and about as many operations log records. @returns the read-only calls */
 export async function fill(node: GrowthNode, size: number): Promise<Call[]> {
   const running = 100;
   const ids: string[] = [];
@@ -81,7 +78,7 @@ export async function fill(node: GrowthNode, size: number): Promise<Call[]> {
   ];
 }
 
-/** The calls that write. Made in this order they leave as many waiting tasks and keys as there were. */
+/** Returns the write calls. Run in this order, they leave the number of pending tasks and keys unchanged. */
 export function writes(node: GrowthNode, size: number): Call[] {
   const held: Task[] = [];
   const [nextKey, nextSubmitted, nextClaimed, nextHeld] = [spread(size), spread(types), spread(types), spread(many)];
@@ -101,7 +98,7 @@ export function writes(node: GrowthNode, size: number): Call[] {
   ];
 }
 
-/** Has workers wait at a node, half of them for one type and the others for a type each, while work is done. */
+/** Runs `work` while workers long-poll a node: half for one shared task type, the others for one type each. */
 export async function withWorkers<Result>(
   node: GrowthNode,
   count: number,
@@ -136,7 +133,7 @@ export async function withWorkers<Result>(
     ]);
   };
   try {
-    // A worker ends only by failing.
+    // A worker only finishes if it fails.
     return await Promise.race([measured(), ...workers]);
   } finally {
     agent.destroy();

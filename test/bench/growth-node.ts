@@ -1,4 +1,4 @@
-/** A node of the growth table: started, filled to its size, asked, and read off. */
+/** A node of the growth benchmark: starts it, sends it requests and reads its CPU time. */
 import { readdir, readFile } from "node:fs/promises";
 import { setTimeout as delay } from "node:timers/promises";
 import { askJson, type Question } from "../support/ask.ts";
@@ -10,17 +10,17 @@ export const engines = ["embedded", "etcd", "etcd without cache"] as const;
 
 export type Engine = (typeof engines)[number];
 
-/** Room for the largest size, and claims that outlast the measurement. */
+/** Capacity for the largest size, and claims that outlast the measurement. */
 const tasks = { max_queued: 1_000_000, heartbeat_timeout: "1h" };
 
-/** All sizes of a table are read in the same way: with the default the largest alone would be read from etcd. */
+/** Keeps the read path the same for all sizes. With the default cache, only the largest would be read from etcd. */
 const cacheSizes = { etcd: "1Gi", "etcd without cache": "0B" };
 
 export interface GrowthNode {
   readonly url: string;
-  /** @throws where the answer is a refusal */
+  /** @throws if the request is rejected */
   readonly ask: <Body>(path: string, question?: Question) => Promise<Body>;
-  /** What all its threads and those of its etcd have had so far. */
+  /** Total CPU time of all threads of the node and its etcd. */
   readonly processorMicroseconds: () => Promise<number>;
   readonly stop: () => Promise<void>;
 }
@@ -53,7 +53,7 @@ async function placeFor(engine: Engine): Promise<{ place: NodePlace; remove: () 
   return { place: members[0] as NodePlace, remove };
 }
 
-/** A node that can't keep up says so, and is asked again. */
+/** Retries if an overloaded node responds with 503. */
 async function ask(url: string, question: Question = {}): Promise<unknown> {
   for (let tries = 1; ; tries += 1) {
     const { status, body } = await askJson(url, { timeout: 60_000, ...question });
@@ -63,7 +63,7 @@ async function ask(url: string, question: Question = {}): Promise<unknown> {
   }
 }
 
-/** schedstat counts nanoseconds, where stat counts hundredths of a second. */
+/** schedstat counts nanoseconds, whereas stat counts hundredths of a second. */
 async function processorMicroseconds(pids: readonly number[]): Promise<number> {
   let sum = 0;
   for (const pid of pids) {
@@ -74,7 +74,7 @@ async function processorMicroseconds(pids: readonly number[]): Promise<number> {
   return sum;
 }
 
-/** Does work so many times, some at once. */
+/** Runs `work` the given number of times with limited concurrency. */
 export async function repeat(times: number, atOnce: number, work: (index: number) => Promise<unknown>): Promise<void> {
   let next = 0;
   await Promise.all(
@@ -84,5 +84,5 @@ export async function repeat(times: number, atOnce: number, work: (index: number
   );
 }
 
-/** What payloads and values are. */
+/** Used for both task payloads and values. */
 export const sample: unknown = JSON.parse(sampleValue);

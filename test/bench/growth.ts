@@ -1,35 +1,35 @@
 /**
- * Whether one request costs a node more as its state grows, or as more workers wait. Nodes of three sizes run side by side
- * and are asked in turn, one request at a time, so that whatever else the machine does hits all of them alike.
+ * Checks whether a request gets more expensive as a node's state grows or more workers wait. Nodes of three sizes run at the
+ * same time and get one request at a time in turn, so that host noise affects all equally.
  */
 import { type Call, fill, withWorkers, writes } from "./growth-calls.ts";
 import { type Engine, engines, type GrowthNode, repeat, startNode } from "./growth-node.ts";
 import { percentile } from "./measure.ts";
 
-/** Waiting tasks, keys, and records of the operations log; and the workers that wait at that node in the end. */
+/** `size` counts pending tasks, keys and operations log records; `workers` wait at that node in the last phase. */
 const steps = [
   { size: 1_000, workers: 10 },
   { size: 10_000, workers: 100 },
   { size: 100_000, workers: 1_000 },
 ] as const;
 
-/** How many times its cost at the smallest size a request may have at the largest. */
+/** Maximum ratio of a request's cost at the largest size to its cost at the smallest. */
 const allowedRatio = 1.5;
 
-/** Where a ratio is too high after the least, more are made: noise evens out, and growth stays. */
+/** If a ratio is too high after the minimum number of rounds, more are run: noise averages out, real growth does not. */
 const rounds = { least: 9, most: 27 } as const;
 
 /**
- * Each call is first made for so many rounds at once, uncounted. Filling has warmed the compiler of the largest node more
- * than the others', which would hide growth.
+ * Each call first runs concurrently for this many unmeasured rounds. Filling warms up the JIT of the largest node more than
+ * the others, which would hide growth.
  */
 const warmUp = { rounds: 15, atOnce: 8 } as const;
 
 interface Line {
   call: string;
-  /** Processor time of the node and its etcd for one request at each size: the median of the rounds. */
+  /** CPU time of the node and its etcd per request at each size, as the median of the rounds. */
   microseconds: number[];
-  /** The largest size to the smallest. */
+  /** Cost at the largest size divided by cost at the smallest. */
   ratio: number;
 }
 
@@ -45,13 +45,13 @@ export interface GrowthReport {
   problems: string[];
 }
 
-/** A node and what it is asked; all subjects of a table have the same calls. */
+/** A node and its calls. All subjects of a table have the same calls. */
 interface Subject {
   node: GrowthNode;
   calls: readonly Call[];
 }
 
-/** @param command the node's program */
+/** @param command the node executable */
 export async function measureGrowth(command: string): Promise<GrowthReport> {
   const tables: Table[] = [];
   for (const engine of engines) tables.push(...(await measureEngine(engine, command)));
@@ -68,7 +68,7 @@ async function measureEngine(engine: Engine, command: string): Promise<Table[]> 
   try {
     for (const step of steps) started.push({ node: await startNode(engine, command), ...step });
     const reading = await Promise.all(started.map(async ({ node, size }) => ({ node, calls: await fill(node, size) })));
-    // Reads come first: writes lengthen the operations log.
+    // Reads come first, because writes lengthen the operations log.
     const lines = await compare(reading);
     lines.push(...(await compare(started.map(({ node, size }) => ({ node, calls: writes(node, size) })))));
     const crowd = (subjects: readonly Subject[]): Promise<Line[]> => {
@@ -112,13 +112,13 @@ async function compare(subjects: readonly Subject[]): Promise<Line[]> {
   return summary();
 }
 
-/** @param costs for each size, those of its rounds */
+/** @param costs the cost of each round, by size */
 function lineOf(call: string, costs: readonly (readonly number[])[]): Line {
   const microseconds = costs.map((ofSize) => Math.round(percentile(ofSize, 0.5)));
   return { call, microseconds, ratio: Number(((microseconds.at(-1) ?? 0) / (microseconds[0] ?? 0)).toFixed(2)) };
 }
 
-/** Also where nothing was measured, and the ratio is no number. */
+/** Also true if nothing was measured and the ratio is NaN. */
 function grows({ ratio }: Line): boolean {
   return !(ratio <= allowedRatio);
 }

@@ -1,6 +1,6 @@
 /**
- * Previews and updates of a stack on Kubernetes, with the package as its users have it, beside the same objects written by
- * hand, and many clusters in one program.
+ * Times previews and updates of a Kubernetes stack with the packed package, against the same objects written by hand, and
+ * with many clusters in one program.
  */
 import { mkdir, rm } from "node:fs/promises";
 import { delimiter, join } from "node:path";
@@ -19,12 +19,12 @@ import { consumerProgram } from "../support/pulumi-project.ts";
 import { temporaryFolder } from "../support/temporary.ts";
 import { root } from "../support/toolchain.ts";
 
-/** What was measured, in seconds. */
+/** All times are in seconds. */
 export interface KubernetesFigures {
   objects: number;
   ofTheKit: Timing;
   byHand: Timing;
-  /** Previews of programs with this many clusters. */
+  /** Preview time by number of clusters in the program. */
   clusters: { clusters: number; seconds: number }[];
 }
 
@@ -37,7 +37,7 @@ interface Timing {
 const rounds = 3;
 const clusterCounts = [1, 5, 10, 20] as const;
 
-/** The cluster that both programs make. */
+/** The cluster that both programs create. */
 const spec = (kubeconfig: string) => ({
   name: "orders",
   system: "coordinator",
@@ -48,7 +48,7 @@ const spec = (kubeconfig: string) => ({
   target: { kind: "kubernetes", kubernetes: { kubeconfig, keepData: false } },
 });
 
-/** Measures on a cluster that it makes. */
+/** Starts a Kubernetes cluster and runs the measurements on it. */
 export async function measureKubernetes(): Promise<KubernetesFigures> {
   await using resources = new AsyncDisposableStack();
   const kubernetes = await startKubernetes({ nodes: 3 });
@@ -59,7 +59,7 @@ export async function measureKubernetes(): Promise<KubernetesFigures> {
   const program = async (name: string, text: string) => {
     const stack = await consumerProgram(join(folder.path, name), text);
     const { envVars } = stack.workspace;
-    // The provider of the package, not that of its sources.
+    // Use the packaged provider, not the one in the source tree.
     envVars["PATH"] = [join(root, "dist", "kit", "components", "provider"), envVars["PATH"]].join(delimiter);
     return stack;
   };
@@ -69,7 +69,7 @@ export async function measureKubernetes(): Promise<KubernetesFigures> {
     await program("by-hand", await handWritten(plan, kubernetes, folder.path)),
     await program("kit", clusters(kubernetes, 1)),
   ];
-  // Previews come first: what a cluster leaves behind keeps the machine busy for a while.
+  // Previews come first, because the host stays busy for a while after a cluster is destroyed.
   const previews = await medians(both, (stack) => stack.preview());
   const many: KubernetesFigures["clusters"] = [];
   for (const count of clusterCounts) {
@@ -86,7 +86,6 @@ export async function measureKubernetes(): Promise<KubernetesFigures> {
   return { objects: plan.objects.length, ofTheKit, byHand, clusters: many };
 }
 
-/** The figures as lines for people. */
 export function describeKubernetes({ objects, ofTheKit, byHand, clusters: many }: KubernetesFigures): string {
   const line = (name: string, key: keyof Timing) =>
     `${name.padEnd(10)} kit ${ofTheKit[key].toFixed(1).padStart(6)} s   by hand ${byHand[key].toFixed(1).padStart(6)} s   ` +
@@ -103,7 +102,7 @@ export function describeKubernetes({ objects, ofTheKit, byHand, clusters: many }
   ].join("\n");
 }
 
-/** A program with this many clusters of the kit. */
+/** Returns a program that creates `count` clusters with the kit. */
 function clusters({ kubeconfig }: Kubernetes, count: number): string {
   return `
 import { KubernetesCluster } from "quorumkit";
@@ -115,7 +114,7 @@ for (let number = 1; number <= ${count}; number += 1) {
 `;
 }
 
-/** A program that has every object of a cluster written down, each made after what it needs. */
+/** Returns a program that declares every object of a cluster explicitly, with its dependencies. */
 async function handWritten(plan: KubernetesPlan, kubernetes: Kubernetes, folder: string): Promise<string> {
   const kept = join(folder, "materials");
   await mkdir(kept);
@@ -146,7 +145,7 @@ async function secondsOf(work: () => Promise<unknown>): Promise<number> {
   return (performance.now() - begin) / 1000;
 }
 
-/** Of several rounds with all stacks in turn, in seconds; `undo` isn't counted. */
+/** Returns each stack's median time in seconds over interleaved rounds. `undo` is not timed. */
 async function medians(
   stacks: readonly Stack[],
   work: (stack: Stack) => Promise<unknown>,

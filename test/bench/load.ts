@@ -1,4 +1,4 @@
-/** Load for the API, as cheap as it can be made: the generator shares the cores with what it measures. */
+/** Load generator for the API. It must be cheap, because it shares the cores with the system under test. */
 import { randomUUID } from "node:crypto";
 import { Connection } from "./connection.ts";
 import { generate, kind } from "./generator.ts";
@@ -11,7 +11,7 @@ function requestOf(key: number, host: string): string {
   return `PUT ${head}content-type: application/json\r\ncontent-length: ${body.length}\r\n\r\n${body}`;
 }
 
-/** As long as the sample, and like no other: it compresses as records do. */
+/** Returns a unique value as long as the sample, which compresses like real records. */
 function uniqueValue(key: number): string {
   return JSON.stringify({ id: randomUUID(), name: "benchmark", at: new Date().toISOString(), numbers: [key, 2, 3] });
 }

@@ -1,16 +1,16 @@
-/** What one node with the embedded engine does, beside bare fastify in the same run. */
+/** Benchmarks a single node with the embedded engine against bare fastify in the same run. */
 import { makePlace, spawnNode, type NodePlace } from "../support/running-cluster.ts";
 import { startBareServer } from "./bare-server.ts";
 import { fillThroughApi } from "./fill.ts";
 import { type Kind, percentile, rssOf } from "./measure.ts";
 import { describeRounds, inTurn, manyClients, ratioOf, type Rounds, type Side, warmUp } from "./rounds.ts";
 
-/** What is aimed for: 10,000 writes and 15,000 reads where bare fastify answers 30,000 times. */
+/** Targets: 10,000 writes and 15,000 reads for every 30,000 responses of bare fastify. */
 const aims = { write: 0.33, read: 0.5, rssMegabytes: 120, readyMilliseconds: 1_000 } as const;
 
 export interface LoneNodeReport {
   loads: Rounds[];
-  /** With many clients: the share of bare fastify's answers a second. */
+  /** Throughput with many clients, as a fraction of bare fastify's. */
   ratio: Record<Kind, number>;
   /** Milliseconds. */
   ready: { first: number; later: number };
@@ -18,7 +18,7 @@ export interface LoneNodeReport {
   aims: typeof aims;
 }
 
-/** Measures starts, load and memory. @param command the node's program */
+/** Measures startup time, load and memory. @param command the node executable */
 export async function measureLoneNode(seconds: number, command: string): Promise<LoneNodeReport> {
   const place = { ...(await makePlace()), command };
   const bare = await startBareServer();
@@ -56,7 +56,7 @@ export async function measureLoneNode(seconds: number, command: string): Promise
   }
 }
 
-/** The middle one of several starts; the first one fills caches that every later one has. */
+/** Returns the first startup time, which fills the caches, and the median of the later ones. */
 async function startTimes(place: NodePlace): Promise<{ first: number; later: number }> {
   const times: number[] = [];
   for (let start = 0; start < 4; start += 1) {

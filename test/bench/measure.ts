@@ -1,4 +1,4 @@
-/** One measurement of load, made by a process of its own. */
+/** Runs one load measurement in a separate process. */
 import { execFile } from "node:child_process";
 import { readFile } from "node:fs/promises";
 import { fileURLToPath } from "node:url";
@@ -6,20 +6,20 @@ import { promisify } from "node:util";
 
 const run = promisify(execFile);
 
-/** Keys that are written and read. */
+/** Number of keys that are written and read. */
 export const keyCount = 10_000;
 
-/** What is written: about 100 bytes of JSON. */
+/** About 100 bytes of JSON. */
 export const sampleValue = JSON.stringify({ name: "benchmark", numbers: [1, 2, 3], text: "x".repeat(64) });
 
 export type Kind = "write" | "read";
 
-/** What a generator says of its run. */
+/** The result that a load generator prints. */
 export interface Load {
   answered: number;
   refused: number;
   seconds: number;
-  /** What the generator took during the load, and in all its life. */
+  /** The generator's CPU time during the load, and over its whole lifetime. */
   processorSeconds: number;
   lifeSeconds: number;
   p50Milliseconds: number;
@@ -28,17 +28,16 @@ export interface Load {
 
 export interface Measurement extends Load {
   perSecond: number;
-  /** Processor time that the clients took for an answered request. */
+  /** Client CPU time per successful request. */
   clientMicroseconds: number;
 }
 
-/** What makes the load: `load.ts` speaks to the API, `raw-load.ts` to etcd itself. */
+/** `load.ts` calls the API; `raw-load.ts` calls etcd directly. */
 export type Generator = "load.ts" | "raw-load.ts";
 
 /**
- * Loads one or several addresses, the clients spread over them.
- * @param kind `unique` are writes with a new value each, which only `load.ts` makes
- * @param core the one that the clients run on; without it any
+ * Runs a load with the clients spread over the addresses. @param kind `unique` writes a new value each time (only `load.ts`)
+ * @param core the core to pin the clients to, if any
  */
 export async function measure(
   generator: Generator,
@@ -61,19 +60,17 @@ export async function measure(
   };
 }
 
-/** Resident memory of a process, in megabytes. */
 export async function rssOf(pid: number | undefined): Promise<number> {
   const status = await readFile(`/proc/${pid ?? 0}/status`, "utf8");
   return Math.round(Number(/VmRSS:\s+(\d+) kB/.exec(status)?.[1] ?? 0) / 1024);
 }
 
-/** Processes that a process has started. */
 export async function childrenOf(pid: number): Promise<number[]> {
   const children = await readFile(`/proc/${pid}/task/${pid}/children`, "utf8");
   return children.split(" ").filter(Boolean).map(Number);
 }
 
-/** The value below which a share of the values lies. */
+/** Returns the nearest-rank percentile; `share` is between 0 and 1. */
 export function percentile(values: readonly number[], share: number): number {
   const sorted = [...values].sort((a, b) => a - b);
   return sorted[Math.max(0, Math.ceil(share * sorted.length) - 1)] ?? 0;

@@ -1,4 +1,4 @@
-/** What the API is measured against: one etcd call for each write or read, by gRPC's own library, as programs usually do it. */
+/** The baseline for the API: one etcd call per write or read with the standard gRPC library, as in a typical client. */
 import { fileURLToPath } from "node:url";
 import { Client, credentials } from "@grpc/grpc-js";
 import { loadSync, type ServiceDefinition } from "@grpc/proto-loader";

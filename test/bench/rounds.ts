@@ -1,6 +1,6 @@
 /**
- * Servers compared on a machine whose speed changes from minute to minute: they take the same load in turn, again and again,
- * and only what was measured side by side is divided.
+ * Compares servers on a host whose speed varies from minute to minute. They take the same load in turn over several rounds,
+ * and ratios are computed only within a round.
  */
 import { readFile } from "node:fs/promises";
 import { cpuSeconds } from "./inference/processes.ts";
@@ -12,7 +12,7 @@ export interface Side {
   generator: Generator;
   addresses: readonly string[];
   kind: Kind;
-  /** The servers; what they have started counts too. */
+  /** The server processes. Their children count too. */
   pids: readonly number[];
 }
 
@@ -20,28 +20,28 @@ export interface Figures {
   perSecond: number;
   p50Milliseconds: number;
   p99Milliseconds: number;
-  /** Processor time for one answered request. */
+  /** CPU time per successful request. */
   serverMicroseconds: number;
   clientMicroseconds: number;
   refused: number;
 }
 
-/** A measurement of each side, in their order. */
+/** Each round has one measurement per scenario, in the order of `names`. */
 export interface Rounds {
   clients: number;
   names: string[];
   rounds: Figures[][];
-  /** Rounds that were left out. */
+  /** Number of rounds discarded because of host noise. */
   disturbed: number;
-  /** Whether there were no others, so that these are disturbed ones. */
+  /** True if every round was disturbed, in which case `rounds` holds those. */
   onlyDisturbed: boolean;
 }
 
-/** With so many clients the aims are judged. */
+/** The number of clients at which the targets are evaluated. */
 export const manyClients = 64;
-/** Reads become cheaper for several seconds, as V8 compiles them. */
+/** Reads get cheaper for several seconds while V8 compiles them. */
 const warmUpSeconds = 10;
-/** A round is disturbed where more of the machine went to other programs, or was taken by its host. */
+/** A round is disturbed if other programs and CPU steal took more than this share of the host. */
 const disturbedShare = 0.1;
 
 export async function warmUp(sides: readonly Side[]): Promise<void> {
@@ -49,14 +49,14 @@ export async function warmUp(sides: readonly Side[]): Promise<void> {
     await measure(generator, addresses, kind, manyClients, warmUpSeconds);
 }
 
-/** Makes so many rounds, and as many again at most in the place of disturbed ones. */
+/** Runs `count` rounds, plus at most as many again to replace disturbed ones. */
 export async function inTurn(sides: readonly Side[], clients: number, seconds: number, count: number): Promise<Rounds> {
   const all = [...new Set(sides.flatMap(({ pids }) => pids))];
   const [calm, disturbed]: [Figures[][], Figures[][]] = [[], []];
   for (let round = 0; calm.length < count && round < 2 * count; round += 1) {
     const figures = new Map<Side, Figures>();
     let worst = 0;
-    // What comes first is a little slower, so the order changes.
+    // Alternate the order, because the first is slightly slower.
     for (const side of round % 2 === 0 ? sides : sides.toReversed()) {
       const { foreignShare, ...own } = await load(side, all, clients, seconds);
       figures.set(side, own);
@@ -88,12 +88,12 @@ async function load(
   };
 }
 
-/** Processor time of these processes and their children so far, in seconds. */
+/** Returns the total CPU time of these processes and their children. */
 export async function usedBy(pids: readonly number[]): Promise<number> {
   return (await Promise.all(pids.map(cpuSeconds))).reduce((sum, seconds) => sum + seconds, 0);
 }
 
-/** Of all cores so far, in seconds. What the host has stolen counts as taken. */
+/** Returns the CPU time of all cores in seconds. Steal time counts as taken. */
 async function machineTime(): Promise<{ total: number; taken: number }> {
   const ticks = (await readFile("/proc/stat", "utf8")).split(/\s+/, 9).slice(1).map(Number);
   const total = ticks.reduce((sum, value) => sum + value, 0);
@@ -101,14 +101,14 @@ async function machineTime(): Promise<{ total: number; taken: number }> {
   return { total: total / 100, taken: (total - idle - waiting) / 100 };
 }
 
-/** The median of a figure of one side to that of another, round by round. */
+/** Returns the median over all rounds of a metric's ratio between two scenarios. */
 export function ratioOf({ names, rounds }: Rounds, figure: keyof Figures, of: string, to: string): number {
   const valueIn = (round: Figures[], name: string): number => round[names.indexOf(name)]?.[figure] ?? Number.NaN;
   const ratios = rounds.map((round) => valueIn(round, of) / valueIn(round, to));
   return Number(percentile(ratios, 0.5).toFixed(2));
 }
 
-/** The medians as a table for people. */
+/** Formats the medians as a table. */
 export function describeRounds(all: readonly Rounds[]): string {
   const line = ([name = "", ...cells]: readonly (string | number)[]): string =>
     [String(name).padEnd(18), ...cells.map((cell) => String(cell).padStart(11))].join("");

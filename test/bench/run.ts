@@ -1,11 +1,12 @@
 /**
- * `npm run bench`: what a lone node and a cluster of three do on this machine, the load generator beside them. Prints
- * tables, or one JSON document with --json. `--seconds N` is the length of each measurement (default 5), `--kills N` the
- * number of leaders that are killed (default 20), `--only lone-node|cluster|growth|inference|fault-tolerance|kubernetes|
- * inference-soak` leaves the others out. The stack on Kubernetes needs root; it, and the soak of the gateway (`--minutes
- * N`, default 15), are measured only where they are asked for. `--targets direct,nginx,litellm,quorumkit` are what
- * inference compares. Fault tolerance takes 25 minutes. `--program FILE` is the node of another build, such as an earlier
- * release, for the lone node, the cluster and growth.
+ * `npm run bench`: benchmarks a single node and a three-member cluster, with the load generator on the same host. Prints
+ * tables, or one JSON document with --json.
+ * - `--seconds N`: duration of each measurement (default 5).
+ * - `--kills N`: number of leader kills (default 20).
+ * - `--only lone-node|cluster|growth|inference|fault-tolerance|kubernetes|inference-soak`: runs one benchmark. `kubernetes`
+ *   (needs root) and `inference-soak` (`--minutes N`, default 15) run only if selected. `fault-tolerance` takes 25 minutes.
+ * - `--targets direct,nginx,litellm,quorumkit`: the proxies that `inference` compares.
+ * - `--program FILE`: another build of the node, such as an earlier release, for `lone-node`, `cluster` and `growth`.
  */
 import { mkdtempSync, rmSync } from "node:fs";
 import { availableParallelism, cpus, tmpdir } from "node:os";
@@ -41,7 +42,7 @@ const folder = mkdtempSync(join(tmpdir(), "quorumkit-bench-"));
 process.on("exit", () => {
   rmSync(folder, { recursive: true, force: true });
 });
-// As it is deployed: from source a node takes more memory.
+// Use the bundle, as deployed: a node run from source uses more memory.
 const program = values.program === undefined ? (await bundleRuntime(folder)).entry : resolve(values.program);
 const report: Record<string, unknown> = { machine };
 if (values.only === undefined || values.only === "lone-node") {

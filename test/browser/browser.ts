@@ -1,11 +1,11 @@
-/** A real Chromium, and everything that a page of ours must not do in it. */
+/** Runs a real Chromium and records the errors and requests of a page. */
 import { existsSync } from "node:fs";
 import { chromium, type Browser, type BrowserContextOptions, type Page } from "playwright-core";
 
-/** Where Debian's package chromium puts it. */
+/** The path in Debian's chromium package. */
 const executablePath = "/usr/bin/chromium";
 
-/** Starts the browser. It goes nowhere by itself: what it asks for, the page asked for. */
+/** Starts the browser with background networking off, so every request comes from the page. */
 export async function startBrowser(): Promise<Browser> {
   if (!existsSync(executablePath)) {
     throw new Error(`${executablePath} is missing; install it: apt-get install --no-install-recommends chromium`);
@@ -24,16 +24,16 @@ export async function startBrowser(): Promise<Browser> {
   });
 }
 
-/** A page, and what went wrong in it. */
+/** A page and its recorded problems. */
 export interface WatchedPage {
   page: Page;
-  /** Messages of the console that are errors or warnings, violations of the content policy, and uncaught errors. */
+  /** Console errors and warnings, Content Security Policy violations, and uncaught errors. */
   problems: string[];
-  /** Addresses that were asked for. */
+  /** Requested URLs. */
   requests: string[];
 }
 
-/** Opens an address in a context of its own. */
+/** Opens a URL in a new browser context. */
 export async function openPage(
   browser: Browser,
   url: string,
@@ -49,7 +49,7 @@ export async function openPage(
   });
   page.on("pageerror", (error) => problems.push(`uncaught: ${error.message}`));
   page.on("request", (request) => requests.push(request.url()));
-  // Told to the page even where the console stays silent.
+  // The event fires even if the browser logs nothing to the console.
   await page.addInitScript(
     `document.addEventListener("securitypolicyviolation", (event) => console.error("policy: " + event.violatedDirective));`,
   );

@@ -1,4 +1,4 @@
-/** Answers of a made-up cluster of model servers, of any size. */
+/** API responses for a fake fleet of model servers of any size. */
 import type { Backend, InferenceStats, Model } from "../../node-runtime/status-page/answers.d.ts";
 import type { Answers } from "./stub-node.ts";
 
@@ -15,12 +15,12 @@ const families = [
 const sizes = ["1b", "3b", "8b", "14b", "32b"];
 const gibibyte = 1024 ** 3;
 
-/** The same digest for the same text. */
+/** Deterministic. */
 function digestOf(text: string): string {
   return Buffer.from(text).toString("hex").padEnd(64, "0").slice(0, 64);
 }
 
-/** The names of models: `llama3.2:1b`, `qwen2.5-coder:1b`, … */
+/** Returns model names: `llama3.2:1b`, `qwen2.5-coder:1b`, … */
 function modelNames(count: number): string[] {
   return Array.from({ length: count }, (_, index) => {
     const family = families[index % families.length] ?? "";
@@ -28,7 +28,7 @@ function modelNames(count: number): string[] {
   });
 }
 
-/** Model servers and models: each model on two of them, and some loaded. */
+/** Creates model servers and models. Each model is on two servers, and some copies are loaded. */
 export function fleetOf(nodes: number, models: number): { backends: Backend[]; models: Model[] } {
   const ids = Array.from({ length: nodes }, (_, index) => `ollamamax-dev-${index + 1}/local`);
   const listed = modelNames(models).map((name, index): Model => {
@@ -99,7 +99,7 @@ export const idle: InferenceStats = {
   cut_streams: 0,
 };
 
-/** Everything that the page asks a node of system ollamamax. */
+/** Returns all responses that the page requests from an ollamamax node. */
 export function answersOf(
   { backends, models }: { backends: readonly Backend[]; models: readonly Model[] },
   stats: InferenceStats,

@@ -1,4 +1,4 @@
-/** The status page of a node of system ollamamax in a real browser, with answers of made-up clusters. */
+/** The status page of an ollamamax node in a real browser, with stubbed responses. */
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import type { Browser, Page } from "playwright-core";
@@ -16,7 +16,7 @@ after(async () => {
   await browser.close();
 });
 
-/** The rows of a table as people read them. */
+/** Returns the visible text of a table's rows. */
 async function rowsOf(page: Page, table: string): Promise<string[][]> {
   await page.locator(`${table} tbody`).waitFor();
   const rows = await page.locator(`${table} tbody tr`).all();
@@ -27,10 +27,10 @@ async function rowsOf(page: Page, table: string): Promise<string[][]> {
   );
 }
 
-/** What a page is wider than its window. */
+/** How much wider the page is than its window. */
 const overflow = "document.documentElement.scrollWidth - innerWidth";
 
-test("a small cluster: figures, model servers, and where each model is", async () => {
+test("shows stats, model servers and model locations for a small cluster", async () => {
   const fleet = fleetOf(3, 3);
   const [first, second, third] = fleet.backends;
   assert.ok(first && second && third);
@@ -109,7 +109,7 @@ test("a small cluster: figures, model servers, and where each model is", async (
   await page.context().close();
 });
 
-test("many nodes and models stay within the window, and can be scrolled with the keyboard", async () => {
+test("fits many nodes and models in the window and scrolls with the keyboard", async () => {
   const fleet = fleetOf(15, 40);
   fleet.models[39]?.copies.splice(0);
   await using node = await startStubNode(answersOf(fleet, busy));
@@ -138,7 +138,7 @@ test("many nodes and models stay within the window, and can be scrolled with the
   }
 });
 
-test("what changes is shown with the next answers, and the reader stays where he was", async () => {
+test("shows changes on the next poll and keeps the scroll position", async () => {
   const fleet = fleetOf(7, 40);
   await using node = await startStubNode(answersOf(fleet, idle));
   const { page } = await openPage(browser, node.url);
@@ -155,7 +155,7 @@ test("what changes is shown with the next answers, and the reader stays where he
   await page.context().close();
 });
 
-test("a cluster without model servers says so", async () => {
+test("shows a notice if the cluster has no model servers", async () => {
   await using node = await startStubNode(answersOf(fleetOf(0, 0), idle));
   const { page, problems } = await openPage(browser, node.url);
   await page.getByText("No model server is known. inference.backends of the config names them.").waitFor();
@@ -167,7 +167,7 @@ test("a cluster without model servers says so", async () => {
   await page.context().close();
 });
 
-test("what can't be read is named, and the rest is shown", async () => {
+test("names the data that failed to load and shows the rest", async () => {
   const answers = answersOf(fleetOf(2, 2), busy);
   answers["/api/v1/inference/stats"] = { status: 503, body: { detail: "not now" } };
   await using node = await startStubNode(answers);
@@ -177,7 +177,7 @@ test("what can't be read is named, and the rest is shown", async () => {
   await page.context().close();
 });
 
-test("names of models are text and nothing else", async () => {
+test("renders model names as plain text", async () => {
   const fleet = fleetOf(1, 1);
   const [model] = fleet.models;
   assert.ok(model);
@@ -191,7 +191,7 @@ test("names of models are text and nothing else", async () => {
   await page.context().close();
 });
 
-test("a node of another system, or without the routes, shows no such panel", async () => {
+test("hides the panel for another system or if the routes are missing", async () => {
   const answers = answersOf(fleetOf(1, 1), busy);
   const ready = answers["/api/v1/ready"];
   assert.ok(ready);
@@ -203,7 +203,7 @@ test("a node of another system, or without the routes, shows no such panel", asy
   ] as const) {
     await using node = await startStubNode({ ...given });
     const { page, requests } = await openPage(browser, node.url);
-    // What is shown last.
+    // The config is rendered last.
     await page.locator("#config").waitFor();
     for (const id of ["inference", "trouble"]) assert.equal(await page.locator(`#${id}`).isVisible(), false);
     assert.equal(

@@ -1,4 +1,4 @@
-/** A real node for a page: to be asked, killed, and started again at the same address. */
+/** A real node for browser tests, which can be killed and restarted at the same address. */
 import { makePlace, spawnNode, type NodePlace, type SpawnedNode } from "../support/running-cluster.ts";
 
 export class NodeProcess {
@@ -16,7 +16,7 @@ export class NodeProcess {
     this.#node = await spawnNode(this.#place);
   }
 
-  /** Ends the process, as a crash would. */
+  /** Kills the process, like a crash. */
   async kill(): Promise<void> {
     this.#node?.process.kill("SIGKILL");
     await this.#node?.ended;
@@ -28,7 +28,7 @@ export class NodeProcess {
     await this.#place.remove();
   }
 
-  /** Sends a request. @throws Error with the node's answer unless it is a success */
+  /** Sends a POST request. @throws Error with the response body unless the request succeeds */
   async call(path: string, body: unknown): Promise<Record<string, unknown>> {
     const headers = { "content-type": "application/json" };
     const response = await fetch(`${this.url}${path}`, { method: "POST", headers, body: JSON.stringify(body) });
@@ -38,7 +38,7 @@ export class NodeProcess {
   }
 }
 
-/** Makes a node and starts it. `overrides` are sections of its config. */
+/** Creates and starts a node. `overrides` are config sections. */
 export async function startNode(overrides: Readonly<Record<string, unknown>> = {}): Promise<NodeProcess> {
   const node = new NodeProcess(await makePlace({ ...overrides, monitoring: { enabled: false } }));
   try {

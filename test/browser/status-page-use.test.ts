@@ -1,4 +1,4 @@
-/** The status page as it is used: on a phone, by keyboard, in the background, in the dark. */
+/** Usability of the status page: on a phone, by keyboard, in a background tab and in dark mode. */
 import assert from "node:assert/strict";
 import { mkdirSync } from "node:fs";
 import { dirname, join } from "node:path";
@@ -24,7 +24,7 @@ after(async () => {
   await node[Symbol.asyncDispose]();
 });
 
-test("nothing is wider than a phone", async () => {
+test("fits the width of a phone", async () => {
   const { page, problems } = await openPage(browser, node.url, {
     viewport: { width: 360, height: 780 },
     hasTouch: true,
@@ -37,7 +37,7 @@ test("nothing is wider than a phone", async () => {
   await page.context().close();
 });
 
-test("everything can be reached and read by keyboard", async () => {
+test("is fully accessible by keyboard", async () => {
   const { page, problems } = await openPage(browser, node.url);
   await page.locator("#config-groups details").first().waitFor();
   await page.keyboard.press("Tab");
@@ -59,13 +59,13 @@ test("everything can be reached and read by keyboard", async () => {
   await page.context().close();
 });
 
-test("a page in the background asks nothing, and asks at once when it is looked at", async () => {
+test("stops polling in the background and polls immediately when visible again", async () => {
   const context = await browser.newContext();
   const page = await context.newPage();
   await page.clock.install();
   await page.goto(node.url);
   await page.locator("#task-list table").waitFor();
-  // The first question of each round.
+  // The first request of each poll.
   const rounds: string[] = [];
   page.on("request", (request) => {
     if (request.url().endsWith("/api/v1/ready")) rounds.push(request.url());
@@ -83,13 +83,13 @@ test("a page in the background asks nothing, and asks at once when it is looked 
   await context.close();
 });
 
-/** What a browser does when its tab goes into the background or comes back. */
+/** Simulates the tab being hidden or shown. */
 function setHidden(hidden: boolean): string {
   return `Object.defineProperty(document, "hidden", { value: ${hidden}, configurable: true });
     document.dispatchEvent(new Event("visibilitychange"));`;
 }
 
-test("the colours follow the reader's scheme", async () => {
+test("follows the preferred colour scheme", async () => {
   const backgrounds = await Promise.all(
     (["light", "dark"] as const).map(async (colorScheme) => {
       const { page } = await openPage(browser, node.url, { colorScheme });
@@ -101,9 +101,9 @@ test("the colours follow the reader's scheme", async () => {
   assert.deepEqual(backgrounds, ["rgb(245, 246, 248)", "rgb(15, 18, 22)"]);
 });
 
-// `UPDATE_SCREENSHOTS=1` draws the picture of the documentation anew: a node at work for five minutes.
+// `UPDATE_SCREENSHOTS=1` regenerates the documentation's screenshot from a node that is busy for five minutes.
 if (process.env["UPDATE_SCREENSHOTS"] === "1") {
-  test("the picture of the documentation", async () => {
+  test("takes the screenshot for the documentation", async () => {
     const image = join(import.meta.dirname, "../../docs/images/status-page.png");
     await using working = await startNode({
       node: { id: "coordinator-1", region: "eu-north", zone: "eu-north-1a", labels: { team: "platform" } },

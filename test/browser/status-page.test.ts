@@ -1,4 +1,4 @@
-/** The status page of a real node in a real browser: what a reader sees, word for word. */
+/** Checks the exact text of a real node's status page in a real browser. */
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import type { Browser, Page } from "playwright-core";
@@ -16,7 +16,7 @@ after(async () => {
   await browser.close();
 });
 
-/** Waits until an element has exactly this text; says what it has instead when that doesn't come. */
+/** Waits until an element has exactly this text. On timeout, reports the actual text. */
 async function shows(page: Page, selector: string, text: string): Promise<void> {
   const target = page.locator(selector);
   const exact = new RegExp(`^${text.replace(/[.*+?^${}()|[\]\\]/g, "\\$&")}$`);
@@ -36,7 +36,7 @@ async function fact(page: Page, name: string): Promise<string | null> {
     .textContent();
 }
 
-test("what the node is, how it is, and its load", async () => {
+test("shows the node's identity, health and load", async () => {
   await using node = await startNode({
     node: { id: "coordinator-1", region: "eu-north", labels: { team: "platform" } },
     cluster: { name: "build-farm" },
@@ -55,7 +55,7 @@ test("what the node is, how it is, and its load", async () => {
   const marks = await page.locator(".check .mark").allTextContents();
   assert.ok(marks.length >= 4);
   assert.deepEqual(new Set(marks), new Set(["healthy"]));
-  // The first sample comes within 5 s.
+  // The first sample arrives within 5 s.
   await page
     .locator(".chart .line")
     .first()
@@ -72,7 +72,7 @@ test("what the node is, how it is, and its load", async () => {
   await page.context().close();
 });
 
-test("a task is seen from its submission to its end", async () => {
+test("shows a task from submission to completion", async () => {
   await using node = await startNode();
   const { page, problems } = await openPage(browser, node.url);
   await shows(page, "#task-list", "No tasks yet.");
@@ -100,7 +100,7 @@ test("a task is seen from its submission to its end", async () => {
   await page.context().close();
 });
 
-test("maintenance mode is announced, and its reason is text and nothing else", async () => {
+test("announces maintenance mode and renders its reason as plain text", async () => {
   await using node = await startNode();
   const { page, problems } = await openPage(browser, node.url);
   await shows(page, "#state", "Healthy");
@@ -118,7 +118,7 @@ test("maintenance mode is announced, and its reason is text and nothing else", a
   await page.context().close();
 });
 
-test("a node that wants a credential is asked with one, and no secret comes into the page", async () => {
+test("sends a credential if the node requires one, and shows no secrets", async () => {
   const admin = "admin-token-4f1d0c7be2a95836";
   const key = "reader-key-b8e3715fa0c4d962";
   await using node = await startNode({
@@ -139,9 +139,9 @@ test("a node that wants a credential is asked with one, and no secret comes into
   await input.fill(key);
   await input.press("Enter");
   await shows(page, "#state", "Healthy");
-  // The header may say it before the rest of the page is drawn.
+  // The header may update before the rest of the page is rendered.
   await page.locator("#credential").waitFor({ state: "hidden" });
-  // What opens the node is for its administrators, and its secrets for nobody.
+  // Security options are visible only to administrators, and secrets are never shown.
   await page.getByLabel("Search").fill("security");
   await shows(page, "#config-found", "0 options");
   await page.reload();
@@ -158,7 +158,7 @@ test("a node that wants a credential is asked with one, and no secret comes into
   for (const secret of [admin, key]) assert.equal(everything.includes(secret), false);
   assert.equal(await page.evaluate("localStorage.length + sessionStorage.length + document.cookie.length"), 0);
   assert.equal(await input.inputValue(), "");
-  // The browser itself writes down each refusal.
+  // The browser logs each rejected request.
   assert.deepEqual(
     problems.filter((problem) => !problem.includes("status of 401")),
     [],
@@ -166,7 +166,7 @@ test("a node that wants a credential is asked with one, and no secret comes into
   await page.context().close();
 });
 
-test("a node that is gone is said to be gone, and is found again", async () => {
+test("reports an unreachable node and recovers when it is back", async () => {
   await using node = await startNode();
   const { page, problems } = await openPage(browser, node.url);
   await shows(page, "#state", "Healthy");
@@ -181,7 +181,7 @@ test("a node that is gone is said to be gone, and is found again", async () => {
   await shows(page, "#state", "Healthy");
   assert.equal(await page.locator("#no-answer").isVisible(), false);
   await page.locator("#facts").getByText("member, leader in term 2").waitFor();
-  // The browser itself writes down each question without an answer.
+  // The browser logs each failed request.
   assert.deepEqual(
     problems.filter((problem) => !problem.includes("net::ERR_")),
     [],
@@ -189,7 +189,7 @@ test("a node that is gone is said to be gone, and is found again", async () => {
   await page.context().close();
 });
 
-test("a workload that has no tasks shows none", async () => {
+test("shows no tasks for a workload that has none", async () => {
   await using node = await startNode({ system: "maif" });
   const { page, problems } = await openPage(browser, node.url);
   await shows(page, "#subtitle", `system maif · cluster default · leader · version ${runtimeVersion}`);

@@ -1,11 +1,11 @@
-/** A stand-in for a node: the files of its status page, and answers that a test chooses. */
+/** A stub node that serves the status page's files and API responses chosen by the test. */
 import { once } from "node:events";
 import { readFile } from "node:fs/promises";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { extname, join } from "node:path";
 
-/** As a node sends it (http/app.ts). */
+/** The same policy that a node sends (http/app.ts). */
 const contentSecurityPolicy =
   "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self' data:; connect-src 'self'; base-uri 'none'; form-action 'self'; frame-ancestors 'none'";
 
@@ -17,16 +17,16 @@ const types: Readonly<Record<string, string>> = {
   ".svg": "image/svg+xml",
 };
 
-/** An answer of the API: a body, or a body with its status. */
+/** API responses by path. */
 export type Answers = Record<string, { status: number; body: unknown }>;
 
 export interface StubNode extends AsyncDisposable {
   readonly url: string;
-  /** By path; anything else is a file of the page, or 404. Changes count from the next question on. */
+  /** Other paths serve the page's files, or 404. Changes apply from the next request. */
   answers: Answers;
 }
 
-/** Starts it on a free port. */
+/** Starts the stub on a free port. */
 export async function startStubNode(answers: Answers): Promise<StubNode> {
   const stub = { answers };
   const server = createServer((request, response) => {

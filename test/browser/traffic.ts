@@ -1,4 +1,4 @@
-/** Clients and workers of a build farm, for a picture that shows a node at work. */
+/** Simulates the clients and workers of a build farm, for a screenshot of a busy node. */
 import { setTimeout as delay } from "node:timers/promises";
 
 interface ClaimedTask {
@@ -12,13 +12,13 @@ const secondsOf: Readonly<Record<string, number>> = { build: 1.6, test: 2.4, pac
 
 type Call = (path: string, body: unknown) => Promise<Record<string, unknown>>;
 
-/** Submits and works until the signal aborts. */
+/** Submits and processes tasks until the signal aborts. */
 export async function runTraffic(call: Call, workers: number, signal: AbortSignal): Promise<void> {
   const loops = Array.from({ length: workers }, (_, index) => work(call, `worker-${index + 1}`, signal));
   await Promise.all([submit(call, signal), ...loops]);
 }
 
-/** More and fewer tasks in waves of a minute. */
+/** Submits tasks at a rate that rises and falls once a minute. */
 async function submit(call: Call, signal: AbortSignal): Promise<void> {
   const begin = Date.now();
   for (let index = 0; !signal.aborted; index += 1) {
@@ -54,7 +54,7 @@ async function work(call: Call, worker: string, signal: AbortSignal): Promise<vo
   }
 }
 
-/** Ends early, and without an error, when the signal aborts. */
+/** Resolves early, without an error, if the signal aborts. */
 async function pause(milliseconds: number, signal: AbortSignal): Promise<void> {
   await delay(milliseconds, undefined, { signal }).catch(() => undefined);
 }

@@ -1,13 +1,13 @@
-/** Writes to a node and remembers what it acknowledged, so that it can be asked for after a crash. */
+/** Writes to a node and records what it acknowledged, for verification after a crash. */
 
 import { Agent, request } from "node:http";
 import { until } from "../support/until.ts";
 
-/** What the node has promised to keep. */
+/** The writes that must survive. */
 export class Promises {
   /** Key -> revision of the acknowledged write. Each key is written once. */
   readonly keys = new Map<string, number>();
-  /** Register -> the number that was acknowledged last, and the one that was sent last. */
+  /** Register -> the last acknowledged number and the last sent number. */
   readonly registers = new Map<string, { acknowledged: number; sent: number }>();
   /** Ids of submitted tasks. */
   readonly tasks = new Set<string>();
@@ -15,7 +15,7 @@ export class Promises {
   readonly completed = new Set<string>();
 }
 
-/** One client: writes keys of its own, raises its register, submits tasks and completes them, until the node is gone. */
+/** One client: writes its own keys, increments its register, and submits and completes tasks until the node is killed. */
 export async function writeUntilGone(url: string, name: string, promises: Promises): Promise<void> {
   const register = promises.registers.get(name) ?? { acknowledged: 0, sent: 0 };
   promises.registers.set(name, register);
@@ -45,12 +45,12 @@ async function oneTask(url: string, name: string, promises: Promises): Promise<v
   promises.completed.add(task.id);
 }
 
-/** The node answered, and with an error: that is a failure of the test, not of the connection. */
+/** The node responded with an error. Unlike a broken connection, this fails the test. */
 class Refused extends Error {
   override readonly name = "Refused";
 }
 
-/** Plain node:http keeps more writes in flight than fetch does on the cores that the node has to share. */
+/** On cores shared with the node, node:http keeps more writes in flight than fetch. */
 const agent = new Agent({ keepAlive: true });
 
 function send(url: string, method: string, path: string, body: unknown): Promise<Record<string, unknown>> {
@@ -73,7 +73,7 @@ function send(url: string, method: string, path: string, body: unknown): Promise
   });
 }
 
-/** Everything that the node has broken its word about; an empty list where it kept it. */
+/** Describes each acknowledged write that was lost or changed. */
 export async function findBroken(url: string, promises: Promises): Promise<string[]> {
   const broken: string[] = [];
   const found = new Map<string, { value: unknown; revision: number }>();
@@ -134,7 +134,7 @@ async function* listKeys(url: string, prefix: string): AsyncGenerator<ListedEntr
   }
 }
 
-/** A node of a busy machine may ask to come again. */
+/** Retries, because a node on a busy host may shed load. */
 function readPage<Page>(url: string): Promise<Page> {
   return until(`an answer of ${url}`, 30_000, async () => {
     const response = await fetch(url);

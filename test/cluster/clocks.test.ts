@@ -1,4 +1,4 @@
-/** Clocks of nodes that are set while they run: tasks go on by the time that most nodes have. */
+/** Steps a node's clock while it runs. Tasks must follow the time of the majority. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
@@ -10,13 +10,13 @@ interface Claimed {
 }
 
 for (const seconds of [45, -45]) {
-  test(`a node whose clock is set ${seconds} s off takes no claim away, gives good ones, and says so`, async (t) => {
+  test(`a node whose clock is stepped by ${seconds} s expires no claim, issues valid claims and reports the skew`, async (t) => {
     const nodes = await RunningCluster.start(t, 3);
     const { pid } = nodes.process("node-3");
     assert.ok(pid !== undefined);
     const undo = await stepClock(pid, seconds);
 
-    // Claims are good for 30 s; nodes look for lost ones each second.
+    // Claims are valid for 30 s; nodes check for expired claims every second.
     const work = nodes.others().map(async (id) => {
       const task = await nodes.yes(id, "/api/tasks", { method: "POST", body: { type: id, payload: {} } });
       const body = { worker_id: id, types: [id], wait_seconds: 5 };

@@ -11,7 +11,7 @@ import { makePlace, type MemberPlace, nodeCommand, RunningCluster, spawnNode } f
 const run = promisify(execFile);
 const founders = ["node-1", "node-2", "node-3"];
 
-/** Does something wrong beside a running cluster, which must be the same afterwards. */
+/** Runs an invalid action and checks that the running cluster is unchanged afterwards. */
 async function beside(nodes: RunningCluster, wrong: () => Promise<void>): Promise<void> {
   const before = await nodes.snapshot(founders);
   assert.deepEqual(before.ready, [true, true, true]);
@@ -19,7 +19,7 @@ async function beside(nodes: RunningCluster, wrong: () => Promise<void>): Promis
   assert.deepEqual(await nodes.snapshot(founders), before);
 }
 
-/** A place for one node more, which knows the cluster by one address. */
+/** Prepares an additional node that has one address of the cluster. */
 async function newcomer(nodes: RunningCluster, changes: Readonly<Record<string, Record<string, unknown>>> = {}) {
   const place = await nodes.cluster.addPlace();
   const { cluster = {}, ...more } = changes;
@@ -27,13 +27,13 @@ async function newcomer(nodes: RunningCluster, changes: Readonly<Record<string, 
   return place;
 }
 
-/** Lets a place join by add-node. */
+/** Admits a node with add-node. */
 async function admit(nodes: RunningCluster, { id, ports }: MemberPlace): Promise<void> {
   const body = { node_id: id, address: `127.0.0.1:${ports.peer}` };
   await nodes.yes("node-1", "/api/v1/cluster/add-node", { method: "POST", body });
 }
 
-/** Starts a node that can't join: it stays up, isn't ready, and its readiness has the code and what to do. */
+/** Starts a node that cannot join: it stays up, is not ready, and its readiness has the error code and the remedy. */
 async function waits(nodes: RunningCluster, { id }: MemberPlace, says: RegExp, environment = {}): Promise<void> {
   nodes.launch(id, environment);
   const { status, reasons } = await nodes.readiness(id, (readiness) => says.test(readiness.reasons.join("\n")));
@@ -41,7 +41,7 @@ async function waits(nodes: RunningCluster, { id }: MemberPlace, says: RegExp, e
   await nodes.kill(id);
 }
 
-/** Starts a node that ends at once and says why. */
+/** Starts a node that exits immediately and reports the reason. */
 async function ends(nodes: RunningCluster, { id }: MemberPlace, says: RegExp, environment = {}): Promise<void> {
   nodes.launch(id, environment);
   const { code, errors } = await nodes.ended(id);
@@ -64,7 +64,7 @@ async function occupied(t: TestContext): Promise<number> {
   return address.port;
 }
 
-test("a config with two members is refused by validate-config and by start", async (t) => {
+test("validate-config and start reject a config with two members", async (t) => {
   const nodes = await RunningCluster.make(t, 2);
   const { file } = nodes.place("node-1");
   await assert.rejects(run(nodeCommand, ["validate-config", "--config", file, "--json"]), (error) => {
@@ -84,17 +84,17 @@ test("a config with two members is refused by validate-config and by start", asy
   assert.equal(code, 78);
 });
 
-test("what is wrong with one node has a code, says what to do, and leaves the cluster as it was", async (t) => {
+test("a misconfigured node reports an error code and a remedy, and leaves the cluster unchanged", async (t) => {
   const nodes = await RunningCluster.start(t, 3);
   await nodes.put("node-2", "probe", "as it was");
 
-  await t.test("a join with another join token", () =>
+  await t.test("a join with the wrong join token", () =>
     beside(nodes, async () => {
       const other = await newcomer(nodes, { cluster: { join_token_file: await tokenFile(nodes) } });
       await waits(nodes, other, /can't join through http:\S+: join-token-wrong: .*join_token/);
     }),
   );
-  await t.test("a join of a node that nobody knows", () =>
+  await t.test("a join by an unknown node", () =>
     beside(nodes, async () => {
       await waits(nodes, await newcomer(nodes), /unknown-node: node-\d is no member that node-1 knows of; add it with/);
     }),
@@ -109,7 +109,7 @@ test("what is wrong with one node has a code, says what to do, and leaves the cl
       await waits(nodes, late, says, { NODE_OPTIONS: `--import=${preload}` });
     }),
   );
-  await t.test("data of a cluster with another name", () =>
+  await t.test("data from a cluster with a different name", () =>
     beside(nodes, async () => {
       const { dataDirectory } = nodes.place("node-3");
       const stray = await newcomer(nodes, { cluster: { name: "elsewhere" }, node: { id: "node-3" } });
@@ -117,7 +117,7 @@ test("what is wrong with one node has a code, says what to do, and leaves the cl
       await ends(nodes, stray, /start failed in phase cluster: foreign-data: .*holds the data of.*cluster.*test/);
     }),
   );
-  await t.test("data of the other engine", (t) =>
+  await t.test("data from the other engine", (t) =>
     beside(nodes, async () => {
       const lone = await newcomer(nodes);
       const { id, dataDirectory } = lone;
@@ -129,7 +129,7 @@ test("what is wrong with one node has a code, says what to do, and leaves the cl
       await ends(nodes, lone, /phase cluster: foreign-data: .*embedded store.*Set consensus\.engine to embedded/);
     }),
   );
-  await t.test("an etcd of a wrong version, and none at all", () =>
+  await t.test("a wrong etcd version, and a missing etcd", () =>
     beside(nodes, async () => {
       const place = await newcomer(nodes);
       const old = join(place.directory, "etcd-3.5.9");
@@ -139,7 +139,7 @@ test("what is wrong with one node has a code, says what to do, and leaves the cl
       await ends(nodes, place, /phase cluster: etcd-missing: QUORUMKIT_ETCD: .*nothing/, { QUORUMKIT_ETCD: missing });
     }),
   );
-  await t.test("ports in use: of etcd's clients, etcd's peers, the API", (t) =>
+  await t.test("ports in use: etcd client, etcd peer and API", (t) =>
     beside(nodes, async () => {
       const port = await occupied(t);
       const place = await newcomer(nodes);

@@ -6,10 +6,10 @@ import { RunningCluster } from "../support/running-cluster.ts";
 import { until } from "../support/until.ts";
 import { mountDisk, unmountDisk } from "../support/disk.ts";
 
-/** Room for the two segments of 64 MB that etcd's log begins with, and its database. */
+/** Fits the two initial 64 MB segments of etcd's WAL, plus its database. */
 const diskSize = "200m";
 
-test("a full disk of one member: the others go on, it says so, and comes back when there is space", async (t) => {
+test("a member with a full disk reports it and recovers once there is space, while the others keep serving", async (t) => {
   const nodes = await RunningCluster.make(t, 3);
   const { dataDirectory } = nodes.place("node-3");
   await mkdir(dataDirectory);
@@ -17,14 +17,14 @@ test("a full disk of one member: the others go on, it says so, and comes back wh
   nodes.atEnd(() => unmountDisk(dataDirectory));
   for (const id of nodes.others()) nodes.launch(id);
   await nodes.ready();
-  // A leader that fails takes what is under way with it; here it is the disk of a follower.
+  // A failing leader would lose in-flight requests, so fill a follower's disk.
   if ((await nodes.leader()) === "node-3") await moveLeadership(nodes);
   await nodes.put("node-1", "probe", "as it was");
   const before = await nodes.snapshot(["node-1", "node-2"]);
 
   const { bavail, bsize } = await statfs(dataDirectory);
   const filling = join(dataDirectory, "filling");
-  // What is left is less than the database grows by.
+  // Leave less space than the database will grow by.
   await writeFile(filling, Buffer.alloc(bavail * bsize - 2_000_000));
   const full = nodes.readiness("node-3", ({ reasons }) => /etcd-disk-full/.test(reasons.join("\n")));
   let [noticed, written] = [false, 0];
@@ -56,7 +56,7 @@ test("a full disk of one member: the others go on, it says so, and comes back wh
   assert.deepEqual(await nodes.snapshot(["node-1", "node-2"]), before);
 });
 
-/** To node-1; asked until the members are counted as some that can lead. */
+/** Transfers leadership to node-1, retrying until it is eligible. */
 async function moveLeadership(nodes: RunningCluster): Promise<void> {
   const request = { method: "POST", body: { target_node: "node-1" } };
   await until("node-1 leads", 30_000, async () => {

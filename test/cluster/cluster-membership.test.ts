@@ -5,7 +5,7 @@ import { until } from "../support/until.ts";
 
 const founders = ["node-1", "node-2", "node-3"];
 
-/** Adds a node that knows one address only, and starts it. */
+/** Adds and starts a node that has only one address of the cluster. */
 async function join(nodes: RunningCluster, through: string, more: Readonly<Record<string, unknown>> = {}) {
   const place = await nodes.cluster.addPlace();
   const address = `127.0.0.1:${place.ports.peer}`;
@@ -42,7 +42,7 @@ test("a fourth and a fifth node join with one address, vote and serve, with and 
   }
 
   for (const id of [fifth, fourth]) {
-    // Etcd takes no change of members until all have been in touch for a while.
+    // etcd rejects membership changes until all members have been connected for a while.
     await until(`${id} leaves`, 30_000, async () => {
       const { status, body } = await nodes.ask(id, "/api/v1/cluster/leave", { method: "POST" });
       if (status !== 200) throw new Error(JSON.stringify(body));

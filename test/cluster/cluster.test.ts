@@ -3,10 +3,10 @@ import { test } from "node:test";
 import { RunningCluster } from "../support/running-cluster.ts";
 import { until } from "../support/until.ts";
 
-/** consensus.request_timeout of these clusters, in ms: the default. */
+/** The default consensus.request_timeout, in ms. */
 const requestTimeout = 5_000;
 
-test("members wait for the one that is missing, say so, and found the cluster when it is there", async (t) => {
+test("members report a missing member and bootstrap the cluster once it starts", async (t) => {
   const nodes = await RunningCluster.make(t, 3);
   nodes.launch("node-1");
   nodes.launch("node-2");
@@ -23,7 +23,7 @@ test("members wait for the one that is missing, say so, and found the cluster wh
   await nodes.voters("node-2", ["node-1", "node-2", "node-3"]);
 });
 
-test("leadership: handed over by a leader that stops, with no acknowledged write lost, and to whom it is asked for", async (t) => {
+test("transfers leadership on shutdown without losing acknowledged writes, and to a requested member", async (t) => {
   const nodes = await RunningCluster.start(t, 3);
   const first = await nodes.leader();
   const [through = "", third = ""] = nodes.others(first);
@@ -41,8 +41,8 @@ test("leadership: handed over by a leader that stops, with no acknowledged write
   handedOver.abort();
   const answers = await writes;
   t.diagnostic(`${answers.length} writes while the leader stopped`);
-  // etcd drops what a follower forwards in the instant of the hand-over, without a word: that one write is "unknown".
-  // On a busy machine the new leader may be heard of late: what comes until then is refused, and was not done.
+  // etcd silently drops a write that a follower forwards during the transfer, so that write is "unknown". On a busy host the
+  // follower may learn of the new leader late; writes until then are rejected and not applied.
   const failed = JSON.stringify(answers.filter(({ status }) => status !== 200));
   const outcomes = answers.map(({ status, outcome }) => (status === 200 ? "done" : `${status} ${String(outcome)}`));
   assert.ok(
@@ -60,7 +60,7 @@ test("leadership: handed over by a leader that stops, with no acknowledged write
   await nodes.ready();
   const body = { target_node: first };
   const path = "/api/v1/cluster/transfer-leadership";
-  // Asked until the returning member is counted as one that can lead.
+  // Retry until the restarted member is eligible to lead.
   const moved = await until("the leadership moves", 30_000, async () => {
     const answer = await nodes.ask(through, path, { method: "POST", body });
     if (answer.status === 200) return answer.body as Record<string, unknown>;
@@ -75,7 +75,7 @@ test("leadership: handed over by a leader that stops, with no acknowledged write
   assert.match(unknown.detail, /node-9.*node-1/);
 });
 
-/** The latest election that a node won, as the history has it. */
+/** Returns the latest election that a node won, from the event history. */
 function electionOf(nodes: RunningCluster, through: string, leader: string) {
   return until(`the election of ${leader} is written down`, 10_000, async () => {
     const { elections } = await nodes.yes(through, "/admin/cluster/election-history");
@@ -84,7 +84,7 @@ function electionOf(nodes: RunningCluster, through: string, leader: string) {
   });
 }
 
-test("one of three: refuses at once what needs a majority, serves stale reads, and comes back by itself", async (t) => {
+test("without a quorum, a member rejects requests that need one immediately, serves stale reads and recovers automatically", async (t) => {
   const nodes = await RunningCluster.start(t, 3);
   await nodes.put("node-1", "kept", "before");
   assert.equal((await nodes.yes("node-3", "/api/v1/kv/kept"))["value"], "before");

@@ -1,4 +1,4 @@
-/** etcd has found the data of one member to differ: it refuses all writes, and only that member is unwell. */
+/** etcd has detected corruption on one member: it rejects all writes, and only that member is unhealthy. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { raiseAlarm } from "../../node-runtime/cluster/testing/raise-alarm.ts";
@@ -11,7 +11,7 @@ interface Member {
   healthy: boolean;
 }
 
-test("an alarm for one member counts against it alone, and ends when it is removed", async (t) => {
+test("an alarm affects only its member's health, and clears when the member is removed", async (t) => {
   const nodes = await RunningCluster.start(t, 3);
   await nodes.put("node-1", "probe", 1);
   const { members } = (await nodes.yes("node-1", "/api/v1/cluster/members")) as { members: Member[] };
@@ -43,7 +43,7 @@ test("an alarm for one member counts against it alone, and ends when it is remov
   assert.equal(repair["state"], "needed");
   assert.match(JSON.stringify(repair["procedure"]), /recover corrupted --config node\.yaml --node node-3/);
 
-  // A node that is restarted now comes back, and the leadership can be moved to it.
+  // A node that is restarted now recovers, and leadership can be transferred to it.
   await nodes.stop("node-2");
   nodes.launch("node-2");
   await nodes.ready(["node-2"]);

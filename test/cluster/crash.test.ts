@@ -6,7 +6,6 @@ import { launch, makePlace, spawnNode, type NodePlace } from "../support/running
 import { testSeed, Random } from "../support/random.ts";
 import { until } from "../support/until.ts";
 
-/** How often the node is killed. */
 const kills = 50;
 const clients = 16;
 
@@ -22,7 +21,7 @@ async function killDuringStart(place: NodePlace, afterMilliseconds: number): Pro
 
 test(`kill -9 loses no acknowledged write, ${kills} times under load`, { timeout: 900_000 }, async (t) => {
   const random = new Random(testSeed);
-  // History and finished tasks are kept, so that everything can be asked for.
+  // Keep history and finished tasks, so that everything can be verified.
   const place = await makePlace({ tasks: { max_queued: 1_000_000 } });
   t.after(place.remove);
   const total = { keys: 0, tasks: 0, completed: 0 };
@@ -30,7 +29,7 @@ test(`kill -9 loses no acknowledged write, ${kills} times under load`, { timeout
   for (let round = 1; round <= kills; round += 1) {
     if (random.number() < startKills) await killDuringStart(place, random.number() * 400);
     const node = await spawnNode(place);
-    // The node was killed once before: what it had promised then has to be here.
+    // Everything acknowledged before the previous kill must still be there.
     assert.deepEqual(await findBroken(place.url, promises), [], `round ${round}, TEST_SEED=${testSeed}`);
     promises = new Promises();
     const writers = Array.from({ length: clients }, (_, client) =>
@@ -39,7 +38,7 @@ test(`kill -9 loses no acknowledged write, ${kills} times under load`, { timeout
     const { completed } = promises;
     const isLate = random.number() < 0.5;
     const kill = async () => {
-      // On a busy machine the pause alone may be over before any task is done.
+      // On a busy host, the pause alone may end before any task is completed.
       if (isLate)
         await until("a completion is acknowledged", 60_000, () => Promise.resolve(completed.size || undefined));
       await delay(20 + random.number() * 180);

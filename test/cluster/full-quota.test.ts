@@ -1,4 +1,4 @@
-/** What a cluster does when the quota of its state is used up, and how it gets out of that. */
+/** How a cluster behaves when its storage quota is exhausted, and how it recovers. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { run } from "../support/command.ts";
@@ -7,7 +7,7 @@ import { until } from "../support/until.ts";
 
 const large = "x".repeat(200_000);
 const quota = { consensus: { quota: "64Mi" } };
-/** What heals by itself would hide what a person has to do. */
+/** Self-healing would hide the manual steps. */
 const unhealed = { fault_tolerance: { self_healing: { enabled: false } } };
 
 interface Written {
@@ -16,7 +16,7 @@ interface Written {
   outcome: string | undefined;
 }
 
-/** Creates keys through all nodes, so many at once, until one is refused. @returns the last ones */
+/** Creates keys concurrently through all nodes until a write is rejected. @returns the last writes */
 async function fill(nodes: RunningCluster, prefix: string, together: number): Promise<Written[]> {
   const headers = { "if-none-match": "*" };
   for (let round = 0; round < 500; round += 1) {
@@ -33,14 +33,14 @@ async function fill(nodes: RunningCluster, prefix: string, together: number): Pr
   throw new Error("the quota was never used up");
 }
 
-test("keys that are rewritten without end never use up the quota", async (t) => {
+test("rewriting the same keys never exhausts the quota", async (t) => {
   const nodes = await RunningCluster.start(t, 3, { ...quota, ...unhealed });
   // Four times the quota.
   for (let count = 0; count < 1_300; count += 1) await nodes.put(`node-${(count % 3) + 1}`, `one-${count % 3}`, large);
   assert.equal((await nodes.readiness("node-1")).reasons.length, 0);
 });
 
-test("a full quota: nodes serve reads, refuse writes, start again, and take writes after free-space", async (t) => {
+test("with a full quota, nodes serve reads, reject writes, restart, and accept writes after free-space", async (t) => {
   const nodes = await RunningCluster.start(t, 3, { ...quota, ...unhealed });
   await nodes.put("node-1", "probe", 1);
   const last = await fill(nodes, "full", 24);
@@ -53,7 +53,7 @@ test("a full quota: nodes serve reads, refuse writes, start again, and take writ
   const full = await nodes.readiness("node-1", ({ reasons }) => /quota is used up/.test(reasons.join()));
   assert.equal(full.status, 200);
 
-  // One alone, and several that come together.
+  // A single write, then several concurrent ones.
   for (const together of [1, 6]) {
     const refused = await fill(nodes, `later-${together}`, together);
     assert.deepEqual(

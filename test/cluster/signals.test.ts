@@ -38,7 +38,7 @@ async function ready(url: string): Promise<Ready> {
   return (await (await fetch(`${url}/api/v1/ready`)).json()) as Ready;
 }
 
-test("SIGTERM: readiness says no, what is in flight is finished, and the exit code is 0", async (t) => {
+test("SIGTERM: turns unready, finishes in-flight requests and exits with code 0", async (t) => {
   const where = await place(t);
   const node = await start(t, where);
   const slow = request(`${where.url}/api/v1/kv/slow`, {
@@ -63,7 +63,7 @@ test("SIGTERM: readiness says no, what is in flight is finished, and the exit co
   assert.equal(await again.ended, 0);
 });
 
-test("SIGTERM ends watches and says so", async (t) => {
+test("SIGTERM ends watches and reports the reason", async (t) => {
   const where = await place(t);
   const node = await start(t, where);
   const watch = await fetch(`${where.url}/api/v1/kv-watch`);
@@ -72,7 +72,7 @@ test("SIGTERM ends watches and says so", async (t) => {
   assert.equal(await node.ended, 0);
 });
 
-test("SIGHUP: hot options apply, cold and bad ones are refused, and the node goes on", async (t) => {
+test("SIGHUP: applies hot options, rejects cold and invalid ones, and keeps running", async (t) => {
   const where = await place(t);
   const node = await start(t, where);
   const before = await ready(where.url);
@@ -122,7 +122,7 @@ test("reload-config and reset-config work on the running node", async (t) => {
   assert.equal(await node.ended, 0);
 });
 
-test("a bad config is told whole on standard error, with code 78, and nothing is started", async (t) => {
+test("an invalid config prints all errors to stderr, exits with code 78 and starts nothing", async (t) => {
   const where = await place(t, { api: { port: "http", prot: 1 }, monitoring: { log_level: "loud" } });
   const node = launch(where, { NODE_ID: "Bad_Name" });
   assert.equal(await node.ended, 78);
@@ -133,7 +133,7 @@ test("a bad config is told whole on standard error, with code 78, and nothing is
   assert.deepEqual(node.records, []);
 });
 
-test("a start that fails says which phase and why, with code 1", async (t) => {
+test("a failed start reports the phase and the reason, and exits with code 1", async (t) => {
   const where = await place(t);
   await start(t, where);
   const second = launch(where);
@@ -144,7 +144,7 @@ test("a start that fails says which phase and why, with code 1", async (t) => {
   );
 });
 
-test("environment variables win over the file", async (t) => {
+test("environment variables override the file", async (t) => {
   const where = await place(t);
   await start(t, where, { NODE_ID: "from-environment", LOG_LEVEL: "debug" });
   const status = (await (await fetch(`${where.url}/api/status`)).json()) as { node_id: string };

@@ -32,7 +32,7 @@ async function loneNode(t: TestContext) {
   return { place, restart };
 }
 
-/** Three times the limit, as fast as it goes. */
+/** Writes three times the limit, as fast as possible. */
 async function rewrite(url: string): Promise<void> {
   const writers = Array.from({ length: 8 }, async () => {
     for (let count = 0; count < 150; count += 1) {
@@ -46,16 +46,16 @@ async function rewrite(url: string): Promise<void> {
   assert.ok(Number(body["size_bytes"]) + Number(body["wal_bytes"]) < 100_000_000, JSON.stringify(body));
 }
 
-test("one key rewritten without end: a lone node", async (t) => {
+test("stays within the limit while one key is rewritten: single node", async (t) => {
   await rewrite((await loneNode(t)).place.url);
 });
 
-test("one key rewritten without end: etcd", async (t) => {
+test("stays within the limit while one key is rewritten: etcd", async (t) => {
   const nodes = await RunningCluster.start(t, 1, { ...limit, fault_tolerance: { self_healing: { enabled: false } } });
   await rewrite(nodes.place("node-1").url);
 });
 
-test("a full lone node starts, has its tasks worked off, and takes more when there is room", async (t) => {
+test("a full single node starts, lets workers finish its tasks, and accepts more once there is space", async (t) => {
   const { place, restart } = await loneNode(t);
   const { url } = place;
   const submit = () => ask(`${url}/api/tasks`, "POST", { type: "work", payload: {} });
@@ -68,7 +68,7 @@ test("a full lone node starts, has its tasks worked off, and takes more when the
   assert.match(String((await node.logged("the store takes no writes"))["reason"]), /storage\.max_size/);
   assert.match(String((await ask(`${url}/api/v1/ready`)).body["reasons"]), /storage\.max_size/);
   assert.match(await (await fetch(`${place.metricsUrl}/metrics`)).text(), /^coordinator_store_used_ratio\S* 1/m);
-  // Side by side, so that they share transactions.
+  // Concurrently, so that they share transactions.
   const workers = Array.from({ length: 10 }, async (_, index) => {
     const [refused, claimed] = await Promise.all([
       submit(),

@@ -1,4 +1,4 @@
-/** Dashboards and alerts mean the same: names of alerts, their pages, and which requests count for the objectives. */
+/** Dashboards and alerts must agree on alert names, runbooks, and which requests count towards the SLOs. */
 import assert from "node:assert/strict";
 import { existsSync } from "node:fs";
 import { join } from "node:path";
@@ -17,7 +17,7 @@ for (const system of systemNames) {
   assert.ok(spec !== undefined);
 
   describe(`dashboards and alerts of ${system}`, () => {
-    it("link only to alerts that there are, and to their pages", () => {
+    it("link only to existing alerts and runbooks", () => {
       const alerts = alertsOf(spec);
       for (const name of linkedBy(spec)) {
         assert.ok(alerts.has(name), `there is no alert ${name}`);
@@ -37,13 +37,13 @@ for (const system of systemNames) {
   });
 }
 
-/** Names of the alerts that a cluster with standbys has. */
+/** Returns the alert names of a cluster with standbys. */
 function alertsOf(spec: ClusterSpec): Set<string> {
   const rules = alertRules({ ...alertInputOf(spec), regions: { mode: "standby" } }).flatMap((group) => group.rules);
   return new Set(rules.flatMap((rule) => ("alert" in rule ? [rule.alert] : [])));
 }
 
-/** Names of the alerts to whose pages a cluster's dashboards link. */
+/** Returns the alerts whose runbooks a cluster's dashboards link to. */
 function linkedBy({ system, observability }: ClusterSpec): Set<string> {
   const text = JSON.stringify(
     dashboardsFor({ system, alerts: observability.alerts, runbooks: runbookBase, standbys: true }),
@@ -51,7 +51,7 @@ function linkedBy({ system, observability }: ClusterSpec): Set<string> {
   return new Set([...text.matchAll(/\/docs\/runbooks\/(\w+)\.md"/g)].map(([, name]) => name ?? ""));
 }
 
-/** A selector of a dashboard as the alerts write theirs. */
+/** Formats a dashboard selector the way the alerts do. */
 function written(matchers: Matchers): string {
   return ownSelect("requests", matchers).replaceAll(", ", ",");
 }

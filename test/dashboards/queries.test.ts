@@ -1,7 +1,6 @@
 /**
- * Every query of every dashboard is put to the Prometheus of a live cluster under load, and has to give data.
- *
- * Measured (2 cores with much other work): 58 s, of which the cluster needed 23 s.
+ * Runs every query of every dashboard against the Prometheus of a live cluster under load, and expects data. Measured on 2
+ * busy cores: 58 s, of which the cluster took 23 s.
  */
 import assert from "node:assert/strict";
 import { after, before, describe, it } from "node:test";
@@ -11,10 +10,10 @@ import { readClusterSpec } from "@quorumkit/schema";
 import { startObservedCluster, type ObservedCluster } from "../support/observed-cluster.ts";
 import { until } from "../support/until.ts";
 
-/** How long data may take to be there, in ms: a rate needs two scrapes, the machine has other work. */
+/** Timeout for data to appear, in ms. A rate needs two scrapes, and the host may be busy. */
 const dataLimit = 120_000;
 
-/** Seconds that a query over time looks back, and between two of its points. */
+/** Range and step of range queries, in seconds. */
 const [back, step] = [60, 5];
 
 const spec = readClusterSpec({ name: "observed", system: "coordinator", members: 3 }).value;
@@ -22,7 +21,7 @@ assert.ok(spec !== undefined);
 const { system, observability } = spec;
 const dashboards = dashboardsFor({ system, alerts: observability.alerts, runbooks: runbookBase });
 
-describe("the queries of the dashboards", () => {
+describe("dashboard queries", () => {
   let observed: ObservedCluster;
   const ends: (() => unknown)[] = [];
 
@@ -42,7 +41,7 @@ describe("the queries of the dashboards", () => {
     const { uid = "" } = dashboard;
     const queries = listQueries(dashboard, { cluster: "observed", rateInterval: "20s" });
 
-    it(`${uid}: each of ${queries.length} gives data`, async () => {
+    it(`${uid}: each of ${queries.length} returns data`, async () => {
       await Promise.all(
         queries
           .filter(({ mayBeEmpty }) => mayBeEmpty === undefined)
@@ -50,14 +49,14 @@ describe("the queries of the dashboards", () => {
       );
     });
 
-    it(`${uid}: those that may be empty are asked without an error`, async (t) => {
+    it(`${uid}: those that may be empty run without an error`, async (t) => {
       for (const query of queries.filter(({ mayBeEmpty }) => mayBeEmpty !== undefined)) {
         t.diagnostic(`${nameOf(query)}: ${(await hasData(query)) ? "has data" : "is empty"}`);
       }
     });
   }
 
-  it("give the names of clusters and nodes to choose from", async () => {
+  it("return the cluster and node names for the variables", async () => {
     const [dashboard] = dashboards;
     assert.ok(dashboard !== undefined);
     const choices = new Map<string, string[]>();
@@ -70,7 +69,7 @@ describe("the queries of the dashboards", () => {
     assert.deepEqual(choices.get("node"), observed.cluster.others());
   });
 
-  /** Whether a query gives a number, asked as Grafana asks it. */
+  /** Runs a query as Grafana does, and checks that it returns a number. */
   async function hasData({ expression, instant }: ListedQuery): Promise<boolean> {
     const end = new Date();
     if (instant) return (await observed.prometheus.query(expression, end)).some(({ value }) => !Number.isNaN(value));
@@ -81,7 +80,7 @@ describe("the queries of the dashboards", () => {
 });
 
 describe("panels that may be empty", () => {
-  it("are few, and say why", () => {
+  it("are few, and each has a reason", () => {
     const empty = dashboards.flatMap((dashboard) =>
       listQueries(dashboard, { cluster: "observed" }).flatMap(({ from, title, mayBeEmpty }) =>
         from === "panel" && mayBeEmpty !== undefined ? [`${title}: ${mayBeEmpty}`] : [],

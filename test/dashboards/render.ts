@@ -1,4 +1,4 @@
-/** Draws every dashboard from the data of a live cluster under load: `node test/dashboards/render.ts [folder]`. */
+/** Renders every dashboard with data from a live cluster under load: `node test/dashboards/render.ts [folder]`. */
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { dashboardsFor } from "@quorumkit/dashboards";
@@ -6,7 +6,7 @@ import { runbookBase } from "@quorumkit/alerts";
 import { startObservedCluster } from "../support/observed-cluster.ts";
 import { draw } from "./render/draw.ts";
 
-/** How long the cluster is watched, in seconds: before its leader is stopped, while it is gone, and after. */
+/** Observation times in seconds: before the leader is stopped, while it is down, and afterwards. */
 const [before, gone, after] = [80, 12, 80];
 
 const folder = process.argv[2] ?? join(import.meta.dirname, "../../docs/images/dashboards");
@@ -17,7 +17,7 @@ try {
       ends.push(work as () => unknown);
     },
   };
-  // As in a cluster of one's own; scrapes every second would be late on a machine with other work.
+  // As in a real cluster. Scrapes every second would be late on a busy host.
   const observed = await startObservedCluster(test, { spec: { monitoring: { scrape_interval: "5s" } } });
   const { cluster, prometheus, clusterName, system, spec } = observed;
   const start = new Date();

@@ -1,6 +1,6 @@
 /**
- * Every query of the dashboards of each system through the real promtool, over the series of a healthy made-up cluster: none
- * is refused, and each gives data. What a live cluster gives is in queries.test.ts, for one system.
+ * Runs every dashboard query of each system through the real promtool, over synthetic series of a healthy cluster. Each must
+ * be valid and return data. queries.test.ts covers a live cluster, for one system.
  */
 import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
@@ -18,10 +18,10 @@ import { ensureDebianPackages } from "../support/toolchain.ts";
 
 before(() => ensureDebianPackages(["prometheus"]));
 
-/** Minutes that the cluster is watched. */
+/** Length of the series in minutes. */
 const minutes = 20;
 
-describe("promtool evaluates every query of the dashboard about the workload", () => {
+describe("promtool evaluates every query of the workload dashboard", () => {
   for (const system of systemNames) {
     const { value: spec } = readClusterSpec({ name: "orders", system, members: 3 });
     assert.ok(spec !== undefined);
@@ -33,7 +33,7 @@ describe("promtool evaluates every query of the dashboard about the workload", (
       ({ from, mayBeEmpty }) => from === "panel" && mayBeEmpty === undefined,
     );
 
-    it(`${workload}: each of ${queries.length} gives data`, async () => {
+    it(`${workload}: each of ${queries.length} returns data`, async () => {
       using folder = temporaryFolder();
       const rules = join(folder.path, "rules.yaml");
       const tests = join(folder.path, "tests.yaml");

@@ -1,4 +1,4 @@
-/** Compose files and stacks as Docker's own programs read them. */
+/** Compose files and Swarm stacks, as Docker's own tools parse them. */
 import assert from "node:assert/strict";
 import { mkdirSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
@@ -21,7 +21,7 @@ after(() => {
   temporary[Symbol.dispose]();
 });
 
-/** What is looked at in a file that Docker's programs have read. */
+/** The checked parts of a file that Docker's tools have parsed. */
 interface Shown {
   services: Record<
     string,
@@ -36,7 +36,7 @@ interface Shown {
   >;
 }
 
-/** Writes the files of a plan into a directory of their own, and gives the path of the one that Docker is given. */
+/** Writes a plan's files to a separate directory, and returns the path of the main file. */
 function place(name: string, { main, files }: WrittenFiles): string {
   for (const { path, text } of files) {
     const file = join(folder, name, path);
@@ -46,7 +46,7 @@ function place(name: string, { main, files }: WrittenFiles): string {
   return join(folder, name, main);
 }
 
-/** What Compose makes of a file. It prints a file again, where `$` is doubled. */
+/** Parses a file with Compose. Its output is again a Compose file, so `$` is doubled. */
 async function readByCompose(file: string): Promise<Shown> {
   const text = await run(compose, ["--file", file, "config", "--format", "json"]);
   return JSON.parse(text, (_key, value: unknown) =>
@@ -54,7 +54,7 @@ async function readByCompose(file: string): Promise<Shown> {
   ) as Shown;
 }
 
-/** What `docker stack` makes of a file. Its YAML has texts without quotes that others take for numbers. */
+/** Parses a file with `docker stack`. Its YAML has unquoted strings that other parsers read as numbers. */
 async function readByStack(file: string): Promise<Shown> {
   const shown = parse(await run(cli, ["stack", "config", "--compose-file", file]), { schema: "failsafe" }) as Shown;
   for (const { environment = {} } of Object.values(shown.services)) {
@@ -63,14 +63,14 @@ async function readByStack(file: string): Promise<Shown> {
   return shown;
 }
 
-/** The swarm itself then runs each variable as a template, which must have no action but the one that writes two braces. */
+/** Swarm then evaluates each variable as a template, whose only permitted action is the escape for two braces. */
 function expanded(template: string): string {
   const texts = template.split('{{"{{"}}');
   assert.ok(!texts.some((text) => text.includes("{{")), template);
   return texts.join("{{");
 }
 
-/** Programs refuse some values that a plan can't have: names of images, sizes that no machine has. */
+/** The tools reject some values that a real plan cannot have: invalid image names and unrealistic sizes. */
 function presentable(plan: ServicePlan): ServicePlan {
   const services = plan.services.map((service): PlannedService => {
     const texts = (list: readonly string[]) => list.map((text) => text.toWellFormed());
@@ -110,13 +110,13 @@ function compare(shown: Shown, plan: ServicePlan): void {
   }
 }
 
-describe("Docker's programs read what was meant", () => {
-  test("a plan with everything", async () => {
+describe("Docker's tools parse the files as intended", () => {
+  test("a plan that uses every feature", async () => {
     compare(await readByCompose(place("full", composeFile(fullPlan, materials))), fullPlan);
     compare(await readByStack(place("full", swarmStack(fullPlan, materials, requests))), fullPlan);
   });
 
-  test("model servers with GPUs, which a swarm has another word for", async () => {
+  test("model servers with GPUs, which Swarm declares differently", async () => {
     const gpus = { count: 2 };
     const args = {
       name: "models",

@@ -1,4 +1,4 @@
-/** A cluster started from its compose file alone, and one from its swarm stack. */
+/** Starts one cluster from its Compose file alone, and one from its Swarm stack. */
 import assert from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";
 import { request } from "node:http";
@@ -18,7 +18,7 @@ import { certificateOf, shownAt } from "./shown-certificate.ts";
 
 const compose = process.env["QUORUMKIT_DOCKER_COMPOSE"] ?? "docker-compose";
 const token = "an-admin-token-that-is-long-enough-for-it";
-/** The machine of a test may allow no more than this. */
+/** The test host may not allow more than this. */
 const openFiles = 4096;
 const resources = new AsyncDisposableStack();
 const folder = resources.use(temporaryFolder()).path;
@@ -42,7 +42,7 @@ function writeStack(stack: string, sections: Readonly<Record<string, unknown>>):
   writeFileSync(join(folder, `Pulumi.${stack}.yaml`), stringify({ config: { "quorumkit:cluster": spec } }));
 }
 
-/** Runs the command of the user; gives what it printed, warnings apart. */
+/** Runs the CLI command and returns its output, without warnings. */
 async function writeFiles(stack: string, ...more: string[]): Promise<string> {
   const printed = { out: "", error: "" };
   const to = (where: keyof typeof printed) => (text: string) => {
@@ -60,7 +60,7 @@ const limited = (memory: string, cpu = "1") => ({
   limits: { cpu, memory },
 });
 
-/** More than any machine that runs this test has. */
+/** More than any host that runs this test has. */
 const manyCores = "1024";
 
 describe("a cluster from its compose file", () => {
@@ -70,7 +70,7 @@ describe("a cluster from its compose file", () => {
   let https: number;
   let urls: { node: string; balancer: string; prometheus: string; grafana: string };
 
-  /** Writes over the files that the load balancer was given, for the account in its container. */
+  /** Overwrites the load balancer's certificate files, keeping them readable for its container's user. */
   async function writeCertificate(name: string): Promise<void> {
     const { certificate, key } = await certificateOf(name);
     writeFileSync(join(folder, "fullchain.pem"), certificate);
@@ -83,7 +83,7 @@ describe("a cluster from its compose file", () => {
       env: { ...process.env, DOCKER_HOST: docker.host },
     });
 
-  /** Starts what isn't running, until all nodes are ready; Compose only waits until they are alive. */
+  /** Starts stopped services and waits until all nodes are ready. Compose waits only for liveness. */
   async function up(): Promise<void> {
     try {
       await onDaemon("up", "--detach", "--wait", "--wait-timeout", "180");
@@ -156,7 +156,7 @@ describe("a cluster from its compose file", () => {
     }
   });
 
-  test("a write through one node is read at another, and through the load balancer", async () => {
+  test("a write through one node is readable on another, and through the load balancer", async () => {
     const [first, second, third] = nodes;
     assert.ok(first && second && third);
     await first.put("kept", "from the first");
@@ -165,7 +165,7 @@ describe("a cluster from its compose file", () => {
     assert.equal(await nodeClient(urls.balancer, token).get("other"), 3);
   });
 
-  test("a web site whose name leads to this machine gets nothing", async () => {
+  test("rejects a website whose name resolves to this host", async () => {
     const status = (url: string, host: string) =>
       new Promise((resolve, reject) => {
         const sent = request(`${url}/api/v1/kv`, { headers: { host }, agent: false }, (answer) => {
@@ -180,7 +180,7 @@ describe("a cluster from its compose file", () => {
     }
   });
 
-  test("what watches the cluster sees all of it", async () => {
+  test("monitoring covers the entire cluster", async () => {
     await until("every target of Prometheus is up", 90_000, async () => {
       const answer = await fetch(`${urls.prometheus}/api/v1/targets?state=active`);
       const { data } = (await answer.json()) as { data: { activeTargets: { health: string }[] } };
@@ -190,7 +190,7 @@ describe("a cluster from its compose file", () => {
     assert.equal((await fetch(`${urls.grafana}/api/health`)).status, 200);
   });
 
-  test("its containers are as hardened as the file says", async () => {
+  test("its containers are hardened as the file specifies", async () => {
     const id = (await onDaemon("ps", "--quiet", "orders-1")).trim();
     const [found] = JSON.parse(await docker.docker("inspect", id)) as {
       Config: { User: string };
@@ -227,7 +227,7 @@ describe("a cluster from its compose file", () => {
     assert.deepEqual(Object.keys(host.Tmpfs), ["/tmp"]);
   });
 
-  test("a certificate that is written over the old one is shown as soon as the load balancer is told from inside", async () => {
+  test("the load balancer serves an overwritten certificate after a SIGHUP inside its container", async () => {
     assert.equal(await shownAt(https), "first");
     const before = await onDaemon("ps", "--quiet", "load-balancer");
     await writeCertificate("second");
@@ -243,7 +243,7 @@ describe("a cluster from its compose file", () => {
     assert.equal(await onDaemon("ps", "--quiet"), before);
   });
 
-  test("a change is taken over by one node after the other, as the commands say, while the cluster is written to", async () => {
+  test("the printed commands roll out a change one node at a time, while clients keep writing", async () => {
     writeStack("orders", { ...sections, resources: limited("640Mi", manyCores) });
     const { commands } = JSON.parse(await writeFiles("orders", "--json")) as { commands: { update: string[] } };
     assert.equal(commands.update.length, 4);
@@ -274,7 +274,7 @@ describe("a swarm from its stack file", () => {
   let sections: Record<string, unknown>;
   let balancer: NodeClient;
 
-  /** The images are on this machine only. */
+  /** The images exist only on this host. */
   const deploy = () => docker.docker("stack", "deploy", "--resolve-image", "never", "--compose-file", file, "bills");
 
   before(async () => {
@@ -282,10 +282,10 @@ describe("a swarm from its stack file", () => {
     balancer = nodeClient(`http://127.0.0.1:${http}`, token);
     sections = {
       name: "bills",
-      // A swarm has no volume that several nodes share.
+      // Swarm has no volume that several nodes can share.
       backup: { enabled: false },
       resources: limited("512Mi"),
-      // Others need a credential, which the client of the test has; its certificate is published.test.ts's affair.
+      // Remote clients need a credential, which the test client has. published.test.ts covers the certificate.
       load_balancer: { http_port: http, tls: { enabled: false } },
       observability: { prometheus: { enabled: false }, node_exporter: { enabled: false } },
       target: { kind: "compose", compose: { publish_address: "0.0.0.0", open_files: openFiles } },
@@ -303,7 +303,7 @@ describe("a swarm from its stack file", () => {
     });
   });
 
-  test("all of its services run, and the load balancer takes writes and reads", async (t) => {
+  test("all of its services run, and the load balancer accepts writes and reads", async (t) => {
     const { before: labels } = JSON.parse(await writeFiles("bills", "--swarm", "--json")) as { before: string[] };
     const machine = (await docker.docker("info", "--format", "{{.Swarm.NodeID}}")).trim();
     for (const label of labels) await docker.docker(...label.replace("MACHINE", machine).split(" ").slice(1));
@@ -322,7 +322,7 @@ describe("a swarm from its stack file", () => {
     t.diagnostic(`stack deploy until the first write: ${((performance.now() - started) / 1000).toFixed(1)} s`);
   });
 
-  test("the same files change nothing; a change reaches the nodes, which keep their data", async () => {
+  test("identical files change nothing, and a change reaches the nodes without data loss", async () => {
     const taskOf = (service: string) =>
       docker.docker("service", "inspect", "--format", "{{json .Spec.TaskTemplate}}", `bills_${service}`);
     const before = await Promise.all(["bills-1", "load-balancer"].map(taskOf));

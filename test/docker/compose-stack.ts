@@ -1,4 +1,4 @@
-/** A stack of this repository on a Docker daemon of the test, on ports of its own. */
+/** One of this repository's stacks, on the test's Docker daemon and on dedicated ports. */
 import { layer } from "@quorumkit/schema";
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
@@ -20,24 +20,23 @@ interface Ports {
   webhook: number;
 }
 
-/** One sample of a query of Prometheus. */
+/** One sample of a Prometheus query. */
 export interface Sample {
   metric: Record<string, string>;
   value: [number, string];
 }
 
-/** A stack, whose name those of its containers begin with. */
+/** A stack and its network. Container names start with the stack name. */
 export interface StackPlace {
   name: string;
-  /** The network of its containers, and the address of this machine in it. */
+  /** The containers' network, and this host's address in it. */
   subnet: string;
   gateway: string;
 }
 
-/** The coordinators. */
 export const coordinators = { name: "coordinator-compose", subnet: "10.213.85.0/24", gateway: "10.213.85.1" } as const;
 
-/** The stack, and ways to look at what it made. */
+/** The stack, with helpers that inspect its resources. */
 export class ComposeStack extends StackUnderTest {
   readonly docker: Docker;
   readonly ports: Ports;
@@ -67,13 +66,13 @@ export class ComposeStack extends StackUnderTest {
     return new ComposeStack(docker, project, stack, { ports, place, file });
   }
 
-  /** Writes the stack file with these changes; lists and values replace, maps are laid over one another. */
+  /** Writes the stack file with these changes. Lists and scalars are replaced, and maps are merged. */
   async write(changes: Changes = {}): Promise<void> {
     const { ports, place } = this;
     const { subnet, gateway } = place;
     const places = {
       target: { compose: { docker_host: this.docker.host, node_port: ports.node, subnet } },
-      // All clients of the test are one address.
+      // All of the test's clients share one address.
       load_balancer: {
         http_port: ports.http,
         rate_limits: { api: { requests_per_second: 10_000, burst: 1_000 } },
@@ -96,7 +95,7 @@ export class ComposeStack extends StackUnderTest {
     await this.project.write(place.name, { cluster });
   }
 
-  /** The load balancer, as clients reach it. */
+  /** The load balancer's URL for clients. */
   get balancer(): string {
     return `http://127.0.0.1:${this.ports.http}`;
   }
@@ -109,7 +108,7 @@ export class ComposeStack extends StackUnderTest {
     return `${this.place.name}-${service}`;
   }
 
-  /** Name and state of each container, sorted. */
+  /** Returns the name and state of each container, sorted. */
   async states(): Promise<[string, string][]> {
     const format = "{{.Names}}\t{{.State}} {{.Status}}";
     const lines = (await this.docker.docker("ps", "--all", "--format", format)).trim().split("\n");
@@ -123,7 +122,6 @@ export class ComposeStack extends StackUnderTest {
       .sort(([a], [b]) => (a < b ? -1 : 1));
   }
 
-  /** When a container was started. */
   async startedAt(service: string): Promise<number> {
     const text = await this.docker.docker("inspect", "--format", "{{.State.StartedAt}}", this.container(service));
     return Date.parse(text.trim());
@@ -137,10 +135,10 @@ export class ComposeStack extends StackUnderTest {
     return body.data.result;
   }
 
-  /** The number of the node that leads, as the balancer's nodes see it. */
+  /** Returns the leader's node number, queried through the load balancer. */
   leader(): Promise<number> {
     return until("a leader is known", 30_000, async () => {
-      // A node that was just cut off may have got the question: nobody answers it then.
+      // The request may reach a node that was just partitioned, which never responds.
       const signal = AbortSignal.timeout(5_000);
       const response = await fetch(`${this.balancer}/api/v1/cluster/leader`, { signal }).catch(() => undefined);
       if (response?.ok !== true) return undefined;
@@ -150,19 +148,19 @@ export class ComposeStack extends StackUnderTest {
     });
   }
 
-  /** Waits until another node than this one leads. */
+  /** Waits until a different node is the leader. */
   otherLeader(number: number): Promise<true> {
     return until("another leads", 60_000, async () => ((await this.leader()) === number ? undefined : true));
   }
 
-  /** Whether a node itself says that it serves. */
+  /** Whether a node reports itself as ready. */
   async isReady(number: number): Promise<boolean> {
     const signal = AbortSignal.timeout(10_000);
     const response = await fetch(`${this.nodeAddress(number)}/api/v1/ready`, { signal }).catch(() => undefined);
     return response?.ok === true;
   }
 
-  /** Everything that is left of the stack on the daemon. */
+  /** Removes everything that remains of the stack on the daemon. */
   async remove(): Promise<void> {
     const docker = (...args: string[]) => attempt("docker", ["--host", this.docker.host, ...args]);
     for (const [service] of await this.states()) await docker("rm", "--force", this.container(service));

@@ -1,4 +1,4 @@
-/** The stack coordinator-compose on a real Docker daemon, from its first container to its last, with faults between. */
+/** The full lifecycle of the coordinator-compose stack on a real Docker daemon, with injected faults. */
 import assert from "node:assert/strict";
 import { after, before, test, type TestContext } from "node:test";
 import { postJson, readValue, type SteadyClient, underLoad } from "../support/under-load.ts";
@@ -9,12 +9,10 @@ import { timed, until } from "../support/until.ts";
 import { ComposeStack, coordinators } from "./compose-stack.ts";
 import { startWebhook, type PostedAlert, type Webhook } from "../support/webhook.ts";
 
-/** What is started here, and stopped in the other order. */
 const resources = new AsyncDisposableStack();
 let compose: ComposeStack;
 let webhook: Webhook;
 
-/** Services beside the nodes. */
 const around = ["alertmanager", "grafana", "load-balancer", "nginx-exporter", "node-exporter", "prometheus"] as const;
 
 function nodes(count: number): string[] {
@@ -36,11 +34,11 @@ const post = (path: string, body: unknown) => postJson(`${compose.balancer}${pat
 
 const read = (key: string) => readValue(compose.balancer, key);
 
-/** Through the load balancer. */
+/** Runs `work` while a client sends requests through the load balancer. */
 const loaded = (t: TestContext, work: (client: SteadyClient) => Promise<unknown>) =>
   underLoad(t, compose.balancer, work);
 
-/** Waits until the alert came to the receiver. */
+/** Waits until the alert reaches the receiver. */
 function told(t: TestContext, since: number, alert: string, status: PostedAlert["status"]): Promise<PostedAlert> {
   return until(`${alert} ${status} reaches the receiver`, 240_000, () => {
     const found = webhook.alerts.find(
@@ -51,7 +49,7 @@ function told(t: TestContext, since: number, alert: string, status: PostedAlert[
   });
 }
 
-test("nothing is made where the spec or the host doesn't allow it", async () => {
+test("creates nothing if the spec or the host does not allow it", async () => {
   const { docker } = compose;
   const missing = await compose.failingUp({ target: { compose: { image: "quorumkit/node:none" } } });
   assert.match(missing, /target\.compose\.image/);
@@ -72,7 +70,7 @@ test("nothing is made where the spec or the host doesn't allow it", async () => 
   assert.equal((await docker.docker("volume", "ls", "--quiet")).trim(), "");
 });
 
-test("all of it is healthy, and tasks are answered through the load balancer", async (t) => {
+test("all services are healthy, and task requests succeed through the load balancer", async (t) => {
   await timed(t, "up of everything", () => compose.up());
   webhook = await startWebhook(coordinators.gateway, compose.ports.webhook);
   resources.defer(() => webhook.stop());
@@ -90,7 +88,7 @@ test("all of it is healthy, and tasks are answered through the load balancer", a
   assert.equal(((await done.json()) as { status: string }).status, "completed");
 });
 
-test("containers can do no more than they need", async () => {
+test("containers run with least privilege", async () => {
   for (const [service] of await compose.states()) {
     const text = await compose.docker.docker("inspect", compose.container(service));
     const [found] = JSON.parse(text) as {
@@ -109,7 +107,7 @@ test("containers can do no more than they need", async () => {
   }
 });
 
-test("every target is scraped, and nothing but the watchdog fires", async () => {
+test("every target is scraped, and only the watchdog fires", async () => {
   const healthy = await until("every target is up", 60_000, async () => {
     const samples = await compose.query("up");
     return samples.length >= 8 && samples.every(({ value }) => value[1] === "1") ? samples : undefined;
@@ -129,7 +127,7 @@ test("every target is scraped, and nothing but the watchdog fires", async () => 
   );
 });
 
-test("a node is killed: no request fails, the alert comes and goes", async (t) => {
+test("a node is killed: no request fails, and the alert fires and resolves", async (t) => {
   const leader = await compose.leader();
   const follower = [1, 2, 3].find((number) => number !== leader) ?? 0;
   const name = compose.container(`coordinator-${follower}`);
@@ -142,17 +140,18 @@ test("a node is killed: no request fails, the alert comes and goes", async (t) =
       assert.equal(alert.labels["severity"], "critical");
       assert.match(alert.annotations["runbook_url"] ?? "", /NodeDown\.md$/);
     });
-    // nginx takes new backends over by new workers; the old ones close connections that are idle, perhaps as a request comes.
+    // nginx applies new backends with new workers. The old workers close idle connections, possibly just as a request
+    // arrives.
     const closed = retried.filter((line) => line.endsWith("TypeError: fetch failed (other side closed)"));
     assert.deepEqual(retried, closed);
   } finally {
-    // The tests after this one have three members whatever came of it.
+    // Later tests need three members regardless of this test's outcome.
     await compose.docker.docker("start", name);
   }
   await told(t, Date.now(), "NodeDown", "resolved");
 });
 
-test("the leader is killed: writes go on with another, and an update starts it again", async (t) => {
+test("the leader is killed: writes continue with a new leader, and an update restarts the node", async (t) => {
   const leader = await compose.leader();
   await loaded(t, async () => {
     await compose.docker.docker("kill", compose.container(`coordinator-${leader}`));
@@ -162,7 +161,7 @@ test("the leader is killed: writes go on with another, and an update starts it a
   assert.ok(await compose.isReady(leader));
 });
 
-test("a node is cut off: it serves nobody, and comes back by itself", async (t) => {
+test("a node is partitioned: it serves no requests, and recovers automatically", async (t) => {
   const leader = await compose.leader();
   const name = compose.container(`coordinator-${leader}`);
   const [network = ""] = (await compose.docker.docker("network", "ls", "--format", "{{.Name}}"))
@@ -178,7 +177,7 @@ test("a node is cut off: it serves nobody, and comes back by itself", async (t) 
   });
 });
 
-test("a change that is hot restarts nothing", async () => {
+test("a hot change restarts nothing", async () => {
   const started = await Promise.all(nodes(3).map((id) => compose.startedAt(id)));
   const changes = { monitoring: { log_level: "debug" } };
   assert.match(await compose.preview(changes), /log_level: hot, reloaded without a restart/);
@@ -188,7 +187,7 @@ test("a change that is hot restarts nothing", async () => {
 
 const rolling: Changes = { api: { keep_alive_timeout: "75s" } };
 
-test("a change that needs a restart rolls node by node, the leader last", async (t) => {
+test("a change that needs a restart rolls out one node at a time, the leader last", async (t) => {
   const before = await compose.leader();
   const preview = await compose.preview(rolling);
   assert.match(preview, /replaces the container/);
@@ -204,7 +203,7 @@ test("a change that needs a restart rolls node by node, the leader last", async 
   );
 });
 
-test("more members join, and leave again, while clients go on", async (t) => {
+test("members join and leave while clients keep working", async (t) => {
   await loaded(t, async () => {
     await timed(t, "3 to 5 members", () => compose.up({ ...rolling, members: 5 }));
     assert.deepEqual((await compose.states()).filter(([name]) => name.startsWith("coordinator-")).length, 5);
@@ -218,7 +217,7 @@ test("more members join, and leave again, while clients go on", async (t) => {
   );
 });
 
-test("destroy leaves the data, and an update takes it up again", async (t) => {
+test("destroy keeps the data, and the next update reuses it", async (t) => {
   await post("/api/tasks", { type: "kept" });
   const response = await fetch(`${compose.balancer}/api/v1/kv/kept`, {
     method: "PUT",

@@ -1,4 +1,4 @@
-/** The example with containers, as somebody else has it, on a real Docker daemon. */
+/** Runs the containers example as a consumer project on a real Docker daemon. */
 import assert from "node:assert/strict";
 import { delimiter } from "node:path";
 import { after, before, test } from "node:test";
@@ -19,7 +19,7 @@ before(async () => {
 
 after(() => docker.stop());
 
-test("containers: the cluster answers through its load balancer, and Prometheus and Grafana are there", async () => {
+test("containers: the cluster responds through its load balancer, and Prometheus and Grafana are running", async () => {
   const [http = 0, prometheus = 0, alertmanager = 0, grafana = 0] = await freePorts(4);
   const places = [
     `target: { kind: "compose", compose: { dockerHost: "${docker.host}", nodePort: ${await freePortBlock(3, 1, 1)} } }`,

@@ -1,4 +1,4 @@
-/** The images that node-runtime/Dockerfile makes, and those that stand in for others, in a real Docker daemon. */
+/** Tests the images that node-runtime/Dockerfile builds, and the substitutes for third-party images, on a real Docker daemon. */
 import assert from "node:assert/strict";
 import { cpSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
@@ -20,7 +20,7 @@ import { observabilityImages, provideImages, type ImageKind } from "../support/i
 import { temporaryFolder } from "../support/temporary.ts";
 import { until } from "../support/until.ts";
 
-/** As targets run containers: nobody's root, nothing to write, no right of the kernel, none to be had. */
+/** As the targets run containers: non-root, read-only, without capabilities and without privilege escalation. */
 const confined = [
   ...["--network", "none", "--read-only", "--cap-drop", "ALL"],
   ...["--security-opt", "no-new-privileges"],
@@ -45,7 +45,7 @@ before(async () => {
 
 after(() => resources.disposeAsync());
 
-/** Runs a command in an image, and gives what it printed. */
+/** Runs a command in an image and returns its output. */
 async function runIn(
   image: string,
   command: readonly string[],
@@ -60,7 +60,6 @@ async function runIn(
   return `${stdout}${stderr}`;
 }
 
-/** What an image says of itself. */
 interface ImageConfig {
   User: string;
   Entrypoint: string[];
@@ -74,14 +73,14 @@ async function configOf(image: string): Promise<ImageConfig> {
   return JSON.parse(await docker.docker("image", "inspect", "--format", "{{json .Config}}", image)) as ImageConfig;
 }
 
-test("the image of the node has less than 250 MB, that of the load balancer too", (t) => {
+test("the node and load balancer images are each smaller than 250 MB", (t) => {
   for (const { name, size, layers } of [node, loadBalancer]) {
     t.diagnostic(`${name}: ${(size / 1e6).toFixed(0)} MB in ${layers.length} layers`);
     assert.ok(size < 250e6, `${name}: ${size} bytes`);
   }
 });
 
-test("both images run as nobody in particular, and say what they start, where they listen and how they are", async () => {
+test("both images run as an unprivileged user, and declare their command, ports and health check", async () => {
   const expected = {
     [nodeImage]: { command: ["start", "--config", "/etc/quorumkit/node.yaml"], ports: ["8080/tcp", "9090/tcp"] },
     [loadBalancerImage]: {
@@ -99,14 +98,14 @@ test("both images run as nobody in particular, and say what they start, where th
   }
 });
 
-test("the programs of the node run confined, by that account", async () => {
+test("the node's programs run confined, as that user", async () => {
   assert.match(await runIn(nodeImage, ["id"]), /^uid=10001\(quorumkit\) gid=10001\(quorumkit\)/);
   assert.match(await runIn(nodeImage, ["node", "--version"]), /^v24\./);
   assert.match(await runIn(nodeImage, ["etcd", "--version"]), /^etcd Version: 3\.6\./);
   assert.match(await runIn(nodeImage, ["etcdctl", "version"]), /^etcdctl version: 3\.6\./);
   assert.match(await runIn(nodeImage, ["etcdutl", "version"]), /^etcdutl version: 3\.6\./);
   assert.match(await runIn(nodeImage, ["quorumkit-node", "--version"]), /^\d+\.\d+\.\d+\+[\da-f]{8}\n$/);
-  // Without it an etcd would outlive a node that was killed.
+  // Without it, etcd would outlive a killed node.
   assert.match(await runIn(nodeImage, ["setpriv", "--pdeathsig", "TERM", "etcd", "--version"]), /^etcd Version/);
 });
 
@@ -119,7 +118,7 @@ test("the load balancer has nginx with HTTP/2, TLS and stub_status, and the comm
   assert.match(await runIn(loadBalancerImage, ["id"]), /^uid=10001/);
 });
 
-test("nothing in an image lets its user become another, and nothing of a package manager is left", async () => {
+test("no image allows its user to switch to another user, or contains a package manager", async () => {
   const search = `
     const { readdirSync, lstatSync, existsSync } = require("node:fs");
     const walk = (folder) => readdirSync(folder + "/", { withFileTypes: true }).flatMap((entry) => {
@@ -136,7 +135,7 @@ test("nothing in an image lets its user become another, and nothing of a package
   }
 });
 
-test("the bill of materials names the packages, programs and modules that are inside, and is valid CycloneDX", async () => {
+test("the SBOM lists the image's packages, programs and modules, and is valid CycloneDX", async () => {
   const file = join(folder.path, "node.cdx.json");
   await copyFromImage(nodeImage, "/usr/share/sbom/quorumkit-node.cdx.json", file, docker.host);
   const bom = JSON.parse(readFileSync(file, "utf8")) as Bom;
@@ -169,7 +168,7 @@ test("the bill of materials names the packages, programs and modules that are in
   assert.deepEqual(debian.sort(), status.trim().split("\n").sort());
 });
 
-test("the bill of materials of the load balancer has nginx, and no etcd", async () => {
+test("the load balancer's SBOM lists nginx but not etcd", async () => {
   const file = join(folder.path, "load-balancer.cdx.json");
   await copyFromImage(loadBalancerImage, "/usr/share/sbom/quorumkit-load-balancer.cdx.json", file, docker.host);
   const bom = JSON.parse(readFileSync(file, "utf8")) as Bom;
@@ -181,14 +180,14 @@ test("the bill of materials of the load balancer has nginx, and no etcd", async 
   );
 });
 
-test("building again from the same checkout, without any cache, gives the same layers", async () => {
+test("rebuilding the same checkout without a cache produces the same layers", async () => {
   const context = join(folder.path, "second");
   await makeContext(context);
   const again = await buildImage({ target: "node", context, host: docker.host, fresh: true });
   assert.deepEqual(again.layers, node.layers);
 });
 
-test("the images of others are there under the names of the schema, with the official layout", async () => {
+test("third-party images exist under the names in the schema, with the official layout", async () => {
   const images = await provideImages(docker);
   const names = observabilityImages();
   const accounts: Partial<Record<ImageKind, { data: string; uid: string }>> = {
@@ -216,7 +215,7 @@ test("the images of others are there under the names of the schema, with the off
   }
 });
 
-test("what stands in for Grafana is healthy with data sources and dashboards only, and says what is wrong", async (t) => {
+test("the Grafana substitute is healthy only with data sources and dashboards, and reports what is wrong", async (t) => {
   const { grafana } = await provideImages(docker, ["grafana"]);
   assert.ok(grafana);
   if (!grafana.standIn) {

@@ -1,4 +1,4 @@
-/** The stack ollamamax-compose on a real Docker daemon: an Ollama beside each node, chats through the load balancer. */
+/** The ollamamax-compose stack on a real Docker daemon: Ollama next to each node, and chats through the load balancer. */
 import { layer } from "@quorumkit/schema";
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
@@ -9,7 +9,6 @@ import { type Changes } from "../support/pulumi-project.ts";
 import { timed, until } from "../support/until.ts";
 import { ComposeStack } from "./compose-stack.ts";
 
-/** What is started here, and stopped in the other order. */
 const resources = new AsyncDisposableStack();
 let compose: ComposeStack;
 
@@ -17,7 +16,7 @@ const ids = [1, 2, 3].map((number) => `ollamamax-${number}`);
 const servers = ids.map((id) => `${id}-ollama`);
 const watchers = ["alertmanager", "grafana", "nginx-exporter", "node-exporter", "prometheus"];
 
-/** Nothing watches: what is measured there is tested with the coordinators. */
+/** Monitoring is off, because the coordinator tests cover it. */
 const alone = {
   observability: Object.fromEntries(
     ["prometheus", "alertmanager", "grafana", "node_exporter", "nginx_exporter"].map((name) => [
@@ -26,7 +25,7 @@ const alone = {
     ]),
   ),
   model_servers: { requests: { memory: "128Mi" }, limits: { memory: "1Gi" } },
-  // A model server that was just replaced may not be known to be back when the next one goes.
+  // A replaced model server may not yet be detected as healthy when the next one stops.
   ...layer(quickModels, { fault_tolerance: { redundancy: { default_factor: 3 } } }),
 };
 const up = (changes: Changes = {}) => compose.up(layer(alone, changes));
@@ -46,13 +45,13 @@ before(async () => {
 
 after(() => resources.disposeAsync());
 
-test("a preview asks for GPUs that aren't there, and says no more than that", async () => {
+test("a preview requests GPUs that the host lacks, and does nothing else", async () => {
   const text = await compose.preview(layer(alone, { model_servers: { gpus: { count: 1 } } }));
   assert.match(text, /gpus *: "driver=nvidia,count=1"/);
   assert.deepEqual(await compose.states(), []);
 });
 
-test("a node, and a model server beside it, without any rights: all healthy", async (t) => {
+test("nodes and their model servers are healthy without any privileges", async (t) => {
   await timed(t, "up of everything", () => up());
   const states = await compose.states();
   assert.deepEqual(
@@ -78,12 +77,12 @@ test("a node, and a model server beside it, without any rights: all healthy", as
   );
 });
 
-test("a model comes in through the load balancer, answers there, and is copied", async (t) => {
+test("a model is uploaded through the load balancer, responds there, and is replicated", async (t) => {
   await provideModel(t, compose.balancer, "tiny");
   assert.deepEqual(await timed(t, "three copies", () => copiesOf(compose.balancer, "tiny", 3)), ids);
 });
 
-test("a model server is killed: every chat is answered, and it comes back", async (t) => {
+test("a model server is killed: every chat succeeds, and the server recovers", async (t) => {
   const lost = await withoutOne(t, compose.balancer, "tiny", (id) =>
     compose.docker.docker("kill", compose.container(`${id}-ollama`)),
   );
@@ -91,7 +90,7 @@ test("a model server is killed: every chat is answered, and it comes back", asyn
   await healthyBackends(compose.balancer, 3);
 });
 
-test("another limit replaces the model servers one after the other, and no node", async (t) => {
+test("a changed limit replaces the model servers one at a time, but no node", async (t) => {
   const nodes = await Promise.all(ids.map((id) => compose.startedAt(id)));
   const changed = { model_servers: { limits: { memory: "1100Mi" } } };
   assert.match(await compose.preview(layer(alone, changed)), /ollamamax-1-ollama/);
@@ -119,7 +118,7 @@ test("another limit replaces the model servers one after the other, and no node"
   );
 });
 
-test("destroy leaves the models, and an update takes them up again", async () => {
+test("destroy keeps the models, and the next update reuses them", async () => {
   await compose.stack.destroy({ color: "never" });
   assert.deepEqual(await compose.states(), []);
   await up();

@@ -1,4 +1,4 @@
-/** Previews of a cluster of containers, with all that stands around it: what they say, and that `pulumi up` then does it. */
+/** Previews of a container cluster with its supporting services: checks the prediction, and that `pulumi up` matches it. */
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import type { StackPreview } from "../../cli/preview/report.ts";
@@ -28,7 +28,7 @@ async function preview(changes: Changes, ...args: string[]): Promise<StackPrevie
   return runPreview(compose.project, "--stack", compose.place.name, ...args);
 }
 
-/** Updates, and gives the services whose containers were started by that. */
+/** Runs an update and returns the services whose containers it started. */
 async function startedBy(changes: Changes): Promise<string[]> {
   const services = (await compose.states()).map(([name]) => name);
   const look = () => Promise.all(services.map((name) => compose.startedAt(name)));
@@ -40,12 +40,12 @@ async function startedBy(changes: Changes): Promise<string[]> {
 
 const nodes = ["coordinator-1", "coordinator-2", "coordinator-3"];
 
-test("what stays as it is", async () => {
+test("no change", async () => {
   const { verdict, reason, resources: changed, warnings } = await preview({});
   assert.deepEqual([verdict, changed, warnings], ["nothing", [], []], reason);
 });
 
-test("an alert with another threshold", async () => {
+test("a changed alert threshold", async () => {
   const changes = { observability: { alerts: { thresholds: { disk_usage: 0.7 } } } };
   const { verdict, alerts, reason } = await preview(changes);
   assert.equal(verdict, "hot", reason);
@@ -61,7 +61,7 @@ test("an option that restarts nodes", async () => {
   assert.deepEqual(await startedBy(changes), nodes);
 });
 
-test("an image that isn't there: only the update can tell whether there is one", async () => {
+test("a missing image: only the update can determine whether it exists", async () => {
   const changes = {
     consensus: { snapshot_threshold: 2_000 },
     target: { compose: { image: "quorumkit/node:none" } },
@@ -76,7 +76,7 @@ test("an image that isn't there: only the update can tell whether there is one",
   assert.match(await compose.failingUp(changes), /target\.compose\.image/);
 });
 
-test("where Docker can't be reached nobody can look", async () => {
+test("the verdict is unknown if Docker is unreachable", async () => {
   const { verdict, reason } = await preview({ target: { compose: { docker_host: "unix:///nowhere/docker.sock" } } });
   assert.equal(verdict, "unknown", reason);
   assert.match(reason, /Docker can't be reached from here/);

@@ -1,4 +1,4 @@
-/** A cluster of containers that other machines reach, on an address of a network that the test makes. */
+/** A container cluster that is exposed to other hosts, on an address in a network that the test creates. */
 import assert from "node:assert/strict";
 import { request } from "node:https";
 import { after, before, test } from "node:test";
@@ -9,7 +9,7 @@ import { until } from "../support/until.ts";
 import { ComposeStack, coordinators } from "./compose-stack.ts";
 
 const resources = new AsyncDisposableStack();
-/** This machine in that network; nothing else is in it. */
+/** This host's address in that network, which has no other hosts. */
 const address = "10.213.87.1";
 const key = "the-key-of-the-billing-service";
 let compose: ComposeStack;
@@ -31,10 +31,10 @@ before(async () => {
 
 after(() => resources.disposeAsync());
 
-/** Everything is published, and nothing is said about who may use it, but for one key. */
+/** Publishes everything, with no access settings other than one API key. */
 const changes = () => ({
   load_balancer: { https_port: https },
-  // The load balancer and the nodes see this machine under this address.
+  // The load balancer and the nodes see this host at this address.
   security: {
     api_keys: [{ key, name: "Billing", permissions: ["admin"], ip_allowlist: [`${coordinators.gateway}/32`] }],
   },
@@ -46,7 +46,7 @@ interface Answer {
   text: string;
 }
 
-/** Asks over HTTPS, with the authority that the stack gives out. */
+/** Sends an HTTPS request that trusts the CA from the stack's outputs. */
 function ask(port: number, path: string, headers: Record<string, string>, ca: string): Promise<Answer> {
   return new Promise((resolve, reject) => {
     const sent = request({ host: address, port, path, headers, ca, agent: false }, (answer) => {
@@ -64,7 +64,7 @@ async function output(name: string): Promise<string> {
   return String((await compose.stack.outputs())[name]?.value);
 }
 
-test("a preview says who reaches what, and how to keep it open", async () => {
+test("a preview lists what is exposed to whom, and how to keep it open", async () => {
   const text = await compose.preview(changes());
   assert.match(text, /others than this machine reach it:/);
   assert.match(text, new RegExp(`load-balancer on ${address}:${https} for others: a credential, TLS`));
@@ -72,14 +72,14 @@ test("a preview says who reaches what, and how to keep it open", async () => {
   assert.match(text, /security\.auth\.enabled and load_balancer\.tls\.enabled say what is asked for/);
 });
 
-test("clients on other machines need a credential and speak TLS, and nodes see them as themselves", async () => {
+test("remote clients need a credential and TLS, and nodes see their real addresses", async () => {
   await compose.up(changes());
   const [ca, token] = [await output("caCertificate"), await output("adminToken")];
   const status = (path: string, headers = {}) => ask(https, path, headers, ca).then((answer) => answer.status);
   assert.equal(await status("/api/v1/kv"), 401);
   assert.equal(await status("/api/v1/kv", { authorization: `Bearer ${token}` }), 200);
   assert.equal(await status("/api/v1/config", { authorization: `Bearer ${token}` }), 200);
-  // Its address is the only one that the key is good from: not that of the load balancer.
+  // The key is valid only from the client's address, not from the load balancer's.
   assert.equal(await status("/api/v1/kv", { "x-api-key": key }), 200);
   const direct = await fetch(`${compose.nodeAddress(1)}/api/v1/kv`, { headers: { "x-api-key": key } });
   assert.equal(direct.status, 200);
@@ -95,7 +95,7 @@ test("clients on other machines need a credential and speak TLS, and nodes see t
   });
 });
 
-test("the pages of what watches the cluster ask for a password", async () => {
+test("the monitoring UIs require a password", async () => {
   const [ca, password] = [await output("caCertificate"), await output("grafanaPassword")];
   const authorization = `Basic ${btoa(`admin:${password}`)}`;
   const { prometheus, alertmanager, grafana } = compose.ports;
@@ -110,7 +110,7 @@ test("the pages of what watches the cluster ask for a password", async () => {
   assert.equal(await output("prometheusAddress"), `https://${address}:${prometheus}`);
 });
 
-test("openness that is asked for by name is there, and told of", async () => {
+test("explicitly requested open access works, and is reported", async () => {
   const open = {
     load_balancer: { https_port: https, tls: { enabled: false } },
     security: { auth: { enabled: false } },

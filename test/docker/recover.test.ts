@@ -52,12 +52,12 @@ async function assertAllKeys(): Promise<void> {
   for (const number of [1, 2, 3]) await scenario.assertAllKeys(address(number));
 }
 
-test("a healthy cluster passes the diagnosis, and quorum recovery refuses it", async (t) => {
+test("a healthy cluster passes the diagnosis, and quorum recovery rejects it", async (t) => {
   assert.match(await scenario.follow(t, "runbooks/procedures/README.md"), /orders is healthy/);
   await scenario.assertRefusesHealthyCluster();
 });
 
-test("after two members lose their data, the documented commands bring back every key", async (t) => {
+test("after two members lose their data, the documented commands restore every key", async (t) => {
   await engine.docker("kill", container(1), container(2));
   for (const number of [1, 2]) await inVolume(number, "rm -rf ./*");
   await engine.docker("start", container(1));

@@ -1,4 +1,4 @@
-/** What a change of the program around the components, not of the clusters, does to containers and their data. */
+/** How refactoring the program around the components, without changing the clusters, affects containers and their data. */
 import assert from "node:assert/strict";
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -25,7 +25,6 @@ const urnOf = {
 const containers = [`${name}-lone-1`, `${name}-orders-1`];
 const off = { enabled: false };
 
-/** What is started here, and stopped in the other order. */
 const resources = new AsyncDisposableStack();
 let engine: Docker;
 let home: string;
@@ -33,11 +32,11 @@ let stack: Stack;
 let ports: number[];
 let clients: NodeClient[];
 
-/** How the program stands around its two components. */
+/** How the program wraps its two components. */
 interface Program {
   wrapped?: boolean;
   aliases?: boolean;
-  /** Where a Docker provider of the program leads. */
+  /** The host of an explicit Docker provider. */
   provider?: string;
 }
 
@@ -99,7 +98,7 @@ before(async () => {
   ports = await freePorts(3);
   const [lone = 0, , orders = 0] = ports;
   clients = [lone, orders].map((port) => nodeClient(`http://127.0.0.1:${port}`, token));
-  // The program runs in this process, and keeps what containers read there.
+  // The program runs in this process, and stores the containers' files there.
   process.env["XDG_STATE_HOME"] = join(home, "state");
   const workDir = join(home, "project");
   for (const directory of [workDir, join(home, "backend")]) mkdirSync(directory);
@@ -114,7 +113,7 @@ before(async () => {
 
 after(() => resources.disposeAsync());
 
-/** A daemon that was there before keeps what isn't taken from it. */
+/** A pre-existing daemon keeps anything that is not removed. */
 async function removeLeftovers(): Promise<void> {
   const docker = (...args: string[]) => attempt("docker", ["--host", engine.host, ...args]);
   await docker("rm", "--force", ...containers);
@@ -124,14 +123,14 @@ async function removeLeftovers(): Promise<void> {
   await docker("image", "rm", "--force", image);
 }
 
-/** An update; gives what it changed. */
+/** Runs an update and returns what it changed. */
 async function up(program: Program = {}, replace: string[] = []): Promise<string[]> {
   const options = { color: "never", replace, program: programOf(program) } as const;
   const { summary } = await stack.up(options);
   return Object.keys(summary.resourceChanges ?? {});
 }
 
-/** What a preview that has to fail printed. */
+/** Runs a preview that must fail, and returns its output. */
 async function refused(program: Program = {}): Promise<string> {
   try {
     await stack.preview({ color: "never", program: programOf(program) });
@@ -145,7 +144,7 @@ async function ids(): Promise<string[]> {
   return (await engine.docker("inspect", "--format", "{{.Id}}", ...containers)).trim().split("\n");
 }
 
-/** Both nodes serve, with what they were given first. */
+/** Asserts that both nodes serve the data that was written first. */
 async function isAllThere(): Promise<void> {
   for (const client of clients) {
     assert.equal((await client.ready()).ready, true);
@@ -153,14 +152,14 @@ async function isAllThere(): Promise<void> {
   }
 }
 
-/** URNs of resources whose types end so. */
+/** Returns the URNs of resources whose types have these suffixes. */
 async function urnsOf(...types: string[]): Promise<string[]> {
   const { deployment } = (await stack.exportStack()) as { deployment: { resources: { urn: string }[] } };
   const urns = deployment.resources.map(({ urn }) => urn);
   return urns.filter((urn) => types.some((type) => urn.split("::")[2]?.endsWith(`:${type}`)));
 }
 
-test("resources that only look, or write files, are replaced without the containers", async () => {
+test("resources that only check or write files are replaced without replacing the containers", async () => {
   await up();
   for (const client of clients) await client.put("kept", "since the first start");
   const made = await ids();
@@ -172,7 +171,7 @@ test("resources that only look, or write files, are replaced without the contain
   assert.deepEqual(await up(), ["same"]);
 });
 
-test("networks and containers are replaced with all data there", async () => {
+test("networks and containers are replaced without data loss", async () => {
   const made = await ids();
   await up({}, await urnsOf("Network"));
   await isAllThere();
@@ -183,7 +182,7 @@ test("networks and containers are replaced with all data there", async () => {
   for (const id of await ids()) assert.ok(!again.includes(id));
 });
 
-test("components that moved are refused without an alias, and nothing happens with the one that is named", async () => {
+test("moved components are rejected without an alias, and nothing changes with the suggested alias", async () => {
   const made = await ids();
   const text = await refused({ wrapped: true });
   assert.ok(
@@ -195,7 +194,7 @@ test("components that moved are refused without an alias, and nothing happens wi
   await isAllThere();
 });
 
-test("a state that was lost is noticed before anything is written over", async () => {
+test("a lost state is detected before anything is overwritten", async () => {
   const state = await stack.exportStack();
   const deployment = { ...(state.deployment as object), resources: [] };
   await stack.importStack({ ...state, deployment });
@@ -204,7 +203,7 @@ test("a state that was lost is noticed before anything is written over", async (
   assert.deepEqual(await up({ wrapped: true, aliases: true }), ["same"]);
 });
 
-test("an image that was built anew rolls out, and no other time", async () => {
+test("a rebuilt image is rolled out exactly once", async () => {
   const made = await ids();
   const input = `FROM ${nodeImage}\nLABEL again=1\n`;
   await run("docker", ["--host", engine.host, "build", "--quiet", "--tag", image, "-"], { input });
@@ -220,7 +219,7 @@ test("an image that was built anew rolls out, and no other time", async () => {
   assert.deepEqual(await up(program), ["same"]);
 });
 
-test("a provider that is given is used, if it leads to the engine of the spec", async () => {
+test("an explicit provider is used if it points to the spec's engine", async () => {
   const made = await ids();
   const program = { wrapped: true, aliases: true };
   assert.match(
@@ -236,7 +235,7 @@ test("a provider that is given is used, if it leads to the engine of the spec", 
   assert.deepEqual(await up({ ...program, provider: engine.host }), ["same"]);
 });
 
-test("a context of the environment that leads elsewhere is refused", async () => {
+test("a DOCKER_CONTEXT that points elsewhere is rejected", async () => {
   const env = { ...process.env, DOCKER_CONFIG: join(home, "docker") };
   await run("docker", ["context", "create", "other", "--docker", `host=unix://${home}/nowhere.sock`], { env });
   stack.workspace.envVars["DOCKER_CONTEXT"] = "other";

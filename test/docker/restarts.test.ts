@@ -1,4 +1,4 @@
-/** A cluster of containers that comes through the night: certificates are renewed, containers and the Docker engine restarted. */
+/** A container cluster survives certificate renewal, container restarts and a restart of the Docker engine. */
 import assert from "node:assert/strict";
 import { rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -35,7 +35,7 @@ before(async () => {
 
 after(() => resources.disposeAsync());
 
-/** Leaves certificate and key as certbot does: new files that root alone may read, and links that lead to them now. */
+/** Writes certificate and key as certbot does: new root-only files, and updated symlinks to them. */
 async function renew(number: number): Promise<void> {
   const nodes = [1, 2, 3].map((node) => `coordinator-${node}`);
   const { certificate, key, ca } = await certificateOf(`certificate-${number}`, ...nodes);
@@ -46,17 +46,17 @@ async function renew(number: number): Promise<void> {
   }
 }
 
-/** Whose certificates the load balancer and the nodes show, in this order. */
+/** Returns the certificate names that the load balancer and the nodes serve, in that order. */
 const shown = () => Promise.all([https, ...[0, 1, 2].map((number) => compose.ports.node + number)].map(shownAt));
 
 const processOf = async (service: string) =>
   Number(await docker.docker("inspect", "--format", "{{.State.Pid}}", compose.container(service)));
 
-/** Waits until everything is well again by itself, and the cluster has kept what it was given. */
+/** Waits until everything has recovered automatically and the cluster still has its data. */
 async function servesAgain(): Promise<void> {
   await until("all containers are well", 180_000, async () => {
     const states = await compose.states();
-    // The image of nginx's exporter has nothing that could ask.
+    // The nginx exporter's image has no tool for a health check.
     return states.every(([name, state]) => state === (name === "nginx-exporter" ? "running" : "healthy")) || undefined;
   });
   await until("a write is taken", 60_000, async () => {
@@ -68,14 +68,14 @@ async function servesAgain(): Promise<void> {
   assert.equal(await readValue(compose.balancer, "kept"), "here");
 }
 
-test("nodes and load balancer show a certificate whose key only root may read", async () => {
+test("nodes and load balancer serve a certificate whose key only root can read", async () => {
   await renew(1);
   await compose.up(changes);
   assert.deepEqual(new Set(await shown()), new Set(["certificate-1"]));
   await servesAgain();
 });
 
-test("commands of runbooks work in a container as they are, without --config", async () => {
+test("runbook commands work unchanged in a container, without --config", async () => {
   const said = await docker.docker(
     "exec",
     compose.container("coordinator-2"),
@@ -86,7 +86,7 @@ test("commands of runbooks work in a container as they are, without --config", a
   assert.equal((JSON.parse(said) as { ok: boolean }).ok, true);
 });
 
-test("a renewed one is taken over by pulumi up, while clients go on", async (t) => {
+test("pulumi up applies a renewed certificate while clients keep working", async (t) => {
   const serving = ["load-balancer", "coordinator-1", "coordinator-2", "coordinator-3"];
   const before = await Promise.all(serving.map(processOf));
   await underLoad(t, compose.balancer, async () => {
@@ -101,7 +101,7 @@ test("a renewed one is taken over by pulumi up, while clients go on", async (t) 
   assert.deepEqual(await Promise.all(serving.map(processOf)), before);
 });
 
-test("what can't change in place is refused in the preview, and nothing is touched", async () => {
+test("the preview rejects what cannot change in place, and nothing is touched", async () => {
   const before = await compose.states();
   const renamed = await compose.failingPreview({ ...changes, name: "shop" });
   assert.match(renamed, /name can't change from "coordinator" to "shop" in place \(migrate\)/);
@@ -111,7 +111,7 @@ test("what can't change in place is refused in the preview, and nothing is touch
   assert.deepEqual(await compose.states(), before);
 });
 
-test("after a hot change every container that crashes comes back, also all at once", async (t) => {
+test("after a hot change, every crashed container recovers, even if all crash at once", async (t) => {
   changes = { ...changes, monitoring: { log_level: "debug" } };
   await compose.up(changes);
   const services = (await compose.states()).map(([name]) => name);
@@ -128,7 +128,7 @@ test("after a hot change every container that crashes comes back, also all at on
   await timed(t, "all at once", servesAgain);
 });
 
-test("a container that is restarted serves again", async () => {
+test("a restarted container serves again", async () => {
   for (const service of ["load-balancer", "prometheus", "alertmanager", "coordinator-1"]) {
     await docker.docker("restart", compose.container(service));
   }
@@ -136,7 +136,7 @@ test("a container that is restarted serves again", async () => {
   assert.deepEqual(new Set(await shown()), new Set(["certificate-2"]));
 });
 
-test("when the Docker engine is restarted, everything comes back by itself", async (t) => {
+test("everything recovers automatically after a restart of the Docker engine", async (t) => {
   await docker.restart();
   await timed(t, "after the engine's restart", servesAgain);
   assert.deepEqual(new Set(await shown()), new Set(["certificate-2"]));

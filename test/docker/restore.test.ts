@@ -1,10 +1,10 @@
-/** Disaster recovery on Docker, by the commands of docs/restore.md. */
+/** Disaster recovery on Docker, using the commands in docs/restore.md. */
 import { test } from "node:test";
 import { DisasterRecovery } from "../support/disaster-recovery.ts";
 import { buildNodeImage, provideDocker } from "../support/docker.ts";
 import { freePortBlock } from "../support/ports.ts";
 
-test("after losing everything but the bucket, four steps bring back every key", async (t) => {
+test("after losing everything but the bucket, four steps restore every key", async (t) => {
   await using resources = new AsyncDisposableStack();
   const engine = await provideDocker();
   resources.defer(() => engine.stop());

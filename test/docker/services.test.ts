@@ -1,4 +1,4 @@
-/** Services as containers, through the real engine and a real Docker daemon. */
+/** Services as containers, with the real Pulumi engine and a real Docker daemon. */
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { mkdirSync, writeFileSync } from "node:fs";
@@ -22,19 +22,18 @@ const name = `boxes-${process.pid}`;
 const image = `quorumkit-test/teller:${process.pid}`;
 const container = `${name}-teller`;
 
-/** What is started here, and stopped in the other order. */
 const resources = new AsyncDisposableStack();
 let docker: Docker;
 let stack: Stack;
 let home: string;
 let port: number;
 
-/** What a case changes of the stack, beside the service. */
+/** Stack settings that tests vary, besides the service. */
 let dockerHost: string;
 let planned: PlannedService;
 let startTimeout = "60s";
 
-/** Writes down each time when it starts and when it is told to look again, and what its file says then. */
+/** Logs the contents of its files on every start and reload. */
 const teller = `say() { echo "$1 $(cat /etc/teller/text) $(cat /etc/teller/hidden) $(cat /etc/cold/text)" >> /data/said; }
 trap "say reload" HUP
 trap "exit 0" TERM
@@ -88,7 +87,7 @@ function service(changes: Partial<PlannedService> = {}): PlannedService {
   };
 }
 
-/** The service with other texts in its files. */
+/** Returns the service with different file contents. */
 function saying(text: string, cold = "cold"): PlannedService {
   const [hot, other] = service().files;
   assert.ok(hot && other);
@@ -162,7 +161,7 @@ before(async () => {
 
 after(() => resources.disposeAsync());
 
-/** A daemon that was there before keeps what isn't taken from it. */
+/** A pre-existing daemon keeps anything that is not removed. */
 async function removeLeftovers(): Promise<void> {
   await attempt("docker", ["--host", docker.host, "rm", "--force", container]);
   await attempt("docker", ["--host", docker.host, "volume", "rm", "--force", `${name}-teller-data`]);
@@ -182,7 +181,7 @@ async function preview(next: PlannedService): Promise<string> {
   return stdout + stderr;
 }
 
-/** What an operation that has to fail printed. */
+/** Runs an operation that must fail, and returns its output. */
 async function failing(operation: () => Promise<unknown>): Promise<string> {
   try {
     await operation();
@@ -192,7 +191,7 @@ async function failing(operation: () => Promise<unknown>): Promise<string> {
   return assert.fail("it did not fail");
 }
 
-/** What the daemon says of the container. */
+/** The output of `docker inspect`. */
 interface Inspected {
   Id: string;
   State: { Pid: number; Health: { Status: string } };
@@ -207,7 +206,7 @@ async function inspect(): Promise<Inspected> {
   return found;
 }
 
-/** What the service wrote, once it has so many lines. */
+/** Waits until the service has logged this many lines, and returns them. */
 function said(lines: number): Promise<string[]> {
   return until(`${lines} lines are said`, 20_000, async () => {
     const text = (await docker.docker("exec", container, "cat", "/data/said")).trim().split("\n");
@@ -225,7 +224,7 @@ async function nothingExists(): Promise<void> {
   for (const kind of ["ps", "network", "volume"] as const) assert.deepEqual(await namesOf(kind), [], kind);
 }
 
-test("an engine that doesn't answer is named with its option, in a preview and in an update", async () => {
+test("reports an unreachable engine with its option, in a preview and in an update", async () => {
   dockerHost = `unix://${home}/nowhere.sock`;
   for (const operation of [() => preview(service()), () => up(service())]) {
     const text = await failing(operation);
@@ -236,7 +235,7 @@ test("an engine that doesn't answer is named with its option, in a preview and i
   dockerHost = docker.host;
 });
 
-test("a taken port, a taken name and a missing file of the host are all named before anything is made", async () => {
+test("reports a used port, a used name and a missing host file before creating anything", async () => {
   const server = createServer().listen(port, "127.0.0.1");
   await once(server, "listening");
   await docker.docker("create", "--name", container, "--network", "none", image);
@@ -259,7 +258,7 @@ test("a taken port, a taken name and a missing file of the host are all named be
   await nothingExists();
 });
 
-test("an image that is nowhere is named before anything is made", async () => {
+test("reports a nonexistent image before creating anything", async () => {
   const missing = service({ image: { name: "127.0.0.1:1/none:1", option: "observability.prometheus.image" } });
   assert.match(await preview(missing), /127\.0\.0\.1:1\/none:1 is not on the Docker host, it will be pulled/);
   const text = await failing(() => up(missing));
@@ -270,7 +269,7 @@ test("an image that is nowhere is named before anything is made", async () => {
   await nothingExists();
 });
 
-test("up makes a container that is healthy, hardened, and reads its files", async () => {
+test("up creates a container that is healthy and hardened, and reads its files", async () => {
   await up(service());
   const { State: state, Config: config, HostConfig: host, Mounts: mounts } = await inspect();
   assert.equal(state.Health.Status, "healthy");
@@ -286,7 +285,7 @@ test("up makes a container that is healthy, hardened, and reads its files", asyn
   assert.deepEqual(await namesOf("network"), [`${name}-boxes`]);
 });
 
-test("a second up, and one that refreshes, change nothing", async () => {
+test("a second up changes nothing, with or without refresh", async () => {
   for (const refresh of [false, true]) {
     planned = service();
     const { summary } = await stack.up({ color: "never", refresh });
@@ -294,7 +293,7 @@ test("a second up, and one that refreshes, change nothing", async () => {
   }
 });
 
-test("a file that can be reloaded is, by a signal to the same container", async () => {
+test("a reloadable file is reloaded by a signal to the same container", async () => {
   const { Id: id, State: state } = await inspect();
   const text = await preview(saying("two"));
   assert.match(text, /text: changed, reloaded without a restart \(SIGHUP\)/);
@@ -305,7 +304,7 @@ test("a file that can be reloaded is, by a signal to the same container", async 
   assert.deepEqual([now.Id, now.State.Pid], [id, state.Pid]);
 });
 
-test("a file that can't makes another container on the same data", async () => {
+test("a non-reloadable file replaces the container and keeps the data", async () => {
   const { Id: id } = await inspect();
   const text = await preview(saying("two", "colder"));
   assert.match(text, /text: changed, replaces the container/);
@@ -315,7 +314,7 @@ test("a file that can't makes another container on the same data", async () => {
   assert.equal((await said(3)).at(-1), "start two swordfish colder");
 });
 
-test("another checksum makes another container", async () => {
+test("a changed checksum replaces the container", async () => {
   const { Id: id } = await inspect();
   await up({ ...saying("two", "colder"), checksum: "second" });
   assert.notEqual((await inspect()).Id, id);
@@ -323,7 +322,7 @@ test("another checksum makes another container", async () => {
   planned = { ...saying("two", "colder"), checksum: "second" };
 });
 
-test("files that somebody changed or removed are seen, and written again", async () => {
+test("detects and rewrites files that were changed or removed manually", async () => {
   const file = join(home, "files", "teller", "etc-teller", "text");
   await writeFile(file, "by hand");
   assert.match(await preview(planned), /text: was changed by somebody, it will be written again/);
@@ -338,7 +337,7 @@ test("files that somebody changed or removed are seen, and written again", async
   assert.equal((await inspect()).Id, id);
 });
 
-test("files that are replaced by hand are there afterwards", async () => {
+test("files still exist after a forced replacement", async () => {
   const { deployment } = (await stack.exportStack()) as { deployment: { resources: { urn: string }[] } };
   const urns = deployment.resources.map(({ urn }) => urn).filter((urn) => urn.includes(":ServiceFiles::"));
   assert.equal(urns.length, 2);
@@ -348,7 +347,7 @@ test("files that are replaced by hand are there afterwards", async () => {
   assert.equal((await inspect()).State.Health.Status, "healthy");
 });
 
-test("a container that was stopped by hand is started by the next up", async () => {
+test("the next up starts a container that was stopped manually", async () => {
   const { Id: id } = await inspect();
   await docker.docker("stop", "--time", "1", container);
   assert.match(await preview(planned), /the container is not healthy \(it is exited/);
@@ -357,7 +356,7 @@ test("a container that was stopped by hand is started by the next up", async () 
   assert.deepEqual([now.Id, now.State.Health.Status], [id, "healthy"]);
 });
 
-test("a container that doesn't become healthy fails the update, with what it said", async () => {
+test("a container that does not become healthy fails the update, with its output", async () => {
   const healthCheck = { ...service().healthCheck, command: ["sh", "-c", "echo not today; false"] };
   const broken = { ...planned, checksum: "third", healthCheck };
   const { checksum } = planned;

@@ -1,4 +1,4 @@
-/** Certificates of a load balancer, and which of them it shows. */
+/** Creates certificates for a load balancer, and checks which it serves. */
 import { connect } from "node:tls";
 import { issueCertificate, makeAuthority } from "../../components/provider/security/authority.ts";
 
@@ -6,7 +6,7 @@ const day = 86_400_000;
 
 const authority = makeAuthority("an authority", Date.now() - day, Date.now() + 90 * day);
 
-/** A certificate for localhost and other hosts, whose subject is told apart by a name. */
+/** Issues a certificate for localhost and other hosts, with `name` as its subject. */
 export async function certificateOf(
   name: string,
   ...hosts: string[]
@@ -17,7 +17,7 @@ export async function certificateOf(
   return { certificate, key, ca: issuer.certificate };
 }
 
-/** The name in the certificate that is shown on a port. */
+/** Returns the common name of the certificate that a port serves. */
 export function shownAt(port: number): Promise<string> {
   return new Promise((resolve, reject) => {
     const socket = connect({ host: "127.0.0.1", port, rejectUnauthorized: false }, () => {

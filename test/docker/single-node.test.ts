@@ -1,4 +1,4 @@
-/** A node in a container, through the real engine and a real Docker daemon. */
+/** A node in a container, with the real Pulumi engine and a real Docker daemon. */
 import assert from "node:assert/strict";
 import { readdirSync, readFileSync } from "node:fs";
 import { createConnection, createServer } from "node:net";
@@ -18,7 +18,6 @@ const name = `boxed-${process.pid}`;
 const container = `${name}-orders-1`;
 const volume = `${container}-data`;
 const token = "an-admin-token-that-is-long-enough-for-it";
-/** What is started here, and stopped in the other order. */
 const resources = new AsyncDisposableStack();
 let docker: Docker;
 let project: Project;
@@ -30,7 +29,7 @@ let otherPort: number;
 let encryptedToken: string;
 let task: string;
 
-/** A change of the spec, in the names of the stack file. */
+/** A spec change, in stack file notation. */
 interface Change {
   monitoring?: Record<string, unknown>;
   singleNode?: Record<string, unknown>;
@@ -61,13 +60,13 @@ function cluster({ monitoring = {}, singleNode = {}, container: box = {} }: Chan
   };
 }
 
-/** Changes the stack file, and updates. */
+/** Changes the stack file and runs an update. */
 async function up(change: Change = {}): Promise<void> {
   await project.write(name, cluster(change));
   await stack.up({ color: "never" });
 }
 
-/** An update that has to fail; gives what it printed. */
+/** Runs an update that must fail, and returns its output. */
 async function failingUp(change: Change): Promise<string> {
   await project.write(name, cluster(change));
   const { code, text } = await project.pulumi("up", "--yes", "--skip-preview", "--stack", name);
@@ -75,7 +74,7 @@ async function failingUp(change: Change): Promise<string> {
   return text;
 }
 
-/** What the daemon says of the container. */
+/** The output of `docker inspect`. */
 interface Inspected {
   Id: string;
   State: { Pid: number; Running: boolean; Health: { Status: string } };
@@ -114,14 +113,14 @@ before(async () => {
 
 after(() => resources.disposeAsync());
 
-/** A daemon that was there before keeps what isn't taken from it. */
+/** A pre-existing daemon keeps anything that is not removed. */
 async function removeLeftovers(): Promise<void> {
   await attempt("docker", ["--host", docker.host, "rm", "--force", container]);
   await attempt("docker", ["--host", docker.host, "volume", "rm", "--force", volume, `${container}-backups`]);
   await attempt("docker", ["--host", docker.host, "network", "rm", container]);
 }
 
-test("the image is small, runs as nobody in particular, and lets any account use the data directory of every system", async () => {
+test("the image is small, runs as an unprivileged user, and lets any user use every system's data directory", async () => {
   const [image] = JSON.parse(await docker.docker("image", "inspect", nodeImage)) as {
     Size: number;
     Config: { User: string; Entrypoint: string[]; Cmd: string[]; Healthcheck: { Test: string[] } };
@@ -187,7 +186,7 @@ test("the container has no privileges, a read-only root, and writes to its volum
   assert.deepEqual(writable.sort(), ["volume /var/lib/quorumkit", "volume /var/lib/quorumkit-backups"]);
 });
 
-test("the kernel holds the node to that", async () => {
+test("the kernel enforces these restrictions on the node", async () => {
   const { State: state } = await inspect();
   const status = readFileSync(`/proc/${state.Pid}/status`, "utf8");
   assert.match(status, /^Uid:\t[1-9]/m);
@@ -237,7 +236,7 @@ test("a hot change is reloaded by the running container", async () => {
   assert.equal(config.checksum, (await stack.outputs())["configChecksum"]?.value);
 });
 
-test("any other change makes another container; what was acknowledged is still there", async () => {
+test("any other change replaces the container and keeps all acknowledged writes", async () => {
   const { Id: id } = await inspect();
   metricsPort = otherPort;
   await up();
@@ -248,7 +247,7 @@ test("any other change makes another container; what was acknowledged is still t
   assert.deepEqual({ status, payload }, { status: "pending", payload: { order: 7 } });
 });
 
-test("docker starts a node that crashed again, with everything it had acknowledged", async () => {
+test("docker restarts a crashed node with all acknowledged writes", async () => {
   const { State: state } = await inspect();
   await node.put("last", "before the crash");
   process.kill(state.Pid, "SIGKILL");
@@ -259,7 +258,7 @@ test("docker starts a node that crashed again, with everything it had acknowledg
   assert.equal(await node.get("last"), "before the crash");
 });
 
-test("a container that was killed or stopped by hand is started by the next up", async () => {
+test("the next up starts a container that was killed or stopped manually", async () => {
   const { Id: id } = await inspect();
   for (const command of ["kill", "stop"]) {
     await docker.docker(command, container);
@@ -270,14 +269,14 @@ test("a container that was killed or stopped by hand is started by the next up",
   }
 });
 
-test("a container that was removed by hand is seen by refresh, and made again on the same data", async () => {
+test("refresh detects a manually removed container, which is recreated with the same data", async () => {
   await docker.docker("rm", "--force", container);
   await stack.up({ color: "never", refresh: true });
   assert.equal((await node.ready()).ready, true);
   assert.equal(await node.get("last"), "before the crash");
 });
 
-test("a preview says what each key will do, and does nothing", async () => {
+test("a preview shows the effect of each key, and changes nothing", async () => {
   const { Id: id } = await inspect();
   await project.write(name, cluster({ monitoring: { log_level: "debug" } }));
   const hot = await stack.preview({ color: "never" });
@@ -289,7 +288,7 @@ test("a preview says what each key will do, and does nothing", async () => {
   assert.equal((await inspect()).Id, id);
 });
 
-test("a port that is taken and an image that isn't there are named", async () => {
+test("reports a port in use and a missing image", async () => {
   const server = createServer().listen(0, "127.0.0.1");
   await once(server, "listening");
   const taken = (server.address() as { port: number }).port;
@@ -303,7 +302,7 @@ test("a port that is taken and an image that isn't there are named", async () =>
   assert.equal(await node.get("kept"), "since the first start");
 });
 
-test("destroy removes everything but the data; up finds it again", async () => {
+test("destroy removes everything but the data, which the next up reuses", async () => {
   await stack.destroy({ color: "never" });
   assert.equal(await docker.docker("ps", "--all", "--quiet", "--filter", `name=${container}`), "");
   assert.equal(await docker.docker("network", "ls", "--quiet", "--filter", `name=${container}`), "");
@@ -313,7 +312,7 @@ test("destroy removes everything but the data; up finds it again", async () => {
   assert.equal(await node.get("kept"), "since the first start");
 });
 
-test("destroy removes the data where keep_data is false", async () => {
+test("destroy removes the data if keep_data is false", async () => {
   await up({ singleNode: { keep_data: false } });
   await stack.destroy({ color: "never" });
   assert.equal(await docker.docker("volume", "ls", "--quiet", "--filter", `name=${volume}`), "");

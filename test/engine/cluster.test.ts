@@ -1,4 +1,4 @@
-/** A cluster of processes through the real engine: it is made, grows, shrinks, changes and rests while clients use it. */
+/** A cluster of processes on the real Pulumi engine: it is created, scaled, changed and stopped while clients use it. */
 import assert from "node:assert/strict";
 import { readFile, rm, stat } from "node:fs/promises";
 import { join } from "node:path";
@@ -11,14 +11,14 @@ import { makeProject, type Project } from "../support/pulumi-project.ts";
 import { SteadyClient, type Experience } from "../support/under-load.ts";
 
 const name = "grow";
-/** Ports of one node lie side by side, those of the next ten further. */
+/** Each node's ports are consecutive; the next node's start ten higher. */
 const step = 10;
 const listeners = { api: 0, metrics: 1, p2p: 2, client: 3, peer: 4 };
 let project: Project;
 let stack: Stack;
 let base: number;
 
-/** The spec of the stack, with what a case changes. */
+/** Returns the stack's spec with a test's changes. */
 function cluster(members: number, changes: Record<string, Record<string, unknown>> = {}) {
   const own: Record<string, Record<string, unknown>> = {
     api: { port: base + listeners.api },
@@ -79,7 +79,7 @@ async function membersAt(address: string): Promise<{ node_id: string; voter: boo
   return ((await response.json()) as { members: { node_id: string; voter: boolean }[] }).members;
 }
 
-/** The members that vote, as each of them sees it. */
+/** Checks the voting members as seen by each member. */
 async function requireVoters(members: number): Promise<void> {
   for (const address of addresses(members)) {
     const found = (await membersAt(address)).map(({ node_id: id, voter }) => [id, voter]);
@@ -121,7 +121,7 @@ async function failingUp(): Promise<string> {
   return text;
 }
 
-/** Does something while clients write and read; nothing that was acknowledged is lost, and nothing fails for good. */
+/** Runs `work` while clients write and read. No acknowledged write may be lost and no request may fail permanently. */
 async function underLoad(members: number, work: () => Promise<unknown>): Promise<Experience> {
   loads += 1;
   const client = new SteadyClient(`load-${loads}`, () => addresses(members));
@@ -140,7 +140,7 @@ async function underLoad(members: number, work: () => Promise<unknown>): Promise
 let loads = 0;
 let experience: Experience;
 
-/** Looks at the members again and again while something is done; returns the most that weren't ready at one time. */
+/** Polls the members during `work` and returns the maximum number that were unready at the same time. */
 async function mostMissing(members: number, work: () => Promise<unknown>): Promise<number> {
   let most = 0;
   let over = false;
@@ -169,7 +169,7 @@ before(async () => {
 
 after(() => project.remove());
 
-test("two members, or ports that meet, are refused and nothing is made", async () => {
+test("rejects two members or overlapping ports and creates nothing", async () => {
   await project.write(name, cluster(2));
   assert.match(
     await failingUp(),
@@ -186,7 +186,7 @@ test("two members, or ports that meet, are refused and nothing is made", async (
   assert.deepEqual((await findNodes(fileOf(`${name}-1`, "node.yaml"))).length, 0);
 });
 
-test("up founds a cluster of three, and says how to use it", async () => {
+test("up bootstraps a three-member cluster and outputs how to use it", async () => {
   await project.write(name, cluster(3));
   await up();
   const outputs = await stack.outputs();
@@ -208,7 +208,7 @@ test("a second up changes nothing", async () => {
   assert.deepEqual(await pids(3), before);
 });
 
-test("the join token and the keys are in files of their owner, and nowhere else", async () => {
+test("the join token and the keys are only in files that only their owner can read", async () => {
   const token = await readFile(fileOf(`${name}-1`, "join-token"), "utf8");
   const key = (await readFile(fileOf(`${name}-1`, "node.key"), "utf8")).split("\n")[1] ?? "";
   for (const file of ["join-token", "node.key", "node.crt", "ca.crt", "node.yaml"]) {
@@ -226,7 +226,7 @@ test("the join token and the keys are in files of their owner, and nowhere else"
   }
 });
 
-test("a preview says who comes, and what that does to the others", async () => {
+test("a preview shows the joining members and the effect on the others", async () => {
   await project.write(name, cluster(5));
   const text = await preview();
   assert.match(text, /issues a certificate for grow-4/);
@@ -236,7 +236,7 @@ test("a preview says who comes, and what that does to the others", async () => {
   assert.match(text, /\+ 2 to create\n {4}~ 7 to update/);
 });
 
-test("three become five under load; the three run on", async () => {
+test("scales from three to five under load without restarting the three", async () => {
   const before = await pids(3);
   await project.write(name, cluster(5));
   await underLoad(3, up);
@@ -245,7 +245,7 @@ test("three become five under load; the three run on", async () => {
   for (const address of addresses(5)) assert.equal(await get(address, "kept-0"), 0);
 });
 
-test("five become three under load; the members leave before their processes end", async () => {
+test("scales from five to three under load and removes members before stopping their processes", async () => {
   const before = await pids(3);
   await project.write(name, cluster(3));
   assert.match(await preview(), /removes member grow-4[\s\S]*removes member grow-5/);
@@ -271,7 +271,7 @@ test("a hot option is reloaded by the running processes", async () => {
   }
 });
 
-test("a certificate that was lost is written again, and reloaded without a restart", async () => {
+test("rewrites a lost certificate and reloads it without a restart", async () => {
   const before = await pids(3);
   const file = fileOf(`${name}-2`, "node.crt");
   const certificate = await readFile(file, "utf8");
@@ -282,7 +282,7 @@ test("a certificate that was lost is written again, and reloaded without a resta
   assert.deepEqual(await pids(3), before);
 });
 
-test("any other option restarts one node at a time, and writes go on", async () => {
+test("any other option restarts one node at a time while writes continue", async () => {
   const before = await pids(3);
   await project.write(name, cluster(3, { consensus: { snapshot_threshold: 2_000 } }));
   assert.match(await preview(), /consensus\.snapshot_threshold: rolling, restarts the node \(\d+ -> 2000\)/);
@@ -296,7 +296,7 @@ test("any other option restarts one node at a time, and writes go on", async () 
   assert.ok(longest < 10_000, `a request took ${Math.round(longest)} ms`);
 });
 
-test("a restart that would cost the quorum is refused; members that are down are started first", async () => {
+test("rejects a restart that would lose the quorum, and starts stopped members first", async () => {
   const [, , third] = await Promise.all(ids(3).map((id) => findNodes(fileOf(id, "node.yaml"))));
   const killed = third?.[0];
   assert.ok(killed);
@@ -316,7 +316,7 @@ test("a restart that would cost the quorum is refused; members that are down are
   await requireVoters(3);
 });
 
-test("destroy stops all and keeps the data; up resumes it", async () => {
+test("destroy stops all nodes and keeps the data; up resumes the cluster", async () => {
   const clusterId: unknown = (await stack.outputs())["clusterId"]?.value;
   await stack.destroy({ color: "never" });
   for (const id of ids(3)) assert.equal((await findNodes(fileOf(id, "node.yaml"))).length, 0, id);
@@ -330,7 +330,7 @@ test("destroy stops all and keeps the data; up resumes it", async () => {
   await stack.destroy({ color: "never" });
 });
 
-test("three-to-one: naming the engine changes nothing, and then one member serves all data", async () => {
+test("three-to-one: setting the engine explicitly changes nothing, and then one member serves all data", async () => {
   await project.write(name, cluster(3));
   await up();
   await project.write(name, cluster(1));
@@ -349,7 +349,7 @@ test("three-to-one: naming the engine changes nothing, and then one member serve
   assert.deepEqual(await pids(1), [first]);
   for (const id of ids(3).slice(1)) assert.equal((await findNodes(fileOf(id, "node.yaml"))).length, 0, id);
 
-  // It needs nobody else to start, either.
+  // It also starts without the other members.
   await stack.destroy({ color: "never" });
   await up();
   const [lone = ""] = addresses(1);

@@ -1,7 +1,4 @@
-/**
- * What users of the package see: installed as it can be had, compiled as projects are, from `npm install` to `pulumi
- * destroy`.
- */
+/** The package as users get it: installed from each source and compiled in a project, from `npm install` to `pulumi destroy`. */
 import assert from "node:assert/strict";
 import { chmod, mkdir, mkdtemp, readdir, readFile, realpath, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
@@ -12,7 +9,7 @@ import { makeProject, makeRepository, packKit, type ForeignProject } from "../su
 import { freePorts } from "../support/ports.ts";
 
 let folder: string;
-/** What `npm install` is given. */
+/** Arguments for `npm install`. */
 let sources: { tarball: string; "git URL": string };
 
 before(async () => {
@@ -33,7 +30,7 @@ before(async () => {
 
 after(() => rm(folder, { recursive: true, force: true }));
 
-/** As `pulumi new typescript` makes it. */
+/** As created by `pulumi new typescript`. */
 const commonJs = {
   "package.json": JSON.stringify({
     name: "orders",
@@ -74,7 +71,7 @@ const esm = {
   }),
 };
 
-/** A node with free ports, whose name is on this machine alone. */
+/** Returns args for a node with free ports and a name that is unique on this host. */
 async function args(): Promise<string> {
   const [port = 0, metricsPort = 0] = await freePorts(2);
   const args = { name: `orders-${port}`, system: "coordinator", preset: "development" };
@@ -100,7 +97,7 @@ async function succeed(ended: Promise<{ code: number; stdout: string; stderr: st
   return stdout + stderr;
 }
 
-/** From nothing to a request that is answered, and back. Pulumi has nothing to warn of. */
+/** Deploys, sends a request and destroys. Pulumi must print no warnings. */
 async function runThrough(project: ForeignProject): Promise<void> {
   await succeed(project.pulumi("stack", "init", "test"));
   const printed = await succeed(project.pulumi("up", "--yes", "--skip-preview"));
@@ -114,7 +111,7 @@ async function runThrough(project: ForeignProject): Promise<void> {
     });
     assert.equal(task.status, 201, await task.text());
   } finally {
-    // From another machine, as in CI: there no program has put the provider in its place.
+    // Simulates a different host, as in CI, where no program has installed the provider yet.
     project.env["PULUMI_HOME"] = join(project.directory, "..", "other-home");
     await project.run("npx", "quorumkit", "tools", "--stack", "test");
     await succeed(project.pulumi("destroy", "--yes", "--skip-preview", "--stack", "test"));
@@ -139,7 +136,7 @@ for (const [version, source, format] of [
   });
 }
 
-test("with @pulumi/aws beside it, quorumkit/aws compiles and loads", async () => {
+test("quorumkit/aws compiles and loads if @pulumi/aws is installed", async () => {
   const text =
     'import { BackupBucket, EksCluster } from "quorumkit/aws";\nconsole.log(BackupBucket.name, EksCluster.name);';
   const project = await makeProject({ ...commonJs, "index.ts": text, "module.mjs": text });
@@ -155,7 +152,7 @@ test("with @pulumi/aws beside it, quorumkit/aws compiles and loads", async () =>
   }
 });
 
-test("neither the node's web framework nor its peer-to-peer stack is pulled in; wrong args don't compile", async () => {
+test("installs neither the node's web framework nor its p2p stack; invalid args do not compile", async () => {
   const wrong = [
     'import { SingleNode } from "quorumkit";',
     'new SingleNode("a", { name: "a", system: "coordinator", monitoring: { logLevel: "loud" } });',
@@ -181,7 +178,7 @@ test("neither the node's web framework nor its peer-to-peer stack is pulled in; 
   }
 });
 
-test("the former names, a resource without a component, and the oldest SDK", async () => {
+test("works with the former names, a resource without a component, and the oldest SDK", async () => {
   const [port = 0, metricsPort = 0] = await freePorts(2);
   const project = await makeProject({
     ...esm,
@@ -226,13 +223,12 @@ export const address = node.address;
   }
 });
 
-/** How many copies of Pulumi's SDK a project has. */
 async function sdks({ directory }: ForeignProject): Promise<number> {
   const lock = JSON.parse(await readFile(join(directory, "package-lock.json"), "utf8")) as { packages: object };
   return Object.keys(lock.packages).filter((path) => path.endsWith("node_modules/@pulumi/pulumi")).length;
 }
 
-test("the Automation API, with an inline program, the newest SDK and a home of its own", async () => {
+test("works with the Automation API, an inline program, the newest SDK and a custom Pulumi home", async () => {
   const project = await makeProject({
     "package.json": '{ "name": "orders", "type": "module" }',
     "main.ts": `
@@ -261,13 +257,13 @@ try {
   }
 });
 
-test("where Node.js is too old, or the folder of Pulumi can't be written, it says what to do", async () => {
+test("explains the fix if Node.js is too old or the Pulumi home is not writable", async () => {
   const project = await makeProject({ ...commonJs, "index.ts": await program() });
   try {
     await install(project, sources.tarball);
     await succeed(project.pulumi("stack", "init", "test"));
 
-    // A file in the place of the folder refuses root, too.
+    // A file in place of the folder blocks even root.
     const home = join(project.directory, "home");
     await mkdir(join(home, "plugins"), { recursive: true });
     await writeFile(join(home, "plugins", "resource-quorumkit-v0.1.0"), "");

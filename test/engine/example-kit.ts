@@ -1,18 +1,18 @@
-/** Copies of the examples that have the packed package, each with free ports and a Pulumi of its own. */
+/** Copies of the examples with the packed package installed, each with free ports and its own Pulumi state. */
 import { readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { makeProject, type ForeignProject } from "../support/packed-kit.ts";
 import { freePortBlock } from "../support/ports.ts";
 import { provideEtcd, root } from "../support/toolchain.ts";
 
-/** One example, until it is disposed of: then nothing of it runs any more. */
+/** A copy of an example. Disposing of it destroys its stack. */
 export interface Example extends AsyncDisposable {
   project: ForeignProject;
-  /** Runs `pulumi up`; gives the outputs, secrets in plain text. */
+  /** Runs `pulumi up` and returns the outputs, with secrets in plain text. */
   up: () => Promise<Record<string, unknown>>;
 }
 
-/** Copies an example and installs the package. `more` is put into the args of its cluster: its own ports are taken, maybe. */
+/** Copies an example and installs the package. `more` is added to the cluster's args, since its default ports may be in use. */
 export async function copyExample(name: string, tarball: string, more: string): Promise<Example> {
   const project = await makeProject(join(root, "examples", name));
   project.env["QUORUMKIT_ETCD"] = await provideEtcd();
@@ -37,7 +37,7 @@ export async function copyExample(name: string, tarball: string, more: string): 
   };
 }
 
-/** Free ports for nodes of this machine, as args. */
+/** Returns args that assign free local ports to the nodes. */
 export async function freeNodePorts({ etcd }: { etcd: boolean }): Promise<string> {
   const first = await freePortBlock(5, 10, 3);
   return [

@@ -1,4 +1,4 @@
-/** What the global stack refuses, by the real engine. No plugin of AWS is there, or may be fetched. */
+/** Input that the global stack rejects, on the real Pulumi engine. The AWS plugin is not installed and must not be downloaded. */
 import assert from "node:assert/strict";
 import { rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
@@ -6,7 +6,7 @@ import { test, type TestContext } from "node:test";
 import { attempt } from "../support/command.ts";
 import { makeProject } from "../support/pulumi-project.ts";
 
-/** A project on a machine that knows nothing of AWS. */
+/** Creates a project without any AWS configuration. */
 async function withoutAccount(t: TestContext, stack: string) {
   const project = await makeProject();
   t.after(project.remove);
@@ -28,7 +28,7 @@ async function withoutAccount(t: TestContext, stack: string) {
   return { directory, pulumi };
 }
 
-test("the preview of prod-global names missing credentials, and how to give them", async (t) => {
+test("the preview of prod-global reports missing credentials and how to provide them", async (t) => {
   const { pulumi } = await withoutAccount(t, "prod-global");
   const { code, text } = await pulumi("preview");
   assert.notEqual(code, 0);
@@ -36,10 +36,10 @@ test("the preview of prod-global names missing credentials, and how to give them
   assert.doesNotMatch(text, /plugin.*aws|aws.*plugin/i);
 });
 
-test("another region for what exists is refused in the preview, and the old one is taken again", async (t) => {
+test("rejects a region change for existing resources in the preview, and accepts the old region again", async (t) => {
   const { directory, pulumi } = await withoutAccount(t, "moved");
   const program = join(directory, "stacks", "index.ts");
-  // It is a link to the repository's own.
+  // The file is a symlink into the repository.
   await rm(program);
   await writeFile(
     program,

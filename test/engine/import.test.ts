@@ -1,4 +1,4 @@
-/** A running node that another program takes over by `pulumi import`, with the code that this writes, or looks up. */
+/** A different program adopts a running node with `pulumi import` and the generated code, or reads it with `get`. */
 import assert from "node:assert/strict";
 import { appendFile, mkdir, readFile, writeFile } from "node:fs/promises";
 import { delimiter, join } from "node:path";
@@ -13,7 +13,7 @@ import { attempt, run } from "../support/command.ts";
 const token = "s3cr3t-admin-token-that-must-stay-encrypted";
 let project: Project;
 let configFile: string;
-/** Another program, which is to have the node. */
+/** The program that adopts the node. */
 let program: string;
 let env: NodeJS.ProcessEnv;
 
@@ -41,7 +41,7 @@ before(async () => {
 
 after(() => project.remove());
 
-test("an import ends with 0, and the program that it writes has nothing to change", async () => {
+test("import exits with 0, and the generated program has no changes", async () => {
   const [node] = await findNodes(configFile);
   const writer = await provideBuilt(importCodeTool, []);
   const { code, stdout, stderr } = await attempt(
@@ -56,12 +56,12 @@ test("an import ends with 0, and the program that it writes has nothing to chang
   await run("pulumi", ["preview", "--expect-no-changes", "--non-interactive"], { cwd: program, env });
   await run("pulumi", ["up", "--yes", "--expect-no-changes", "--non-interactive"], { cwd: program, env });
   assert.deepEqual(await findNodes(configFile), [node]);
-  // The code has it in plain text, and no mark that it is a secret.
+  // The generated code has the token in plain text, not marked as a secret.
   assert.ok(text.includes(token));
   assert.ok(!(await project.recorded()).includes(token));
 });
 
-test("get looks it up", async () => {
+test("get reads the running node", async () => {
   const [node] = await findNodes(configFile);
   const line = `export const { pid } = quorumkit.NodeProcess.get("looked-up", ${JSON.stringify(configFile)});\n`;
   await appendFile(join(program, "index.ts"), line);

@@ -1,7 +1,6 @@
-/** Pulumi's mocks for tests of components: records what is registered, and answers like a provider. */
+/** Pulumi mocks for component tests: they record registered resources and respond like a provider. */
 import * as pulumi from "@pulumi/pulumi";
 
-/** A resource that a component registered. */
 export interface Registered {
   type: string;
   name: string;
@@ -11,7 +10,7 @@ export interface Registered {
 /** Installs mocks; returns the list that fills with registered resources. */
 export async function recordResources(preview = false, outputs = outputsOf): Promise<Registered[]> {
   const resources: Registered[] = [];
-  // An earlier component may still be telling its outputs, which are known when its children are there.
+  // An earlier component may still be registering its outputs, which wait for its children.
   await pulumi.runtime.disconnect();
   await pulumi.runtime.setMocks(
     {
@@ -30,10 +29,10 @@ export async function recordResources(preview = false, outputs = outputsOf): Pro
 
 type Monitor = NonNullable<ReturnType<typeof pulumi.runtime.getMonitor>>;
 
-/** A request as the engine gets it. Unlike the arguments of a mock, it has aliases, the parent and unknown values. */
+/** A request as the engine receives it. Unlike a mock's arguments, it has aliases, the parent and unknown values. */
 export type Registration = Parameters<Monitor["registerResource"]>[0];
 
-/** Runs a program to its end under mocks. In a `firstPreview`, everything that providers would add is unknown. */
+/** Runs a program to completion under mocks. In a `firstPreview`, all provider outputs are unknown. */
 export async function captureRegistrations(program: () => unknown, firstPreview = false): Promise<Registration[]> {
   await recordResources(firstPreview, firstPreview ? () => ({}) : outputsOf);
   const monitor = pulumi.runtime.getMonitor();
@@ -51,13 +50,13 @@ export async function captureRegistrations(program: () => unknown, firstPreview 
   return requests;
 }
 
-/** What a provider would add. */
+/** Returns the outputs that a provider would add. */
 function outputsOf(type: string, inputs: unknown, _name: string): Record<string, unknown> {
   switch (type) {
     case "quorumkit:security:RandomToken":
       return { token: "the-token" };
     case "quorumkit:security:ClusterCertificates": {
-      // Secret where they may hold one, and unknown where a preview can't know them.
+      // `nodes` may be wrapped as a secret, or be unknown during a preview.
       const { nodes } = inputs as { nodes: { id: string }[] | { value?: { id: string }[] } };
       const subjects = Array.isArray(nodes) ? nodes : (nodes.value ?? []);
       const issue = ({ id }: { id: string }) => [id, { certificate: `certificate of ${id}`, key: `key of ${id}` }];
@@ -75,7 +74,6 @@ function outputsOf(type: string, inputs: unknown, _name: string): Record<string,
   }
 }
 
-/** The value of an Output. */
 export function valueOf<Value>(output: pulumi.Output<Value>): Promise<pulumi.Unwrap<Value>> {
   return new Promise((resolve) => {
     output.apply((value) => {

@@ -1,4 +1,7 @@
-/** What a newcomer does: clone, `npm start`, the printed line, a task, a killed node, `npm start` again, `npm run stop`. */
+/**
+ * A new user's first steps: clone, `npm start`, the printed command, a task, a killed node, `npm start` again, `npm run
+ * stop`.
+ */
 import assert from "node:assert/strict";
 import { mkdtemp, readFile, rm, stat, writeFile } from "node:fs/promises";
 import { homedir, tmpdir } from "node:os";
@@ -15,14 +18,14 @@ const clone = join(home, "quorumkit");
 const env = {
   ...process.env,
   HOME: home,
-  // The Node.js of the machine, whichever it is; the project brings its own.
+  // Use the host's Node.js, whatever its version; the project installs its own.
   PATH: (process.env["PATH"] ?? "")
     .split(":")
     .filter((folder) => !folder.includes("node_modules"))
     .join(":"),
   PULUMI_HOME: join(home, "pulumi"),
   PULUMI_BACKEND_URL: `file://${home}`,
-  // Tools that were built once are not built again.
+  // Reuse the tools that are already built.
   XDG_CACHE_HOME: process.env["XDG_CACHE_HOME"] ?? join(homedir(), ".cache"),
   XDG_CONFIG_HOME: join(home, "config"),
   XDG_STATE_HOME: join(home, "state"),
@@ -37,7 +40,7 @@ after(async () => {
   await rm(home, { recursive: true, force: true });
 });
 
-/** A clone with what is not committed yet, on ports that are free. */
+/** Clones the repository, including uncommitted changes, and assigns free ports. */
 async function makeClone(): Promise<void> {
   await copyCheckout(clone);
   const [apiPort, metricsPort] = await freePorts(2);
@@ -66,7 +69,7 @@ async function call(address: string, path: string, body?: unknown): Promise<unkn
   return answer.json();
 }
 
-test("a newcomer gets a node, keeps a task through kill -9, and stops it", async () => {
+test("a new user starts a node, keeps a task through kill -9, and stops the node", async () => {
   await makeClone();
   const started = await npm("start");
   const address = /^ {2}address +(\S+)$/m.exec(started)?.[1];

@@ -1,4 +1,4 @@
-/** The stack ollamamax-dev through the real engine: three nodes and three Ollamas as processes of this machine. */
+/** The ollamamax-dev stack on the real Pulumi engine: three nodes and three Ollamas as local processes. */
 import { layer } from "@quorumkit/schema";
 import assert from "node:assert/strict";
 import { readFile } from "node:fs/promises";
@@ -22,7 +22,7 @@ let base: number;
 let file: { config: { "quorumkit:cluster": Record<string, unknown> } };
 
 before(async () => {
-  // Nodes find the program by this variable.
+  // Nodes find the Ollama binary through this variable.
   process.env["QUORUMKIT_OLLAMA"] = await provideOllama();
   project = await makeProject();
   base = await freePortBlock(6, step, 3);
@@ -49,7 +49,7 @@ function address(position = 0): string {
   return `http://127.0.0.1:${base + position * step}`;
 }
 
-/** The version of the Ollama of a node; undefined where none answers. */
+/** Returns the version of a node's Ollama, or undefined if it does not respond. */
 async function versionAt(position: number): Promise<string | undefined> {
   try {
     const response = await fetch(`http://127.0.0.1:${base + 5 + position * step}/api/version`);
@@ -59,7 +59,7 @@ async function versionAt(position: number): Promise<string | undefined> {
   }
 }
 
-/** The Ollamas that nodes run, by the process that each is a child of. */
+/** Finds a node's Ollama among its child processes. */
 async function ollamaOf(id: string): Promise<number> {
   const [node] = await findNodes(join(project.nodeDirectory(name), id, "node.yaml"));
   assert.ok(node, `${id} runs`);
@@ -71,7 +71,7 @@ async function ollamaOf(id: string): Promise<number> {
   throw new Error(`${id} runs no Ollama`);
 }
 
-test("up makes three nodes, each with an Ollama of its own", async (t) => {
+test("up creates three nodes, each with its own Ollama", async (t) => {
   await write();
   await timed(t, "up of three nodes and three Ollamas", () => stack.up({ color: "never" }));
   assert.equal((await stack.outputs())["address"]?.value, address());
@@ -89,7 +89,7 @@ test("a second up changes nothing", async () => {
   assert.deepEqual(await Promise.all(ids.map(ollamaOf)), pids);
 });
 
-test("a model that one Ollama has is answered by every node, and copied", async (t) => {
+test("a model on one Ollama is served by every node and replicated", async (t) => {
   await provideModel(t, address(), "tiny");
   for (const position of [0, 1, 2]) {
     await until(`node ${position + 1} answers`, 30_000, () => chat(address(position), "tiny"));
@@ -98,7 +98,7 @@ test("a model that one Ollama has is answered by every node, and copied", async 
   t.diagnostic(`copies on ${nodes.join(", ")}`);
 });
 
-test("an Ollama is killed: every chat is answered, and its node starts it again", async (t) => {
+test("if an Ollama is killed, every chat succeeds and its node restarts it", async (t) => {
   const lost = await withoutOne(t, address(), "tiny", async (id) => {
     const identity = await identify(await ollamaOf(id));
     assert.ok(identity);
@@ -109,7 +109,7 @@ test("an Ollama is killed: every chat is answered, and its node starts it again"
   await healthyBackends(address(), 3);
 });
 
-test("destroy ends the Ollamas with their nodes, and keeps the models", async () => {
+test("destroy stops the Ollamas with their nodes and keeps the models", async () => {
   await stack.destroy({ color: "never" });
   for (const position of [0, 1, 2]) assert.equal(await versionAt(position), undefined);
   await stack.up({ color: "never" });

@@ -1,4 +1,4 @@
-/** Outputs of a component in a program of somebody else: when they are known, and what depends on them. */
+/** A component's outputs in a user's program: when they are known, and which dependencies they carry. */
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import type { Stack } from "@pulumi/pulumi/automation/index.js";
@@ -9,7 +9,7 @@ import { temporaryFolder } from "../support/temporary.ts";
 const folder = temporaryFolder();
 let stack: Stack;
 
-/** Asks the node as soon as its address is known, and gives the address to another resource. */
+/** Calls the node as soon as its address is known, and passes the address to another resource. */
 const program = (port: number, metricsPort: number) => `
 import * as pulumi from "@pulumi/pulumi";
 import { SingleNode } from "@quorumkit/components";
@@ -39,13 +39,13 @@ after(async () => {
   folder[Symbol.dispose]();
 });
 
-/** The outputs as an update or a preview prints them. */
+/** Parses the outputs that an update or a preview prints. */
 function outputsIn(text: string): Record<string, string> {
   const [, list = ""] = /\nOutputs:\n([^]*?)\n\n/.exec(text) ?? [];
   return Object.fromEntries(Array.from(list.matchAll(/(\w+) *: (.*)/g), ([, name = "", value = ""]) => [name, value]));
 }
 
-test("the first preview knows names and places alone", async () => {
+test("only names and paths are known in the first preview", async () => {
   const { stdout } = await stack.preview({ color: "never" });
   const { nodeId, dataDirectory, ...others } = outputsIn(stdout);
   assert.equal(nodeId, '"orders-1"');
@@ -61,7 +61,7 @@ test("the first preview knows names and places alone", async () => {
   assert.deepEqual(new Set(Object.values(others)), new Set(["[unknown]"]));
 });
 
-test("an address is known when the node answers there", async () => {
+test("the address resolves once the node responds there", async () => {
   await stack.up({ color: "never" });
   const { health, address, configChecksum } = await stack.outputs();
   assert.equal(health?.value, 200);
@@ -69,7 +69,7 @@ test("an address is known when the node answers there", async () => {
   assert.equal(configChecksum?.value, config.checksum);
 });
 
-test("what takes an address depends on the node", async () => {
+test("a resource that uses the address depends on the node", async () => {
   const { deployment } = (await stack.exportStack()) as {
     deployment: { resources: { type: string; urn: string; propertyDependencies?: Record<string, string[]> }[] };
   };
@@ -78,7 +78,7 @@ test("what takes an address depends on the node", async () => {
   assert.ok(url.includes(find("quorumkit:host:NodeProcess")?.urn ?? "no node"), url.join());
 });
 
-test("later previews know all of them, also what a change in place makes of them", async () => {
+test("all outputs are known in later previews, including after an in-place change", async () => {
   const asked = (text: string) => Object.keys(outputsIn(text)).filter((name) => name !== "health");
   const unchanged = await stack.preview({ color: "never" });
   assert.deepEqual(unchanged.changeSummary, { same: 8 });

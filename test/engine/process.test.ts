@@ -1,4 +1,4 @@
-/** A node as a process, through the real engine: every case that a user meets, in the order in which they meet them. */
+/** A node as a process on the real Pulumi engine: every case that a user encounters, in that order. */
 import assert from "node:assert/strict";
 import { readFile, readdir, stat, writeFile } from "node:fs/promises";
 import { createServer, type Server } from "node:net";
@@ -17,7 +17,7 @@ import { makeProject, type Project } from "../support/pulumi-project.ts";
 const name = "life";
 const processType = "quorumkit:host:NodeProcess";
 const componentType = "quorumkit:single-node:SingleNode";
-/** The admin token, and another one; encrypted in the stack file, as users are told to. */
+/** Two admin tokens, encrypted in the stack file as the docs recommend. */
 const token = "s3cr3t-admin-token-that-must-never-be-shown";
 const otherToken = "another-token-that-must-never-be-shown-either";
 let project: Project;
@@ -28,7 +28,7 @@ let otherPort: number;
 let configFile: string;
 let encrypted: { token: string; otherToken: string };
 
-/** The spec of the stack, with what a case changes in `monitoring`, and so on. */
+/** Returns the stack's spec with a test's changes. */
 function cluster(changes: Record<string, unknown> = {}): { cluster: Record<string, unknown> } {
   return {
     cluster: {
@@ -134,7 +134,7 @@ test("a secret is in the config file, but in no preview and not in the state", a
   await project.write(name, cluster());
 });
 
-test("a preview says what each key will do, and does nothing", async () => {
+test("a preview shows the effect of each changed option and changes nothing", async () => {
   const { pid } = await node();
   const file = await readFile(configFile, "utf8");
   await project.write(name, cluster({ monitoring: { metrics_port: metricsPort, log_level: "debug" } }));
@@ -161,7 +161,7 @@ test("a hot change is reloaded by the running process", async () => {
   assert.equal(config.checksum, (await stack.outputs())["configChecksum"]?.value);
 });
 
-test("any other change restarts it; what was acknowledged is still there", async () => {
+test("any other change restarts the node and keeps acknowledged writes", async () => {
   const { pid } = await node();
   await project.write(name, cluster({ monitoring: { metrics_port: otherPort, log_level: "debug" } }));
   await up();
@@ -170,7 +170,7 @@ test("any other change restarts it; what was acknowledged is still there", async
   assert.equal(await get("kept"), "since the first start");
 });
 
-test("a wrong value is refused with its place, and nothing changes", async () => {
+test("rejects an invalid value with its location and changes nothing", async () => {
   const { pid } = await node();
   await project.write(name, cluster({ api: { port: 99_999 } }));
   const text = await failingUp();
@@ -179,7 +179,7 @@ test("a wrong value is refused with its place, and nothing changes", async () =>
   assert.equal((await ready()).ready, true);
 });
 
-test("a change that needs data to be moved is refused, with the way that works", async () => {
+test("rejects a change that requires moving data, and explains the alternative", async () => {
   const { pid } = await node();
   await project.write(name, {
     cluster: { ...cluster().cluster, name: "renamed", storage: { data_dir: "/somewhere/else" } },
@@ -192,7 +192,7 @@ test("a change that needs data to be moved is refused, with the way that works",
   assert.equal((await node()).pid, pid);
 });
 
-test("a new config that the node can't start with gives way to the old one", async () => {
+test("rolls back to the old config if the node cannot start with the new one", async () => {
   const before = await readFile(configFile, "utf8");
   const [taken = 0] = await freePorts(1);
   const server = await listen(taken);
@@ -215,7 +215,7 @@ test("a new config that the node can't start with gives way to the old one", asy
   await up();
 });
 
-test("a killed node is seen by refresh and started by the next up", async () => {
+test("refresh detects a killed node and the next up starts it", async () => {
   await kill(await node());
   await stack.refresh({ color: "never" });
   assert.match(JSON.stringify(await stack.exportStack()), /"status":"stopped"/);
@@ -231,7 +231,7 @@ test("without a refresh the next up starts it as well", async () => {
   assert.equal((await ready()).ready, true);
 });
 
-test("a config file that was changed by hand is put back", async () => {
+test("restores a config file that was edited by hand", async () => {
   const { pid, startedAt } = await node();
   const right = await readFile(configFile, "utf8");
   await writeFile(configFile, right.replace("log_level: debug", "log_level: error"));
@@ -246,7 +246,7 @@ test("a config file that was changed by hand is put back", async () => {
   assert.equal((await node()).pid, pid);
 });
 
-test("a node that the state has lost is adopted, not started a second time", async () => {
+test("adopts a node that is missing from the state instead of starting it twice", async () => {
   const { pid } = await node();
   const { code, text } = await project.pulumi("state", "delete", await urn(processType), "--yes", "--stack", name);
   assert.equal(code, 0, text);
@@ -278,14 +278,14 @@ test("destroy stops the node and keeps its data; up finds it again", async () =>
   assert.equal(await get("kept"), "since the first start");
 });
 
-test("destroy removes the data where keep_data is false", async () => {
+test("destroy removes the data if keep_data is false", async () => {
   await project.write(name, cluster({ target: { single_node: { keep_data: false } } }));
   await up();
   await stack.destroy({ color: "never" });
   assert.deepEqual((await readdir(project.nodeDirectory(name))).sort(), ["node.log", "place.json"]);
 });
 
-test("a node that can't start leaves nothing behind but its log, and its own error is shown", async () => {
+test("a node that cannot start leaves only its log behind, and its error is shown", async () => {
   const server = await listen(port);
   try {
     await project.write(name, cluster());
@@ -310,7 +310,7 @@ async function urn(type: string): Promise<string> {
   return found.urn;
 }
 
-/** A reload has no end that could be awaited from outside, so the answer is asked for until it is the new one. */
+/** Polls, because a reload cannot be awaited from outside. */
 async function until(condition: () => Promise<boolean>): Promise<void> {
   const deadline = Date.now() + 10_000;
   while (!(await condition())) assert.ok(Date.now() < deadline, "in time");

@@ -1,4 +1,4 @@
-/** A provider ends with the Pulumi that started it, however that one ended, and finishes first what it does to a node. */
+/** The provider exits with its Pulumi process, however that ended, but first finishes its current operation on a node. */
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
@@ -34,7 +34,7 @@ before(async () => {
 
 after(() => project.remove());
 
-test("provider-left-behind: one whose Pulumi is killed in a preview is gone soon", async () => {
+test("provider-left-behind: exits soon after Pulumi is killed during a preview", async () => {
   const preview = pulumi("preview");
   const { engine, provider } = await findProvider();
   await signalProcess(engine, "SIGKILL");
@@ -42,7 +42,7 @@ test("provider-left-behind: one whose Pulumi is killed in a preview is gone soon
   assert.ok(await waitUntilGone(provider, 60_000));
 });
 
-test("provider-left-behind: so is one whose Pulumi finds nobody to read its preview", async () => {
+test("provider-left-behind: exits if Pulumi's preview output has no reader", async () => {
   await write("3Mi");
   const env = { ...process.env, ...project.environment };
   const preview = spawn("pulumi", ["preview", "--diff", "--stack", name], { cwd: project.directory, env });
@@ -53,7 +53,7 @@ test("provider-left-behind: so is one whose Pulumi finds nobody to read its prev
   assert.ok(await waitUntilGone(provider, 60_000));
 });
 
-test("one whose Pulumi is killed while a node restarts starts it first", async () => {
+test("finishes restarting a node if Pulumi is killed during the restart", async () => {
   const [before] = await findNodes(configFile);
   assert.ok(before);
   await write("2Mi");
@@ -77,7 +77,7 @@ function pulumi(...args: string[]): ReturnType<Project["pulumi"]> {
   return project.pulumi(...args, "--stack", name);
 }
 
-/** The kit's provider that serves the project, and the engine that started it. */
+/** Finds the project's quorumkit provider and the engine that started it. */
 function findProvider(): Promise<{ engine: ProcessIdentity; provider: ProcessIdentity }> {
   return until("the provider runs", 30_000, async () => {
     for (const pid of (await readdir("/proc")).filter((entry) => /^\d+$/.test(entry))) {

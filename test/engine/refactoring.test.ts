@@ -1,4 +1,4 @@
-/** Programs that are tidied up while their nodes run: new names, parents, stacks and accounts, and forced replacements. */
+/** Programs that are refactored while their nodes run: new names, parents, stacks and accounts, and forced replacements. */
 import assert from "node:assert/strict";
 import { existsSync } from "node:fs";
 import { readFile, writeFile } from "node:fs/promises";
@@ -23,7 +23,7 @@ const wrapper = `class Platform extends pulumi.ComponentResource {
   }
 }`;
 
-/** A node, and what a case writes around it. */
+/** Writes a program with one node and a test's additions. */
 async function write({ name = "orders", options = "{}", target = "{}", more = "" } = {}): Promise<void> {
   const text = `
 import * as pulumi from "@pulumi/pulumi";
@@ -50,7 +50,7 @@ async function put(key: string): Promise<void> {
   assert.equal(status, 200);
 }
 
-/** The process that serves, which has to have what was written. */
+/** Checks that the node has the keys and returns its pid. */
 async function nodeWith(...keys: string[]): Promise<number | undefined> {
   for (const key of keys) {
     const { value } = (await (await fetch(`${address()}/${key}`)).json()) as { value: unknown };
@@ -83,7 +83,7 @@ after(async () => {
   folder[Symbol.dispose]();
 });
 
-test("another name with an alias, another name of the stack and another account change nothing about a node", async () => {
+test("an aliased rename, a stack rename and a different account leave the node unchanged", async () => {
   await put("a");
   const pid = await nodeWith("a");
   await write({ name: "orders-db", options: '{ aliases: [{ name: "orders" }] }' });
@@ -97,7 +97,7 @@ test("another name with an alias, another name of the stack and another account 
   stack.workspace.envVars["XDG_STATE_HOME"] = join(folder.path, "state");
 });
 
-test("a component that is wrapped without an alias takes its node over, also one whose data go with it", async () => {
+test("a component that is wrapped without an alias adopts its node, even if deleting it would delete the data", async () => {
   const pid = await nodeWith("a");
   const parent = '{ parent: new Platform("platform") }';
   await write({ options: parent });
@@ -111,7 +111,7 @@ test("a component that is wrapped without an alias takes its node over, also one
   assert.equal(await nodeWith("a", "b"), pid);
 });
 
-test("a node runs on after its resource was replaced by force", async () => {
+test("a node keeps running after a forced replacement of its resource", async () => {
   const pid = await nodeWith("a", "b");
   const { deployment } = (await stack.exportStack()) as { deployment: { resources: { urn: string }[] } };
   const children = deployment.resources.filter(({ urn }) => urn.includes("SingleNode$")).map(({ urn }) => urn);
@@ -120,7 +120,7 @@ test("a node runs on after its resource was replaced by force", async () => {
   assert.equal(await nodeWith("a", "b"), pid);
 });
 
-test("two resources that want one node are refused in the preview, by name", async () => {
+test("rejects two resources for the same node in the preview, by name", async () => {
   await write({ more: 'new SingleNode("twin", args);' });
   const text = await refusal(stack.preview());
   assert.match(
@@ -130,7 +130,7 @@ test("two resources that want one node are refused in the preview, by name", asy
   assert.ok(await nodeWith("a", "b"));
 });
 
-test("a cluster that is wrapped without an alias gets new keys while it serves, and nobody restarts", async () => {
+test("a cluster that is wrapped without an alias gets new keys while serving, without restarts", async () => {
   const cluster = (options: string) => `new LocalCluster("local", {
     name: "local",
     system: "coordinator",
@@ -161,8 +161,8 @@ test("a cluster that is wrapped without an alias gets new keys while it serves, 
   assert.deepEqual([ready, left], [true, []]);
 });
 
-test("what is on a machine leaves it before the machine goes", async () => {
-  // A token stands for the machine: its value is known when it is there, and another length is another one.
+test("deletes the resources on a host before the host", async () => {
+  // A token simulates the host: its value is known once it is created, and a new length replaces it.
   const machine = (length: number) => `
     const machine = new RandomToken("machine", { length: ${length} }, { deleteBeforeReplace: true });
     new NodeProcess("on-machine", {
@@ -191,7 +191,7 @@ test("what is on a machine leaves it before the machine goes", async () => {
   assert.equal((await fetch(`http://127.0.0.1:${otherPorts + 30}/api/health`)).status, 200);
 });
 
-test("a cancelled update leaves the node running, and the next one goes on from there", async () => {
+test("a cancelled update leaves the node running, and the next update resumes", async () => {
   await write();
   await stack.up();
   const text = await readFile(join(folder.path, "index.ts"), "utf8");
@@ -199,7 +199,7 @@ test("a cancelled update leaves the node running, and the next one goes on from 
   const before = await nodeWith("a", "b");
   const interrupt = new AbortController();
   const onEvent: NonNullable<UpOptions["onEvent"]> = ({ resourcePreEvent }) => {
-    // By then its old process has been asked to stop.
+    // By then the old process has been signalled to stop.
     const { type } = resourcePreEvent?.metadata ?? {};
     if (type === "quorumkit:host:NodeProcess")
       setTimeout(() => {

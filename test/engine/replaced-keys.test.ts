@@ -1,4 +1,4 @@
-/** Keys of a cluster that are replaced with `pulumi up --replace` while clients write and read. */
+/** Replaces a cluster's keys with `pulumi up --replace` while clients write and read. */
 import assert from "node:assert/strict";
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
@@ -54,7 +54,7 @@ async function pids(): Promise<number[]> {
   return (await Promise.all(files.map(findNodes))).flat().map(({ pid }) => pid);
 }
 
-/** Replaces children while a client writes and reads. Everything that was acknowledged is there. */
+/** Replaces child resources under client load, and checks that no acknowledged write is lost. */
 async function replace(t: TestContext, ...endings: string[]): Promise<void> {
   const urns = keysAmong(await stack.exportStack()).filter((urn) =>
     endings.some((ending) => urn.endsWith(`::cluster${ending}`)),
@@ -86,7 +86,7 @@ async function certificatesOf(id: string): Promise<Files> {
   return { ca: ca ?? "", cert: cert ?? "", key: key ?? "" };
 }
 
-/** Whether an etcd and somebody with these files accept each other. */
+/** Whether an etcd and a client with these files accept each other. */
 function accepts(index: number, files: Files): Promise<boolean> {
   return new Promise((resolve) => {
     const socket = connect({ host: "127.0.0.1", port: base + index * step + 4, ...files });
@@ -97,7 +97,7 @@ function accepts(index: number, files: Files): Promise<boolean> {
     socket.once("error", () => {
       end(false);
     });
-    // With TLS 1.3 a certificate is refused after the handshake, in place of an answer.
+    // With TLS 1.3, a certificate is rejected after the handshake, instead of a response.
     socket.once("secureConnect", () => socket.write("GET /version HTTP/1.1\r\nhost: etcd\r\n\r\n"));
     socket.once("data", () => {
       end(true);
@@ -108,7 +108,7 @@ function accepts(index: number, files: Files): Promise<boolean> {
   });
 }
 
-test("a new authority is taken over without a restart of the nodes, and is the only one in the end", async (t) => {
+test("rotates the CA without restarting the nodes, and finally trusts only the new one", async (t) => {
   const [old, running] = [await certificatesOf("keys-1"), await pids()];
   for (const [index] of ids.entries()) assert.equal(await accepts(index, old), true);
   await replace(t, "-certificates");
@@ -121,7 +121,7 @@ test("a new authority is taken over without a restart of the nodes, and is the o
   assert.deepEqual(await pids(), running);
 });
 
-test("a new join token is taken over in the same way", async (t) => {
+test("rotates the join token in the same way", async (t) => {
   const [old, running] = [await fileOf("keys-1", "join-token"), await pids()];
   await replace(t, "-token");
   const now = await fileOf("keys-1", "join-token");
@@ -138,7 +138,7 @@ test("a new join token is taken over in the same way", async (t) => {
   assert.deepEqual(await pids(), running);
 });
 
-test("all that a stolen node knows is replaced at once, and its files open nothing any more", async (t) => {
+test("replaces all credentials of a stolen node at once, so its files no longer grant access", async (t) => {
   const [old, token] = [await certificatesOf("keys-3"), await fileOf("keys-3", "admin-token")];
   await replace(t, "-certificates", "-token", "-admin-token", "-backup-password");
   const now = await certificatesOf("keys-3");
@@ -153,7 +153,7 @@ test("all that a stolen node knows is replaced at once, and its files open nothi
   }
 });
 
-test("a further up has nothing to do", async () => {
+test("a further up changes nothing", async () => {
   const { summary } = await stack.up();
   assert.deepEqual(Object.keys(summary.resourceChanges ?? {}), ["same"]);
 });

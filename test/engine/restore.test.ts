@@ -80,7 +80,7 @@ test("disaster recovery on processes", async (t) => {
     }
   });
 
-  await t.test("an empty cluster leaves the backups alone, says so, and is replaced by the restore", async () => {
+  await t.test("an empty cluster leaves the backups untouched, warns, and is replaced by the restore", async () => {
     const before = await objects();
     await scenario.write("prod", "Processes", changes);
     const { text } = await project.pulumi("up", "--stack", "prod", "--yes");

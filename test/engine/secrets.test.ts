@@ -1,4 +1,4 @@
-/** Secrets of a stack file through the real engine: the node gets them, and nobody else sees them. */
+/** Secrets in a stack file, on the real Pulumi engine: they reach the node and are shown nowhere else. */
 import assert from "node:assert/strict";
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
@@ -58,7 +58,7 @@ test("secrets of the cluster and of overrides reach the node, and are encrypted 
   assertHidden(await project.recorded());
 });
 
-test("a preview shows what changed in the args of the component, but for secrets", async () => {
+test("a preview shows the changed component args, except secrets", async () => {
   await write("debug", 2);
   const { stdout, stderr } = await stack.preview({ color: "never", diff: true });
   assert.match(stdout, /~ quorumkit:single-node:SingleNode: \(update\)[^]*?\+ logLevel *: "debug"/);

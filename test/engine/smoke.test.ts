@@ -1,4 +1,4 @@
-/** The main job on real parts: `pulumi up` founds three nodes with etcd, they keep what clients write, and destroy ends them. */
+/** End-to-end smoke test: `pulumi up` bootstraps three nodes with etcd, they store client writes, and destroy stops them. */
 import assert from "node:assert/strict";
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
@@ -13,7 +13,7 @@ const name = "smoke";
 const step = 10;
 const ids = [1, 2, 3].map((number) => `${name}-${number}`);
 
-test("up founds a cluster, writes at each node are read at all, a second up changes nothing, destroy ends it", async (t) => {
+test("up bootstraps a cluster, every write is readable on all nodes, a second up changes nothing, destroy stops it", async (t) => {
   const project = await makeProject();
   t.after(project.remove);
   const base = await freePortBlock(5, step, ids.length);

@@ -1,4 +1,4 @@
-/** Stack files as people write them, through the real engine: what the kit takes from them, and what the state keeps. */
+/** Hand-written stack files on the real Pulumi engine: how the kit parses them and what the state stores. */
 import assert from "node:assert/strict";
 import { readFile, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
@@ -21,7 +21,7 @@ async function succeeding(...args: string[]): Promise<string> {
   return text;
 }
 
-/** A lone node on free ports, with more lines of its cluster. */
+/** Returns a stack file for a single node on free ports, with extra cluster lines. */
 async function stackText(name: string, ...more: string[]): Promise<string> {
   const [port, metrics] = await freePorts(2);
   const lines = [
@@ -33,7 +33,7 @@ async function stackText(name: string, ...more: string[]): Promise<string> {
   return `config:\n  cluster:\n${[...lines, ...more].map((line) => `    ${line}\n`).join("")}`;
 }
 
-test("commands without Pulumi read every word as Pulumi does", async () => {
+test("commands that run without Pulumi parse every scalar as Pulumi does", async () => {
   const words = [
     ..."no on y True NULL ~ 07001 08001 -017 1_2 1__2 _1 0x1F 0X1f -0x1F 0o17 0b11 1e3 1_e3 1e99999 1. .5 +.5 1.10 1:30".split(
       " ",
@@ -55,7 +55,7 @@ test("commands without Pulumi read every word as Pulumi does", async () => {
   assert.deepEqual(readStackText(text, "quorumkit").config["quorumkit:words"], known);
 });
 
-test("date-without-quotes: a time works without them, and a text is refused", async () => {
+test("date-without-quotes: accepts an unquoted date as a timestamp and rejects it as a string", async () => {
   await project.stack("dates");
   const key =
     "{ name: ci, key: k7Qx2mVt9LpR4sWzk7Qx2mVt9LpR4sWz, permissions: [readonly], expires_at: 2099-12-31T23:59:59Z }";
@@ -70,7 +70,7 @@ test("date-without-quotes: a time works without them, and a text is refused", as
   assert.match(text, /stacks\/Pulumi\.dates\.yaml:7:\d+ backup\.storage\.prefix: .* want it in quotes: "2027-01-01"/);
 });
 
-test("config-file-option: a mistake has the line of that file, and the stack needs none of its own", async () => {
+test("config-file-option: errors point to that file, and the stack needs no file of its own", async () => {
   await project.stack("short-lived");
   const file = join(project.directory, "stacks", "shared.yaml");
   const preview = () => project.pulumi("preview", "--stack", "short-lived", "--config-file", file);
@@ -82,7 +82,7 @@ test("config-file-option: a mistake has the line of that file, and the stack nee
   assert.equal(code, 0, text);
 });
 
-test("secret-in-plain-state, secret-in-provider-state, encrypted-option-hides-outputs: the state hides secrets alone", async () => {
+test("secret-in-plain-state, secret-in-provider-state, encrypted-option-hides-outputs: the state encrypts only secrets", async () => {
   const [name, bucket, token] = ["hidden", "hidden-bucket-name", "correct-horse-battery-staple"];
   const stack = await project.stack(name);
   const storage = `{ <<: { bucket: { secure: ${await project.encrypt(name, bucket)} } } }`;
@@ -100,7 +100,7 @@ test("secret-in-plain-state, secret-in-provider-state, encrypted-option-hides-ou
     [],
   );
 
-  // With nothing encrypted Pulumi hands the provider all of the cluster in plain text.
+  // If nothing is encrypted, Pulumi passes the whole cluster config to the provider in plain text.
   await project.write(name, await stackText(name, `security: { admin_token: ${token} }`));
   const changed = await succeeding("up", "--yes", "--diff", "--stack", name);
   assert.match(changed, /backup\.storage\.bucket: .*\(\[secret\] -> \(none\)\)/);

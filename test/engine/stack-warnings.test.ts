@@ -20,7 +20,7 @@ async function stackWarnings(t: TestContext, path: string, text: string): Promis
   return [...rules, ...(await collectWarnings(t, layer(cluster, secret)))];
 }
 
-describe("nothing warns of", () => {
+describe("no warnings for", () => {
   for (const stack of listStacks(directory)) {
     test(`the stack ${stack}`, async (t) => {
       const { path, text } = openStack(stack, { directory });

@@ -1,4 +1,4 @@
-/** The stacks of the project through the real engine: each previews cleanly, and a bad stack file says all that is wrong. */
+/** The project's stacks on the real Pulumi engine: each previews cleanly, and an invalid stack file reports all errors. */
 import assert from "node:assert/strict";
 import { readdirSync } from "node:fs";
 import { join } from "node:path";
@@ -17,14 +17,14 @@ before(async () => {
 
 after(() => project.remove());
 
-/** They need a Docker engine, and are previewed and made in test/docker. */
+/** These need Docker, and are previewed and deployed in test/docker. */
 const withDocker = ["coordinator-compose", "ollamamax-compose"];
 
-/** They need a Kubernetes cluster, and are previewed and made in test/kubernetes. */
+/** These need a Kubernetes cluster, and are previewed and deployed in test/kubernetes. */
 const withKubernetes = "prod-us-west";
 const alsoWithKubernetes = ["ollamamax-kubernetes", "prod-us-east", "prod-eu-west", "prod-global"];
 
-/** Several processes of this machine. */
+/** Clusters of local processes. */
 const clusters = ["dev-cluster", "ollamamax-dev"];
 
 test("there are stacks for each target, and one for each system and preset", () => {
@@ -41,7 +41,7 @@ describe("every stack previews without errors and warnings", { concurrency: 2 },
       assert.equal(code, 0);
       const preview = await project.pulumi("preview", "--stack", name);
       assert.equal(preview.code, 0, preview.text);
-      // A stack, a component, its place, three kinds of keys and a node; of a cluster also its join token, members and
+      // The stack, the component, its placement, three kinds of keys and a node; a cluster adds its join token, members and
       // further nodes. The presets with backups add the bootstrap check.
       const hasBackups = /-(?:production|high-availability)$/.test(name);
       const count = (clusters.includes(name) ? 12 : 7) + (hasBackups ? 1 : 0);
@@ -51,7 +51,7 @@ describe("every stack previews without errors and warnings", { concurrency: 2 },
   }
 });
 
-test("without a kubeconfig a stack on Kubernetes says so, and what to do", async () => {
+test("a Kubernetes stack reports a missing kubeconfig and how to fix it", async () => {
   assert.equal((await project.pulumi("stack", "init", withKubernetes)).code, 0);
   const kubeconfig = join(project.directory, "no-kubeconfig");
   const target = { kind: "kubernetes", kubernetes: { kubeconfig } };
@@ -101,7 +101,7 @@ test("a bad stack file: five mistakes, five located messages, one error, no stac
   );
 });
 
-test("a stack file without a cluster says what is missing", async () => {
+test("a stack file without a cluster reports what is missing", async () => {
   await project.pulumi("stack", "init", "empty");
   await project.write("empty", "config: {}\n");
   const { code, text } = await project.pulumi("preview", "--stack", "empty");
@@ -123,7 +123,7 @@ test("a spec that is valid but unwise is previewed with a warning", async () => 
   assert.match(text, /warning: faultTolerance\.selfHealing\.healingInterval: .*monitoring_interval/);
 });
 
-test("overrides work from a stack file, and one of what the kit owns warns", async () => {
+test("applies overrides from a stack file, and warns if they change a field that the kit manages", async () => {
   await project.pulumi("stack", "init", "overridden");
   const cluster = { name: "overridden", system: "coordinator" };
   const patch = [{ op: "add", path: "/startTimeout", value: "90s" }];

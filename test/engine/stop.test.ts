@@ -85,7 +85,7 @@ test("an empty stack is reported as such", async () => {
   assert.equal((await withoutTerminal("stop")).stdout, "Stack test has no resources: nothing to stop.\n");
 });
 
-test("stop does not ask if the deployed state keeps the data, whatever the program says by now", async () => {
+test("stop does not ask if the deployed state keeps the data, regardless of the current program", async () => {
   await writeProgram(singleNode(true));
   assertIncludes((await withoutTerminal("start")).stdout, `(the data stays in ${data})`);
   await writeProgram(singleNode(false));
@@ -126,7 +126,7 @@ test("a confirmation does not cover a state that has changed since the question"
   assert.equal((await nodes()).length, 1);
 });
 
-test("yes deletes the data, and the report says so", async () => {
+test("yes deletes the data and reports it", async () => {
   const { code, text } = await onTerminal("stop", "y\r");
   assert.equal(code, 0, text);
   assertIncludes(text, `Stack test is down.\nThis data was deleted permanently:\n  - ${data}\n`);
@@ -159,7 +159,7 @@ test("without a terminal, stop lists foreign resources and proceeds", async () =
   assert.deepEqual(readdirSync(join(manifests, "1-manifest")), []);
 });
 
-test("replace-keys refuses a key that would stay the same", async () => {
+test("replace-keys rejects a key that would stay the same", async () => {
   await writeProgram(`import { RandomToken } from "@quorumkit/components";
 new RandomToken("orders-token", { given: "${"x".repeat(32)}" });`);
   await stack.up();

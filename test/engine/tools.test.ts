@@ -1,4 +1,4 @@
-/** What a machine doesn't have is got for a plain `pulumi up`: a node's etcd by the provider, plugins by `quorumkit tools`. */
+/** Missing tools are installed for a plain `pulumi up`: etcd by the provider, plugins by `quorumkit tools`. */
 import assert from "node:assert/strict";
 import { existsSync } from "node:fs";
 import { readFile } from "node:fs/promises";
@@ -15,7 +15,7 @@ let project: Project;
 
 before(async () => {
   etcd = await provideEtcd();
-  // As where nobody has named one.
+  // Simulates a host with no etcd configured.
   delete process.env["QUORUMKIT_ETCD"];
   project = await makeProject();
 });
@@ -27,7 +27,7 @@ async function pulumi(...args: string[]): Promise<void> {
   assert.equal(code, 0, text);
 }
 
-test("a member gets its etcd when it is started, and not in a preview", async () => {
+test("etcd is installed when a member starts, not during a preview", async () => {
   const [port, metrics, client, peer] = await freePorts(4);
   await project.write(name, {
     cluster: {
@@ -47,7 +47,7 @@ test("a member gets its etcd when it is started, and not in a preview", async ()
   assert.equal(((await answer.json()) as { ready: boolean }).ready, true);
 });
 
-test("plugins are put where every Pulumi finds them", async () => {
+test("plugins are installed where every Pulumi finds them", async () => {
   await project.write("containers", { cluster: { name, system: "coordinator", target: { kind: "compose" } } });
   const script = JSON.stringify(join(root, "toolchain", "installer", "stack.mjs"));
   const request = JSON.stringify({ project: project.directory, stack: "containers" });
@@ -55,7 +55,7 @@ test("plugins are put where every Pulumi finds them", async () => {
   const env = {
     ...process.env,
     ...pulumiEnvironment(project.directory),
-    // Without the folder of the plugin, which tests have on their PATH.
+    // Remove the plugin's folder, which tests have on their PATH.
     PATH: (process.env["PATH"] ?? "")
       .split(":")
       .filter((folder) => !folder.includes("pulumi-resource-docker"))

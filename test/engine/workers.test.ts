@@ -1,4 +1,4 @@
-/** Runs what docs/workers.md shows, as it stands there: its commands, and its worker. */
+/** Runs the commands and the worker in docs/workers.md verbatim. */
 import assert from "node:assert/strict";
 import { execFile, spawn } from "node:child_process";
 import { once } from "node:events";
@@ -17,7 +17,7 @@ import { folderFor } from "../support/temporary.ts";
 
 const page = await readFile(new URL("../../docs/workers.md", import.meta.url), "utf8");
 
-/** The first block of a language. */
+/** Returns the first code block in a language. */
 function block(language: string): string {
   const text = new RegExp(`^\`\`\`${language}\\n([\\s\\S]*?)^\`\`\`$`, "m").exec(page)?.[1];
   assert.ok(text, `docs/workers.md has no block of ${language}`);
@@ -32,7 +32,7 @@ test("the commands take a task from its submission to its result", async (t) => 
   assert.equal((body["tasks"] as unknown[]).length, 1);
 });
 
-test("the worker does tasks, and ends what it has on SIGTERM", async (t) => {
+test("the worker processes tasks and finishes its current ones on SIGTERM", async (t) => {
   const node = await startTestNode(t);
   const folder = folderFor(t);
   const file = join(folder, "worker.ts");
@@ -45,7 +45,7 @@ test("the worker does tasks, and ends what it has on SIGTERM", async (t) => {
   const reaches = (id: string, status: string) =>
     until(`the task is ${status}`, 10_000, async () => ((await read(id))["status"] === status ? true : undefined));
   const first = await submit(0);
-  // The first address is a node that can't take anything now: the worker has to ask the second.
+  // The first address is an unavailable node, so the worker must try the second.
   const busy = createServer((_request, response) => response.writeHead(503).end());
   await once(busy.listen(0, "127.0.0.1"), "listening");
   t.after(() => busy.close());

@@ -1,4 +1,4 @@
-/** Self-healing on three real nodes: parts of them are made unwell from outside, and nothing is done to mend them. */
+/** Self-healing on three real nodes: faults are injected externally, and the tests never repair them. */
 import assert from "node:assert/strict";
 import { setTimeout as delay } from "node:timers/promises";
 import { test } from "node:test";
@@ -8,14 +8,14 @@ import { UnwellCluster } from "./unwell-cluster.ts";
 const completed = "Healing attempt completed";
 
 test(
-  "an etcd that is killed or hangs is healed and counted, one at a time, and not at all when it is off",
+  "a killed or hung etcd is healed and counted, one at a time, unless self-healing is off",
   { timeout: 900_000 },
   async (t) => {
     const unwell = await UnwellCluster.start(t);
     const { nodes } = unwell;
     const [leader, follower, other] = await unwell.byRole();
 
-    await t.test("killed: its supervisor starts it again", async () => {
+    await t.test("killed: its supervisor restarts it", async () => {
       const from = unwell.lines(follower);
       process.kill(await unwell.etcdPid(follower), "SIGKILL");
       await unwell.logged(follower, completed, from);
@@ -24,7 +24,7 @@ test(
       assert.equal(await unwell.metric(follower, 'fault_tolerance_healing_successes_total{target="etcd"}'), 1);
     });
 
-    await t.test("hung: it is restarted with the budget, which the other members give", async () => {
+    await t.test("hung: it is restarted after the other members grant the disruption budget", async () => {
       await nodes.ready();
       const from = unwell.lines(follower);
       const pid = await unwell.etcdPid(follower);
@@ -46,7 +46,7 @@ test(
       );
     });
 
-    await t.test("two hang: none is restarted while the quorum is gone, and then one", async () => {
+    await t.test("two hang: neither is restarted without a quorum, and then only one", async () => {
       await unwell.budgetFree(leader);
       const [first, second] = [await unwell.etcdPid(follower), await unwell.etcdPid(other)];
       const from = new Map(nodes.others().map((id) => [id, unwell.lines(id)]));
@@ -62,7 +62,7 @@ test(
       assert.ok(((await unwell.metric(other, 'fault_tolerance_healing_refused_total{reason="quorum"}')) ?? 0) > 0);
     });
 
-    await t.test("a leader whose event loop stands still gives the leadership away", async () => {
+    await t.test("a leader with a stalled event loop transfers leadership", async () => {
       await unwell.budgetFree(leader);
       const stalled = await nodes.leader();
       const from = unwell.lines(stalled);
@@ -75,7 +75,7 @@ test(
       t.diagnostic(String(line["because"]));
     });
 
-    await t.test("switched off, nothing happens", async () => {
+    await t.test("nothing happens if self-healing is disabled", async () => {
       const [now, victim] = await unwell.byRole();
       await unwell.budgetFree(now);
       for (const id of nodes.others()) {
@@ -86,7 +86,7 @@ test(
       const attempts = await unwell.metric(victim, 'fault_tolerance_healing_attempts_total{target="etcd"}');
       const pid = await unwell.etcdPid(victim);
       process.kill(pid, "SIGSTOP");
-      // Three times as long as it took to be noticed before.
+      // Three times as long as detection took before.
       await delay(15_000);
       assert.equal(await unwell.etcdPid(victim), pid);
       assert.equal(await unwell.metric(victim, 'fault_tolerance_healing_attempts_total{target="etcd"}'), attempts);
@@ -103,7 +103,7 @@ test(
   },
 );
 
-test("the alarm of a full quota goes when there is room again", { timeout: 600_000 }, async (t) => {
+test("the quota alarm clears once space is available again", { timeout: 600_000 }, async (t) => {
   const consensus = { quota: "64Mi" };
   const unwell = await UnwellCluster.start(t, { consensus });
   const { nodes } = unwell;

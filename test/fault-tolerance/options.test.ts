@@ -1,4 +1,4 @@
-/** Every option of fault tolerance, taken from the schema, changed while a node runs: at once or not at all. */
+/** Changes every fault tolerance option in the schema on a running node. A change applies immediately or not at all. */
 import assert from "node:assert/strict";
 import { readFile, writeFile } from "node:fs/promises";
 import { test, type TestContext } from "node:test";
@@ -19,7 +19,7 @@ import { makePlace, spawnNode, type NodePlace, type SpawnedNode } from "../suppo
 import { until } from "../support/until.ts";
 
 interface Option {
-  /** Below fault_tolerance, as in files. */
+  /** Relative to fault_tolerance, in file notation. */
   readonly path: readonly string[];
   readonly type: string;
   readonly standard: unknown;
@@ -36,8 +36,8 @@ const options: Option[] = listOptions(root).map(({ path, schema }) => ({
 }));
 
 /**
- * Healing on predictions needs detection, which one of the cases switches off; and adaptation would tune some of the
- * values while they are looked at.
+ * Predictive healing needs detection, which one case disables. Adaptation would tune some values while they are being
+ * checked.
  */
 const start = { self_healing: { enable_predictive: false }, config_adaptation: { enabled: false } };
 const startValues = new Map<string, unknown>([
@@ -52,7 +52,7 @@ function valueOf({ path, standard }: Option): unknown {
   return startValues.has(name) ? startValues.get(name) : standard;
 }
 
-/** Another value inside the range, which contradicts nothing. */
+/** Returns a different value that is in range and conflicts with nothing. */
 function otherValue(option: Option): unknown {
   const value = valueOf(option);
   switch (option.type) {
@@ -69,7 +69,7 @@ function otherValue(option: Option): unknown {
   }
 }
 
-/** Values just outside of the range, with how a refusal writes them. */
+/** Returns values just outside the range, and how an error message formats them. */
 function badValues({ type, range }: Option): { value: unknown; shown: string }[] {
   if (range === undefined) return [];
   const bad = (value: unknown) => ({ value, shown: String(value) });
@@ -133,7 +133,10 @@ class Reloaded {
     return { options: (config as Tree)["fault_tolerance"], checksum, generation };
   }
 
-  /** Reads the file again, as an operator does with a signal. @returns the line that the log got for it */
+  /**
+   * Reloads the file with a signal, as an operator would.
+   * @returns the resulting log record
+   */
   async bySignal(): Promise<Tree> {
     const { records, process } = this.node;
     const before = records.length;
@@ -148,7 +151,7 @@ class Reloaded {
   }
 }
 
-test("every option takes effect at once, by the file and SIGHUP and by the API, and is logged", async (t) => {
+test("every option applies immediately, by file and SIGHUP or by API, and is logged", async (t) => {
   const reloaded = await Reloaded.start(t);
   assert.ok(options.length >= 38, `the schema has ${options.length} options`);
   for (const option of options) {
@@ -171,7 +174,7 @@ test("every option takes effect at once, by the file and SIGHUP and by the API, 
   t.diagnostic(`${options.length} options, each changed and set back`);
 });
 
-test("what the parts use follows at once", async (t) => {
+test("components use the new values immediately", async (t) => {
   const reloaded = await Reloaded.start(t);
   const tolerance = () => reloaded.get("/api/v1/metrics/fault-tolerance");
   const prediction = () => reloaded.get("/api/v1/metrics/prediction");
@@ -218,7 +221,7 @@ test("what the parts use follows at once", async (t) => {
   }
 });
 
-test("what is out of range or contradicts itself is refused by name and range, and nothing changes", async (t) => {
+test("rejects out-of-range and conflicting values with name and range, and changes nothing", async (t) => {
   const reloaded = await Reloaded.start(t);
   const before = await reloaded.effective();
   const refused = async (tree: Tree, wanted: RegExp): Promise<void> => {
@@ -260,7 +263,7 @@ test("what is out of range or contradicts itself is refused by name and range, a
   assert.deepEqual(await reloaded.effective(), before);
 });
 
-test("disable and enable write the file, keep its comments, and are one switch", async (t) => {
+test("disable and enable update the file, keep its comments, and toggle the same setting", async (t) => {
   const reloaded = await Reloaded.start(t);
   const { place } = reloaded;
   await writeFile(place.file, `# kept\n${await readFile(place.file, "utf8")}`);

@@ -1,11 +1,11 @@
-/** A cluster of three whose parts are made unwell from outside, and what its nodes say of their healing. */
+/** A three-node cluster for external fault injection, with access to its nodes' self-healing logs and events. */
 import assert from "node:assert/strict";
 import { readFile } from "node:fs/promises";
 import type { TestContext } from "node:test";
 import { RunningCluster } from "../support/running-cluster.ts";
 import { until } from "../support/until.ts";
 
-/** The shortest intervals that the schema allows, and everything that the others then have to be. */
+/** The shortest intervals that the schema allows, and the values that these require of other options. */
 export const quickHealing = {
   fault_tolerance: {
     recovery_timeout: "30s",
@@ -20,7 +20,7 @@ export const quickHealing = {
 
 type Launched = ReturnType<RunningCluster["launch"]>;
 
-/** An event of the cluster's log, as far as these tests look. */
+/** The fields of a cluster event that these tests check. */
 export interface HealingEvent {
   type: string;
   node: string;
@@ -48,7 +48,7 @@ export class UnwellCluster {
     return unwell;
   }
 
-  /** Ids, the leader first. */
+  /** Returns the node IDs, leader first. */
   async byRole(): Promise<[leader: string, follower: string, other: string]> {
     const leader = await this.nodes.leader();
     const [follower = "", other = ""] = this.nodes.others(leader);
@@ -61,7 +61,6 @@ export class UnwellCluster {
     return pid;
   }
 
-  /** Process of a node's etcd. */
   async etcdPid(id: string): Promise<number> {
     const pid = this.nodePid(id);
     const children = (await readFile(`/proc/${pid}/task/${pid}/children`, "utf8")).split(" ").filter(Boolean);
@@ -71,7 +70,7 @@ export class UnwellCluster {
     throw new Error(`${id} has no etcd now`);
   }
 
-  /** Waits for a line of a node's log that begins so, after the given number of its lines. */
+  /** Waits for a log message with this prefix, skipping the node's first `after` lines. */
   logged(id: string, beginning: string, after = 0, limit = 180_000): Promise<Record<string, unknown>> {
     const { records } = this.#node(id);
     return until(`${id} logs ${beginning}`, limit, () =>
@@ -79,19 +78,18 @@ export class UnwellCluster {
     );
   }
 
-  /** Lines of a node's log so far. */
   lines(id: string): number {
     return this.#node(id).records.length;
   }
 
-  /** Lines that begin so. */
+  /** Returns the log records whose message has this prefix. */
   said(id: string, beginning: string, after = 0): Record<string, unknown>[] {
     return this.#node(id)
       .records.slice(after)
       .filter(({ msg }) => String(msg).startsWith(beginning));
   }
 
-  /** The value of a series of `/metrics/fault-tolerance`; undefined where it isn't there. */
+  /** Returns the value of a series in `/metrics/fault-tolerance`, or undefined if it is absent. */
   async metric(id: string, series: string): Promise<number | undefined> {
     const answer = await fetch(`${this.nodes.place(id).metricsUrl}/metrics/fault-tolerance`);
     const line = (await answer.text()).split("\n").find((each) => each.startsWith(`coordinator_${series} `));
@@ -105,7 +103,7 @@ export class UnwellCluster {
     return events.filter(({ type }) => type === "healing");
   }
 
-  /** Waits for an event of healing that is like this. */
+  /** Waits for a healing event that has these fields. */
   event(through: string, wanted: Partial<HealingEvent>): Promise<HealingEvent> {
     return until(`there is a healing event ${JSON.stringify(wanted)}`, 60_000, async () =>
       (await this.healingEvents(through)).find((event) =>
@@ -114,7 +112,7 @@ export class UnwellCluster {
     );
   }
 
-  /** Waits until nobody disrupts and nobody has just done so. */
+  /** Waits until no disruptive action is running or has just finished. */
   async budgetFree(through: string): Promise<void> {
     await until("the disruption budget is free", 180_000, async () => {
       const { healing } = (await this.nodes.yes(through, "/api/v1/metrics/fault-tolerance")) as {

@@ -5,7 +5,7 @@ import { test, type TestContext } from "node:test";
 import { checkHistory } from "./checker.ts";
 import { folderFor } from "../support/temporary.ts";
 
-/** A line of a history: times in ns, and what is particular to the operation. */
+/** Builds a history line from times in ns and the operation's fields. */
 function line(client: number, call: number, end: number, operation: Record<string, unknown>): Record<string, unknown> {
   return { client, call, return: end, key: "a", outcome: "ok", ...operation };
 }
@@ -159,12 +159,12 @@ for (const [name, [text, message]] of Object.entries(malformed)) {
   });
 }
 
-test("no file is bad input", async () => {
+test("rejects a missing file", async () => {
   await assert.rejects(checkHistory("/nonexistent/history.jsonl"), /no such file/);
 });
 
-test("a history that can't be judged in time is undecided, not right", async (t) => {
-  // Writes of unknown outcome that nothing ever saw: any of them may be in effect at any time.
+test("a history that cannot be checked in time is undecided, not linearizable", async (t) => {
+  // Writes with unknown outcome that were never read: any of them may take effect at any time.
   const lines = Array.from({ length: 60 }, (_, number) => write(number, number, 0, `u${number}`, unknown));
   const { verdict, report } = await judge(t, [write(99, 0, 1, "x"), ...lines, read(99, 200, 201, "never")], 1);
   assert.deepEqual([verdict, report.ok, report.undecided], ["undecided", false, ["a"]]);

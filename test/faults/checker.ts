@@ -1,20 +1,20 @@
-/** Asks the linearizability checker (toolchain/testing/go/linearizability) about a history. */
+/** Runs the linearizability checker (toolchain/testing/go/linearizability) on a history. */
 import { attempt } from "../support/command.ts";
 import { provideChecker } from "../support/toolchain.ts";
 
-/** What the checker's exit code says. */
+/** The meaning of the checker's exit code. */
 export type Verdict = "linearizable" | "violated" | "undecided";
 
-/** An operation that no order explains. */
+/** An operation that fits no linearization. */
 export interface Offender {
-  /** Of the history. */
+  /** Line in the history file. */
   line: number;
   client: number;
   node?: string;
   operation: string;
 }
 
-/** What the checker prints. */
+/** The checker's output. */
 export interface Report {
   ok: boolean;
   keys: number;
@@ -29,8 +29,8 @@ export interface Report {
 const verdicts: readonly (Verdict | undefined)[] = ["linearizable", "violated", undefined, "undecided"];
 
 /**
- * Judges the history in a file. `pages` is a folder for pages that show what went wrong.
- * @throws Error where the file is no history
+ * Checks a history file. `pages` is a folder for visualizations of violations.
+ * @throws Error if the file is not a valid history
  */
 export async function checkHistory(
   file: string,

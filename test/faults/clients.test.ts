@@ -13,7 +13,7 @@ import { folderFor } from "../support/temporary.ts";
 
 type Reply = { status: number; body: unknown } | "hang up";
 
-/** One call of a client to a server that replies so; gives the line of the history. */
+/** Runs one client call against a server with the given reply, and returns the history line. */
 async function oneCall(t: TestContext, operation: Operation, reply: Reply | "nobody listens") {
   const requests: { line: string; body: string }[] = [];
   const server = createServer((request: IncomingMessage, response) => {
@@ -122,7 +122,7 @@ for (const { name, operation, reply, outcome, result } of cases) {
   });
 }
 
-test("calls are made as the API wants them, and recorded with what they compare", async (t) => {
+test("sends calls in the API's format and records the value that they compare", async (t) => {
   const done = { status: 200, body: { mod_revision: 8 } };
   const changed = await oneCall(t, cas, done);
   assert.deepEqual(changed.request, { line: "PUT /api/v1/kv/k1?compare_revision=7", body: '"v"' });
@@ -135,6 +135,6 @@ test("calls are made as the API wants them, and recorded with what they compare"
   assert.equal((await oneCall(t, read, answer)).request?.line, "GET /api/v1/kv/k1?consistency=linearizable");
 });
 
-test("an answer that no fault explains ends the client", async (t) => {
+test("stops the client on a response that no fault explains", async (t) => {
   await assert.rejects(oneCall(t, write, problem(400, "invalid-request")), /write k1: 400 .*invalid-request/);
 });

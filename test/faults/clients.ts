@@ -1,4 +1,4 @@
-/** Clients that use the key-value API, each with one call at a time, and record every one. */
+/** Key-value API clients that send one request at a time and record each in the history. */
 import { Agent } from "node:http";
 import { setTimeout as delay } from "node:timers/promises";
 import { askJson, TimeoutError, type Answer } from "../support/ask.ts";
@@ -7,33 +7,32 @@ import type { History, Operation, Outcome, Seen } from "./history.ts";
 import type { Random } from "../support/random.ts";
 import type { KeyPool, Workload } from "./workloads.ts";
 
-/** Above the 2 s after which a node gives a request up: no answer within this is an answer too late. */
+/** Longer than the node's 2 s request timeout. */
 const timeout = 4_000;
 
 /**
- * How long a client leaves a node alone that did not answer in time, and how long it rests after any call, in ms: twelve of
- * them without a pause would take the processors for themselves, and faults would be those of a busy machine.
+ * How long a client avoids a node that timed out, and how long it pauses after each call, in ms. Without the pause, twelve
+ * clients would saturate the CPUs and the test would measure an overloaded host.
  */
 const avoidance = 2_000;
 const rest = 25;
 
-/** How strictly clients read. */
 export type Consistency = "linearizable" | "stale";
 
-/** What the clients of a run share. */
+/** State shared by the clients of a run. */
 export interface Load {
   members: readonly Member[];
   workload: Workload;
   keys: KeyPool;
   history: History;
   consistency: Consistency;
-  /** Ends every client after the call that it is in. */
+  /** Stops every client after its current call. */
   stop: AbortSignal;
 }
 
 /**
- * One client, until it is stopped. Those of even number stay with one member, so that every member always has some
- * load; the others go from one to the next. It throws where a node refuses a call that it has to take.
+ * Runs one client until it is stopped. Even-numbered clients stick to one member, so that every member always has load; the
+ * others rotate. Throws if a node rejects a valid request.
  */
 export async function runClient(number: number, load: Load, random: Random): Promise<void> {
   const agent = new Agent({ keepAlive: true, maxSockets: 1 });
@@ -66,7 +65,7 @@ export async function runClient(number: number, load: Load, random: Random): Pro
   }
 }
 
-/** What a call shows of its key; undefined where it shows nothing. */
+/** Returns the key's state as observed by a call, or undefined if the call reveals nothing. */
 function seenBy(operation: Operation, ended: Outcome): Seen | null | undefined {
   if (ended.outcome !== "ok" || ended.applied === false) return undefined;
   if (operation.kind === "delete") return null;
@@ -114,7 +113,7 @@ function requestFor(operation: Operation, consistency: Consistency): { path: str
   }
 }
 
-/** A node answered what no fault explains. */
+/** A response that no fault explains. */
 class UnexpectedAnswer extends Error {
   override readonly name = "UnexpectedAnswer";
 }
@@ -144,7 +143,7 @@ function outcomeOf(operation: Operation, { status, body }: Answer): Outcome {
   return { outcome: harmless ? "failed" : "unknown", reason };
 }
 
-/** Nothing was sent where no connection could be made. */
+/** These errors mean that no connection was established, so nothing was sent. */
 const neverSent = new Set(["ECONNREFUSED", "EHOSTUNREACH", "ENETUNREACH"]);
 
 function brokenOff(operation: Operation, error: unknown): Outcome {
@@ -153,7 +152,7 @@ function brokenOff(operation: Operation, error: unknown): Outcome {
   return { outcome: operation.kind === "read" || neverSent.has(code) ? "failed" : "unknown", reason };
 }
 
-/** Every key that begins so, as one member has it. */
+/** Lists all keys with a prefix on one member. */
 export async function everything(member: Member, prefix: string): Promise<Map<string, Seen>> {
   const found = new Map<string, Seen>();
   for (let cursor: string | null = ""; cursor !== null;) {
@@ -171,10 +170,7 @@ export async function everything(member: Member, prefix: string): Promise<Map<st
   return found;
 }
 
-/**
- * Reads every key of the run at one member, and records it as reads: so the checker sees whether what was acknowledged is
- * there.
- */
+/** Reads all keys of the run from one member and records the reads, so that the checker detects lost writes. */
 export async function readEverything(client: number, member: Member, prefix: string, history: History): Promise<void> {
   const call = history.now();
   const there = await everything(member, prefix);

@@ -1,15 +1,15 @@
 /**
- * Steps the clock of processes that run, and of no others: Linux gives each process its time of day by code that it
- * maps into it (the vDSO), and what is written over that code here asks the kernel and adds seconds. It works for
- * Node.js and for etcd, which is linked statically, so that no library can be put before it. The monotonic clock goes on
- * as it was, as on a machine whose clock is set. Needs root, on x86-64.
+ * Steps the clock of individual running processes. Linux provides the time of day through code that it maps into each
+ * process (the vDSO); this module overwrites that code with a system call plus an offset. It works for Node.js and for etcd,
+ * which is statically linked and cannot preload a library. The monotonic clock is unaffected, as on a host whose clock is
+ * set. Needs root and x86-64.
  */
 import { open, readdir, readFile, type FileHandle } from "node:fs/promises";
 import { setTimeout as delay } from "node:timers/promises";
 
-/** A function of the vDSO: what it begins with, so that its seconds are `offset` further. */
+/** Replacement code for each vDSO function, which adds `offset` seconds. */
 const replacements: Readonly<Record<string, (offset: number) => Buffer>> = {
-  // mov eax, 228; syscall; test edi, edi; jne +7; add qword [rsi], offset; ret: only of CLOCK_REALTIME, which is 0.
+  // mov eax, 228; syscall; test edi, edi; jne +7; add qword [rsi], offset; ret (only for CLOCK_REALTIME, which is 0)
   __vdso_clock_gettime: (offset) => code("b8e40000000f0585ff7507488106", offset, "c3"),
   // mov eax, 96; syscall; test rdi, rdi; je +7; add qword [rdi], offset; ret
   __vdso_gettimeofday: (offset) => code("b8600000000f054885ff7407488107", offset, "c3"),
@@ -23,13 +23,10 @@ function code(before: string, offset: number, after: string): Buffer {
   return Buffer.concat([Buffer.from(before, "hex"), seconds, Buffer.from(after, "hex")]);
 }
 
-/** Puts the clock of a process right again. */
+/** Restores the clock of a process. */
 export type Undo = () => Promise<void>;
 
-/**
- * Steps the clock of a process by whole seconds, forward or back.
- * @throws Error where this machine can't
- */
+/** Steps the clock of a process forward or back by whole seconds. @throws Error if this host does not support it */
 export async function stepClock(pid: number, seconds: number): Promise<Undo> {
   if (process.arch !== "x64") throw new Error(`clocks of processes are stepped on x64 only; this is ${process.arch}`);
   const vdso = await vdsoOf(pid);
@@ -62,7 +59,7 @@ async function undo(pid: number, vdso: Area, patches: readonly { at: number; bef
   try {
     memory = await open(`/proc/${pid}/mem`, "r+");
   } catch (error) {
-    // It has ended, and its clock with it.
+    // The process has exited.
     if ((error as NodeJS.ErrnoException).code === "ENOENT") return;
     throw error;
   }
@@ -87,7 +84,7 @@ async function vdsoOf(pid: number): Promise<Area> {
   return { start, size: end - start };
 }
 
-/** Functions of an ELF image by their names. */
+/** Returns the functions of an ELF image by name. */
 function symbolsOf(image: Buffer): Map<string, { offset: number; size: number }> {
   const number = (at: number): number => Number(image.readBigUInt64LE(at));
   const sections = number(40);
@@ -108,7 +105,7 @@ function symbolsOf(image: Buffer): Map<string, { offset: number; size: number }>
   return symbols;
 }
 
-/** Does work while every thread of a process stands still outside the vDSO. */
+/** Runs `work` while every thread of the process is stopped outside the vDSO. */
 async function whileStopped(pid: number, vdso: Area, work: () => Promise<void>): Promise<void> {
   for (let attempt = 0; attempt < 100; attempt += 1) {
     process.kill(pid, "SIGSTOP");
@@ -128,7 +125,7 @@ async function whileStopped(pid: number, vdso: Area, work: () => Promise<void>):
 async function standsOutside(pid: number, { start, size }: Area): Promise<boolean> {
   for (const thread of await readdir(`/proc/${pid}/task`)) {
     const text = await readFile(`/proc/${pid}/task/${thread}/syscall`, "utf8").catch(() => "");
-    // The last word is where it is; `running` while it has not stopped yet.
+    // The last field is the program counter, or `running` if the thread has not stopped yet.
     const at = Number(text.trim().split(" ").at(-1));
     if (text !== "" && !(at < start || at >= start + size)) return false;
   }

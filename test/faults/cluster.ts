@@ -1,4 +1,4 @@
-/** A cluster of real node processes, each on a host of its own in a network that can be cut. */
+/** A cluster of real node processes, each on its own host in a network that can be partitioned. */
 import { spawn, type ChildProcess } from "node:child_process";
 import { once } from "node:events";
 import { mkdir, open, readdir, readFile, rm, writeFile } from "node:fs/promises";
@@ -14,34 +14,33 @@ import { mountDisk, unmountDisk } from "../support/disk.ts";
 import { MemoryGroup } from "./memory-group.ts";
 import { Network, processesOf } from "./network.ts";
 
-/** How long a cluster may take to be ready, in ms: after a start, and after a fault is over. */
+/** How long a cluster may take to become ready after a start or a fault, in ms. */
 const readyLimit = 120_000;
 
-/** How often a supervisor starts a node. */
+/** How many times the supervisor starts a node. */
 const maximumStarts = 4;
 
-/** What a node says of itself at `/api/status`. */
+/** The response of `/api/status`. */
 interface Status {
   term: number;
   current_leader: string | null;
 }
 
-/** How a cluster is made. */
 export interface ClusterOptions {
   members: number;
   /** Default: none. */
   gateways?: number;
-  /** Gives each member a disk of its own of this size, as mount(8) writes it, which can be filled. */
+  /** Gives each member its own fillable disk of this size, in mount(8) notation. */
   disk?: string;
-  /** Puts each member into a control group of its own, so that its memory can be bounded. */
+  /** Puts each member into its own cgroup, so that its memory can be limited. */
   memoryGroups?: boolean;
-  /** Laid over each node's config. */
+  /** Merged into each node's config. */
   more?: Sections;
-  /** Laid over that, for the node at a place from 0 on. */
+  /** Merged on top of `more` for the node at this zero-based index. */
   moreOf?: (place: number) => Sections;
-  /** Done when the hosts are there, before any node starts. */
+  /** Runs after the hosts are created and before any node starts. */
   prepare?: (cluster: Cluster) => Promise<void>;
-  /** The program of the nodes. Default: the runtime under test. */
+  /** The node executable. Default: the runtime under test. */
   entry?: string;
 }
 
@@ -49,7 +48,7 @@ export class Cluster {
   readonly members: readonly Member[];
   readonly gateways: readonly Member[];
   readonly directory: string;
-  /** What was seen while a fault went on, for the summary of the run. */
+  /** Observations during faults, for the run's summary. */
   readonly notes: string[] = [];
   readonly #options: ClusterOptions;
   readonly #network: Network;
@@ -65,7 +64,7 @@ export class Cluster {
     this.gateways = nodes.filter(({ role }) => role === "gateway");
   }
 
-  /** Makes a cluster in a folder and waits until it is ready. */
+  /** Creates a cluster in a folder and waits until it is ready. */
   static async start(directory: string, options: ClusterOptions): Promise<Cluster> {
     const etcd = await provideEtcd();
     const network = await Network.make(options.members + (options.gateways ?? 0));
@@ -104,7 +103,7 @@ export class Cluster {
     }
   }
 
-  /** Starts the process of a member, without waiting for anything but that there is one. */
+  /** Spawns a member's process without waiting for readiness. */
   async launch(member: Member): Promise<ChildProcess> {
     const [log, errors] = [await open(member.logFile, "a"), await open(`${member.logFile}.errors`, "a")];
     try {
@@ -125,8 +124,8 @@ export class Cluster {
   }
 
   /**
-   * Starts nodes as a supervisor of services does, and waits until they are ready: a node whose start fails, because others
-   * took too long, is started again, and that is noted.
+   * Starts nodes like a service supervisor and waits until they are ready. A node whose start fails because the others took
+   * too long is restarted, and the restart is noted.
    */
   async launchSupervised(nodes: readonly Member[]): Promise<void> {
     await Promise.all(
@@ -142,7 +141,7 @@ export class Cluster {
     );
   }
 
-  /** @returns whether it is ready; otherwise its process has ended */
+  /** @returns true if the node is ready, false if its process has exited */
   async #readyOrEnded(node: Member, child: ChildProcess): Promise<boolean> {
     const { ready } = await until(`${node.id} is ready, or has ended`, readyLimit, async () => {
       if (child.exitCode !== null || child.signalCode !== null) return { ready: false };
@@ -152,18 +151,17 @@ export class Cluster {
     return ready;
   }
 
-  /** The command line of the node's program on its host. */
+  /** Returns the command line that runs the node executable on a member's host. */
   commandOn(member: Member, ...args: readonly string[]): string[] {
     const { entry = nodeCommand } = this.#options;
     return ["ip", "netns", "exec", member.host.namespace, process.execPath, entry, ...args];
   }
 
-  /** The environment of the node's program. */
   get environment(): Record<string, string> {
     return { PATH: process.env["PATH"] ?? "", HOME: process.env["HOME"] ?? "", QUORUMKIT_ETCD: this.#etcd };
   }
 
-  /** Waits until these members, or all, say that they are ready. */
+  /** Waits until the given members (default: all) are ready. */
   async ready(members: readonly Member[] = this.members): Promise<void> {
     await Promise.all(members.map((member) => this.#memberReady(member)));
   }
@@ -184,7 +182,7 @@ export class Cluster {
     }
   }
 
-  /** Who leads, as the members that answer see it in the latest term. */
+  /** Returns the leader of the latest term that the reachable members report. */
   leader(): Promise<Member> {
     return until("somebody leads", readyLimit, async () => {
       const answers = await Promise.allSettled(
@@ -198,23 +196,21 @@ export class Cluster {
     });
   }
 
-  /** Every member but the leader. */
   async followers(): Promise<Member[]> {
     const leader = await this.leader();
     return this.others(leader);
   }
 
-  /** Every member but this one. */
   others(member: Member): Member[] {
     return this.members.filter(({ id }) => id !== member.id);
   }
 
-  /** Sends a signal to the node of a member, to its etcd, or to both. */
+  /** Sends a signal to a member's node, its etcd, or both. */
   async signal(member: Member, signal: NodeJS.Signals, part: Part = "all"): Promise<void> {
     for (const pid of await this.processes(member, part)) sendSignal(pid, signal);
   }
 
-  /** Ids of the processes of a member. */
+  /** Returns the pids of a member's processes. */
   async processes(member: Member, part: Part = "all"): Promise<number[]> {
     const found: number[] = [];
     for (const pid of await processesOf(member.host)) {
@@ -232,7 +228,7 @@ export class Cluster {
     });
   }
 
-  /** Stops a member as an operator does, and waits until it is gone. */
+  /** Stops a member gracefully and waits until it has exited. */
   async stop(member: Member): Promise<void> {
     await this.signal(member, "SIGTERM", "node");
     await until(`${member.id} has stopped`, readyLimit, async () =>
@@ -240,7 +236,7 @@ export class Cluster {
     );
   }
 
-  /** Removes a member through another one, and lets it join again with an empty disk. */
+  /** Removes a member through another member, and rejoins it with an empty disk. */
   async replace(member: Member): Promise<void> {
     await this.#removeNode(member);
     await this.kill(member);
@@ -248,14 +244,14 @@ export class Cluster {
     await this.launch(member);
   }
 
-  /** Takes away all data of a member that doesn't run. */
+  /** Deletes all data of a stopped member. */
   async emptyDisk({ dataDirectory }: Member): Promise<void> {
     for (const name of await readdir(dataDirectory)) {
       await rm(join(dataDirectory, name), { recursive: true, force: true });
     }
   }
 
-  /** Asks again while the cluster refuses: it takes no change until all members have been in touch for 5 s. */
+  /** Retries, because the cluster rejects changes until all members have been connected for 5 s. */
   async #removeNode(member: Member): Promise<void> {
     const body = { node_id: member.id };
     await until(`remove-node takes ${member.id}`, readyLimit, async () => {
@@ -268,23 +264,23 @@ export class Cluster {
     });
   }
 
-  /** Cuts the connection between each of the one and each of the other side, both ways. */
+  /** Partitions the two sides from each other, in both directions. */
   async separate(side: readonly Member[], other: readonly Member[]): Promise<void> {
     await this.silence(side, other);
     await this.silence(other, side);
   }
 
-  /** Loses whatever these members send to those; the answers still come through. */
+  /** Drops all packets from `senders` to `receivers`. The opposite direction still works. */
   async silence(senders: readonly Member[], receivers: readonly Member[]): Promise<void> {
     for (const from of senders) for (const to of receivers) await this.#network.cut(from.host, to.host);
   }
 
-  /** Mends every connection. */
+  /** Removes all partitions. */
   mend(): Promise<void> {
     return this.#network.mend();
   }
 
-  /** Asks one member about the integrity of all. */
+  /** Requests the cluster's integrity report from one member. */
   async integrity(): Promise<unknown> {
     const [first] = this.members;
     const answer = await askJson(`${first?.url ?? ""}/api/v1/cluster/integrity`, { headers: credentials });
@@ -292,7 +288,7 @@ export class Cluster {
     return answer.body;
   }
 
-  /** Ends every process and takes the network down. The folder stays, without the members' disks. */
+  /** Kills all processes and removes the network. The folder is kept, without the members' disks. */
   async remove(): Promise<void> {
     await this.#network.remove();
     for (const { dataDirectory, group } of this.nodes) {
@@ -302,7 +298,7 @@ export class Cluster {
   }
 }
 
-/** Which processes of a member. */
+/** Which of a member's processes to select. */
 type Part = "all" | "node" | "engine";
 
 function sendSignal(pid: number, signal: NodeJS.Signals): void {

@@ -1,4 +1,4 @@
-/** What the config files of a test cluster's nodes say. */
+/** Config files for the nodes of a test cluster. */
 import { join } from "node:path";
 import type { CertificateFiles } from "../support/certificates.ts";
 import type { MemoryGroup } from "./memory-group.ts";
@@ -9,13 +9,12 @@ const enginePorts = { client_port: 2379, peer_port: 2380 };
 const p2pPort = 4001;
 const adminToken = "fault-tests-admin-token-of-this-cluster";
 
-/** What the nodes prove to each other with. */
+/** Authenticates the nodes to each other. */
 export const joinToken = "fault-tests-join-token-of-this-cluster-only";
 
 /** Headers of every request to a node. */
 export const credentials = { authorization: `Bearer ${adminToken}` };
 
-/** A node of the cluster. */
 export interface Member {
   id: string;
   role: "member" | "gateway";
@@ -24,14 +23,14 @@ export interface Member {
   configFile: string;
   dataDirectory: string;
   logFile: string;
-  /** What bounds its memory, where the cluster was made with that. */
+  /** Limits its memory, if the cluster was created with `memoryGroups`. */
   group?: MemoryGroup;
 }
 
-/** Sections of a config, as in its file. */
+/** Sections of a config file. */
 export type Sections = Readonly<Record<string, Readonly<Record<string, unknown>>>>;
 
-/** The places of nodes in a folder: members first, then gateways. */
+/** Assigns ids, URLs and paths under a folder: members first, then gateways. */
 export function placesOf(directory: string, hosts: readonly Host[], members: number): Member[] {
   return hosts.map((host, index) => {
     const role = index < members ? "member" : "gateway";
@@ -49,7 +48,7 @@ export function placesOf(directory: string, hosts: readonly Host[], members: num
   });
 }
 
-/** The config of a node as its file has it; `more` is laid over it, section by section. */
+/** Returns a node's config, with `more` merged in section by section. */
 export function configOf(
   node: Member,
   all: readonly Member[],

@@ -1,6 +1,6 @@
 /**
- * Files of a member that are damaged while it is down. The node has to name the damage and to serve nothing of it; then the
- * operator replaces the member, which gets its data from the others.
+ * Corrupts a member's files while it is down. The node must report the corruption and serve none of the data. The operator
+ * then replaces the member, which gets its data from the others.
  */
 import { open, readdir, readFile } from "node:fs/promises";
 import { join } from "node:path";
@@ -28,7 +28,7 @@ function damaging(name: string, damage: (member: Member, random: Random) => Prom
   };
 }
 
-/** Both heads of the database, of which one would be enough to open it. */
+/** Corrupts both meta pages, since one would be enough to open the database. */
 export const damagedData = damaging("damaged data file", async (member, random) => {
   const file = databaseOf(member);
   const flipped =
@@ -37,10 +37,10 @@ export const damagedData = damaging("damaged data file", async (member, random) 
   return `${flipped} bytes of the heads of the database flipped`;
 });
 
-/** Of bbolt: its first two pages each hold a head after the page's own header. */
+/** bbolt's first two pages each hold a meta record after the page header. */
 const [pageSize, headAt, headSize] = [4096, 16, 64];
 
-/** Records in the database that can still be read and say something else: only the other members can tell. */
+/** Changes records so that they remain readable. Only a comparison with other members can detect this. */
 export const changedData = damaging("changed records in the data file", async (member, random) => {
   const file = await open(databaseOf(member), "r+");
   try {
@@ -58,10 +58,10 @@ export const changedData = damaging("changed records in the data file", async (m
   }
 });
 
-/** Keys of the run begin so, and go on with six digits. */
+/** The run's keys are this prefix followed by six digits. */
 const recordName = "faults/";
 
-/** The middle of the newest part of the log. */
+/** Corrupts the middle of the newest WAL segment. */
 export const damagedLog = damaging("damaged log", async (member, random) => {
   const directory = join(member.dataDirectory, "etcd", "member", "wal");
   const newest = (await readdir(directory))
@@ -70,7 +70,7 @@ export const damagedLog = damaging("damaged log", async (member, random) => {
     .at(-1);
   if (newest === undefined) throw new Error(`${directory} has no log`);
   const path = join(directory, newest);
-  // etcd reserves more than it has written.
+  // etcd preallocates the segment.
   const used = (await readFile(path)).findLastIndex((byte) => byte !== 0) + 1;
   const flipped = await flip(path, random, 16, [Math.floor(used * 0.3), Math.floor(used * 0.7)]);
   return `${flipped} bytes of ${newest} flipped`;
@@ -80,7 +80,7 @@ function databaseOf(member: Member): string {
   return join(member.dataDirectory, "etcd", "member", "snap", "db");
 }
 
-/** Flips some bytes of a range. @returns how many */
+/** Flips random bytes in a range. @returns how many */
 async function flip(path: string, random: Random, count: number, [from, to]: [number, number]): Promise<number> {
   const file = await open(path, "r+");
   try {
@@ -98,7 +98,7 @@ async function flip(path: string, random: Random, count: number, [from, to]: [nu
   return count;
 }
 
-/** Waits until the member names the damage, in its readiness or as it ends. It must not become ready. */
+/** Waits until the member reports the corruption, in its readiness or on exit. It must not become ready. */
 function saysDamaged(cluster: Cluster, member: Member, done: string): Promise<string> {
   return until(`${member.id} names the damage (${done})`, 60_000, async () => {
     const errors = await readFile(`${member.logFile}.errors`, "utf8");

@@ -1,4 +1,4 @@
-/** Disks that are full, and disks that take their time. */
+/** Full and slow disks. */
 import { fillDisk, slowSyncs } from "../support/disk.ts";
 import { until } from "../support/until.ts";
 import { askJson } from "../support/ask.ts";
@@ -6,8 +6,8 @@ import { type Choose, type Fault, follower, leader } from "./faults.ts";
 import { credentials, type Member } from "./configs.ts";
 
 /**
- * Needs a cluster with disks of their own. The member has to say why it is not ready, and to go on by itself once there is
- * room.
+ * Needs a cluster with per-member disks. The member must report why it is unready, and recover automatically once there is
+ * space.
  */
 function fullDisk(name: string, choose: Choose): Fault {
   return {
@@ -30,7 +30,7 @@ function fullDisk(name: string, choose: Choose): Fault {
 export const fullDiskOfLeader = fullDisk("full disk of leader", leader);
 export const fullDiskOfFollower = fullDisk("full disk of follower", follower);
 
-/** Small writes find room in what etcd reserved; sooner or later one does not. */
+/** Small writes fit into the space that etcd preallocated, but eventually a write fails. */
 function saysFull(member: Member): Promise<string> {
   return until(`${member.id} says that its disk is full`, 30_000, async () => {
     const { body } = await askJson(`${member.url}/api/v1/ready`, { headers: credentials });
@@ -39,7 +39,7 @@ function saysFull(member: Member): Promise<string> {
   });
 }
 
-/** How much longer each fsync takes, in ms: a busy disk that is shared with others. */
+/** Added latency per fsync in ms, like a busy shared disk. */
 const fsyncDelay = 250;
 
 function slowDisk(name: string, choose: Choose): Fault {

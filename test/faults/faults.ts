@@ -1,30 +1,27 @@
-/**
- * What goes wrong with whole machines and the network between them. A fault is data: further ones stand in *-faults.ts,
- * and scenarios.ts names them.
- */
+/** Host and network faults. Faults are data: more are defined in *-faults.ts, and scenarios.ts lists them. */
 import type { Random } from "../support/random.ts";
 import type { Cluster } from "./cluster.ts";
 import type { Member } from "./configs.ts";
 
-/** Whom a fault befalls. */
+/** Selects the member that a fault hits. */
 export type Choose = (cluster: Cluster, random: Random) => Promise<Member>;
 
 export const leader: Choose = (cluster) => cluster.leader();
 export const follower: Choose = async (cluster, random) => random.pick(await cluster.followers());
 export const anyMember: Choose = (cluster, random) => Promise.resolve(random.pick(cluster.members));
 
-/** How many members may be away at once. */
+/** Returns how many members may be down at once. */
 function spare(cluster: Cluster): number {
   return Math.floor((cluster.members.length - 1) / 2);
 }
 
-/** Puts right what a fault did. */
+/** Reverts a fault. */
 export type Heal = () => Promise<unknown>;
 
-/** A fault that leaves a majority of the members able to work. */
+/** A fault that leaves the cluster with a quorum. */
 export interface Fault {
   name: string;
-  /** How long it lasts, in s; 0: `inject` itself goes through all of it. */
+  /** Duration in seconds; 0 if `inject` runs the whole fault. */
   seconds: number;
   inject: (cluster: Cluster, random: Random) => Promise<Heal>;
 }
@@ -41,11 +38,11 @@ function killing(name: string, choose: Choose): Fault {
   };
 }
 
-/** Machines that lose their power. */
+/** Simulates a power loss. */
 export const killLeader = killing("kill leader", leader);
 export const killFollower = killing("kill follower", follower);
 
-/** As many members at once as the cluster can do without, the leader among them. */
+/** Kills as many members at once as the cluster tolerates, including the leader. */
 export const killMinority: Fault = {
   name: "kill minority",
   seconds: 4,
@@ -59,7 +56,7 @@ export const killMinority: Fault = {
   },
 };
 
-/** The node dies and leaves its etcd behind; the next start has to cope with it. */
+/** The node dies and orphans its etcd; the next start must handle that. */
 export const killNodeAlone: Fault = {
   name: "kill node, not its etcd",
   seconds: 3,
@@ -70,7 +67,7 @@ export const killNodeAlone: Fault = {
   },
 };
 
-/** The node has to start its etcd again by itself. */
+/** The node must restart its etcd automatically. */
 export const killEngine: Fault = {
   name: "kill etcd of leader",
   seconds: 4,
@@ -92,7 +89,7 @@ function pausing(name: string, choose: Choose): Fault {
   };
 }
 
-/** Machines that hang, and then go on as if nothing had been. */
+/** Simulates a host that freezes and then resumes. */
 export const pauseLeader = pausing("pause leader", leader);
 export const pauseFollower = pausing("pause follower", follower);
 
@@ -117,7 +114,7 @@ export const isolateFollower = partition("isolate follower", async (cluster, ran
   await cluster.separate([alone], cluster.others(alone));
 });
 
-/** The largest minority, the leader in it, on the one side. */
+/** Partitions off the largest possible minority, including the leader. */
 export const split = partition("split in majority and minority", async (cluster, random) => {
   const first = await cluster.leader();
   const minority = [first, ...random.shuffle(cluster.others(first))].slice(0, spare(cluster));
@@ -127,26 +124,26 @@ export const split = partition("split in majority and minority", async (cluster,
   );
 });
 
-/** The leader is heard, and hears nobody. */
+/** The leader can send but not receive. */
 export const deafLeader = partition("leader hears nobody", async (cluster) => {
   const deaf = await cluster.leader();
   await cluster.silence(cluster.others(deaf), [deaf]);
 });
 
-/** The leader hears everybody, and nobody hears it. */
+/** The leader can receive but not send. */
 export const muteLeader = partition("nobody hears leader", async (cluster) => {
   const mute = await cluster.leader();
   await cluster.silence([mute], cluster.others(mute));
 });
 
-/** Two sides that reach each other only by way of one member. */
+/** Two sides that are connected only through one member. */
 export const bridge = partition("two sides and one between", async (cluster, random) => {
   const [, ...others] = random.shuffle(cluster.members);
   const half = Math.ceil(others.length / 2);
   await cluster.separate(others.slice(0, half), others.slice(half));
 });
 
-/** An upgrade: each member stops and starts again, the next one once it is ready. */
+/** Simulates an upgrade: restarts each member once the previous one is ready. */
 export const rollingRestart: Fault = {
   name: "rolling restart",
   seconds: 0,
@@ -160,7 +157,7 @@ export const rollingRestart: Fault = {
   },
 };
 
-/** A member is removed, and a new one with an empty disk takes its place. */
+/** Removes a member and replaces it with one that has an empty disk. */
 export const replaceMember: Fault = {
   name: "replace member",
   seconds: 0,

@@ -12,7 +12,7 @@ test("fifteen nodes, half of them killed", { timeout: 600_000 }, async (t) => {
   const run = await runFifteenNodes(directory, new Random(seed));
   for (const line of describeFifteenNodes(run)) t.diagnostic(line);
   const [whole, half, minority, back] = run.phases;
-  // With half of the nodes requests are served: four of seven members are a quorum.
+  // Half of the nodes still serve requests, because four of seven members are a quorum.
   for (const phase of [whole, half, back]) for (const question of questions) serves(phase, question);
   onlySays(minority, "stale read", "200");
   onlySays(minority, "linearizable read", "503 no-quorum");
@@ -21,10 +21,10 @@ test("fifteen nodes, half of them killed", { timeout: 600_000 }, async (t) => {
   rmSync(directory, { recursive: true, force: true });
 });
 
-/** Fifteen nodes on two cores stall for moments, in which members elect again: what they refuse then passes by itself. */
+/** Fifteen nodes on two cores stall briefly, which triggers elections. The resulting rejections are transient. */
 const passing = new Set(["503 overloaded", "503 no-quorum", "503 store-unavailable"]);
 
-/** Nothing is wrong, and at least three of four are answered at the first try. */
+/** No response is wrong, and at least three of four requests succeed on the first try. */
 function serves(phase: Phase | undefined, question: (typeof questions)[number]): void {
   for (const role of ["member", "gateway"] as const) {
     const where = `${phase?.name ?? ""}: ${question} at a ${role}`;

@@ -1,7 +1,7 @@
 /**
- * Requests succeed while half of all nodes are dead. Fifteen nodes here are seven members, which is the most that may vote, and
- * eight gateways. First three members and four gateways are killed at once, then a fourth
- * member, so that the quorum is lost; then all come back. What is asked meanwhile is counted by kind of node.
+ * Requests must succeed while half of all nodes are down. The fifteen nodes are seven members (the maximum number of voters)
+ * and eight gateways. Three members and four gateways are killed at once, then a fourth member, which breaks the quorum;
+ * then all are restarted. Responses are counted by node role.
  */
 import { askJson } from "../support/ask.ts";
 import { until } from "../support/until.ts";
@@ -10,14 +10,14 @@ import { credentials, type Member } from "./configs.ts";
 import type { Random } from "../support/random.ts";
 import { everything } from "./clients.ts";
 
-/** What is asked of each node that lives. */
+/** The requests sent to each live node. */
 export const questions = ["write", "stale read", "linearizable read"] as const;
 export type Question = (typeof questions)[number];
 
-/** How many questions were answered with what, for example `{"200": 40, "503 no-quorum": 3}`. */
+/** Response counts, for example `{"200": 40, "503 no-quorum": 3}`. */
 export type Answers = Record<string, number>;
 
-/** What a phase of the run gave. */
+/** The result of one phase. */
 export interface Phase {
   name: string;
   alive: { member: number; gateway: number };
@@ -26,19 +26,19 @@ export interface Phase {
 
 export interface FifteenNodes {
   phases: Phase[];
-  /** Writes that were acknowledged in the whole run, and those of them that were not there in the end, on any node. */
+  /** Writes acknowledged during the whole run, and those missing on any node at the end. */
   acknowledged: number;
   lost: string[];
-  /** Seconds until all were ready again. */
+  /** Seconds until all nodes were ready again. */
   back: number;
-  /** Of nodes that had to be started more than once. */
+  /** Notes on nodes that had to be started more than once. */
   notes: readonly string[];
 }
 
-/** Fifteen nodes on the cores of one machine wait for each other. */
+/** Fifteen nodes compete for the cores of one host. */
 const patient = { election_timeout: "3s", heartbeat_interval: "300ms", request_timeout: "10s" };
 
-/** How often each question is asked of each node in a phase. */
+/** Requests of each kind per node and phase. */
 const rounds = 20;
 
 export async function runFifteenNodes(directory: string, random: Random): Promise<FifteenNodes> {
@@ -48,8 +48,8 @@ export async function runFifteenNodes(directory: string, random: Random): Promis
     const phases = [await run.ask("all are there")];
     const half = [...(await chooseMembers(cluster, random, 3)), ...random.shuffle(cluster.gateways).slice(0, 4)];
     await run.kill(half);
-    // Not before somebody leads again: what a request meets until then is what the other scenarios measure. The status
-    // doesn't tell, since it names the dead leader until the election begins.
+    // Wait for a new leader; the other scenarios cover requests during the election. The status cannot be used for this,
+    // because it names the dead leader until the election begins.
     await run.untilWritesGet("200");
     phases.push(await run.ask("half are killed: 3 of 7 members, 4 of 8 gateways"));
     const fourth = cluster.members.find((member) => !run.killed.has(member));
@@ -67,7 +67,7 @@ export async function runFifteenNodes(directory: string, random: Random): Promis
   }
 }
 
-/** The leader among them: it is what hurts most. */
+/** Includes the leader, which is the worst case. */
 async function chooseMembers(cluster: Cluster, random: Random, count: number): Promise<Member[]> {
   const leader = await cluster.leader();
   return [leader, ...random.shuffle(cluster.others(leader))].slice(0, count);
@@ -99,7 +99,7 @@ class Run {
     await this.#cluster.ready(this.#cluster.nodes);
   }
 
-  /** Waits until each node that lives has given this answer to a write. */
+  /** Waits until each live node has given this response to a write. */
   async untilWritesGet(answer: string): Promise<void> {
     for (const node of this.#alive) {
       const what = `${node.id} answers a write with ${answer}`;
@@ -107,7 +107,7 @@ class Run {
     }
   }
 
-  /** Asks every node that lives, all nodes at once, each question after the other. */
+  /** Sends the requests to all live nodes in parallel, one at a time per node. */
   async ask(name: string): Promise<Phase> {
     const empty = (): Record<Question, Answers> => ({ write: {}, "stale read": {}, "linearizable read": {} });
     const alive = { member: 0, gateway: 0 };
@@ -132,7 +132,7 @@ class Run {
     return this.#get(node, question === "stale read" ? "stale" : "linearizable");
   }
 
-  /** Reads a key that was acknowledged; `200 wrong` where it isn't as it was written. */
+  /** Reads an acknowledged key. Returns `200 wrong` if its value differs from what was written. */
   async #get(node: Member, consistency: string): Promise<string> {
     const known = [...this.acknowledged].at(0);
     if (known === undefined) return "nothing was written yet";
@@ -149,7 +149,7 @@ class Run {
     return said;
   }
 
-  /** Acknowledged writes that a node does not have, read linearizably at each. */
+  /** Reads linearizably from each node and returns the acknowledged writes that are missing. */
   async lost(): Promise<string[]> {
     const lost: string[] = [];
     for (const node of this.#cluster.nodes) {
@@ -179,7 +179,7 @@ async function ask(
   }
 }
 
-/** A line for each phase, kind of node and question. */
+/** Returns one line per phase, node role and request kind. */
 export function describeFifteenNodes({ phases, acknowledged, lost, back, notes }: FifteenNodes): string[] {
   const lines = phases.flatMap(({ name, alive, answers }) => [
     `${name} (${alive.member} members and ${alive.gateway} gateways live)`,

@@ -1,46 +1,45 @@
-/** The record of every call that a client made, in the form that the checker reads. */
+/** Records every client call in the format that the checker reads. */
 import { createWriteStream, type WriteStream } from "node:fs";
 import { once } from "node:events";
 
-/** What a key held, as a client saw it. */
+/** A key's value as observed by a client. */
 export interface Seen {
   value: string;
-  /** Of the key; a compare-and-set compares it. */
+  /** The key's revision, which a compare-and-set compares. */
   revision: number;
 }
 
-/** A call that a client is to make. */
 export type Operation =
   | { kind: "read"; key: string }
   | { kind: "write"; key: string; value: string }
-  /** `expected` null: that there is no such key. */
+  /** `expected: null` means that the key must not exist. */
   | { kind: "cas"; key: string; expected: Seen | null; value: string }
   | { kind: "delete"; key: string };
 
-/** How a call ended. `failed` had no effect for sure; `unknown` may have one at any time later, or never. */
+/** `failed` certainly had no effect; `unknown` may take effect at any later time, or never. */
 export type Outcome =
   | { outcome: "ok"; value?: string; revision?: number; applied?: boolean }
   | { outcome: "failed" | "unknown"; reason: string };
 
-/** A moment in ns since the run began, on the one clock that all clients share. */
+/** Nanoseconds since the start of the run, on a clock that all clients share. */
 export type Moment = number;
 
-/** How many calls there were, by how they ended. */
+/** Number of calls by outcome. */
 export interface Counts {
   operations: number;
   ok: number;
   failed: number;
   unknown: number;
-  /** Reasons of those that were not ok, each with how often. */
+  /** Counts by reason for the calls that were not ok. */
   reasons: Map<string, number>;
 }
 
 export class History {
   readonly file: string;
   readonly counts: Counts = { operations: 0, ok: 0, failed: 0, unknown: 0, reasons: new Map() };
-  /** Every key that was ever written to or asked for. */
+  /** Every key that was written or read. */
   readonly keys = new Set<string>();
-  /** When writes were acknowledged, in the order of their answers. */
+  /** Times at which writes were acknowledged, in order. */
   readonly acknowledged: Moment[] = [];
   readonly #stream: WriteStream;
   readonly #begin = process.hrtime.bigint();
@@ -86,7 +85,6 @@ export class History {
     }
   }
 
-  /** How many writes were acknowledged between two moments. */
   acknowledgedBetween(from: Moment, to: Moment): number {
     return this.acknowledged.filter((moment) => moment >= from && moment <= to).length;
   }
@@ -97,7 +95,7 @@ export class History {
     return gaps.reduce((longest, gap) => Math.max(longest, gap), 0) / 1e9;
   }
 
-  /** Waits until everything is in the file. */
+  /** Waits until the file is flushed. */
   async close(): Promise<void> {
     this.#stream.end();
     await once(this.#stream, "close");

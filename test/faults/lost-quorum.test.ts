@@ -1,4 +1,4 @@
-/** A majority lost with its disks, and the commands that bring the cluster back. */
+/** Permanent loss of a majority and its disks, and the commands that recover the cluster. */
 import assert from "node:assert/strict";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -14,7 +14,7 @@ const runs: readonly { members: 3 | 5; way: Way }[] = [
 ];
 
 for (const { members, way } of runs) {
-  test(`${members} members, a majority lost for good, ${way}`, { timeout: 400_000 }, async (t) => {
+  test(`${members} members, a majority lost permanently, ${way}`, { timeout: 400_000 }, async (t) => {
     const directory = mkdtempSync(join(tmpdir(), "quorumkit-faults-"));
     const run = await runLostQuorum(directory, members, way, new Random(seed));
     for (const line of describeLostQuorum(run)) t.diagnostic(line);
@@ -25,7 +25,7 @@ for (const { members, way } of runs) {
     assert.deepEqual(run.missing, [], "acknowledged writes that the command says came back are not there");
     assert.deepEqual(run.surplus, [], "there is what came after the revision that the command names");
     const lost = run.acknowledged.filter(({ revision }) => revision > run.covered);
-    // A member that is left may have had a part in every majority, and then has all.
+    // A survivor may have been part of every majority, in which case it has all writes.
     if (way === "restore-data")
       assert.ok(lost.length > 0, "nothing was lost: the run does not show that it would be said");
     const highest = run.acknowledged.at(-1)?.revision ?? 0;

@@ -1,7 +1,7 @@
 /**
- * A majority of the members is lost for good, with its disks. What is left refuses writes; then the operator brings the
- * cluster back by the documented commands. Each acknowledged write is known with its revision, so that what came back
- * can be told exactly: all up to the revision that the command names, and nothing that came after it.
+ * A majority of members is lost permanently, including their disks. The survivors reject writes, and the operator recovers
+ * the cluster with the documented commands. Each acknowledged write is recorded with its revision, so the recovered data can
+ * be checked exactly: everything up to the revision that the command reports, and nothing later.
  */
 import { mkdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
@@ -14,7 +14,6 @@ import { credentials, type Member } from "./configs.ts";
 import type { Random } from "../support/random.ts";
 import { everything } from "./clients.ts";
 
-/** How the cluster is brought back. */
 export type Way = "restore-data" | "force-single";
 
 interface Write {
@@ -24,16 +23,16 @@ interface Write {
 }
 
 export interface LostQuorum {
-  /** Writes that were acknowledged before the quorum was lost, in the order of their revisions. */
+  /** Writes acknowledged before the quorum was lost, ordered by revision. */
   acknowledged: Write[];
-  /** What the command says that came back: all changes up to this revision. */
+  /** The revision up to which the command reports all changes as recovered. */
   covered: number;
-  /** What the command printed. */
+  /** The command's output. */
   printed: string;
-  /** What the members that were left said meanwhile to a write, and to a stale read. */
+  /** The survivors' responses to a write and to a stale read before the recovery. */
   refused: string;
   stale: string;
-  /** Acknowledged writes that each member lacks in the end, and should have; keys that it has, and should not. */
+  /** `missing`: acknowledged writes that a member should have but lacks. `surplus`: keys that it should not have. */
   missing: string[];
   surplus: string[];
   /** Revision of the first write after the recovery. */
@@ -44,7 +43,7 @@ export interface LostQuorum {
 
 const prefix = "lost/";
 
-/** How long is written, in ms: long enough for several backups of changes. */
+/** How long to write, in ms: long enough for several incremental backups. */
 const writing: Record<Way, number> = { "restore-data": 12_000, "force-single": 2_000 };
 
 export async function runLostQuorum(directory: string, members: 3 | 5, way: Way, random: Random): Promise<LostQuorum> {
@@ -59,7 +58,7 @@ export async function runLostQuorum(directory: string, members: 3 | 5, way: Way,
     const victims = await majority(cluster, random);
     const survivors = cluster.members.filter((member) => !victims.includes(member));
     if (way === "force-single") {
-      // So that those which are left lack some of what was acknowledged.
+      // Partition the survivors, so that they lack some acknowledged writes.
       await cluster.separate(survivors, victims);
       await delay(2_500);
     }
@@ -95,14 +94,14 @@ async function backupsIn(directory: string): Promise<Record<string, unknown>> {
   };
 }
 
-/** The leader and as many others as make the rest too few. */
+/** Picks the leader and enough other members to break the quorum. */
 async function majority(cluster: Cluster, random: Random): Promise<Member[]> {
   const leader = await cluster.leader();
   const count = Math.floor(cluster.members.length / 2) + 1;
   return [leader, ...random.shuffle(cluster.others(leader))].slice(0, count);
 }
 
-/** Clients that each write one new key after the other, until they are ended. */
+/** Clients that each keep writing new keys until they are stopped. */
 class Writers {
   /** Every key that was sent, acknowledged or not. */
   readonly tried = new Set<string>();
@@ -138,7 +137,7 @@ async function put(member: Member, key: string, value: string): Promise<number |
   return status === 200 ? (body as { mod_revision: number }).mod_revision : undefined;
 }
 
-/** How a member without a quorum refuses a write, once it knows that it has none. */
+/** Waits until a member has detected the loss of quorum, and returns its response to a write. */
 function refusal(member: Member | undefined): Promise<string> {
   return until("writes are refused without a quorum", 30_000, async () => {
     const url = `${member?.url ?? ""}/api/v1/kv/${prefix}refused`;
@@ -159,7 +158,7 @@ interface Recovered {
   covered: number;
 }
 
-/** Everything is stopped; one of the members takes the backup, the others start with empty disks. */
+/** Stops all members, restores the backup on one, and starts the others with empty disks. */
 async function restore(cluster: Cluster, survivors: readonly Member[]): Promise<Recovered> {
   await Promise.all(survivors.map((survivor) => cluster.kill(survivor)));
   await Promise.all(survivors.map((survivor) => cluster.emptyDisk(survivor)));
@@ -169,10 +168,10 @@ async function restore(cluster: Cluster, survivors: readonly Member[]): Promise<
   return { printed: text, covered: Number(document["revision_before"]) };
 }
 
-/** One of those that are left becomes the cluster, with all that it has; the others come anew. */
+/** Turns one survivor into a single-member cluster with all its data; the others rejoin with empty disks. */
 async function forceSingle(cluster: Cluster, survivors: readonly Member[]): Promise<Recovered> {
   const [first, ...others] = survivors;
-  // They are given up, as members that an operator can't reach any more are.
+  // Abandon the other survivors, as an operator would with unreachable members.
   await Promise.all(others.map((other) => cluster.kill(other)));
   await Promise.all(others.map((other) => cluster.emptyDisk(other)));
   const { text, document } = await runOn(cluster, first, "recover", "force-single", "--yes", "--no-start");
@@ -187,7 +186,7 @@ async function startAnew(cluster: Cluster, first: Member | undefined, others: re
   for (const other of others) await cluster.launch(other);
 }
 
-/** Runs a command of the node's program on a member's host, with --json. */
+/** Runs a node CLI command with --json on a member's host. */
 async function runOn(
   cluster: Cluster,
   member: Member | undefined,
@@ -231,7 +230,7 @@ async function judge(
   return { missing, surplus };
 }
 
-/** For the report of a test. */
+/** Formats the result for the test report. */
 export function describeLostQuorum({ acknowledged, covered, ...run }: LostQuorum): string[] {
   const kept = acknowledged.filter(({ revision }) => revision <= covered).length;
   return [

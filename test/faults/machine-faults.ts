@@ -1,4 +1,4 @@
-/** Machines that are not well: clocks that jump, too little memory, a node that stalls, a member that comes and goes. */
+/** Unhealthy hosts: clock steps, memory pressure, a stalling node and a flapping member. */
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { setTimeout as delay } from "node:timers/promises";
@@ -8,7 +8,7 @@ import type { Cluster } from "./cluster.ts";
 import type { Member } from "./configs.ts";
 import type { MemoryGroup } from "./memory-group.ts";
 
-/** The clocks of a member's node and etcd jump; those of the other members don't. */
+/** Steps the clocks of one member's node and etcd only. */
 function clockStep(name: string, choose: Choose, sign: 1 | -1): Fault {
   return {
     name,
@@ -29,7 +29,7 @@ function clockStep(name: string, choose: Choose, sign: 1 | -1): Fault {
 export const clockAhead = clockStep("clock of leader jumps ahead", leader, 1);
 export const clockBack = clockStep("clock of follower jumps back", follower, -1);
 
-/** So little memory that code and files are read from the disk again and again, with nothing killed but at worst the member. */
+/** Limits memory so that code and files are repeatedly reread from disk. At worst, only the member is killed. */
 export const littleMemory: Fault = {
   name: "little memory",
   seconds: 5,
@@ -46,7 +46,7 @@ export const littleMemory: Fault = {
   },
 };
 
-/** A neighbour in the member's group takes what is left, until the kernel kills somebody. */
+/** A noisy neighbour in the member's cgroup allocates memory until the OOM killer acts. */
 export const noMemory: Fault = {
   name: "no memory left",
   seconds: 3,
@@ -55,7 +55,7 @@ export const noMemory: Fault = {
     const group = groupOf(victim);
     const before = await group.kills();
     const held = await group.held();
-    // With little room it is the node that is the largest, with more the neighbour.
+    // With little headroom the node is the largest process; with more, the neighbour is.
     await group.limit(held + (96 + random.below(128)) * megabyte);
     const neighbour = await startNeighbour(group);
     return async () => {
@@ -79,7 +79,7 @@ function groupOf({ id, group }: Member): MemoryGroup {
   return group;
 }
 
-/** Takes 4 MB every 20 ms, for good. */
+/** Allocates 4 MB every 20 ms and never frees it. */
 const greedy = `const all = []; setInterval(() => all.push(Buffer.alloc(4 << 20, 1)), 20); process.stdout.write("takes");`;
 
 async function startNeighbour(group: MemoryGroup): Promise<{ kill: (signal: NodeJS.Signals) => boolean }> {
@@ -95,14 +95,14 @@ async function startNeighbour(group: MemoryGroup): Promise<{ kill: (signal: Node
   return child;
 }
 
-/** What a supervisor of services does with a node that was killed. @returns words about it */
+/** Restarts a killed node, like a service supervisor. @returns a phrase for the notes */
 async function restartIfGone(cluster: Cluster, member: Member): Promise<string> {
   if ((await cluster.processes(member, "node")).length > 0) return ", the node lived on";
   await cluster.launch(member);
   return ", the node among them";
 }
 
-/** The node stops again and again, as in a long garbage collection; its etcd goes on. */
+/** Pauses the node repeatedly, like long garbage collections, while its etcd keeps running. */
 export const stalls: Fault = {
   name: "stalls of the node of the leader",
   seconds: 0,
@@ -125,7 +125,7 @@ export const stalls: Fault = {
   },
 };
 
-/** A member that is away and back again every second, cut off or standing still. */
+/** A member is partitioned or paused about once a second, and returns each time. */
 export const flapping: Fault = {
   name: "flapping member",
   seconds: 0,

@@ -1,16 +1,16 @@
-/** Bounds the memory of a member's processes by a control group, of the version that this machine has. Needs root. */
+/** Limits the memory of a member's processes with a cgroup (v1 or v2). Needs root. */
 import { mkdir, readdir, readFile, rmdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { until } from "../support/until.ts";
 
-/** How the two versions name things. */
+/** File and key names of a cgroup version. */
 interface Names {
   root: string;
   limit: string;
   unlimited: string;
-  /** Keys in memory.stat: what can't be dropped, as code and files can. Disks in memory (disk.ts) are of that. */
+  /** The memory.stat keys for unreclaimable memory, which excludes code and cached files but includes tmpfs disks (disk.ts). */
   held: readonly string[];
-  /** File and key that count the processes which were killed for want of memory. */
+  /** File and key that count OOM kills. */
   kills: { file: string; key: string };
 }
 
@@ -36,7 +36,7 @@ const prefix = "qkf-memory-";
 let made = 0;
 
 export class MemoryGroup {
-  /** Processes that write their id into this file belong to the group, and so do their children. */
+  /** A process that writes its pid to this file joins the group, and so do its children. */
   readonly processesFile: string;
   readonly #directory: string;
   readonly #names: Names;
@@ -47,7 +47,7 @@ export class MemoryGroup {
     this.processesFile = join(directory, "cgroup.procs");
   }
 
-  /** Makes a group without a limit. @throws Error where this machine has no such groups, or this user may not */
+  /** Creates a group without a limit. @throws Error if the host has no memory cgroups or the user lacks permission */
   static async make(name: string): Promise<MemoryGroup> {
     const names = await versionHere();
     await removeLeftovers(names.root);
@@ -57,23 +57,20 @@ export class MemoryGroup {
     return new MemoryGroup(directory, names);
   }
 
-  /** From now on the group gets no more than so many bytes. */
   limit(bytes: number): Promise<void> {
     return writeFile(join(this.#directory, this.#names.limit), String(Math.ceil(bytes)));
   }
 
-  /** Takes the limit away. */
   unlimited(): Promise<void> {
     return writeFile(join(this.#directory, this.#names.limit), this.#names.unlimited);
   }
 
-  /** Bytes that can't be dropped. */
   async held(): Promise<number> {
     const parts = await Promise.all(this.#names.held.map((key) => this.#figure("memory.stat", key)));
     return parts.reduce((sum, part) => sum + part, 0);
   }
 
-  /** Processes that were killed for want of memory since the group was made. */
+  /** Counts OOM kills since the group was created. */
   kills(): Promise<number> {
     return this.#figure(this.#names.kills.file, this.#names.kills.key);
   }
@@ -85,7 +82,7 @@ export class MemoryGroup {
     return Number(found);
   }
 
-  /** Takes the group away once its processes are gone. */
+  /** Removes the group once its processes have exited. */
   async remove(): Promise<void> {
     await until(`${this.#directory} is empty`, 10_000, async () => {
       await rmdir(this.#directory);
@@ -108,7 +105,7 @@ async function hasFile(directory: string, name: string): Promise<boolean> {
   return names.includes(name);
 }
 
-/** Groups of runs that were killed themselves. */
+/** Removes groups left behind by killed test runs. */
 async function removeLeftovers(root: string): Promise<void> {
   for (const name of await readdir(root)) {
     const pid = new RegExp(`^${prefix}(\\d+)-`).exec(name)?.[1];

@@ -1,7 +1,7 @@
 /**
- * A network of this machine's own: each host is a network namespace with one address, all on a bridge in a namespace
- * besides. Nothing of the machine's own network changes but for one link, through which the tests reach the hosts; so
- * a partition between hosts never hides a host from the tests. Needs root.
+ * A virtual network: each host is a network namespace with one address, attached to a bridge in a further namespace. The
+ * only change to the real host's network is one link through which the tests reach the hosts, so partitions between hosts
+ * never affect the tests' access. Needs root.
  */
 import { networkInterfaces } from "node:os";
 import { attempt, run } from "../support/command.ts";
@@ -9,7 +9,6 @@ import { ensureDebianPackages } from "../support/toolchain.ts";
 
 const prefix = "qkf";
 
-/** One host of the network. */
 export interface Host {
   /** For `ip netns exec`. */
   namespace: string;
@@ -27,7 +26,7 @@ export class Network {
     this.hosts = hosts;
   }
 
-  /** Makes a network of so many hosts. */
+  /** Creates a network of `count` hosts. */
   static async make(count: number): Promise<Network> {
     if (process.getuid?.() !== 0)
       throw new Error("the fault tests make network namespaces, which needs root: use sudo");
@@ -70,23 +69,23 @@ export class Network {
     }
   }
 
-  /** Loses whatever one host sends to another, from now on; the other direction goes on. */
+  /** Drops all packets from one host to another. The opposite direction still works. */
   async cut(from: Host, to: Host): Promise<void> {
     await inside(to, "iptables", "--wait", "--append", "INPUT", "--source", from.address, "--jump", "DROP");
   }
 
-  /** Lets everything through again. */
+  /** Removes all drop rules. */
   async mend(): Promise<void> {
     await Promise.all(this.hosts.map((host) => inside(host, "iptables", "--wait", "--flush", "INPUT")));
   }
 
-  /** Takes the network down, with every process on it. */
+  /** Removes the network and kills all processes in it. */
   async remove(): Promise<void> {
     for (const name of [...this.hosts.map(({ namespace }) => namespace), this.#hub]) await removeNamespace(name);
   }
 }
 
-/** The processes of a host, first the one that was started first. */
+/** Returns a host's pids in ascending order. */
 export async function processesOf(host: Host): Promise<number[]> {
   const text = await ip("netns", "pids", host.namespace);
   return text
@@ -100,15 +99,14 @@ function ip(...args: string[]): Promise<string> {
   return run("ip", args);
 }
 
-/** Runs a command on a host. */
 export function inside(host: Host, ...command: string[]): Promise<string> {
   return ip("netns", "exec", host.namespace, ...command);
 }
 
-/** Of networks that this process has made: others may be made before the first has its link. */
+/** Subnets that this process has allocated, since a second network may be created before the first has its link. */
 const given = new Set<string>();
 
-/** The first three numbers of a /24 that no interface of this machine has a part of. */
+/** Returns the first three octets of a /24 that no local interface uses. */
 function freeSubnet(): string {
   const taken = Object.values(networkInterfaces())
     .flatMap((addresses) => addresses ?? [])
@@ -133,7 +131,7 @@ async function removeNamespace(name: string): Promise<void> {
   await attempt("ip", ["netns", "delete", name]);
 }
 
-/** What a run left that was killed itself. */
+/** Removes namespaces left behind by killed test runs. */
 async function removeLeftovers(): Promise<void> {
   for (const name of await namespaces()) {
     const owner = new RegExp(`^${prefix}-(\\d+)-`).exec(name)?.[1];
@@ -154,6 +152,6 @@ function kill(pid: number): void {
   try {
     process.kill(pid, "SIGKILL");
   } catch {
-    // It has ended by itself.
+    // It has already exited.
   }
 }

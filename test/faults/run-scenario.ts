@@ -10,36 +10,34 @@ import { Random } from "../support/random.ts";
 import type { Scenario } from "./scenarios.ts";
 import { KeyPool } from "./workloads.ts";
 
-/** How long all members work undisturbed before the first fault, and after each, in ms. */
+/** Fault-free time before the first fault and after each fault. */
 const calm = 1_500;
 
-/** What a run gave. */
 export interface Summary {
   verdict: Verdict;
   report: Report;
-  /** In the order in which they happened, with how many writes were acknowledged meanwhile. */
+  /** In order of occurrence, with the number of writes acknowledged during each. */
   faults: { name: string; seconds: number; acknowledged: number; notes: string[] }[];
   /** Acknowledged writes of the whole run. */
   acknowledged: number;
   /** The longest time without an acknowledged write, in seconds. */
   longestGap: number;
   reasons: Record<string, number>;
-  /** What the members said of their integrity once all was over. */
+  /** The members' integrity report at the end. */
   integrity: unknown;
 }
 
-/** How a run is made. */
 export interface RunOptions {
-  /** Where the history and the members' files go. */
+  /** Holds the history and the members' files. */
   directory: string;
   seed: number;
-  /** How long faults go on, in s; each happens at least once however short this is. */
+  /** How long to inject faults, in seconds. Each fault occurs at least once regardless. */
   seconds: number;
-  /** The program of the node, where it is not this repository's. */
+  /** The node executable, if not this repository's. */
   entry?: string;
 }
 
-/** Runs it. Everything is ended when this returns; the folder stays. */
+/** Runs a scenario. All processes are stopped when it returns; the folder is kept. */
 export async function runScenario(scenario: Scenario, options: RunOptions): Promise<Summary> {
   const cluster = await Cluster.start(options.directory, {
     ...scenario.cluster,
@@ -50,7 +48,7 @@ export async function runScenario(scenario: Scenario, options: RunOptions): Prom
   let ended: Pick<Summary, "faults" | "integrity">;
   try {
     const faults = await underLoad(scenario, cluster, history, new Random(options.seed), options.seconds);
-    // In the end every member has to tell the same, and all that was acknowledged.
+    // At the end, every member must return the same data, including all acknowledged writes.
     await cluster.ready();
     for (const [index, member] of cluster.members.entries()) {
       await readEverything(scenario.clients + index, member, prefix, history);
@@ -74,7 +72,7 @@ export async function runScenario(scenario: Scenario, options: RunOptions): Prom
 
 const prefix = "faults/";
 
-/** Runs the clients, and the faults one after the other. */
+/** Runs the clients while injecting the faults in sequence. */
 async function underLoad(
   scenario: Scenario,
   cluster: Cluster,
@@ -89,7 +87,7 @@ async function underLoad(
   const clients = Promise.all(
     Array.from({ length: scenario.clients }, (_, number) => runClient(number, load, random.fork())),
   );
-  // A client that gives up ends the run at once.
+  // A failing client ends the run immediately.
   const failure = clients.then(() => new Promise<never>(() => undefined));
   try {
     return await Promise.race([injectAll(scenario.faults, cluster, history, random, seconds), failure]);

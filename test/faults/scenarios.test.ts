@@ -1,6 +1,6 @@
 /**
- * Real clusters under load while things go wrong. TEST_SEED repeats a run's choices, FAULTS_SECONDS makes each scenario
- * longer, FAULTS_SCENARIO runs only those whose name contains it.
+ * Fault injection on real clusters under load. TEST_SEED repeats a run's random choices, FAULTS_SECONDS lengthens each
+ * scenario, and FAULTS_SCENARIO selects scenarios by substring.
  */
 import assert from "node:assert/strict";
 import { mkdtempSync, rmSync } from "node:fs";
@@ -14,8 +14,8 @@ import { scenarios, type Scenario } from "./scenarios.ts";
 const seconds = numberFrom("FAULTS_SECONDS", () => 10);
 const only = process.env["FAULTS_SCENARIO"] ?? "";
 
-// Two at a time: most of a scenario is waiting.
-describe("clusters under load while things go wrong", { concurrency: 2 }, () => {
+// Two at a time, since a scenario mostly waits.
+describe("clusters under load with injected faults", { concurrency: 2 }, () => {
   for (const scenario of scenarios.filter(({ name }) => name.includes(only))) declare(scenario);
 });
 

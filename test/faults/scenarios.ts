@@ -9,23 +9,23 @@ import * as machines from "./machine-faults.ts";
 import * as workloads from "./workloads.ts";
 import type { Workload } from "./workloads.ts";
 
-/** A cluster, its load, and what goes wrong meanwhile. */
+/** A cluster, its load and the faults to inject. */
 export interface Scenario {
   name: string;
   members: 3 | 5;
   workload: Workload;
   clients: number;
-  /** What its cluster has besides. */
+  /** Additional cluster options. */
   cluster?: Pick<ClusterOptions, "disk" | "memoryGroups" | "more">;
-  /** Each happens at least once, one after the other, in an order that the seed decides. */
+  /** Each is injected at least once, in an order that depends on the seed. */
   faults: readonly Fault[];
-  /** Of reads. With stale ones the checker has to find a violation: so the scenario shows that it can. */
+  /** Read consistency. With stale reads the checker must find a violation, which proves that it can. */
   consistency: Consistency;
 }
 
 const usual = { members: 3, clients: 12, consistency: "linearizable" } as const;
 
-/** Room for two segments of etcd's log, of 64 MB each, and a state. */
+/** Fits two 64 MB segments of etcd's WAL, plus the database. */
 const disk = "224m";
 
 export const scenarios: readonly Scenario[] = [

@@ -3,14 +3,14 @@ import { test } from "node:test";
 import { Random } from "../support/random.ts";
 import { contention, creation, KeyPool, registers, type Workload } from "./workloads.ts";
 
-test("the same seed gives the same numbers, another one others", () => {
+test("the same seed gives the same numbers, and a different seed different ones", () => {
   const take = (random: Random) => Array.from({ length: 5 }, () => random.below(1_000_000));
   assert.deepEqual(take(new Random(7)), take(new Random(7)));
   assert.notDeepEqual(take(new Random(7)), take(new Random(8)));
   assert.deepEqual(new Random(7).shuffle([1, 2, 3, 4]).sort(), [1, 2, 3, 4]);
 });
 
-/** The kinds of a thousand calls. */
+/** Counts a thousand calls by kind. */
 function kindsOf(workload: Workload): Map<string, number> {
   const kinds = new Map<string, number>();
   const view = { number: 0, keys: new KeyPool("k", workload.keys), freshValue: () => "v" };
@@ -28,7 +28,7 @@ test("workloads mix their calls", () => {
   assert.deepEqual([...kindsOf(creation)], [["cas", 1000]]);
 });
 
-test("a key that was used much, or has many unknown calls, gives way to a new one", () => {
+test("retires a key that was used often or has many unknown outcomes", () => {
   const keys = new KeyPool("k", 1);
   const first = keys.pick(new Random(1));
   for (let count = 0; count < 3; count += 1) keys.used(first, true, undefined);

@@ -1,12 +1,12 @@
-/** What clients do. A workload is data: later work adds further ones to this file and names them in a scenario. */
+/** Client workloads. A workload is data: add new ones to this file and use them in a scenario. */
 import type { Operation, Seen } from "./history.ts";
 import type { Random } from "../support/random.ts";
 
-/** What a client knows when it chooses its next call. */
+/** The state from which a client chooses its next call. */
 export interface ClientView {
   number: number;
   keys: KeyPool;
-  /** A value that nobody ever wrote. */
+  /** Returns a value that has never been written. */
   freshValue: () => string;
 }
 
@@ -19,8 +19,8 @@ export interface Workload {
 }
 
 /**
- * The keys in use. A key whose history gets long, or has many calls of unknown outcome, gives way to a new one: what
- * the checker has to try grows steeply with both.
+ * The keys in use. A key is retired if its history gets long or has many unknown outcomes, because the checker's search
+ * space grows steeply with both.
  */
 export class KeyPool {
   readonly #prefix: string;
@@ -38,17 +38,17 @@ export class KeyPool {
     return random.pick(this.#active).key;
   }
 
-  /** A key that nobody used before and nobody else will. */
+  /** Returns a new key that no other call will use. */
   once(): string {
     return this.#fresh().key;
   }
 
-  /** What was last seen of a key, by any client; null where it was seen to be absent. */
+  /** Returns the value of a key that any client last observed, or null if the key was absent. */
   lastSeen(key: string): Seen | null {
     return this.#seen.get(key) ?? null;
   }
 
-  /** Takes note of a call that ended; `seen` where it showed what the key holds. */
+  /** Records a finished call. `seen` is set if the call revealed the key's value. */
   used(key: string, unknown: boolean, seen: Seen | null | undefined): void {
     if (seen !== undefined) this.#seen.set(key, seen);
     const index = this.#active.findIndex((item) => item.key === key);
@@ -68,7 +68,7 @@ export class KeyPool {
   }
 }
 
-/** Everything that a key can be asked to do, on keys that all clients share. */
+/** All operations, on keys that all clients share. */
 export const registers: Workload = {
   name: "registers",
   keys: 24,
@@ -82,7 +82,7 @@ export const registers: Workload = {
   },
 };
 
-/** Clients that all want to be the one who changes a few keys. */
+/** Clients compete to change a few keys. */
 export const contention: Workload = {
   name: "contention",
   keys: 4,
@@ -93,14 +93,14 @@ export const contention: Workload = {
   },
 };
 
-/** Keys that are written once and have to stay. */
+/** Keys that are written once and must not be lost. */
 export const creation: Workload = {
   name: "creation",
   keys: 1,
   next: ({ keys, freshValue }) => ({ kind: "cas", key: keys.once(), expected: null, value: freshValue() }),
 };
 
-/** Few keys that are written and read all the time: what is old shows at once. */
+/** A few keys that are constantly written and read, so that stale reads show immediately. */
 export const freshness: Workload = {
   name: "freshness",
   keys: 8,

@@ -1,4 +1,4 @@
-/** What API keys may do: models, tokens in a day, priority. */
+/** Tests the limits of API keys: models, daily tokens and priority. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { assertRetryAfter, bothShapes, errorText, firstPartOf, Gateway, type GatewayOptions } from "./gateway.ts";
@@ -19,7 +19,7 @@ function withKeys(
   return { ...options, key: adminToken, more: { security } };
 }
 
-test("a key is needed, and the right one; the refusal has the shape of the API asked", async (t) => {
+test("requires a valid key, and rejects in the format of the called API", async (t) => {
   const gateway = await Gateway.start(t, withKeys([{ name: "reader" }], { mocks: { a: {} } }));
   for (const { path, body } of bothShapes) {
     const nobody = await fetch(`${gateway.url}${path}`, {
@@ -38,7 +38,7 @@ test("a key is needed, and the right one; the refusal has the shape of the API a
   assert.equal(gateway.mock("a").behaviour.models.length, 1);
 });
 
-test("a key sees and uses the models of its list, and no others", async (t) => {
+test("a key can list and use only its allowed models", async (t) => {
   const models = [{ name: "tiny:latest" }, { name: "llama3.2:1b" }];
   const gateway = await Gateway.start(
     t,
@@ -68,7 +68,7 @@ test("a key sees and uses the models of its list, and no others", async (t) => {
     await errorText(path, refused);
     assert.equal((await gateway.send(path, { ...body, model: "llama3.2:1b" }, { key })).status, 200);
   }
-  // Names of models that the key may not see aren't given away as nearest ones.
+  // Suggestions must not reveal models that the key may not see.
   const unknown = await gateway.send("/api/generate", { model: "llama3.2:2b", prompt: "hello" }, { key });
   assert.equal(unknown.status, 404);
   const message = await errorText("/api/generate", unknown);
@@ -76,9 +76,9 @@ test("a key sees and uses the models of its list, and no others", async (t) => {
   assert.doesNotMatch(message, /tiny/);
 });
 
-test("tokens of a day: the request that uses the last of them is answered whole, the next one gets 429", async (t) => {
+test("the request that exhausts the daily token quota completes, and the next one gets 429", async (t) => {
   const keys = [{ name: "poor", quotas: { tokens_per_day: 12 } }, { name: "rich" }];
-  // An answer takes 5 tokens in and 8 out.
+  // Each request uses 5 input and 8 output tokens.
   const gateway = await Gateway.start(t, withKeys(keys, { mocks: { a: { promptTokens: 5, tokens: 8 } } }));
   const key = keyOf("poor");
   const first = await gateway.send("/api/chat", { ...bothShapes[0].body, stream: true }, { key });
@@ -96,7 +96,7 @@ test("tokens of a day: the request that uses the last of them is answered whole,
   assert.equal(await gateway.metric("ollama_inference_refused_total", { reason: "quota" }), 2);
 });
 
-test("who waits is served by priority; within one in the order of coming; nobody asks for more than the key has", async (t) => {
+test("serves queued requests by priority, then FIFO, and caps the priority at the key's", async (t) => {
   const keys = (["high", "normal", "low"] as const).map((name) => ({ name, inference: { priority: name } }));
   const gateway = await Gateway.start(
     t,
@@ -127,7 +127,7 @@ test("who waits is served by priority; within one in the order of coming; nobody
   );
 });
 
-test("streams that their clients end are counted, and long ones end with the quota", async (t) => {
+test("charges streams that the client aborts, and ends long streams when the quota is exhausted", async (t) => {
   const keys = [
     { name: "leaver", quotas: { tokens_per_day: 1_000 } },
     { name: "reader", quotas: { tokens_per_day: 200 } },

@@ -1,4 +1,4 @@
-/** Requests that are wrong: each is refused with the right status, in the shape of the API asked, and reaches no model server. */
+/** Invalid requests are rejected with the right status, in the format of the called API, and never reach a model server. */
 import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
 import { errorText, Gateway } from "./gateway.ts";
@@ -12,12 +12,12 @@ async function start(t: TestContext): Promise<Gateway> {
   });
 }
 
-/** What model servers were asked to do. */
+/** Returns the number of inference requests that reached the model servers. */
 function worked(gateway: Gateway): number {
   return gateway.mock("a").recorder.counts.generating;
 }
 
-test("a model that nobody has: 404 with the nearest names and where they live, in both shapes", async (t) => {
+test("returns 404 for an unknown model, with similar names and their backends, in both APIs", async (t) => {
   const gateway = await start(t);
   const questions: [path: string, body: object][] = [
     ["/api/generate", { model: "tinny", prompt: "hello" }],
@@ -40,7 +40,7 @@ test("a model that nobody has: 404 with the nearest names and where they live, i
   assert.equal((await gateway.generate("llama3.2:1b")).status, 200);
 });
 
-test("what is no JSON, has wrong types or lacks something: 400 that names the field", async (t) => {
+test("returns 400 and names the field for invalid JSON, wrong types or missing fields", async (t) => {
   const gateway = await start(t);
   const questions: [path: string, body: unknown, names: RegExp][] = [
     ["/api/generate", '{"model": "tiny", ', /JSON/],
@@ -66,7 +66,7 @@ test("what is no JSON, has wrong types or lacks something: 400 that names the fi
   assert.equal(worked(gateway), 0);
 });
 
-test("too large: the body, the prompt, and the tokens that are asked for", async (t) => {
+test("rejects an oversized body, prompt or output token count", async (t) => {
   const gateway = await start(t);
   const large = "x".repeat(32 * 1024);
   const long = "word ".repeat(400);

@@ -1,4 +1,4 @@
-/** A cluster of system ollamamax, a mock model server beside each node, reached through its node. */
+/** An ollamamax cluster with one mock model server per node, reachable only through that node. */
 import assert from "node:assert/strict";
 import type { TestContext } from "node:test";
 import type { Behaviour } from "../support/mock-ollama/behaviour.ts";
@@ -9,19 +9,19 @@ import { GatewayClient, stateLimit } from "./gateway.ts";
 
 type Section = Readonly<Record<string, unknown>>;
 
-/** Writes the config of a member of system ollamamax. */
+/** Writes the config of an ollamamax member. */
 export async function writeMember(nodes: RunningCluster, id: string, sections: Section): Promise<void> {
   await nodes.place(id).write({ system: "ollamamax", ...sections });
 }
 
 export interface ClusterOptions {
-  /** Further options of `inference`. */
+  /** Additional `inference` options. */
   inference?: Section;
-  /** Of every backend. Default: 4. */
+  /** Per backend. Default: 4. */
   maxConcurrent?: number;
-  /** Further sections. */
+  /** Additional config sections. */
   more?: Section;
-  /** Credential of the clients. */
+  /** The clients' credential. */
   key?: string;
 }
 
@@ -37,7 +37,7 @@ export class GatewayCluster {
     this.#key = key;
   }
 
-  /** Starts a node for each mock; comes back when all nodes see all backends healthy. */
+  /** Starts one node per mock, and waits until all nodes see all backends as healthy. */
   static async start(
     t: Pick<TestContext, "after">,
     behaviours: readonly Partial<Behaviour>[],
@@ -65,14 +65,14 @@ export class GatewayCluster {
     return new GatewayClient(this.nodes.place(id).url, this.#key);
   }
 
-  /** The mock beside a node. */
+  /** Returns a node's mock. */
   mock(id: string): MockOllama {
     const mock = this.mocks[this.nodes.others().indexOf(id)];
     assert.ok(mock !== undefined, `there is no mock beside ${id}`);
     return mock;
   }
 
-  /** Waits until a node sees so many healthy backends. */
+  /** Waits until a node sees this many healthy backends. */
   async sees(id: string, count: number): Promise<void> {
     await until(`${id} sees ${count} healthy backends`, stateLimit, async () => {
       const backends = await this.client(id).backends();

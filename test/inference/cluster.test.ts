@@ -1,4 +1,4 @@
-/** Three nodes, each with a model server that only it can reach: every node serves every model. */
+/** Three nodes, each with a model server that only it can reach. Every node serves every model. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { GatewayCluster } from "./cluster-gateway.ts";
@@ -9,7 +9,7 @@ const adminToken = "admin-token-c0b7d2f4918a6e35";
 const readerKey = "reader-key-5d1e8f7a3c2b9046";
 const ids = ["node-1", "node-2", "node-3"] as const;
 
-test("a request for a model of another node goes through that node, byte for byte, and its end is the other's end", async (t) => {
+test("forwards a request for another node's model byte for byte, and propagates disconnects both ways", async (t) => {
   const apiKeys = [{ key: readerKey, name: "reader", permissions: ["data:inference", "data:read"] }];
   const security = { auth: { enabled: true }, admin_token: adminToken, api_keys: apiKeys };
   const mocks = [only("one:1b"), only("two:1b"), only("three:1b")];
@@ -39,7 +39,7 @@ test("a request for a model of another node goes through that node, byte for byt
   assert.match(message, /three:1b/);
   assert.match(message, /node-3/);
 
-  // A client that hangs up at node-1 ends the work beside node-3.
+  // A client disconnect at node-1 cancels the work on node-3's backend.
   mock.set({ faults: [{ kind: "hang", afterTokens: 1 }] });
   const gone = new AbortController();
   const asked = client.send("/api/chat", { ...bothShapes[0].body, model: "three:1b" }, { signal: gone.signal });
@@ -49,13 +49,13 @@ test("a request for a model of another node goes through that node, byte for byt
   gone.abort();
   await mock.recorder.reached("it is cancelled", (counts) => counts.cancelled === cancelled + 1);
 
-  // A stream that is cut beside node-3 ends at node-1 with an error record.
+  // A stream that node-3's backend drops ends with an error record at node-1.
   mock.set({ faults: [{ kind: "drop", afterTokens: 2 }] });
   const cut = await client.send("/api/chat", { ...bothShapes[0].body, model: "three:1b" });
   const lines = (await cut.text()).trimEnd().split("\n");
   assert.deepEqual(Object.keys(JSON.parse(lines.at(-1) ?? "") as object), ["error"]);
 
-  // Nobody else is passed on: the way between nodes wants the signature of one.
+  // The forwarding route requires a node's signature, so other clients cannot use it.
   const url = `${cluster.nodes.place("node-3").url}/api/v1/inference/backends/local/forward/api/chat`;
   const before = mock.recorder.counts.generating;
   for (const headers of [{}, { authorization: `Bearer ${readerKey}` }]) {
@@ -70,7 +70,7 @@ test("a request for a model of another node goes through that node, byte for byt
   assert.equal(mock.recorder.counts.generating, before);
 });
 
-test("the node beside a model server keeps to its number of requests, whoever sends them", async (t) => {
+test("a node enforces its model server's concurrency limit for requests from all nodes", async (t) => {
   const cluster = await GatewayCluster.start(t, [only("one:1b"), only("two:1b"), only("three:1b")], {
     maxConcurrent: 1,
   });
@@ -80,14 +80,14 @@ test("the node beside a model server keeps to its number of requests, whoever se
   const statuses = answers.map(({ status }) => status);
   t.diagnostic(`answers: ${statuses.join(", ")}; at most ${mock.recorder.counts.mostActive} at the same time`);
   assert.equal(mock.recorder.counts.mostActive, 1);
-  // Each is answered or told to come again.
+  // Each request succeeds or gets a Retry-After.
   for (const answer of answers) {
     assert.ok(answer.ok || answer.headers.get("retry-after") !== null, `${answer.status} ${await answer.text()}`);
   }
   assert.ok(statuses.includes(200));
 });
 
-test("a model is unloaded through another node, also where its model server is full", async (t) => {
+test("unloads a model through another node, even if its model server is full", async (t) => {
   const loaded = { ...only("two:1b"), loaded: ["two:1b"] };
   const cluster = await GatewayCluster.start(t, [{}, loaded, {}], { maxConcurrent: 1 });
   const [client, mock] = [cluster.client("node-1"), cluster.mock("node-2")];
@@ -102,7 +102,7 @@ test("a model is unloaded through another node, also where its model server is f
   gone.abort();
 });
 
-test("a drain that one node is told of holds on all; a node that dies costs each other node one failed request at most", async (t) => {
+test("a drain on one node applies to all, and a node crash costs each other node at most one failed request", async (t) => {
   const cluster = await GatewayCluster.start(t, [{}, {}, {}], { inference: { scheduling: "round_robin" } });
   const servedBy = async (id: string, count: number): Promise<Set<string | null>> => {
     const seen = new Set<string | null>();
@@ -147,7 +147,7 @@ async function unreachableRetries(metricsUrl: string): Promise<number> {
     .reduce((sum, line) => sum + Number(line.slice(line.lastIndexOf(" ") + 1)), 0);
 }
 
-test("all nodes agree: on where a model runs with which options, and on who pulls one", async (t) => {
+test("all nodes agree on where a model runs with which options, and on which backend pulls it", async (t) => {
   const cluster = await GatewayCluster.start(t, [{}, {}, {}]);
   const servedBy = async (id: string, path: string, body: unknown): Promise<string | null> => {
     const answer = await cluster.client(id).send(path, body);

@@ -1,16 +1,16 @@
-/** Model servers that fail: what is tried elsewhere, what isn't, and what the client sees. */
+/** Tests failing model servers: what is retried elsewhere, what is not, and what the client sees. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { until } from "../support/until.ts";
 import { assertRetryAfter, bothShapes, errorText, firstPartOf, Gateway, stateLimit } from "./gateway.ts";
 
-/** No text of a model server itself may reach a client. */
+/** Text from a model server must never reach a client. */
 const leaked = /\/root\/|llama runner|ECONNREFUSED|127\.0\.0\.1/;
 
 const quick = { breaker: { open_for: "100ms", slow_start: "0s" } };
 const two = { a: {}, b: {} };
 
-test("a model that a server no longer has is asked for elsewhere; of its errors nothing leaks", async (t) => {
+test("retries elsewhere if a server no longer has the model, and leaks none of its errors", async (t) => {
   const gateway = await Gateway.start(t, { mocks: two });
   const [next, , other, otherId] = await gateway.nextAndOther();
   next.set({ faults: [{ kind: "error", status: 404, next: 1 }] });
@@ -28,7 +28,7 @@ test("a model that a server no longer has is asked for elsewhere; of its errors 
   }
 });
 
-test("what the model server says about the request itself is passed on, and not tried elsewhere", async (t) => {
+test("passes on a model server's error about the request, and does not retry it", async (t) => {
   const gateway = await Gateway.start(t, { mocks: two });
   const [next, , other] = await gateway.nextAndOther();
   next.set({ faults: [{ kind: "error", status: 400, message: "this model does not support tools" }] });
@@ -38,7 +38,7 @@ test("what the model server says about the request itself is passed on, and not 
   assert.equal(other.recorder.counts.generating, 0);
 });
 
-test("a model server that is gone is left after one failed request, and comes back by a probe and slowly", async (t) => {
+test("skips a dead model server after one failed request, and restores it with a probe and slow start", async (t) => {
   const breaker = { open_for: "2s", slow_start: "10m" };
   const gateway = await Gateway.start(t, { mocks: two, inference: { breaker, scheduling: "round_robin" } });
   const [next, nextId, , otherId] = await gateway.nextAndOther();
@@ -56,7 +56,7 @@ test("a model server that is gone is left after one failed request, and comes ba
   await next.accept();
   const back = await gateway.reaches("is back", nextId, (it) => it.breaker === "closed" && it.healthy);
   assert.ok(back.warmth < 0.5, `${back.warmth}`);
-  // The probe was a question about health, not a client's request.
+  // The probe was a health check, not a client request.
   assert.equal(next.recorder.counts.generating, before);
   await gateway.change({ breaker: { ...breaker, slow_start: "0s" } });
   await gateway.reaches("has its whole share", nextId, ({ warmth }) => warmth === 1);
@@ -69,7 +69,7 @@ test("a model server that is gone is left after one failed request, and comes ba
   assert.deepEqual(seen, new Set([nextId, otherId]));
 });
 
-test("a model that keeps failing is closed on that server, and its other models are not", async (t) => {
+test("blocks a repeatedly failing model on that server, but not the server's other models", async (t) => {
   const gateway = await Gateway.start(t, {
     mocks: { a: { models: [{ name: "tiny:latest" }, { name: "other:latest" }], faults: [{ kind: "error", next: 3 }] } },
     inference: { breaker: { failures: 3, open_for: "1m", slow_start: "0s" } },
@@ -91,7 +91,7 @@ test("a model that keeps failing is closed on that server, and its other models 
   assert.equal((await gateway.generate("other")).status, 200);
 });
 
-test("all model servers down: 503 with Retry-After in both shapes, and served again when one is back", async (t) => {
+test("returns 503 with Retry-After in both APIs if all model servers are down, and recovers when one returns", async (t) => {
   const gateway = await Gateway.start(t, { mocks: two, inference: quick });
   await Promise.all([gateway.mock("a").refuse(), gateway.mock("b").refuse()]);
   for (const { path, body } of bothShapes) {
@@ -108,7 +108,7 @@ test("all model servers down: 503 with Retry-After in both shapes, and served ag
   });
 });
 
-test("one that hangs is given up and its work cancelled: a stream for its first token, a whole answer for all of it", async (t) => {
+test("times out and cancels a hung request: a stream at its first token, other requests at their deadline", async (t) => {
   const inference = { first_token_timeout: "3s", request_timeout: "4s", ...quick };
   const gateway = await Gateway.start(t, { mocks: { a: { faults: [{ kind: "hang" }] } }, inference });
   const { recorder } = gateway.mock("a");
@@ -126,13 +126,13 @@ test("one that hangs is given up and its work cancelled: a stream for its first 
   assert.equal(recorder.counts.active, 0);
 });
 
-test("one that hangs before a stream is left to probes, and others are asked instead", async (t) => {
+test("a server that hangs before a stream gets only probes, and requests go to other servers", async (t) => {
   const inference = { first_token_timeout: "1s", breaker: { open_for: "1m", slow_start: "0s" } };
   const gateway = await Gateway.start(t, { mocks: two, inference });
   const [next, nextId, , otherId] = await gateway.nextAndOther();
   next.set({ faults: [{ kind: "hang" }] });
   const answer = await gateway.send("/api/generate", { model: "tiny", prompt: "hello" });
-  // It may be loading the model: a second server isn't made to load it, too.
+  // It may be loading the model, and a retry would cause a second server to load it too.
   assert.equal(answer.status, 504);
   await errorText("/api/generate", answer);
   assert.notEqual((await gateway.backend(nextId)).breaker, "closed");
@@ -141,7 +141,7 @@ test("one that hangs before a stream is left to probes, and others are asked ins
   assert.equal(further.status, 200);
 });
 
-test("a stream that is cut ends with the API's own error record, and is not tried again", async (t) => {
+test("an interrupted stream ends with the API's error record, and is not retried", async (t) => {
   const gateway = await Gateway.start(t, { mocks: two });
   for (const { path, body } of bothShapes) {
     for (const name of ["a", "b"]) gateway.mock(name).set({ tokens: 8, faults: [{ kind: "drop", afterTokens: 3 }] });
@@ -164,7 +164,7 @@ test("a stream that is cut ends with the API's own error record, and is not trie
     assert.doesNotMatch(text, leaked);
     const after = gateway.mock("a").recorder.counts.generating + gateway.mock("b").recorder.counts.generating;
     assert.equal(after, before + 1);
-    // A connection that broke may have opened the breaker of one of them.
+    // A dropped connection may have opened the breaker of one backend.
     await gateway.change(quick);
     for (const id of ["node-1/a", "node-1/b"]) {
       await gateway.reaches("can be asked", id, ({ breaker, healthy }) => breaker === "closed" && healthy);
@@ -173,7 +173,7 @@ test("a stream that is cut ends with the API's own error record, and is not trie
   assert.equal(await gateway.metric("ollama_inference_cut_streams_total"), 2);
 });
 
-test("a client that hangs up cancels the work of the model server, with and without a stream", async (t) => {
+test("a client disconnect cancels the model server's work, with and without streaming", async (t) => {
   const gateway = await Gateway.start(t, { mocks: { a: { faults: [{ kind: "hang", afterTokens: 2 }] } } });
   const { recorder } = gateway.mock("a");
   for (const [count, stream] of [true, false].entries()) {
@@ -189,11 +189,11 @@ test("a client that hangs up cancels the work of the model server, with and with
     await recorder.reached("it is cancelled", ({ cancelled }) => cancelled === count + 1);
   }
   await gateway.reaches("works on nothing", "node-1/a", (backend) => backend.in_flight === 0);
-  // That says nothing about the model server.
+  // A client disconnect does not count against the model server.
   assert.equal((await gateway.backend("node-1/a")).breaker, "closed");
 });
 
-test("one that refuses at once doesn't get the requests of one that works", async (t) => {
+test("a server that rejects immediately does not attract requests from a working one", async (t) => {
   const loaded = ["tiny:latest"];
   const gateway = await Gateway.start(t, {
     mocks: { a: { loaded, faults: [{ kind: "error", status: 503 }] }, b: { loaded, firstTokenMilliseconds: 300 } },
@@ -207,7 +207,7 @@ test("one that refuses at once doesn't get the requests of one that works", asyn
   assert.ok(generating <= 10);
 });
 
-test("one that answers health questions and nothing else is named, and is back after a trial", async (t) => {
+test("reports a server that passes health checks but hangs on requests, and restores it after a trial", async (t) => {
   const loaded = ["tiny:latest"];
   const inference = { scheduling: "round_robin", breaker: { silence: "1s" } };
   const gateway = await Gateway.start(t, {

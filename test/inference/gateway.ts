@@ -1,4 +1,4 @@
-/** A lone node of system ollamamax in front of mock model servers, for exact cases. */
+/** A single ollamamax node in front of mock model servers, for deterministic tests. */
 import assert from "node:assert/strict";
 import type { TestContext } from "node:test";
 import { makePlace, spawnNode, type NodePlace, type SpawnedNode } from "../support/running-cluster.ts";
@@ -9,10 +9,10 @@ import { until } from "../support/until.ts";
 /** How long a node may take to reach a state, in ms. */
 export const stateLimit = 30_000;
 
-/** How long an answer may take, in ms: a test ends where one never comes. */
+/** Response timeout in ms, so that a test cannot hang. */
 const answerLimit = 60_000;
 
-/** A backend as `GET /api/v1/inference/backends` has it, as far as tests look at it. */
+/** The fields of a backend in `GET /api/v1/inference/backends` that tests use. */
 export interface BackendRecord {
   id: string;
   node_id: string;
@@ -26,7 +26,7 @@ export interface BackendRecord {
   models: { name: string; loaded: object | null }[];
 }
 
-/** A decision as `GET /api/v1/inference/explain` has it. */
+/** A decision from `GET /api/v1/inference/explain`. */
 export interface DecisionRecord {
   request_id: string;
   model: string;
@@ -37,7 +37,6 @@ export interface DecisionRecord {
   candidates: { backend: string; score: number | null; excluded: string | null }[];
 }
 
-/** What a request is sent with. */
 export interface Sending {
   key?: string;
   headers?: Readonly<Record<string, string>>;
@@ -48,21 +47,21 @@ export interface Sending {
 type Section = Readonly<Record<string, unknown>>;
 
 export interface GatewayOptions {
-  /** By the names of the backends. */
+  /** Keyed by backend name. */
   mocks: Readonly<Record<string, Partial<Behaviour>>>;
-  /** Further backends that run already: their URLs by their names. */
+  /** URLs of additional backends that are already running, by name. */
   servers?: Readonly<Record<string, string>>;
-  /** Of every backend. Default: 4. */
+  /** Per backend. Default: 4. */
   maxConcurrent?: number;
-  /** Further options of `inference`. */
+  /** Additional `inference` options. */
   inference?: Section;
-  /** Further sections. */
+  /** Additional config sections. */
   more?: Section;
-  /** Credential of the questions below. */
+  /** Default credential for the client's requests. */
   key?: string;
 }
 
-/** Asks one node. */
+/** A client for one node. */
 export class GatewayClient {
   readonly url: string;
   readonly #key: string | undefined;
@@ -72,7 +71,7 @@ export class GatewayClient {
     this.#key = key;
   }
 
-  /** Sends a body, which may be a text that is no JSON. */
+  /** Sends a request. The body may be a string that is not valid JSON. */
   send(path: string, body?: unknown, { key = this.#key, headers, signal, method }: Sending = {}): Promise<Response> {
     return fetch(`${this.url}${path}`, {
       method: method ?? (body === undefined ? "GET" : "POST"),
@@ -86,12 +85,12 @@ export class GatewayClient {
     });
   }
 
-  /** A short answer without a stream; whatever it is. */
+  /** Sends a short non-streaming request, and returns the response regardless of its status. */
   generate(model = "tiny", sending: Sending = {}, prompt = "hello"): Promise<Response> {
     return this.send("/api/generate", { model, prompt, stream: false }, sending);
   }
 
-  /** An answer that has to be a success. */
+  /** Sends a request that must succeed, and returns the parsed body. */
   async yes<Answer>(path: string, body?: unknown, sending: Sending = {}): Promise<Answer> {
     const answer = await this.send(path, body, sending);
     const text = await answer.text();
@@ -110,7 +109,7 @@ export class GatewayClient {
     return found;
   }
 
-  /** Waits until a backend is so. */
+  /** Waits until a backend satisfies the condition. */
   reaches(what: string, id: string, wanted: (backend: BackendRecord) => boolean): Promise<BackendRecord> {
     return until(`${id} ${what}`, stateLimit, async () => {
       const backend = await this.backend(id);
@@ -118,7 +117,7 @@ export class GatewayClient {
     });
   }
 
-  /** Waits until so many requests wait for a place. */
+  /** Waits until this many requests are queued. */
   async queued(count: number): Promise<void> {
     await until(`${count} requests wait`, stateLimit, async () => {
       const { queued } = await this.yes<{ queued: number }>("/api/v1/inference/stats");
@@ -126,7 +125,7 @@ export class GatewayClient {
     });
   }
 
-  /** Which backend would be taken now. */
+  /** Returns the backend that the scheduler would choose now. */
   async next(model = "tiny"): Promise<string> {
     const { decision } = await this.yes<{ decision: DecisionRecord }>(`/api/v1/inference/explain?model=${model}`);
     assert.ok(decision.chosen !== null, JSON.stringify(decision));
@@ -159,7 +158,7 @@ export class Gateway extends GatewayClient {
     this.#sections = parts.sections;
   }
 
-  /** Starts mocks and a node; they end with the test. Comes back when every backend is healthy. */
+  /** Starts the mocks and a node, which stop with the test. Waits until every backend is healthy. */
   static async start(t: Pick<TestContext, "after">, options: GatewayOptions): Promise<Gateway> {
     const mocks = new Map<string, MockOllama>();
     for (const [name, behaviour] of Object.entries(options.mocks)) mocks.set(name, await MockOllama.start(behaviour));
@@ -186,14 +185,14 @@ export class Gateway extends GatewayClient {
     return gateway;
   }
 
-  /** @param name of the backend, or its id */
+  /** @param name the backend's name or ID */
   mock(name: string): MockOllama {
     const mock = this.#mocks.get(name.replace(/^node-1\//, ""));
     assert.ok(mock !== undefined, `there is no mock ${name}`);
     return mock;
   }
 
-  /** The mock that would be taken now, and another one. */
+  /** Returns the mock that the scheduler would choose now, and another one. */
   async nextAndOther(model = "tiny"): Promise<[next: MockOllama, nextId: string, other: MockOllama, otherId: string]> {
     const next = await this.next(model);
     const other = [...this.#mocks.keys()].map((name) => `node-1/${name}`).find((id) => id !== next);
@@ -201,7 +200,7 @@ export class Gateway extends GatewayClient {
     return [this.mock(next), next, this.mock(other), other];
   }
 
-  /** Changes options of `inference` while the node runs. */
+  /** Changes `inference` options at runtime. */
   async change(changes: Section): Promise<void> {
     const inference = { ...(this.#sections["inference"] as Section), ...changes };
     await this.#place.write({ ...this.#sections, inference });
@@ -212,7 +211,7 @@ export class Gateway extends GatewayClient {
     assert.deepEqual(config.last_reload?.ok, true, JSON.stringify(config));
   }
 
-  /** The sum of the series of a metric that have these labels. */
+  /** Returns the sum of a metric's series that have these labels. */
   async metric(name: string, labels: Readonly<Record<string, string>> = {}): Promise<number> {
     const text = await (await fetch(`${this.#place.metricsUrl}/metrics`)).text();
     return text
@@ -223,7 +222,7 @@ export class Gateway extends GatewayClient {
   }
 }
 
-/** The text of an error, and that it has the shape of the API that was asked. */
+/** Asserts that an error has the format of the called API, and returns its message. */
 export async function errorText(path: string, answer: Response): Promise<string> {
   const text = await answer.text();
   assert.match(answer.headers.get("content-type") ?? "", /^application\/json/, text);
@@ -239,18 +238,18 @@ export async function errorText(path: string, answer: Response): Promise<string>
   return message;
 }
 
-/** The beginning of a stream, as soon as it is there; the rest is left. */
+/** Returns the first chunk of a stream and leaves the rest unread. */
 export async function firstPartOf(answer: Response): Promise<string> {
   const { value } = (await answer.body?.getReader().read()) as { value?: Uint8Array };
   return new TextDecoder().decode(value);
 }
 
-/** Checks that an answer says when to come again, in whole seconds. */
+/** Asserts that a response has a Retry-After header in whole seconds. */
 export function assertRetryAfter(answer: Response): void {
   assert.match(answer.headers.get("retry-after") ?? "(none)", /^[1-9]\d*$/);
 }
 
-/** One request for each shape of API; the body goes on with what `more` says. */
+/** One chat request for each API. */
 export const bothShapes = [
   { path: "/api/chat", body: { model: "tiny", messages: [{ role: "user", content: "hello" }] } },
   { path: "/v1/chat/completions", body: { model: "tiny", messages: [{ role: "user", content: "hello" }] } },

@@ -1,4 +1,4 @@
-/** The mock model server itself, asked as a client asks Ollama. */
+/** Tests the mock model server itself, as an Ollama client. */
 import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
 import { startMockProcess } from "../support/mock-ollama/process.ts";
@@ -27,7 +27,7 @@ const records = (text: string): Record<string, unknown>[] =>
 
 const chat = { model: "tiny", messages: [{ role: "user", content: "hello" }] };
 
-test("streams end with the counts, in the shape of each API", async (t) => {
+test("streams end with the token counts, in the format of each API", async (t) => {
   const mock = await start(t, { tokens: 3 });
   const generated = await post(mock, "/api/generate", { model: "tiny", prompt: "hello" });
   assert.equal(generated.headers.get("content-type"), "application/x-ndjson");
@@ -61,7 +61,7 @@ test("streams end with the counts, in the shape of each API", async (t) => {
   assert.deepEqual(usage, { prompt_tokens: 5, completion_tokens: 2, total_tokens: 7 });
 });
 
-test("models, embeddings and errors", async (t) => {
+test("serves models, embeddings and errors", async (t) => {
   const mock = await start(t, { models: [{ name: "tiny:latest" }, { name: "other:1b" }] });
   const ask = async (path: string): Promise<unknown> => (await fetch(`${mock.url}${path}`)).json();
   assert.deepEqual(await ask("/api/version"), { version: "0.9.6" });
@@ -84,7 +84,7 @@ test("models, embeddings and errors", async (t) => {
   assert.equal(((await ask("/v1/models")) as { data: unknown[] }).data.length, 3);
 });
 
-test("faults: errors of the next requests, a share by the seed, hanging, dropped in the middle, gone and back", async (t) => {
+test("injects faults: errors for the next requests, a seeded fraction, hangs, mid-stream drops, outages", async (t) => {
   const mock = await start(t, { tokens: 4, faults: [{ kind: "error", next: 2, status: 503 }] });
   const statuses: number[] = [];
   for (let request = 0; request < 3; request += 1) statuses.push((await post(mock, "/api/chat", chat)).status);
@@ -130,7 +130,7 @@ test("faults: errors of the next requests, a share by the seed, hanging, dropped
   assert.equal(mock.recorder.counts.mostActive, 1);
 });
 
-test("as a process of its own it is told by its control plane", async (t) => {
+test("runs as a separate process that is driven through its control API", async (t) => {
   const mock = await startMockProcess({ tokens: 2, stamps: true });
   t.after(() => mock.kill());
   const before = process.hrtime.bigint();

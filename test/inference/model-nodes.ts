@@ -1,4 +1,4 @@
-/** What a node needs to keep copies of models, without the rest of it: a fleet, peer-to-peer, its API, a real Ollama. */
+/** A partial node with only what model replication needs: a fleet, p2p, its API and a real Ollama. */
 import type { TestContext } from "node:test";
 import { parseDuration } from "@quorumkit/schema";
 import fastify from "fastify";
@@ -24,13 +24,13 @@ export interface ModelNode {
   metrics: Metrics;
   peer: TestPeer;
   records: Record<string, unknown>[];
-  /** Stops everything but its Ollama and its peer-to-peer. Can be called twice. */
+  /** Stops everything except Ollama and p2p. Idempotent. */
   stop: () => Promise<void>;
-  /** Starts again what was stopped. */
+  /** Restarts the stopped parts. */
   start: () => Promise<void>;
 }
 
-/** Starts a node that stops when the test ends, its models on it. @param preload names of models */
+/** Starts a node that stops with the test. @param preload model names */
 export async function startModelNode(
   t: Pick<TestContext, "after">,
   { nodeId, store, others, preload = [] }: { nodeId: string; store: Store; others: ModelNode[]; preload?: string[] },
@@ -100,10 +100,10 @@ export async function startModelNode(
   }
 }
 
-/** A store for them, in memory of this process. */
+/** An in-process store for these nodes. */
 export { openTestStore } from "../../node-runtime/workloads/tasks/testing/nodes.ts";
 
-/** Resolves when a fleet shows what is asked for. */
+/** Waits until the fleet satisfies a condition. */
 export function whenFleet(fleet: LiveFleet, holds: () => boolean, what: string, limit = 30_000): Promise<void> {
   return new Promise((resolve, reject) => {
     const finish = (act: () => void): void => {

@@ -1,4 +1,4 @@
-/** Copies of models between nodes with real Ollamas, and a real Ollama that a node runs. */
+/** Tests model replication between nodes with real Ollama servers, and a real Ollama that a node manages. */
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
@@ -19,7 +19,7 @@ import { openTestStore, startModelNode, whenFleet, type ModelNode } from "./mode
 
 const limit = 30_000;
 
-/** What `/api/tags` of an Ollama says of a model; undefined where it has none of that name. */
+/** Returns a model's entry in `/api/tags`; undefined if there is none. */
 async function tagOf(url: string, name: string): Promise<{ digest: string; modified_at: string } | undefined> {
   const response = await fetch(`${url}/api/tags`);
   const { models } = (await response.json()) as { models: { name: string; digest: string; modified_at: string }[] };
@@ -47,7 +47,7 @@ async function twoNodes(t: TestContext): Promise<[ModelNode, ModelNode]> {
   return [first, second];
 }
 
-test("a model that is made on one gets to the other by blocks, and a newer version of it, too", async (t) => {
+test("replicates a new model to the other node as blocks, and a newer version too", async (t) => {
   const [first, second] = await twoNodes(t);
   await provideTinyModel(first.ollama.url, "tiny");
   await first.fleet.refresh("local");
@@ -70,14 +70,14 @@ test("a model that is made on one gets to the other by blocks, and a newer versi
     (await tagOf(second.ollama.url, "tiny:latest"))?.digest === newer?.digest ? true : undefined,
   );
   assert.ok((await generate(second.ollama.url, "tiny")) > 0);
-  // Nothing of it is left on the way.
+  // The transfer leaves no temporary files.
   const left = (await readdir(second.peer.blockDirectory)).filter((name) => /\.(?:incoming|partial)$/.test(name));
   assert.deepEqual(left, []);
 });
 
-test("a damaged block is refused, and the copy made when the block is whole again", async (t) => {
+test("rejects a corrupted block, and completes the copy once the block is repaired", async (t) => {
   const [first, second] = await twoNodes(t);
-  // Nothing is copied before the damage is done.
+  // Prevent replication until the block has been corrupted.
   await second.stop();
   await provideTinyModel(first.ollama.url, "tiny");
   const blobs = join(first.ollama.modelsDirectory, "blobs");
@@ -102,7 +102,7 @@ test("a damaged block is refused, and the copy made when the block is whole agai
   assert.match(await second.metrics.text(), /model_transfers_total\{way="blocks",outcome="failed"\} [1-9]/);
 });
 
-test("a model that was deleted while a node was down doesn't come back with it", async (t) => {
+test("a model that was deleted while a node was down does not return with that node", async (t) => {
   const [first, second] = await twoNodes(t);
   await provideTinyModel(first.ollama.url, "tiny");
   await first.fleet.refresh("local");
@@ -116,14 +116,14 @@ test("a model that was deleted while a node was down doesn't come back with it",
     (await tagOf(second.ollama.url, "tiny:latest")) === undefined ? true : undefined,
   );
   assert.equal(await tagOf(first.ollama.url, "tiny:latest"), undefined);
-  // Made again, it is a model like any other.
+  // Once recreated, the model behaves like any other.
   await provideTinyModel(first.ollama.url, "tiny", { seed: 9 });
   await first.keeping.remember("tiny");
   await first.fleet.refresh("local");
   await whenFleet(second.fleet, () => copies(second, "tiny:latest").length === 2, "two copies again");
 });
 
-test("a model of inference.preload is loaded for good", async (t) => {
+test("keeps a model in inference.preload loaded indefinitely", async (t) => {
   const store = await openTestStore(t);
   const node = await startModelNode(t, { nodeId: "node-1", store, others: [], preload: ["tiny"] });
   await provideTinyModel(node.ollama.url, "tiny");
@@ -133,7 +133,7 @@ test("a model of inference.preload is loaded for good", async (t) => {
   assert.ok(Date.parse(loaded()?.expiresAt ?? "") > Date.now() + 365 * 24 * 3_600_000);
 });
 
-/** A managed Ollama on a free port, and how to wait for its states. */
+/** Sets up a managed Ollama on a free port. */
 async function managed(t: TestContext) {
   const directory = await temporaryDirectory(t);
   const [port = 0] = await freePorts(1);
@@ -145,7 +145,7 @@ async function managed(t: TestContext) {
   return { directory, port, url: `http://127.0.0.1:${port}`, config };
 }
 
-test("a managed Ollama that is killed comes back by itself, with its models", async (t) => {
+test("restarts a killed managed Ollama automatically, with its models", async (t) => {
   const { url, config } = await managed(t);
   const server = new EngineSupervisor({
     engine: ollama,
@@ -174,7 +174,7 @@ test("a managed Ollama that is killed comes back by itself, with its models", as
   assert.deepEqual(await groupOf([pid, next]), []);
 });
 
-test("a managed Ollama that outlived its node is ended by the next one", async (t) => {
+test("the next node process stops a managed Ollama that outlived its node", async (t) => {
   const { directory, url, port, config } = await managed(t);
   const file = join(import.meta.dirname, "..", "support", "ollama", "run-model-server.ts");
   const node = spawn(process.execPath, [file, directory, String(port), config.inference.modelServer.binary ?? ""], {
@@ -198,7 +198,7 @@ test("a managed Ollama that outlived its node is ended by the next one", async (
   await server.stop();
 });
 
-/** Processes of these groups. */
+/** Returns the processes in these process groups. */
 async function groupOf(groups: readonly number[]): Promise<number[]> {
   const names = (await readdir("/proc")).filter((name) => /^\d+$/.test(name));
   const found = await Promise.all(

@@ -1,6 +1,6 @@
 /**
- * Three nodes and three real Ollamas with a tiny model: half of the model servers are killed under load, and then a whole
- * node. Whoever had not begun to stream is answered all the same; the others end with a clean error.
+ * Three nodes with three real Ollama servers and a tiny model. Half of the model servers are killed under load, and then an
+ * entire node. Requests that had not started streaming still succeed; the others end with a clean error.
  */
 import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
@@ -12,9 +12,9 @@ import { writeMember } from "./cluster-gateway.ts";
 import { GatewayClient, stateLimit } from "./gateway.ts";
 import { StreamLoad, tally, type Ending } from "./stream-load.ts";
 
-/** More than the model servers work on at the same time, so that some wait. */
+/** Exceeds the model servers' total concurrency, so that some requests are queued. */
 const clients = 8;
-/** So long that a kill finds some in the middle. */
+/** Long enough that a kill interrupts some streams. */
 const tokens = 64;
 
 interface Member {
@@ -36,7 +36,7 @@ async function start(t: TestContext, count: number): Promise<{ nodes: RunningClu
       fault_tolerance: { redundancy: { enabled: false }, health_check_interval: "5s" },
       inference: {
         backends: [{ name: "local", url: ollama.url, max_concurrent: 2 }],
-        // Those that wait for the one that is left wait for long on two cores.
+        // On two cores, requests wait a long time for the one remaining server.
         queue: { timeout: "2m" },
         breaker: { open_for: "1s", slow_start: "1s" },
       },
@@ -55,7 +55,7 @@ function seesHealthy(nodes: RunningCluster, id: string, count: number): Promise<
   });
 }
 
-/** Which requests may end with an error: those whose stream had begun before something was killed. */
+/** Asserts that only streams that had started before the kill ended with an error. */
 function assertOnlyBegunOnesFailed(t: TestContext, what: string, endings: readonly Ending[], killed: number): void {
   t.diagnostic(`${what}: ${tally(endings)}`);
   const after = endings.filter(({ asked }) => asked > killed);
@@ -72,7 +72,7 @@ function assertOnlyBegunOnesFailed(t: TestContext, what: string, endings: readon
   assert.ok(after.every(({ how }) => how === "whole"));
 }
 
-test("half of all model servers are killed under load", async (t) => {
+test("survives losing half of all model servers under load", async (t) => {
   const { nodes, members } = await start(t, 3);
   const urls = members.map(({ id }) => nodes.place(id).url);
   const load = new StreamLoad({ urls: () => urls, model: "tiny", clients });
@@ -86,11 +86,11 @@ test("half of all model servers are killed under load", async (t) => {
   for (const { id } of members) await seesHealthy(nodes, id, 1);
 });
 
-test("a whole node is killed under load, with its model server", async (t) => {
+test("survives losing an entire node and its model server under load", async (t) => {
   const { nodes, members } = await start(t, 3);
   const [victim, ...rest] = members;
   assert.ok(victim !== undefined);
-  // Its own clients lose their connection with it; what counts are those of the others, whose requests it had.
+  // The victim's own clients lose their connection. What matters are the requests that other nodes forwarded to it.
   const urls = rest.map(({ id }) => nodes.place(id).url);
   const load = new StreamLoad({ urls: () => urls, model: "tiny", clients });
   await load.more(3 * clients);

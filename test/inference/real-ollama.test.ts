@@ -1,4 +1,4 @@
-/** What only a real Ollama shows: the gateway in front of two, asked by the official clients and the command `ollama`. */
+/** Tests that need a real Ollama: a gateway in front of two servers, called by the official clients and the `ollama` CLI. */
 import assert from "node:assert/strict";
 import { createHash, randomBytes } from "node:crypto";
 import { once } from "node:events";
@@ -37,7 +37,7 @@ test("clients", async (t) => {
   const openai = new OpenAI({ baseURL: `${gateway.url}/v1`, apiKey: "unused" });
   const direct = new GatewayClient(a.url);
 
-  await t.test("openai gets the vector that Ollama made", async () => {
+  await t.test("the openai client gets the vector that Ollama computed", async () => {
     const { data } = await openai.embeddings.create({ model: "tiny", input: ["a", "the node"] });
     const { embeddings } = await direct.yes<{ embeddings: number[][] }>("/api/embed", {
       model: "tiny",
@@ -53,7 +53,7 @@ test("clients", async (t) => {
     );
   });
 
-  await t.test("tokens are counted alike by both APIs, and usage comes only where it was asked for", async () => {
+  await t.test("both APIs count tokens alike, and include usage only on request", async () => {
     const counted = async () =>
       (await gateway.metric("ollama_inference_input_tokens_total")) +
       (await gateway.metric("ollama_inference_output_tokens_total"));
@@ -82,35 +82,38 @@ test("clients", async (t) => {
     }
   });
 
-  await t.test("every spelling of a name is answered, in that spelling", async () => {
+  await t.test("accepts every spelling of a name, and responds with that spelling", async () => {
     for (const model of ["tiny", "TINY:latest", "library/tiny", "registry.ollama.ai/library/tiny:latest"]) {
       assert.equal((await ollama.chat({ model, messages })).model, model);
     }
   });
 
-  await t.test("mistakes for which Ollama says 500 are the client's, and close nothing", async () => {
-    const mistakes = [
-      { options: { num_ctx: "x" } },
-      { format: "yaml" },
-      { format: { type: "nothing" } },
-      { template: "{{" },
-    ];
-    for (let round = 0; round < 14; round += 1) {
-      for (const mistake of mistakes) {
-        const answer = await gateway.send("/api/generate", {
-          model: "tiny",
-          prompt: "a",
-          stream: round % 2 === 0,
-          ...mistake,
-        });
-        assert.equal(answer.status, 400, `${JSON.stringify(mistake)}: ${await errorText("/api/generate", answer)}`);
+  await t.test(
+    "treats invalid requests for which Ollama returns 500 as client errors, and blocks nothing",
+    async () => {
+      const mistakes = [
+        { options: { num_ctx: "x" } },
+        { format: "yaml" },
+        { format: { type: "nothing" } },
+        { template: "{{" },
+      ];
+      for (let round = 0; round < 14; round += 1) {
+        for (const mistake of mistakes) {
+          const answer = await gateway.send("/api/generate", {
+            model: "tiny",
+            prompt: "a",
+            stream: round % 2 === 0,
+            ...mistake,
+          });
+          assert.equal(answer.status, 400, `${JSON.stringify(mistake)}: ${await errorText("/api/generate", answer)}`);
+        }
       }
-    }
-    assert.equal((await gateway.generate()).status, 200);
-    assert.equal(await gateway.metric("ollama_inference_breaker_open"), 0);
-  });
+      assert.equal((await gateway.generate()).status, 200);
+      assert.equal(await gateway.metric("ollama_inference_breaker_open"), 0);
+    },
+  );
 
-  await t.test("headers that Ollama would refuse stay at the gateway", async () => {
+  await t.test("does not forward headers that Ollama would reject", async () => {
     const headers = { expect: "100-continue", origin: "https://chat.example", host: "api.example" };
     const asked = request(`${gateway.url}/api/chat`, { method: "POST", headers });
     asked.once("continue", () => asked.end(JSON.stringify({ model: "tiny", messages })));
@@ -119,7 +122,7 @@ test("clients", async (t) => {
     assert.deepEqual([answer.statusCode, answer.headers["access-control-allow-origin"]], [200, headers.origin]);
   });
 
-  await t.test("a keep_alive holds through requests without one, and through health checks", async () => {
+  await t.test("a keep_alive survives requests without one, and health checks", async () => {
     const loaded = await gateway.send("/api/generate", { model: "other", keep_alive: "1h" });
     assert.match(await loaded.text(), /"done_reason":"load"}$/);
     await ollama.chat({ model: "other", messages });
@@ -132,7 +135,7 @@ test("clients", async (t) => {
     assert.equal(await expiry(), before);
   });
 
-  await t.test("pull, push and create reach no host but the registries", async (step) => {
+  await t.test("pull, push and create contact no hosts other than the registries", async (step) => {
     let connections = 0;
     const listener = createServer()
       .on("connection", () => (connections += 1))
@@ -148,12 +151,12 @@ test("clients", async (t) => {
   });
 });
 
-/** An answer without what differs from one to the next. */
+/** Returns the response body without the fields that differ between responses. */
 async function timeless(answer: Response): Promise<string> {
   return (await answer.text()).replaceAll(/"id":"[^"]*"|"created":\d+/g, "");
 }
 
-test("two sizes of context, or two models where one fits, are loaded once each", async (t) => {
+test("loads each of two context sizes, or of two models when only one fits, just once", async (t) => {
   const { a, b, ollama } = await start(t);
   for (let turn = 0; turn < 20; turn += 1) await ollama.chat({ model: turn % 2 === 0 ? "tiny" : "other", messages });
   assert.deepEqual([a.loads(), b.loads()], [1, 1]);
@@ -164,12 +167,12 @@ test("two sizes of context, or two models where one fits, are loaded once each",
   assert.deepEqual([fresh.a.loads(), fresh.b.loads()], [1, 1]);
 });
 
-test("the command ollama makes, lists, runs and removes models; an upload takes as long as it takes", async (t) => {
+test("the ollama CLI creates, lists, runs and removes models, and uploads do not time out", async (t) => {
   const { gateway } = await start(t, { more: { api: { status_page: false, request_timeout: "2s" } } });
   const folder = folderFor(t);
   const program = await provideOllama();
   const env = { HOME: folder, OLLAMA_HOST: gateway.url };
-  // `run` reads its input to the end.
+  // `run` reads its input until EOF.
   const command = (...args: string[]) =>
     run("/bin/sh", ["-c", '"$0" "$@" </dev/null', program, ...args], { cwd: folder, env });
   await writeFile(join(folder, "Modelfile"), "FROM ./mine.gguf\nPARAMETER num_predict 8\n");

@@ -1,9 +1,9 @@
-/** Which model server gets a request, who waits, and how it can be found out. */
+/** Tests which model server gets a request, which requests are queued, and how decisions are explained. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { assertRetryAfter, bothShapes, errorText, Gateway } from "./gateway.ts";
 
-test("the answer's headers name the model server, its node and the times; the decision is found by the request's id", async (t) => {
+test("response headers name the model server, its node and the timings, and the request ID finds the decision", async (t) => {
   const gateway = await Gateway.start(t, { mocks: { a: {}, b: {} } });
   for (const { path, body } of bothShapes) {
     const id = `explained${path.replaceAll("/", "-")}`;
@@ -22,7 +22,7 @@ test("the answer's headers name the model server, its node and the times; the de
   }
 });
 
-test("bytes go through unchanged: streams and whole answers, requests too", async (t) => {
+test("relays requests, streams and non-streaming responses unchanged", async (t) => {
   const gateway = await Gateway.start(t, { mocks: { a: { tokens: 12, tokensPerSecond: 200 } } });
   const mock = gateway.mock("a");
   for (const { path, body } of bothShapes) {
@@ -39,7 +39,7 @@ test("bytes go through unchanged: streams and whole answers, requests too", asyn
   }
 });
 
-test("one that is drained gets nothing more, until it is let go on", async (t) => {
+test("a drained backend gets no requests until it is undrained", async (t) => {
   const gateway = await Gateway.start(t, { mocks: { a: {}, b: {} }, inference: { scheduling: "round_robin" } });
   const ask = async (): Promise<string | null> => {
     const answer = await gateway.generate("tiny", { headers: { "x-request-id": "drained" } });
@@ -60,7 +60,7 @@ test("one that is drained gets nothing more, until it is let go on", async (t) =
   assert.deepEqual(seen, new Set(["node-1/a", "node-1/b"]));
 });
 
-test("the policy changes while the node runs", async (t) => {
+test("the policy can be changed at runtime", async (t) => {
   const gateway = await Gateway.start(t, { mocks: { a: {}, b: {} } });
   const policyOf = async (id: string): Promise<string> => {
     await (await gateway.generate("tiny", { headers: { "x-request-id": id } })).text();
@@ -82,7 +82,7 @@ test("with model_affinity a model stays where it is loaded", async (t) => {
   }
 });
 
-test("a full queue answers 503 with Retry-After, and who waits too long gets 503", async (t) => {
+test("returns 503 with Retry-After if the queue is full, and 503 after the queue timeout", async (t) => {
   const queue = { max_length: 1, timeout: "30s" };
   const gateway = await Gateway.start(t, {
     ...{ mocks: { a: { faults: [{ kind: "hang" }] } }, maxConcurrent: 1, inference: { queue } },
@@ -115,7 +115,7 @@ test("a full queue answers 503 with Retry-After, and who waits too long gets 503
   assert.equal((await again).status, 200);
 });
 
-test("a client that leaves the queue leaves its place to others", async (t) => {
+test("a client that leaves the queue frees its entry for others", async (t) => {
   const queue = { max_length: 1 };
   const gateway = await Gateway.start(t, {
     ...{ mocks: { a: { faults: [{ kind: "hang" }] } }, maxConcurrent: 1, inference: { queue } },

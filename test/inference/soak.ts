@@ -1,7 +1,8 @@
 /**
- * Hours of traffic in minutes, through a lone node in front of two mock model servers: streams, whole answers, embeddings,
- * bad requests, clients that hang up, and model servers that fail, in the same shares all the time. What the node holds at
- * the end of the first fifth is compared with what it holds at the end of the last one. `npm run bench -- --only inference-soak`.
+ * Sends hours' worth of traffic in minutes through a single node in front of two mock model servers. The mix is constant:
+ * streams, non-streaming requests, embeddings, invalid requests, client disconnects and model server failures. Compares the
+ * node's resource usage at the end of the first fifth of the run with that at the end of the last. Run with `npm run bench
+ * -- --only inference-soak`.
  */
 import { readdir } from "node:fs/promises";
 import { setTimeout as delay } from "node:timers/promises";
@@ -10,24 +11,23 @@ import { rssOf } from "../bench/measure.ts";
 import { startMockProcess, type MockProcess } from "../support/mock-ollama/process.ts";
 import { until } from "../support/until.ts";
 
-/** What may grow by so much, as a share. */
+/** Maximum growth of each resource, as a fraction. */
 const allowedGrowth = 0.1;
 
-/** Requests a second: in 15 minutes as many as eight hours with five a second have. */
+/** Requests per second. 15 minutes at this rate equal eight hours at five per second. */
 const defaultRate = 160;
 const samplesPerFifth = 40;
-/** Share of a fifth, at its end, whose samples count. */
+/** Only samples from this final fraction of a fifth count. */
 const windowShare = 0.5;
 
 export interface SoakOptions {
   seconds: number;
-  /** Requests a second. */
+  /** Requests per second. */
   rate?: number;
 }
 
-/** What the node held. */
 export interface Held {
-  /** Megabytes; the least of the samples, right after garbage was collected. */
+  /** The minimum of the samples, which reflects usage right after garbage collection. */
   rssMegabytes: number;
   heapMegabytes: number;
   /** Open files and sockets of the process; the median of the samples. */
@@ -38,13 +38,13 @@ export interface SoakReport {
   seconds: number;
   rate: number;
   requests: number;
-  /** By kind of request, and how they ended. */
+  /** Request counts by kind and outcome. */
   endings: Record<string, number>;
   first: Held;
   last: Held;
-  /** Shares; 0.05 is 5 % more. */
+  /** Fractions: 0.05 means 5 % more. */
   growth: { rss: number; heap: number; handles: number };
-  /** What is not as it has to be; empty where all is well. */
+  /** Empty if the run passed. */
   problems: string[];
 }
 
@@ -55,7 +55,7 @@ interface Sample {
   handles: number;
 }
 
-/** Each kind of request, in its turn; all of them together are 20. */
+/** The request mix, repeated every 20 requests. */
 const kinds = [
   ...Array.from({ length: 8 }, () => "stream" as const),
   ...Array.from({ length: 6 }, () => "whole" as const),
@@ -64,7 +64,7 @@ const kinds = [
 ];
 type Kind = (typeof kinds)[number];
 
-/** Runs the traffic. @throws where the node ends */
+/** Runs the traffic. @throws if the node exits */
 export async function soak({ seconds, rate = defaultRate }: SoakOptions): Promise<SoakReport> {
   const behaviour = {
     models: [{ name: "tiny:latest" }],
@@ -133,7 +133,7 @@ async function sendTraffic(url: string, seconds: number, rate: number): Promise<
   return endings;
 }
 
-/** One request. @returns its status, or what became of it */
+/** Sends one request. @returns its status or outcome */
 async function ask(url: string, kind: Kind, number: number): Promise<string> {
   const gone = new AbortController();
   const messages = [{ role: "user", content: `question ${number % 5_000}` }];
@@ -187,7 +187,7 @@ async function sample({ pid, metricsUrl }: { pid: number; metricsUrl: string }, 
   return { at, rss, heap, handles: handles.length };
 }
 
-/** What model servers still work on when nobody waits any more: has to be nothing, for work that was given up is cancelled. */
+/** Counts the requests still running on model servers after all clients left. Must be 0: abandoned work is cancelled. */
 async function leftAtWork(mocks: readonly MockProcess[]): Promise<number> {
   try {
     return await until("model servers have ended what nobody waits for", 10_000, async () => {
@@ -200,7 +200,7 @@ async function leftAtWork(mocks: readonly MockProcess[]): Promise<number> {
   }
 }
 
-/** The end of a fifth: 1 is the first one. */
+/** Returns the usage at the end of a fifth, counted from 1. */
 function heldAtEndOf(fifth: number, samples: readonly Sample[]): Held {
   const end = fifth / 5;
   const window = samples.filter(({ at }) => at <= end + 1e-9 && at > end - windowShare / 5);
@@ -243,7 +243,7 @@ function reportOf(parts: {
 const rightEnding =
   /^(?:(?:stream|whole|embed): 200|stream: error record|hang-up: hung up|unknown-model: 404|malformed: 400)$/;
 
-/** Where a model fails, or both model servers do one after the other. */
+/** Occurs if a model fails, or if both model servers fail in a row. */
 const unluckyEnding = /^(?:stream|whole|embed|hang-up): (?:50[0234]|broken)$/;
 const allowedUnlucky = 0.01;
 

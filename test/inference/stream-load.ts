@@ -1,17 +1,18 @@
-/** Clients that ask for streams without end, and what became of each request. */
+/** Clients that continuously request streams and record the result of each request. */
 
-/** How a request ended. */
 export interface Ending {
-  /** Of the answer; 0 where none came. */
+  /** HTTP status; 0 if there was no response. */
   status: number;
   /**
-   * `whole`: with its last record. `error-record`: with the API's own error record after it had begun. `refused`: with a
-   * status and an error in its shape, before it began. `broken`: without either, which must not be.
+   * - `whole`: ended with its final record.
+   * - `error-record`: started, then ended with the API's error record.
+   * - `refused`: rejected before it started, with a status and an error in the API's format.
+   * - `broken`: none of these, which must never happen.
    */
   how: "whole" | "error-record" | "refused" | "broken";
-  /** Whether its first record had come. */
+  /** Whether its first record arrived. */
   began: boolean;
-  /** When it was asked and had ended, on the clock of performance.now(). */
+  /** Start and end time, from performance.now(). */
   asked: number;
   ended: number;
   detail: string;
@@ -41,14 +42,14 @@ export class StreamLoad {
   #turn = 0;
   #waiting: (() => void)[] = [];
 
-  /** @param urls of nodes that are asked, as they are now */
+  /** @param urls returns the current URLs of the target nodes */
   constructor({ urls, model, clients }: { urls: () => readonly string[]; model: string; clients: number }) {
     this.#urls = urls;
     this.#model = model;
     this.#clients = Array.from({ length: clients }, () => this.#client());
   }
 
-  /** Resolves when so many further requests have ended. */
+  /** Waits until this many more requests have finished. */
   async more(count: number): Promise<void> {
     const wanted = this.endings.length + count;
     while (this.endings.length < wanted && !this.#stopped) {
@@ -58,7 +59,7 @@ export class StreamLoad {
     }
   }
 
-  /** Lets the requests that are under way end. */
+  /** Stops after the in-flight requests have finished. */
   async stop(): Promise<Ending[]> {
     this.#stopped = true;
     await Promise.all(this.#clients);
@@ -105,7 +106,7 @@ export class StreamLoad {
   }
 }
 
-/** How many requests ended how, in one line. */
+/** Summarizes the results in one line. */
 export function tally(endings: readonly Ending[]): string {
   const count = (how: Ending["how"]): number => endings.filter((ending) => ending.how === how).length;
   return `${endings.length} requests: ${count("whole")} whole, ${count("error-record")} ended with an error record after they had begun, ${count("refused")} refused before, ${count("broken")} broken off without a word`;

@@ -1,4 +1,4 @@
-/** Who gets into a cluster on real Kubernetes whose spec says nothing about it. */
+/** Default access control of a cluster on real Kubernetes. */
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
 import { request } from "node:https";
@@ -26,7 +26,7 @@ async function output(name: string): Promise<string> {
   return String((await stack.stack.outputs())[name]?.value);
 }
 
-/** Asks as a client that trusts the authority of the stack, and knows the cluster by the name in its certificate. */
+/** Sends a request as a client that trusts the stack's CA and uses the name in the cluster's certificate. */
 async function status(path: string, headers: Record<string, string> = {}): Promise<number> {
   const { hostname: host } = new URL(await output("address"));
   assert.notEqual(isIP(host), 0, host);
@@ -42,7 +42,7 @@ async function status(path: string, headers: Record<string, string> = {}): Promi
   });
 }
 
-test("clients need a credential and speak TLS, and a preview says so", async () => {
+test("clients need a credential and TLS, and a preview reports this", async () => {
   const preview = await stack.preview({});
   assert.match(preview, /LoadBalancer Service on coordinator-public:443 for others: a credential, TLS/);
   await stack.up();
@@ -52,14 +52,14 @@ test("clients need a credential and speak TLS, and a preview says so", async () 
   assert.equal(await status("/api/debug/raft_log", { authorization }), 200);
 });
 
-test("the line to try it works as it stands", async () => {
+test("the tryIt command works unchanged", async () => {
   const line = (await output("tryIt")).replace("pulumi stack output caCertificate", 'printf %s "$CA"');
   const env = { ...process.env, CA: await output("caCertificate") };
   const { stdout } = await promisify(execFile)("bash", ["-c", line], { env });
   assert.match(stdout, /"status":"healthy"/);
 });
 
-test("nodes see clients as themselves", async () => {
+test("nodes see the clients' real addresses", async () => {
   await status("/api/v1/kv", { "x-api-key": "a-key-that-nobody-has" });
   const refusal = await until("the refusal is in the audit log", 30_000, async () => {
     const log = await stack.kubectl("logs", `${clusterName}-1`);

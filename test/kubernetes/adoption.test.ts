@@ -1,4 +1,4 @@
-/** The component in a program of somebody else, in namespaces that are there already. */
+/** The component in a consumer's program, in existing namespaces. */
 import assert from "node:assert/strict";
 import { readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
@@ -10,14 +10,13 @@ import { temporaryFolder } from "../support/temporary.ts";
 import { timed } from "../support/until.ts";
 import { consumerProgram } from "../support/pulumi-project.ts";
 
-/** What is started here, and stopped in the other order. */
 const resources = new AsyncDisposableStack();
 let kubernetes: Kubernetes;
 
-/** A kubeconfig with a second context that leads to the same place. */
+/** A kubeconfig with a second context for the same cluster. */
 let kubeconfig: string;
 
-/** Two teams: one has a namespace, an account and a join token already, the other has nothing. */
+/** Two teams: one already has a namespace, a service account and a join token, and the other has nothing. */
 const existing = [
   {
     apiVersion: "v1",
@@ -141,7 +140,7 @@ export const addresses = [orders, stock, audit].map(({ address }) => address);
   } finally {
     await timed(t, "destroy", () => stack.destroy({ color: "never" }));
   }
-  // What was adopted is nobody's to remove.
+  // Adopted resources must not be deleted.
   const left = await kubectl("shop", "get", "serviceaccounts,secrets,statefulsets", "--output", "name");
   assert.deepEqual(left.trim().split("\n").sort(), [
     "secret/shop-token",
@@ -151,7 +150,7 @@ export const addresses = [orders, stock, audit].map(({ address }) => address);
   assert.equal(await adopted(), before);
 });
 
-test("a namespace of others isn't made, and so not deleted with the cluster", async () => {
+test("does not create a namespace that others own, so it is not deleted with the cluster", async () => {
   const stack = await project(`${head()}
 new KubernetesCluster("orders", {
   ...small,
@@ -165,7 +164,7 @@ new KubernetesCluster("orders", {
   );
 });
 
-test("an existing join token is read by a preview, and one that lacks is named", async () => {
+test("a preview reads an existing join token, and reports a missing one", async () => {
   const cluster = (secret: string) => `${head()}
 new KubernetesCluster("orders", {
   ...small,
@@ -181,7 +180,7 @@ new KubernetesCluster("orders", {
   await assert.rejects(missing.preview({ color: "never" }), /join_?[tT]oken_?[sS]ecret[^]*no-token/);
 });
 
-test("a provider that leads elsewhere than the spec is told so before anything is made", async () => {
+test("reports a provider that points to a different cluster than the spec before creating anything", async () => {
   const stack = await project(`${head()}
 new KubernetesCluster("orders", {
   ...small,

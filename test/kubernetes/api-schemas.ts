@@ -1,4 +1,4 @@
-/** JSON schemas for kubeconform, out of what an API server says of itself. */
+/** Builds JSON schemas for kubeconform from an API server's OpenAPI documents. */
 import { mkdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import type { Kubernetes } from "../support/kubernetes/cluster.ts";
@@ -18,10 +18,10 @@ interface GroupVersionKind {
 const kindsKey = "x-kubernetes-group-version-kind";
 const referencePrefix = "#/components/schemas/";
 
-/** How kubeconform finds a schema: `folder` and this. */
+/** The path template, relative to `folder`, by which kubeconform finds a schema. */
 export const schemaLocation = "{{ .Group }}/{{ .ResourceAPIVersion }}/{{ .ResourceKind }}.json";
 
-/** Writes a schema for each kind of these versions, as `v1` and `apps/v1`, custom resources too. */
+/** Writes a schema for each kind in these API versions, such as `v1` and `apps/v1`, including custom resources. */
 export async function writeSchemas(kubernetes: Kubernetes, folder: string, versions: Iterable<string>): Promise<void> {
   for (const version of versions) {
     const path = version.includes("/") ? `apis/${version}` : `api/${version}`;
@@ -31,9 +31,9 @@ export async function writeSchemas(kubernetes: Kubernetes, folder: string, versi
     for (const [name, schema] of Object.entries(all)) {
       const kinds = (schema[kindsKey] ?? []) as GroupVersionKind[];
       const [only] = kinds;
-      // Options of calls are of every group.
+      // Request option types belong to every group.
       if (only === undefined || kinds.length > 1) continue;
-      // To kubeconform the group of `v1` is `v1`.
+      // For kubeconform, the group of `v1` is `v1`.
       const directory = join(folder, only.group === "" ? only.version : only.group, only.version);
       await mkdir(directory, { recursive: true });
       await writeFile(join(directory, `${only.kind.toLowerCase()}.json`), JSON.stringify(whole(name, all)));
@@ -41,7 +41,7 @@ export async function writeSchemas(kubernetes: Kubernetes, folder: string, versi
   }
 }
 
-/** A schema with all that it refers to. */
+/** Returns a schema together with all the schemas that it references. */
 function whole(name: string, all: Readonly<Record<string, Schema>>): Schema {
   const definitions: Record<string, unknown> = {};
   const add = (wanted: string) => {
@@ -53,7 +53,7 @@ function whole(name: string, all: Readonly<Record<string, Schema>>): Schema {
   return { $schema: "http://json-schema.org/draft-07/schema#", $ref: `#/definitions/${name}`, definitions };
 }
 
-/** The same schema where no field is allowed that it doesn't know. `refer` hears of each schema that it names. */
+/** Returns the schema with unknown fields forbidden. Calls `onReference` for each schema that it references. */
 function strict(value: unknown, refer: (name: string) => void): unknown {
   if (Array.isArray(value)) return value.map((item) => strict(item, refer));
   if (!isMap(value)) return value;

@@ -1,4 +1,4 @@
-/** Certificates between the members on real Kubernetes: of cert-manager, and of the kit's own authority. */
+/** Peer certificates on real Kubernetes, issued by cert-manager and by the kit's own CA. */
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
@@ -10,13 +10,12 @@ import { underLoad } from "../support/under-load.ts";
 import { timed, until } from "../support/until.ts";
 import { clusterName, KubernetesStack, memberNames } from "./kubernetes-stack.ts";
 
-/** What is started here, and stopped in the other order. */
 const resources = new AsyncDisposableStack();
 let kubernetes: Kubernetes;
 let stack: KubernetesStack;
 let address: string;
 
-/** An authority whose key is another one each time that its certificate is renewed. */
+/** A CA whose key changes on every renewal of its certificate. */
 const authority = [
   { kind: "Issuer", metadata: { name: "self-signed" }, spec: { selfSigned: {} } },
   {
@@ -60,7 +59,7 @@ before(async () => {
 
 after(() => resources.disposeAsync());
 
-/** Asks cert-manager for a new certificate, as `cmctl renew` does. */
+/** Requests a new certificate from cert-manager, as `cmctl renew` does. */
 async function renew(name: string): Promise<void> {
   const serial = () => stack.kubectl("get", "certificate", name, "--output", "jsonpath={.status.revision}");
   const before = await serial();
@@ -71,7 +70,7 @@ async function renew(name: string): Promise<void> {
   await until(`${name} is renewed`, 60_000, async () => ((await serial()) === before ? undefined : true));
 }
 
-/** Fingerprints of the authorities that each member trusts now. */
+/** Returns the fingerprints of the CAs that each member currently trusts. */
 function trusted(): Promise<string[]> {
   const program =
     `const { X509Certificate: C } = require("node:crypto");` +
@@ -81,7 +80,7 @@ function trusted(): Promise<string[]> {
   return Promise.all(memberNames(3).map((name) => stack.kubectl("exec", name, "--", "node", "-e", program)));
 }
 
-/** Waits until all trust one authority alone, and it isn't that one. */
+/** Waits until all members trust exactly one CA that differs from `former`. */
 function untilAnother(t: TestContext, former: string): Promise<string> {
   return timed(t, "another authority alone is trusted", () =>
     until("the former authority is dropped", 300_000, async () => {
@@ -92,7 +91,7 @@ function untilAnother(t: TestContext, former: string): Promise<string> {
   );
 }
 
-test("members take over another authority of cert-manager while they serve", async (t) => {
+test("members adopt a new cert-manager CA while they keep serving", async (t) => {
   const [former = ""] = await trusted();
   const before = await stack.uids();
   await underLoad(t, address, async () => {
@@ -103,7 +102,7 @@ test("members take over another authority of cert-manager while they serve", asy
   assert.deepEqual(await stack.uids(), before);
 });
 
-test("the kit's own authority takes the place of cert-manager's, and is replaced itself", async (t) => {
+test("the kit's own CA replaces cert-manager's, and is then rotated itself", async (t) => {
   let [former = ""] = await trusted();
   await underLoad(t, address, async () => {
     await timed(t, "up with the kit's own authority", () => stack.up(own));
@@ -121,7 +120,7 @@ async function urnOf(name: string): Promise<string> {
   return found.urn;
 }
 
-test("nothing is left of them in a namespace that stays", async (t) => {
+test("destroy leaves none of them in a namespace that remains", async (t) => {
   await timed(t, "destroy", () => stack.stack.destroy());
   assert.equal(await stack.kubectl("get", "secrets", "--output", "name"), "secret/authority\n");
   assert.equal(

@@ -1,4 +1,4 @@
-/** The Kubernetes that the other tests of this folder run on: what they take for granted is so. */
+/** Verifies the assumptions that the other tests in this folder make about the test Kubernetes cluster. */
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { createServer } from "node:http";
@@ -9,12 +9,11 @@ import { podImage } from "../support/kubernetes/containerd.ts";
 import { customResources } from "../../toolchain/testing/kubernetes.mjs";
 import { until } from "../support/until.ts";
 
-/** How long the cluster may take to do something, in ms. */
+/** Timeout for cluster operations, in ms. */
 const limit = 60_000;
 const namespace = "lab";
 const account = 10_001;
 
-/** What is started here, to be stopped. */
 const resources = new AsyncDisposableStack();
 let kubernetes: Kubernetes;
 
@@ -39,7 +38,7 @@ function service(name: string, spec: object): object {
   return { apiVersion: "v1", kind: "Service", metadata: { name, namespace }, spec };
 }
 
-/** A server on a volume of its own, as restricted as pod security wants it, each on a machine of its own. */
+/** Servers that meet the restricted pod security level, each with its own volume and on its own Kubernetes node. */
 function statefulSet(app: string, replicas: number): object {
   const labels = { app };
   const container = {
@@ -99,7 +98,7 @@ async function rolledOut(name: string): Promise<void> {
   await kubectl("rollout", "status", `statefulset/${name}`, `--timeout=${limit / 1000}s`);
 }
 
-/** What a pod gets from a URL; undefined where it can't be reached. */
+/** Fetches a URL from inside a pod. Returns undefined if it is unreachable. */
 async function seenFrom(pod: string, url: string): Promise<string | undefined> {
   const ended = await kubernetes.tryKubectl(["--namespace", namespace, "exec", pod, "--", "/pod", "get", url]);
   if (ended.code === 0) return ended.stdout;
@@ -112,7 +111,7 @@ async function get(url: string): Promise<string> {
   return answer.text();
 }
 
-/** Where a Service of type LoadBalancer is reached. */
+/** Waits for the address of a LoadBalancer Service. */
 function addressOf(name: string): Promise<string> {
   return until(`${name} has an address`, limit, async () => {
     const path = "jsonpath={.status.loadBalancer.ingress[0].ip}";
@@ -124,7 +123,7 @@ async function machineOf(pod: string): Promise<string> {
   return kubectl("get", "pod", pod, "--output", "jsonpath={.spec.nodeName}");
 }
 
-test("pods are on three machines in three zones, and reach each other by name", async () => {
+test("pods run on three Kubernetes nodes in three zones, and reach each other by name", async () => {
   const pods = ["web-0", "web-1", "web-2"];
   assert.equal(new Set(await Promise.all(pods.map(machineOf))).size, 3);
   await Promise.all(
@@ -137,7 +136,7 @@ test("pods are on three machines in three zones, and reach each other by name", 
   assert.match((await seenFrom("web-0", "http://web")) ?? "", /^web-\d\n$/);
 });
 
-test("this machine reaches the address of a LoadBalancer, also where only the machine of a pod leads to it", async () => {
+test("this host reaches a LoadBalancer address, even if only the pod's Kubernetes node routes to it", async () => {
   const selector = { "statefulset.kubernetes.io/pod-name": "web-1" };
   const local = {
     type: "LoadBalancer",
@@ -155,7 +154,7 @@ test("this machine reaches the address of a LoadBalancer, also where only the ma
   assert.deepEqual(new Set(answers), new Set(["web-1\n"]));
 });
 
-test("pods reach this machine", async (t) => {
+test("pods reach this host", async (t) => {
   const server = createServer((_request, response) => response.end("this machine")).listen(0, kubernetes.hostAddress);
   t.after(() => server.close());
   await once(server, "listening");
@@ -163,12 +162,12 @@ test("pods reach this machine", async (t) => {
   assert.equal(await seenFrom("web-0", `http://${kubernetes.hostAddress}:${port}`), "this machine");
 });
 
-test("a volume has what an account without rights wrote, when its pod has moved to another machine", async () => {
+test("a volume keeps what an unprivileged user wrote after its pod moves to another Kubernetes node", async () => {
   await kubectl("exec", "web-2", "--", "/pod", "put", "http://127.0.0.1:8080", "kept");
   const machine = await machineOf("web-2");
   await kubectl("cordon", machine);
   try {
-    // Two in one zone, which the set's own rule forbids.
+    // Allow two pods in one zone, which the StatefulSet's own constraint forbids.
     const patch = { spec: { template: { spec: { topologySpreadConstraints: null } } } };
     await kubectl("patch", "statefulset", "web", "--patch", JSON.stringify(patch));
     await rolledOut("web");
@@ -179,7 +178,7 @@ test("a volume has what an account without rights wrote, when its pod has moved 
   assert.equal(await seenFrom("web-0", "http://web-2.web-nodes:8080"), "web-2\nkept");
 });
 
-test("a NetworkPolicy lets one pod through and another not, on each machine", async () => {
+test("a NetworkPolicy admits one pod and blocks another, on each Kubernetes node", async () => {
   const allowed = { podSelector: { matchLabels: { "statefulset.kubernetes.io/pod-name": "web-0" } } };
   const spec = {
     podSelector: { matchLabels: { "statefulset.kubernetes.io/pod-name": "web-1" } },
@@ -198,7 +197,7 @@ test("a NetworkPolicy lets one pod through and another not, on each machine", as
   await until("web-2 is let in again", limit, async () => (await seenFrom("web-2", url)) && true);
 });
 
-test("what pods use is known, and a HorizontalPodAutoscaler goes by it", async () => {
+test("pod resource metrics are available, and a HorizontalPodAutoscaler uses them", async () => {
   const scaleTargetRef = { apiVersion: "apps/v1", kind: "StatefulSet", name: "web" };
   const target = { type: "Utilization", averageUtilization: 50 };
   const metrics = [{ type: "Resource", resource: { name: "cpu", target } }];
@@ -222,14 +221,14 @@ test("what pods use is known, and a HorizontalPodAutoscaler goes by it", async (
   });
 });
 
-test("there are the definitions of others that were asked for", async () => {
+test("the requested third-party CRDs exist", async () => {
   const names = await kubernetes.kubectl("get", "customresourcedefinitions", "--output", "name");
   for (const name of ["servicemonitors.monitoring", "certificates.cert-manager", "httproutes.gateway", "verticalpod"]) {
     assert.ok(names.includes(`/${name}`), `${name}: ${names}`);
   }
 });
 
-test("an image that nobody has is said to be missing", async () => {
+test("a nonexistent image is reported as missing", async () => {
   const container = { name: "none", image: "docker.io/quorumkit-test/none:1" };
   await kubernetes.apply([
     {

@@ -1,4 +1,4 @@
-/** The stack prod-us-west on real Kubernetes, from its first object to its last. */
+/** The full lifecycle of the prod-us-west stack on real Kubernetes. */
 import assert from "node:assert/strict";
 import { readdirSync } from "node:fs";
 import { after, before, test } from "node:test";
@@ -11,7 +11,6 @@ import { startBuckets, type RunningBuckets } from "../support/versitygw.ts";
 import { clusterName, KubernetesStack, memberNames } from "./kubernetes-stack.ts";
 import { strangersReach } from "./strangers.ts";
 
-/** What is started here, and stopped in the other order. */
 const resources = new AsyncDisposableStack();
 let kubernetes: Kubernetes;
 let stack: KubernetesStack;
@@ -36,16 +35,16 @@ after(() => resources.disposeAsync());
 
 const post = (path: string, body: unknown) => postJson(`${address}${path}`, body);
 
-/** Objects of the cluster's namespace, as `Kind/name`. */
+/** Lists the objects in the cluster's namespace, as `Kind/name`. */
 async function objectsLeft(): Promise<string[]> {
   const kinds =
     "statefulsets,deployments,services,configmaps,secrets,pods,networkpolicies,poddisruptionbudgets,persistentvolumeclaims";
   const text = await stack.kubectl("get", kinds, "--output", "name", "--ignore-not-found");
-  // The controller manager makes this one in every namespace.
+  // The controller manager creates this ConfigMap in every namespace.
   return text.split("\n").filter((line) => line !== "" && line !== "configmap/kube-root-ca.crt");
 }
 
-test("what can't be made is found in a preview, and nothing is made", async () => {
+test("a preview detects what cannot be created, and nothing is created", async () => {
   const previews: [Changes, RegExp[]][] = [
     [{ target: { kubernetes: { storage_class: "fast-ssd" } } }, [/storage_class/, /fast-ssd/, /standard/]],
     [{ target: { kubernetes: { context: "nowhere" } } }, [/target\.kubernetes\.context/, /nowhere/]],
@@ -73,7 +72,7 @@ test("what can't be made is found in a preview, and nothing is made", async () =
   assert.ok(!namespaces.includes(clusterName), namespaces);
 });
 
-test("all of it is healthy, and tasks are answered through the Service", async (t) => {
+test("everything is healthy, and task requests succeed through the Service", async (t) => {
   await timed(t, "up of everything", () => stack.up());
   address = await stack.address();
   t.diagnostic(`address: ${address}`);
@@ -98,7 +97,7 @@ test("a second update changes nothing", async () => {
   assert.match(stdout, /unchanged/);
 });
 
-test("a pod of somebody else reaches the API, and nothing else", async () => {
+test("an unrelated pod reaches the API and nothing else", async () => {
   const node = `${clusterName}-1.${clusterName}-nodes.${clusterName}.svc`;
   const urls = {
     api: `http://${clusterName}.${clusterName}.svc:8080/api/health`,
@@ -111,7 +110,7 @@ test("a pod of somebody else reaches the API, and nothing else", async () => {
   assert.deepEqual(await strangersReach(kubernetes, urls), ["api"]);
 });
 
-test("every target is scraped, and nothing but the watchdog fires", async () => {
+test("every target is scraped, and only the watchdog fires", async () => {
   const query = async (expression: string) => {
     const url = `http://127.0.0.1:9090/api/v1/query?query=${encodeURIComponent(expression)}`;
     const text = await stack.kubectl("exec", `${clusterName}-prometheus-0`, "--", "wget", "-q", "-O", "-", url);
@@ -136,7 +135,7 @@ test("every target is scraped, and nothing but the watchdog fires", async () => 
   );
 });
 
-test("the job of backups brings one to the bucket, which a node lists", async (t) => {
+test("the backup job writes a backup to the bucket, and a node lists it", async (t) => {
   await stack.kubectl("create", "job", "backup-now", `--from=cronjob/${clusterName}-backup`);
   await timed(t, "a backup", () =>
     stack.kubectl("wait", "job/backup-now", "--for=condition=Complete", "--timeout=120s"),
@@ -160,7 +159,7 @@ test("the job of backups brings one to the bucket, which a node lists", async (t
   await stack.kubectl("delete", "job", "backup-now");
 });
 
-test("gateways come and go with their number, and serve without a vote", async (t) => {
+test("gateways are added and removed as configured, and serve without a vote", async (t) => {
   const before = await stack.uids();
   const autoscaling = { enabled: true, min_gateways: 1, max_gateways: 2 };
   await timed(t, "up with a gateway", () => stack.up({ autoscaling }));
@@ -175,7 +174,7 @@ test("gateways come and go with their number, and serve without a vote", async (
     `body:"1"}).then((answer)=>process.exit(answer.ok?0:1),()=>process.exit(1))`;
   await stack.kubectl("exec", gateway.name, "--", "node", "-e", program);
   assert.equal(await readValue(address, "through-a-gateway"), 1);
-  // Before it has figures it names metrics without any, and wants no replicas.
+  // Until it has measurements, it lists metrics without values and wants no replicas.
   const wanted = await until("the autoscaler sees its load", 90_000, async () => {
     const text = await stack.kubectl("get", "horizontalpodautoscaler", `${clusterName}-gateway`, "--output", "json");
     const { status } = JSON.parse(text) as { status: { currentMetrics?: { type: string }[]; desiredReplicas: number } };
@@ -187,7 +186,7 @@ test("gateways come and go with their number, and serve without a vote", async (
   assert.deepEqual(await stack.uids(), before);
 });
 
-test("the ConfigMap takes no value that the schema refuses", async () => {
+test("the ConfigMap rejects values that the schema rejects", async () => {
   const name = `${clusterName}-config`;
   const text = await stack.kubectl("get", "configmap", name, "--output", "json");
   const config = JSON.parse(text) as { data: Record<string, string> };
@@ -208,7 +207,7 @@ test("the ConfigMap takes no value that the schema refuses", async () => {
   assert.match(stderr, /log_level/);
 });
 
-test("destroy leaves the volumes alone, and an update takes them up again", async (t) => {
+test("destroy keeps the volumes, and the next update reuses them", async (t) => {
   await post("/api/tasks", { type: "kept" });
   const response = await fetch(`${address}/api/v1/kv/kept`, {
     method: "PUT",

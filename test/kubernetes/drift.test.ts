@@ -76,7 +76,7 @@ function readFields(): Promise<string[]> {
 }
 
 async function changeByHand(): Promise<void> {
-  // A refresh does not see this one: the provider ignores keys that its inputs do not have.
+  // A refresh does not detect this change: the provider ignores keys that are not in its inputs.
   await patch("service/orders-public", "merge", { spec: { selector: { track: "canary" } } });
   await patch("service/orders", "json", [{ op: "replace", path: "/spec/ports/0/targetPort", value: 9 }]);
   const config = await get("configmap/orders-config", ".data.orders-1\\.yaml");
@@ -90,8 +90,8 @@ async function changeByHand(): Promise<void> {
   await stack.kubectl("label", "namespace/orders", "pod-security.kubernetes.io/enforce-");
 }
 
-test("the kit and its policies warn of nothing in the first update", () => {
-  // Pulumi warns of plugins from PATH, and of a Deployment whose pods are still starting.
+test("the kit and its policies emit no warnings in the first update", () => {
+  // Pulumi warns about plugins from PATH, and about a Deployment whose pods are still starting.
   assert.doesNotMatch(created, /warning: (?!using pulumi-|\[MinimumReplicasUnavailable\])|\[advisory\]/);
 });
 

@@ -1,4 +1,4 @@
-/** A stack of this repository on the Kubernetes cluster of a test. */
+/** One of this repository's stacks on a test's Kubernetes cluster. */
 import { layer } from "@quorumkit/schema";
 import { CoreV1Api, KubeConfig } from "@kubernetes/client-node";
 import type { Stack } from "@pulumi/pulumi/automation/index.js";
@@ -7,42 +7,40 @@ import type { Kubernetes } from "../support/kubernetes/cluster.ts";
 import { clusterOfStack } from "../support/stack-files.ts";
 import { until } from "../support/until.ts";
 
-/** A pod, as far as tests look at it. */
+/** The pod fields that tests check. */
 export interface Pod {
   name: string;
   uid: string;
-  /** The machine that it is on. */
+  /** The Kubernetes node that it runs on. */
   machine: string;
   ready: boolean;
-  /** When it was made. */
   createdAt: number;
-  /** Starts of its first container beyond the first one. */
+  /** Restart count of its first container. */
   restarts: number;
-  /** What that container said when it ended last; empty where it never did. */
+  /** That container's last termination message. Empty if it never terminated. */
   lastWords: string;
 }
 
-/** Namespace and name of the cluster of coordinators. */
+/** Namespace and name of the coordinator cluster. */
 export const clusterName = "coordinator";
 
-/** Names of its first members. */
 export const memberNames = (count: number) =>
   Array.from({ length: count }, (_, index) => `${clusterName}-${index + 1}`);
 
-/** Which stack, and which cluster it makes. */
+/** A stack and the cluster that it creates. */
 export interface StackPlace {
   stack: string;
   cluster: string;
-  /** Whether it stays one of several regions; else it is a cluster by itself. */
+  /** Whether it remains one of several regions. Otherwise it is a standalone cluster. */
   regions?: boolean;
 }
 
 export const coordinators: StackPlace = { stack: "prod-us-west", cluster: clusterName };
 
-/** For tests of anything but access: clients need no credential, and no authority to trust. */
+/** For tests that are not about access: clients need no credential and no CA. */
 const openByName = { security: { auth: { enabled: false } }, load_balancer: { tls: { enabled: false } } };
 
-/** The stack, and ways to look at what it made. */
+/** The stack, with helpers that inspect its resources. */
 export class KubernetesStack extends StackUnderTest {
   readonly kubernetes: Kubernetes;
   readonly place: StackPlace;
@@ -66,7 +64,7 @@ export class KubernetesStack extends StackUnderTest {
     this.#file = file;
   }
 
-  /** @param changes of the stack file's spec, before those of an update */
+  /** @param changes to the stack file's spec, applied before the changes of each update */
   static async open(
     kubernetes: Kubernetes,
     changes: Changes = {},
@@ -82,29 +80,29 @@ export class KubernetesStack extends StackUnderTest {
     });
   }
 
-  /** The spec of the stack file with what a test machine needs, and with these changes. */
+  /** Returns the stack file's spec, adapted to a test host and with these changes. */
   cluster(changes: Changes = {}): Record<string, unknown> {
     const places = {
       target: { kubernetes: { kubeconfig: this.kubernetes.kubeconfig } },
-      // Three members and everything around them share two processors.
+      // Three members and their supporting services share two CPUs.
       resources: { requests: { cpu: "100m", memory: "256Mi", storage: "1Gi" } },
-      // All clients of the test are one address.
+      // All of the test's clients share one address.
       load_balancer: { rate_limits: { api: { requests_per_second: 10_000, burst: 1_000 } } },
       monitoring: { scrape_interval: "5s" },
-      // Amazon's buckets can't be reached from here, and a backup that fails is an alert.
+      // Amazon S3 is unreachable from here, and a failed backup fires an alert.
       backup: { enabled: false },
     };
     const layers = [places, this.#changes, changes];
     return layer(this.#file, ...layers);
   }
 
-  /** Writes the stack file with these changes; lists and values replace, maps are laid over one another. */
+  /** Writes the stack file with these changes. Lists and scalars are replaced, and maps are merged. */
   async write(changes: Changes = {}, overrides?: Record<string, unknown>): Promise<void> {
     const cluster = this.cluster(changes);
     await this.project.write(this.place.stack, { cluster, ...(overrides === undefined ? {} : { overrides }) });
   }
 
-  /** Where clients outside of Kubernetes reach the cluster. */
+  /** Returns the cluster's address for clients outside Kubernetes. */
   async address(): Promise<string> {
     const address: unknown = (await this.stack.outputs())["address"]?.value;
     if (typeof address !== "string") throw new Error("the stack has no output address");
@@ -115,7 +113,7 @@ export class KubernetesStack extends StackUnderTest {
     return this.kubernetes.kubectl("--namespace", this.place.cluster, ...args);
   }
 
-  /** The pods of one component of the cluster that aren't being deleted, sorted by name. */
+  /** Returns one component's pods that are not being deleted, sorted by name. */
   async pods(component = "node"): Promise<Pod[]> {
     const { cluster } = this.place;
     const labelSelector = `app.kubernetes.io/instance=${cluster},app.kubernetes.io/component=${component}`;
@@ -134,7 +132,7 @@ export class KubernetesStack extends StackUnderTest {
       .sort((a, b) => (a.name < b.name ? -1 : 1));
   }
 
-  /** Which pods the members have: another uid is another pod. */
+  /** Returns the UIDs of the members' pods. A UID changes if the pod is recreated. */
   async uids(): Promise<string[]> {
     return (await this.pods()).map(({ uid }) => uid);
   }
@@ -147,7 +145,7 @@ export class KubernetesStack extends StackUnderTest {
     });
   }
 
-  /** The name of the pod of the node that leads. */
+  /** Returns the name of the leader's pod. */
   leader(address: string): Promise<string> {
     return until("a leader is known", 30_000, async () => {
       const response = await fetch(`${address}/api/v1/cluster/leader`).catch(() => undefined);

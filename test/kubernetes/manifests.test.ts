@@ -1,7 +1,4 @@
-/**
- * Every object that the kit makes is one that Kubernetes takes: a real API server judges them, and kubeconform by its
- * schemas.
- */
+/** Validates every object that the kit creates against a real API server, and with kubeconform against that server's schemas. */
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
 import { namespaceOf } from "../../components/plan/kubernetes-names.ts";
@@ -20,13 +17,12 @@ const planned = specs.map((spec) => {
 });
 const all = planned.flatMap(({ manifests }) => manifests);
 
-/** Objects that are really made, since others are made in them or judged by them. One cluster of each system is enough. */
+/** Objects that are really created, because others are created in them or validated by them. One cluster per system is enough. */
 const policies = all.filter(
   ({ kind, metadata: { name } }) => kind.startsWith("ValidatingAdmissionPolicy") && /^(?:lone|three)\b/.test(name),
 );
 const kept = new Set([...all.filter(({ kind }) => kind === "Namespace"), ...policies]);
 
-/** What is started here, and stopped in the other order. */
 const resources = new AsyncDisposableStack();
 let kubernetes: Kubernetes;
 
@@ -45,7 +41,7 @@ function restrictedNamespace(name: string): object {
   return { apiVersion: "v1", kind: "Namespace", metadata: { name, labels: Object.fromEntries(checks) as object } };
 }
 
-/** The server warns of old versions, unknown fields, and pods with too many rights. */
+/** The server warns about deprecated versions, unknown fields and overprivileged pods. */
 async function apply(manifests: readonly KubernetesObject[], ...options: readonly string[]): Promise<void> {
   const args = ["apply", "--validate=strict", ...options, "--filename", "-"];
   const { code, stdout, stderr } = await kubernetes.tryKubectl(args, { input: documents(manifests) });
@@ -54,7 +50,7 @@ async function apply(manifests: readonly KubernetesObject[], ...options: readonl
   assert.equal(stdout.trim().split("\n").length, manifests.length);
 }
 
-/** Nothing of it stays. */
+/** Applies manifests as a server-side dry run. */
 function judge(manifests: readonly KubernetesObject[], ...options: readonly string[]): Promise<void> {
   return apply(manifests, "--dry-run=server", ...options);
 }
@@ -63,12 +59,12 @@ function documents(manifests: readonly KubernetesObject[]): string {
   return manifests.map((manifest) => JSON.stringify(manifest)).join("\n---\n");
 }
 
-describe("the API server takes every object, and warns of nothing", { concurrency: 2 }, () => {
+describe("the API server accepts every object without warnings", { concurrency: 2 }, () => {
   for (const { title, manifests } of planned) {
     test(title, () => judge(manifests.filter((manifest) => !kept.has(manifest))));
   }
 
-  test("applied by the server", async () => {
+  test("with server-side apply", async () => {
     const { manifests = [] } = planned.find(({ namespace }) => namespace === "scaled") ?? {};
     await judge(
       manifests.filter((manifest) => !kept.has(manifest)),
@@ -77,7 +73,7 @@ describe("the API server takes every object, and warns of nothing", { concurrenc
   });
 });
 
-test("an object with an unknown field, and a pod with too many rights, are found that way", async () => {
+test("this check detects an unknown field and an overprivileged pod", async () => {
   const manifests = planned[0]?.manifests ?? [];
   const nodes = manifests.find(({ kind }) => kind === "StatefulSet");
   assert.ok(nodes);
@@ -90,7 +86,7 @@ test("an object with an unknown field, and a pod with too many rights, are found
   await assert.rejects(judge([{ ...nodes, spec: { ...spec, template: rooted } }]), /violate PodSecurity/);
 });
 
-test("the expressions of admission policies are of the right types", async () => {
+test("admission policy expressions pass type checking", async () => {
   const names = policies
     .filter(({ kind }) => kind === "ValidatingAdmissionPolicy")
     .map(({ metadata }) => metadata.name);
@@ -105,7 +101,7 @@ test("the expressions of admission policies are of the right types", async () =>
   }
 });
 
-test("kubeconform takes every object by the schemas of that server, and knows every kind", async () => {
+test("kubeconform accepts every object with that server's schemas, and recognizes every kind", async () => {
   using folder = temporaryFolder();
   await writeSchemas(kubernetes, folder.path, new Set(all.map(({ apiVersion }) => apiVersion)));
   const program = await provideKubeconform();

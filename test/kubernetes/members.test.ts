@@ -1,4 +1,4 @@
-/** The members of the stack prod-us-west on real Kubernetes: what changes, faults and machines do to them. */
+/** The members of the prod-us-west stack on real Kubernetes, under config changes, faults and node drains. */
 import assert from "node:assert/strict";
 import { readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
@@ -9,7 +9,6 @@ import { underLoad } from "../support/under-load.ts";
 import { timed, until } from "../support/until.ts";
 import { clusterName, KubernetesStack, memberNames } from "./kubernetes-stack.ts";
 
-/** What is started here, and stopped in the other order. */
 const resources = new AsyncDisposableStack();
 let kubernetes: Kubernetes;
 let stack: KubernetesStack;
@@ -26,10 +25,10 @@ before(async () => {
 
 after(() => resources.disposeAsync());
 
-/** Through the address that clients have. */
+/** Runs `work` while a client sends requests to the public address. */
 const loaded = (t: TestContext, work: () => Promise<unknown>) => underLoad(t, address, work);
 
-test("a change that is hot restarts no pod", async (t) => {
+test("a hot change restarts no pod", async (t) => {
   const before = await stack.uids();
   const configMap = () =>
     stack.kubectl("get", "configmap", `${clusterName}-config`, "--output", "jsonpath={.metadata.uid}");
@@ -44,7 +43,7 @@ test("a change that is hot restarts no pod", async (t) => {
   );
 });
 
-test("another text for the same Kubernetes cluster replaces nothing", async () => {
+test("a different kubeconfig for the same Kubernetes cluster replaces nothing", async () => {
   const kubeconfig = join(stack.project.directory, "kubeconfig");
   const text = await readFile(kubernetes.kubeconfig, "utf8");
   const other = text.replace(/https:[^"\s]+/, "$&/");
@@ -55,15 +54,15 @@ test("another text for the same Kubernetes cluster replaces nothing", async () =
   assert.doesNotMatch(preview, /to (?:replace|create|delete)/);
 });
 
-/** All that has been changed, so that another update changes no more than it says. */
+/** All changes so far, so that a later update changes only what it intends to. */
 const grown: Changes = {
   resources: { requests: { storage: "2Gi" } },
-  // A consensus that hangs would be started again before an update finds it so.
+  // Self-healing would restart a hung etcd before an update could detect it.
   fault_tolerance: { self_healing: { enabled: false } },
 };
 const rolling: Changes = { ...grown, api: { keep_alive_timeout: "75s" } };
 
-test("larger volumes grow under the nodes", async (t) => {
+test("volumes are expanded while the nodes run", async (t) => {
   const before = await stack.uids();
   await loaded(t, async () => {
     await timed(t, "up with larger volumes", () => stack.up(grown));
@@ -75,7 +74,7 @@ test("larger volumes grow under the nodes", async (t) => {
   assert.equal(sizes, "2Gi 2Gi 2Gi");
 });
 
-/** Its consensus hangs, as on a disk that doesn't answer. */
+/** Hangs the pod's etcd, as an unresponsive disk would. */
 async function freeze(pod: string): Promise<void> {
   const program =
     `const {readdirSync,readFileSync}=require("node:fs");` +
@@ -84,7 +83,7 @@ async function freeze(pod: string): Promise<void> {
   await stack.kubectl("exec", pod, "--", "node", "-e", program);
 }
 
-test("a change that needs a restart replaces what is down first, then one at a time, the leader last", async (t) => {
+test("a change that needs a restart replaces unhealthy pods first, then one at a time, the leader last", async (t) => {
   const leader = await stack.leader(address);
   const followers = memberNames(3).filter((name) => name !== leader);
   const [frozen = "", other = ""] = followers;
@@ -100,7 +99,7 @@ test("a change that needs a restart replaces what is down first, then one at a t
   assert.deepEqual(order, [frozen, other, leader]);
 });
 
-test("more members join, and leave again, while clients go on and nobody else restarts", async (t) => {
+test("members join and leave while clients keep working and no other member restarts", async (t) => {
   const before = await stack.uids();
   await loaded(t, async () => {
     await timed(t, "3 to 5 members", () => stack.up({ ...rolling, members: 5 }));
@@ -115,7 +114,7 @@ test("more members join, and leave again, while clients go on and nobody else re
   await timed(t, "5 to 3 members again", () => stack.up({ ...rolling, members: 3 }));
 });
 
-test("the pod of the leader is killed: writes go on, and it comes back", async (t) => {
+test("the leader's pod is killed: writes continue, and the pod recovers", async (t) => {
   const leader = await stack.leader(address);
   await loaded(t, async () => {
     await stack.kubectl("delete", "pod", leader, "--grace-period=0", "--force");
@@ -126,7 +125,7 @@ test("the pod of the leader is killed: writes go on, and it comes back", async (
   });
 });
 
-test("a lost volume: its node joins again by itself", async (t) => {
+test("a volume is lost: its node rejoins automatically", async (t) => {
   const leader = await stack.leader(address);
   const lost = memberNames(3).find((name) => name !== leader) ?? "";
   await loaded(t, async () => {
@@ -143,7 +142,7 @@ test("a lost volume: its node joins again by itself", async (t) => {
   });
 });
 
-test("a machine is drained: one member at a time, no request fails", async (t) => {
+test("a Kubernetes node is drained: one member moves at a time, and no request fails", async (t) => {
   const [pod] = await stack.pods();
   assert.ok(pod);
   await loaded(t, async () => {
@@ -155,7 +154,7 @@ test("a machine is drained: one member at a time, no request fails", async (t) =
   const moved = (await stack.pods()).find(({ name }) => name === pod.name);
   assert.notEqual(moved?.machine, pod.machine);
 
-  // With one member down for good, the budget keeps the others: a second drain has to wait.
+  // With one member permanently down, the disruption budget protects the others: a second drain must wait.
   const [other] = (await stack.pods()).filter(({ name }) => name !== pod.name);
   assert.ok(other);
   const budget = JSON.parse(await stack.kubectl("get", "poddisruptionbudget", clusterName, "--output", "json")) as {
@@ -166,7 +165,7 @@ test("a machine is drained: one member at a time, no request fails", async (t) =
   await kubernetes.kubectl("uncordon", pod.machine);
 });
 
-test("an image that isn't there leaves the old pods serving, and is named", async (t) => {
+test("a missing image is reported, and the old pods keep serving", async (t) => {
   await loaded(t, async () => {
     const text = await timed(t, "up with a missing image", () =>
       stack.failingUp({ ...rolling, target: { kubernetes: { image: "quorumkit/node:none" } } }),
@@ -175,7 +174,7 @@ test("an image that isn't there leaves the old pods serving, and is named", asyn
     assert.match(text, /ErrImagePull|ImagePullBackOff/);
     assert.match(text, new RegExp(`${clusterName}-3`));
   });
-  // Half-way through a roll, a container of the old pods still finds what it starts with.
+  // Halfway through a rollout, a container of an old pod must still find its startup files.
   await stack.kubectl("exec", `${clusterName}-1`, "--", "node", "-e", "process.kill(1, 'SIGTERM')").catch(() => "");
   await until("the old pod is ready again", 120_000, async () => {
     const [first] = await stack.pods();

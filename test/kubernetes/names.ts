@@ -1,4 +1,4 @@
-/** Does for a test cluster what external-dns and a zone would: names that Services ask for lead to their addresses. */
+/** Emulates external-dns and a DNS zone for a test cluster: resolves the hostnames of Services to their addresses. */
 import { createSocket } from "node:dgram";
 import { once } from "node:events";
 import { hostnameAnnotation } from "../../components/targets/kubernetes/nodes/index.ts";
@@ -10,12 +10,12 @@ interface Service {
 }
 
 export interface Names {
-  /** Makes those known that Services ask for now. */
+  /** Publishes the hostnames that Services currently request. */
   publish: () => Promise<void>;
   stop: () => void;
 }
 
-/** Answers where the machines of the cluster ask for names that aren't those of Kubernetes. It knows none at first. */
+/** Starts the upstream DNS server that the cluster's nodes use for non-Kubernetes names. It starts empty. */
 export async function startNames(kubernetes: Kubernetes): Promise<Names> {
   const addresses = new Map<string, string>();
   const socket = createSocket("udp4", (query, from) => {
@@ -46,7 +46,7 @@ function answerTo(query: Buffer, addresses: ReadonlyMap<string, string>): Buffer
   const answers = address !== undefined && query.readUInt16BE(at + 1) === 1;
   const code = address === undefined ? 3 : 0;
   const head = [...query.subarray(0, 2), 0x85, 0x80 | code, 0, 1, 0, Number(answers), 0, 0, 0, 0];
-  // The name of the question, type A, class IN, good for a second, four bytes.
+  // The question's name, type A, class IN, TTL of one second, four bytes of data.
   const record = answers ? [0xc0, 12, 0, 1, 0, 1, 0, 0, 0, 1, 0, 4, ...address.split(".").map(Number)] : [];
   return Buffer.from([...head, ...query.subarray(12, at + 5), ...record]);
 }

@@ -1,4 +1,4 @@
-/** The stack ollamamax-kubernetes on real Kubernetes: an Ollama in each member's pod, chats through the Service. */
+/** The ollamamax-kubernetes stack on real Kubernetes: Ollama in each member's pod, and chats through the Service. */
 import { layer } from "@quorumkit/schema";
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
@@ -12,13 +12,12 @@ import { KubernetesStack } from "./kubernetes-stack.ts";
 const place = { stack: "ollamamax-kubernetes", cluster: "ollamamax" } as const;
 const ids = [1, 2, 3].map((number) => `${place.cluster}-${number}`);
 
-/** What is started here, and stopped in the other order. */
 const resources = new AsyncDisposableStack();
 let kubernetes: Kubernetes;
 let stack: KubernetesStack;
 let address: string;
 
-/** Three members, and the tiny model, share two processors. Nothing watches: that is tested with the coordinators. */
+/** Three members and the tiny model share two CPUs. Monitoring is off, because the coordinator tests cover it. */
 const small = {
   storage: { max_size: "500MB" },
   model_servers: { requests: { cpu: "100m", memory: "128Mi", storage: "1Gi" } },
@@ -38,13 +37,13 @@ before(async () => {
 
 after(() => resources.disposeAsync());
 
-/** Starts of a pod's model server beyond the first one. */
+/** Returns the restart count of a pod's model server. */
 async function restartsOf(pod: string): Promise<number> {
   const path = '{.status.containerStatuses[?(@.name=="ollama")].restartCount}';
   return Number(await stack.kubectl("get", "pod", pod, "--output", `jsonpath=${path}`));
 }
 
-test("GPUs and a runtime class that aren't there are found in a preview", async () => {
+test("a preview detects missing GPUs and a missing runtime class", async () => {
   const gpus = { count: 1, runtime_class: "nvidia" };
   const text = await stack.failingPreview(layer(small, { model_servers: { gpus } }));
   assert.match(text, /model_servers\.gpus\.runtime_class/);
@@ -72,13 +71,13 @@ test("a second update changes nothing", async () => {
   assert.match(stdout, /unchanged/);
 });
 
-test("a model comes in through the Service, answers there, and is copied", async (t) => {
+test("a model is uploaded through the Service, responds there, and is replicated", async (t) => {
   await provideModel(t, address, "tiny");
   const nodes = await timed(t, "two copies", () => copiesOf(address, "tiny", 2));
   t.diagnostic(`copies on ${nodes.join(", ")}`);
 });
 
-test("a model server is ended: every chat is answered, and the pod starts it again", async (t) => {
+test("a model server is terminated: every chat succeeds, and the pod restarts it", async (t) => {
   const lost = await withoutOne(t, address, "tiny", (id) =>
     stack.kubectl("exec", id, "--container", "ollama", "--", "sh", "-c", "kill -TERM 1"),
   );
@@ -87,13 +86,13 @@ test("a model server is ended: every chat is answered, and the pod starts it aga
   await healthyBackends(address, 3);
 });
 
-test("a model server is nobody's but its node's", async () => {
+test("a model server is reachable only from its own node", async () => {
   const url = `http://${ids[0] ?? ""}.${place.cluster}-nodes:11434/api/version`;
   const program = `fetch(${JSON.stringify(url)},{signal:AbortSignal.timeout(5000)}).then(()=>process.exit(1),()=>process.exit(0))`;
   await stack.kubectl("exec", ids[1] ?? "", "--container", "node", "--", "node", "-e", program);
 });
 
-test("destroy leaves the models, and an update takes them up again", async (t) => {
+test("destroy keeps the models, and the next update reuses them", async (t) => {
   await timed(t, "destroy", () => stack.stack.destroy({ color: "never" }));
   const claims = await stack.kubectl("get", "persistentvolumeclaims", "--output", "name");
   assert.equal(claims.split("\n").filter((line) => line.includes("/models-")).length, 3);

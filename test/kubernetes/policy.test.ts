@@ -1,4 +1,7 @@
-/** The policy pack in the real engine: good stacks pass, bad changes are refused by name before anything is made. */
+/**
+ * The policy pack with the real engine: valid stacks pass, and violations are rejected by rule name before anything is
+ * created.
+ */
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
 import { access, mkdir, mkdtemp, readFile, realpath, rm, symlink, writeFile } from "node:fs/promises";
@@ -31,7 +34,7 @@ describe("stacks of this repository", () => {
 
   after(() => project.remove());
 
-  test("pass: a lone node and three of them", { timeout: 5 * minutes }, async () => {
+  test("pass: a single node and a three-node cluster", { timeout: 5 * minutes }, async () => {
     for (const stack of ["dev", "dev-cluster"]) {
       const made = await project.pulumi("stack", "init", stack);
       assert.equal(made.code, 0, made.text);
@@ -43,7 +46,7 @@ describe("stacks of this repository", () => {
   });
 });
 
-describe("resources that other programs make", () => {
+describe("resources that other programs create", () => {
   let directory: string;
 
   before(
@@ -79,7 +82,7 @@ describe("resources that other programs make", () => {
       });
     });
 
-  /** Objects as somebody else's program makes them. A provider that writes files needs no Kubernetes cluster. */
+  /** Writes a third-party program that creates these objects. A provider that renders files needs no Kubernetes cluster. */
   async function writeObjects(objects: readonly PlannedObject[]): Promise<void> {
     await writeFile(join(directory, "objects.json"), JSON.stringify(objects));
     const library = join(root, "node_modules", "@pulumi", "kubernetes", "index.js");
@@ -98,7 +101,7 @@ for (const { key, manifest } of JSON.parse(readFileSync("objects.json", "utf8"))
 
   const rendered = () => join(directory, "rendered");
 
-  /** Whatever a stack has made beside itself and its providers. */
+  /** Lists a stack's resources other than the stack itself and its providers. */
   async function madeResources(): Promise<string[]> {
     const { text } = await pulumi("stack", "export");
     const { deployment } = JSON.parse(text) as { deployment: { resources?: { type: string }[] } };
@@ -113,7 +116,7 @@ for (const { key, manifest } of JSON.parse(readFileSync("objects.json", "utf8"))
     assert.doesNotMatch(text, /\[mandatory\]/);
   });
 
-  test("a file changed by hand is refused by the rule, and nothing is made", { timeout: 5 * minutes }, async () => {
+  test("the rule rejects a manually edited file, and nothing is created", { timeout: 5 * minutes }, async () => {
     const objects = await productionObjects();
     const cold = objects.find(({ key }) => key === "config-cold");
     assert.ok(cold);
@@ -131,7 +134,7 @@ for (const { key, manifest } of JSON.parse(readFileSync("objects.json", "utf8"))
     assert.deepEqual(await madeResources(), []);
   });
 
-  test("what a node alone can't know is refused, and no node is started", { timeout: 5 * minutes }, async () => {
+  test("rejects what a node cannot detect on its own, and starts no node", { timeout: 5 * minutes }, async () => {
     const config = {
       system: "grape",
       node: { id: "grape-1" },
@@ -155,7 +158,7 @@ new NodeProcess("grape-1", ${JSON.stringify({ configFile, config })});
   });
 });
 
-/** The objects of the stack, with made-up secrets. */
+/** Returns the stack's objects, with fake secrets. */
 async function productionObjects(): Promise<PlannedObject[]> {
   const path = join("stacks", "Pulumi.prod-us-west.yaml");
   const { cluster, overrides } = readPlainStack(path, await readFile(join(root, path), "utf8"), root);

@@ -1,4 +1,7 @@
-/** The changes of previews/changes.test.ts on a deployed Kubernetes stack, with the policy pack: each verdict is what `up` then does. */
+/**
+ * Runs the changes of previews/changes.test.ts on a deployed Kubernetes stack with the policy pack. Each verdict must match
+ * what `up` then does.
+ */
 import assert from "node:assert/strict";
 import { readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
@@ -41,7 +44,7 @@ async function preview(...args: string[]): Promise<StackPreview> {
   return previewed;
 }
 
-/** Previews the stack file, applies it while a client writes, and checks that both did what the verdict says. */
+/** Previews the stack file, applies it while a client writes, and checks that both match the verdict. */
 async function agree(name: string, verdict: Verdict, replaced: readonly string[] = []): Promise<StackPreview> {
   const previewed = await preview();
   assert.equal(previewed.verdict, verdict, previewed.reason);
@@ -138,7 +141,7 @@ test("corrupted secret", async () => {
   await agree("corrupted", "failed");
 });
 
-test("five mistakes, all at once", async () => {
+test("five errors, all reported at once", async () => {
   const mistakes = { api: { port: 99_999 }, monitoring: { log_level: "loud" }, consensus: { election_timeout: "1" } };
   await stack.write({ ...applied, ...mistakes, members: 4, storag: { data_dir: "/srv" } });
   assert.match((await agree("mistakes", "refused")).reason, /has 5 problems/);
@@ -151,7 +154,7 @@ test("members: two more join", async () => {
   await stack.allReady(5);
 });
 
-test("a violation of a mandatory policy is refused", async () => {
+test("a violation of a mandatory policy is rejected", async () => {
   await stack.write(applied, { nodes: { merge: { spec: { template: { spec: { hostNetwork: true } } } } } });
   assert.match((await agree("policy", "refused")).reason, /quorumkit forbids it/);
 });

@@ -42,12 +42,12 @@ async function assertServesAllKeys(): Promise<void> {
   await scenario.assertAllKeys(address);
 }
 
-test("a healthy cluster passes the diagnosis, and quorum recovery refuses it", async (t) => {
+test("a healthy cluster passes the diagnosis, and quorum recovery rejects it", async (t) => {
   assert.match(await scenario.follow(t, "runbooks/procedures/README.md"), /orders is healthy/);
   await scenario.assertRefusesHealthyCluster();
 });
 
-test("after two members lose their volumes, the documented commands bring back every key", async (t) => {
+test("after two members lose their volumes, the documented commands restore every key", async (t) => {
   await stack.kubectl("delete", "persistentvolumeclaim", "data-orders-1", "data-orders-2", "--wait=false");
   await stack.kubectl("delete", "pod", "orders-1", "orders-2", "--grace-period=1");
 

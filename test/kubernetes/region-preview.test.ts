@@ -1,4 +1,4 @@
-/** The stacks of prod.yaml through the real engine, on a machine without a cluster or an account. */
+/** Runs the stacks of prod.yaml with the real engine, on a host without a cluster or an account. */
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { readFile, writeFile } from "node:fs/promises";
@@ -14,14 +14,14 @@ let project: Project;
 
 before(async () => {
   project = await makeProject();
-  // Whatever Kubernetes this machine knows stays out of it.
+  // Ignore any kubeconfig on this host.
   process.env["KUBECONFIG"] = join(project.directory, "no-kubeconfig");
   assert.equal((await project.pulumi("stack", "init", stack)).code, 0);
 });
 
 after(() => project.remove());
 
-/** Runs a command while the shared spec says something else. */
+/** Runs a command with a temporary change to the shared spec. */
 async function withSpec(from: string, to: string, ...command: string[]) {
   const file = join(project.directory, "stacks", "prod.yaml");
   const text = await readFile(file, "utf8");
@@ -34,7 +34,7 @@ async function assertNothingMade(): Promise<void> {
   assert.doesNotMatch(text, /"type": "(?:quorumkit|kubernetes):/);
 }
 
-test("a preview has the plan, the planner's table, and one line for what it couldn't look at", async () => {
+test("a preview shows the plan, the planner's table, and one line for what it could not check", async () => {
   const { code, text } = await project.pulumi("preview", "--stack", stack, "--policy-pack", pack);
   assert.equal(code, 0, text);
   assert.match(text, /StatefulSet cluster-nodes create/);
@@ -47,7 +47,7 @@ test("a preview has the plan, the planner's table, and one line for what it coul
   assert.doesNotMatch(text, /bears?-a-zone/);
 });
 
-test("a mistake of the shared spec is located there", async () => {
+test("an error in the shared spec is reported with its location in that file", async () => {
   const { code, text } = await withSpec("10.2.0.0/16", "10.0.0.0/8", "preview");
   assert.notEqual(code, 0);
   assert.match(
@@ -56,13 +56,13 @@ test("a mistake of the shared spec is located there", async () => {
   );
 });
 
-test("the policy pack refuses a region in two zones", async () => {
+test("the policy pack rejects a region with only two zones", async () => {
   const { code, text } = await withSpec(", us-west-2c]", "]", "preview", "--policy-pack", pack);
   assert.notEqual(code, 0);
   assert.match(text, /\[mandatory\].*production-regions-bear-a-zone.*loss of zone us-west-2a/s);
 });
 
-test("an update without regions.secret is refused with the command that sets it", async () => {
+test("an update without regions.secret is rejected with the command that sets it", async () => {
   const { code, text } = await project.pulumi("up", "--yes", "--skip-preview", "--stack", stack);
   assert.notEqual(code, 0);
   assert.match(
@@ -72,7 +72,7 @@ test("an update without regions.secret is refused with the command that sets it"
   await assertNothingMade();
 });
 
-test("with it an update names the cluster that is missing, and the secret is shown nowhere", async () => {
+test("with the secret, an update reports the missing cluster and never prints the secret", async () => {
   const secret = "0123456789abcdef".repeat(4);
   const path = "quorumkit:cluster.regions.secret";
   assert.equal((await project.pulumi("config", "set", "--stack", stack, "--secret", "--path", path, secret)).code, 0);
@@ -84,7 +84,7 @@ test("with it an update names the cluster that is missing, and the secret is sho
   await assertNothingMade();
 });
 
-test("an update of a region whose cluster stays silent ends in its preview, with the cause", async (context) => {
+test("an update of a region whose cluster does not respond fails in its preview, with the cause", async (context) => {
   const silent = createServer((socket) => socket.on("error", () => socket.destroy()).resume()).listen(0, "127.0.0.1");
   context.after(() => silent.close());
   await once(silent, "listening");

@@ -1,4 +1,4 @@
-/** Mode standby on real Kubernetes, through the stack files of production: first one region alone, then its sisters. */
+/** Standby mode on real Kubernetes with the production stack files: first one region alone, then the others. */
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { regionChecks } from "@quorumkit/schema";
@@ -16,7 +16,7 @@ let names: Names;
 let west: KubernetesStack;
 let east: KubernetesStack;
 
-/** All of them share two processors, so the others are as small as they can be. */
+/** All regions share two CPUs, so the other regions are as small as possible. */
 async function open(name: RegionName): Promise<KubernetesStack> {
   const { accessKeyId, secretAccessKey } = buckets.owner;
   const storage = { endpoint: buckets.url, access_key_id: accessKeyId, secret_access_key: secretAccessKey };
@@ -39,7 +39,7 @@ before(async () => {
 
 after(() => resources.disposeAsync());
 
-test("a region comes up while no other exists, and says whom its witness waits for", async () => {
+test("a region starts before any other exists, and reports the peers that its witness waits for", async () => {
   const said = await west.up();
   const ends = ["us-east", "eu-west"].map(
     (region) => `coordinator-witness-${region}-1.${region}.internal.example.com (TCP 8443, 2380)`,
@@ -54,13 +54,13 @@ test("a region comes up while no other exists, and says whom its witness waits f
   );
 });
 
-test("without witnesses it takes no write, and tells DNS so without a credential", async () => {
+test("without witnesses it accepts no writes, and its unauthenticated DNS health check reports that", async () => {
   const ask = await clientOf(west);
   assert.equal((await ask(regionChecks.primary, { open: true })).status, 503);
   assert.equal((await ask("/api/v1/kv/early", { value: "no" })).status, 503);
 });
 
-test("with the witnesses of the other places it becomes the primary, and takes a write", async () => {
+test("with the other regions' witnesses it becomes the primary and accepts a write", async () => {
   await Promise.all([east.up(), (await open("eu-west")).up()]);
   await names.publish();
   const ask = await clientOf(west);
@@ -70,7 +70,7 @@ test("with the witnesses of the other places it becomes the primary, and takes a
   assert.equal((await ask("/api/v1/kv/order", { value: "kept in both" })).status, 200);
 });
 
-test("the standby gets the write, refuses one, and is trusted by the authority and the token of the primary", async () => {
+test("the standby replicates the write, rejects its own writes, and works with the primary's CA and token", async () => {
   const ask = await clientOf(east, west);
   await until("us-east has the write", 120_000, async () => {
     return (await ask("/api/v1/kv/order?consistency=stale")).text.includes("kept in both") || undefined;

@@ -1,4 +1,4 @@
-/** The regions of stacks/prod.yaml side by side on one Kubernetes cluster of a test, a namespace each. */
+/** Runs the regions of stacks/prod.yaml on one test Kubernetes cluster, each in its own namespace. */
 import { request } from "node:https";
 import { layer, mapAt } from "@quorumkit/schema";
 import type { Kubernetes } from "../support/kubernetes/cluster.ts";
@@ -11,7 +11,7 @@ export type RegionName = "us-west" | "us-east" | "eu-west";
 
 export const secret = "the-secret-that-the-regions-of-this-test-share";
 
-/** Opens the stack of a region. `regions` are changes of the items of the list, `changes` those of the rest. */
+/** Opens a region's stack. `regions` changes the items of the region list, and `changes` everything else. */
 export function openRegion(
   kubernetes: Kubernetes,
   name: RegionName,
@@ -20,7 +20,7 @@ export function openRegion(
 ): Promise<KubernetesStack> {
   const stack = `prod-${name}`;
   const { pods, loadBalancers, host } = addressesOf(kubernetes.index);
-  // Networks may not overlap, and all regions are in the same ones here: each names one of them.
+  // Region networks must not overlap, but here all regions share the same networks, so each lists a different one.
   const networks = { "us-west": pods, "us-east": loadBalancers, "eu-west": host.replace(/\d+$/, "0/24") };
   const listed = mapAt(clusterOfStack(stack, { regions: true }), "regions")["list"] as { name: RegionName }[];
   const list = listed.map((region) =>
@@ -28,7 +28,7 @@ export function openRegion(
   );
   const here = {
     regions: { secret, list },
-    // One admission policy shows that it takes a region's config; three at once are too much for a small API server.
+    // One admission policy proves that it accepts a region's config. Three would overload a small API server.
     target: {
       kubernetes: { namespace: name, storage_class: "standard", balancers: 1, admission_policy: name === "us-west" },
     },
@@ -41,7 +41,7 @@ export async function outputOf(stack: KubernetesStack, name: string): Promise<st
   return String((await stack.stack.outputs())[name]?.value);
 }
 
-/** A client of one region: it knows it by the name of its endpoint, and has authority and token from the stack `trusted`. */
+/** Creates a client for one region. It uses the endpoint's hostname, and the CA and token of the stack `trusted`. */
 export async function clientOf(stack: KubernetesStack, trusted = stack) {
   const { hostname: host } = new URL(await stack.address());
   const servername = `${stack.place.cluster}.coordinator.example.com`;
@@ -55,7 +55,7 @@ export async function clientOf(stack: KubernetesStack, trusted = stack) {
       };
       const method = value === undefined ? "GET" : "PUT";
       const signal = AbortSignal.timeout(30_000);
-      // Status 0 where none came: whoever waits for something asks again.
+      // Status 0 means no response, so that polling callers retry.
       const fail = ({ message }: Error) => {
         resolve({ status: 0, text: message });
       };

@@ -16,7 +16,7 @@ before(async () => {
 
 after(() => kubernetes.stop());
 
-/** The arguments of each `kubectl apply`, by the name of the cluster. */
+/** The arguments of each `kubectl apply`, by cluster name. */
 const ways: Record<string, (output: string) => string[][]> = {
   directories: (output) => [["-f", output, "-f", join(output, "secrets")]],
   recursive: (output) => [["--server-side", "-R", "-f", output]],

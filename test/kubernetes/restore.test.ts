@@ -1,9 +1,9 @@
-/** Disaster recovery on Kubernetes, by the commands of docs/restore.md. */
+/** Disaster recovery on Kubernetes, using the commands in docs/restore.md. */
 import { test } from "node:test";
 import { DisasterRecovery } from "../support/disaster-recovery.ts";
 import { startKubernetes } from "../support/kubernetes/cluster.ts";
 
-test("after losing everything but the bucket, four steps bring back every key", async (t) => {
+test("after losing everything but the bucket, four steps restore every key", async (t) => {
   const kubernetes = await startKubernetes({ nodes: 1, images: ["node"] });
   t.after(() => kubernetes.stop());
   const scenario = await DisasterRecovery.open(t, kubernetes.hostAddress);

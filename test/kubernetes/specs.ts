@@ -1,4 +1,4 @@
-/** Specs that have every kind of object between them, each with a namespace of its own. */
+/** Specs that together cover every kind of object, each in its own namespace. */
 import { deferredName, type KubernetesObject } from "../../components/targets/kubernetes/object.ts";
 import {
   type Discovered,
@@ -8,9 +8,9 @@ import {
 } from "../../components/targets/kubernetes/plan.ts";
 import { systemNames } from "@quorumkit/schema";
 
-/** A cluster of a test. */
+/** A test cluster. */
 export interface NamedSpec {
-  /** What is particular about it. */
+  /** What distinguishes it. */
   title: string;
   args: Readonly<Record<string, unknown>>;
   discovered?: Discovered;
@@ -18,7 +18,7 @@ export interface NamedSpec {
 
 const everything: Discovered = { operator: true, certManager: true };
 
-/** A spec of three coordinators; `more` is laid over it, section by section, and `options` are those of Kubernetes. */
+/** Builds a spec of three coordinators. `more` replaces whole sections, and `options` are the Kubernetes options. */
 function spec(
   title: string,
   name: string,
@@ -36,7 +36,6 @@ const credentials = { adminToken: "a".repeat(40), auth: { enabled: true } };
 const httpsFiles = { certFile: "/etc/orders/tls/tls.crt", keyFile: "/etc/orders/tls/tls.key" };
 const loadBalancerOff = { loadBalancer: { enabled: false } };
 
-/** All of them. */
 export const specs: readonly NamedSpec[] = [
   spec("a lone member", "lone", { members: 1 }),
   spec("seven members", "seven", { members: 7 }),
@@ -186,14 +185,14 @@ export const specs: readonly NamedSpec[] = [
   }),
 ];
 
-/** Plans a cluster of a test, which has nothing wrong with it. */
+/** Plans a test cluster, which must be valid. */
 export function planOf({ args, discovered }: NamedSpec): KubernetesPlan {
   const { value, errors } = planKubernetes(args, discovered);
   if (value === undefined) throw new Error(errors.map(({ message }) => message).join("\n"));
   return value;
 }
 
-/** The objects of a plan as they are made, with texts that stand for what is drawn and issued. */
+/** Returns a plan's manifests, with placeholders for generated secrets and certificates. */
 export function manifestsOf(plan: KubernetesPlan): KubernetesObject[] {
   const text = JSON.stringify(plan.objects.map(({ manifest }) => manifest));
   const names = [...text.matchAll(/"(\$\{quorumkit:[^}"]+\})"/g)].flatMap(

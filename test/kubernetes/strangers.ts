@@ -1,4 +1,4 @@
-/** Pods that have nothing to do with a cluster, and try to reach it all the same. */
+/** Unrelated pods that try to reach a cluster. */
 import type { Kubernetes } from "../support/kubernetes/cluster.ts";
 import { podImage } from "../support/kubernetes/containerd.ts";
 import { until } from "../support/until.ts";
@@ -7,13 +7,13 @@ interface TryingPod {
   status: { phase: string; containerStatuses?: { restartCount: number }[] };
 }
 
-/** How often one that gets no answer tries again: a firewall learns of a new pod only after it has begun. */
+/** Retries of a pod that gets no response. The firewall learns of a new pod only after it has started. */
 const repetitions = 2;
 
 const namespace = "default";
 const nameOf = (what: string) => `stranger-${what}`;
 
-/** Which of these addresses a pod in the namespace `default` gets an answer from, sorted. Each is tried by a pod of its own. */
+/** Returns the names of the URLs that respond to a pod in the `default` namespace, sorted. Each URL gets its own pod. */
 export async function strangersReach(
   kubernetes: Kubernetes,
   urls: Readonly<Record<string, string>>,
@@ -42,7 +42,7 @@ export async function strangersReach(
   const reached: string[] = [];
   for (const what of Object.keys(urls)) {
     const said = await kubernetes.kubectl("logs", "--namespace", namespace, nameOf(what));
-    // An answer that is no good one (plain HTTP where TLS is spoken) shows that the port is reached, too.
+    // An invalid response (plain HTTP to a TLS port) also shows that the port is reachable.
     if (!/deadline exceeded|timeout|refused|no route/i.test(said)) reached.push(what);
   }
   await kubernetes.kubectl("delete", "pods", "--namespace", namespace, "--now", ...names);

@@ -1,4 +1,4 @@
-/** Mode stretched on real Kubernetes: five voters, 2-2-1, which find each other by their load balancers alone. */
+/** Stretched mode on real Kubernetes: five voters (2-2-1) that reach each other only through their load balancers. */
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { startKubernetes, type Kubernetes } from "../support/kubernetes/cluster.ts";
@@ -33,7 +33,7 @@ after(() => resources.disposeAsync());
 /** A change that replaces the pods. */
 const memoryOf = (memory: string) => ({ resources: { limits: { memory } } });
 
-/** Until the members of us-west count so many as not reached. */
+/** Waits until the members in us-west report this many members as unreachable. */
 async function unreached(count: number): Promise<void> {
   const ask = await clientOf(west);
   await until(`all but ${count} of five members are reached`, 240_000, async () => {
@@ -45,7 +45,7 @@ async function unreached(count: number): Promise<void> {
   });
 }
 
-test("each region comes up without the others, and then they are one cluster", async () => {
+test("each region starts independently, and then they form one cluster", async () => {
   const [said] = await Promise.all([west.up(), east.up(), eu.up()]);
   assert.match(
     said,
@@ -60,14 +60,14 @@ test("each region comes up without the others, and then they are one cluster", a
   });
 });
 
-test("a region rolls its members, and learns the id of the cluster", async () => {
+test("a region does a rolling update of its members, and reads the cluster ID", async () => {
   const said = await west.up(memoryOf("900Mi"));
   assert.match(said, /replaces coordinator-us-west-1/);
   assert.match(said, /replaces coordinator-us-west-2/);
   assert.match(await outputOf(west, "clusterId"), /^[0-9a-f]+$/);
 });
 
-test("while a region is gone, a roll that would cost the quorum is refused, and writes go on", async () => {
+test("while a region is down, a rollout that would lose the quorum is rejected, and writes continue", async () => {
   await east.kubectl("scale", "statefulset", "coordinator-us-east", "--replicas", "0");
   await unreached(2);
   const said = await west.failingUp(memoryOf("800Mi"));

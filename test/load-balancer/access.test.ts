@@ -16,7 +16,7 @@ async function start(t: TestContext, loadBalancer: Record<string, unknown>, coun
   return { nodes, ...balanced, balanced };
 }
 
-test("a request keeps its id where that is sane, and has one in any case", async (t) => {
+test("a request keeps a valid ID, and always gets an ID", async (t) => {
   const { url, balanced } = await start(t, unlimited);
   const idOf = async (headers: Record<string, string>) => {
     const answer = await fetch(`${url}/a`, { headers });
@@ -34,7 +34,7 @@ test("a request keeps its id where that is sane, and has one in any case", async
   assert.match(await idOf({}), /^[0-9a-f]{32}$/);
 });
 
-test("the node learns who asks, and nobody can pretend to be somebody else", async (t) => {
+test("the node gets the client's address, which cannot be spoofed", async (t) => {
   const { url } = await start(t, unlimited);
   const { headers } = await echoOf(
     await fetch(`${url}/a`, {
@@ -47,7 +47,7 @@ test("the node learns who asks, and nobody can pretend to be somebody else", asy
   assert.equal(headers["forwarded"], undefined);
 });
 
-test("answers have the security headers once, and no version", async (t) => {
+test("responses have the security headers once, and no version", async (t) => {
   const { url } = await start(t, unlimited);
   const answer = await fetch(`${url}/a`);
   assert.equal(answer.headers.get("x-frame-options"), "DENY");
@@ -59,7 +59,7 @@ test("answers have the security headers once, and no version", async (t) => {
   assert.equal((await fetch(`${plain.url}/a`)).headers.get("x-frame-options"), "SAMEORIGIN");
 });
 
-test("errors of nginx itself are problem documents", async (t) => {
+test("nginx's own errors are problem documents", async (t) => {
   const { url, nodes } = await start(t, { ...unlimited, max_body_size: "1Ki", timeouts: { read: "100ms" } });
   const [node] = nodes as [StubNode];
   const codeOf = async (answer: Promise<Response>) => {
@@ -99,7 +99,7 @@ test("errors of nginx itself are problem documents", async (t) => {
   }
 });
 
-test("an address, and a credential, may send so much and no more", async (t) => {
+test("rate limits apply per address and per credential", async (t) => {
   const limits = { api: { requests_per_second: 1, burst: 4 }, search: { requests_per_second: 1, burst: 1 } };
   const { url, balanced } = await start(t, { ...calm, rate_limits: limits });
   const statuses = async (count: number, path: string, init: RequestInit = {}) =>
@@ -134,7 +134,7 @@ test("an address, and a credential, may send so much and no more", async (t) => 
   assert.equal(await send({}), 10, "without a credential only the address is limited");
 });
 
-test("an address may have so many connections", async (t) => {
+test("connections are limited per address", async (t) => {
   const { url, nodes } = await start(t, { ...unlimited, connections: { per_client: 2 } });
   const [node] = nodes as [StubNode];
   const waiting: (() => void)[] = [];
@@ -150,7 +150,7 @@ test("an address may have so many connections", async (t) => {
   for (const answer of await Promise.all(asked)) assert.equal(answer.status, 200);
 });
 
-test("admin paths are for some networks, and for who knows the password", async (t) => {
+test("admin paths are restricted by network and by password", async (t) => {
   const adminPasswordFile = join(await makeDirectory(t), "htpasswd");
   await writeFile(adminPasswordFile, "admin:{PLAIN}open sesame\n");
   const fenced = await start(t, { ...unlimited, access: { admin_networks: ["10.9.8.0/24"] } });
@@ -181,7 +181,7 @@ test("admin paths are for some networks, and for who knows the password", async 
   assert.equal(other.headers["authorization"], "Bearer t");
 });
 
-test("the metrics are for some networks, nginx's figures for the cluster's own", async (t) => {
+test("metrics are restricted by network, and nginx's stats to the cluster's own network", async (t) => {
   const open = await start(t, { ...unlimited, access: { metrics_networks: ["127.0.0.1/32"] } });
   const answer = await fetch(`${open.url}/metrics`);
   assert.equal(answer.status, 200);
@@ -192,7 +192,7 @@ test("the metrics are for some networks, nginx's figures for the cluster's own",
   assert.equal((await fetch(closed.statusUrl.replace("stub_status", "other"))).status, 404);
 });
 
-test("no log holds a credential or a query", async (t) => {
+test("no log contains a credential or a query string", async (t) => {
   const { url, nodes, balanced } = await start(t, unlimited, 2);
   const secret = () => randomBytes(12).toString("hex");
   const secrets = { bearer: secret(), key: secret(), query: secret(), referrer: secret(), cookie: secret() };

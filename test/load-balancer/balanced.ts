@@ -1,4 +1,4 @@
-/** The load balancer as a process of this machine: nginx and the balancer, on files made from a spec. */
+/** Runs the load balancer as local processes, nginx and the balancer, with files generated from a spec. */
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
@@ -14,26 +14,23 @@ import { nodeCommand } from "../support/running-cluster.ts";
 import { freePorts } from "../support/ports.ts";
 import { until } from "../support/until.ts";
 
-/** How long the load balancer may take to reach a state, in ms. */
+/** Timeout for the load balancer to reach a state, in ms. */
 const limit = 20_000;
 
-/** A node to balance over. */
 export type Backend = Pick<BalancedNode, "id" | "port"> & Partial<BalancedNode>;
 
-/** What a test wants to have. */
 export interface Wanted {
   backends: readonly Backend[];
-  /** `load_balancer` of the spec, in the words of files. */
+  /** The spec's `load_balancer` section, in file notation. */
   loadBalancer?: Record<string, unknown>;
-  /** Further sections. */
+  /** Other sections of the spec. */
   more?: Record<string, unknown>;
   nodeAuthority?: BalancerPlace["nodeAuthority"];
   pages?: BalancerPlace["pages"];
-  /** Has it look for changed files by itself. */
+  /** Watch for changed files. */
   watch?: boolean;
 }
 
-/** A running load balancer. */
 export interface Balanced {
   url: string;
   secureUrl: string;
@@ -41,19 +38,19 @@ export interface Balanced {
   statusUrl: string;
   directory: string;
   process: ReturnType<typeof spawn>;
-  /** Everything that it wrote to standard output: its own records, and the access log. */
+  /** Its entire stdout: its own log records and the access log. */
   output: () => Promise<string>;
   records: () => Promise<Record<string, unknown>[]>;
   errors: () => string;
-  /** Resolves with its exit code or the signal that ended it. */
+  /** Resolves with its exit code or the signal that terminated it. */
   ended: Promise<number | string>;
-  /** Writes its files anew, from another spec; nothing takes them over by itself. */
+  /** Rewrites its files from a different spec. Does not trigger a reload. */
   write: (wanted: Wanted) => Promise<void>;
-  /** The value of a metric; undefined where there is none. `series` is its name with its labels. */
+  /** Returns a metric's value, or undefined if it is absent. `series` is the name with labels. */
   metric: (series: string) => Promise<number | undefined>;
 }
 
-/** Reads a spec, which has to be valid. */
+/** Builds a spec, which must be valid. */
 export function specOf({ loadBalancer = {}, more = {} }: Omit<Wanted, "backends">): ClusterSpec {
   const { value, errors } = readClusterSpec({
     name: "orders",
@@ -66,7 +63,7 @@ export function specOf({ loadBalancer = {}, more = {} }: Omit<Wanted, "backends"
   return value;
 }
 
-/** A directory that nginx's workers can look into: started by root, they are nobody. It is removed with the test. */
+/** Creates a directory that nginx workers can read: if started by root, they run as `nobody`. It is removed after the test. */
 export async function makeDirectory(t: Pick<TestContext, "after">): Promise<string> {
   const directory = await emptyDirectory();
   t.after(() => rm(directory, { recursive: true, force: true }));
@@ -80,7 +77,7 @@ async function emptyDirectory(): Promise<string> {
 }
 
 /**
- * Starts one, without waiting until it answers. It ends with the test.
+ * Starts a load balancer without waiting for it to respond. It stops after the test.
  * @param spoil changes its files (`balancer.yaml`, `nginx.conf`) before it starts
  */
 export async function launchBalancer(
@@ -89,7 +86,7 @@ export async function launchBalancer(
   spoil?: (directory: string) => Promise<void>,
 ): Promise<Balanced> {
   const directory = await emptyDirectory();
-  // Hooks run in the order in which they were given: the directory goes when nobody writes to it any more.
+  // Hooks run in registration order, so one hook stops the process before it removes the directory.
   let stop = () => Promise.resolve();
   t.after(async () => {
     await stop();
@@ -124,7 +121,7 @@ export async function launchBalancer(
   await write(wanted);
   await spoil?.(directory);
   const outputFile = join(directory, "output");
-  // A file, not a pipe: nginx opens its standard output by name, and the pipes of Node.js are sockets.
+  // A file, not a pipe: nginx opens its stdout by name, and Node.js pipes are sockets.
   const output = await open(outputFile, "a");
   const child = spawn(nodeCommand, ["balance", "--config", configFile, ...(wanted.watch === true ? ["--watch"] : [])], {
     cwd: directory,
@@ -169,7 +166,7 @@ export async function launchBalancer(
   };
 }
 
-/** Starts one and waits until it answers. */
+/** Starts a load balancer and waits until it responds. */
 export async function startBalancer(t: Pick<TestContext, "after">, wanted: Wanted): Promise<Balanced> {
   const balanced = await launchBalancer(t, wanted);
   const early = balanced.ended.then((code) => {
@@ -188,7 +185,7 @@ async function answers(url: string): Promise<true> {
   return true;
 }
 
-/** Waits until the access log, or the balancer's own, has a record like this. */
+/** Waits for a matching record in the access log or the balancer's own log. */
 export function logged(
   balanced: Balanced,
   matches: (record: Record<string, unknown>) => boolean,

@@ -1,4 +1,4 @@
-/** In front of a real cluster: what clients see while its leader changes, and while a node is gone. */
+/** The load balancer in front of a real cluster: what clients see during a leader change and a node outage. */
 import assert from "node:assert/strict";
 import { Agent } from "node:http";
 import { test, type TestContext } from "node:test";
@@ -7,17 +7,17 @@ import { RunningCluster } from "../support/running-cluster.ts";
 import { until } from "../support/until.ts";
 import { startBalancer, type Balanced } from "./balanced.ts";
 
-/** How soon writes have to go to the new leader once there is one, in ms. */
+/** Time within which writes must reach a newly elected leader, in ms. */
 const soon = 2_000;
 
 interface Traffic {
   requests: number;
-  /** Everything but a 200, and how long it took. */
+  /** Every response other than 200, with its latency. */
   failures: string[];
   slowest: number;
 }
 
-/** Sends one request after another, each on a connection of its own, until it is told to stop. */
+/** Sends sequential requests, each on a new connection, until `stop` is aborted. */
 function keepAsking(url: string, method: string, stop: AbortSignal, headers: Record<string, string> = {}) {
   const traffic: Traffic = { requests: 0, failures: [], slowest: 0 };
   const agent = new Agent({ keepAlive: false });
@@ -39,10 +39,10 @@ function keepAsking(url: string, method: string, stop: AbortSignal, headers: Rec
   return { traffic, done };
 }
 
-/** So many requests of each kind are sent while the leader changes and after it, at least. */
+/** Minimum number of requests of each kind during and after the leader change. */
 const enough = 50;
 
-/** Waits until every client has sent enough, and ends them. */
+/** Waits until every client has sent enough requests, and stops the clients. */
 async function finish(clients: readonly ReturnType<typeof keepAsking>[], stop: AbortController): Promise<Traffic[]> {
   await until("every client has sent enough", 60_000, () =>
     Promise.resolve(clients.every(({ traffic }) => traffic.requests >= enough) ? true : undefined),
@@ -70,7 +70,7 @@ async function start(t: TestContext): Promise<Running> {
   return { cluster, balanced };
 }
 
-/** From now until writes go to a node, in ms; nothing else is asked of it but its metrics. */
+/** Measures the time until writes are routed to a node, in ms. Polls only the metrics. */
 async function moved(balanced: Balanced, leader: string): Promise<number> {
   const begin = performance.now();
   await until(`writes go to ${leader}`, 20_000, async () =>
@@ -117,7 +117,7 @@ async function leaderKilled(t: TestContext, { cluster, balanced }: Running): Pro
   const once = keepAsking(`${balanced.url}/api/v1/kv/read`, "PUT", stop.signal, { "if-match": "*" });
   const begin = performance.now();
   await cluster.kill(first);
-  // The survivors still name the dead leader until they have elected another.
+  // The survivors still report the dead leader until they have elected a new leader.
   const second = await until("another leader", 20_000, async () => {
     const leader = await cluster.leader(cluster.others(first));
     return leader === first ? undefined : leader;
@@ -176,11 +176,13 @@ async function watched({ balanced }: Running): Promise<void> {
 
 test("in front of a cluster", async (t) => {
   const running = await start(t);
-  await t.test("a watch arrives through the load balancer as it happens", () => watched(running));
-  await t.test("a leader that is handed over: writes follow, and nothing fails", (step) => handedOver(step, running));
-  await t.test("a killed follower costs nothing, and comes back by itself", (step) => followerKilled(step, running));
+  await t.test("watch events arrive through the load balancer immediately", () => watched(running));
+  await t.test("leadership transfer: writes follow the leader, and nothing fails", (step) => handedOver(step, running));
+  await t.test("a killed follower causes no failures, and returns automatically", (step) =>
+    followerKilled(step, running),
+  );
   await t.test(
-    "a killed leader: no failed read, no failed plain write; a conditional one is never done twice",
+    "a killed leader: no read or plain write fails, and a conditional write is never executed twice",
     (step) => leaderKilled(step, running),
   );
 });

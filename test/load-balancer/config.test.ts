@@ -1,4 +1,4 @@
-/** Every file that is made is one that nginx takes, and the balancer too. */
+/** nginx and the balancer accept every generated file. */
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
 import { mkdir, writeFile } from "node:fs/promises";
@@ -35,7 +35,7 @@ interface Case {
   secure: boolean;
 }
 
-/** Load balancers of which every option is valid; what rules between options forbid is put right. */
+/** Generates load balancer specs with valid options, and fixes combinations that cross-option rules forbid. */
 function cases(certificate: TestCertificate, cache: string): fc.Arbitrary<Case> {
   const ids = nodes.map(({ id }) => id);
   return fc
@@ -66,7 +66,7 @@ function cases(certificate: TestCertificate, cache: string): fc.Arbitrary<Case> 
         },
         load_balancer: {
           ...balancer,
-          // It needs regions, and is none of nginx's business.
+          // This option needs regions, and does not affect nginx.
           geographic: {},
           https_port: balancer["http_port"] === balancer["https_port"] ? 65_535 : balancer["https_port"],
           health_check: { ...check, ...times },
@@ -85,7 +85,7 @@ async function placeIn(t: TestContext): Promise<{ directory: string; place: Part
   return { directory, place };
 }
 
-/** Writes all files of a spec, as container and balancer have them, and asks nginx. */
+/** Writes all files of a spec as the container and the balancer have them, and validates them with nginx. */
 async function check(
   spec: ClusterSpec,
   { directory, place }: Awaited<ReturnType<typeof placeIn>>,
@@ -101,12 +101,12 @@ async function check(
   await writeFile(join(directory, "nginx.conf"), nginxConfig(spec, own, place));
   const args = ["-e", "stderr", "-p", directory, "-c", join(directory, "nginx.conf"), "-t", "-q"];
   const { stderr } = await run("nginx", args);
-  // The container of the load balancer may have more files open than this machine allows.
+  // The load balancer's container may have a higher open file limit than this host allows.
   const said = stderr.split("\n").filter((line) => line !== "" && !line.includes("exceed open file resource limit"));
   assert.deepEqual(said, []);
 }
 
-test("nginx takes every valid load balancer", async (t) => {
+test("nginx accepts every valid load balancer spec", async (t) => {
   const files = await placeIn(t);
   const certificate = await writeTestCertificate(files.directory);
   let valid = 0;
@@ -122,7 +122,7 @@ test("nginx takes every valid load balancer", async (t) => {
   t.diagnostic(`${valid} configurations`);
 });
 
-test("nginx takes what people write", async (t) => {
+test("nginx accepts handwritten specs", async (t) => {
   const files = await placeIn(t);
   const { certFile, keyFile } = await writeTestCertificate(files.directory);
   const tls = { enabled: true, cert_file: certFile, key_file: keyFile };

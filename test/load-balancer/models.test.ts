@@ -1,4 +1,4 @@
-/** What the load balancer does with requests to model servers (system ollamamax). */
+/** How the load balancer handles requests to model servers (system ollamamax). */
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { createServer, request, type IncomingMessage } from "node:http";
@@ -8,7 +8,7 @@ import { until } from "../support/until.ts";
 import { echoOf, sendJson, StubNode } from "./stub-node.ts";
 import { startBalancer, type Balanced } from "./balanced.ts";
 
-/** Only the first check counts: what a test does to a node then shows in nginx alone. */
+/** Only the first health check runs, so only nginx notices what a test does to a node. */
 const blind = { health_check: { interval: "10m", timeout: "10s" }, rate_limits: { enabled: false } };
 
 async function start(
@@ -42,7 +42,7 @@ const operations: [string, string][] = [
   ["GET", "/v1/models"],
 ];
 
-test("any node gets them, and they are counted as inference", async (t) => {
+test("requests go to any node, and are counted as inference", async (t) => {
   const { balanced } = await start(t);
   for (const [method, path] of operations) {
     const asked = new Set<string>();
@@ -67,7 +67,7 @@ test("any node gets them, and they are counted as inference", async (t) => {
   }
 });
 
-test("answers come part by part", async (t) => {
+test("responses are streamed", async (t) => {
   const { nodes, balanced } = await start(t, 1);
   const [node] = nodes as [StubNode];
   for (const path of ["/api/chat", "/api/pull", "/v1/chat/completions"]) {
@@ -86,7 +86,7 @@ test("answers come part by part", async (t) => {
   }
 });
 
-test("a blob of any size goes through as it comes; other bodies have the limit of inference", async (t) => {
+test("streams a blob of any size, and applies the inference limit to other bodies", async (t) => {
   const more = { inference: { limits: { max_body: "1Mi" } }, storage: { max_size: "1GB" } };
   const { nodes, balanced } = await start(t, 1, { max_body_size: "64Ki" }, more);
   const [node] = nodes as [StubNode];
@@ -105,7 +105,7 @@ test("a blob of any size goes through as it comes; other bodies have the limit o
   assert.match((JSON.parse(text) as { error: string }).error, /inference\.limits\.max_body/);
 });
 
-test("a node has the beginning of a blob before the client has sent its end", async (t) => {
+test("a node receives the start of a blob before the client has sent its end", async (t) => {
   const begun = Promise.withResolvers<undefined>();
   const server = createServer((incoming, response) => {
     if (incoming.url === "/api/v1/ready") sendJson(response, 200, { ready: true, node_id: "node-1", reasons: [] });
@@ -139,7 +139,7 @@ test("a node has the beginning of a blob before the client has sent its end", as
   answer.resume();
 });
 
-test("what a node says is passed on: nothing that was sent is sent again", async (t) => {
+test("passes a node's response through, and never retries a request that was sent", async (t) => {
   const { nodes, balanced } = await start(t, 2);
   const received = () => nodes.reduce((sum, node) => sum + node.received.length, 0);
   for (const status of [429, 503]) {
@@ -167,7 +167,7 @@ test("what a node says is passed on: nothing that was sent is sent again", async
   assert.equal(received(), 1);
 });
 
-test("a node that isn't there costs nothing", async (t) => {
+test("a node that is down causes no failures", async (t) => {
   const { nodes, balanced } = await start(t, 3);
   await nodes[1]?.close();
   for (let count = 0; count < 9; count += 1) {
@@ -176,7 +176,7 @@ test("a node that isn't there costs nothing", async (t) => {
   }
 });
 
-test("errors of its own are in the shape of the API that was asked", async (t) => {
+test("its own errors use the format of the requested API", async (t) => {
   const { nodes, balanced } = await start(t, 1);
   for (const node of nodes) await node.close();
   const ask = async (path: string) => {

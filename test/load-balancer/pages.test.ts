@@ -1,4 +1,4 @@
-/** What the load balancer does for others than its own clients: pages of other services, and proxies in front of it. */
+/** The load balancer's other roles: serving the web UIs of other services, and running behind proxies. */
 import assert from "node:assert/strict";
 import { get } from "node:https";
 import { writeFile } from "node:fs/promises";
@@ -13,7 +13,7 @@ import { echoOf, StubNode } from "./stub-node.ts";
 
 const calm = { health_check: { interval: "10m", timeout: "10s" }, rate_limits: { enabled: false } };
 
-/** Asks a page over HTTPS. */
+/** Requests a web UI over HTTPS. */
 function ask(
   port: number,
   credentials?: string,
@@ -30,7 +30,7 @@ function ask(
   });
 }
 
-test("pages of what watches a cluster are shown over TLS, with a password where they ask for none", async (t) => {
+test("serves the monitoring UIs over TLS, with a password if they have no authentication of their own", async (t) => {
   const [node, behind] = await StubNode.startAll(t, 2);
   assert.ok(node && behind);
   const [prometheus = 0, grafana = 0] = await freePorts(2);
@@ -51,7 +51,7 @@ test("pages of what watches a cluster are shown over TLS, with a password where 
   const refused = await ask(prometheus);
   assert.deepEqual([refused.status, refused.challenge], [401, 'Basic realm="prometheus"']);
   assert.equal((await ask(prometheus, "admin:another-password")).status, 401);
-  // Grafana has accounts of its own.
+  // Grafana has its own accounts.
   assert.equal((await ask(grafana)).status, 200);
 
   // nginx reads the file for each request.
@@ -60,7 +60,7 @@ test("pages of what watches a cluster are shown over TLS, with a password where 
   assert.equal((await ask(prometheus, "admin:before")).status, 401);
 });
 
-test("behind a proxy that is trusted, clients are who it says, and the nearest is not", async (t) => {
+test("behind a trusted proxy, uses the client address that the proxy reports, not the proxy's own", async (t) => {
   const nodes = await StubNode.startAll(t, 1);
   const start = async (trusted: string[]) => {
     const loadBalancer = { ...calm, trusted_proxies: trusted };

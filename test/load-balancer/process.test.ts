@@ -1,4 +1,4 @@
-/** The balancer as a process: what it refuses, takes over, and ends with. */
+/** The balancer process: config errors, reloads and exit codes. */
 import assert from "node:assert/strict";
 import { readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
@@ -20,7 +20,7 @@ async function start(t: TestContext) {
 const reloads = (balanced: Balanced, outcome: "done" | "refused") =>
   balanced.metric(`load_balancer_reloads_total{outcome="${outcome}"}`);
 
-test("a config that can't be used ends it with 78 and says why", async (t) => {
+test("exits with 78 and the reason if the config is invalid", async (t) => {
   const [node] = (await StubNode.startAll(t, 1)) as [StubNode];
   const edits: [string, (config: Record<string, unknown>) => void, RegExp][] = [
     ["balancer.yaml", (config) => (config["nodes"] = []), /balancer\.yaml:\d+:\d+: nodes: nodes must be/],
@@ -55,7 +55,7 @@ test("a config that can't be used ends it with 78 and says why", async (t) => {
   }
 });
 
-test("with --watch changed files are taken over without a signal", async (t) => {
+test("with --watch, reloads changed files without a signal", async (t) => {
   const nodes = await StubNode.startAll(t, 2);
   const backends = nodes.map(({ backend }) => backend);
   const balanced = await startBalancer(t, { backends, loadBalancer: calm, watch: true });
@@ -65,7 +65,7 @@ test("with --watch changed files are taken over without a signal", async (t) => 
   );
 });
 
-test("a reload goes by what is known of nodes: one late answer takes nobody out", async (t) => {
+test("a reload keeps the known node health, so one late response removes no node", async (t) => {
   const nodes = await StubNode.startAll(t, 2);
   const backends = nodes.map(({ backend }) => backend);
   const patient = { ...calm, health_check: { ...calm.health_check, failure_threshold: 50 } };
@@ -77,7 +77,7 @@ test("a reload goes by what is known of nodes: one late answer takes nobody out"
   assert.equal((await fetch(balanced.url)).status, 200);
 });
 
-test("SIGHUP takes over changed files, and refuses what nginx refuses", async (t) => {
+test("SIGHUP reloads changed files, and rejects a config that nginx rejects", async (t) => {
   const { balanced, backends, nodes } = await start(t);
   const { url } = balanced;
   await balanced.write({ backends, loadBalancer: { ...calm, max_body_size: "1Ki" } });
@@ -93,14 +93,14 @@ test("SIGHUP takes over changed files, and refuses what nginx refuses", async (t
   assert.match(String(record["reason"]), /unknown directive "nonsense"/);
   assert.equal(await reloads(balanced, "refused"), (before ?? 0) + 1);
   assert.equal((await fetch(url, { method: "PUT", body: "x".repeat(2_000) })).status, 413, "the old one is kept");
-  // Nodes that come and go are still taken over.
+  // Changes to the nodes are still applied.
   for (const node of nodes) [node.leader, node.term] = ["node-2", 2];
   await until("writes move", 10_000, async () =>
     ((await (await fetch(url, { method: "PUT" })).json()) as { node: string }).node === "node-2" ? true : undefined,
   );
 });
 
-test("a node less: SIGHUP with fewer nodes", async (t) => {
+test("SIGHUP applies a config with fewer nodes", async (t) => {
   const { balanced, backends } = await start(t);
   await balanced.write({ backends: backends.slice(0, 1), loadBalancer: calm });
   balanced.process.kill("SIGHUP");
@@ -109,7 +109,7 @@ test("a node less: SIGHUP with fewer nodes", async (t) => {
   assert.equal(await balanced.metric('load_balancer_backend_ready{node_id="node-1"}'), 1);
 });
 
-test("SIGTERM finishes what is being answered, and ends with 0", async (t) => {
+test("SIGTERM finishes in-flight requests, and exits with 0", async (t) => {
   const { balanced, nodes } = await start(t);
   const waiting: (() => void)[] = [];
   for (const node of nodes) {
@@ -133,7 +133,7 @@ test("SIGTERM finishes what is being answered, and ends with 0", async (t) => {
   assert.equal(await balanced.ended, 0);
 });
 
-test("when nginx is gone it ends, so that both are started again", async (t) => {
+test("exits if nginx dies, so that both are restarted", async (t) => {
   const { balanced } = await start(t);
   const pid = Number(await readFile(join(balanced.directory, "run", "nginx.pid"), "utf8"));
   process.kill(pid, "SIGKILL");
@@ -141,7 +141,7 @@ test("when nginx is gone it ends, so that both are started again", async (t) => 
   assert.match(balanced.errors(), /^quorumkit-node: nginx ended by SIGKILL$/m);
 });
 
-test("its metrics are those of the registry", async (t) => {
+test("its metrics match the registry", async (t) => {
   const { balanced } = await start(t);
   await (await fetch(`${balanced.url}/a`)).arrayBuffer();
   await (await fetch(`${balanced.url}/a`, { method: "POST" })).arrayBuffer();

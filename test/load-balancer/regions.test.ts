@@ -1,4 +1,4 @@
-/** What nginx does for a region in mode standby. */
+/** nginx's behaviour for a region in standby mode. */
 import assert from "node:assert/strict";
 import { readFile } from "node:fs/promises";
 import type { ServerResponse } from "node:http";
@@ -10,7 +10,7 @@ import { until } from "../support/until.ts";
 import { startBalancer } from "./balanced.ts";
 import { sendJson, sendRaw, StubNode } from "./stub-node.ts";
 
-/** Two nodes that answer alike behind the load balancer of `west`; `asked` counts what reached them. */
+/** Starts two identical nodes behind the load balancer of `west`. `asked` counts the requests that reached them. */
 async function start(t: TestContext, answer: (response: ServerResponse) => void, loadBalancer = {}) {
   const nodes = await StubNode.startAll(t, 2);
   const balanced = await startBalancer(t, {
@@ -29,7 +29,7 @@ async function start(t: TestContext, answer: (response: ServerResponse) => void,
   return { ...balanced, asked };
 }
 
-test("the checks pass every limit, and 503 is the node's own answer", async (t) => {
+test("region checks bypass every limit, and a 503 comes from the node itself", async (t) => {
   const closed = {
     access: { admin_networks: ["192.0.2.0/24"] },
     rate_limits: { api: { requests_per_second: 1, burst: 0 } },
@@ -50,7 +50,7 @@ test("the checks pass every limit, and 503 is the node's own answer", async (t) 
   }
 });
 
-test("a switch is passed on line by line, and never asked for twice", async (t) => {
+test("a switchover is streamed line by line, and never retried", async (t) => {
   let held: ServerResponse | undefined;
   const { url, asked } = await start(t, (response) => {
     if (held !== undefined) response.destroy();
@@ -64,11 +64,11 @@ test("a switch is passed on line by line, and never asked for twice", async (t) 
   assert.equal(asked("/api/v1/regions/set-aside"), 1);
 });
 
-test("421 reaches the client as it is, whose connection ends after 30 s at the latest", async (t) => {
+test("a 421 reaches the client unchanged, and its connection closes within 30 s", async (t) => {
   const { url, asked, directory } = await start(t, (response) => {
     sendJson(response, 421, { code: "not-primary" });
   });
-  // fetch would ask once more by itself.
+  // fetch would retry automatically.
   const answer = await sendRaw(
     url,
     "DELETE /api/v1/kv/a HTTP/1.1\r\nHost: west.example.com\r\nConnection: close\r\n\r\n",
@@ -78,7 +78,7 @@ test("421 reaches the client as it is, whose connection ends after 30 s at the l
   assert.match(await readFile(join(directory, "nginx.conf"), "utf8"), /^ +keepalive_time 30s;$/m);
 });
 
-test("the name of the region's endpoint is served beside the server name, and no other", async (t) => {
+test("serves the region's endpoint name in addition to the server name, and no other name", async (t) => {
   const { url } = await start(
     t,
     (response) => {

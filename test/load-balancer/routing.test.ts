@@ -5,10 +5,10 @@ import { echoOf, problemOf, StubNode } from "./stub-node.ts";
 import { startBalancer, type Balanced } from "./balanced.ts";
 
 const quick = { health_check: { interval: "250ms", timeout: "250ms" }, rate_limits: { enabled: false } };
-/** Only the first check counts: what a test does to a node then shows in nginx alone. */
+/** Only the first health check runs, so only nginx notices what a test does to a node. */
 const blind = { health_check: { interval: "10m", timeout: "10s" }, rate_limits: { enabled: false } };
 
-/** Two cores may have other work, so that a first check takes too long. */
+/** On two busy cores, a first check can take too long. */
 async function allReady(balanced: Balanced, nodes: readonly StubNode[]): Promise<void> {
   for (const { id } of nodes) {
     await until(`${id} is ready`, 10_000, async () =>
@@ -21,7 +21,7 @@ async function who(url: string, init?: RequestInit): Promise<string> {
   return (await echoOf(await fetch(url, init))).node;
 }
 
-test("reads go to all that are ready, writes and admin calls to whoever leads", async (t) => {
+test("reads go to all ready nodes, and writes and admin calls to the leader", async (t) => {
   const nodes = await StubNode.startAll(t, 3);
   const balanced = await startBalancer(t, { backends: nodes.map(({ backend }) => backend), loadBalancer: quick });
   const { url } = balanced;
@@ -53,7 +53,7 @@ test("reads go to all that are ready, writes and admin calls to whoever leads", 
   await moved("node-2");
 });
 
-test("a node that says that it isn't ready gets nothing, until it is again; with none there is a 503", async (t) => {
+test("a node gets no requests while it is not ready, and the response is 503 if no node is ready", async (t) => {
   const nodes = await StubNode.startAll(t, 2);
   const [first, second] = nodes as [StubNode, StubNode];
   const balanced = await startBalancer(t, { backends: nodes.map(({ backend }) => backend), loadBalancer: quick });
@@ -83,10 +83,10 @@ test("a node that says that it isn't ready gets nothing, until it is again; with
   assert.equal(await who(`${url}/a`), "node-1");
 });
 
-test("what breaks is repeated where that is safe, and nowhere else", async (t) => {
+test("retries a broken request only if that is safe", async (t) => {
   const nodes = await StubNode.startAll(t, 3);
   const [leader] = nodes as [StubNode];
-  // So many failures that nginx doesn't leave the leader alone in between.
+  // High enough that nginx does not mark the leader as down during the test.
   const health_check = { ...blind.health_check, failure_threshold: 100 };
   const loadBalancer = { ...blind, health_check };
   const balanced = await startBalancer(t, { backends: nodes.map(({ backend }) => backend), loadBalancer });
@@ -133,7 +133,7 @@ test("what breaks is repeated where that is safe, and nowhere else", async (t) =
   );
 });
 
-test("an answer of a node is passed on, and repeated for reads and plain PUTs only", async (t) => {
+test("passes a node's response through, and retries only reads and plain PUTs", async (t) => {
   const nodes = await StubNode.startAll(t, 2);
   const [first, second] = nodes as [StubNode, StubNode];
   const { url } = await startBalancer(t, { backends: nodes.map(({ backend }) => backend), loadBalancer: blind });
@@ -153,7 +153,7 @@ test("an answer of a node is passed on, and repeated for reads and plain PUTs on
   for (let count = 0; count < 4; count += 1) assert.equal((await statuses("GET"))[0], 200);
 });
 
-test("nobody can have all nodes left alone by failing on purpose", async (t) => {
+test("a client cannot get all nodes marked as down by provoking failures", async (t) => {
   const nodes = await StubNode.startAll(t, 2);
   const { url } = await startBalancer(t, { backends: nodes.map(({ backend }) => backend), loadBalancer: blind });
   for (const node of nodes) {
@@ -165,7 +165,7 @@ test("nobody can have all nodes left alone by failing on purpose", async (t) => 
   for (let count = 0; count < 10; count += 1) assert.equal((await fetch(`${url}/works`)).status, 200);
 });
 
-test("consistent hashing keeps a key on a node, and weights share out", async (t) => {
+test("consistent hashing keeps a key on one node, and weights distribute requests", async (t) => {
   const nodes = await StubNode.startAll(t, 3);
   const backends = nodes.map(({ backend }) => backend);
   const hashed = await startBalancer(t, {
@@ -191,6 +191,6 @@ test("consistent hashing keeps a key on a node, and weights share out", async (t
     const node = await who(`${weighted.url}/a`);
     counts[node] = (counts[node] ?? 0) + 1;
   }
-  // Two workers count on their own, or share the zone: nine in ten, give or take a round of each.
+  // The two workers count separately or share the zone: nine in ten, give or take one round each.
   assert.ok((counts["node-1"] ?? 0) >= 48, JSON.stringify(counts));
 });

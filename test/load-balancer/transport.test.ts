@@ -33,13 +33,13 @@ async function certificateOf(t: TestContext) {
   return { directory, ...certificate, tls: { enabled: true, cert_file: certFile, key_file: keyFile } };
 }
 
-/** What curl prints with these arguments. */
+/** Runs curl with these arguments and returns its output. */
 async function curl(...args: string[]): Promise<string> {
   const { stdout } = await promisify(execFile)("curl", ["-sSk", ...args]);
   return stdout;
 }
 
-test("streams arrive part by part, whatever the method", async (t) => {
+test("streams arrive incrementally with any method", async (t) => {
   const { url, node } = await start(t, {});
   let end: () => void = () => undefined;
   node.answer = (_request, response) => {
@@ -111,7 +111,7 @@ test("HTTPS with HTTP/2 and modern ciphers; HTTP is redirected", async (t) => {
   );
 });
 
-test("a new certificate is taken over by itself, a broken one is not", async (t) => {
+test("reloads a new certificate automatically, but not a broken certificate", async (t) => {
   const { tls, directory } = await certificateOf(t);
   const { secureUrl, balanced } = await start(t, { tls });
   const metric = "load_balancer_certificate_expiry_timestamp_seconds";
@@ -132,7 +132,7 @@ test("a new certificate is taken over by itself, a broken one is not", async (t)
   assert.equal(await shown(), notAfter.getTime());
 });
 
-test("a host name of its own, and whatever else is refused", async (t) => {
+test("serves its configured hostname, and rejects any other", async (t) => {
   const { url } = await start(t, { server_name: "orders.example" });
   const own = await curl("-H", "Host: orders.example", `${url}/a`);
   assert.equal((JSON.parse(own) as { headers: { host: string } }).headers.host, "orders.example");
@@ -140,7 +140,7 @@ test("a host name of its own, and whatever else is refused", async (t) => {
   assert.equal((await fetch(`${url}/health`)).status, 200);
 });
 
-test("clients need a certificate where that is asked for", async (t) => {
+test("requires a client certificate if configured", async (t) => {
   const { tls, certFile, keyFile } = await certificateOf(t);
   const { secureUrl } = await start(t, { tls: { ...tls, ca_file: certFile, verify_peer: true } });
   const without = JSON.parse(await curl(`${secureUrl}/a`)) as { status: number };
@@ -149,7 +149,7 @@ test("clients need a certificate where that is asked for", async (t) => {
   assert.equal(withOne.node, "node-1");
 });
 
-test("searches are kept, for the same question of the same credential alone", async (t) => {
+test("caches searches per query and credential", async (t) => {
   const directory = await makeDirectory(t);
   const { url, node } = await start(t, { cache: { enabled: true, path: join(directory, "cache") } });
   const search = async (body: string, headers: Record<string, string> = {}, path = "/api/v1/search") => {
@@ -173,7 +173,7 @@ test("searches are kept, for the same question of the same credential alone", as
   assert.equal((await fetch(`${url}/api/v1/kv/a`)).headers.get("x-cache"), null);
 });
 
-test("nodes that speak HTTPS, with certificates that are checked where an authority is given", async (t) => {
+test("supports HTTPS to nodes, and verifies their certificates if a CA is given", async (t) => {
   const { certFile, keyFile } = await certificateOf(t);
   const [cert, key] = await Promise.all([readFile(certFile, "utf8"), readFile(keyFile, "utf8")]);
   const [node] = (await StubNode.startAll(t, 1, { cert, key })) as [StubNode];

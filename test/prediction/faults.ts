@@ -1,4 +1,4 @@
-/** Faults that are real, and come slowly; and what a run has at hand for them. */
+/** Real faults that develop gradually. */
 import { appendFile, readdir, readlink, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
@@ -6,22 +6,21 @@ import { slowSyncs } from "../support/disk.ts";
 import type { Random } from "../support/random.ts";
 import { Cage, type Load, signal, type Subject } from "./subject.ts";
 
-/** What a run has at hand. */
 export interface Stage {
   random: Random;
-  /** The node that is recorded: of a cluster the leader. */
+  /** The recorded node; in a cluster, the leader. */
   subject: Subject;
-  /** Of a cluster, the other nodes. */
+  /** The other nodes of a cluster. */
   followers: readonly Subject[];
   load: Load;
-  /** Work to do at the end, whatever happened; the latest first. */
+  /** Registers cleanup that always runs at the end, in reverse order. */
   atEnd: (work: () => Promise<void>) => void;
 }
 
-/** From the fault's start on; it ends with the fault. */
+/** Injects a fault and resolves when it is over. */
 export type MakeFault = (stage: Stage) => Promise<void>;
 
-/** Does something again and again for so many seconds, told how far it is, 0 to 1. */
+/** Repeats `step` for the given time, passing the progress from 0 to 1. */
 async function over(seconds: number, step: (share: number) => Promise<void> | void): Promise<void> {
   const begin = performance.now();
   for (;;) {
@@ -33,7 +32,7 @@ async function over(seconds: number, step: (share: number) => Promise<void> | vo
 
 const mebibyte = 2 ** 20;
 
-/** A neighbour writes its file onto the disk of the data. */
+/** A noisy neighbour fills the data disk. */
 export function fillDisk(seconds: number, mebibytes: number, uneven: boolean): MakeFault {
   return async ({ subject, random }) => {
     const file = join(subject.place.directory, "data", "neighbour.log");
@@ -49,7 +48,7 @@ export function fillDisk(seconds: number, mebibytes: number, uneven: boolean): M
   };
 }
 
-/** The disk below a follower's log stands still, while others write so much a second. */
+/** Stalls a follower's WAL fsyncs while clients write at the given rate per second. */
 export function haltLog(seconds: number, rate: (random: Random) => number): MakeFault {
   return async ({ followers, load, random }) => {
     const pid = followers[0]?.enginePid ?? 0;
@@ -69,7 +68,7 @@ export function haltLog(seconds: number, rate: (random: Random) => number): Make
   };
 }
 
-/** The node keeps memory that it should give back, in a cgroup with a limit. */
+/** The node leaks memory in a cgroup with a limit. */
 export function leak(seconds: number, mebibytes: number, uneven: boolean): MakeFault {
   return async ({ subject, random }) => {
     await over(seconds, async () => {
@@ -99,15 +98,15 @@ export function bursts(whom: (stage: Stage) => number, times: BurstTimes): MakeF
 
 interface BurstTimes {
   seconds: number;
-  /** Milliseconds: from one burst to the next, and how long the first and the last take. */
+  /** Milliseconds: the interval between bursts, and the length of the first and the last. */
   period: number;
   from: number;
   to: number;
-  /** Seconds at the last length. */
+  /** Seconds to hold the final length. */
   hold?: number;
 }
 
-/** The event loop does nothing else for a growing part of each second. */
+/** Blocks the event loop for a growing part of each period. */
 export function stalls(seconds: number, period: number, from: number, to: number): MakeFault {
   return async ({ subject, random }) => {
     await over(seconds, async (share) => {
@@ -117,7 +116,7 @@ export function stalls(seconds: number, period: number, from: number, to: number
   };
 }
 
-/** Less and less processor time, as beside a neighbour that takes it. */
+/** Gradually reduces the CPU quota, like a noisy neighbour. */
 export function throttle(
   whom: (stage: Stage) => number,
   seconds: number,
@@ -143,7 +142,7 @@ export function throttle(
 export const own = ({ subject }: Stage): number => subject.pid;
 export const ownEngine = ({ subject }: Stage): number => subject.enginePid;
 
-/** Ends the engine again and again; the node starts it anew. */
+/** Kills the engine repeatedly; the node restarts it. */
 export function endEngine(pauses: readonly number[]): MakeFault {
   return async ({ subject }) => {
     for (const pause of pauses) {
@@ -153,7 +152,7 @@ export function endEngine(pauses: readonly number[]): MakeFault {
   };
 }
 
-/** Changes the load, second by second. */
+/** Changes the request rate every second. */
 export function loads(seconds: number, rate: (second: number, random: Random) => number): MakeFault {
   return async ({ load, random }) => {
     await over(seconds, async (share) => {
@@ -163,7 +162,7 @@ export function loads(seconds: number, rate: (second: number, random: Random) =>
   };
 }
 
-/** Larger values, which fill the store. */
+/** Fills the store with large values. */
 export function fillStore(seconds: number, rate: number, valueBytes: number): MakeFault {
   return async ({ load }) => {
     Object.assign(load, { rate, valueBytes, writes: 1 });
@@ -172,7 +171,7 @@ export function fillStore(seconds: number, rate: number, valueBytes: number): Ma
   };
 }
 
-/** Puts the recorded node into a cgroup with so much memory. */
+/** Moves the recorded node into a cgroup with a memory limit. */
 export async function limitMemory(pid: number, mebibytes: number): Promise<Cage> {
   const cage = await Cage.make("memory", `memory-${pid}`);
   await cage.set("memory.limit_in_bytes", mebibytes * mebibyte);
@@ -180,7 +179,7 @@ export async function limitMemory(pid: number, mebibytes: number): Promise<Cage>
   return cage;
 }
 
-/** Three stalls in a row, then calm, again and again, each time longer. */
+/** Alternates three consecutive stalls with a quiet period. The stalls get longer each time. */
 export function flaps(seconds: number, period: number): MakeFault {
   return async ({ subject }) => {
     await over(seconds, async (share) => {

@@ -1,6 +1,6 @@
 /**
- * Records real nodes under real faults: `node test/prediction/record.ts [--at-once 3] [run …]`. As root, since it makes
- * cgroups and mounts small disks; with QUORUMKIT_ETCD. Recordings that are there are replaced.
+ * Records real nodes under real faults: `node test/prediction/record.ts [--at-once 3] [run …]`. Needs QUORUMKIT_ETCD, and
+ * root to create cgroups and mount small disks. Existing recordings are replaced.
  */
 import { parseArgs } from "node:util";
 import { join } from "node:path";
@@ -16,7 +16,7 @@ import { type Run, runs } from "./runs.ts";
 import { Load, Subject } from "./subject.ts";
 import { mountDisk, unmountDisk } from "../support/disk.ts";
 
-/** MiB that the nodes of the runs about memory may use. */
+/** Memory limit in MiB for the memory runs. */
 const memoryLimit = 420;
 
 async function placesOf(run: Run): Promise<{ places: readonly NodePlace[]; remove: () => Promise<void> }> {
@@ -59,7 +59,7 @@ async function record(run: Run, seed: number): Promise<void> {
       load.stop();
       return Promise.resolve();
     });
-    // The start itself is over, and the memory limit is noticed.
+    // Wait until startup has settled and the node has noticed the memory limit.
     await delay(run.signals.includes("memory_used_share") ? 65_000 : 8_000);
     subject.record();
     await delay(run.calm * 1_000);

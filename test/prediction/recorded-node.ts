@@ -1,6 +1,6 @@
 /**
- * A real node in a process of its own, which tells its parent all signals once a second, through the collector's own
- * reader, and does to itself what it is told: `node recorded-node.ts <config file>`, with an IPC channel.
+ * A real node in a child process with an IPC channel: `node recorded-node.ts <config file>`. It reports all signals once a
+ * second, using the collector's reader, and injects the faults that its parent requests.
  */
 import assert from "node:assert/strict";
 import { monitorEventLoopDelay } from "node:perf_hooks";
@@ -13,13 +13,13 @@ import type { LoopDelay } from "../../node-runtime/common/event-loop.ts";
 import { phasesOf } from "../../node-runtime/node/node-phases.ts";
 import { startPhases } from "../../node-runtime/common/phases.ts";
 
-/** What the parent may tell it to do: to do nothing else for a while, to keep memory for ever. */
+/** A command from the parent: block the event loop, or leak memory. */
 export interface Deed {
   stallMilliseconds?: number;
   leakBytes?: number;
 }
 
-/** What it tells once a second. */
+/** Sent to the parent once a second. */
 export interface Told {
   sample: TimedSample;
   enginePid: number | null;
@@ -43,7 +43,7 @@ const stopPhases = await startPhases(phasesOf(node), {
 const { deps, engine } = node;
 const { config } = deps;
 
-// As the node's own monitors, with windows of a second instead of five.
+// Like the node's own monitors, but with one-second instead of five-second windows.
 deps.load.stop();
 const histogram = monitorEventLoopDelay({ resolution });
 histogram.enable();

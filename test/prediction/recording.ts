@@ -1,33 +1,33 @@
-/** A recorded run: one line of JSON that says how it was made, then one for each second: its time and the signals. */
+/** The recording format: one JSON header line, then one line per second with the time and the signals. */
 import { readdir, readFile, writeFile } from "node:fs/promises";
 import { median } from "../../node-runtime/fault-tolerance/detection/statistics.ts";
 import { signalLimits } from "../../node-runtime/fault-tolerance/detection/limits.ts";
 import { type SignalName, signalNames } from "../../node-runtime/fault-tolerance/types.ts";
 
-/** A fault that was put in. Times in seconds of the recording. */
+/** An injected fault. Times are seconds into the recording. */
 export interface Fault {
-  /** The signal that it was meant to drive over its limit. */
+  /** The signal that the fault should drive over its limit. */
   readonly signal: SignalName;
   readonly start: number;
   readonly end: number;
-  /** When the signal was at its limit: the median of three values; null where it did not come to that. */
+  /** When the median of three values reached the signal's limit; null if it never did. */
   readonly trouble: number | null;
 }
 
 export interface RecordingHead {
   readonly format: 1;
   readonly run: string;
-  /** `tune`: the detectors were tuned on it. `score`: they are scored on it. */
+  /** `tune`: used to tune the detectors. `score`: used to score them. */
   readonly half: "tune" | "score";
   readonly seed: number;
-  /** How the run was made. */
+  /** A description of the run. */
   readonly made: string;
   readonly recordedAt: string;
   readonly signals: readonly string[];
   readonly faults: readonly Fault[];
 }
 
-/** One second. */
+/** The signals of one second. */
 export interface Moment {
   readonly time: number;
   readonly values: Readonly<Record<SignalName, number | null>>;
@@ -51,7 +51,7 @@ export async function writeRecording({ head, moments }: Recording): Promise<void
   await writeFile(new URL(`${head.run}.jsonl`, directory), text);
 }
 
-/** When a signal that a fault drives was at its limit. */
+/** Returns the time at which a fault drove a signal to its limit. */
 export function troubleIn(moments: readonly Moment[], signal: SignalName, start: number): number | null {
   const known = moments.flatMap(({ time, values }) => {
     const value = values[signal];

@@ -1,4 +1,4 @@
-/** The recorded runs: what happens in each. */
+/** Definitions of the recorded runs. */
 import type { SignalName } from "../../node-runtime/fault-tolerance/types.ts";
 import {
   bursts,
@@ -22,21 +22,20 @@ export interface Run {
   readonly half: "tune" | "score";
   readonly made: string;
   readonly engine: "embedded" | "etcd";
-  /** Nodes. Default 1. */
+  /** Default 1. */
   readonly nodes?: 1 | 3;
-  /** Requests a second at first. */
+  /** Initial requests per second. */
   readonly rate: number;
-  /** Laid over the config. */
+  /** Merged into the config. */
   readonly config?: Readonly<Record<string, Readonly<Record<string, unknown>>>>;
-  /** MiB of a disk of its own for the data. */
+  /** Size of a dedicated data disk, in MiB. */
   readonly disk?: number;
-  /** Signals that the fault drives; none in a run without a fault. */
+  /** Signals that the fault affects; empty in a run without a fault. */
   readonly signals: readonly SignalName[];
   /** Seconds before the fault. */
   readonly calm: number;
-  /** From the fault's start on; it ends with the fault. */
   readonly fault: MakeFault;
-  /** Seconds after it. */
+  /** Seconds after the fault. */
   readonly after: number;
 }
 

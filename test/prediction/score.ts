@@ -1,6 +1,6 @@
 /**
- * Replays the recordings through the detectors and says how right they were: `node test/prediction/score.ts` prints it,
- * `--write` puts it into docs/prediction.md, `--alarms` adds every alarm, `--half tune` takes the half it was tuned on.
+ * Replays the recordings through the detectors and scores them. `node test/prediction/score.ts` prints the scores; `--write`
+ * updates docs/prediction.md, `--alarms` lists every alarm, `--half tune` selects the tuning set.
  */
 import { readFile, writeFile } from "node:fs/promises";
 import { parseArgs } from "node:util";
@@ -18,23 +18,23 @@ export const sensitivities = [
 ] as const;
 export type Sensitivity = (typeof sensitivities)[number];
 
-/** A node takes this many samples in a window of these lengths; a recorded second stands for one of them. */
+/** A node takes this many samples per window at these settings. Each recorded second represents one sample. */
 const samplesPerWindow = 60;
 
-/** An alarm, or trouble without one. Times in recorded seconds. */
+/** An alarm, or a limit breach without an alarm. Times are in recorded seconds. */
 export interface Event {
   readonly run: string;
   readonly signal: SignalName;
   readonly detector: DetectorName | null;
-  /** When the alarm was raised; null where there was none. */
+  /** When the alarm was raised, or null if there was none. */
   readonly raised: number | null;
-  /** When the signal was at its limit; null where it did not come to that within a window of the alarm. */
+  /** When the signal reached its limit, or null if it did not within a window of the alarm. */
   readonly trouble: number | null;
-  /** The alarm was for a time at which the fault was over: nobody knows whether it was right. */
+  /** The alarm predicted a time after the end of the fault, so it cannot be verified. */
   readonly undecided: boolean;
 }
 
-/** A fault that was put in, and how long before its trouble there was an alarm; null where there was none. */
+/** An injected fault and the alarm's lead time before the breach (null if there was no alarm). */
 export interface JudgedFault {
   readonly run: string;
   readonly signal: SignalName;
@@ -42,7 +42,7 @@ export interface JudgedFault {
 }
 
 export interface Score {
-  /** Without those that are undecided. */
+  /** Excludes undecided alarms. */
   readonly alarms: number;
   readonly confirmed: number;
   readonly undecided: number;
@@ -52,11 +52,11 @@ export interface Score {
   readonly recall: number | null;
   readonly medianLead: number | null;
   readonly worstLead: number | null;
-  /** Troubles without an alarm on signals that the fault was not meant to drive: what came of it, all at once. */
+  /** Breaches without an alarm on signals that the fault did not target: its sudden side effects. */
   readonly further: number;
 }
 
-/** What became of every alarm of a recording. An alarm that is open at its end counts as false. */
+/** Returns the outcome of every alarm in a recording. An alarm that is still open at the end counts as false. */
 export function replay({ head, moments }: Recording, sensitivity: Sensitivity): Event[] {
   const { confidenceThreshold, threshold, interval, window } = sensitivity;
   const roundEvery = Math.round((interval / window) * samplesPerWindow);
@@ -91,7 +91,7 @@ export function replay({ head, moments }: Recording, sensitivity: Sensitivity): 
   return events;
 }
 
-/** Whether the faults of a recording were foreseen on the signals that they drive. */
+/** Determines whether a recording's faults were predicted on their target signals. */
 function faultsIn({ head }: Recording, events: readonly Event[]): JudgedFault[] {
   return head.faults.map(({ signal, start }) => {
     const trouble = events.find((event) => event.signal === signal && event.trouble !== null && event.trouble >= start);
@@ -100,7 +100,7 @@ function faultsIn({ head }: Recording, events: readonly Event[]): JudgedFault[] 
   });
 }
 
-/** Scores of one sensitivity: those of all signals together first, then of each that had an alarm or a fault. */
+/** Returns the scores for one sensitivity: first overall, then for each signal that had an alarm or a fault. */
 export function scoresOf(
   recordings: readonly Recording[],
   sensitivity: Sensitivity,
@@ -147,7 +147,7 @@ const begin = "<!-- scores: begin (node test/prediction/score.ts --write) -->";
 const end = "<!-- scores: end -->";
 const document = new URL("../../docs/prediction.md", import.meta.url);
 
-/** The tables, as they stand in the document. */
+/** Formats the tables as they appear in the document. */
 export function tables(recordings: readonly Recording[]): string {
   const half = (name: string) => recordings.filter(({ head }) => head.half === name);
   const parts = (["score", "tune"] as const).map((name) => {
@@ -199,7 +199,7 @@ function figure(value: number | null, digits: number): string {
   return value === null ? "-" : value.toFixed(digits);
 }
 
-/** The tables in a document's text. @throws where it has no place for them */
+/** Extracts the tables from the document. @throws if its markers are missing */
 export function tablesIn(text: string): string {
   const [from, to] = [text.indexOf(begin), text.indexOf(end)];
   if (from === -1 || to < from) throw new Error(`docs/prediction.md has to hold the lines ${begin} and ${end}`);

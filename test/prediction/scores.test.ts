@@ -1,4 +1,4 @@
-/** The scores of predictive detection: what docs/prediction.md says is what the recordings give, and no less than this. */
+/** The prediction scores in docs/prediction.md must match the recordings and must not regress. */
 import assert from "node:assert/strict";
 import { stat } from "node:fs/promises";
 import { test } from "node:test";
@@ -10,12 +10,12 @@ import { readDocument, replay, scoresOf, sensitivities, tables, tablesIn } from 
 const recordings = await readRecordings();
 const scored = recordings.filter(({ head }) => head.half === "score");
 
-test("the document's tables are those of the recordings", async () => {
+test("the document's tables match the recordings", async () => {
   const message = "node test/prediction/score.ts --write";
   assert.equal(tablesIn(await readDocument()), tables(recordings).trim(), message);
 });
 
-test("there is a recording of every run, as the run says that it was made", async () => {
+test("every run has a recording that matches its definition", async () => {
   assert.deepEqual(recordings.map(({ head }) => head.run).sort(), runs.map(({ name }) => name).sort());
   let bytes = 0;
   for (const { head, moments } of recordings) {
@@ -33,7 +33,7 @@ test("there is a recording of every run, as the run says that it was made", asyn
   assert.ok(bytes < 400_000, `${bytes} bytes`);
 });
 
-test("every fault came to trouble, when its recording says so", () => {
+test("every fault breaches its limit at the recorded time", () => {
   for (const { head, moments } of recordings) {
     for (const { signal, start, end, trouble } of head.faults) {
       assert.equal(trouble, troubleIn(moments, signal, start), `${head.run}: ${signal}`);
@@ -42,7 +42,7 @@ test("every fault came to trouble, when its recording says so", () => {
   }
 });
 
-/** What may not get worse, of all signals together, on the half that nothing was tuned on. */
+/** Minimum overall scores on the half that was not used for tuning. */
 const least = {
   high: { precision: 0.65, recall: 0.8, medianLead: 18 },
   default: { precision: 0.72, recall: 0.8, medianLead: 18 },
@@ -51,7 +51,7 @@ const least = {
 } as const;
 
 for (const sensitivity of sensitivities) {
-  test(`${sensitivity.name}: precision, recall and lead are at least what they were`, () => {
+  test(`${sensitivity.name}: precision, recall and lead time do not regress`, () => {
     const [, all] = scoresOf(scored, sensitivity)[0] ?? [];
     const { precision, recall, medianLead } = least[sensitivity.name];
     assert.ok((all?.precision ?? 0) >= precision, `precision ${all?.precision}`);
@@ -60,7 +60,7 @@ for (const sensitivity of sensitivities) {
   });
 }
 
-test("steps, waves and calm raise no false alarm in any sensitivity; half a disk that fills and stops does in most", () => {
+test("steps, waves and steady load never raise a false alarm; a disk that fills only halfway does at most sensitivities", () => {
   const calm = scored.filter(({ head }) => head.faults.length === 0);
   for (const sensitivity of sensitivities) {
     const events = calm.flatMap((recording) => replay(recording, sensitivity));

@@ -1,4 +1,4 @@
-/** The nodes of a recorded run as the run sees them: started, loaded, hurt and read. */
+/** Starts the nodes of a recorded run, loads them, injects faults and reads their signals. */
 import { type ChildProcess, fork } from "node:child_process";
 import { once } from "node:events";
 import { mkdir, rmdir, writeFile } from "node:fs/promises";
@@ -13,13 +13,12 @@ import type { Deed, Told } from "./recorded-node.ts";
 
 const program = fileURLToPath(new URL("recorded-node.ts", import.meta.url));
 
-/** One node that is recorded. */
 export class Subject {
   readonly place: NodePlace;
   readonly process: ChildProcess;
   readonly moments: Moment[] = [];
   told: Told | undefined;
-  /** When the recording began, by the clock of this process. */
+  /** When the recording began, by this process's clock. */
   #begin = 0;
   #first: number | undefined;
 
@@ -51,7 +50,7 @@ export class Subject {
     return this.#begin === 0 ? 0 : (performance.now() - this.#begin) / 1000;
   }
 
-  /** Resolves with the first sample: the node serves. */
+  /** Resolves with the first sample, which means that the node is serving. */
   async ready(): Promise<void> {
     if (this.told !== undefined) return;
     const ended = once(this.process, "exit").then(([code]) => {
@@ -80,16 +79,16 @@ export class Subject {
   }
 }
 
-/** To a process that may have gone. */
+/** Signals a process that may have exited. */
 export function signal(pid: number, name: NodeJS.Signals): void {
   try {
     process.kill(pid, name);
   } catch {
-    // It is gone: there is nothing to signal.
+    // It has already exited.
   }
 }
 
-/** Paced requests, a part of them writes; what fails is the node's to count. */
+/** Paced reads and writes. Failures are ignored here, because the node counts them. */
 export class Load {
   readonly #url: string;
   readonly #random: Random;
@@ -98,11 +97,10 @@ export class Load {
   #owed = 0;
   #open = 0;
   #written = 0;
-  /** Requests a second. */
+  /** Requests per second. */
   rate: number;
-  /** Bytes of a value. */
   valueBytes = 100;
-  /** Writes among the requests. */
+  /** Share of requests that are writes. */
   writes = 0.5;
 
   constructor(url: string, rate: number, random: Random) {
@@ -121,7 +119,7 @@ export class Load {
   }
 
   #ask(): void {
-    // As a pool of clients: those that wait for an answer ask nothing else.
+    // Like a fixed pool of clients: a client that waits for a response sends nothing else.
     if (this.#open >= 200) return;
     this.#open += 1;
     const write = this.#random.number() < this.writes;
@@ -136,7 +134,7 @@ export class Load {
   }
 }
 
-/** A cgroup (version 1) of its own for a process: memory or processor time are taken from it for real. */
+/** A cgroup (v1) that limits a process's memory or CPU time. */
 export class Cage {
   readonly #directory: string;
   readonly #outer: string;
@@ -159,7 +157,7 @@ export class Cage {
   }
 
   async remove(): Promise<void> {
-    // A cgroup can be removed once nobody is in it.
+    // Only an empty cgroup can be removed.
     const inside = readFileSync(`${this.#directory}/cgroup.procs`, "utf8").split("\n").filter(Boolean);
     for (const pid of inside) await writeFile(`${this.#outer}/cgroup.procs`, pid).catch(() => undefined);
     await rmdir(this.#directory).catch(() => undefined);

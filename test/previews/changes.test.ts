@@ -1,6 +1,6 @@
 /**
- * Changes to a running cluster: what the comment of each says, and that `pulumi up` then does it. The comments lie beside
- * this file; `node --test --test-update-snapshots test/previews/changes.test.ts` writes them anew.
+ * Changes to a running cluster: checks each change's comment, and that `pulumi up` then matches it. The expected comments
+ * are next to this file; `node --test --test-update-snapshots test/previews/changes.test.ts` regenerates them.
  */
 import assert from "node:assert/strict";
 import { writeFile } from "node:fs/promises";
@@ -21,7 +21,7 @@ after(() => cluster[Symbol.asyncDispose]());
 const three = [1, 2, 3].map((number) => `${stack}-${number}`);
 const none = { kept: [], restarted: [], started: [], stopped: [] };
 
-/** Compares the comment with the one that lies beside this file, and with what the update does while a client writes. */
+/** Compares the comment with its snapshot, and with what the update does while a client writes. */
 async function agree(t: TestContext, name: string, verdict: Verdict, expected: Partial<Outcome>): Promise<void> {
   const comment = await cluster.comment();
   t.assert.fileSnapshot(comment, join(import.meta.dirname, "comments", `${name}.md`), { serializers: [String] });
@@ -36,15 +36,15 @@ async function agree(t: TestContext, name: string, verdict: Verdict, expected: P
   for (const [key, value] of acknowledged) assert.equal(await readValue(cluster.addresses.at(-1) ?? "", key), value);
 }
 
-/** The rest of them is as it was. */
+/** The update fails, and all nodes keep running. */
 const refused = { code: 1, kept: three };
 
-test("hot: nodes take another log level over while they run", async (t) => {
+test("hot: nodes reload the log level while they run", async (t) => {
   await cluster.write({ monitoring: { log_level: "debug" } });
   await agree(t, "hot", "hot", { kept: three });
 });
 
-test("removed option: its default comes back", async (t) => {
+test("removed option: its default applies again", async (t) => {
   await cluster.write({});
   await agree(t, "removed-option", "hot", { kept: three });
 });
@@ -54,12 +54,12 @@ test("nothing: a comment in the stack file", async (t) => {
   await agree(t, "nothing", "nothing", { kept: three });
 });
 
-test("rolling: nodes restart one at a time, and writes go on", async (t) => {
+test("rolling: nodes restart one at a time, and writes continue", async (t) => {
   await cluster.write({ consensus: { snapshot_threshold: 2_000 } });
   await agree(t, "rolling", "rolls-nodes", { restarted: three });
 });
 
-test("restart: the nodes get another release of their runtime", async (t) => {
+test("restart: the nodes get a new runtime release", async (t) => {
   const runtime = await cluster.makeRelease("99.0.0");
   await cluster.write({ consensus: { snapshot_threshold: 2_000 } }, { process: { merge: { runtime } } });
   await agree(t, "restart", "rolls-nodes", { restarted: three });
@@ -76,13 +76,13 @@ test("rename: the data belongs to the old name", async (t) => {
   await agree(t, "rename", "refused", refused);
 });
 
-test("damaged secret", async (t) => {
+test("corrupted secret", async (t) => {
   const text = await cluster.readFile();
   await writeFile(cluster.file, text.replace("config:", "config:\n  quorumkit:note:\n    secure: v1:AAAA:AAAA"));
   await agree(t, "damaged-secret", "failed", refused);
 });
 
-test("five mistakes, all at once", async (t) => {
+test("five errors, all reported at once", async (t) => {
   await cluster.write({
     members: 4,
     api: { port: 99_999 },

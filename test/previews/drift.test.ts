@@ -1,4 +1,4 @@
-/** A nightly look at a cluster: what counts as a difference, who is right, and what becomes of the issue. */
+/** Nightly drift detection: what counts as drift, which side is current, and what happens to the issue. */
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
@@ -21,7 +21,7 @@ after(() => cluster[Symbol.asyncDispose]());
 
 const nobody = { GITHUB_STEP_SUMMARY: "" };
 
-/** What the nightly job says, and its exit code. */
+/** Runs the nightly job and returns its report and exit code. */
 async function ask(): Promise<{ code: number; stack: StackDrift | undefined }> {
   const args = ["--drift", "--stack", stack, "--format", "json", "--comment", "github"];
   const { code, stdout, stderr } = await cluster.preview(args, { nightly: true }, nobody);
@@ -29,7 +29,7 @@ async function ask(): Promise<{ code: number; stack: StackDrift | undefined }> {
   return { code, stack: (JSON.parse(stdout) as Drift).stacks[0] };
 }
 
-/** The same; the state has to stay as it is. */
+/** Like `runDriftJob`, and asserts that the state is unchanged. */
 async function look(): ReturnType<typeof ask> {
   const state = () => cluster.project.pulumi("stack", "export", "--stack", stack);
   const before = await state();
@@ -38,7 +38,7 @@ async function look(): ReturnType<typeof ask> {
   return answer;
 }
 
-/** Pid and config file of a node. */
+/** Returns a node's PID and config file. */
 async function nodeOf(id: string) {
   const file = join(cluster.project.nodeDirectory(stack), id, "node.yaml");
   const [identity] = await findNodes(file);
@@ -48,7 +48,7 @@ async function nodeOf(id: string) {
 
 const openIssues = () => cluster.forge.forge.issues.filter(({ closed }) => closed !== true);
 
-test("an untouched cluster is as declared, also after a node was started again", async () => {
+test("an untouched cluster has no drift, even after a node restart", async () => {
   assert.equal((await look()).code, 0);
   const { file, identity } = await nodeOf("shop-2");
   const command = (await readFile(`/proc/${identity.pid}/cmdline`, "utf8")).split("\0").slice(0, -1);
@@ -61,7 +61,7 @@ test("an untouched cluster is as declared, also after a node was started again",
     gone.stack?.differences.map(({ resource, what, right }) => [resource, what, right]),
     [["cluster-process-2", "the node is not running: it will be started", "program"]],
   );
-  // As an operator does it, or whatever watches over processes.
+  // Restart it as an operator or a process supervisor would.
   const [program = "", ...args] = command;
   await attempt("sh", [
     "-c",
@@ -78,7 +78,7 @@ test("an untouched cluster is as declared, also after a node was started again",
   assert.deepEqual(openIssues(), []);
 });
 
-test("a node with another log level was changed by hand: one issue, until it is set back", async () => {
+test("a manually changed log level opens one issue until it is reverted", async () => {
   const { file, identity } = await nodeOf("shop-2");
   const declared = await readFile(file, "utf8");
   await writeFile(file, declared.replace("log_level: info", "log_level: debug"));
@@ -99,7 +99,7 @@ test("a node with another log level was changed by hand: one issue, until it is 
   assert.deepEqual(openIssues(), []);
 });
 
-test("what was merged and not yet applied is no change by hand", async () => {
+test("a merged but unapplied change is not reported as a manual change", async () => {
   await cluster.write({ monitoring: { log_level: "warn" } });
   await cluster.commit("Log less");
   const { code, stack: found } = await look();
@@ -107,7 +107,7 @@ test("what was merged and not yet applied is no change by hand", async () => {
   assert.deepEqual([...new Set(found?.differences.map(({ right }) => right))], ["program"]);
 });
 
-test("what was applied from another branch is right against this one", async () => {
+test("a change applied from another branch is treated as current", async () => {
   assert.equal((await cluster.up()).code, 0);
   await cluster.git("checkout", "--quiet", "HEAD~1");
   const { code, stack: found } = await look();
@@ -116,7 +116,7 @@ test("what was applied from another branch is right against this one", async () 
   await cluster.git("checkout", "--quiet", "main");
 });
 
-test("while an update runs nobody can look; of one that was killed previews name the lock and the node", async () => {
+test("drift cannot be checked during an update; after a killed update, previews report the lock and the node", async () => {
   await cluster.write({ consensus: { snapshot_threshold: 2_000 } });
   const { directory, environment } = cluster.project;
   const args = ["up", "--yes", "--skip-preview", "--stack", stack, "--non-interactive"];
@@ -127,7 +127,7 @@ test("while an update runs nobody can look; of one that was killed previews name
   await until("a node is at it", 30_000, async () => {
     return /"pending_operations": ?\[\s*\{/.test(await readFile(state, "utf8")) || undefined;
   });
-  // It stays at that while it is looked at.
+  // Freeze the update during the check.
   update.kill("SIGSTOP");
   const during = await ask();
   assert.deepEqual([during.code, during.stack?.differences], [4, []]);

@@ -1,4 +1,4 @@
-/** With `--look` a preview finds what an update would fail at, and the update does fail there. */
+/** With `--look`, a preview predicts why an update would fail, and the update does fail for that reason. */
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { createServer } from "node:net";
@@ -15,7 +15,7 @@ before(async () => {
 
 after(() => cluster[Symbol.asyncDispose]());
 
-/** What stands in the way, by the preview and by the update. */
+/** Asserts that the preview and the update both report this blocker. */
 async function agree(reason: RegExp): Promise<void> {
   const { stacks } = await cluster.report("--stack", stack, "--look");
   assert.deepEqual([stacks[0]?.verdict, stacks[0]?.basis], ["refused", "nodes"]);
@@ -26,7 +26,7 @@ async function agree(reason: RegExp): Promise<void> {
   assert.deepEqual([restarted, stopped], [[], []]);
 }
 
-test("a port of a new node is taken", async () => {
+test("a new node's port is in use", async () => {
   const [first = ""] = cluster.addresses;
   const port = Number(new URL(first).port) + 30;
   const server = createServer().listen(port, "127.0.0.1");

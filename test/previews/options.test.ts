@@ -57,7 +57,7 @@ const request = (method: string, body?: string) =>
     ...(body && { body }),
   });
 
-test("protect: removing the component is refused", async () => {
+test("protect: removing the component is rejected", async () => {
   const { verdict, reason } = await previewOf("");
   assert.deepEqual([verdict, /protected resources: .*orders-process/.test(reason)], ["refused", true], reason);
   await assert.rejects(stack.up(), /protected/);
@@ -75,7 +75,7 @@ test("aliases: renaming the component changes nothing", async () => {
   assert.ok(["nothing", "hot"].includes(verdict), reason);
 });
 
-test("a backend without the project's stacks is not known", async () => {
+test("the verdict is unknown if the backend has none of the project's stacks", async () => {
   using empty = temporaryFolder();
   const { verdict, reason } = await previewOf(program("{}"), [], { PULUMI_BACKEND_URL: `file://${empty.path}` });
   assert.deepEqual([verdict, reason.startsWith("Pulumi has no stack test")], ["unknown", true], reason);

@@ -1,4 +1,4 @@
-/** A program of one's own, where an option hangs on a resource that the change makes. */
+/** A custom program in which an option depends on a resource that the change creates. */
 import assert from "node:assert/strict";
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
@@ -37,7 +37,7 @@ after(async () => {
   folder[Symbol.dispose]();
 });
 
-test("what is known only during the update is named with the worst that it can do, and is never called safe", async () => {
+test("reports a value that is known only during the update with its worst-case effect, and never as safe", async () => {
   await writeFile(join(folder.path, "index.ts"), program(`drawn.token.apply(() => ${ports[2]})`));
   const preview = await runPreview({ directory: folder.path, environment: stack.workspace.envVars }, "--stack", "test");
   assert.equal(preview.verdict, "unknown", preview.reason);

@@ -1,4 +1,4 @@
-/** Draws the picture of a comment for the README, as GitHub shows it: `node test/previews/render.ts`. */
+/** Renders an image of a comment for the README, in GitHub's style: `node test/previews/render.ts`. */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { readMarkdown } from "../../cli/preview/text/testing/read-markdown.ts";

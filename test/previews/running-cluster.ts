@@ -1,4 +1,4 @@
-/** A cluster of three that runs, a pull request that changes it, and a stand-in for the forge where its comment is. */
+/** A running three-node cluster, a pull request that changes it, and a fake forge that receives the comment. */
 import { cp, readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { findNodes } from "../../components/provider/process/process-table.ts";
@@ -12,14 +12,13 @@ import { root } from "../support/toolchain.ts";
 
 export const stack = "shop";
 
-/** Ports in comments, whichever are free: always the same ones. */
+/** Comments show fixed ports, regardless of which ports were free. */
 const shownPort = 21_000;
 const step = 10;
 
-/** What an update did. */
 export interface Outcome {
   code: number;
-  /** Ids of nodes by what became of their processes. */
+  /** Node IDs, by what happened to their processes. */
   kept: string[];
   restarted: string[];
   started: string[];
@@ -30,7 +29,7 @@ export class PreviewedCluster implements AsyncDisposable {
   readonly project: Project;
   readonly forge: RunningForge;
   readonly #port: number;
-  /** The port of the API of the first node. */
+  /** The first node's API port. */
   #api: number;
   #runs = 0;
 
@@ -41,7 +40,7 @@ export class PreviewedCluster implements AsyncDisposable {
     this.#api = port;
   }
 
-  /** With its nodes up, and its stack file committed. */
+  /** Starts the nodes and commits the stack file. */
   static async start(): Promise<PreviewedCluster> {
     const cluster = new PreviewedCluster(await makeProject(), await startForge(), await freePortBlock(6, step, 5));
     await cluster.write({});
@@ -49,24 +48,24 @@ export class PreviewedCluster implements AsyncDisposable {
     const { code, text } = await cluster.project.pulumi("up", "--yes", "--skip-preview", "--stack", stack);
     if (code !== 0) throw new Error(text);
     await cluster.git("init", "--quiet", "--initial-branch", "main");
-    // The rest of the folder is links to this repository, and what Pulumi, nodes and jobs keep.
+    // The rest of the folder is symlinks to this repository, and the state of Pulumi, nodes and jobs.
     await writeFile(join(cluster.project.directory, ".git", "info", "exclude"), "*\n");
     await cluster.commit("Declare the shop");
     return cluster;
   }
 
-  /** Where the first three nodes answer; after a move also where they did before. */
+  /** The URLs of the first three nodes. After `moveApi`, also their previous URLs. */
   get addresses(): string[] {
     const ports = [...new Set([this.#port, this.#api])].flatMap((port) => [port, port + step, port + 2 * step]);
     return ports.map((port) => `http://127.0.0.1:${port}`);
   }
 
-  /** The next spec has the API on other ports. */
+  /** Moves the API to different ports in the next spec. */
   move(): void {
     this.#api = this.#port + 5;
   }
 
-  /** Another release of the runtime that this repository has; gives its folder. */
+  /** Copies this repository's runtime as a different release, and returns its folder. */
   async makeRelease(version: string): Promise<string> {
     const folder = join(this.project.directory, `runtime-${version}`);
     await cp(runtimeDirectory, folder, { recursive: true });
@@ -79,7 +78,7 @@ export class PreviewedCluster implements AsyncDisposable {
     return join(this.project.directory, "stacks", `Pulumi.${stack}.yaml`);
   }
 
-  /** The spec of the cluster, with some of its sections changed. */
+  /** Returns the cluster's spec with some sections changed. */
   spec(changes: Changes = {}): Record<string, unknown> {
     const own: Record<string, unknown> = {
       name: stack,
@@ -120,7 +119,7 @@ export class PreviewedCluster implements AsyncDisposable {
     await this.git("commit", "--quiet", "--message", subject);
   }
 
-  /** Runs the command as a job of the pull request would, or as a person does who has no such job. */
+  /** Runs `quorumkit preview` as a pull request job or, without `job`, as a user. */
   preview(args: readonly string[], job?: Job, env: NodeJS.ProcessEnv = {}): Promise<Ended> {
     this.#runs += 1;
     const { directory, environment } = this.project;
@@ -131,20 +130,20 @@ export class PreviewedCluster implements AsyncDisposable {
     });
   }
 
-  /** The comment that a job has written for what the files say now. */
+  /** Runs a job for the current files and returns its comment. */
   async comment(): Promise<string> {
     const { code, stderr } = await this.preview(["--stack", stack, "--comment", "github"], {});
     if (code !== 0 || stderr !== "") throw new Error(`${code}: ${stderr}`);
     return this.normalize(this.forge.forge.comments[0]?.text ?? "");
   }
 
-  /** What the command prints as JSON. */
+  /** Runs the command and returns its JSON output. */
   async report(...args: string[]): Promise<Preview> {
     const { stdout } = await this.preview([...args, "--format", "json"]);
     return JSON.parse(stdout) as Preview;
   }
 
-  /** Without what is different each time. */
+  /** Replaces the parts that differ between runs. */
   normalize(text: string): string {
     return text
       .replaceAll(this.project.directory, "/project")
@@ -155,7 +154,7 @@ export class PreviewedCluster implements AsyncDisposable {
       .replace(/ run=\d+\.1 text=\w+ /, " run=1.1 text=… ");
   }
 
-  /** Runs an update, and looks what became of the nodes. */
+  /** Runs an update and reports what happened to the nodes. */
   async up(): Promise<Outcome & { text: string }> {
     const before = await this.#processes();
     const { code, text } = await this.project.pulumi("up", "--yes", "--skip-preview", "--stack", stack);
@@ -171,7 +170,7 @@ export class PreviewedCluster implements AsyncDisposable {
     };
   }
 
-  /** Process numbers by the ids of nodes. */
+  /** Returns PIDs by node ID. */
   async #processes(): Promise<Map<string, number>> {
     const folder = this.project.nodeDirectory(stack);
     const found = new Map<string, number>();

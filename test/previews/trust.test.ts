@@ -1,4 +1,4 @@
-/** What a preview says where it sees little or nothing, what it never shows, and that it leaves all as it was. */
+/** A preview with limited visibility: what it reports, what it never reveals, and that it changes nothing. */
 import assert from "node:assert/strict";
 import { appendFile, mkdir, readFile, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
@@ -16,7 +16,7 @@ before(async () => {
 
 after(() => cluster[Symbol.asyncDispose]());
 
-/** The only stack of a report. */
+/** Returns the report's only stack. */
 function only({ stacks }: Preview): StackPreview {
   const [first, ...others] = stacks;
   assert.ok(first !== undefined && others.length === 0, JSON.stringify(stacks));
@@ -34,7 +34,7 @@ async function untouched(work: () => Promise<void>): Promise<void> {
   assert.deepEqual(await look(), before);
 }
 
-test("another home directory changes nothing", async () => {
+test("a different home directory changes nothing", async () => {
   const elsewhere = { XDG_STATE_HOME: join(cluster.project.directory, "elsewhere") };
   for (const args of [[], ["--look"]]) {
     const { stdout } = await cluster.preview(["--stack", stack, ...args, "--format", "json"], undefined, elsewhere);
@@ -42,9 +42,9 @@ test("another home directory changes nothing", async () => {
   }
 });
 
-test("from another machine nothing is to be started, and nobody has looked", async () => {
+test("from a different host, plans no starts and reports the nodes as unchecked", async () => {
   const { directory, environment } = cluster.project;
-  // It has neither the processes nor the files of the nodes.
+  // That host has neither the nodes' processes nor their files.
   const script = `mount -t tmpfs none "$XDG_STATE_HOME" && exec node_modules/.bin/quorumkit "$@"`;
   const there = ["--fork", "--pid", "--mount-proc", "--mount", "sh", "-c", script, "sh"];
   const command = ["preview", "--stack", stack, "--look", "--format", "json"];
@@ -55,7 +55,7 @@ test("from another machine nothing is to be started, and nobody has looked", asy
   assert.deepEqual(unchecked, ["Its nodes: they run on another machine than this one"]);
 });
 
-test("the selected stack stays selected, also when a preview is broken off", async () => {
+test("keeps the selected stack selected, even if a preview is aborted", async () => {
   await cluster.project.pulumi("stack", "init", "dev");
   await cluster.report("--stack", stack);
   const { directory, environment } = cluster.project;
@@ -78,7 +78,7 @@ test("the selected stack stays selected, also when a preview is broken off", asy
   await cluster.project.pulumi("stack", "rm", "dev", "--yes");
 });
 
-test("a verdict of an older commit is gone before the new one is there", async () => {
+test("removes an older commit's verdict before the new verdict is ready", async () => {
   const { comments } = cluster.forge.forge;
   await cluster.comment();
   assert.match(comments[0]?.text ?? "", /nothing changes/);
@@ -93,7 +93,7 @@ test("a verdict of an older commit is gone before the new one is there", async (
   assert.match(comments[0]?.text ?? "", /nothing changes[^]+Commit dddddddddd/);
 });
 
-test("a preview that fails as a whole says so in the place of the verdict", async () => {
+test("a preview that fails entirely reports that instead of a verdict", async () => {
   const { comments, statuses } = cluster.forge.forge;
   const { code, stderr } = await cluster.preview(["--stack", stack, "--since", "nowhere", "--comment", "github"], {});
   assert.equal(code, 1);
@@ -103,7 +103,7 @@ test("a preview that fails as a whole says so in the place of the verdict", asyn
   comments.length = 0;
 });
 
-test("no secret is in what anybody reads", async () => {
+test("no output contains a secret", async () => {
   const secrets = ["token-of-the-admin-0123456789", "key-in-an-override-0123456789", "pass-in-a-url-0123456789"];
   const [admin = "", key = "", url = ""] = secrets;
   const security = { admin_token: admin };
@@ -115,7 +115,7 @@ test("no secret is in what anybody reads", async () => {
       process: {
         merge: {
           files: { "webhook-key": { secure: await cluster.project.encrypt(stack, key) } },
-          // Somebody has it as plain text, too.
+          // The value also appears as plain text.
           configFile: `/srv/${url}`,
         },
       },
@@ -135,7 +135,7 @@ test("no secret is in what anybody reads", async () => {
   await cluster.write({});
 });
 
-test("what isn't there, or can't be read, is named as that", async () => {
+test("reports missing and unreadable stacks as such", async () => {
   await untouched(async () => {
     const unknown = await cluster.report("--stack", "nowhere");
     assert.match(only(unknown).reason, /Pulumi has no stack nowhere yet/);
@@ -146,7 +146,7 @@ test("what isn't there, or can't be read, is named as that", async () => {
   });
 });
 
-test("a stack without its file runs on, and one with another name is another stack", async () => {
+test("a stack without its file keeps running, and a renamed file is a different stack", async () => {
   await cluster.commit("Keep what Pulumi has written").catch(() => undefined);
   await untouched(async () => {
     await cluster.git("mv", `stacks/Pulumi.${stack}.yaml`, "stacks/Pulumi.store.yaml");
@@ -173,7 +173,7 @@ test("a merge request is previewed as it will be merged", async () => {
   assert.equal(only(await cluster.report("--stack", stack)).verdict, "nothing");
 });
 
-test("the kit chooses stacks by the files that change", async () => {
+test("selects stacks by the changed files", async () => {
   const { directory } = cluster.project;
   await writeFile(join(directory, "README.md"), "Our clusters.\n");
   await cluster.git("add", "--force", "README.md");
@@ -198,7 +198,7 @@ test("the kit chooses stacks by the files that change", async () => {
   await cluster.git("checkout", "--quiet", "--", "certificates");
 });
 
-test("without secrets the stack files of both commits are compared, and the job stays green", async () => {
+test("without secrets, compares the stack files of both commits, and the job passes", async () => {
   const text = await readFile(cluster.file, "utf8");
   await writeFile(cluster.file, text.replace("metrics_port:", "log_level: debug\n      metrics_port:"));
   const summary = join(cluster.project.directory, "summary.md");
@@ -217,7 +217,7 @@ test("without secrets the stack files of both commits are compared, and the job 
   await writeFile(cluster.file, text);
 });
 
-test("output for programs is nothing else, whatever a program prints", async () => {
+test("JSON output stays clean regardless of what the program prints", async () => {
   const program = join(cluster.project.directory, "Pulumi.yaml");
   const text = await readFile(program, "utf8");
   const main = join(cluster.project.directory, "stacks", "index.ts");
@@ -231,7 +231,7 @@ test("output for programs is nothing else, whatever a program prints", async () 
   await writeFile(program, text);
 });
 
-test("a verdict that got worse turns the status red", async () => {
+test("a worse verdict fails the commit status", async () => {
   const { statuses } = cluster.forge.forge;
   await appendFile(cluster.file, "# No more than a comment.\n");
   assert.ok((await cluster.comment()).split("\n").length < 8);

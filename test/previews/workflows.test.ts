@@ -1,4 +1,4 @@
-/** GitHub would take the workflows of the example. */
+/** The example's workflows are valid for GitHub. */
 import assert from "node:assert/strict";
 import { readdirSync } from "node:fs";
 import { join } from "node:path";
@@ -6,7 +6,7 @@ import { test } from "node:test";
 import { attempt } from "../support/command.ts";
 import { provideActionlint, root } from "../support/toolchain.ts";
 
-test("actionlint has nothing against them", async () => {
+test("actionlint finds no problems", async () => {
   const folder = join(root, "examples/pull-request/github");
   const files = readdirSync(folder);
   assert.equal(files.length, 2);

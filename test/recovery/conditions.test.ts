@@ -1,4 +1,4 @@
-/** Each condition that recovery knows, on real nodes: found by its name by the real command, and mended where that is safe. */
+/** Every recovery condition on real nodes: the real command detects it by name, and repairs it if that is safe. */
 import assert from "node:assert/strict";
 import { readdir, stat } from "node:fs/promises";
 import { join } from "node:path";
@@ -6,7 +6,7 @@ import { test, type TestContext } from "node:test";
 import { damage, names, RecoveryCluster } from "./place.ts";
 import { until } from "../support/until.ts";
 
-/** Says how long each part took. */
+/** Logs the duration of a step. */
 async function timed(t: TestContext, what: string, work: () => Promise<void>): Promise<void> {
   const begin = performance.now();
   await work();
@@ -19,7 +19,7 @@ async function largestFile(directory: string): Promise<string> {
   return sizes.sort((a, b) => b.size - a.size)[0]?.path ?? "";
 }
 
-test("crash, hang, damaged log and damaged database of a member: found, named, mended, nothing lost", async (t) => {
+test("a member's crash, hang, corrupted WAL and corrupted database are detected and repaired without data loss", async (t) => {
   const running = await RecoveryCluster.start(t, 3);
   for (let count = 0; count < 50; count += 1) await running.write("node-1", `before-${count}`, "x".repeat(500));
 
@@ -34,7 +34,7 @@ test("crash, hang, damaged log and damaged database of a member: found, named, m
     assert.deepEqual(names(seen), ["process-crash node-3"], seen.stdout);
     assert.equal(seen.code, 1);
     assert.equal(seen.findings[0]?.done, null);
-    // From another host it could be a stop in order, and it says so.
+    // From another host this could be a graceful stop, and the report notes that.
     const [far, acted] = await Promise.all([running.recover("node-1"), running.recover("node-3", "--act")]);
     assert.ok(
       far.findings.every(({ action }) => action === null),
@@ -118,7 +118,7 @@ test("crash, hang, damaged log and damaged database of a member: found, named, m
   }
 });
 
-test("a full quota: revisions go, databases are written anew, and the cluster takes writes again", async (t) => {
+test("a full quota: history is compacted, databases are defragmented, and the cluster accepts writes again", async (t) => {
   const running = await RecoveryCluster.start(t, 3, {
     consensus: { quota: "64Mi" },
     tasks: { key_value: { max_value_size: "1Mi" } },

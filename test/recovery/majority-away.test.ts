@@ -1,18 +1,18 @@
-/** A majority that is away may come back: until then nothing is restarted, replaced or removed. */
+/** An unreachable majority may return, so nothing is restarted, replaced or removed in the meantime. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { quickHealing } from "../fault-tolerance/unwell-cluster.ts";
 import { until } from "../support/until.ts";
 import { RecoveryCluster } from "./place.ts";
 
-/** Who votes, by the ids that etcd gave them: one that was replaced has another. */
+/** Returns the voters' etcd member IDs. A replaced member has a new ID. */
 async function votersOf(running: RecoveryCluster, through: string): Promise<string[]> {
   const { body } = await running.ask(through, "/api/v1/cluster/members");
   const { members } = body as { members: { node_id: string; member_id: string; voter: boolean }[] };
   return members.map(({ node_id: id, member_id: member, voter }) => `${id} ${member} ${voter}`).sort();
 }
 
-test("two of three are away: the third is left alone and says whom to bring back, and nothing is lost", async (t) => {
+test("two of three are down: the third is untouched and reports which nodes to bring back, and nothing is lost", async (t) => {
   const running = await RecoveryCluster.start(t, 3, quickHealing);
   await running.writeMany("node-1", "before", 50);
   const [processes, voters] = await Promise.all([running.processes("node-1"), votersOf(running, "node-1")]);
@@ -27,7 +27,7 @@ test("two of three are away: the third is left alone and says whom to bring back
       findings.every(({ done }) => done === null),
       stdout,
     );
-    // Docker and Kubernetes ask it whether a restart would help.
+    // Docker and Kubernetes use this endpoint to decide whether a restart would help.
     assert.equal((await running.ask("node-1", "/api/v1/health")).status, 200);
   }
 
@@ -38,12 +38,12 @@ test("two of three are away: the third is left alone and says whom to bring back
   assert.deepEqual(await votersOf(running, "node-1"), voters);
 });
 
-test("of five nodes one dies after the other: all stay voters, the third ends the writes, and one that is back brings them back", async (t) => {
+test("five nodes fail in turn: all stay voters, the third failure stops writes, and one returning node restores them", async (t) => {
   const running = await RecoveryCluster.start(t, 5, quickHealing);
   const voters = await votersOf(running, "node-1");
   for (const id of ["node-5", "node-4"]) {
     await running.kill(id);
-    // Where it has led, a write before the next election goes to nobody.
+    // If it was the leader, writes fail until the next election.
     await until("a write is acknowledged", 30_000, () =>
       running.write("node-1", `without-${id}`, "1").then(() => true),
     );

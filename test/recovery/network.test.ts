@@ -1,4 +1,4 @@
-/** A cut network, on hosts of a network of their own. Needs root. */
+/** A network partition, on hosts in a separate network. Requires root. */
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
 import { mkdtemp, rm } from "node:fs/promises";
@@ -11,7 +11,7 @@ import { credentials } from "../faults/configs.ts";
 import { nodeCommand, nodeEnvironment } from "../support/running-cluster.ts";
 import { names, type Look } from "./place.ts";
 
-test("a member that is cut off is named, and so is its old term; it is left alone, and with the network the trouble is over", async (t) => {
+test("a partitioned member and its stale term are reported; it is left untouched, and recovers with the network", async (t) => {
   if (process.getuid?.() !== 0) {
     t.skip("needs root");
     return;
@@ -46,7 +46,7 @@ test("a member that is cut off is named, and so is its old term; it is left alon
   assert.equal(partition.findings.find(({ node }) => node === cut.id)?.action, null);
   await write("meanwhile", "1");
 
-  // The others elect again. The one that is cut off hears nothing of that term, and, by pre-vote, makes none of its own.
+  // The others hold a new election. The partitioned member misses that term and, because of pre-vote, starts none itself.
   const leader = await cluster.leader();
   const [target] = (await cluster.followers()).filter(({ id }) => id !== cut.id);
   const move = { method: "POST", headers: credentials, body: { target_node: target?.id } };

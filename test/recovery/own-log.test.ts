@@ -1,18 +1,18 @@
-/** The last resort for a member whose log is on a disk of its own (`storage.wal_dir`). */
+/** Last-resort recovery of a member whose WAL is on a separate disk (`storage.wal_dir`). */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { run } from "../support/command.ts";
 import { nodeCommand, nodeEnvironment, RunningCluster } from "../support/running-cluster.ts";
 import { until } from "../support/until.ts";
 
-test("a member with its log elsewhere becomes the whole cluster, with all that was acknowledged", async (t) => {
+test("a member with a separate WAL becomes a single-member cluster with all acknowledged writes", async (t) => {
   const running = await RunningCluster.make(t, 3);
   for (const { id, write, dataDirectory } of running.cluster.members) {
     await write({ storage: { data_dir: dataDirectory, wal_dir: `${dataDirectory}-log` } });
     running.launch(id);
   }
   await running.ready();
-  // With two members each has a part in every majority.
+  // With two members left, both are part of every majority.
   await running.kill("node-3");
   await until("the two accept writes", 30_000, () => running.put("node-2", "probe", true));
   for (let count = 0; count < 30; count += 1) await running.put("node-2", `key-${count}`, count);

@@ -1,4 +1,4 @@
-/** Nodes as processes that recovery may start and end itself; the real commands, run as an operator does. */
+/** Runs nodes as processes that recovery can start and stop itself, and runs the real commands as an operator would. */
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { open, readdir, readFile, writeFile } from "node:fs/promises";
@@ -15,10 +15,10 @@ import {
 import { until } from "../support/until.ts";
 import { attempt, type Ended } from "../support/command.ts";
 
-/** Nodes of two cores that have other work. */
+/** Timeout for nodes on two busy cores. */
 const limit = 60_000;
 
-/** What `recover --json` says. */
+/** The output of `recover --json`. */
 export interface Look {
   healthy: boolean;
   findings: {
@@ -33,21 +33,21 @@ export interface Look {
   }[];
 }
 
-/** `slow-follower node-3`, `quorum-lost cluster`: what a look found. */
+/** Formats the findings, such as `slow-follower node-3` or `quorum-lost cluster`. */
 export function names({ findings }: Look): string[] {
   return findings.map(({ condition, node }) => `${condition} ${node ?? "cluster"}`);
 }
 
 export class RecoveryCluster {
   readonly #cluster: LocalCluster;
-  /** Acknowledged, with their values. */
+  /** Acknowledged writes and their values. */
   readonly #writes = new Map<string, string>();
 
   private constructor(cluster: LocalCluster) {
     this.#cluster = cluster;
   }
 
-  /** Founds a cluster. Whatever runs on its places ends with the test, whoever started it. */
+  /** Bootstraps a cluster. All processes of its nodes stop after the test, including those that recovery started. */
   static async start(
     t: Pick<TestContext, "after">,
     count: number,
@@ -82,7 +82,7 @@ export class RecoveryCluster {
     return this.ids.filter((id) => !ids.includes(id));
   }
 
-  /** Starts the node of a place, apart from the test. */
+  /** Starts a node, detached from the test. */
   async launch(id: string): Promise<void> {
     const { file, directory } = this.place(id);
     const log = await open(join(directory, `${id}.log`), "a");
@@ -98,7 +98,7 @@ export class RecoveryCluster {
     }
   }
 
-  /** Every process of a place: the node, its etcd, whoever started them. */
+  /** Finds a node's processes, the node itself and its etcd, regardless of what started them. */
   async processes(id: string, part: "all" | "engine" = "all"): Promise<number[]> {
     const { file, dataDirectory } = this.place(id);
     const found: number[] = [];
@@ -121,13 +121,13 @@ export class RecoveryCluster {
     }
   }
 
-  /** Its machine is gone. */
+  /** Simulates the loss of the node's host. */
   async kill(id: string): Promise<void> {
     await this.signal(id, "SIGKILL");
     await this.gone(id);
   }
 
-  /** Stops it as an operator does. */
+  /** Stops the node gracefully, as an operator would. */
   async stop(id: string): Promise<void> {
     await this.signal(id, "SIGTERM");
     await this.gone(id);
@@ -153,14 +153,14 @@ export class RecoveryCluster {
     return askJson(`${this.place(id).url}${path}`, question);
   }
 
-  /** A write that has to be acknowledged. */
+  /** Writes a key and asserts that it is acknowledged. */
   async write(through: string, key: string, value: string): Promise<void> {
     const { status, body } = await this.ask(through, `/api/v1/kv/${key}`, { method: "PUT", body: value });
     assert.ok(status < 300, `PUT ${key}: ${status} ${JSON.stringify(body)}`);
     this.#writes.set(key, value);
   }
 
-  /** Writes that have to be acknowledged, some at a time. */
+  /** Writes keys concurrently and asserts that they are acknowledged. */
   async writeMany(through: string, prefix: string, count: number): Promise<void> {
     const left = Array.from({ length: count }, (_, index) => `${prefix}-${index}`);
     const writer = async (): Promise<void> => {
@@ -169,7 +169,6 @@ export class RecoveryCluster {
     await Promise.all(Array.from({ length: 32 }, writer));
   }
 
-  /** The node that leads. */
   leader(): Promise<string> {
     return until("a leader is known", limit, async () => {
       for (const id of this.ids) {
@@ -181,7 +180,7 @@ export class RecoveryCluster {
     });
   }
 
-  /** All that was acknowledged is there, on every one of these nodes. */
+  /** Asserts that every acknowledged write is readable on each of these nodes. */
   async whole(ids: readonly string[] = this.ids): Promise<void> {
     for (const id of ids) {
       for (const [key, value] of this.#writes) {
@@ -193,7 +192,7 @@ export class RecoveryCluster {
     assert.notEqual((body as { status: string }).status, "divergent");
   }
 
-  /** Events of recovery in the cluster's log, newest first. */
+  /** Returns the recovery events in the cluster's log, newest first. */
   async events(
     through: string,
   ): Promise<{ condition: string; node: string | null; outcome: string; action: string }[]> {
@@ -205,7 +204,7 @@ export class RecoveryCluster {
     return attempt(nodeCommand, args, { env: nodeEnvironment(), cwd: this.directory, timeout: 150_000 });
   }
 
-  /** `recover` with the config of a node. */
+  /** Runs `recover` with a node's config. */
   async recover(id: string, ...args: readonly string[]): Promise<Look & Ended> {
     const said = await this.command("recover", "--config", this.place(id).file, "--json", ...args);
     const [line = ""] = said.stdout.split("\n");
@@ -217,7 +216,7 @@ export class RecoveryCluster {
   }
 }
 
-/** Turns bytes of a file around, so that no checksum over them holds. */
+/** Inverts bytes of a file, so that any checksum over them fails. */
 export async function damage(path: string, offset: number, length: number): Promise<void> {
   const content = await readFile(path);
   for (let at = offset; at < Math.min(offset + length, content.length); at += 1)

@@ -13,7 +13,7 @@ import { attempt } from "../support/command.ts";
 
 const folder = fileURLToPath(new URL("../../docs/runbooks/procedures", import.meta.url));
 
-/** The fenced commands of a page for hosts, in their order. The Docker and Kubernetes tests run the others. */
+/** Returns a page's fenced commands for hosts, in order. The Docker and Kubernetes tests run the others. */
 async function commandsOf(page: string): Promise<string[]> {
   const text = await readFile(join(folder, page), "utf8");
   return [...text.matchAll(/^ *```sh\n([\s\S]*?)^ *```$/gm)]
@@ -21,7 +21,7 @@ async function commandsOf(page: string): Promise<string[]> {
     .filter((block) => !block.startsWith("npx quorumkit recover"));
 }
 
-/** Runs the commands as they stand there, with the config files in the working directory. */
+/** Runs the commands verbatim, with the config files in the working directory. */
 async function follow(t: TestContext, page: string, running: RecoveryCluster): Promise<void> {
   const blocks = await commandsOf(page);
   assert.ok(blocks.length > 0, page);
@@ -36,14 +36,14 @@ async function follow(t: TestContext, page: string, running: RecoveryCluster): P
   await running.whole();
 }
 
-/** A further config file of a place, with changes. */
+/** Rewrites a node's config file with changes. */
 async function rewrite(file: string, change: (config: Record<string, Record<string, unknown>>) => void): Promise<void> {
   const config = parse(await readFile(file, "utf8")) as Record<string, Record<string, unknown>>;
   change(config);
   await writeFile(file, stringify(config));
 }
 
-test("every page is followed by a test", async () => {
+test("every page is covered by a test", async () => {
   const pages = (await readdir(folder)).filter((name) => name !== "README.md").sort();
   assert.deepEqual(pages, [
     "complete-loss.md",
@@ -55,11 +55,11 @@ test("every page is followed by a test", async () => {
   ]);
 });
 
-test("restart, a damaged member, a replaced one, split brain, a lost quorum: each page brings the cluster back whole", async (t) => {
+test("restart, corrupted member, replaced member, split brain, lost quorum: each page fully restores the cluster", async (t) => {
   const running = await RecoveryCluster.start(t, 3);
   for (let count = 0; count < 20; count += 1) await running.write("node-2", `key-${count}`, `value-${count}`);
 
-  // Refusals change nothing.
+  // Rejected commands change nothing.
   const early = await running.command("recover", "force-single", "--config", running.place("node-1").file, "--yes");
   assert.equal(early.code, 1);
   assert.match(early.stderr, /the cluster has its quorum/);
@@ -100,7 +100,7 @@ test("restart, a damaged member, a replaced one, split brain, a lost quorum: eac
   await rm(running.place("node-3").dataDirectory, { recursive: true });
   await follow(t, "replace-node.md", running);
 
-  // node-3 founds a cluster of its own, as one does whose config lost the others.
+  // node-3 bootstraps its own cluster, as a node does whose config has lost its peers.
   await running.stop("node-3");
   const { file, dataDirectory } = running.place("node-3");
   const kept = await readFile(file, "utf8");
@@ -123,7 +123,7 @@ test("restart, a damaged member, a replaced one, split brain, a lost quorum: eac
   await follow(t, "quorum-lost.md", running);
 });
 
-test("all data is gone: the latest backup brings it back", async (t) => {
+test("all data is lost: the latest backup restores it", async (t) => {
   const path = await mkdtemp(join(tmpdir(), "quorumkit-backups-"));
   t.after(() => rm(path, { recursive: true }));
   const running = await RecoveryCluster.start(t, 3, {

@@ -1,4 +1,4 @@
-/** Members whose state is not that of the others, though every process is well: one behind, one that differs. */
+/** Members whose state differs from the others' although every process is healthy: one lags, and one has diverged. */
 import assert from "node:assert/strict";
 import { open, readdir } from "node:fs/promises";
 import { join } from "node:path";
@@ -12,10 +12,10 @@ function deedFor({ findings }: Look, condition: string) {
   return findings.find((finding) => finding.condition === condition)?.done;
 }
 
-/** Long enough that nothing reaches the disk while recovery looks. */
+/** Long enough that nothing reaches the disk while recovery runs its checks. */
 const standstill = 60_000;
 
-test("a follower whose disk stands still is named a slow follower, left alone, and catches up", async (t) => {
+test("a follower with a stalled disk is reported as a slow follower, is left untouched, and catches up", async (t) => {
   if (process.getuid?.() !== 0) {
     t.skip("needs root");
     return;
@@ -24,7 +24,7 @@ test("a follower whose disk stands still is named a slow follower, left alone, a
   const leader = await running.leader();
   const [slow = ""] = running.others(leader);
   const [engine = 0] = await running.processes(slow, "engine");
-  // Only of its log: with its database the whole of etcd would hang.
+  // Stall only its WAL: stalling the database would hang all of etcd.
   const log = join(running.place(slow).dataDirectory, "etcd", "member", "wal");
   const [segment = ""] = (await readdir(log)).filter((name) => name.endsWith(".wal"));
   const end = await slowSyncs(engine, standstill, join(log, segment));
@@ -48,7 +48,7 @@ test("a follower whose disk stands still is named a slow follower, left alone, a
   assert.deepEqual(names(after), [], after.stdout);
 });
 
-test("a follower whose state differs is named by its hash, and its data is replaced by that of the others", async (t) => {
+test("a diverged follower is detected by its hash, and its data is replaced with the others' data", async (t) => {
   const running = await RecoveryCluster.start(t, 3);
   const leader = await running.leader();
   const [other = ""] = running.others(leader);
@@ -64,7 +64,7 @@ test("a follower whose state differs is named by its hash, and its data is repla
   assert.deepEqual(names(healed), [], healed.stdout);
 });
 
-test("a leader whose state differs accuses a member that is right: that one is left alone, and the leader replaced", async (t) => {
+test("a diverged leader blames a correct member: that member is left untouched, and the leader is replaced", async (t) => {
   const running = await RecoveryCluster.start(t, 3);
   const leader = await running.leader();
   const [accused = ""] = running.others(leader);
@@ -85,7 +85,7 @@ test("a leader whose state differs accuses a member that is right: that one is l
   await running.whole();
 });
 
-test("an alarm that names no member is left to a person, and goes with the member that they replace", async (t) => {
+test("an alarm without a member is left to the operator, and clears when the operator replaces a member", async (t) => {
   const running = await RecoveryCluster.start(t, 3);
   await running.write("node-1", "before", "1");
   await raiseAlarm(running.place("node-1").engineUrl, "0", "CORRUPT");
@@ -105,13 +105,13 @@ test("an alarm that names no member is left to a person, and goes with the membe
   await running.whole();
 });
 
-/** Changes what one member holds, as a bad disk does it beneath a running etcd: only a comparison can tell. */
+/** Corrupts one member's data under a running etcd, as a bad disk would. Only a comparison can detect it. */
 async function alter(running: RecoveryCluster, id: string): Promise<void> {
   const marker = "the-value-before";
   await running.write(id, "altered", marker);
   await running.writeMany(id, "more", 100);
   const database = join(running.place(id).dataDirectory, "etcd", "member", "snap", "db");
-  // A page that was on its way to the disk may have come after it; then it is done again.
+  // A page write that was in flight may overwrite the change, so repeat it.
   await until("the states differ", 30_000, async () => {
     await replaceInFile(database, marker, "the-value-altred");
     const { body } = await running.ask(id, "/api/v1/cluster/integrity");
@@ -120,13 +120,13 @@ async function alter(running: RecoveryCluster, id: string): Promise<void> {
   });
 }
 
-/** Writes over a text wherever it is in a file, by one of the same length, and leaves the rest alone. */
+/** Overwrites every occurrence of a string in a file with a string of the same length, in place. */
 async function replaceInFile(path: string, text: string, by: string): Promise<void> {
   const file = await open(path, "r+");
   try {
     const content = await file.readFile();
     for (let at = content.indexOf(text); at >= 0; at = content.indexOf(text, at + 1)) {
-      // etcd may have given the page to something else since.
+      // etcd may have reused the page in the meantime.
       const { buffer } = await file.read(Buffer.alloc(text.length), 0, text.length, at);
       if (buffer.toString() === text) await file.write(by, at, "utf8");
     }

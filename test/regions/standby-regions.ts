@@ -1,6 +1,6 @@
 /**
- * Three regions in mode standby, each a network namespace with a witness and a cluster: `east` has three members, `west` one
- * on etcd, `eu` one on SQLite.
+ * Three regions in standby mode, each a network namespace with a witness and a cluster: `east` has three members, `west` one
+ * on etcd, and `eu` one on SQLite.
  */
 import { execFile, spawn } from "node:child_process";
 import { once } from "node:events";
@@ -27,7 +27,7 @@ interface Node {
   id: string;
   region: Name;
   host: Host;
-  /** Added to its ports. */
+  /** Port offset. */
   shift: number;
   folder: string;
 }
@@ -94,7 +94,7 @@ export class StandbyRegions {
         },
         consensus: region === "eu" && !isWitness ? {} : etcd,
         storage: { data_dir: join(folder, "data") },
-        // It would move the leadership whenever the machine is busy.
+        // Self-healing would move the leadership whenever the host is busy.
         fault_tolerance: { self_healing: { enabled: false } },
         p2p: { tls: { enabled: true, cert_file: files.certificate, key_file: files.key, ca_file: files.authority } },
         security: { admin_token: isWitness ? witnessToken : adminToken, auth: { enabled: true } },
@@ -104,7 +104,7 @@ export class StandbyRegions {
     }
   }
 
-  /** Of each member. */
+  /** Returns the URL of each member. */
   urls(name: Name): string[] {
     return this.#members.filter(({ region }) => region === name).map(urlOf);
   }
@@ -135,13 +135,13 @@ export class StandbyRegions {
     }
   }
 
-  /** To every process of a region, its witness too. */
+  /** Signals every process of a region, including its witness. */
   async signal(name: Name, signal: NodeJS.Signals): Promise<void> {
     for (const pid of await processesOf(this.#host(name))) {
       try {
         process.kill(pid, signal);
       } catch {
-        // It has ended meanwhile.
+        // The process has already exited.
       }
     }
   }
@@ -153,7 +153,7 @@ export class StandbyRegions {
     });
   }
 
-  /** Loses what the one sends to the other. Clients reach both. */
+  /** Drops traffic in one direction between two regions. Clients still reach both. */
   silence(from: Name, to: Name): Promise<void> {
     return this.#network.cut(this.#host(from), this.#host(to));
   }
@@ -175,7 +175,7 @@ export class StandbyRegions {
     return body as RegionStatus;
   }
 
-  /** Waits until one of these takes writes, and the others of them follow it closely. */
+  /** Waits until one of these regions accepts writes and the others replicate it with little lag. */
   settled(among: readonly Name[] = names): Promise<Name> {
     return until(`one of ${among.join(", ")} is the primary, and the others follow`, 120_000, async () => {
       const all = await Promise.all(among.map((name) => this.status(name)));
@@ -187,7 +187,7 @@ export class StandbyRegions {
     });
   }
 
-  /** `quorumkit regions …`, as a person calls it, at one region. */
+  /** Runs `quorumkit regions …` against one region, as an operator would. */
   command(at: Name, ...words: string[]): Promise<{ code: number; out: string; err: string }> {
     const args = [join(root, "cli/quorumkit.mjs"), "regions", ...words, "--url", this.url(at)];
     const env = { PATH: process.env["PATH"], QUORUMKIT_ADMIN_TOKEN: adminToken, QUORUMKIT_RUNTIME: runtimeDirectory };

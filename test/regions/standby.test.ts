@@ -1,4 +1,4 @@
-/** A primary and two standbys: real nodes in network namespaces, under numbered writes at every member of every region. */
+/** A primary and two standbys: real nodes in network namespaces, with numbered writes to every member of every region. */
 import assert from "node:assert/strict";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -10,7 +10,7 @@ import { askJson } from "../support/ask.ts";
 import { until } from "../support/until.ts";
 import { headers, type Name, names, StandbyRegions } from "./standby-regions.ts";
 
-/** Times are those of `performance.now()`. */
+/** Times are `performance.now()` values. */
 interface Write {
   key: string;
   region: Name;
@@ -55,7 +55,7 @@ after(async () => {
   if (!failed) rmSync(directory, { recursive: true, force: true });
 });
 
-/** Each begins where the one before has ended. */
+/** Each scenario starts from the state that the previous scenario left. */
 function scene(title: string, play: (t: TestContext) => Promise<void>): void {
   test(title, { timeout }, async (t) => {
     if (failed) throw new Error("an earlier scene has failed");
@@ -93,7 +93,7 @@ async function succeeds(at: Name, ...words: string[]): Promise<string> {
   return out.trim();
 }
 
-/** @returns the answered writes that a failover has left behind since the last call */
+/** @returns the acknowledged writes that a failover has left unreplicated since the last call */
 async function takeSetAside(): Promise<Write[]> {
   const keys = new Set<string>();
   for (const name of names) {
@@ -125,7 +125,7 @@ async function keysAt(name: Name): Promise<Set<string>> {
   return keys;
 }
 
-/** Every answered write is in every region or was listed; and the regions took writes one after the other. */
+/** Asserts that every acknowledged write is in every region or listed as unreplicated, and that primaries never overlapped. */
 async function requireNothingLost(t: TestContext): Promise<void> {
   await writeAt([await regions.settled()]);
   const answered = [...writes];
@@ -138,7 +138,7 @@ async function requireNothingLost(t: TestContext): Promise<void> {
       throw new Error(`${name} lacks ${missing.length}: ${JSON.stringify(missing[0])}`);
     });
   }
-  // Revisions rise from primary to primary: none was sent to an old one after a new one had answered.
+  // Revisions increase across primaries: no write was sent to an old primary after a new primary had acknowledged one.
   let firstAnswer = Number.POSITIVE_INFINITY;
   for (const write of answered.toSorted((a, b) => b.revision - a.revision)) {
     assert.ok(write.sent < firstAnswer, `${write.region} answered ${write.key} after a later write had been answered`);
@@ -147,7 +147,7 @@ async function requireNothingLost(t: TestContext): Promise<void> {
   t.diagnostic(`${answered.length} writes answered so far, ${listed.size} listed, none missing`);
 }
 
-/** Loses the primary, waits for the next one, brings the old one back, and prints what it has cost. */
+/** Fails the primary, waits for the next primary, restores the old one, and logs the cost. */
 async function losePrimary(
   t: TestContext,
   lose: (name: Name) => Promise<void>,
@@ -173,7 +173,7 @@ async function losePrimary(
   return { primary: first.region, lost };
 }
 
-scene("the first primary takes writes, and standbys say where to go", async (t) => {
+scene("the initial primary accepts writes, and standbys point clients to it", async (t) => {
   assert.equal(await regions.settled(), "east");
   await Promise.all(names.map(untilReadable));
   assert.deepEqual(await Promise.all(names.map(checks)), [
@@ -198,34 +198,37 @@ scene("the first primary takes writes, and standbys say where to go", async (t) 
   t.diagnostic(await succeeds("eu", "status"));
 });
 
-scene("switch and fail-back lose nothing, twice; claims stay valid, and new fencing tokens are higher", async (t) => {
-  const claim = async (name: Name): Promise<{ id: string; token: number }> => {
-    const { body } = await ask(name, "/api/v1/tasks/claim", "POST", { worker_id: "worker" });
-    const [task] = (body as { tasks: [{ id: string; claim: { fencing_token: number } }] }).tasks;
-    return { id: task.id, token: task.claim.fencing_token };
-  };
-  for (let count = 0; count < 3; count += 1)
-    assert.equal((await ask("east", "/api/v1/tasks", "POST", { type: "pack" })).status, 201);
-  let held = await claim("east");
-  const { mod_revision: revision } = (await ask("east", "/api/v1/kv/guarded", "PUT", 1)).body as {
-    mod_revision: number;
-  };
-  for (const name of ["west", "eu"] as const) {
-    t.diagnostic(await succeeds("eu", "switch", "--to", name));
-    assert.equal(await regions.settled(), name);
-    const next = await claim(name);
-    assert.ok(next.token > held.token, `${next.token} comes after ${held.token}`);
-    const completed = await ask(name, `/api/v1/tasks/${held.id}/complete`, "POST", { fencing_token: held.token });
-    assert.equal(completed.status, 200, JSON.stringify(completed.body));
-    held = next;
-    assert.equal((await ask(name, `/api/v1/kv/guarded?compare_revision=${revision}`, "PUT", 2)).status, 409);
-    t.diagnostic(await succeeds("eu", "fail-back"));
-    assert.equal(await regions.settled(), "east");
-  }
-  assert.deepEqual(await takeSetAside(), []);
-});
+scene(
+  "switchover and failback lose nothing, twice; claims stay valid, and new fencing tokens are higher",
+  async (t) => {
+    const claim = async (name: Name): Promise<{ id: string; token: number }> => {
+      const { body } = await ask(name, "/api/v1/tasks/claim", "POST", { worker_id: "worker" });
+      const [task] = (body as { tasks: [{ id: string; claim: { fencing_token: number } }] }).tasks;
+      return { id: task.id, token: task.claim.fencing_token };
+    };
+    for (let count = 0; count < 3; count += 1)
+      assert.equal((await ask("east", "/api/v1/tasks", "POST", { type: "pack" })).status, 201);
+    let held = await claim("east");
+    const { mod_revision: revision } = (await ask("east", "/api/v1/kv/guarded", "PUT", 1)).body as {
+      mod_revision: number;
+    };
+    for (const name of ["west", "eu"] as const) {
+      t.diagnostic(await succeeds("eu", "switch", "--to", name));
+      assert.equal(await regions.settled(), name);
+      const next = await claim(name);
+      assert.ok(next.token > held.token, `${next.token} comes after ${held.token}`);
+      const completed = await ask(name, `/api/v1/tasks/${held.id}/complete`, "POST", { fencing_token: held.token });
+      assert.equal(completed.status, 200, JSON.stringify(completed.body));
+      held = next;
+      assert.equal((await ask(name, `/api/v1/kv/guarded?compare_revision=${revision}`, "PUT", 2)).status, 409);
+      t.diagnostic(await succeeds("eu", "fail-back"));
+      assert.equal(await regions.settled(), "east");
+    }
+    assert.deepEqual(await takeSetAside(), []);
+  },
+);
 
-scene("a drill fails over for real, and comes back", async (t) => {
+scene("a drill performs a real failover and fails back", async (t) => {
   const said = await succeeds("west", "drill");
   t.diagnostic(said);
   assert.match(said, /^RTO \d+\.\d s \(target 900 s\), RPO \d+\.\d s \(target 300 s\)/);
@@ -237,7 +240,7 @@ scene("a drill fails over for real, and comes back", async (t) => {
   });
 });
 
-scene("a standby that is cut off shows its lag, changes nothing, and catches up", async () => {
+scene("a partitioned standby reports its lag, changes nothing, and catches up", async () => {
   const { primary } = await regions.status("east");
   await regions.cutOff("west");
   await until(
@@ -251,27 +254,30 @@ scene("a standby that is cut off shows its lag, changes nothing, and catches up"
   assert.deepEqual((await regions.status("east")).primary, primary);
 });
 
-scene("half a link is no reason to fail over; when the primary dies then, the newest copy takes over", async (t) => {
-  const { primary: before } = await regions.status("east");
-  await regions.silence("east", "west");
-  await until(
-    "west shows more lag than a lease",
-    30_000,
-    async () => ((await regions.status("west")).lag_seconds ?? 0) > 25 || undefined,
-  );
-  assert.deepEqual((await regions.status("eu")).primary, before);
-  await writeAt(["east"]);
-  await regions.kill("east");
-  const killed = performance.now();
-  const first = await writeAt(["west", "eu"], killed);
-  // Not before: the kernel of east still has packets for west.
-  await regions.mend();
-  t.diagnostic(`east to ${first.region}: RTO ${seconds(first.answered - killed)}`);
-  assert.equal(first.region, "eu", "though west comes first in the list");
-  await regions.launch("east");
-  assert.equal(await regions.settled(), "eu");
-  await succeeds("west", "fail-back");
-});
+scene(
+  "a one-way link failure causes no failover; if the primary then dies, the newest replica is promoted",
+  async (t) => {
+    const { primary: before } = await regions.status("east");
+    await regions.silence("east", "west");
+    await until(
+      "west shows more lag than a lease",
+      30_000,
+      async () => ((await regions.status("west")).lag_seconds ?? 0) > 25 || undefined,
+    );
+    assert.deepEqual((await regions.status("eu")).primary, before);
+    await writeAt(["east"]);
+    await regions.kill("east");
+    const killed = performance.now();
+    const first = await writeAt(["west", "eu"], killed);
+    // Not earlier: east's kernel still has packets for west.
+    await regions.mend();
+    t.diagnostic(`east to ${first.region}: RTO ${seconds(first.answered - killed)}`);
+    assert.equal(first.region, "eu", "though west comes first in the list");
+    await regions.launch("east");
+    assert.equal(await regions.settled(), "eu");
+    await succeeds("west", "fail-back");
+  },
+);
 
 scene("the primary is killed", async (t) => {
   await losePrimary(
@@ -309,23 +315,26 @@ scene("a region that missed two primaries lists no invented deletions; its witne
   assert.doesNotMatch(await succeeds(old, "set-aside", "--region", old), /"deleted":true|"uncertain":true/);
 });
 
-scene("the primary is cut off: it stops by itself, and lists what it took meanwhile", async (t) => {
-  const { lost } = await losePrimary(
-    t,
-    (name) => regions.cutOff(name),
-    () => regions.mend(),
-  );
-  assert.notEqual(lost.length, 0);
-});
+scene(
+  "the primary is partitioned: it stops automatically, and lists the writes that it accepted meanwhile",
+  async (t) => {
+    const { lost } = await losePrimary(
+      t,
+      (name) => regions.cutOff(name),
+      () => regions.mend(),
+    );
+    assert.notEqual(lost.length, 0);
+  },
+);
 
-scene("the primary can hear, and is not heard", async (t) => {
+scene("the primary can receive but not send", async (t) => {
   const lose = async (name: Name) => {
     for (const other of others(name)) await regions.silence(name, other);
   };
   await losePrimary(t, lose, () => regions.mend());
 });
 
-scene("the primary stands still, and goes on as if nothing had happened", async (t) => {
+scene("the primary is frozen, and resumes as if nothing had happened", async (t) => {
   await losePrimary(
     t,
     (name) => regions.signal(name, "SIGSTOP"),

@@ -1,4 +1,4 @@
-/** Distance between hosts, without the kernel's netem: their connections to etcd are led through this process, which is late. */
+/** Adds latency between hosts without netem: their etcd connections are proxied through this process, which delays them. */
 import { once } from "node:events";
 import { type AddressInfo, connect, createServer, type Server, type Socket } from "node:net";
 import { type Host, inside } from "../faults/network.ts";
@@ -10,16 +10,16 @@ export class Distance {
   readonly #servers: Server[] = [];
   readonly #sockets = new Set<Socket>();
 
-  /** @param milliseconds each way */
+  /** @param milliseconds one-way latency */
   constructor(milliseconds: number) {
     this.#milliseconds = milliseconds;
   }
 
-  /** Puts it between all of these hosts, for connections that are made from now on. */
+  /** Adds the latency between all of these hosts, for new connections. */
   async between(hosts: readonly Host[]): Promise<void> {
     for (const to of hosts) {
       const tests = to.address.replace(/\d+$/, "1");
-      // etcd holds a caller's address against its certificate, and all of them have this one.
+      // etcd checks a peer's address against its certificate, and all certificates contain this address.
       await translate(to, `INPUT --source ${tests} --protocol tcp --dport 2380 --jump SNAT --to-source 127.0.0.1`);
       for (const port of etcdPorts) {
         const late = `${tests}:${await this.#listen(tests, to.address, port)}`;
@@ -45,7 +45,7 @@ export class Distance {
     return (server.address() as AddressInfo).port;
   }
 
-  /** Timers of one length fire in the order in which they were set. */
+  /** Timers with equal delays fire in the order in which they were set. */
   #pass(from: Socket, to: Socket): void {
     this.#sockets.add(from);
     from.setNoDelay(true);

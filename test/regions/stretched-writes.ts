@@ -1,4 +1,4 @@
-/** Numbered writes at nodes, each under a key of its own, with what was answered. */
+/** Sends numbered writes to nodes, each with its own key, and records the outcomes. */
 import assert from "node:assert/strict";
 import { setTimeout as delay } from "node:timers/promises";
 import { credentials, type Member } from "../faults/configs.ts";
@@ -8,13 +8,13 @@ import { until } from "../support/until.ts";
 const prefix = "numbered-";
 const pauseMilliseconds = 100;
 
-/** Times are of `performance.now()`. */
+/** Times are `performance.now()` values. */
 export interface Write {
   readonly key: string;
   readonly node: Member;
   readonly began: number;
   readonly ended: number;
-  /** Null where it was answered with success. */
+  /** Null if the write succeeded. */
   readonly failure: string | null;
 }
 
@@ -29,17 +29,20 @@ export class NumberedWrites {
   #number = 0;
   #stopped = false;
 
-  /** Starts a client for each item; a node may be there several times. */
+  /** Starts one client per item. A node may be listed several times. */
   constructor(nodes: readonly Member[]) {
     this.#loops = nodes.map((node) => this.#loop(node));
   }
 
-  /** Those that have ended, of all that began at these nodes from a time on. */
+  /** Returns the completed writes that started on these nodes at or after `time`. */
   since(time: number, nodes: readonly Member[]): Write[] {
     return this.#writes.filter(({ began, node }) => began >= time && nodes.includes(node));
   }
 
-  /** Waits until each of these nodes has answered a write that began from a time on. @returns when the last one did */
+  /**
+   * Waits until each of these nodes has acknowledged a write that started at or after `time`.
+   * @returns the time of the last of these acknowledgements
+   */
   answeredBy(nodes: readonly Member[], time: number): Promise<number> {
     return until(`${nodes.map(({ id }) => id).join(", ")} answer writes`, 60_000, () => {
       const ends = nodes.map((node) => this.since(time, [node]).find(({ failure }) => failure === null)?.ended ?? NaN);
@@ -52,7 +55,10 @@ export class NumberedWrites {
     await Promise.all(this.#loops);
   }
 
-  /** Stops, and holds that each node has every answered write, and none twice. @returns how many were answered */
+  /**
+   * Stops, and asserts that each node has every acknowledged write exactly once.
+   * @returns the number of acknowledged writes
+   */
   async requireKept(nodes: readonly Member[]): Promise<number> {
     await this.stop();
     const answered = this.#writes.filter(({ failure }) => failure === null).map(({ key }) => key);

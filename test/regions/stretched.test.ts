@@ -1,4 +1,4 @@
-/** One quorum over three regions: real nodes in network namespaces, under numbered writes at every region. */
+/** One quorum across three regions: real nodes in network namespaces, with numbered writes to every region. */
 import assert from "node:assert/strict";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -12,12 +12,12 @@ import { timed, until } from "../support/until.ts";
 import { Distance } from "./stretched-distance.ts";
 import { NumberedWrites, type Write } from "./stretched-writes.ts";
 
-/** Members are dealt out to them in turn, which gives 1-1-1, 2-2-1 and 3-2-2. The leader is kept in the first. */
+/** Members are assigned round-robin, which gives 1-1-1, 2-2-1 and 3-2-2. The leader is kept in the first region. */
 const regions = ["east", "west", "eu"] as const;
 const [home] = regions;
 const timeout = 900_000;
 
-/** Calm enough for a busy machine, and ten times the longest round trip. */
+/** Tolerant enough for a busy host, and ten times the longest round trip. */
 const consensus = { heartbeat_interval: "200ms", election_timeout: "2s", request_timeout: "5s" };
 
 interface Scene {
@@ -31,7 +31,7 @@ const seconds = (milliseconds: number): string => `${(milliseconds / 1000).toFix
 const failures = (writes: readonly Write[]): string[] =>
   writes.flatMap(({ node, failure }) => (failure === null ? [] : [`${node.id}: ${failure}`]));
 
-/** Plays on a new cluster under writes, and then holds that none of those that were answered is lost. */
+/** Runs a scenario on a new cluster under writes, and then asserts that no acknowledged write is lost. */
 async function play(
   t: TestContext,
   { clients = 1, ...options }: ClusterOptions & { clients?: number },
@@ -41,7 +41,7 @@ async function play(
   const cluster = await timed(t, "founding", () =>
     Cluster.start(directory, {
       ...options,
-      // Self-healing would move the leadership whenever the machine is busy.
+      // Self-healing would move the leadership whenever the host is busy.
       more: { consensus, fault_tolerance: { self_healing: { enabled: false } } },
       moreOf: (place) => ({
         node: { region: regionAt(place) },
@@ -88,7 +88,7 @@ const faults = {
   "not hearing": (cluster, lost, others) => cluster.silence(others, lost),
 } satisfies Record<string, Fault>;
 
-/** Loses a region while it has the leader, which is the worst case, and brings it back. */
+/** Fails a region while it has the leader, which is the worst case, and then restores it. */
 async function lose(t: TestContext, scene: Scene, region: string, how: keyof typeof faults): Promise<void> {
   const { cluster, writes, membersOf } = scene;
   const lost = membersOf(region);
@@ -108,79 +108,90 @@ async function lose(t: TestContext, scene: Scene, region: string, how: keyof typ
 }
 
 for (const [voters, members] of Object.entries({ "1-1-1": 3, "2-2-1": 5, "3-2-2": 7 })) {
-  test(`voters ${voters}: writes go on without any one region, and that one answers none`, { timeout }, (t) =>
-    play(t, { members }, async (scene) => {
-      for (const region of regions) await lose(t, scene, region, "killed");
-      for (const region of regions) await lose(t, scene, region, "cut off");
-      await lose(t, scene, home, "not heard");
-      await lose(t, scene, home, "not hearing");
-    }),
+  test(
+    `voters ${voters}: writes continue without any one region, and that region acknowledges none`,
+    { timeout },
+    (t) =>
+      play(t, { members }, async (scene) => {
+        for (const region of regions) await lose(t, scene, region, "killed");
+        for (const region of regions) await lose(t, scene, region, "cut off");
+        await lose(t, scene, home, "not heard");
+        await lose(t, scene, home, "not hearing");
+      }),
   );
 }
 
-test("half a link: a member that has lost only the leader takes writes, and nobody is elected", { timeout }, (t) =>
-  play(t, { members: 3 }, async ({ cluster, writes, membersOf }) => {
-    const [east, west, eu] = [membersOf("east"), membersOf("west"), membersOf("eu")];
-    await lead(cluster, east);
-    const term = await termAt(await cluster.leader());
-    for (const how of ["not heard", "not hearing", "cut off"] as const) {
-      await faults[how](cluster, west, east);
-      const began = performance.now();
-      const back = await writes.answeredBy(west, began);
-      t.diagnostic(`west ${how}, by the leader only: writes there are back after ${seconds(back - began)}`);
-      await delay(5_000);
-      for (const { url } of west) {
-        const paths = ["/api/v1/ready", "/api/v1/kv?limit=1"];
-        for (const path of paths) assert.equal((await askJson(url + path, { headers: credentials })).status, 200, path);
+test(
+  "partial partition: a member that has lost only the leader accepts writes, and no election happens",
+  { timeout },
+  (t) =>
+    play(t, { members: 3 }, async ({ cluster, writes, membersOf }) => {
+      const [east, west, eu] = [membersOf("east"), membersOf("west"), membersOf("eu")];
+      await lead(cluster, east);
+      const term = await termAt(await cluster.leader());
+      for (const how of ["not heard", "not hearing", "cut off"] as const) {
+        await faults[how](cluster, west, east);
+        const began = performance.now();
+        const back = await writes.answeredBy(west, began);
+        t.diagnostic(`west ${how}, by the leader only: writes there are back after ${seconds(back - began)}`);
+        await delay(5_000);
+        for (const { url } of west) {
+          const paths = ["/api/v1/ready", "/api/v1/kv?limit=1"];
+          for (const path of paths)
+            assert.equal((await askJson(url + path, { headers: credentials })).status, 200, path);
+        }
+        assert.deepEqual(failures([...writes.since(back, west), ...writes.since(began, [...east, ...eu])]), []);
+        await cluster.mend();
+        await until("west has its leader again", 60_000, async () => {
+          const { body } = await askJson(`${west[0]?.url ?? ""}/api/status`, { headers: credentials });
+          return (body as { current_leader: string | null }).current_leader ?? undefined;
+        });
+        await delay(3_000);
       }
-      assert.deepEqual(failures([...writes.since(back, west), ...writes.since(began, [...east, ...eu])]), []);
-      await cluster.mend();
-      await until("west has its leader again", 60_000, async () => {
-        const { body } = await askJson(`${west[0]?.url ?? ""}/api/status`, { headers: credentials });
-        return (body as { current_leader: string | null }).current_leader ?? undefined;
-      });
-      await delay(3_000);
-    }
-    assert.deepEqual(await Promise.all(cluster.members.map(termAt)), [term, term, term]);
-    // It has come back to its own member: the one that it went through isn't missed.
-    await faults.killed(cluster, eu);
-    await writes.answeredBy(west, performance.now());
-    await cluster.launchSupervised(eu);
-  }),
+      assert.deepEqual(await Promise.all(cluster.members.map(termAt)), [term, term, term]);
+      // It has returned to its own member, so it no longer needs the member that it was rerouted through.
+      await faults.killed(cluster, eu);
+      await writes.answeredBy(west, performance.now());
+      await cluster.launchSupervised(eu);
+    }),
 );
 
-test("75 ms each way: the leader stays, and after a restart comes home without a failed write", { timeout }, (t) => {
-  const distance = new Distance(75);
-  t.after(() => {
-    distance.close();
-  });
-  const prepare = ({ members }: Cluster) => distance.between(members.map(({ host }) => host));
-  return play(t, { members: 3, clients: 21, prepare }, async ({ cluster, writes, membersOf }) => {
-    const east = membersOf(home);
-    const others = cluster.members.filter((member) => !east.includes(member));
-    await lead(cluster, east);
-    const leader = await cluster.leader();
-    const [term, began] = [await termAt(leader), performance.now()];
-    await delay(30_000);
-    assert.equal(await termAt(leader), term);
-    for (const region of regions) {
-      const times = writes.since(began, membersOf(region)).map((write) => write.ended - write.began);
-      const median = times.sort((one, other) => one - other)[times.length >> 1] ?? 0;
-      t.diagnostic(`a write at ${region}: ${median.toFixed(0)} ms in the middle of ${times.length}`);
-      assert.ok(median >= 140, "the distance is there");
-    }
+test(
+  "75 ms each way: the leader is stable, and returns to its home region after a restart without a failed write",
+  { timeout },
+  (t) => {
+    const distance = new Distance(75);
+    t.after(() => {
+      distance.close();
+    });
+    const prepare = ({ members }: Cluster) => distance.between(members.map(({ host }) => host));
+    return play(t, { members: 3, clients: 21, prepare }, async ({ cluster, writes, membersOf }) => {
+      const east = membersOf(home);
+      const others = cluster.members.filter((member) => !east.includes(member));
+      await lead(cluster, east);
+      const leader = await cluster.leader();
+      const [term, began] = [await termAt(leader), performance.now()];
+      await delay(30_000);
+      assert.equal(await termAt(leader), term);
+      for (const region of regions) {
+        const times = writes.since(began, membersOf(region)).map((write) => write.ended - write.began);
+        const median = times.sort((one, other) => one - other)[times.length >> 1] ?? 0;
+        t.diagnostic(`a write at ${region}: ${median.toFixed(0)} ms in the middle of ${times.length}`);
+        assert.ok(median >= 140, "the distance is there");
+      }
 
-    await cluster.stop(leader);
-    await cluster.launchSupervised(east);
-    const ready = performance.now();
-    assert.notEqual(await cluster.leader(), leader);
-    await timed(t, "from ready to leading again", () =>
-      until("the leader is home", 120_000, async () => (await cluster.leader()) === leader || undefined),
-    );
-    await writes.answeredBy(cluster.members, performance.now());
-    await delay(5_000);
-    assert.deepEqual(failures([...writes.since(began, others), ...writes.since(ready, east)]), []);
+      await cluster.stop(leader);
+      await cluster.launchSupervised(east);
+      const ready = performance.now();
+      assert.notEqual(await cluster.leader(), leader);
+      await timed(t, "from ready to leading again", () =>
+        until("the leader is home", 120_000, async () => (await cluster.leader()) === leader || undefined),
+      );
+      await writes.answeredBy(cluster.members, performance.now());
+      await delay(5_000);
+      assert.deepEqual(failures([...writes.since(began, others), ...writes.since(ready, east)]), []);
 
-    await lose(t, { cluster, writes, membersOf }, home, "killed");
-  });
-});
+      await lose(t, { cluster, writes, membersOf }, home, "killed");
+    });
+  },
+);

@@ -1,4 +1,4 @@
-/** Runbooks of the alerts about what stands around the nodes: the load balancer, Prometheus, Alertmanager. */
+/** Runbooks for alerts about the supporting services: load balancer, Prometheus and Alertmanager. */
 import { readFile, writeFile } from "node:fs/promises";
 import { createServer } from "node:http";
 import { once } from "node:events";
@@ -8,7 +8,7 @@ import { issueCertificate } from "../../components/provider/security/authority.t
 import type { RunningProgram } from "../support/prometheus.ts";
 import { Place } from "./place.ts";
 
-test("what stands around the nodes", async (t) => {
+test("supporting services", async (t) => {
   let answer = 404;
   const receiver = createServer((_request, response) => response.writeHead(answer).end());
   receiver.listen(0, "127.0.0.1");
@@ -25,7 +25,10 @@ test("what stands around the nodes", async (t) => {
   });
   const { cluster, balancer, prometheus, alertmanager, spec, authority } = place.observed;
 
-  /** Changes a file and has its program read it again. @returns what puts it back */
+  /**
+   * Changes a file and has its program reload it.
+   * @returns a function that reverts the change
+   */
   const edit = async (program: RunningProgram, file: string, change: (text: string) => string) => {
     const before = await readFile(file, "utf8");
     const write = async (text: string): Promise<void> => {
@@ -39,7 +42,7 @@ test("what stands around the nodes", async (t) => {
 
   await place.follow({
     alert: "AlertmanagerNotificationsFailing",
-    // The watchdog fires all the time.
+    // The watchdog always fires.
     cause: () =>
       cluster.yes("node-1", "/api/v1/config/fault-tolerance/disable", { method: "POST", headers: place.admin }),
     actions: {

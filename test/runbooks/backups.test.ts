@@ -1,4 +1,4 @@
-/** Runbooks of the alerts about backups. */
+/** Runbooks for alerts about backups. */
 import { randomBytes } from "node:crypto";
 import { readdir, readFile, rm, truncate, writeFile } from "node:fs/promises";
 import { join } from "node:path";
@@ -18,7 +18,7 @@ test("backups", async (t) => {
   const storage = join(folder, "storage");
   const passwordFile = join(folder, "password");
   await writeFile(passwordFile, "a password of backups\n");
-  // A file where the folder should be.
+  // Put a file where the folder should be.
   await writeFile(storage, "");
   const backup = { enabled: true, storage: { path: storage, password_file: passwordFile }, drill: { enabled: false } };
   const place = await Place.start(t, {

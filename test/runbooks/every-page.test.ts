@@ -1,6 +1,6 @@
 /**
- * Every command and query of every page, on a cluster that is well: it has to be one that works. The other files of this
- * folder follow pages in the situations that they are for.
+ * Runs every command and query of every runbook on a healthy cluster, where each must work. The other files in this folder
+ * follow runbooks in their failure scenarios.
  */
 import assert from "node:assert/strict";
 import { readdir, readFile } from "node:fs/promises";
@@ -10,7 +10,7 @@ import { folderFor } from "../support/temporary.ts";
 import { readPage } from "./page.ts";
 import { Place } from "./place.ts";
 
-/** Why pages are not followed in their situation here. */
+/** Runbooks that are not followed in their scenario, by reason. */
 const elsewhere: Readonly<Record<string, readonly string[]>> = {
   "has to last for minutes or hours": [
     "TargetAbsent",
@@ -43,10 +43,10 @@ const elsewhere: Readonly<Record<string, readonly string[]>> = {
   ],
 };
 
-/** Pages of a workload of its own, which inference.test.ts has. */
+/** Runbooks of the inference workload, which inference.test.ts covers. */
 const ofInference = /^Inference/;
 
-/** Commands for what this cluster hasn't got, and those that other files run. */
+/** Commands for things that this cluster lacks, and commands that other files run. */
 const notHere = [
   "kubectl",
   "docker logs",
@@ -65,7 +65,7 @@ const pages = (await readdir(join(import.meta.dirname, "..", "..", "docs", "runb
   .filter((file) => file.endsWith(".md") && file !== "README.md")
   .map((file) => file.replace(/\.md$/, ""));
 
-test("every page is followed in its situation, or named with the reason", async () => {
+test("every runbook is followed in its scenario, or listed with a reason", async () => {
   const files = (await readdir(import.meta.dirname)).filter((file) => file.endsWith(".test.ts"));
   const texts = await Promise.all(files.map((file) => readFile(join(import.meta.dirname, file), "utf8")));
   const left = Object.values(elsewhere).flat();
@@ -74,7 +74,7 @@ test("every page is followed in its situation, or named with the reason", async 
   assert.deepEqual(rest.sort(), left.sort());
 });
 
-test("the commands and queries of every page", async (t) => {
+test("the commands and queries of every runbook", async (t) => {
   const backup = { enabled: true, storage: { path: folderFor(t), encryption: false } };
   const place = await Place.start(t, { nodes: { backup }, spec: { backup } });
   const failures: string[] = [];

@@ -1,4 +1,4 @@
-/** The pages about requests to models and model servers: three nodes with a mock beside each, and clients who keep asking. */
+/** Runbooks about inference requests and model servers: three nodes, each with a mock, under continuous client load. */
 import { test } from "node:test";
 import { GatewayClient } from "../inference/gateway.ts";
 import type { Behaviour } from "../support/mock-ollama/behaviour.ts";
@@ -39,7 +39,7 @@ test("inference", async (t) => {
   t.after(() => {
     clearInterval(asking);
   });
-  /** Types a command that a page has in a sentence. */
+  /** Runs a command that a runbook mentions inline. */
   const type =
     (command: string, ...names: string[]) =>
     () => {
@@ -86,7 +86,7 @@ test("inference", async (t) => {
   await place.follow({ alert: "InferenceBreakerOpen", cause: all({ faults: [{ kind: "error" }] }), stays: true });
   await place.follow({ alert: "InferenceErrors", cause: same, actions: { "go back to the version before": all({}) } });
 
-  await t.test("the queries of the pages whose situation isn't made", async () => {
+  await t.test("the queries of runbooks whose scenario is not reproduced", async () => {
     for (const alert of ["InferenceModelThrashing", "InferenceOverheadHigh"]) {
       for (const block of (await readPage(alert)).blocks) await place.take(block, { alert });
     }

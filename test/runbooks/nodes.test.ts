@@ -1,4 +1,4 @@
-/** Runbooks of the alerts about nodes, their settings and their tasks. */
+/** Runbooks for alerts about nodes, their settings and their tasks. */
 import { cp, mkdir, readFile, rename, rm, statfs, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { test } from "node:test";
@@ -94,7 +94,7 @@ test("nodes, their settings and their tasks", async (t) => {
     actions: { "More workers for the type that waits": () => work("complete", { result: 1 }) },
   });
 
-  // A response that nobody has any more is closed.
+  // Keep references, because an unreferenced response is closed.
   const watches: { abort: AbortController; response: Response }[] = [];
   await place.follow({
     alert: "WatchesNearLimit",
@@ -174,7 +174,7 @@ test("nodes, their settings and their tasks", async (t) => {
           const answer = await fetch(`${cluster.place("node-3").metricsUrl}/metrics`);
           return answer.ok || undefined;
         });
-        // A scrape a second.
+        // One scrape per second.
         await delay(1_500);
       }
     },

@@ -1,4 +1,4 @@
-/** The commands and queries of a runbook, as they stand there. */
+/** Extracts the commands and queries of a runbook verbatim. */
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 
@@ -6,7 +6,7 @@ const folder = join(import.meta.dirname, "..", "..", "docs", "runbooks");
 
 export interface Block {
   section: string;
-  /** Where it stands in the page. */
+  /** Offset in the page. */
   at: number;
   language: "sh" | "promql";
   text: string;
@@ -30,7 +30,7 @@ export async function readPage(name: string): Promise<Page> {
   return { text, blocks };
 }
 
-/** Where words stand in a page, however its lines are broken; -1 where they don't. */
+/** Returns a phrase's offset in a page, ignoring line breaks, or -1 if it is absent. */
 export function placeOf(words: string, text: string): number {
   const pattern = words.split(" ").map((word) => word.replaceAll(/[^\w]/g, String.raw`\$&`));
   return new RegExp(pattern.join("\\s+")).exec(text)?.index ?? -1;

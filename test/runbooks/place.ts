@@ -1,6 +1,6 @@
 /**
- * A live cluster with the kit's own rules in a real Prometheus, and a reader of runbooks beside it: an alert is made to
- * fire, its page is followed, and the alert has to end.
+ * A live cluster with the kit's rules in a real Prometheus, and a runbook runner: a test triggers an alert, follows its
+ * runbook, and expects the alert to resolve.
  */
 import assert from "node:assert/strict";
 import { symlink } from "node:fs/promises";
@@ -15,39 +15,38 @@ import { temporaryFolder } from "../support/temporary.ts";
 import { until } from "../support/until.ts";
 import { type Block, placeOf, readPage } from "./page.ts";
 
-/** How long an alert has to hold, and how far back rules look, instead of minutes and days. */
+/** Replace the rules' `for` durations and range windows, which are minutes and days. */
 const hold = "3s";
 const window = "20s";
 const limit = 60_000;
 const adminToken = "k3vR8xQm2LpT7wZs";
 
-/** What makes an alert fire, and what its page leaves to a person. */
+/** How to trigger an alert, and the manual steps of its runbook. */
 export interface Situation {
   alert: string;
-  /** Labels that the alert has to have, its severity for example. */
+  /** Labels that the alert must have, such as its severity. */
   labels?: Readonly<Record<string, string>>;
   cause: () => unknown;
-  /** Node whose API and host the commands are for. Default: node-1. */
+  /** The node whose API and host the commands target. Default: node-1. */
   at?: string;
-  /** What stands for what in the commands: names of the page, and those of here. */
+  /** Substitutions in the commands: from the runbook's names to the test's names. */
   names?: Readonly<Record<string, string>>;
-  /** Commands that are for another case than this one: what each of them has. */
+  /** Substrings that identify commands for other cases, which are skipped. */
   notHere?: readonly string[];
-  /** The cause goes on: what the next page says ends this alert too. */
+  /** The cause persists: the next runbook also resolves this alert. */
   stays?: boolean;
-  /** What the page says in words, and how it is done here; in the order of the page, between its commands. */
+  /** The runbook's prose steps, by phrase, with their implementations. They run in page order between the commands. */
   actions?: Readonly<Record<string, () => unknown>>;
 }
 
-/** A command that finds what it looks for may end with these. */
+/** Exit codes that a diagnosis command may return if it finds a problem. */
 const findings: ReadonlySet<number> = new Set([0, 1, 78]);
 
 export class Place {
   readonly observed: ObservedCluster;
-  /** Headers of an admin. */
   readonly admin = { authorization: `Bearer ${adminToken}` };
   readonly #test: TestContext;
-  /** Alerts whose cause goes on, and when their first command was typed. */
+  /** Unresolved alerts, and when their first command ran. */
   readonly #open: { situation: Situation; begin: number }[] = [];
 
   private constructor(test: TestContext, observed: ObservedCluster) {
@@ -65,7 +64,7 @@ export class Place {
     return new Place(test, observed);
   }
 
-  /** Has the alert fire, follows its page, and waits until it has ended. */
+  /** Triggers the alert, follows its runbook, and waits until it resolves. */
   async follow(situation: Situation): Promise<void> {
     const { alert, cause, notHere = [], stays = false, actions = {} } = situation;
     await this.#test.test(alert, async (t) => {
@@ -110,7 +109,7 @@ export class Place {
     return block.language === "promql" ? this.#query(block.text) : this.#run(block, situation);
   }
 
-  /** Each query of a block has to be one that Prometheus takes. */
+  /** Prometheus must accept each query in a block. */
   async #query(block: string): Promise<void> {
     const { prometheus, clusterName, system } = this.observed;
     for (const line of block.trim().split("\n")) {

@@ -1,4 +1,4 @@
-/** Runbooks of the alerts about the consensus: its quota, its members, its quorum. */
+/** Runbooks for alerts about consensus: quota, members and quorum. */
 import { readFile } from "node:fs/promises";
 import { createServer } from "node:net";
 import { once } from "node:events";
@@ -10,10 +10,10 @@ import { nodeCommand, nodeEnvironment } from "../support/running-cluster.ts";
 import { until } from "../support/until.ts";
 import { Place } from "./place.ts";
 
-test("the consensus", async (t) => {
+test("consensus", async (t) => {
   const place = await Place.start(t, {
     nodes: { consensus: { quota: "64Mi" }, fault_tolerance: { self_healing: { enabled: false } } },
-    // Where etcd is away, a node takes a second to say so.
+    // If etcd is down, a node takes a second to report that.
     spec: {
       monitoring: { scrape_interval: "3s" },
       observability: { alerts: { thresholds: { quota_usage: 0.3, certificate_expiry: "1h" } } },
@@ -83,7 +83,7 @@ test("the consensus", async (t) => {
       at: "node-2",
       cause: async () => {
         if (taken.listening) return;
-        // Its port is free for a moment only when its etcd ends.
+        // Its port is free only briefly, when its etcd exits.
         const engine = await engineOf("node-2");
         process.kill(engine, "SIGKILL");
         await until("the port is taken", 10_000, async () => {
@@ -107,7 +107,7 @@ test("the consensus", async (t) => {
   }
   await cluster.ready();
 
-  // Clients go on writing.
+  // Clients keep writing.
   const writing = setInterval(() => {
     void cluster.ask("node-1", "/api/v1/kv/a", { method: "PUT", body: 1 }).catch(() => undefined);
   }, 200);

@@ -1,17 +1,15 @@
-/** Requests over connections that stay open; plain node:http, which leaves more of the cores to the nodes than fetch does. */
+/** JSON requests over keep-alive connections. Uses node:http, which leaves the nodes more CPU than fetch does. */
 import { Agent, request } from "node:http";
 
-/** What is asked. */
 export interface Question {
   method?: string;
   headers?: Readonly<Record<string, string>>;
   body?: unknown;
-  /** In ms, for the whole exchange. Default: 10 s. */
+  /** In ms, for the whole request. Default: 10 s. */
   timeout?: number;
   agent?: Agent;
 }
 
-/** An answer with a JSON body. */
 export interface Answer {
   status: number;
   headers: Readonly<Record<string, string | string[] | undefined>>;
@@ -20,12 +18,11 @@ export interface Answer {
 
 const sharedAgent = new Agent({ keepAlive: true });
 
-/** The answer did not come in time. */
 export class TimeoutError extends Error {
   override readonly name = "TimeoutError";
 }
 
-/** Asks, and gives whatever the answer is; throws where there is none. */
+/** Sends a request and returns the response regardless of its status. Throws if there is no response. */
 export function askJson(url: string, question: Question = {}): Promise<Answer> {
   const { method = "GET", timeout = 10_000, agent = sharedAgent } = question;
   const text = question.body === undefined ? "" : JSON.stringify(question.body);

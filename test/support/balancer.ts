@@ -1,4 +1,4 @@
-/** The real load balancer as a process of this machine, in front of the nodes of a local cluster. */
+/** Runs the real load balancer as a local process in front of a local cluster. */
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import type { TestContext } from "node:test";
@@ -11,17 +11,16 @@ import { startProgram, type RunningProgram } from "./prometheus.ts";
 import { ensureDebianPackages } from "./toolchain.ts";
 import { folderFor } from "./temporary.ts";
 
-/** Ports of this machine for it; HTTP and HTTPS are those of the spec. */
+/** Its local ports. The HTTP and HTTPS ports come from the spec. */
 export interface BalancerPorts {
   status: number;
   metrics: number;
   requests: number;
 }
 
-/** A running load balancer. */
 export interface RunningBalancer {
   program: RunningProgram;
-  /** Its files; it reads them again at SIGHUP. */
+  /** Its config files, which it reloads on SIGHUP. */
   files: { balancer: string; nginx: string };
   /** For clients, over plain HTTP. */
   url: string;
@@ -30,7 +29,7 @@ export interface RunningBalancer {
   stubStatusUrl: string;
 }
 
-/** Starts it and waits until it answers; it ends with the test. */
+/** Starts the load balancer and waits until it responds. It is stopped after the test. */
 export async function startBalancer(
   test: Pick<TestContext, "after">,
   spec: ClusterSpec,

@@ -1,4 +1,4 @@
-/** Certificates of a test cluster: an authority of its own, and one certificate for each node. */
+/** Certificates for a test cluster: its own CA, and one certificate per node. */
 import { mkdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import {
@@ -9,19 +9,19 @@ import {
 
 const day = 86_400_000;
 
-/** Where the certificate of one node is. */
+/** Paths of one node's certificate files. */
 export interface CertificateFiles {
   certificate: string;
   key: string;
   authority: string;
 }
 
-/** An authority that lives for two days, the one before this too: some tests set clocks back. */
+/** Creates a CA that is valid from yesterday until tomorrow, because some tests set clocks back. */
 export function testAuthority(): Promise<KeyedCertificate> {
   return makeAuthority("quorumkit fault tests", Date.now() - day, Date.now() + day);
 }
 
-/** Writes the certificate of a node into a folder. */
+/** Issues a node's certificate and writes it to a folder. */
 export async function writeCertificate(
   authority: KeyedCertificate,
   folder: string,

@@ -2,23 +2,21 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 
-/** How a command is run. */
 export interface CommandOptions {
   input?: string | Buffer;
   cwd?: string;
   env?: NodeJS.ProcessEnv;
-  /** In milliseconds; then the command is killed. Default: 5 min. */
+  /** Milliseconds until the command is killed. Default: 5 min. */
   timeout?: number;
 }
 
-/** How a command ended. */
 export interface Ended {
   code: number;
   stdout: string;
   stderr: string;
 }
 
-/** Runs a command to its end, whatever its exit code is. One that can't be started or is killed throws. */
+/** Runs a command and returns its result for any exit code. Throws if it cannot be started or is killed. */
 export async function attempt(command: string, args: readonly string[], options: CommandOptions = {}): Promise<Ended> {
   const { input = "", timeout = 300_000, ...rest } = options;
   const child = spawn(command, args, { ...rest, stdio: ["pipe", "pipe", "pipe"], timeout, killSignal: "SIGKILL" });
@@ -28,7 +26,7 @@ export async function attempt(command: string, args: readonly string[], options:
       output[stream] += text;
     });
   }
-  // A command that ends without reading its input is judged by its exit code.
+  // If a command exits without reading its input, only its exit code matters.
   child.stdin.on("error", () => undefined);
   child.stdin.end(input);
   const [code, signal] = (await once(child, "close")) as [number | null, NodeJS.Signals | null];
@@ -40,7 +38,7 @@ export async function attempt(command: string, args: readonly string[], options:
   return { code, ...output };
 }
 
-/** Runs a command that has to succeed, and gives what it printed. */
+/** Runs a command that must succeed and returns its stdout. */
 export async function run(command: string, args: readonly string[], options: CommandOptions = {}): Promise<string> {
   const { code, stdout, stderr } = await attempt(command, args, options);
   if (code !== 0) throw new Error(`${commandLine(command, args)} ended with ${code}\n${stdout}${stderr}`);

@@ -1,7 +1,6 @@
 /**
- * File systems of small Debian machines, made by debootstrap where no image can be pulled, and cached.
- *
- * Measured (2 cores): debootstrap 67 s, the packages of a systemd host 12 s more; 95 and 125 MB.
+ * Cached root file systems of minimal Debian hosts, built with debootstrap for use without a registry. Measured (2 cores):
+ * debootstrap 67 s, the packages of a systemd host 12 s more; 95 and 125 MB.
  */
 import { createHash } from "node:crypto";
 import { existsSync } from "node:fs";
@@ -12,7 +11,7 @@ import { cacheDirectory, ensureDebianPackages, publishDirectory, withLock } from
 const suite = "bookworm";
 const mirror = "http://deb.debian.org/debian";
 
-/** What Debian's own slim images leave out. */
+/** Removes what Debian's own slim images omit. */
 const slim = [
   "cd usr/share && rm -rf man info locale lintian linda groff && cd ../..",
   "find usr/share/doc -mindepth 2 ! -name copyright -delete 2>/dev/null || true",
@@ -23,7 +22,7 @@ const debootstrap = `debootstrap --variant=minbase ${suite} "$1" ${mirror}
 cd "$1"
 ${slim}`;
 
-/** Debian starts a service that it installs, unless this says no. Each copy makes ssh host keys of its own. */
+/** policy-rc.d stops Debian from starting the services that it installs. Each copy generates its own ssh host keys. */
 const addHost = `cp -a "$2/." "$1"
 cd "$1"
 printf '#!/bin/sh\\nexit 101\\n' > usr/sbin/policy-rc.d
@@ -35,7 +34,7 @@ rm -f usr/sbin/policy-rc.d etc/ssh/ssh_host_* etc/machine-id
 : > etc/machine-id
 ${slim}`;
 
-/** Packages as they are in the archive, unpacked and not installed: without what they depend on. */
+/** Unpacks packages from the archive without installing them or their dependencies. */
 const unpack = `cp -a "$2" "$1/.root"
 cd "$1"
 export DEBIAN_FRONTEND=noninteractive
@@ -46,23 +45,23 @@ for file in .root/debs/*.deb; do
 done
 rm -rf .root`;
 
-/** A Debian without anything particular, as the image debian:bookworm-slim. Gives its folder, which is to be left as it is. */
+/** Returns the folder of a minimal Debian, like debian:bookworm-slim. Do not modify it. */
 export function provideBaseRoot(): Promise<string> {
   return provideRoot("base", debootstrap, () => Promise.resolve([]));
 }
 
-/** A Debian machine with systemd and an ssh server; no Node.js, no curl. */
+/** Returns the folder of a Debian host with systemd and an ssh server, but without Node.js or curl. */
 export function provideHostRoot(): Promise<string> {
   return provideRoot("host", `${debootstrap}\n${addHost}`, async () => [await provideBaseRoot()], addHost);
 }
 
-/** What Debian packages hold, in a folder of each package's name; to be left as it is. */
+/** Returns a folder with the files of Debian packages, one subfolder per package. Do not modify it. */
 export function providePackageFiles(packages: readonly string[]): Promise<string> {
   const script = unpack.replace("PACKAGES", packages.join(" "));
   return provideRoot("files", script, async () => [await provideBaseRoot()]);
 }
 
-/** The cache is keyed by everything that decides what is in it: the scripts and the architecture. */
+/** The cache key covers everything that affects the content: the scripts and the architecture. */
 async function provideRoot(
   name: string,
   recipe: string,
@@ -84,7 +83,7 @@ async function provideRoot(
     },
     async () => {
       if (existsSync(directory)) return;
-      // In a mount namespace of its own, so that nothing stays mounted whatever happens.
+      // A separate mount namespace ensures that nothing stays mounted.
       const args = ["--mount", "--propagation", "private", "sh", "-euc", script, "sh"];
       await publishDirectory(directory, async (temporary) => {
         await run("chmod", ["0755", temporary]);

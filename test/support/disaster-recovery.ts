@@ -13,7 +13,7 @@ import { type RunningBuckets, startBuckets } from "./versitygw.ts";
 
 const page = await readFile(join(root, "docs", "restore.md"), "utf8");
 
-/** The first code block of a language below a heading. */
+/** Returns the first code block in a language under a heading. */
 function block(heading: string, language: string): string {
   const [, section = ""] = page.split(new RegExp(`^#+ ${heading}\\n`, "m"));
   const text = new RegExp(`\`\`\`${language}\\n([^]*?)\`\`\``).exec(section)?.[1];
@@ -33,7 +33,7 @@ export class DisasterRecovery {
     this.buckets = buckets;
   }
 
-  /** @param host an address of this machine that the nodes reach */
+  /** @param host a local address that the nodes can reach */
   static async open(t: TestContext, host = "127.0.0.1"): Promise<DisasterRecovery> {
     const project = await makeProject();
     t.after(() => project.remove());
@@ -57,7 +57,7 @@ export class DisasterRecovery {
     await this.project.write(stack, { cluster: layer(config["quorumkit:cluster"], { backup }, changes) });
   }
 
-  /** Runs the commands under a heading, which have to succeed. @returns what they printed */
+  /** Runs the commands under a heading, which must succeed. @returns their output */
   async follow(heading: string): Promise<string> {
     const { directory, environment } = this.project;
     const options = { cwd: directory, env: { ...process.env, ...environment }, timeout: 600_000 };
@@ -128,7 +128,7 @@ export class DisasterRecovery {
     );
   }
 
-  /** The cluster has exactly the keys that were written. */
+  /** Checks that the cluster has exactly the keys that were written. */
   async assertAllKeys(address: string): Promise<void> {
     const { entries } = await until("the keys are listed", 30_000, async () => {
       const response = await fetch(`${address}/api/v1/kv?limit=1000`);

@@ -1,4 +1,4 @@
-/** Disks that are small, full or slow: mounts of memory, and one process that has to wait. Needs root. */
+/** Simulates small, full and slow disks with tmpfs mounts and delayed fsyncs. Needs root. */
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { readFile, rm, statfs } from "node:fs/promises";
@@ -7,25 +7,25 @@ import { attempt, run } from "./command.ts";
 import { ensureDebianPackages } from "./toolchain.ts";
 import { until } from "./until.ts";
 
-/** Name of the mounts of this process; those of processes that are gone are found by it. */
+/** The mount source includes the pid, so that mounts of dead processes can be found. */
 const source = (pid: number): string => `qkf-disk-${pid}`;
 
-/** Mounts a disk of this size (as mount(8) writes it, for example `256m`) at an empty directory. */
+/** Mounts a disk of this size (in mount(8) notation, for example `256m`) on an empty directory. */
 export async function mountDisk(directory: string, size: string): Promise<void> {
   await removeLeftovers();
   await run("mount", ["-t", "tmpfs", "-o", `size=${size},mode=0700`, source(process.pid), directory]);
 }
 
-/** Takes a disk away, with everything on it. One that isn't there is none to take. */
+/** Unmounts a disk and discards its content. Does nothing if it is not mounted. */
 export async function unmountDisk(directory: string): Promise<void> {
   await attempt("umount", ["--lazy", directory]);
 }
 
-/** Fills a disk to its last block. @returns what makes room again */
+/** Fills a disk completely. @returns a function that frees the space again */
 export async function fillDisk(directory: string): Promise<() => Promise<void>> {
   const filler = join(directory, "filler");
   const { bavail: blocks, bsize } = await statfs(directory);
-  // dd ends with an error where the disk is full, as it has to.
+  // dd is expected to fail when the disk is full.
   await attempt("dd", ["if=/dev/zero", `of=${filler}`, `bs=${bsize}`, `count=${blocks + 1024}`, "status=none"]);
   const left = (await statfs(directory)).bavail;
   if (left > 16) throw new Error(`${directory} still has ${left} blocks after it was filled`);
@@ -47,7 +47,7 @@ async function exists(pid: number): Promise<boolean> {
   );
 }
 
-/** Holds every fsync of a process up, or those of one file. @param delay in ms @returns what ends it */
+/** Delays every fsync of a process, or only those of one file. @param delay in ms @returns a function that ends the delay */
 export async function slowSyncs(pid: number, delay: number, file?: string): Promise<() => Promise<void>> {
   await ensureDebianPackages(["strace"]);
   const calls = "fsync,fdatasync";
@@ -65,7 +65,7 @@ export async function slowSyncs(pid: number, delay: number, file?: string): Prom
     return Promise.resolve(said.includes("attached") || undefined);
   });
   return async () => {
-    // Asked to end, it would wait until the calls that it holds up are over.
+    // On SIGTERM, strace would wait for the delayed calls to finish.
     tracer.kill("SIGKILL");
     await closed;
   };

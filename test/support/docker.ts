@@ -1,9 +1,7 @@
 /**
- * A Docker daemon for tests: the one that answers on this machine, else one of their own, which leaves nothing behind. And the
- * images that tests make on it.
- *
- * Measured (Debian 12, docker.io 20.10, cgroup v1, no registry): daemon up 2 s, base image imported 2 s. On 2 busy cores the
- * image of the node was built in 50 s and loaded in 12 s, the load balancer's in 90 s and 12 s.
+ * Provides a Docker daemon for tests, and builds images on it. Uses the host's daemon if it responds, and otherwise starts a
+ * temporary one. Measured (Debian 12, docker.io 20.10, cgroup v1, no registry): daemon start 2 s, base image import 2 s. On
+ * 2 busy cores, the node image takes 50 s to build and 12 s to load; the load balancer image 90 s and 12 s.
  */
 import { spawn } from "node:child_process";
 import { createHash } from "node:crypto";
@@ -22,20 +20,19 @@ import { until } from "./until.ts";
 /** The image that the Dockerfiles start from. */
 export const baseImage = "debian:bookworm-slim";
 
-/** The images that node-runtime/Dockerfile makes, by the names that clusters look for. */
+/** The images that node-runtime/Dockerfile builds, under the names that clusters expect. */
 export const { node: nodeImage, "load-balancer": loadBalancerImage } = imageNames();
 
-/** A Docker daemon. */
 export interface Docker {
   /** As in DOCKER_HOST. */
   host: string;
-  /** Runs a docker command that has to succeed, and gives what it printed. */
+  /** Runs a docker command that must succeed and returns its stdout. */
   docker: (...args: string[]) => Promise<string>;
   /** Stops the daemon if it was started here, and removes its data. */
   stop: () => Promise<void>;
 }
 
-/** Names the daemon that the test files of a run share: see the end of this file. */
+/** Names the daemon that the test files of a run share; see the end of this file. */
 const shared = "QUORUMKIT_TEST_DOCKER";
 
 /** Finds or starts a daemon. */
@@ -48,18 +45,17 @@ export async function provideDocker(): Promise<Docker> {
   return startDaemon();
 }
 
-/** A daemon that can be restarted, as with its host: no other test has anything on it. */
+/** Starts a daemon that no other test uses, so it can be restarted to simulate a host reboot. */
 export async function provideOwnDocker(): Promise<Docker & { restart: () => Promise<void> }> {
   await ensureDebianPackages(["docker.io"]);
   return startDaemon();
 }
 
-/** Makes the image of the node. */
 export async function buildNodeImage(docker: Docker): Promise<void> {
   await buildImages(docker, ["node"]);
 }
 
-/** Makes images of node-runtime/Dockerfile from what this checkout has. */
+/** Builds images from node-runtime/Dockerfile and this checkout. */
 export async function buildImages(
   docker: Docker,
   targets: readonly ImageTarget[] = imageTargets,
@@ -74,7 +70,7 @@ export async function buildImages(
 
 async function buildOnce({ host, docker }: Docker, target: ImageTarget, context: string): Promise<BuiltImage> {
   const name = imageNames()[target];
-  // Debian's archive may have another nginx tomorrow.
+  // Debian's nginx version may change from day to day.
   const day = target === "load-balancer" ? new Date().toISOString().slice(0, 10) : "";
   const content = contentKey([context], []);
   const settings = [content, await baseLayers(docker), day];
@@ -84,17 +80,17 @@ async function buildOnce({ host, docker }: Docker, target: ImageTarget, context:
   return inspectImage(name, host);
 }
 
-/** Digests of what the base image is made of: the same when it is imported again. */
+/** Returns the base image's layer digests, which are stable across re-imports. */
 export function baseLayers(docker: Docker["docker"]): Promise<string> {
   return docker("image", "inspect", "--format", "{{json .RootFS.Layers}}", baseImage);
 }
 
-/** Sees to {@link baseImage}. Where it can't be pulled, a Debian of debootstrap stands in. */
+/** Provides {@link baseImage}. If it cannot be pulled, a debootstrap root is imported instead. */
 export async function provideBaseImage({ host }: Docker): Promise<void> {
   if (!(await hasOrPulls(host, baseImage))) await importBaseImage(host);
 }
 
-/** Whether the daemon has an image, or can get it from a registry. */
+/** Pulls an image if the daemon lacks it, and returns whether it is available. */
 export async function hasOrPulls(host: string, image: string): Promise<boolean> {
   if ((await attempt("docker", ["--host", host, "image", "inspect", image])).code === 0) return true;
   return (await attempt("docker", ["--host", host, "pull", "--quiet", image])).code === 0;
@@ -118,12 +114,12 @@ async function answers(host: string): Promise<boolean> {
   }
 }
 
-/** Networks of the containers of a daemon of our own. */
+/** Address pool for the container networks of a daemon started here. */
 const addressPool = "10.213.0.0/16";
 
 /**
- * Where a firewall forwards nothing by itself (Docker leaves it so when it ends), containers don't reach each other: this
- * lets them, until it is undone.
+ * If the firewall's FORWARD policy is DROP (as Docker leaves it on exit), containers cannot reach each other. Allows that
+ * traffic and returns a function that removes the rule.
  */
 async function forwardBetweenContainers(): Promise<() => Promise<void>> {
   const rule = ["FORWARD", "--source", addressPool, "--destination", addressPool, "--jump", "ACCEPT"];
@@ -136,8 +132,8 @@ async function forwardBetweenContainers(): Promise<() => Promise<void>> {
 }
 
 /**
- * A run that was killed leaves the bridges of its networks behind, and packets for the same addresses would go there. They
- * are removed where no daemon of another run can need them.
+ * A killed run leaves its network bridges behind, which would attract packets for the same addresses. Removes them unless
+ * another run's daemon may need them.
  */
 async function removeLeftBridges(): Promise<void> {
   if ((await attempt("pgrep", ["--full", `dockerd .*base=${addressPool}`])).code === 0) return;
@@ -156,8 +152,8 @@ async function startDaemon(): Promise<Docker & { restart: () => Promise<void> }>
   const host = `unix://${path}/docker.sock`;
   const logFile = join(path, "log");
   mkdirSync(join(path, "data"));
-  // It leaves this machine's network as it is: no docker0, no firewall rules. Ports are published by its proxy, and
-  // containers have no way out; tests need none.
+  // Leave the host's network untouched: no docker0 and no firewall rules. Ports are published by the userland proxy.
+  // Containers have no outbound access, which tests do not need.
   const args = [
     "--host",
     host,
@@ -170,7 +166,7 @@ async function startDaemon(): Promise<Docker & { restart: () => Promise<void> }>
   ];
   const networks = ["--bridge", "none", "--iptables=false", "--ip-forward=false", "--ip-masq=false"];
   const addresses = ["--default-address-pool", `base=${addressPool},size=24`];
-  // A run that is killed takes its daemon with it.
+  // The daemon exits if the test run is killed.
   const command = ["--pdeathsig", "TERM", "dockerd", ...args, ...networks, ...addresses];
   const log = createWriteStream(logFile);
   const start = () => {
@@ -214,7 +210,7 @@ async function startDaemon(): Promise<Docker & { restart: () => Promise<void> }>
   return { ...client(host, stop), restart };
 }
 
-/** The next test finds nothing, and a daemon that ends would leave the bridges of its networks behind. */
+/** Leaves a clean daemon for the next test. A daemon that exits would also leave its networks' bridges behind. */
 async function removeContainersNetworksAndVolumes(host: string): Promise<void> {
   const { stdout } = await attempt("docker", ["--host", host, "ps", "--all", "--quiet"]);
   const ids = stdout.split("\n").filter((id) => id !== "");
@@ -225,7 +221,7 @@ async function removeContainersNetworksAndVolumes(host: string): Promise<void> {
   if (names.length > 0) await attempt("docker", ["--host", host, "volume", "rm", "--force", ...names]);
 }
 
-/** A daemon that is killed leaves its mounts behind, and then its folder can't be removed. */
+/** A killed daemon leaves its mounts behind, which prevents removing its folder. */
 async function unmountBelow(directory: string): Promise<void> {
   const mounts = readFileSync("/proc/self/mounts", "utf8")
     .split("\n")
@@ -235,18 +231,18 @@ async function unmountBelow(directory: string): Promise<void> {
   for (const path of mounts) await attempt("umount", ["--lazy", path]);
 }
 
-/** Images that are made together. */
+/** Images that are built together. */
 interface CachedImages {
   names: readonly string[];
-  /** What they are, for the file's name. */
+  /** Prefix of the cache folder's name. */
   kind: string;
-  /** Everything that decides what is in them. */
+  /** Everything that affects their content. */
   settings: readonly string[];
 }
 
 /**
- * Loads images that were made before from the same, else makes them and keeps them as files: a daemon of a test has nothing when
- * it starts. One that has them is left as it is.
+ * Loads images from the file cache, or builds and caches them, since a test's daemon starts empty. A daemon that already has
+ * them loads nothing.
  */
 export async function imagesOnce(
   docker: (...args: string[]) => Promise<string>,
@@ -257,7 +253,7 @@ export async function imagesOnce(
     .update(JSON.stringify([names, settings]))
     .digest("hex");
   const id = `${kind}-${key.slice(0, 16)}`;
-  // Tests give these names to other images, too; only what was loaded or made here has the mark.
+  // Tests also give these names to other images. Only those loaded or built here have the marker tag.
   const marks = names.map((name, index) => ({ name, mark: `quorumkit-test/had:${id}-${index}` }));
   const had = await docker("image", "ls", "--format", "{{.Repository}}:{{.Tag}}", "quorumkit-test/had");
   if (marks.every(({ mark }) => had.split("\n").includes(mark))) {
@@ -277,7 +273,7 @@ export async function imagesOnce(
   for (const { name, mark } of marks) await docker("tag", name, mark);
 }
 
-/** Keeps some, for another test may be reading the one before. */
+/** Keeps the newest entries, since another test may still be reading the previous one. */
 export function removeOlder(kind: string, kept: number): void {
   const folder = cacheDirectory("images");
   const directories = readdirSync(folder)
@@ -287,7 +283,7 @@ export function removeOlder(kind: string, kept: number): void {
   for (const directory of directories.slice(kept)) rmSync(directory, { recursive: true, force: true });
 }
 
-// `docker.ts COMMAND…` runs a command, as the test runner, with one daemon for all that asks for one.
+// `docker.ts COMMAND…` runs a command, such as the test runner, with one shared daemon.
 if (import.meta.main) {
   const [command = "", ...args] = process.argv.slice(2);
   const { host, stop } = await provideDocker();

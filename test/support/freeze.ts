@@ -1,7 +1,10 @@
 import { readdir, readFile } from "node:fs/promises";
 import { until } from "./until.ts";
 
-/** Stops all threads of a process: the one that takes the signal may wait for the processor while the others go on. */
+/**
+ * Stops a process and waits until all its threads have stopped: the thread that takes the signal may wait for a CPU while
+ * the others keep running.
+ */
 export async function freeze(pid: number): Promise<void> {
   process.kill(pid, "SIGSTOP");
   const tasks = `/proc/${pid}/task`;

@@ -1,8 +1,7 @@
 /**
- * The images of others that a cluster runs, for tests. Where a registry answers they are pulled. Elsewhere images with
- * their names and their layout (entry point, paths, account) are made from the packages that Debian has of the same
- * programs; Grafana, of which there is none, has a stand-in that only looks at what it is given (stand-ins/grafana.ts).
- * Ollama is the real one, built by toolchain/.
+ * Provides the third-party images that a cluster runs. They are pulled if a registry is reachable. Otherwise, stand-ins with
+ * the same names and layout (entry point, paths, user) are built from Debian's packages of the same programs. Debian has no
+ * Grafana, so its stand-in only validates its input (stand-ins/grafana.ts). Ollama is the real one, built by toolchain/.
  */
 import { cpSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
@@ -13,37 +12,36 @@ import { baseImage, baseLayers, type Docker, hasOrPulls, imagesOnce, provideBase
 import { temporaryFolder } from "./temporary.ts";
 import { provideOllama, root } from "./toolchain.ts";
 
-/** Programs around a cluster, as its options name them. */
+/** The supporting services, named as in the cluster's options. */
 export const imageKinds = ["prometheus", "alertmanager", "grafana", "nodeExporter", "nginxExporter"] as const;
 
-/** The model server is wanted by few: where it can't be pulled it is built, which takes minutes the first time. */
+/** Few tests need Ollama. If it cannot be pulled it is built, which takes minutes the first time. */
 export type ImageKind = (typeof imageKinds)[number] | "ollama";
 
 /** An image that the daemon has. */
 export interface ProvidedImage {
   name: string;
-  /** Whether it was made here or by an earlier test, since the official one can't be pulled. */
+  /** True if it was built here or by an earlier test because the official image cannot be pulled. */
   standIn: boolean;
 }
 
-/** How an image is made. */
 interface Recipe {
-  /** What it is made on; Debian by default. */
+  /** The base image; Debian by default. */
   from?: string;
-  /** Packages of Debian whose files it takes. */
+  /** Debian packages that supply its files. */
   packages: readonly string[];
-  /** Files of a package (`package/path`), by where they come to lie. Of Debian /bin is /usr/bin. */
+  /** Source files (`package/path`) by destination path. In Debian, /bin is /usr/bin. */
   files: Readonly<Record<string, string>>;
-  /** Lines of its Dockerfile after the files. */
+  /** Dockerfile lines that follow the files. */
   lines: readonly string[];
-  /** Puts what is from elsewhere into the root of the image. */
+  /** Adds files from other sources to the image root. */
   prepare?: (folder: string) => Promise<void>;
 }
 
 const grafana = join(import.meta.dirname, "stand-ins", "grafana.ts");
 const standInLabel = "quorumkit.stand-in";
 const busybox = "busybox/bin/busybox";
-/** Most images are made on busybox, and health checks use its wget. */
+/** Most official images are based on busybox, and health checks use its wget. */
 const wget = "RUN ln -s busybox /usr/bin/wget";
 
 const recipes: Readonly<Record<ImageKind, Recipe>> = {
@@ -94,7 +92,7 @@ const recipes: Readonly<Record<ImageKind, Recipe>> = {
     },
     lines: [wget, "EXPOSE 9100", "USER nobody", 'ENTRYPOINT ["/bin/node_exporter"]'],
   },
-  // The official one has nothing but its program: no shell, no wget.
+  // The official image contains only its binary: no shell and no wget.
   nginxExporter: {
     from: "scratch",
     packages: ["prometheus-nginx-exporter", "libc6"],
@@ -133,7 +131,7 @@ const recipes: Readonly<Record<ImageKind, Recipe>> = {
   },
 };
 
-/** Names of the images, by the defaults of a cluster's options. */
+/** Returns the default image names from the cluster options. */
 export function observabilityImages(): Record<ImageKind, string> {
   const { value } = readClusterSpec({ name: "images", system: "coordinator" });
   if (value === undefined) throw new Error("the schema has no defaults");
@@ -149,7 +147,7 @@ export function observabilityImages(): Record<ImageKind, string> {
   };
 }
 
-/** Sees to it that the daemon has these images. */
+/** Ensures that the daemon has these images. */
 export async function provideImages(
   docker: Docker,
   kinds: readonly ImageKind[] = imageKinds,
@@ -184,7 +182,7 @@ export async function provideImages(
   return Object.fromEntries(await Promise.all(provided));
 }
 
-/** All at once, so that they are fetched once. */
+/** Lists the packages of all images, so that they are downloaded only once. */
 function allPackages(): string[] {
   return [...new Set(imageKinds.flatMap((kind) => recipes[kind].packages))].sort();
 }

@@ -1,8 +1,8 @@
-/** Programs of Pulumi that run in the process of a test. */
+/** Pulumi programs that run inside the test process. */
 
 /**
- * An engine that refuses a program may end while components still register their outputs. Pulumi waits for none of these and
- * passes over their rejections; the test runner would fail the file for them. All others still reach it. Call it in a hook.
+ * An engine that rejects a program may exit while components are still registering outputs. Pulumi ignores the resulting
+ * rejections, but the test runner would fail the file. Suppresses only those. Call it in a hook.
  */
 export function passOverEndedEngines(): void {
   const listeners = process.listeners("unhandledRejection");

@@ -1,22 +1,21 @@
-/** A cluster of system ollamamax as clients use it, for tests of its targets. */
+/** Client helpers for testing an ollamamax cluster on any target. */
 import assert from "node:assert/strict";
 import type { TestContext } from "node:test";
 import { provideTinyModel } from "./ollama/tiny-model.ts";
 import { until } from "./until.ts";
 
-/** Options that make models known and copied in less time than people need. */
+/** Options that speed up model discovery and replication for tests. */
 export const quickModels = {
   fault_tolerance: { health_check_interval: "5s", redundancy: { update_interval: "1m" } },
 } as const;
 
-/** An answer of a model. */
 export interface ChatAnswer {
   content: string;
-  /** `<node id>/<name>` of the model server that gave it. */
+  /** `<node id>/<name>` of the model server that responded. */
   backend: string;
 }
 
-/** Asks a model. @throws AssertionError with the answer where it is no good one */
+/** Sends a chat request. @throws AssertionError with the response if it is not valid */
 export async function chat(address: string, model: string): Promise<ChatAnswer> {
   const response = await fetch(`${address}/api/chat`, {
     method: "POST",
@@ -30,7 +29,7 @@ export async function chat(address: string, model: string): Promise<ChatAnswer> 
   return { content: message.content, backend: response.headers.get("x-quorumkit-backend") ?? "" };
 }
 
-/** Puts the tiny model into one model server, through the address that clients have, and asks it. */
+/** Uploads the tiny model to one model server through the client address, and sends it a chat. */
 export async function provideModel(t: TestContext, address: string, model: string): Promise<void> {
   await provideTinyModel(address, model);
   const { backend } = await until(`${model} answers`, 60_000, () => chat(address, model));
@@ -38,7 +37,7 @@ export async function provideModel(t: TestContext, address: string, model: strin
   t.diagnostic(`${model} was answered by ${backend}`);
 }
 
-/** Waits until so many nodes have a copy of the model. @returns their ids, sorted */
+/** Waits until `count` nodes have a copy of the model. @returns their ids, sorted */
 export function copiesOf(address: string, model: string, count: number): Promise<string[]> {
   return until(`${count} copies of ${model}`, 180_000, async () => {
     const response = await fetch(`${address}/api/v1/inference/models`);
@@ -49,7 +48,7 @@ export function copiesOf(address: string, model: string, count: number): Promise
   });
 }
 
-/** Waits until so many model servers of the cluster are healthy. */
+/** Waits until `count` model servers are healthy. */
 export function healthyBackends(address: string, count: number): Promise<string[]> {
   return until(`${count} healthy model servers`, 120_000, async () => {
     const response = await fetch(`${address}/api/v1/inference/backends`);
@@ -60,9 +59,8 @@ export function healthyBackends(address: string, count: number): Promise<string[
 }
 
 /**
- * Ends the model server that answered last, by `kill`, while clients go on asking: every request is answered. The model
- * has to have a copy elsewhere.
- * @param kill ends the model server of the node with that id
+ * Kills the model server that responded last, and checks that all further requests succeed. The model must have a copy
+ * elsewhere. @param kill kills the model server of the node with that id
  */
 export async function withoutOne(
   t: TestContext,

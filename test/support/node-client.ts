@@ -1,7 +1,6 @@
-/** What tests ask of a node through its API. */
+/** A test client for a node's API. */
 import assert from "node:assert/strict";
 
-/** What a node says of itself. */
 export interface Ready {
   ready: boolean;
   node_id: string;
@@ -9,12 +8,11 @@ export interface Ready {
   config: { checksum: string; generation: number; last_reload: { ok: boolean; error?: string } | null };
 }
 
-/** A client of one node. */
 export interface NodeClient {
   ready: () => Promise<Ready>;
   put: (key: string, value: unknown) => Promise<void>;
   get: (key: string) => Promise<unknown>;
-  /** Submits a task, and gives its id. */
+  /** Submits a task and returns its id. */
   submit: (payload: unknown) => Promise<string>;
   task: (id: string) => Promise<{ id: string; status: string; payload: unknown }>;
 }

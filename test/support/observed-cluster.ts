@@ -1,8 +1,6 @@
 /**
- * A live cluster with everything that watches it: three nodes under a small load, the load balancer, exporters, and a
- * Prometheus that collects with the config that the kit makes.
- *
- * Measured (2 cores with other work): 25 to 60 s until every target was collected from.
+ * A live cluster with full monitoring: three nodes under light load, the load balancer, exporters, and a Prometheus that
+ * uses the kit's generated config. Measured (2 busy cores): 25 to 60 s until every target has been scraped.
  */
 import type { ChildProcess } from "node:child_process";
 import { join } from "node:path";
@@ -30,49 +28,47 @@ import { folderFor } from "./temporary.ts";
 
 const clusterName = "observed";
 
-/** How long the nodes may take, in ms: this is also run beside other work. */
+/** In ms. Generous, because this also runs on busy hosts. */
 const readyLimit = 120_000;
 
 type Authority = Awaited<ReturnType<typeof testAuthority>>;
 type Ending = Pick<TestContext, "after">;
 
-/** What a test wants of an observed cluster. */
 export interface ObservedOptions {
   /** Default: coordinator. */
   system?: SystemName;
-  /** Laid over the spec, as in files; the load balancer's part stays as it is. */
+  /** Merged into the spec, in file notation. The load balancer section cannot be overridden. */
   spec?: Readonly<Record<string, unknown>>;
-  /** The text of a rule file, made of the spec. Default: the kit's own rules as they are. */
+  /** Builds the rule file from the spec. Default: the kit's own rules. */
   rules?: (spec: ClusterSpec) => string;
-  /** Laid over the config of each node, section by section. */
+  /** Merged into each node's config, section by section. */
   nodes?: Readonly<Record<string, Readonly<Record<string, unknown>>>>;
-  /** The same for one node alone. */
+  /** The same for a single node. */
   node?: (position: number) => Readonly<Record<string, unknown>>;
   /** Default true. */
   load?: boolean;
 }
 
-/** A live cluster that is watched. */
 export interface ObservedCluster {
   cluster: RunningCluster;
   balancer: RunningBalancer;
   prometheus: RunningPrometheus;
   alertmanager: Awaited<ReturnType<typeof startAlertmanager>>;
-  /** Signs the certificates between the nodes. */
+  /** The CA of the peer certificates. */
   authority: Authority;
   system: SystemName;
   clusterName: string;
   spec: ClusterSpec;
   load?: SteadyLoad;
-  /** Stops a node's process for a while; its etcd goes on. Gives what wakes it. */
+  /** Pauses a node's process while its etcd keeps running. Returns a function that resumes it. */
   pause: (id: string) => () => void;
-  /** Has one more node join through another one; Prometheus doesn't ask it. Resolves when its process has been started. */
+  /** Joins an additional node through an existing one. Prometheus does not scrape it. Resolves once its process has started. */
   join: (through: string, headers?: Readonly<Record<string, string>>) => Promise<void>;
-  /** Ends everything; it ends with the test in any case. */
+  /** Stops everything. This also happens after the test. */
   stop: () => Promise<void>;
 }
 
-/** Starts all of it, and waits until every target has been collected from. */
+/** Starts everything and waits until every target has been scraped. */
 export async function startObservedCluster(test: Ending, options: ObservedOptions = {}): Promise<ObservedCluster> {
   const { own, stop } = endingOf(test);
   const { system = "coordinator" } = options;
@@ -88,7 +84,7 @@ export async function startObservedCluster(test: Ending, options: ObservedOption
     load_balancer: {
       http_port: http,
       https_port: https,
-      // Clients of the load speak HTTP; the certificate is there to be watched.
+      // The load clients use HTTP; the certificate exists only to be monitored.
       redirect_http: false,
       tls: { enabled: true, cert_file: shown.certificate, key_file: shown.key },
     },
@@ -128,7 +124,7 @@ export async function startObservedCluster(test: Ending, options: ObservedOption
   };
 }
 
-/** What was started last ends first, once: when the test says so, or with the test. */
+/** Runs cleanups once, in reverse order: on `stop`, or after the test. */
 function endingOf(test: Ending): { own: Ending; stop: () => Promise<void> } {
   const ends: (() => unknown)[] = [];
   const end = async () => {
@@ -143,7 +139,7 @@ function endingOf(test: Ending): { own: Ending; stop: () => Promise<void> } {
 function specOf(more: Readonly<Record<string, unknown>>): ClusterSpec {
   const wire = {
     ...{ name: clusterName, members: 3, monitoring: { scrape_interval: "1s" } },
-    // The certificates of tests live for a day.
+    // Test certificates expire in a day.
     observability: { alerts: { thresholds: { certificate_expiry: "1h" } } },
     ...more,
   };
@@ -152,7 +148,7 @@ function specOf(more: Readonly<Record<string, unknown>>): ClusterSpec {
   return value;
 }
 
-/** Three nodes with all that gives metrics: certificates, whose end they tell of, libp2p, and claims that are lost soon. */
+/** Starts three nodes with every source of metrics: certificates (for their expiry), libp2p, and short-lived claims. */
 async function startNodes(
   test: Ending,
   authority: Authority,
@@ -187,7 +183,7 @@ async function joinCluster(
 ): Promise<void> {
   const place = await cluster.cluster.addPlace();
   const body = { node_id: place.id, address: `127.0.0.1:${place.ports.peer}` };
-  // Etcd takes no change of members until all have been in touch for a while.
+  // etcd rejects membership changes until all members have been connected for a while.
   await until(`${place.id} may join`, readyLimit, async () => {
     const { status } = await cluster.ask(through, "/api/v1/cluster/add-node", { method: "POST", body, headers });
     return status < 300 || undefined;
@@ -197,7 +193,7 @@ async function joinCluster(
   cluster.launch(place.id);
 }
 
-/** Writes a certificate for a node, and gives what its config says of it. */
+/** Writes a node's certificate and returns its TLS config. */
 async function certificateOf({ id, directory }: MemberPlace, authority: Authority): Promise<Record<string, unknown>> {
   const files = await writeCertificate(authority, join(directory, `${id}-tls`), id, "127.0.0.1");
   return { enabled: true, cert_file: files.certificate, key_file: files.key, ca_file: files.authority };
@@ -209,7 +205,7 @@ function startLoad(test: Ending, urls: readonly string[]): SteadyLoad {
   return load;
 }
 
-/** The flags of the plan, apart from where a container sees the machine. */
+/** Returns the plan's flags without the container-specific ones. */
 function machineFlags(spec: ClusterSpec): string[] {
   return planNodeExporter(spec).command.filter((flag) => !/^--(?:path\.|web\.)/.test(flag));
 }

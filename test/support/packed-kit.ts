@@ -1,11 +1,11 @@
-/** The package `quorumkit` as its users get it, and projects of theirs outside this repository. */
+/** The `quorumkit` package as users get it, and user projects outside this repository. */
 import { cp, mkdir, mkdtemp, realpath, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { delimiter, dirname, join } from "node:path";
 import { attempt, run, type Ended } from "./command.ts";
 import { provideTools, root } from "./toolchain.ts";
 
-/** Builds the package. Gives its tarball. */
+/** Builds the package and returns its tarball. */
 export async function packKit(): Promise<string> {
   const printed = await run(process.execPath, [join(root, "toolchain", "release", "kit", "build.ts")], { cwd: root });
   const file = /^packed (\S+)/m.exec(printed)?.[1];
@@ -13,18 +13,18 @@ export async function packKit(): Promise<string> {
   return join(root, file);
 }
 
-/** Copies this checkout, with what isn't committed yet. */
+/** Copies this checkout, including uncommitted changes. */
 export async function copyCheckout(to: string): Promise<void> {
   const listed = await run("git", ["ls-files", "-z", "--cached", "--others", "--exclude-standard"], { cwd: root });
   for (const file of listed.split("\0").filter((name) => name !== "")) {
     await cp(join(root, file), join(to, file), { recursive: true }).catch((error: unknown) => {
-      // Listed by git, but removed since.
+      // Tracked by git, but deleted since.
       if ((error as NodeJS.ErrnoException).code !== "ENOENT") throw error;
     });
   }
 }
 
-/** A repository of its own with this checkout as its only commit. Gives what npm takes: a URL pinned to the commit. */
+/** Creates a repository with this checkout as its only commit. Returns an npm git URL pinned to that commit. */
 export async function makeRepository(folder: string): Promise<string> {
   await copyCheckout(folder);
   const git = (...args: string[]) =>
@@ -35,18 +35,18 @@ export async function makeRepository(folder: string): Promise<string> {
   return `git+file://${folder}#${(await git("rev-parse", "HEAD")).trim()}`;
 }
 
-/** A project of somebody else, in a fresh folder, with a Pulumi of its own. */
+/** A user's project in a fresh folder, with its own Pulumi home and backend. */
 export interface ForeignProject {
   directory: string;
   env: NodeJS.ProcessEnv;
-  /** Runs a command in it that has to succeed. */
+  /** Runs a command in the project, which must succeed. */
   run: (command: string, ...args: string[]) => Promise<string>;
-  /** Runs Pulumi, whatever its exit code is. */
+  /** Runs Pulumi and returns the result for any exit code. */
   pulumi: (...args: string[]) => Promise<Ended>;
   remove: () => Promise<void>;
 }
 
-/** Makes the project from files, or copies one. Nothing of this repository is on its PATH but Node.js and Pulumi. */
+/** Creates a project from files, or copies one. From this repository, its PATH has only Node.js and Pulumi. */
 export async function makeProject(source: Readonly<Record<string, string>> | string): Promise<ForeignProject> {
   const place = await realpath(await mkdtemp(join(tmpdir(), "quorumkit-project-")));
   const directory = join(place, "project");

@@ -1,25 +1,22 @@
-/** Free ports of the loopback address: the one source of them for all tests. */
+/** Allocates free loopback ports for all tests. */
 import { randomInt } from "node:crypto";
 import { createServer, type Server } from "node:net";
 
-/**
- * The range lies below the ports that the system gives out by itself: while a node is stopped, Pulumi and its plugins open
- * listeners of their own, and would be given the node's port.
- */
+/** Below the ephemeral range: while a node is stopped, Pulumi and its plugins open listeners and could get the node's port. */
 const first = 20_000;
 const last = 32_000;
 
-/** What this process was given. A port is never given out twice, since something may listen on it only later. */
+/** A port is never allocated twice, since its user may only start listening later. */
 const given = new Set<number>();
 
-/** Ports that nothing listens on, for this process alone until it ends. */
+/** Returns unused ports, reserved for this process until it exits. */
 export async function freePorts(count: number): Promise<number[]> {
   const ports: number[] = [];
   while (ports.length < count) ports.push(await freePortBlock(1, 0, 1));
   return ports;
 }
 
-/** The first of `width` such ports side by side, which are free again each `step` further, `count` times. */
+/** Reserves `count` blocks of `width` consecutive ports, `step` apart, and returns the first port. */
 export async function freePortBlock(width: number, step: number, count: number): Promise<number> {
   for (;;) {
     const base = randomInt(first, last - (count - 1) * step - width);
@@ -35,7 +32,7 @@ async function takeAll(ports: readonly number[]): Promise<boolean> {
   return true;
 }
 
-/** An abstract Unix socket (unix(7), Linux only) is one process' own, and gone with it: it keeps other test files off. */
+/** Locks the port against other test files with an abstract Unix socket (unix(7), Linux only), which is released on exit. */
 async function take(port: number): Promise<boolean> {
   if (given.has(port)) return false;
   given.add(port);
@@ -50,7 +47,7 @@ async function take(port: number): Promise<boolean> {
   return true;
 }
 
-/** @returns undefined when somebody else listens there */
+/** @returns undefined if the address is in use */
 function listen(where: string | { port: number; host: string }): Promise<Server | undefined> {
   return new Promise((resolve) => {
     const server = createServer();

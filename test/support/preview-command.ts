@@ -6,7 +6,7 @@ import { attempt } from "./command.ts";
 import type { Project } from "./pulumi-project.ts";
 import { root } from "./toolchain.ts";
 
-/** The report of the first stack. With `--drift` it is a `StackDrift`. */
+/** Returns the report of the first stack. With `--drift` it is a `StackDrift`. */
 export async function runPreview<Report = StackPreview>(
   { directory, environment }: Pick<Project, "directory" | "environment">,
   ...args: string[]

@@ -1,7 +1,6 @@
 /**
- * Debian's Prometheus, Alertmanager and exporters as processes of this machine, on its loopback address.
- *
- * Measured (2 cores): Prometheus answers after 0.5 s, a first scrape is there after a further interval.
+ * Runs Debian's Prometheus, Alertmanager and exporters as local processes on loopback. Measured (2 cores): Prometheus
+ * responds after 0.5 s, and the first scrape arrives one interval later.
  */
 import { spawn } from "node:child_process";
 import { once } from "node:events";
@@ -13,13 +12,13 @@ import { freePorts } from "./ports.ts";
 import { ensureDebianPackages } from "./toolchain.ts";
 import { until } from "./until.ts";
 
-/** How long a program may take to answer, in ms. */
+/** In ms. */
 const startLimit = 60_000;
 
 /** The labels of a series, and its latest value. */
 export interface Sample {
   labels: Readonly<Record<string, string>>;
-  /** When it was taken, in seconds since the epoch. */
+  /** In seconds since the epoch. */
   at: number;
   value: number;
 }
@@ -30,7 +29,6 @@ export interface Series {
   values: { at: number; value: number }[];
 }
 
-/** What Prometheus says of a target. */
 export interface Target {
   labels: Readonly<Record<string, string>>;
   scrapeUrl: string;
@@ -38,7 +36,7 @@ export interface Target {
   lastError: string;
 }
 
-/** What Prometheus says of a rule. */
+/** A rule as reported by Prometheus. */
 export interface LoadedRule {
   group: string;
   type: "alerting" | "recording";
@@ -49,7 +47,7 @@ export interface LoadedRule {
   labels?: Readonly<Record<string, string>>;
 }
 
-/** An alert that is pending or fires. */
+/** A pending or firing alert. */
 export interface ActiveAlert {
   labels: Readonly<Record<string, string>>;
   annotations: Readonly<Record<string, string>>;
@@ -57,23 +55,22 @@ export interface ActiveAlert {
   value: string;
 }
 
-/** A program that answers on the loopback address. */
+/** A program that listens on loopback. */
 export interface RunningProgram {
   /** Host and port. */
   address: string;
   pid: number | undefined;
-  /** What it printed so far, on both streams. */
+  /** Its stdout and stderr so far. */
   log: () => string;
-  /** Has it read its files again. */
+  /** Sends a signal, for example to reload its files. */
   signal: (signal: NodeJS.Signals) => void;
   stop: () => Promise<void>;
 }
 
-/** A running Prometheus. */
 export interface RunningPrometheus extends RunningProgram {
-  /** Its folder: `prometheus.yml`, and the files that it was given, for changes before a reload. */
+  /** Holds `prometheus.yml` and the additional files, which a test can change before a reload. */
   directory: string;
-  /** An instant query; only vectors and scalars. Throws with what Prometheus says of a wrong one. */
+  /** Runs an instant query (vectors and scalars only). Throws Prometheus's error if the query is invalid. */
   query: (expression: string, at?: Date) => Promise<Sample[]>;
   /** @param step in seconds */
   queryRange: (expression: string, start: Date, end: Date, step: number) => Promise<Series[]>;
@@ -82,25 +79,23 @@ export interface RunningPrometheus extends RunningProgram {
   alerts: () => Promise<ActiveAlert[]>;
   /** Type and help of each metric, by name, as targets declare them. */
   metadata: () => Promise<Record<string, { type: string; help: string }[]>>;
-  /** Waits until a query gives samples that satisfy; by default any. */
+  /** Waits until a query's samples satisfy `wanted`; by default, until there is any sample. */
   until: (expression: string, wanted?: (samples: Sample[]) => boolean, limit?: number) => Promise<Sample[]>;
-  /** Waits until every target was collected from. */
+  /** Waits until every target has been scraped. */
   untilUp: () => Promise<void>;
-  /** Reads config and rules again; throws with the reason where Prometheus keeps its old ones. */
+  /** Reloads config and rules. Throws with the reason if Prometheus keeps the old ones. */
   reload: () => Promise<void>;
 }
 
-/** Where a Prometheus is going to be. */
+/** The address and folder that a program will use. */
 export interface PrometheusPlace {
   address: string;
   directory: string;
 }
 
 /**
- * Starts a Prometheus and waits until it is ready; it ends with the test.
- *
- * @param config the text of prometheus.yml, made when its own address and folder are known
- * @param files further files of its folder, by name, for example `rules/cluster.yaml`
+ * Starts a Prometheus and waits until it is ready. It is stopped after the test. @param config builds prometheus.yml from
+ * its address and folder @param files additional files by name, for example `rules/cluster.yaml`
  */
 export async function startPrometheus(
   test: Pick<TestContext, "after">,
@@ -115,7 +110,7 @@ export async function startPrometheus(
   return { ...program, ...queriesOf(program) };
 }
 
-/** Starts an Alertmanager with a config (the text of alertmanager.yml); it ends with the test. */
+/** Starts an Alertmanager with the given alertmanager.yml. It is stopped after the test. */
 export function startAlertmanager(
   test: Pick<TestContext, "after">,
   config: string,
@@ -130,7 +125,7 @@ export function startAlertmanager(
   }));
 }
 
-/** Starts a program of Debian's package of its name, with files in a folder of its own. */
+/** Starts a program from the Debian package of the same name, with its files in a new folder. */
 async function startInFolder(
   test: Pick<TestContext, "after">,
   command: string,
@@ -139,7 +134,7 @@ async function startInFolder(
   await ensureDebianPackages([command]);
   const directory = await mkdtemp(join(tmpdir(), `quorumkit-${command}-`));
   let stop = () => Promise.resolve();
-  // Hooks may run in the order in which they were given: the directory goes when nobody writes to it any more.
+  // Hooks may run in registration order, so stop the program here before removing its directory.
   test.after(async () => {
     await stop();
     await rm(directory, { recursive: true, force: true });
@@ -154,7 +149,7 @@ async function startInFolder(
   return { ...program, directory };
 }
 
-/** Starts the node exporter of this machine, with these flags; it ends with the test. */
+/** Starts a node exporter for this host. It is stopped after the test. */
 export async function startNodeExporter(
   test: Pick<TestContext, "after">,
   flags: readonly string[] = [],
@@ -166,7 +161,7 @@ export async function startNodeExporter(
   return startProgram(test, { command: "prometheus-node-exporter", args, address, ready: "/" });
 }
 
-/** Starts an exporter of the nginx whose stub_status is at a URL; it ends with the test. */
+/** Starts an nginx exporter for a stub_status URL. It is stopped after the test. */
 export async function startNginxExporter(
   test: Pick<TestContext, "after">,
   stubStatusUrl: string,
@@ -178,16 +173,15 @@ export async function startNginxExporter(
   return startProgram(test, { command: "prometheus-nginx-exporter", args, address, ready: "/metrics" });
 }
 
-/** A program that answers on an address. */
 export interface Program {
   command: string;
   args: readonly string[];
   address: string;
-  /** Path that answers 200 once it is ready. */
+  /** Path that responds with 200 once the program is ready. */
   ready: string;
 }
 
-/** Starts a program and waits until it answers; it ends with the test. */
+/** Starts a program and waits until it responds. It is stopped after the test. */
 export async function startProgram(test: Pick<TestContext, "after">, program: Program): Promise<RunningProgram> {
   const { command, args, address, ready } = program;
   const child = spawn(command, args, { stdio: ["ignore", "pipe", "pipe"] });
@@ -218,7 +212,7 @@ export async function startProgram(test: Pick<TestContext, "after">, program: Pr
       await answer.arrayBuffer();
       return answer.ok || undefined;
     });
-    // Whoever answered, it wasn't this one.
+    // The program has exited, so any response came from a different process.
     if (end !== undefined) throw new Error(end);
   } catch (error) {
     await stop();
@@ -302,7 +296,7 @@ function queriesOf({ address, signal, log }: RunningProgram): Queries {
   };
 }
 
-/** An answer to an instant query. */
+/** The response to an instant query. */
 type Result =
   | { resultType: "vector"; result: { metric: Record<string, string>; value: [number, string] }[] }
   | { resultType: "scalar"; result: [number, string] }

@@ -1,4 +1,4 @@
-/** Projects of Pulumi in folders that go with their tests: this repository's own program and stacks, and programs of others. */
+/** Pulumi projects in temporary folders: this repository's own program and stacks, and user programs. */
 import { execFile } from "node:child_process";
 import { cp, mkdir, mkdtemp, readdir, readFile, realpath, rm, symlink, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
@@ -15,14 +15,14 @@ import type { Need } from "../../toolchain/installer/provide.mjs";
 import { runtimeDirectory } from "./runtime.ts";
 import { provideTools, root } from "./toolchain.ts";
 
-/** Sections of a spec as files have them. */
+/** Spec sections in file notation. */
 export type Changes = Readonly<Record<string, unknown>>;
 
-/** Everything that Pulumi keeps is in `directory`, which has to have a folder `backend`. */
+/** Keeps all of Pulumi's state in `directory`, which must contain a `backend` folder. */
 export function pulumiEnvironment(directory: string): Record<string, string> {
   return {
     PATH: [join(root, "node_modules", ".bin"), process.env["PATH"] ?? ""].join(delimiter),
-    // Previews read backups with the SDK's credential chain, which must not ask the metadata service of this host.
+    // Previews read backups with the SDK's credential chain, which must not query this host's metadata service.
     AWS_EC2_METADATA_DISABLED: "true",
     PULUMI_BACKEND_URL: `file://${directory}/backend`,
     PULUMI_CONFIG_PASSPHRASE: "test",
@@ -32,7 +32,7 @@ export function pulumiEnvironment(directory: string): Record<string, string> {
   };
 }
 
-/** What the projects have of this repository as links. */
+/** Repository paths that are symlinked into each project. */
 const linked = [
   "node_modules",
   "components",
@@ -47,31 +47,29 @@ const linked = [
 /** A project in a temporary directory. */
 export interface Project {
   directory: string;
-  /** What a command needs to work with its stacks. */
+  /** The environment that a command needs to use the project's stacks. */
   environment: Readonly<Record<string, string>>;
-  /** Where its nodes keep their files: `<state>/quorumkit/<stack>/cluster`. */
+  /** The folder of its nodes' files: `<state>/quorumkit/<stack>/cluster`. */
   nodeDirectory: (stack: string) => string;
-  /** Writes the stack file of `name`; text as it stands, values as YAML. */
+  /** Writes the stack file of `name`: a string verbatim, values as YAML. */
   write: (name: string, file: string | StackValues) => Promise<void>;
-  /** Encrypts a value for the stack file of `name`: what stands there after `secure:`. */
+  /** Encrypts a value for the stack file of `name` and returns the text that follows `secure:`. */
   encrypt: (name: string, value: string) => Promise<string>;
-  /** The stack `name` of the Automation API. */
+  /** Returns the Automation API stack `name`. */
   stack: (name: string) => Promise<Stack>;
-  /** Runs the CLI. `text` is all that it printed. */
+  /** Runs the CLI. `text` is its combined output. */
   pulumi: (...args: string[]) => Promise<{ code: number; text: string }>;
-  /** Everything that the backend has written down. */
+  /** Returns the content of all files in the state backend. */
   recorded: () => Promise<string>;
-  /** Stops what nodes are left and removes everything. */
+  /** Stops any remaining nodes and removes everything. */
   remove: () => Promise<void>;
 }
 
-/** What a stack file holds. */
 interface StackValues {
   cluster: Record<string, unknown>;
   overrides?: Record<string, unknown>;
 }
 
-/** Makes a project. */
 export async function makeProject(): Promise<Project> {
   const directory = await realpath(await mkdtemp(join(tmpdir(), "quorumkit-engine-")));
   const stacks = join(directory, "stacks");
@@ -129,7 +127,7 @@ export async function makeProject(): Promise<Project> {
   };
 }
 
-/** A node that is asked to stop takes its etcd along; one that is killed doesn't. */
+/** Tries SIGTERM first, because a killed node leaves its etcd running. */
 async function stop(identity: ProcessIdentity): Promise<void> {
   await signalProcess(identity, "SIGTERM");
   if (await waitUntilGone(identity, 20_000)) return;
@@ -145,14 +143,14 @@ function run(args: string[], cwd: string, env: NodeJS.ProcessEnv): Promise<{ cod
   });
 }
 
-/** The salt of its secrets is Pulumi's own part of a stack file. */
+/** Preserves the encryption salt that Pulumi writes to the stack file. */
 async function keepSalt(path: string, text: string): Promise<void> {
   const before = await readFile(path, "utf8").catch(() => "");
   const salt = before.split("\n").filter((line) => line.startsWith("encryptionsalt:"));
   await writeFile(path, [text.trimEnd(), ...salt, ""].join("\n"));
 }
 
-/** Ways to update it. Its stack file is written anew each time. */
+/** Helpers to update a stack. Each one rewrites the stack file first. */
 export abstract class StackUnderTest {
   readonly project: Project;
   readonly stack: Stack;
@@ -162,7 +160,7 @@ export abstract class StackUnderTest {
     this.stack = stack;
   }
 
-  /** Writes the stack file with these changes; lists and values replace, maps are laid over one another. */
+  /** Writes the stack file with these changes. Maps are merged; lists and scalars are replaced. */
   abstract write(changes?: Changes, overrides?: Record<string, unknown>): Promise<void>;
 
   async up(changes: Changes = {}): Promise<string> {
@@ -177,13 +175,13 @@ export abstract class StackUnderTest {
     return stdout + stderr;
   }
 
-  /** An update that has to fail; gives what it printed. */
+  /** Runs an update that must fail and returns its output. */
   async failingUp(changes: Changes): Promise<string> {
     await this.write(changes);
     return this.#failing("up", "--yes", "--skip-preview");
   }
 
-  /** A preview that has to fail; gives what it printed. */
+  /** Runs a preview that must fail and returns its output. */
   async failingPreview(changes: Changes, overrides?: Record<string, unknown>): Promise<string> {
     await this.write(changes, overrides);
     return this.#failing("preview");
@@ -196,16 +194,16 @@ export abstract class StackUnderTest {
   }
 }
 
-/** Where the packages are that such a program imports. */
+/** Locations of the packages that a user program imports. */
 const packages: Readonly<Record<string, string>> = {
   "@quorumkit": "node_modules/@quorumkit",
-  /** As it was built last. */
+  /** The most recent build. */
   quorumkit: ".",
   "@pulumi/pulumi": "node_modules/@pulumi/pulumi",
   "@pulumi/kubernetes": "node_modules/@pulumi/kubernetes",
 };
 
-/** Writes a program, as TypeScript, into a folder; gives its stack. Its nodes keep their files in the folder, too. */
+/** Writes a TypeScript program to a folder and returns its stack. Its nodes keep their files in that folder too. */
 export async function consumerProgram(
   folder: string,
   text: string,

@@ -1,13 +1,13 @@
-/** Chance that can be repeated. */
+/** Reproducible random numbers. */
 import { randomInt } from "node:crypto";
 
 /**
- * What random choices of a test start from: the seed of the run, which prints it. A file that is run by itself draws one.
- * Property tests of fast-check have it anyway (toolchain/testing/seed.mjs).
+ * The seed that the test runner prints. A file that is run directly generates its own. fast-check's property tests get it
+ * automatically (toolchain/testing/seed.mjs).
  */
 export const testSeed = Number(process.env["TEST_SEED"] ?? randomInt(2 ** 31));
 
-/** A generator that gives the same numbers for the same seed (mulberry32). */
+/** A seeded generator (mulberry32). */
 export class Random {
   #state: number;
 
@@ -15,7 +15,7 @@ export class Random {
     this.#state = seed;
   }
 
-  /** From 0 to 1. */
+  /** Returns a number from 0 to 1. */
   number(): number {
     this.#state = (this.#state + 0x6d2b79f5) | 0;
     let mixed = Math.imul(this.#state ^ (this.#state >>> 15), 1 | this.#state);
@@ -23,19 +23,18 @@ export class Random {
     return ((mixed ^ (mixed >>> 14)) >>> 0) / 4_294_967_296;
   }
 
-  /** A whole number below the limit. */
+  /** Returns an integer below the limit. */
   below(limit: number): number {
     return Math.floor(this.number() * limit);
   }
 
-  /** One of them. */
   pick<Item>(items: readonly Item[]): Item {
     const item = items[this.below(items.length)];
     if (item === undefined) throw new Error("there is nothing to pick from");
     return item;
   }
 
-  /** All of them, in another order. */
+  /** Returns a shuffled copy. */
   shuffle<Item>(items: readonly Item[]): Item[] {
     const rest = [...items];
     const shuffled: Item[] = [];
@@ -43,7 +42,7 @@ export class Random {
     return shuffled;
   }
 
-  /** Another generator, whose numbers don't depend on how many of this one's are used later. */
+  /** Returns a new generator that is independent of later use of this one. */
   fork(): Random {
     return new Random(this.below(2 ** 32));
   }

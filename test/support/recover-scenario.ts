@@ -49,7 +49,7 @@ export class RecoverScenario {
     assert.ok(printed.includes(text), printed);
   }
 
-  /** Runs the `quorumkit recover` commands of a page under docs/. @returns what they printed */
+  /** Runs the `quorumkit recover` commands of a page under docs/. @returns their output */
   async follow(t: TestContext, page: string): Promise<string> {
     const text = await readFile(join(root, "docs", page), "utf8");
     const commands = [...text.matchAll(/^ *npx quorumkit (recover .*)$/gm)].map(([, command = ""]) => command);

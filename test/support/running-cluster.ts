@@ -1,7 +1,4 @@
-/**
- * Nodes as processes of this machine, by the real command: one alone, or a cluster that is started, stopped, killed and
- * asked.
- */
+/** Runs nodes as local processes with the real command: a single node, or a cluster to start, stop, kill and query. */
 import assert from "node:assert/strict";
 import { type ChildProcess, spawn } from "node:child_process";
 import { randomBytes } from "node:crypto";
@@ -19,20 +16,20 @@ import { until } from "./until.ts";
 
 export { nodeCommand };
 
-/** A place for a node: its file, its data, its ports. The node can be started there again and again. */
+/** A node's config file, data folder and ports. The node can be started from it repeatedly. */
 export interface NodePlace {
   directory: string;
   file: string;
   url: string;
   metricsUrl: string;
-  /** What starts its node; by default {@link nodeCommand}. */
+  /** The node executable; by default {@link nodeCommand}. */
   command?: string;
-  /** Writes the config file: the place's own options and these. */
+  /** Writes the config file with the setup's own options plus these. */
   write: (more?: Readonly<Record<string, unknown>>) => Promise<void>;
   remove: () => Promise<void>;
 }
 
-/** Makes a place with free ports. */
+/** Creates a node setup with free ports. */
 export async function makePlace(more: Readonly<Record<string, unknown>> = {}): Promise<NodePlace> {
   const directory = await mkdtemp(join(tmpdir(), "quorumkit-runtime-"));
   const [api = 0, metrics = 0] = await freePorts(2);
@@ -58,22 +55,22 @@ export async function makePlace(more: Readonly<Record<string, unknown>> = {}): P
   return place;
 }
 
-/** A running command. */
+/** A running node process. */
 export interface SpawnedNode {
   process: ChildProcess;
-  /** Standard output so far, a record for each line of JSON. */
+  /** Stdout so far, one record per JSON line. */
   records: Record<string, unknown>[];
-  /** Standard error so far. */
+  /** Stderr so far. */
   errors: () => string;
-  /** From the start of the process until it said that it was ready, in milliseconds. */
+  /** Milliseconds from process start until the node reported ready. */
   readyAfter: number;
-  /** Resolves with a log record that matches, past or future; rejects when the process ends without one. */
+  /** Resolves with a matching log record, past or future. Rejects if the process exits without one. */
   logged: (message: string) => Promise<Record<string, unknown>>;
-  /** Resolves with the exit code, or the name of the signal that ended it. */
+  /** Resolves with the exit code, or the name of the signal that killed the process. */
   ended: Promise<number | string>;
 }
 
-/** Starts the command in a place and waits until readiness says yes. Rejects with its standard error if it ends before. */
+/** Starts a node and waits until it is ready. Rejects with its stderr if it exits first. */
 export async function spawnNode(
   place: NodePlace,
   environment: Readonly<Record<string, string>> = {},
@@ -88,7 +85,7 @@ export async function spawnNode(
   const answer = await fetch(`${place.url}/api/v1/ready`);
   const said = await answer.text();
   if (answer.status !== 200) {
-    // Nobody else has it: left running, it would keep the test's process from ending.
+    // The caller never gets this process, and it would keep the test from exiting.
     node.process.kill("SIGTERM");
     await node.ended;
     throw new Error(`the node said that it is ready, and answers ${answer.status}: ${said}`);
@@ -96,7 +93,7 @@ export async function spawnNode(
   return { ...node, readyAfter: performance.now() - begin };
 }
 
-/** Starts the command without waiting for anything. */
+/** Starts a node without waiting for readiness. */
 export function launch(
   place: NodePlace,
   environment: Readonly<Record<string, string>> = {},
@@ -141,7 +138,6 @@ export function launch(
   };
 }
 
-/** A place in a cluster. */
 export interface MemberPlace extends NodePlace {
   id: string;
   dataDirectory: string;
@@ -150,16 +146,15 @@ export interface MemberPlace extends NodePlace {
   engineUrl: string;
 }
 
-/** The places of a cluster; nothing runs yet. */
+/** The setups of a cluster that has not been started. */
 export interface LocalCluster {
   members: MemberPlace[];
   joinToken: string;
-  /** A further place, for a node that joins; the others have to be told of it, by their config or by add-node. */
+  /** Adds a setup for a joining node. The others must learn of it through their config or add-node. */
   addPlace: () => Promise<MemberPlace>;
   remove: () => Promise<void>;
 }
 
-/** What a member listens on. */
 interface Ports {
   api: number;
   metrics: number;
@@ -168,7 +163,7 @@ interface Ports {
   peer: number;
 }
 
-/** Makes places for so many members. `more` is laid over each node's config, section by section. */
+/** Creates setups for `count` members. `more` is merged into each node's config, section by section. */
 export async function makeCluster(
   count: number,
   more: Readonly<Record<string, Readonly<Record<string, unknown>>>> = {},
@@ -246,12 +241,12 @@ export async function makeCluster(
   };
 }
 
-/** Starts every member at once, since they found the cluster together, and waits until all are ready. */
+/** Starts all members at once, since they bootstrap the cluster together, and waits until all are ready. */
 export function startMembers(members: readonly NodePlace[]): Promise<SpawnedNode[]> {
   return Promise.all(members.map((member) => spawnNode(member)));
 }
 
-/** What a node or a command of its program sees: little of this process, and where etcd is. */
+/** Returns the minimal environment for a node or its CLI, including the etcd path. */
 export function nodeEnvironment(): Record<string, string> {
   const { PATH = "", HOME = "", QUORUMKIT_ETCD: etcd } = process.env;
   return { PATH, HOME, ...(etcd === undefined ? {} : { QUORUMKIT_ETCD: etcd }) };
@@ -259,10 +254,10 @@ export function nodeEnvironment(): Record<string, string> {
 
 type Running = ReturnType<typeof launch>;
 
-/** How long nodes may take to reach a state, in ms; two cores may have other work. */
+/** How long nodes may take to reach a state, in ms. Allows for two busy cores. */
 const limit = 30_000;
 
-/** Readiness as a node answers it. */
+/** A node's readiness response. */
 interface Readiness {
   status: number;
   ready: boolean;
@@ -278,7 +273,7 @@ interface Problem {
   outcome?: string;
 }
 
-/** What must not change when something else goes wrong. */
+/** The state that must not change if an unrelated action fails. */
 interface Snapshot {
   members: { id: string; name: string | null; voter: boolean }[];
   probe: { value: unknown; revision: unknown };
@@ -294,7 +289,7 @@ export class RunningCluster {
     this.cluster = cluster;
   }
 
-  /** Makes places; nothing runs yet. What will have been started ends with the test. */
+  /** Creates the setups without starting any node. Nodes started later are killed after the test. */
   static async make(
     t: Pick<TestContext, "after">,
     count: number,
@@ -309,7 +304,7 @@ export class RunningCluster {
     return running;
   }
 
-  /** Makes a cluster, and starts and founds it. */
+  /** Creates, starts and bootstraps a cluster. */
   static async start(...options: Parameters<typeof RunningCluster.make>): Promise<RunningCluster> {
     const running = await RunningCluster.make(...options);
     for (const { id } of running.cluster.members) running.launch(id);
@@ -317,7 +312,7 @@ export class RunningCluster {
     return running;
   }
 
-  /** Has work done when no node runs any more, and their files are still there. */
+  /** Registers work to run after all nodes have stopped and before their files are removed. */
   atEnd(work: () => Promise<void>): void {
     this.#last.push(work);
   }
@@ -328,12 +323,12 @@ export class RunningCluster {
     return place;
   }
 
-  /** Ids of the places but these. */
+  /** Returns the ids of all members except these. */
   others(...ids: readonly string[]): string[] {
     return this.cluster.members.map(({ id }) => id).filter((id) => !ids.includes(id));
   }
 
-  /** Starts the process of a node, without waiting. */
+  /** Starts a node's process without waiting. */
   launch(id: string, environment: Readonly<Record<string, string>> = {}): Running {
     assert.ok(!this.#nodes.has(id), `${id} runs already`);
     const node = launch(this.place(id), environment);
@@ -341,12 +336,12 @@ export class RunningCluster {
     return node;
   }
 
-  /** Waits until these nodes, or all places, are ready. */
+  /** Waits until the given nodes (default: all) are ready. */
   async ready(ids: readonly string[] = this.others()): Promise<void> {
     await Promise.all(ids.map((id) => this.readiness(id, ({ status }) => status === 200)));
   }
 
-  /** Waits until a node says this of its readiness. */
+  /** Waits until a node's readiness satisfies `wanted`. */
   async readiness(id: string, wanted: (readiness: Readiness) => boolean = () => true): Promise<Readiness> {
     const node = this.#node(id);
     let last: Readiness | undefined;
@@ -368,7 +363,7 @@ export class RunningCluster {
     }
   }
 
-  /** Stops a node as an operator does. @returns its exit code */
+  /** Stops a node gracefully. @returns its exit code */
   async stop(id: string): Promise<number | string> {
     const node = this.#node(id);
     node.process.kill("SIGTERM");
@@ -377,7 +372,7 @@ export class RunningCluster {
     return code;
   }
 
-  /** The machine of a node is gone: it and its etcd end at once. */
+  /** Simulates a host failure by killing the node and its etcd at once. */
   async kill(id: string): Promise<void> {
     const node = this.#node(id);
     const { pid } = node.process;
@@ -390,12 +385,11 @@ export class RunningCluster {
     this.#nodes.delete(id);
   }
 
-  /** The process of a node that runs. */
   process(id: string): ChildProcess {
     return this.#node(id).process;
   }
 
-  /** Waits for a process that ends by itself. */
+  /** Waits for a process to exit without being stopped. */
   async ended(id: string): Promise<{ code: number | string; errors: string }> {
     const node = this.#node(id);
     const code = await node.ended;
@@ -403,19 +397,19 @@ export class RunningCluster {
     return { code, errors: node.errors() };
   }
 
-  /** Asks a node, whatever the answer. */
+  /** Sends a request and returns the response regardless of its status. */
   ask(id: string, path: string, question: Question = {}): Promise<Answer> {
     return askJson(`${this.place(id).url}${path}`, question);
   }
 
-  /** Asks a node that has to say yes. */
+  /** Sends a request that must succeed. */
   async yes(id: string, path: string, question: Question = {}): Promise<Record<string, unknown>> {
     const { status, body } = await this.ask(id, path, question);
     assert.ok(status < 300, `${question.method ?? "GET"} ${id} ${path}: ${status} ${JSON.stringify(body)}`);
     return body as Record<string, unknown>;
   }
 
-  /** Asks a node that has to say no. */
+  /** Sends a request that must be rejected. */
   async refused(id: string, path: string, question: Question = {}): Promise<Problem> {
     const { status, body } = await this.ask(id, path, question);
     assert.ok(status >= 400, `${question.method ?? "GET"} ${id} ${path}: ${status} ${JSON.stringify(body)}`);
@@ -426,7 +420,7 @@ export class RunningCluster {
     return this.yes(id, `/api/v1/kv/${key}`, { method: "PUT", body: value });
   }
 
-  /** Who leads, once all of these nodes agree. */
+  /** Waits until these nodes agree on a leader and returns it. */
   leader(ids: readonly string[] = this.others()): Promise<string> {
     return until("all agree on a leader", limit, async () => {
       const seen = await Promise.all(ids.map((id) => this.yes(id, "/api/v1/cluster/leader")));
@@ -436,7 +430,7 @@ export class RunningCluster {
     });
   }
 
-  /** Waits until the members, as one node knows them, are these voters. */
+  /** Waits until one node reports exactly these members, all as voters. */
   async voters(through: string, wanted: readonly string[]): Promise<void> {
     await until(`the voters are ${wanted.join(", ")}`, limit, async () => {
       const members = await this.#members(through);
@@ -445,7 +439,7 @@ export class RunningCluster {
     });
   }
 
-  /** What the cluster is now, as its first running member of `ids` knows it. */
+  /** Captures the cluster's state as seen by the first member of `ids`. */
   async snapshot(ids: readonly string[]): Promise<Snapshot> {
     const [first = ""] = ids;
     const [members, probe, ready] = await Promise.all([

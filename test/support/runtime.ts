@@ -8,7 +8,7 @@ import { mkdir, readdir, rm, stat, symlink, utimes } from "node:fs/promises";
 import { delimiter, dirname, join, relative } from "node:path";
 import { cacheDirectory, publishDirectory, root, withLock } from "./toolchain.ts";
 
-/** Everything that the bundle is built from. The lock file stands for node_modules. */
+/** Everything that the bundle is built from. The lock file represents node_modules. */
 const sourcePatterns = ["{node-runtime,schema}/**/*.*", "toolchain/release/*.ts", "{package-lock,tsconfig}.json"];
 
 /** Longer than any test run, so that no bundle is removed while a node runs from it. */

@@ -1,4 +1,4 @@
-/** What the stack files of this repository say. */
+/** Reads this repository's stack files. */
 import { join } from "node:path";
 import { mapAt } from "@quorumkit/schema";
 import { readCluster } from "../../components/plan/stack-file/cluster.ts";
@@ -7,7 +7,7 @@ import { readTextFile } from "../../components/plan/stack-file/project.ts";
 import { openShared } from "../../components/plan/stack-file/shared-spec.ts";
 import { root } from "./toolchain.ts";
 
-/** The cluster of a stack over its shared spec, as files have it; without its regions unless they are asked for. */
+/** Returns a stack's cluster merged over its shared spec, in file notation. Omits `regions` unless requested. */
 export function clusterOfStack(
   stack: string,
   { regions = false }: { regions?: boolean } = {},

@@ -1,11 +1,10 @@
-/** A small steady load on a cluster: tasks that are submitted, claimed and ended in every way, keys, and watches. */
+/** A light, steady load on a cluster: tasks with every possible outcome, keys and watches. */
 import { setTimeout as delay } from "node:timers/promises";
 import { askJson, type Answer } from "./ask.ts";
 
-/** Between two rounds of a client, in ms: the machine has other work too. */
+/** Between a client's rounds, in ms, to leave CPU for other work. */
 const pause = 60;
 
-/** What the load has done so far. */
 export interface LoadCounts {
   submitted: number;
   completed: number;
@@ -13,9 +12,9 @@ export interface LoadCounts {
   expired: number;
   written: number;
   read: number;
-  /** Bytes of the watches' streams. */
+  /** Bytes received on watch streams. */
   watched: number;
-  /** Requests that got no answer below 500. */
+  /** Requests that got no response with a status below 500. */
   refused: string[];
 }
 
@@ -24,7 +23,7 @@ interface Task {
   claim: { fencing_token: number };
 }
 
-/** Loads nodes by their addresses in turn, until it is stopped. Nodes that don't answer are left out until they do. */
+/** Sends requests to the nodes in turn until it is stopped. Unresponsive nodes are skipped. */
 export class SteadyLoad {
   readonly counts: LoadCounts = {
     submitted: 0,
@@ -41,7 +40,7 @@ export class SteadyLoad {
   readonly #clients: Promise<void>[];
   #turn = 0;
 
-  /** @param urls of the nodes, for example `http://127.0.0.1:8080` */
+  /** @param urls node URLs, for example `http://127.0.0.1:8080` */
   constructor(urls: readonly string[]) {
     this.#urls = urls;
     this.#clients = [
@@ -52,7 +51,6 @@ export class SteadyLoad {
     ];
   }
 
-  /** Ends the load. */
   async stop(): Promise<void> {
     this.#over.abort();
     await Promise.all(this.#clients);
@@ -76,7 +74,7 @@ export class SteadyLoad {
     }
   }
 
-  /** Of a hundred tasks two fail, one of which is tried again by hand, one is given back, and one is never heard of. */
+  /** Of 100 tasks, two fail (one of those is retried manually), one is released and one is left to expire. */
   async #work(round: number): Promise<void> {
     const claim = { worker_id: "load", limit: 1, wait_seconds: 1 };
     const { status, body } = await this.#ask("/api/v1/tasks/claim", "POST", claim);
@@ -108,7 +106,7 @@ export class SteadyLoad {
     if (round % 20 === 0) await this.#ask("/api/v1/kv/load/none", "GET");
   }
 
-  /** Follows the keys through one node, and again when the stream ends. */
+  /** Watches the keys through one node, and reconnects when the stream ends. */
   async #watch(url: string): Promise<void> {
     const { signal } = this.#over;
     while (!signal.aborted) {
@@ -117,13 +115,13 @@ export class SteadyLoad {
         const parts = body as AsyncIterable<Uint8Array> | null;
         for await (const part of parts ?? []) this.counts.watched += part.byteLength;
       } catch {
-        // The node is gone, or the load is over: both end the stream.
+        // The stream ends if the node is down or the load has stopped.
       }
       await delay(pause);
     }
   }
 
-  /** Asks the nodes in turn until one answers. */
+  /** Tries the nodes in turn until one responds. */
   async #ask(path: string, method: string, body?: unknown): Promise<Answer> {
     let last: unknown;
     for (let attempt = 0; attempt < this.#urls.length; attempt += 1) {

@@ -1,10 +1,10 @@
-/** Folders that are gone after the test. */
+/** Temporary folders that are removed after the test. */
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { TestContext } from "node:test";
 
-/** A new folder below /tmp, and how to remove it. */
+/** Creates a disposable folder under /tmp. */
 export function temporaryFolder(): { path: string; [Symbol.dispose](): void } {
   const path = mkdtempSync(join(tmpdir(), "quorumkit-test-"));
   return {
@@ -15,7 +15,7 @@ export function temporaryFolder(): { path: string; [Symbol.dispose](): void } {
   };
 }
 
-/** The path of one that goes with a test. */
+/** Creates a folder that is removed after the test, and returns its path. */
 export function folderFor(t: Pick<TestContext, "after">): string {
   const folder = temporaryFolder();
   t.after(() => {

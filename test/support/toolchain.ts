@@ -1,4 +1,4 @@
-/** What tests use of toolchain/: programs that are found, downloaded or built once, and the cache that they are in. */
+/** The parts of toolchain/ that tests use: tools that are found, downloaded or built once, and their cache. */
 import { dirname, join } from "node:path";
 import { toolsDirectory } from "../../toolchain/installer/cache.mjs";
 import { provideEngine } from "../../toolchain/installer/provide.mjs";
@@ -14,7 +14,7 @@ export function provideOllama(): Promise<string> {
   return provideEngine(ollamaTool);
 }
 
-/** A folder for one kind of thing that tests make once, beside the tools that were downloaded or built. */
+/** Returns the cache folder for one kind of test artifact, next to the cached tools. */
 export function cacheDirectory(kind: string): string {
   return join(dirname(toolsDirectory()), kind);
 }

@@ -1,7 +1,4 @@
-/**
- * A client that writes and reads all the time, remembers what was acknowledged, and has to notice nothing of what is done
- * meanwhile.
- */
+/** A client that writes and reads continuously, records what was acknowledged, and must be unaffected by concurrent changes. */
 import assert from "node:assert/strict";
 import type { TestContext } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
@@ -9,10 +6,7 @@ import { until } from "./until.ts";
 
 let loads = 0;
 
-/**
- * Does something while a client writes and reads at an address. Every request got a good answer, and what was
- * acknowledged is there afterwards.
- */
+/** Runs `work` under client load. Checks that every request succeeded and that no acknowledged write is lost. */
 export async function underLoad(
   t: TestContext,
   address: string,
@@ -35,14 +29,14 @@ export async function underLoad(
   return experience;
 }
 
-/** What went wrong, without the request that it went wrong with. */
+/** Strips the request from a failure message. */
 function reasonOf(line: string): string {
   const reason = line.replace(/^\S+ \S+ at \S+: /, "");
   const [, status, code] = /^(\d{3}) .*"code":"([\w-]+)"/.exec(reason) ?? [];
   return status === undefined ? reason.slice(0, 200) : `${status} ${code ?? ""}`;
 }
 
-/** Posts JSON; the answer has to be a good one. */
+/** Posts JSON and asserts that the request succeeds. */
 export async function postJson(url: string, body: unknown): Promise<Record<string, unknown>> {
   const response = await fetch(url, {
     method: "POST",
@@ -54,7 +48,7 @@ export async function postJson(url: string, body: unknown): Promise<Record<strin
   return text === "" ? {} : (JSON.parse(text) as Record<string, unknown>);
 }
 
-/** The value of a key, as any node answers it. A node that can't answer now says so, and is asked again. */
+/** Reads a key's value, retrying while the node is unavailable. */
 export async function readValue(address: string, key: string): Promise<unknown> {
   const url = `${address}/api/v1/kv/${key}`;
   const answer = await until(`a good answer to GET ${url}`, 10_000, async () => {
@@ -67,22 +61,21 @@ export async function readValue(address: string, key: string): Promise<unknown> 
   return (JSON.parse(answer.text) as { value: unknown }).value;
 }
 
-/** What a client has seen. */
 export interface Experience {
-  /** Writes that were acknowledged: key and value. */
+  /** Acknowledged writes: key and value. */
   acknowledged: ReadonlyMap<string, number>;
-  /** Requests that were made again, with what went wrong. */
+  /** Requests that were retried, with the error. */
   retried: readonly string[];
-  /** Requests that got no good answer in time, and reads that found another value than the acknowledged one. */
+  /** Requests that did not succeed in time, and reads that returned a value other than the acknowledged one. */
   failed: readonly string[];
-  /** The longest that one request took with its retries, in milliseconds. */
+  /** The longest request, including retries, in milliseconds. */
   longest: number;
 }
 
-/** How long a request may be made again until it counts as failed, in milliseconds. */
+/** How long a request is retried before it counts as failed, in milliseconds. */
 const patience = 30_000;
 
-/** Between two requests, in milliseconds: the test machine has other work too. */
+/** Between requests, in milliseconds, to leave CPU for other work. */
 const pause = 25;
 
 /** A client of a cluster. Each key is written once, by one client. */
@@ -97,21 +90,21 @@ export class SteadyClient {
   #longest = 0;
   #turn = 0;
 
-  /** @param addresses of the nodes that may be asked, in turn */
+  /** @param addresses returns the node addresses, which are used in turn */
   constructor(name: string, addresses: () => readonly string[]) {
     this.#name = name;
     this.#addresses = addresses;
     this.#working = this.#work();
   }
 
-  /** Waits until so many more writes are acknowledged. */
+  /** Waits until `more` additional writes are acknowledged. */
   writes(more: number): Promise<true> {
     const wanted = this.#acknowledged.size + more;
     const enough = () => Promise.resolve(this.#acknowledged.size >= wanted || undefined);
     return until(`${more} more writes are acknowledged`, 60_000, enough);
   }
 
-  /** Ends the work and says how it went. */
+  /** Stops the client and returns its results. */
   async stop(): Promise<Experience> {
     this.#over.abort();
     await this.#working;
@@ -138,7 +131,7 @@ export class SteadyClient {
     }
   }
 
-  /** Asks one node after the other until one gives a good answer. */
+  /** Tries the nodes in turn until one responds successfully. */
   async #persist(method: string, key: string, value?: number): Promise<Record<string, unknown> | undefined> {
     const begin = performance.now();
     for (;;) {

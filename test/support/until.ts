@@ -1,21 +1,20 @@
-/** Waits for what nobody announces: a port that answers, a state that another program reaches. */
+/** Polls for conditions that raise no event, such as an open port or another program's state. */
 import type { TestContext } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 
-/** Shortest and longest pause between two questions, in ms. */
+/** Bounds of the pause between polls, in ms. */
 const shortest = 50;
 const longest = 1_000;
 
-/** Limits are those of a machine that does nothing else; beside other phases all takes longer. */
+/** Callers give limits for an idle host; everything takes longer alongside other test phases. */
 const slack = 3;
 
-/** A wait ends when the state is there, so its limit costs nothing: no pause of a busy machine is to reach it (ms). */
+/** In ms. A wait ends as soon as the condition holds, so a long timeout costs nothing and outlasts the stalls of a busy host. */
 const shortestLimit = 60_000;
 
 /**
- * Asks until the answer is no longer undefined, and gives it. After the limit (ms) it throws: `what` was not reached,
- * with the last error. A question that takes long, as one by kubectl does, is asked less often: what is waited for needs
- * the processor more.
+ * Polls until the result is not undefined and returns it. On timeout (`limit` in ms, extended as above), throws with `what`
+ * and the last error. Slow polls, such as kubectl calls, are repeated less often to leave CPU for the awaited work.
  */
 export async function until<Answer>(
   what: string,
@@ -39,7 +38,7 @@ export async function until<Answer>(
   }
 }
 
-/** Runs something and prints how long it took. */
+/** Runs `work` and reports how long it took. */
 export async function timed<Result>(t: TestContext, what: string, work: () => Promise<Result>): Promise<Result> {
   const begin = performance.now();
   const result = await work();

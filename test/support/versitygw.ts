@@ -1,4 +1,4 @@
-/** A real S3 service on this machine, in a folder of its own, for tests. */
+/** A real local S3 server for tests, in its own folder. */
 import { execFile, spawn } from "node:child_process";
 import { once } from "node:events";
 import { mkdir, mkdtemp, rm } from "node:fs/promises";
@@ -15,28 +15,27 @@ export interface Credentials {
   readonly secretAccessKey: string;
 }
 
-/** An S3 service that runs. */
 export interface RunningBuckets {
   /** `http://<host>:<port>`. */
   readonly url: string;
-  /** Of whoever may do everything. */
+  /** Credentials with full access. */
   readonly owner: Credentials;
   readonly pid: number;
-  /** Where a bucket's objects are files. */
+  /** Returns the folder that holds a bucket's objects as files. */
   bucketFolder: (name: string) => string;
   makeBucket: (name: string) => Promise<void>;
-  /** Somebody who may do nothing with the buckets of others. */
+  /** Adds a user with no access to other users' buckets. */
   addStranger: (name: string) => Promise<Credentials>;
   /** Can be called twice. */
   stop: () => Promise<void>;
-  /** Its last lines. */
+  /** Returns the tail of its log. */
   log: () => string;
 }
 
 export interface BucketsOptions {
-  /** Where the buckets are; a folder that is removed with it where none is given. */
+  /** The folder of the buckets. Default: a temporary folder that is removed with the server. */
   directory?: string;
-  /** Address of this machine at which it is reached. Default: 127.0.0.1. */
+  /** The local address to listen on. Default: 127.0.0.1. */
   host?: string;
   /** Lets buckets enable versioning and object lock. */
   versioning?: boolean;
@@ -46,7 +45,7 @@ const startMilliseconds = 30_000;
 const keptCharacters = 20_000;
 const owner: Credentials = { accessKeyId: "test-owner", secretAccessKey: "test-owner-secret" };
 
-/** Starts one and waits until it answers. @throws Error with what it wrote where it doesn't */
+/** Starts a server and waits until it responds. @throws Error with its output if it does not start */
 export async function startBuckets({
   directory,
   host = "127.0.0.1",
@@ -66,7 +65,7 @@ export async function startBuckets({
     ROOT_ACCESS_KEY_ID: owner.accessKeyId,
     ROOT_SECRET_ACCESS_KEY: owner.secretAccessKey,
   };
-  // Metadata lies beside the objects and not in extended attributes, which a tmpfs needn't have.
+  // Metadata goes into sidecar files, because a tmpfs may not support extended attributes.
   const versions = versioning ? ["--versioning-dir", await folder(own, "versions")] : [];
   const place = ["posix", "--sidecar", await folder(own, "metadata"), ...versions, buckets];
   const options = ["--port", address, "--iam-dir", people, "--iam-cache-disable", "--health", "/health"];

@@ -1,5 +1,5 @@
-/** What must never happen: an acknowledged write that is lost, a history that can't be, a secret that is shown. */
+/** A safety violation: a lost acknowledged write, a non-linearizable history or a leaked secret. */
 export class Violation extends Error {
-  /** By this name the runner knows not to try the test again. */
+  /** The runner does not retry a test that fails with this name. */
   override readonly name = "Violation";
 }

@@ -1,4 +1,4 @@
-/** A receiver of alerts, which keeps whatever an Alertmanager posts. */
+/** A webhook receiver that records everything an Alertmanager posts. */
 import { once } from "node:events";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
@@ -9,19 +9,18 @@ export interface PostedAlert {
   status: "firing" | "resolved";
   labels: Readonly<Record<string, string>>;
   annotations: Readonly<Record<string, string>>;
-  /** When it came, as `Date.now()`. */
+  /** Arrival time, as `Date.now()`. */
   at: number;
 }
 
-/** A receiver that runs. */
 export interface Webhook {
   url: string;
-  /** In the order in which they came. */
+  /** In order of arrival. */
   alerts: readonly PostedAlert[];
   stop: () => Promise<void>;
 }
 
-/** Starts one. For containers it has to listen on an address that they reach; port 0 is any. */
+/** Starts a receiver. For containers it must listen on an address that they can reach. Port 0 picks a free port. */
 export async function startWebhook(address = "127.0.0.1", port = 0): Promise<Webhook> {
   const alerts: PostedAlert[] = [];
   const server = createServer((request, response) => {

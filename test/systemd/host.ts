@@ -1,10 +1,9 @@
 /**
- * A host with a real systemd and a real ssh server, made of namespaces of this machine: the system's ssh reaches it
- * over a network of its own. It has no Node.js and nothing of this project.
- *
- * Measured (Debian 12, kernel 6.18, cgroup v1, 2 cores): from nothing to `systemctl is-system-running` = running over
- * ssh in 3 s; the file system beneath it is made once, in 32 s. systemd 252 applies every hardening setting of the
- * unit there. What differs from a machine of its own: the kernel, and here no CAP_SYS_RESOURCE.
+ * A host with real systemd and a real SSH server, built from namespaces on this host. The system's ssh reaches it over a
+ * dedicated network. It has no Node.js and nothing from this project.
+ * Measured (Debian 12, kernel 6.18, cgroup v1, 2 cores): 3 s from nothing until `systemctl is-system-running` reports
+ * running over SSH; the root file system is built once, in 32 s. systemd 252 applies every hardening setting of the unit
+ * there. Differences from a real host: the kernel is shared, and CAP_SYS_RESOURCE is missing here.
  */
 import { spawn, type ChildProcess } from "node:child_process";
 import { once } from "node:events";
@@ -29,34 +28,32 @@ import { temporaryFolder } from "../support/temporary.ts";
 import { ensureDebianPackages } from "../support/toolchain.ts";
 import { until } from "../support/until.ts";
 
-/** A host that runs. */
 export interface SystemdHost {
   address: string;
   sshPort: number;
-  /** Private key that root accepts, and the file that holds the host's own key. */
+  /** The private key that root accepts, and the file with the host key. */
   identityFile: string;
   knownHostsFile: string;
-  /** Runs a shell command on the host as root, over ssh, whatever its exit code is. */
+  /** Runs a shell command as root over SSH, and does not throw on a non-zero exit code. */
   attempt: (command: string) => Promise<Ended>;
-  /** The same for one that has to succeed; gives what it printed. */
+  /** Runs a command that must succeed, and returns its output. */
   run: (command: string) => Promise<string>;
-  /** Opens a way to a port that listens on the host's own loopback only. */
+  /** Opens a tunnel to a port that listens only on the host's loopback interface. */
   forward: (port: number) => Promise<Tunnel>;
-  /** Shuts the host down and removes everything of it. */
+  /** Shuts the host down and removes all of its resources. */
   stop: () => Promise<void>;
 }
 
-/** A way through ssh. */
+/** An SSH tunnel. */
 export interface Tunnel {
   /** For example `http://127.0.0.1:40211`. */
   address: string;
   close: () => Promise<void>;
 }
 
-/** SIGRTMIN+3 tells a systemd that is PID 1 to halt; the C library keeps the first two real-time signals. */
+/** SIGRTMIN+3 halts systemd as PID 1. The C library reserves the first two real-time signals. */
 const haltSignal = "RTMIN+3";
 
-/** Boots a host. */
 export async function startSystemdHost(): Promise<SystemdHost> {
   if (process.platform !== "linux" || process.getuid?.() !== 0) {
     throw new Error(
@@ -84,7 +81,7 @@ export async function startSystemdHost(): Promise<SystemdHost> {
 
 interface Machine {
   unshare: ChildProcess;
-  /** Its PID 1, as this machine numbers it. */
+  /** Its PID 1, as seen from the outer PID namespace. */
   pid: number;
   cgroup: string;
 }
@@ -95,7 +92,7 @@ async function boot(folder: string, root: string): Promise<Machine> {
   await prepare(folder, work);
   const namespaces = ["--fork", "--pid", "--mount", "--net", "--uts", "--ipc", "--cgroup", "--kill-child=KILL"];
   const scripts = import.meta.dirname;
-  // The machine dies with this process, however that ends.
+  // The host dies with this process, however the process exits.
   const args = ["--pdeathsig", "KILL", "sh", join(scripts, "enter.sh"), cgroup, "unshare", ...namespaces];
   const unshare = spawn("setpriv", [...args, "sh", join(scripts, "boot.sh"), work, root], {
     stdio: ["ignore", "pipe", "pipe"],
@@ -111,7 +108,7 @@ async function boot(folder: string, root: string): Promise<Machine> {
   return { unshare, pid, cgroup };
 }
 
-/** The child that is in another PID namespace than this process: those before it are helpers of a script. */
+/** Finds the child in a different PID namespace. Earlier children are helpers of a script. */
 function firstProcess(parent: number): number | undefined {
   const children = readFileSync(`/proc/${parent}/task/${parent}/children`, "utf8").trim().split(" ");
   const space = (pid: string) => readlinkSync(`/proc/${pid}/ns/pid`);
@@ -119,7 +116,7 @@ function firstProcess(parent: number): number | undefined {
   return found === undefined ? undefined : Number(found);
 }
 
-/** What the machine has of its own on its disk: a name, and the keys by which it and its visitor know each other. */
+/** Writes the host-specific files: its hostname, its host key and the client's authorized key. */
 async function prepare(folder: string, work: string): Promise<void> {
   const etc = join(work, "upper", "etc");
   const ssh = join(work, "upper", "root", ".ssh");
@@ -132,7 +129,7 @@ async function prepare(folder: string, work: string): Promise<void> {
   writeFileSync(join(ssh, "authorized_keys"), readFileSync(join(folder, "identity.pub")), { mode: 0o600 });
 }
 
-/** Joins the machine's network to this one's, and gives its address. */
+/** Connects the new host's network to the outer network, and returns its address. */
 async function connect(pid: number): Promise<string> {
   const { near, far } = freeNetwork();
   const link = `qk${pid}`;
@@ -146,7 +143,7 @@ async function connect(pid: number): Promise<string> {
   return far;
 }
 
-/** Two addresses for a link of their own, from the range that is reserved for test networks (RFC 2544). */
+/** Picks two addresses for a dedicated link from the range reserved for test networks (RFC 2544). */
 function freeNetwork(): { near: string; far: string } {
   const taken = new Set(
     Object.values(networkInterfaces()).flatMap((list) => (list ?? []).map(({ address }) => address)),
@@ -228,7 +225,7 @@ async function halt({ unshare, pid, cgroup }: Machine): Promise<void> {
   }
 }
 
-/** A cgroup can be removed once its processes are gone, the innermost first. */
+/** A cgroup can be removed once its processes have exited, innermost first. */
 function removeGroup(group: string): true {
   for (const name of readdirSync(group)) {
     if (statSync(join(group, name)).isDirectory()) removeGroup(join(group, name));

@@ -1,9 +1,9 @@
-/** Disaster recovery of a systemd unit, by the commands of docs/restore.md. */
+/** Disaster recovery of a systemd unit, using the commands in docs/restore.md. */
 import { test } from "node:test";
 import { DisasterRecovery } from "../support/disaster-recovery.ts";
 import { startSystemdHost } from "./host.ts";
 
-test("after losing everything but the bucket, four steps bring back every key", async (t) => {
+test("after losing everything but the bucket, four steps restore every key", async (t) => {
   await using resources = new AsyncDisposableStack();
   const host = await startSystemdHost();
   resources.defer(() => host.stop());

@@ -1,4 +1,4 @@
-/** A node as a systemd unit, through the real engine, the system's ssh, a real sshd and a real systemd. */
+/** A node as a systemd unit, with the real Pulumi engine, the system's ssh, a real sshd and a real systemd. */
 import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -15,7 +15,6 @@ const unit = "quorumkit-orders-1.service";
 const unitFile = `/etc/systemd/system/${unit}`;
 const configFile = "/etc/quorumkit/orders-1/node.yaml";
 const token = "an-admin-token-that-is-long-enough-for-it";
-/** What is started here, and stopped in the other order. */
 const resources = new AsyncDisposableStack();
 let host: SystemdHost;
 let project: Project;
@@ -24,7 +23,7 @@ let tunnel: Tunnel;
 let node: NodeClient;
 let task: string;
 
-/** A change of the spec, in the names of the stack file. */
+/** A spec change, in stack file notation. */
 interface Change {
   monitoring?: Record<string, unknown>;
   systemd?: Record<string, unknown>;
@@ -59,14 +58,14 @@ function cluster({ monitoring = {}, systemd = {} }: Change = {}): { cluster: Rec
 
 let encryptedToken = "";
 
-/** Changes the stack file, and updates. */
+/** Changes the stack file and runs an update. */
 async function up(change: Change = {}): Promise<string> {
   await project.write(name, cluster(change));
   const { stdout, stderr } = await stack.up({ color: "never" });
   return stdout + stderr;
 }
 
-/** An update that has to fail; gives what it printed. */
+/** Runs an update that must fail, and returns its output. */
 async function failingUp(change: Change): Promise<string> {
   await project.write(name, cluster(change));
   const { code, text } = await project.pulumi("up", "--yes", "--skip-preview", "--stack", name);
@@ -74,7 +73,7 @@ async function failingUp(change: Change): Promise<string> {
   return text;
 }
 
-/** Properties of the unit, as systemd has them. */
+/** Returns the unit's properties from systemd. */
 async function show(...properties: string[]): Promise<Record<string, string>> {
   const text = await host.run(`systemctl show ${unit} --property=${properties.join(",")}`);
   const lines = text.trim().split("\n");
@@ -87,7 +86,7 @@ async function mainPid(): Promise<number> {
   return Number(pid);
 }
 
-/** The state of the main process, as the kernel has it: a line of /proc/PID/status. */
+/** Returns the fields of /proc/PID/status. */
 async function processStatus(pid: number): Promise<Record<string, string>> {
   const text = await host.run(`cat /proc/${pid}/status`);
   return Object.fromEntries(
@@ -109,7 +108,7 @@ before(async () => {
 
 after(() => resources.disposeAsync());
 
-test("up installs the node on a bare host and starts it; it answers on the host's loopback", async () => {
+test("up installs and starts the node on a bare host, and it responds on the host's loopback", async () => {
   await up();
   assert.deepEqual(await show("ActiveState", "SubState", "UnitFileState", "FragmentPath", "NRestarts"), {
     ActiveState: "active",
@@ -136,7 +135,7 @@ test("a second up changes nothing", async () => {
 test("systemd finds nothing wrong with the unit, and little to harden", async () => {
   const { code, stdout, stderr } = await host.attempt(`systemd-analyze verify ${unitFile}`);
   assert.deepEqual({ code, text: stdout + stderr }, { code: 0, text: "" });
-  // Exposure in tenths; 2.0 and less is what systemd calls OK.
+  // Exposure in tenths. systemd rates 2.0 or less as OK.
   const security = await host.attempt(`systemd-analyze security --threshold=20 --no-pager ${unit}`);
   assert.equal(security.code, 0, security.stdout);
 });
@@ -169,7 +168,7 @@ test("the unit has its settings and its hardening", async () => {
   assert.deepEqual(await show(...Object.keys(expected)), expected);
 });
 
-test("the kernel holds the node to them", async () => {
+test("the kernel enforces these restrictions on the node", async () => {
   const pid = await mainPid();
   const status = await processStatus(pid);
   const account = (await host.run("id -u quorumkit")).trim();
@@ -178,7 +177,7 @@ test("the kernel holds the node to them", async () => {
   for (const set of ["CapInh", "CapPrm", "CapEff", "CapBnd", "CapAmb"]) assert.equal(status[set], "0".repeat(16), set);
   assert.equal(status["NoNewPrivs"], "1");
   assert.equal(status["Seccomp"], "2", "system calls are filtered");
-  // Seen from inside the node's own mounts, as root: only what it needs can be written.
+  // Inside the node's mount namespace, even root can write only to what the node needs.
   const inside = (command: string) => host.attempt(`nsenter --target ${pid} --mount -- sh -c '${command}'`);
   for (const place of ["/usr", "/etc", "/opt/quorumkit", "/var", "/sys"]) {
     const { code, stderr } = await inside(`touch ${place}/probe`);
@@ -191,7 +190,7 @@ test("the kernel holds the node to them", async () => {
   assert.equal(group, String(512 * 1024 * 1024), "MemoryMax reaches the cgroup");
 });
 
-/** The memory limit of the group that a process is in, in bytes: of cgroup v1 or v2, whichever the kernel has. */
+/** Returns the memory limit of a process's cgroup in bytes, for cgroup v1 or v2. */
 async function memoryLimit(pid: number): Promise<string> {
   const find = `group=$(sed -n "s/^[0-9]*:memory://p" /proc/${pid}/cgroup)
 if [ -n "$group" ]; then cat /sys/fs/cgroup/memory$group/memory.limit_in_bytes
@@ -199,7 +198,7 @@ else cat /sys/fs/cgroup$(sed -n "s/^0:://p" /proc/${pid}/cgroup)/memory.max; fi`
   return (await host.run(find)).trim();
 }
 
-test("the config is for the node's account only, and the program for nobody to change", async () => {
+test("only the node's user can read the config, and the program is not writable", async () => {
   const stat = async (path: string) => (await host.run(`stat --format='%U:%G %a' ${path}`)).trim();
   assert.equal(await stat(configFile), "quorumkit:quorumkit 600");
   assert.equal(await stat("/etc/quorumkit/orders-1"), "root:quorumkit 750");
@@ -218,7 +217,7 @@ test("a hot change is reloaded by the running process", async () => {
   assert.equal(config.checksum, (await stack.outputs())["configChecksum"]?.value);
 });
 
-test("any other change restarts it; what was acknowledged is still there", async () => {
+test("any other change restarts it and keeps all acknowledged writes", async () => {
   const pid = await mainPid();
   await up({ monitoring: { log_level: "debug", metrics_port: 9191 } });
   assert.notEqual(await mainPid(), pid);
@@ -228,7 +227,7 @@ test("any other change restarts it; what was acknowledged is still there", async
   assert.deepEqual({ status, payload }, { status: "pending", payload: { order: 7 } });
 });
 
-test("systemd starts a killed node again, with everything it had acknowledged", async () => {
+test("systemd restarts a killed node with all acknowledged writes", async () => {
   const pid = await mainPid();
   await node.put("last", "before the kill");
   await host.run(`kill -9 ${pid}`);
@@ -241,7 +240,7 @@ test("systemd starts a killed node again, with everything it had acknowledged", 
   assert.equal(await node.get("last"), "before the kill");
 });
 
-test("a node starts by itself when a file comes late, however often it has failed before", async () => {
+test("a node starts automatically once a missing file appears, regardless of earlier failures", async () => {
   await host.run(`mv ${configFile} ${configFile}.late; systemctl restart ${unit}`);
   await until("systemd has started it in vain a dozen times", 60_000, async () => {
     return Number((await show("NRestarts"))["NRestarts"]) >= 12 || undefined;
@@ -251,7 +250,7 @@ test("a node starts by itself when a file comes late, however often it has faile
   assert.equal(await node.get("last"), "before the kill");
 });
 
-test("a unit that was stopped and changed by hand is put right by the next up", async () => {
+test("the next up repairs a unit that was stopped and edited manually", async () => {
   const before = await host.run(`cat ${unitFile}`);
   await host.run(
     `systemctl stop ${unit}; sed -i s/NoNewPrivileges=yes/NoNewPrivileges=no/ ${unitFile}; systemctl daemon-reload`,
@@ -262,7 +261,7 @@ test("a unit that was stopped and changed by hand is put right by the next up", 
   assert.equal((await node.ready()).ready, true);
 });
 
-test("a wrong port, host key or key of one's own is named, and changes nothing", async () => {
+test("a wrong port, host key or client key is reported, and changes nothing", async () => {
   const pid = await mainPid();
   const wrongKey = join(project.directory, "identity");
   await run("ssh-keygen", ["-q", "-t", "ed25519", "-N", "", "-f", wrongKey]);
@@ -287,7 +286,7 @@ test("a wrong port, host key or key of one's own is named, and changes nothing",
   assert.equal(await mainPid(), pid);
 });
 
-test("a node that can't start says why, and the old one comes back", async () => {
+test("a node that cannot start reports why, and the previous node is restored", async () => {
   const before = await host.run(`cat ${configFile}`);
   await host.run(
     'systemd-run --unit=squatter --service-type=exec /opt/quorumkit/bin/node -e \'require("node:net").createServer().listen(9393,"127.0.0.1")\'',
@@ -300,7 +299,7 @@ test("a node that can't start says why, and the old one comes back", async () =>
   assert.equal(await node.get("kept"), "since the first start");
 });
 
-test("a unit runs on after its resource was replaced by force", async () => {
+test("a unit keeps running after a forced replacement of its resource", async () => {
   const change = { monitoring: { log_level: "debug", metrics_port: 9191 } };
   await up(change);
   const pid = await mainPid();
@@ -312,7 +311,7 @@ test("a unit runs on after its resource was replaced by force", async () => {
   assert.equal(await node.get("kept"), "since the first start");
 });
 
-test("another host is refused: the node would start empty there", async () => {
+test("a different host is rejected, because the node would start empty there", async () => {
   const text = await failingUp({ systemd: { host: "other.invalid" } });
   assert.match(
     text,
@@ -320,7 +319,7 @@ test("another host is refused: the node would start empty there", async () => {
   );
 });
 
-test("a log file in a folder of the host is written, and the folder stays the host's", async () => {
+test("writes a log file in a host folder without changing the folder's permissions", async () => {
   const rights = () => host.run("stat -c '%U %a' /var/log");
   const before = await rights();
   await up({ monitoring: { log_file: "/var/log/orders.log" } });
@@ -328,7 +327,7 @@ test("a log file in a folder of the host is written, and the folder stays the ho
   assert.match(await host.run("cat /var/log/orders.log"), /ready/);
 });
 
-test("destroy stops, disables and removes the unit and keeps the data; up finds it again", async () => {
+test("destroy stops, disables and removes the unit but keeps the data, which the next up reuses", async () => {
   await project.write(name, cluster());
   await stack.destroy({ color: "never" });
   assert.deepEqual(await show("LoadState", "ActiveState"), { LoadState: "not-found", ActiveState: "inactive" });

@@ -1,4 +1,4 @@
-/** Configs of Alertmanager through the real amtool: accepted whatever receivers there are, and routed as the spec says. */
+/** Checks Alertmanager configs with the real amtool: valid for any receivers, and routed as the spec defines. */
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { writeFileSync } from "node:fs";
@@ -19,7 +19,7 @@ import { until } from "../support/until.ts";
 
 before(() => ensureDebianPackages(["prometheus-alertmanager"]));
 
-/** A spec with an Alertmanager as in a file; undefined where the rules of specs refuse it. */
+/** Builds a spec from an `alertmanager` section in file notation. Undefined if validation rejects it. */
 function specOf(alertmanager: unknown): ClusterSpec | undefined {
   return readClusterSpec({ name: "orders", system: "coordinator", members: 3, observability: { alertmanager } }).value;
 }
@@ -92,7 +92,7 @@ describe("amtool config routes test", () => {
   }
 });
 
-test("slack-channel-braces: Alertmanager tells Slack the channel as it was typed", async (t) => {
+test("slack-channel-braces: Alertmanager sends Slack the channel name verbatim", async (t) => {
   const channel = `#ops {{ .Name }} {{{ "50%" O'Brien`;
   let posted: { channel: string } | undefined;
   const slack = createServer((request, response) => {

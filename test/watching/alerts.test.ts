@@ -1,4 +1,4 @@
-/** The kit's rules in a Prometheus beside a live cluster: silent while it is well, and heard of when a node is gone. */
+/** The kit's rules in a Prometheus next to a live cluster: silent while it is healthy, and notifying if a node is down. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { alertInputOf, alertRules, rulesYaml, type RuleGroup } from "@quorumkit/alerts";
@@ -6,16 +6,16 @@ import { startObservedCluster } from "../support/observed-cluster.ts";
 import { until } from "../support/until.ts";
 import { startWebhook, type PostedAlert } from "../support/webhook.ts";
 
-/** How long an alert may take to be heard of, in ms. */
+/** Timeout for an alert notification, in ms. */
 const limit = 120_000;
 
-/** How long an alert has to hold before it fires, instead of minutes and hours. */
+/** Replaces the `for` durations, which are minutes and hours. */
 const shortened = "10s";
 
-/** So often the rules are evaluated before the cluster counts as well: longer than any of them has to hold. */
+/** Rule evaluations before the cluster counts as healthy. They take longer than any `for` duration. */
 const evaluations = 30;
 
-/** What depends on the machine, and not on the cluster, is let pass: tests share two cores and a disk with others. */
+/** Relax the thresholds that depend on the host and not the cluster: tests share two cores and a disk with other work. */
 const alerts = {
   thresholds: {
     certificate_expiry: "1h",
@@ -62,7 +62,7 @@ test("alerts of a live cluster", async (t) => {
     );
   });
 
-  await t.test("while all is well nothing fires but the watchdog and what is for the record", async () => {
+  await t.test("only the watchdog and informational alerts fire while the cluster is healthy", async () => {
     const all = await firing();
     const loud = all.filter(({ labels }) => !["info", "none"].includes(labels["severity"] ?? ""));
     assert.deepEqual(
@@ -74,7 +74,7 @@ test("alerts of a live cluster", async (t) => {
     assert.ok(all.some(({ labels }) => labels["alertname"] === "Watchdog"));
   });
 
-  await t.test("a node that is gone is told of, and told of again when it is back", async (task) => {
+  await t.test("notifies when a node goes down, and again when it recovers", async (task) => {
     const leader = await cluster.leader();
     const [gone = ""] = cluster.others(leader);
     const isIts = ({ labels }: Pick<PostedAlert, "labels">) =>
@@ -105,8 +105,8 @@ test("alerts of a live cluster", async (t) => {
 });
 
 /**
- * Rules are evaluated all the time, and alerts fire soon; everything else about them stays as it is. Those that foretell hours
- * still have to hold for as long as they say: what builds beside the tests write in a minute tells nothing of a day.
+ * Evaluates rules continuously and shortens `for` durations, but changes nothing else. Predictive rules keep their
+ * durations, because one minute of disk writes by concurrent builds does not predict a day.
  */
 function shorten(groups: readonly RuleGroup[]): RuleGroup[] {
   const isSoon = (rule: RuleGroup["rules"][number]) => "for" in rule && !rule.expression.includes("predict_linear(");

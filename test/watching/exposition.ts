@@ -1,15 +1,14 @@
-/** Reads metrics in Prometheus' text format, as a program gives them. */
+/** Parses metrics in the Prometheus text exposition format. */
 
-/** A metric with everything that was said of it. */
 export interface ExposedMetric {
   type: string;
-  /** The names of the labels of each series, sorted; those that a histogram or a summary adds are left out. */
+  /** The sorted label names of each series, without those that a histogram or summary adds. */
   labels: string[][];
 }
 
 const samplePattern = /^([A-Za-z_:][A-Za-z0-9_:]*)(?:\{(.*)\})? \S+(?: \d+)?$/;
 
-/** The metrics of a text by name. Throws on a line that is none of the format, and on a series without a type. */
+/** Returns the metrics by name. Throws on a malformed line or a series without a type. */
 export function readExposition(text: string): Map<string, ExposedMetric> {
   const metrics = new Map<string, ExposedMetric>();
   for (const line of text.split("\n")) {

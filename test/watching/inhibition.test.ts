@@ -1,4 +1,4 @@
-/** What a running Alertmanager sends, and what it keeps back. */
+/** Which alerts a running Alertmanager sends, and which it inhibits. */
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
@@ -77,7 +77,7 @@ before(async () => {
 
 after(() => resources.disposeAsync());
 
-test("what follows from an alert that is told is kept back, causes and other clusters are not", async () => {
+test("inhibits the consequences of a notified alert, but not its causes or other clusters' alerts", async () => {
   const alert = (alertname: string, severity: string, labels: Record<string, string> = {}) => ({
     labels: { cluster: "orders", alertname, severity, ...labels },
   });

@@ -1,19 +1,22 @@
-/** Every metric of the registry is there in a live cluster, as it was declared, and no other one of the system is. */
+/** A live cluster exposes every metric in the registry as declared, and no other metric with the system's prefix. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { jobs, listMetrics, nodeJobs, nodeMetrics, systems, type RegisteredMetric } from "@quorumkit/schema";
 import { startObservedCluster, type ObservedCluster } from "../support/observed-cluster.ts";
 import { readExposition, type ExposedMetric } from "./exposition.ts";
 
-/** What Prometheus itself makes of a target, which no program gives. */
+/** Metrics that Prometheus generates for a target, and that no program exposes. */
 const madeByPrometheus = new Set(["up"]);
 
-/** Some say nothing rather than something wrong, until there is something to say; their help says when. This cluster has no standbys. */
+/**
+ * Some metrics are absent rather than wrong until they have a value, as their help text explains. This cluster has no
+ * standbys.
+ */
 function mayBeAbsent({ definition: { name, help } }: RegisteredMetric): boolean {
   return /; absent /.test(help) || name.startsWith("region_");
 }
 
-/** The labels that every series gets in Prometheus. */
+/** The labels that Prometheus adds to every series. */
 const targetLabels = ["cluster", "instance", "job"];
 
 test("metrics of a live cluster", async (t) => {
@@ -27,7 +30,7 @@ test("metrics of a live cluster", async (t) => {
   await prometheus.untilUp();
   const given = (await scrapeAll(observed)).set(lagName, lag);
 
-  await t.test("every one is there, of its type, and with its labels alone", () => {
+  await t.test("every metric is present, with its declared type and exactly its declared labels", () => {
     const wrong = listMetrics(system)
       .filter(({ name }) => !madeByPrometheus.has(name))
       .filter((metric) => !mayBeAbsent(metric) || (given.get(metric.name)?.labels.length ?? 0) > 0)
@@ -35,7 +38,7 @@ test("metrics of a live cluster", async (t) => {
     assert.deepEqual(wrong, []);
   });
 
-  await t.test("nothing else has the prefix of the system or of the load balancer", () => {
+  await t.test("no other metric has the prefix of the system or the load balancer", () => {
     const declared = new Set(listMetrics(system).map(({ name }) => name));
     const prefixes = [metricPrefix, "load_balancer_"];
     const others = [...given.keys()].filter(
@@ -44,7 +47,7 @@ test("metrics of a live cluster", async (t) => {
     assert.deepEqual(others, []);
   });
 
-  await t.test("in Prometheus each has the labels of its target, and its own", async () => {
+  await t.test("in Prometheus, each metric has its target's labels and its own", async () => {
     const wrong: string[] = [];
     for (const metric of listMetrics(system)) {
       const { name, definition, from } = metric;
@@ -60,7 +63,7 @@ test("metrics of a live cluster", async (t) => {
         const wanted = [...targetLabels, ...definition.labels].sort().join();
         if (names !== wanted) wrong.push(`${name} has ${names}, not ${wanted}`);
         if (cluster !== clusterName) wrong.push(`${name} is of cluster ${cluster}`);
-        // Of the process there are metrics of every program.
+        // Every program exposes process metrics.
         const ofOther = !name.startsWith(metricPrefix) && (Object.values(jobs) as string[]).includes(job);
         const ofNode = job === nodeJobs[system] && nodeIds.includes(instance);
         if (from === "node" && !ofNode && !ofOther) wrong.push(`${name} is of ${job} ${instance}`);
@@ -70,7 +73,7 @@ test("metrics of a live cluster", async (t) => {
     assert.deepEqual([...new Set(wrong)], []);
   });
 
-  await t.test("each node and each program around them is up, under a name of its own", async () => {
+  await t.test("each node and each supporting service is up, with a distinct name", async () => {
     const up = await prometheus.query("up == 1");
     assert.deepEqual(up.map(({ labels: { job = "", instance = "" } }) => `${job} ${instance}`).sort(), [
       "alertmanager alertmanager",
@@ -84,7 +87,7 @@ test("metrics of a live cluster", async (t) => {
     ]);
   });
 
-  await t.test("metrics that name their node name the one that Prometheus asked", async () => {
+  await t.test("the node_id label matches the scraped instance", async () => {
     for (const name of [`${metricPrefix}node_status`, `${metricPrefix}cluster_leader_status`]) {
       const series = await prometheus.query(name);
       assert.equal(series.length, nodeIds.length, name);
@@ -93,7 +96,7 @@ test("metrics of a live cluster", async (t) => {
   });
 });
 
-/** What all targets give, each metric with the series of all of them. */
+/** Scrapes all targets, and merges the series of each metric. */
 async function scrapeAll({ prometheus }: ObservedCluster): Promise<Map<string, ExposedMetric>> {
   const given = new Map<string, ExposedMetric>();
   for (const { scrapeUrl } of await prometheus.targets()) {
@@ -116,8 +119,8 @@ function differences({ name, definition }: RegisteredMetric, found: ExposedMetri
 }
 
 /**
- * The series of a learner's lag: they are there while a node joins, until the leader's node makes a voter of it. So that
- * one is made to wait.
+ * Returns the learner lag series. They exist only while a node joins, until the leader's node promotes it, so that node is
+ * paused.
  */
 async function learnerLag({ cluster, prometheus, pause, join }: ObservedCluster, name: string): Promise<ExposedMetric> {
   const leader = await cluster.leader();

@@ -1,4 +1,4 @@
-/** The programs themselves take the configs and the commands that the kit plans for them. */
+/** The real programs accept the configs and commands that the kit plans for them. */
 import assert from "node:assert/strict";
 import { mkdir, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
@@ -20,7 +20,7 @@ import { folderFor } from "../support/temporary.ts";
 
 const place = { publishAddress: "127.0.0.1", keepData: true };
 
-/** A rule that may stand in any Prometheus. */
+/** A rule that is valid in any Prometheus. */
 const rules = [
   {
     name: "rules/test.yaml",
@@ -36,7 +36,7 @@ function specOf(wire: Record<string, unknown>): ClusterSpec {
   return value;
 }
 
-/** Specs that differ in whatever the config of Prometheus shows. Some names are no texts in YAML unless quoted. */
+/** Specs that vary everything that affects the Prometheus config. Some names are strings in YAML only if quoted. */
 const specs = fc
   .record({
     name: fc.oneof(
@@ -64,7 +64,7 @@ const specs = fc
   .map((wire) => readClusterSpec(wire).value)
   .filter((spec) => spec !== undefined);
 
-/** Writes the files of a service below a folder, and gives its flags with the folder in place of its own. */
+/** Writes a service's files under a folder, and returns its flags with paths in that folder. */
 async function install(
   t: TestContext,
   service: PlannedService,
@@ -81,7 +81,7 @@ async function install(
   return { directory, flags: service.command.map((flag) => placed(flag, directory)) };
 }
 
-/** Starts a program as planned, but for where it listens and keeps its files, and asks for its health as planned. */
+/** Starts a program as planned, except for its address and paths, and runs its planned health check. */
 async function startPlanned(
   t: TestContext,
   command: string,
@@ -114,7 +114,7 @@ before(() =>
 );
 
 describe("promtool", () => {
-  test("finds nothing wrong with the config of any spec", async (t) => {
+  test("accepts the config of any spec", async (t) => {
     const directory = folderFor(t);
     const file = join(directory, "prometheus.yml");
     await fc.assert(
@@ -130,7 +130,7 @@ describe("promtool", () => {
     );
   });
 
-  test("finds a rule file where Prometheus is told to look", async (t) => {
+  test("finds a rule file at the configured path", async (t) => {
     const spec = specOf({ name: "orders", system: "coordinator", members: 3 });
     const service = planPrometheus(spec, targetsByName(spec, planCluster(spec).nodes), rules, place);
     const { directory } = await install(t, service, (flag) => flag);
@@ -142,7 +142,7 @@ describe("promtool", () => {
   });
 });
 
-describe("as planned, the program starts and is well:", () => {
+describe("as planned, the program starts and is healthy:", () => {
   const spec = specOf({ name: "orders", system: "coordinator", members: 3, monitoring: { scrape_interval: "10m" } });
 
   test("Prometheus", async (t) => {
@@ -177,7 +177,7 @@ describe("as planned, the program starts and is well:", () => {
   });
 });
 
-test("a running Prometheus takes over new rules by a signal, and keeps the old ones where the new are wrong", async (t) => {
+test("a running Prometheus reloads rules on a signal, and keeps the old rules if the new rules are invalid", async (t) => {
   const file = "rules/test.yaml";
   const ruleOf = (name: string) => `groups: [{name: test, rules: [{record: '${name}', expr: up}]}]\n`;
   const prometheus = await startPrometheus(
@@ -200,7 +200,7 @@ test("a running Prometheus takes over new rules by a signal, and keeps the old o
   assert.deepEqual(await names(), ["test:after"]);
 });
 
-/** An nginx that does nothing but say how it is. */
+/** Starts an nginx that serves only its status. */
 async function startStub(t: TestContext): Promise<string> {
   const directory = folderFor(t);
   const [port = 0] = await freePorts(1);

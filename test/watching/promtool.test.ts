@@ -1,4 +1,4 @@
-/** Rules through the real promtool: each is accepted, fires where it should, and stays silent where it should. */
+/** Tests rules with the real promtool: each is valid, and fires or stays silent as expected. */
 import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -13,7 +13,7 @@ import { ensureDebianPackages } from "../support/toolchain.ts";
 
 before(() => ensureDebianPackages(["prometheus"]));
 
-/** Each system with everything around it, regions, and a lone node, whose store is another. */
+/** Each system with all supporting services, a cluster with regions, and a single node, which has a different store. */
 const samples: Readonly<Record<string, AlertInput>> = {
   ...Object.fromEntries(systemNames.map((system) => [system, sampleInput(system)])),
   "a region with standbys": regionInput("standby"),

@@ -1,4 +1,4 @@
-/** Whole rule files through the real promtool: accepted for every system and every threshold, and what they say together. */
+/** Tests complete rule files with the real promtool: valid for every system and threshold, and correct in combination. */
 import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -16,7 +16,7 @@ import { ensureDebianPackages } from "../support/toolchain.ts";
 
 before(() => ensureDebianPackages(["prometheus"]));
 
-/** Has promtool check the rules of each input. */
+/** Checks the rules of each input with promtool. */
 async function check(inputs: readonly AlertInput[]): Promise<void> {
   using folder = temporaryFolder();
   const files = inputs.map((input, index) => {
@@ -31,7 +31,7 @@ async function check(inputs: readonly AlertInput[]): Promise<void> {
 
 describe("promtool check rules accepts the rules", () => {
   for (const system of systemNames) {
-    test(`of ${system}, alone and with others, with and without what stands around it`, async () => {
+    test(`of ${system}, alone and with others, with and without supporting services`, async () => {
       const whole = sampleInput(system);
       const parts = { loadBalancer: false, nginxExporter: false, nodeExporter: false, alertmanager: false };
       await check([
@@ -44,7 +44,7 @@ describe("promtool check rules accepts the rules", () => {
     });
   }
 
-  test("for any thresholds, objectives and intervals", async () => {
+  test("for any thresholds, SLOs and intervals", async () => {
     const alerts = schemaAt(clusterSpecSchema, ["observability", "alerts"]);
     const interval = schemaAt(clusterSpecSchema, ["monitoring", "scrapeInterval"]);
     assert.ok(alerts && interval);
@@ -56,7 +56,7 @@ describe("promtool check rules accepts the rules", () => {
         observability: fc.record({ alerts: arbitraryOf(alerts) }),
         monitoring: fc.record({ scrape_interval: arbitraryOf(interval) }),
       })
-      // Bounds that are not part of a range are drawn too.
+      // The generator also produces exclusive range bounds.
       .map((wire) => readClusterSpec(wire).value)
       .filter((spec) => spec !== undefined);
     await check(fc.sample(specs, 60).map(alertInputOf));
@@ -71,10 +71,9 @@ function withoutCluster(input: AlertInput): AlertInput {
 }
 
 /**
- * Runs all rules of a sample over series.
- *
- * @param expected alerts that fire after some minutes, and how often
- * @param recorded series that are recorded then
+ * Evaluates all rules of a sample over the given series.
+ * @param expected the alerts that fire after the given minutes, with their counts
+ * @param recorded the series that are recorded at that time
  */
 async function whatFires(
   input: AlertInput,
@@ -121,14 +120,14 @@ async function whatFires(
 
 describe("all rules together", () => {
   for (const system of systemNames) {
-    test(`say nothing of a healthy cluster of ${system}, and keep every series that they should`, async () => {
+    test(`stay silent for a healthy ${system} cluster, and record every expected series`, async () => {
       const input = sampleInput(system);
       const sample = sampleOf(input);
       await whatFires(input, healthySeries(sample, 75), 70, { "Watchdog/none": 1 }, recordedNames(sample));
     });
   }
 
-  test("say of a lost node what follows from it, and no more", async () => {
+  test("report only the consequences of a lost node", async () => {
     const input = sampleInput("coordinator");
     await whatFires(input, withoutOneNode(sampleOf(input), 60), 40, {
       "ClusterSizeReduced/warning": 1,
@@ -138,7 +137,7 @@ describe("all rules together", () => {
     });
   });
 
-  test("say of a cluster that is gone that its quorum is", async () => {
+  test("report quorum loss for a cluster that is down", async () => {
     const input = sampleInput("grape");
     const sample = sampleOf(input);
     const series = Object.fromEntries(

@@ -1,4 +1,4 @@
-/** The comparison as tables for people. */
+/** Formats the comparison as tables. */
 import { aimedRate, aims, failureRates, type InferenceReport, type TargetReport, withPictures } from "./inference.ts";
 import type { LoadResult, Quantiles } from "./load.ts";
 import { placementBackends } from "./placement.ts";
@@ -122,7 +122,7 @@ function outcomes(result: LoadResult): Cell[] {
   ];
 }
 
-/** What was aimed for beside what was reached. */
+/** Compares the results with the targets. */
 function verdict(measured: readonly TargetReport[]): string[] {
   const find = (name: TargetReport["name"]): TargetReport | undefined =>
     measured.find((target) => target.name === name);

@@ -1,7 +1,7 @@
 /**
- * The load generator, in a process of its own: `node generator.ts '<LoadRequest as JSON>'`; prints a LoadResult. In an open
- * loop requests go out at their time, whether or not earlier ones have been answered, and their latency begins at the time
- * that was meant: a target that stalls is charged for all that it holds up.
+ * The load generator process: `node generator.ts '<LoadRequest as JSON>'` prints a LoadResult. In an open loop, requests are
+ * sent on schedule even if earlier ones are pending, and latency is measured from the scheduled time, so a target that
+ * stalls is charged for every request it delays.
  */
 import { Connection, type Ended } from "../connection.ts";
 import type { LoadRequest, LoadResult, Quantiles } from "./load.ts";
@@ -9,9 +9,9 @@ import type { LoadRequest, LoadResult, Quantiles } from "./load.ts";
 const request = JSON.parse(process.argv[2] ?? "{}") as LoadRequest;
 const { ports, stream, seconds, warm, loop } = request;
 
-/** More connections than this are not opened to one port: the rest waits, and its waiting counts. */
+/** Per port. Further requests wait for a connection, and the wait counts as latency. */
 const mostConnections = 2_000;
-/** How long unanswered requests are waited for at the end, in ms. */
+/** How long to wait for pending requests at the end, in ms. */
 const grace = 5_000;
 const conversations = 64;
 
@@ -24,7 +24,7 @@ const firstTokens: number[] = [];
 const chunkDelays: number[] = [];
 const lateness: number[] = [];
 
-/** Kept connections to one port. */
+/** Keep-alive connections to one port. */
 class Pool {
   readonly #port: number;
   readonly #idle: Connection[] = [];
@@ -95,7 +95,7 @@ function message(port: number, conversation: number): Buffer {
   );
 }
 
-/** One request. @param meant when it was to be sent @param after told when it has ended */
+/** @param meant the scheduled send time @param after called when the request has ended */
 function ask(meant: number, after?: () => void): void {
   const position = turn % ports.length;
   const bytes = messages[position]?.[Math.floor(turn / ports.length) % conversations];
@@ -141,7 +141,7 @@ function count({ status, how }: Ended, meant: number, reader: StreamReader | und
   }
 }
 
-/** Reads the stamps of a stream: when the model server wrote each token. */
+/** Reads the timestamps in a stream, which record when the model server wrote each token. */
 class StreamReader {
   done = false;
   error = false;

@@ -1,6 +1,6 @@
 /**
- * One mock model server through nothing, nginx, LiteLLM and this gateway, in one run: what each adds to the latency, what it
- * can do with a core, what becomes of requests when a model server dies, and what memory it takes.
+ * Calls one mock model server directly and through nginx, LiteLLM and this gateway, in one run. Measures the added latency,
+ * throughput per core, what happens to requests when a model server dies, and memory.
  */
 import { execFile } from "node:child_process";
 import { setTimeout as delay } from "node:timers/promises";
@@ -12,29 +12,29 @@ import { measurePlacement } from "./placement.ts";
 import { cpuSeconds, familyRss, pinning, type Pinning } from "./processes.ts";
 import { startTarget, targetNames, type Target, type TargetName } from "./targets.ts";
 
-/** What is aimed for; latencies at {@link aimedRate}. */
+/** Targets; the latencies apply at {@link aimedRate}. */
 export const aims = { p50: 1, p99: 5, rssMegabytes: 120, nginxRatio: 0.5, litellmRatio: 10 } as const;
 export const aimedRate = 1_000;
 
 const rates = [100, 300, 1_000, 2_000] as const;
 const streamRates = [10, 100] as const;
-/** Of the run in which a model server dies. */
+/** Request rates of the run in which a model server dies. */
 export const failureRates = { whole: 50, streams: 20 } as const;
 
-/** Small chats a second, beside one a second with a picture of so many megabytes. */
+/** Small chats per second, alongside one chat per second with an image of this size. */
 export const withPictures = { rate: 200, megabytes: 20 } as const;
 
-/** Compilers share the core of the proxy, and are busy for about so long. */
+/** The JIT compiler shares the proxy's core and is busy for about this long. */
 const warmSeconds = 30;
-/** Of the figures that have an aim; the middle one counts, since other programs disturb single rounds. */
+/** Rounds for results that have a target. The median counts, since other programs disturb single rounds. */
 const rounds = 3;
 const clients = 64;
 const tokens = 20;
 const tokensPerSecond = 50;
-/** Below this share of the rate it isn't asked for more. */
+/** If fewer than this share of requests succeed, higher rates are skipped. */
 const keepsUp = 0.9;
 
-/** One rate, and what was added to it beside direct calls; null for direct calls. */
+/** The result at one rate. `added` is the overhead over direct calls, or null for direct calls. */
 export interface AtRate {
   rate: number;
   result: LoadResult;
@@ -43,23 +43,23 @@ export interface AtRate {
 
 export interface TargetReport {
   name: TargetName;
-  /** Why it could not be measured; null where it was. */
+  /** Why the target could not be measured, or null. */
   unavailable: string | null;
   whole: AtRate[];
   streams: AtRate[];
-  /** Empty where it doesn't keep up without pictures. */
+  /** Empty if the target cannot keep up even without images. */
   besidePictures: AtRate[];
   /** A closed loop; null for direct calls. */
   capacity: {
     perSecond: number;
-    /** Requests for each second of processor time of the proxy: what a core of its own can do. */
+    /** Requests per second of the proxy's CPU time, which is what a dedicated core could serve. */
     perCoreSecond: number;
-    /** Share of its core that the proxy had. Well below 1, the load generator was the limit of `perSecond`. */
+    /** The proxy's utilization of its core. If well below 1, the load generator limited `perSecond`. */
     busy: number;
   } | null;
-  /** One of two model servers is killed in the middle. */
+  /** One of two model servers is killed halfway through. */
   failure: { whole: LoadResult; streams: LoadResult } | null;
-  /** Megabytes, with its children. */
+  /** Megabytes, including child processes. */
   rss: { start: number; after: number; withP2p: number | null } | null;
 }
 
@@ -68,7 +68,7 @@ export interface InferenceReport {
   seconds: number;
   aims: typeof aims;
   targets: TargetReport[];
-  /** Of the scheduler alone, in a large fleet. */
+  /** Time of the scheduler alone, in a large fleet. */
   placementMicroseconds: number;
 }
 
@@ -84,7 +84,7 @@ async function load(pins: Pinning, request: LoadRequest): Promise<LoadResult> {
 
 const mockModel = { models: [{ name: "mock:latest" }], loaded: ["mock:latest"], keep: 0 };
 
-/** Measures every target. @param seconds length of each measurement @param only leaves the others out */
+/** Measures every target. @param seconds duration of each measurement @param only the targets to measure */
 export async function measureInference(
   seconds: number,
   only: readonly TargetName[] = targetNames,
@@ -154,7 +154,7 @@ function describeError(error: Error): string {
   return error.cause instanceof Error ? `${error.message}: ${error.cause.message}` : error.message;
 }
 
-/** Compilers warm up, and connections are made. */
+/** Warms up the JIT and opens connections. */
 async function warmUp(pins: Pinning, { ports }: Target, seconds: number): Promise<void> {
   const loop = { kind: "closed", clients: 16 } as const;
   await load(pins, { ports, stream: false, seconds: Math.max(3, seconds), warm: 0, loop });
@@ -220,7 +220,7 @@ async function capacityOf(pins: Pinning, target: Target, seconds: number): Promi
   return {
     perSecond,
     perCoreSecond: Math.round(answered / Math.max(used, 0.01)),
-    // The generator needs a moment to start, in which nobody works.
+    // Exclude the generator's startup, during which the proxy is idle.
     busy: Number(Math.min(1, used / Math.min(seconds, took)).toFixed(2)),
   };
 }

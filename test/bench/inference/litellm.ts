@@ -1,4 +1,4 @@
-/** LiteLLM's proxy (PyPI): installed once, into a virtual environment of its own, in the versions of litellm-requirements.txt. */
+/** LiteLLM's proxy (PyPI), installed once into its own virtual environment from litellm-requirements.txt. */
 import { createHash } from "node:crypto";
 import { existsSync } from "node:fs";
 import { readFile, writeFile } from "node:fs/promises";
@@ -10,10 +10,13 @@ import { cacheDirectory, ensureDebianPackages, publishDirectory } from "../../su
 const python = "/usr/bin/python3";
 const requirements = join(import.meta.dirname, "litellm-requirements.txt");
 
-/** In ms; it is much to download. */
+/** In ms; the download is large. */
 const installLimit = 900_000;
 
-/** @returns the Python that has LiteLLM @throws where PyPI can't be reached and it isn't installed yet */
+/**
+ * @returns the Python interpreter that has LiteLLM
+ * @throws if it is not installed yet and PyPI is unreachable
+ */
 async function provideLitellm(): Promise<string> {
   await ensureDebianPackages(["python3-venv"]);
   const wanted = await readFile(requirements, "utf8");
@@ -30,7 +33,7 @@ async function provideLitellm(): Promise<string> {
   return join(directory, "bin", "python");
 }
 
-/** Its command line; one worker. @param directory for its config @param upstreams ports of the model servers */
+/** Returns the command line, with one worker. @param directory for its config @param upstreams ports of the model servers */
 export async function litellmCommand(
   directory: string,
   { port, upstreams }: { port: number; upstreams: readonly number[] },
@@ -45,13 +48,13 @@ export async function litellmCommand(
   };
   const file = join(directory, "litellm.yaml");
   await writeFile(file, stringify(config));
-  // The programs in bin/ name the folder that they were installed in; the module doesn't.
+  // The scripts in bin/ hard-code the folder they were installed in, so import the module instead.
   const start = ["-c", "from litellm import run_server; run_server()"];
   const listen = ["--host", "127.0.0.1", "--port", String(port), "--num_workers", "1", "--telemetry", "False"];
   return [await provideLitellm(), ...start, "--config", file, ...listen];
 }
 
-/** It asks nobody outside, logs no requests, and takes them without a key, as the others here do. */
+/** No outbound requests, no request logging and no API key, like the other targets. */
 export const litellmEnvironment = {
   LITELLM_DANGEROUSLY_PERMIT_WEAK_OR_UNSET_MASTER_KEY: "true",
   LITELLM_LOCAL_MODEL_COST_MAP: "True",

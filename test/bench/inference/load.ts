@@ -1,14 +1,13 @@
-/** What the load generator is asked for, and what it says. */
+/** Input and output of the load generator. */
 
 export interface LoadRequest {
-  /** Ports of 127.0.0.1; requests take turns. */
+  /** Ports on 127.0.0.1, used round-robin. */
   ports: number[];
-  /** Whether streams are asked for. */
   stream: boolean;
   seconds: number;
-  /** Seconds before that, which aren't counted. */
+  /** Unmeasured warm-up seconds before the run. */
   warm: number;
-  /** `open`: so many requests a second, come what may. `closed`: so many clients, each with one request at a time. */
+  /** `open`: a fixed request rate, regardless of responses. `closed`: a fixed number of clients, one request each at a time. */
   loop: { kind: "open"; rate: number } | { kind: "closed"; clients: number };
 }
 
@@ -21,25 +20,25 @@ export interface Quantiles {
 
 export interface LoadResult {
   sent: number;
-  /** Answered whole with 200. */
+  /** Complete responses with status 200. */
   answered: number;
   /** By status. */
   refused: Record<string, number>;
-  /** No answer: the connection broke before it. */
+  /** The connection broke before a response arrived. */
   broken: number;
-  /** Streams that ended with an error record in place of their end. */
+  /** Streams that ended with an error record instead of the normal end marker. */
   endedWithError: number;
-  /** Answers that ended in the middle without a word. */
+  /** Responses that were truncated without an error. */
   cut: number;
-  /** Not answered when the generator gave up. */
+  /** Still pending when the generator gave up. */
   unfinished: number;
   perSecond: number;
-  /** From when the request was to be sent, so waiting for a connection counts. */
+  /** Measured from the scheduled send time, so waiting for a connection counts. */
   latency: Quantiles;
   /** The same, to the first token. Streams only. */
   firstToken: Quantiles;
-  /** From the write of the model server to the read of the client, for each token. Streams only. */
+  /** From the model server's write to the client's read, per token. Streams only. */
   chunk: Quantiles;
-  /** How much later than meant requests were sent: the generator's own part of the latency. */
+  /** How far behind schedule requests were sent: the generator's own share of the latency. */
   late: Quantiles;
 }

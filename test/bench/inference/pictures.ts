@@ -1,4 +1,4 @@
-/** A chat with a large picture each second, from a process of its own: `node pictures.ts PORT SECONDS MEGABYTES`. */
+/** Sends one chat with a large image per second, as a separate process: `node pictures.ts PORT SECONDS MEGABYTES`. */
 import { once } from "node:events";
 import { type IncomingMessage, request } from "node:http";
 import { setTimeout as delay } from "node:timers/promises";

@@ -1,10 +1,10 @@
-/** What the scheduler takes to place a request in a large fleet. */
+/** Measures how long the scheduler takes to place a request in a large fleet. */
 import { makeScheduler, request } from "../../../node-runtime/workloads/inference/scheduling/testing/scheduler.ts";
 
 export const placementBackends = 64;
 const [warmRounds, rounds] = [20_000, 50_000];
 
-/** @returns microseconds of processor time */
+/** @returns microseconds of CPU time */
 export async function measurePlacement(): Promise<number> {
   const ids = Array.from({ length: placementBackends }, (_, index) => `node-${index}/local`);
   const { scheduler } = makeScheduler(

@@ -1,4 +1,4 @@
-/** Processes of the benchmark: where they run, what they take. */
+/** Starts the benchmark's processes, pins them to cores and reads their resource usage. */
 import { spawn, spawnSync, type ChildProcess } from "node:child_process";
 import { once } from "node:events";
 import { createWriteStream } from "node:fs";
@@ -6,9 +6,9 @@ import { readFile } from "node:fs/promises";
 import { availableParallelism } from "node:os";
 import { childrenOf, rssOf } from "../measure.ts";
 
-/** Which core what runs on. Without taskset, or with one core, everything shares them all. */
+/** Core assignment. Without taskset, or with one core, nothing is pinned. */
 export interface Pinning {
-  /** Commands that come before another one, and run it there. */
+  /** Command prefixes that pin the command that follows. */
   proxy: readonly string[];
   others: readonly string[];
   description: string;
@@ -27,15 +27,14 @@ export function pinning(): Pinning {
   };
 }
 
-/** A program that runs for the benchmark. */
 export interface Program {
   process: ChildProcess;
-  /** Its exit code, or the name of the signal that ended it. */
+  /** Its exit code, or the name of the signal that killed it. */
   ended: Promise<number | string>;
   stop: () => Promise<void>;
 }
 
-/** Starts a program; what it says goes into a file. */
+/** Starts a program and writes its output to a log file. */
 export function startProgram(
   [command = "", ...args]: readonly string[],
   { log, environment = {} }: { log: string; environment?: Readonly<Record<string, string>> },
@@ -63,7 +62,7 @@ export function startProgram(
   };
 }
 
-/** A process and all that it has started. */
+/** Returns a process and all its descendants. */
 export async function familyOf(pid: number): Promise<number[]> {
   const children = await childrenOf(pid).catch(() => []);
   return [pid, ...(await Promise.all(children.map(familyOf))).flat()];
@@ -77,12 +76,12 @@ export async function familyRss(pid: number): Promise<number> {
 
 const ticksPerSecond = 100;
 
-/** Processor time that a process and its children have used, in seconds. */
+/** Returns the CPU time of a process and its children. */
 export async function cpuSeconds(pid: number): Promise<number> {
   const times = await Promise.all(
     (await familyOf(pid)).map(async (member) => {
       const stat = await readFile(`/proc/${member}/stat`, "utf8").catch(() => "");
-      // The name of the program may have spaces in it.
+      // The program name may contain spaces.
       const fields = stat.slice(stat.lastIndexOf(")") + 2).split(" ");
       return (Number(fields[11] ?? 0) + Number(fields[12] ?? 0)) / ticksPerSecond;
     }),

@@ -1,4 +1,4 @@
-/** What requests go through: nothing, nginx, LiteLLM, and this gateway. Each runs alone, on the core of the proxy. */
+/** The targets: direct calls, nginx, LiteLLM and this gateway. Each proxy runs alone on the proxy core. */
 import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -13,29 +13,27 @@ import { startProgram, type Pinning } from "./processes.ts";
 export const targetNames = ["direct", "nginx", "litellm", "quorumkit"] as const;
 export type TargetName = (typeof targetNames)[number];
 
-/** Something that requests are sent to. */
 export interface Target {
   name: TargetName;
-  /** Ports that requests are sent to, by turns. */
+  /** Used round-robin. */
   ports: number[];
-  /** Of the proxy; undefined where there is none. */
+  /** The proxy's pid; undefined for direct calls. */
   pid: number | undefined;
   stop: () => Promise<void>;
 }
 
-/** What a proxy is started with. */
 interface Start {
   directory: string;
   port: number;
   upstreams: readonly number[];
-  /** The gateway's p2p host. */
+  /** Whether the gateway runs its p2p host. */
   p2p: boolean;
 }
 
 interface Recipe {
   command: (start: Start) => Promise<string[]>;
   environment?: Readonly<Record<string, string>>;
-  /** Path that answers 200 when it is ready. */
+  /** Path that responds with 200 once the proxy is ready. */
   ready: string;
 }
 
@@ -59,7 +57,7 @@ const recipes: Readonly<Record<Exclude<TargetName, "direct">, Recipe>> = {
       const file = join(directory, "node.yaml");
       const [metrics = 0, p2pPort = 0] = await freePorts(2);
       await writeFile(file, stringify(gatewayConfig({ directory, port, upstreams, p2p, metrics, p2pPort })));
-      // As it is shipped.
+      // Use the bundle, as shipped.
       const { entry } = await bundleRuntime(join(directory, "runtime"));
       return [process.execPath, entry, "start", "--config", file];
     },
@@ -67,7 +65,7 @@ const recipes: Readonly<Record<Exclude<TargetName, "direct">, Recipe>> = {
   },
 };
 
-/** How long a proxy may take to answer, in ms: LiteLLM loads for long. */
+/** In ms. LiteLLM is slow to load. */
 const startLimit = 180_000;
 
 /** Starts a target in front of model servers. */
@@ -122,7 +120,7 @@ async function chats(port: number): Promise<boolean> {
   return true;
 }
 
-/** As one would set it up for streams: connections kept, nothing buffered, failed requests tried once more elsewhere. */
+/** A typical setup for streaming: keep-alive, no buffering, and failed requests retried on another upstream. */
 function nginxConfig({ directory, port, upstreams }: Pick<Start, "directory" | "port" | "upstreams">): string {
   const temporary = ["client_body", "proxy", "fastcgi", "uwsgi", "scgi"]
     .map((kind) => `  ${kind}_temp_path ${directory}/${kind};`)
@@ -168,7 +166,7 @@ function gatewayConfig(
     monitoring: { metrics_port: start.metrics },
     storage: { data_dir: join(start.directory, "data") },
     p2p: { enabled: start.p2p, listen_addr: `/ip4/127.0.0.1/tcp/${start.p2pPort}` },
-    // Copies of models are no part of this.
+    // Model replication is not part of this benchmark.
     fault_tolerance: { redundancy: { enabled: false } },
     inference: {
       backends: start.upstreams.map((upstream, index) => ({

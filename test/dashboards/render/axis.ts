@@ -1,12 +1,12 @@
-/** Round steps for the axes of a chart. */
+/** Tick positions for chart axes. */
 
-/** Factors of round steps, by the base of which they are multiples. */
+/** Multipliers of the base that give round steps. */
 const factors = { decimal: [1, 2, 2.5, 5], binary: [1], clock: [1, 2, 5, 10, 15, 30] } as const;
 
-/** By what values are grouped: tens, powers of two, or minutes and hours. */
+/** The unit system of an axis: powers of ten, powers of two, or minutes and hours. */
 export type Grouping = keyof typeof factors;
 
-/** Values of an axis from a minimum to a maximum, at round distances: so many or up to twice as many. */
+/** Returns ticks at round intervals between a minimum and a maximum: from `count` to twice as many. */
 export function ticks(minimum: number, maximum: number, count: number, grouping: Grouping): number[] {
   const rough = (maximum - minimum || 1) / count;
   const used = grouping === "clock" ? (rough > 30 ? "clock" : "decimal") : rough >= 1 ? grouping : "decimal";
@@ -25,14 +25,14 @@ function baseOf(rough: number, grouping: Grouping): number {
   return base ** Math.floor(Math.log(rough) / Math.log(base) + 1e-9);
 }
 
-/** Moments at round distances, in seconds since the epoch. */
+/** Returns time ticks at round intervals, in seconds since the epoch. */
 export function timeTicks(start: number, end: number, count: number): number[] {
   const step = [5, 10, 15, 30, 60, 120, 300, 600].find((candidate) => (end - start) / candidate <= count) ?? 1_800;
   const first = Math.ceil(start / step) * step;
   return Array.from({ length: Math.floor((end - first) / step) + 1 }, (_, index) => first + index * step);
 }
 
-/** A moment as a time of day. */
+/** Formats a timestamp as a time of day. */
 export function clock(at: number): string {
   return new Date(at * 1000).toISOString().slice(11, 19);
 }

@@ -13,17 +13,16 @@ const named: Readonly<Record<string, string>> = {
 
 const palette = ["#73bf69", "#fade2a", "#5794f2", "#ff9830", "#f2495c", "#b877d9", "#8ab8ff", "#ffa6b0", "#96d98d"];
 
-/** A color by Grafana's name. */
+/** Resolves a Grafana color name. */
 export function colorNamed(name: string): string {
   return named[name] ?? name;
 }
 
-/** The color of the series at a position. */
 export function seriesColor(position: number): string {
   return palette[position % palette.length] ?? "#73bf69";
 }
 
-/** What a value is called and colored by the mappings and thresholds of its field. */
+/** Returns a value's text and color according to its field's mappings and thresholds. */
 export function meaningOf(
   value: number,
   field: Pick<FieldConfig, "mappings" | "thresholds">,

@@ -1,9 +1,8 @@
-/** What the Prometheus of a live cluster answers to the queries of a dashboard. */
+/** Fetches a dashboard's data from the Prometheus of a live cluster. */
 import type { Dashboard, Panel, RowPanel } from "@grafana/grafana-foundation-sdk/dashboard";
 import { listQueries, type ListedQuery } from "@quorumkit/dashboards";
 import type { RunningPrometheus, Series } from "../../support/prometheus.ts";
 
-/** The time that is shown. */
 export interface Shown {
   start: Date;
   end: Date;
@@ -11,26 +10,26 @@ export interface Shown {
   step: number;
 }
 
-/** The answer to a query, and what its series are called. */
+/** A query's series, with their legend names. */
 export interface AnsweredQuery {
   refId: string;
   series: (Series & { name: string })[];
 }
 
-/** A panel, and the answers to its queries. */
+/** A panel and its query results. */
 export interface AnsweredPanel {
   panel: Panel;
   answers: AnsweredQuery[];
 }
 
-/** A moment that is marked in every panel over time. */
+/** A point in time that is marked in every time series panel. */
 export interface Marked {
   /** Seconds since the epoch. */
   at: number;
   color: string;
 }
 
-/** A dashboard with everything that it shows. */
+/** A dashboard with all of its data. */
 export interface AnsweredDashboard {
   dashboard: Dashboard;
   rows: RowPanel[];
@@ -40,7 +39,7 @@ export interface AnsweredDashboard {
   cluster: string;
 }
 
-/** Asks everything that a dashboard shows. */
+/** Runs all queries of a dashboard. */
 export async function answer(
   dashboard: Dashboard,
   prometheus: Pick<RunningPrometheus, "query" | "queryRange">,
@@ -88,7 +87,7 @@ function nameOf(legend: string, labels: Readonly<Record<string, string>>): strin
   return legend.replaceAll(/\{\{(\w+)\}\}/g, (_whole, label: string) => labels[label] ?? "");
 }
 
-/** A mark where a value begins to be 1, or where the value says. */
+/** Marks the times at which a value changes to 1, or the times that the values themselves specify. */
 function marksOf(
   { annotations }: Dashboard,
   { title }: ListedQuery,

@@ -1,4 +1,4 @@
-/** Pictures of dashboards. */
+/** Renders dashboards as images. */
 import { mkdir, stat } from "node:fs/promises";
 import { execFile } from "node:child_process";
 import { join } from "node:path";
@@ -12,7 +12,6 @@ import { page, pageWidth } from "./page.ts";
 
 const run = promisify(execFile);
 
-/** What pictures are made from. */
 export interface Drawn {
   dashboards: readonly Dashboard[];
   prometheus: Pick<RunningPrometheus, "query" | "queryRange">;
@@ -20,7 +19,10 @@ export interface Drawn {
   shown: Shown;
 }
 
-/** Draws each into `<folder>/<last part of its uid>.png`. @param done is told of each file, and its size in bytes */
+/**
+ * Renders each dashboard to `<folder>/<last part of its uid>.png`.
+ * @param done is called with each file and its size in bytes
+ */
 export async function draw(
   { dashboards, prometheus, cluster, shown }: Drawn,
   folder: string,
@@ -38,7 +40,7 @@ export async function draw(
       const file = join(folder, `${name}.png`);
       await tab.screenshot({ path: file, fullPage: true });
       await tab.close();
-      // A palette is enough for it, and a third of the size.
+      // A palette is sufficient, and reduces the file to a third of its size.
       await run("pngquant", ["--force", "--strip", "--speed", "1", "--output", file, file]);
       done(file, (await stat(file)).size);
     }

@@ -1,4 +1,4 @@
-/** Large figures, gauges and bars: the last value of each series. */
+/** Stat, gauge and bar gauge panels, which show the last value of each series. */
 import { BigValueGraphMode, BigValueTextMode } from "@grafana/grafana-foundation-sdk/common";
 import { FieldColorModeId } from "@grafana/grafana-foundation-sdk/dashboard";
 import type { Options as StatOptions } from "@grafana/grafana-foundation-sdk/stat";
@@ -20,7 +20,7 @@ interface Figure {
   values: number[];
 }
 
-/** Draws a panel of the kind `stat`. */
+/** Renders a `stat` panel. */
 export function stat(answered: AnsweredPanel, box: Box): string {
   const { graphMode, textMode } = answered.panel.options as StatOptions;
   const figures = figuresOf(answered);
@@ -39,7 +39,7 @@ export function stat(answered: AnsweredPanel, box: Box): string {
   return `<div class="figures">${cells.join("")}</div>`;
 }
 
-/** Draws a panel of the kind `gauge`. */
+/** Renders a `gauge` panel. */
 export function gauge(answered: AnsweredPanel, { width, height }: Box): string {
   const [figure] = figuresOf(answered);
   if (figure === undefined) return nothing(answered);
@@ -65,7 +65,7 @@ export function gauge(answered: AnsweredPanel, { width, height }: Box): string {
   );
 }
 
-/** Draws a panel of the kind `bargauge`. */
+/** Renders a `bargauge` panel. */
 export function bars(answered: AnsweredPanel): string {
   const field = answered.panel.fieldConfig?.defaults;
   const byThreshold = field?.color?.mode === FieldColorModeId.Thresholds;
@@ -81,7 +81,7 @@ export function bars(answered: AnsweredPanel): string {
   return `<div class="bars">${rows.join("")}</div>`;
 }
 
-/** What stands where there are no values. */
+/** Renders the placeholder for a panel without values. */
 export function nothing({ panel }: AnsweredPanel): string {
   return `<div class="nothing">${escape(panel.fieldConfig?.defaults.noValue ?? "No data")}</div>`;
 }

@@ -1,8 +1,7 @@
-/** Values as Grafana writes them, by the ids of its units; only those that the dashboards use. */
+/** Formats values as Grafana does, by unit ID. Supports only the units that the dashboards use. */
 import { units, type Unit } from "../../../dashboards/definition.ts";
 import type { Grouping } from "./axis.ts";
 
-/** Steps of a unit: from which value on, divided by what, and what stands behind. */
 type Scale = readonly (readonly [from: number, divisor: number, suffix: string])[];
 
 const seconds: Scale = [
@@ -41,7 +40,7 @@ const scales: Readonly<Record<Unit, Scale>> = {
   [units.perSecond]: decimal(" ops/s"),
 };
 
-/** A value with its unit. */
+/** Formats a value with its unit. */
 export function format(value: number, unit: string, decimals?: number): string {
   if (Number.isNaN(value)) return "";
   if (!Number.isFinite(value)) return value > 0 ? "∞" : "-∞";
@@ -51,7 +50,7 @@ export function format(value: number, unit: string, decimals?: number): string {
   return `${text}${value === 0 && unit === units.seconds ? " s" : suffix}`;
 }
 
-/** By what an axis of a unit is grouped. */
+/** Returns the axis grouping for a unit. */
 export function groupingOf(unit: string): Grouping {
   if (unit === units.seconds) return "clock";
   return unit === units.bytes || unit === units.bytesPerSecond ? "binary" : "decimal";

@@ -1,4 +1,4 @@
-/** A whole dashboard as a page, in the looks of Grafana's dark theme. */
+/** Renders a dashboard as an HTML page in Grafana's dark theme. */
 import type { GridPos } from "@grafana/grafana-foundation-sdk/dashboard";
 import { clock } from "./axis.ts";
 import type { AnsweredDashboard, AnsweredPanel } from "./data.ts";
@@ -8,7 +8,7 @@ import { table } from "./table.ts";
 import { escape } from "./text.ts";
 import { timeSeries } from "./time-series.ts";
 
-/** Width of the page in pixels. */
+/** In pixels. */
 export const pageWidth = 1400;
 
 const gap = 8;
@@ -50,7 +50,6 @@ svg { display: block; } svg text { font-size: 11px; fill: #9fa3ab; } svg .grid {
 .nothing { height: calc(100% - ${titleHeight}px); display: flex; align-items: center; justify-content: center; color: #9fa3ab; font-size: 14px; }
 `;
 
-/** The page of a dashboard. */
 export function page(answered: AnsweredDashboard): string {
   const { dashboard, rows, panels, shown, cluster } = answered;
   const grids = [...rows, ...panels.map(({ panel }) => panel)].map(

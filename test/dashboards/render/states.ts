@@ -1,4 +1,4 @@
-/** Bands over time, colored by states. */
+/** State timelines: bands over time, colored by state. */
 import { clock, timeTicks } from "./axis.ts";
 import { meaningOf } from "./colors.ts";
 import type { AnsweredPanel, Shown } from "./data.ts";
@@ -8,7 +8,7 @@ import { escape } from "./text.ts";
 const left = 76;
 const bottom = 22;
 
-/** Draws a panel of the kind `state-timeline`. */
+/** Renders a `state-timeline` panel. */
 export function states(answered: AnsweredPanel, box: { width: number; height: number }, shown: Shown): string {
   const field = answered.panel.fieldConfig?.defaults ?? {};
   const series = answered.answers
@@ -42,7 +42,7 @@ export function states(answered: AnsweredPanel, box: { width: number; height: nu
   return `<svg width="${box.width}" height="${height}">${[...bands, ...times].join("")}</svg><div class="states">${legend.join("")}</div>`;
 }
 
-/** Times in which a value stays the same; a gap ends one. */
+/** Returns the intervals in which the value is constant. A gap ends an interval. */
 function runs(
   values: readonly { at: number; value: number }[],
   step: number,

@@ -1,4 +1,4 @@
-/** A line for each set of labels, a column for each query, as the panel's transformations name and order them. */
+/** One row per label set and one column per query, named and ordered by the panel's transformations. */
 import type { FieldConfig, Panel } from "@grafana/grafana-foundation-sdk/dashboard";
 import type { Options as TableOptions } from "@grafana/grafana-foundation-sdk/table";
 import { meaningOf } from "./colors.ts";
@@ -15,7 +15,7 @@ interface Organize {
 
 type Line = Record<string, string | number>;
 
-/** Draws a panel of the kind `table`. */
+/** Renders a `table` panel. */
 export function table(answered: AnsweredPanel, height: number): string {
   const { panel, answers } = answered;
   const organize = panel.transformations?.find(({ id }) => id === "organize")?.options as Organize;

@@ -1,6 +1,5 @@
-/** Text within HTML. */
+/** HTML escaping. */
 
-/** A text in which nothing is markup. */
 export function escape(text: string): string {
   return text.replaceAll("&", "&amp;").replaceAll("<", "&lt;").replaceAll(">", "&gt;").replaceAll('"', "&quot;");
 }

@@ -18,12 +18,12 @@ interface Box {
   height: number;
 }
 
-/** Most lines of a legend; more are counted. */
+/** Maximum number of legend rows. Further series are only counted. */
 const legendLimit = 6;
 const legendLine = 17;
 const margin = { left: 66, right: 12, top: 6, bottom: 20 };
 
-/** Draws a panel of the kind `timeseries`. */
+/** Renders a `timeseries` panel. */
 export function timeSeries(
   { panel, answers }: AnsweredPanel,
   box: Box,
@@ -111,7 +111,7 @@ function chartOf(
   return `<svg width="${width}" height="${height}">${[...grid, ...times, ...(stacked ? paths.reverse() : paths), ...limits, ...marked, empty].join("")}</svg>`;
 }
 
-/** Parts without gaps. */
+/** Splits points at gaps. */
 function segments(points: Line["values"], step: number): Line["values"][] {
   const parts: Line["values"][] = [];
   for (const point of points) {
@@ -122,7 +122,7 @@ function segments(points: Line["values"], step: number): Line["values"][] {
   return parts;
 }
 
-/** The lower side of an area, from right to left: the line below it, or the base. */
+/** Returns the lower edge of an area from right to left: the line below it, or the baseline. */
 function backOf(
   segment: Line["values"],
   under: Line["values"] | undefined,
@@ -135,7 +135,7 @@ function backOf(
   return below.length > 0 ? below.reverse().map(at).join("L") : `${px(x(last))} ${base}L${px(x(first))} ${base}`;
 }
 
-/** Each line upon those before it. */
+/** Stacks each line on top of the previous lines. */
 function stack(lines: readonly Line[]): Line[] {
   const sums = new Map<number, number>();
   return lines.map((line) => ({

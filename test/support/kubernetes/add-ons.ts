@@ -1,14 +1,14 @@
-/** What every cluster has beside Kubernetes: names, metrics, a storage class. Programs come from the machines' disk. */
+/** The add-ons of every test cluster: DNS, metrics and a storage class. Their binaries are mounted from the host. */
 import { dirname } from "node:path";
 import type { Setting } from "./control-plane.ts";
 import { podImage } from "./containerd.ts";
 
 const namespace = "kube-system";
 
-/** Who makes the volumes of the storage class `standard`. */
+/** The provisioner of the storage class `standard`. */
 export const provisionerName = "quorumkit.test/shared-folder";
 
-/** The objects for a cluster of so many workers, for `kubectl apply`. */
+/** Returns the add-on objects for `kubectl apply`. */
 export function addOnObjects(setting: Setting, workers: number): object[] {
   return [...storageObjects(), ...dnsObjects(setting, Math.min(2, workers)), ...metricsObjects(setting)];
 }
@@ -150,12 +150,12 @@ function binding(name: string, role: string, to: string): object {
 interface Container {
   args: readonly string[];
   readinessProbe: object;
-  /** Volumes by where they are mounted. */
+  /** Volumes by mount path. */
   mounts: Readonly<Record<string, object>>;
   dnsPolicy?: string;
 }
 
-/** Replicas are on different machines, so that names are known while one is off. */
+/** Replicas run on different Kubernetes nodes, so that DNS works while one is down. */
 function deployment(
   name: string,
   labels: Readonly<Record<string, string>>,
@@ -175,7 +175,7 @@ function deployment(
     command: [program],
     args,
     readinessProbe,
-    // Without a request it gets next to nothing of a busy machine, and names time out.
+    // Without a CPU request it starves on a busy host, and DNS lookups time out.
     resources: { requests: { cpu: "50m" } },
     volumeMounts: [
       { name: "programs", mountPath: dirname(program), readOnly: true },

@@ -1,5 +1,5 @@
-/** Certificates of a test cluster: who its programs are to each other. */
-// The library can't be loaded before this.
+/** The certificates with which the components of a test Kubernetes cluster authenticate each other. */
+// Must be imported before the x509 library.
 import "reflect-metadata";
 import { createPublicKey, randomBytes, webcrypto } from "node:crypto";
 import { mkdirSync, writeFileSync } from "node:fs";
@@ -15,21 +15,20 @@ interface Authority {
   keys: webcrypto.CryptoKeyPair;
 }
 
-/** Whom a certificate is for: Kubernetes reads its name as the user, and the organization as the group. */
+/** Kubernetes reads the common name as the user and the organization as the group. */
 interface Subject {
   name: string;
   group?: string;
   hosts?: readonly string[];
 }
 
-/** Files of the certificates, by what they are for. */
 export interface Certificates {
   folder: string;
-  /** The path of one of the files that {@link makeCertificates} writes, as `ca.crt`. */
+  /** Returns the path of a file that {@link createCertificates} writes, such as `ca.crt`. */
   file: (name: string) => string;
 }
 
-/** Writes `<name>.crt` and `<name>.key` for the control plane and every worker, and the authorities' and tokens' keys. */
+/** Writes `<name>.crt` and `<name>.key` for the control plane and every worker, plus the CA and token signing keys. */
 export async function makeCertificates(
   folder: string,
   addresses: Addresses,
@@ -59,7 +58,7 @@ export async function makeCertificates(
   return { folder, file: (name) => join(folder, name) };
 }
 
-/** A kubeconfig with everything in it, for a user whose certificate was issued. */
+/** Returns a self-contained kubeconfig for a user with an issued certificate. */
 export function kubeconfigText(
   server: string,
   [authority, certificate, key]: readonly [string, string, string],
@@ -127,7 +126,7 @@ async function writeAuthority(folder: string, file: string, { certificate, keys 
   writePair(folder, file, certificate.toString("pem"), await keyText(keys.privateKey));
 }
 
-/** What the tokens of service accounts are signed with. */
+/** Writes the signing keys for service account tokens. */
 async function writeTokenKeys(folder: string): Promise<void> {
   const key = await keyText((await makeKeys()).privateKey);
   const publicKey = createPublicKey(key).export({ type: "spki", format: "pem" });

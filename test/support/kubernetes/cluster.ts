@@ -1,6 +1,6 @@
 /**
- * Real Kubernetes for tests: a control plane and workers, each a machine of its own (machine.ts) on this machine's
- * kernel. Needs root, containerd, the usual CNI plugins, iptables, ipset and conntrack; several run side by side.
+ * Real Kubernetes for tests: a control plane and workers, each a simulated host (simulated-host.ts) on this host's kernel.
+ * Needs root, containerd, the standard CNI plugins, iptables, ipset and conntrack. Several clusters can run at once.
  */
 import { once } from "node:events";
 import { mkdirSync, rmSync } from "node:fs";
@@ -26,28 +26,27 @@ import {
 } from "../../../toolchain/testing/kubernetes.mjs";
 import { startProvisioner } from "./storage.ts";
 
-/** What it is made of beside Kubernetes. */
+/** Dependencies other than Kubernetes. */
 const debianPackages = ["containerd", "containernetworking-plugins", "iptables", "ipset", "conntrack", "iproute2"];
 
-/** How long nodes and add-ons may take, in ms. */
+/** How long nodes and add-ons may take to become ready, in ms. */
 const limit = 120_000;
 
-/** What cluster is wanted. */
 export interface KubernetesOptions {
   /** Workers, 1 to 9. Default: 3, in zones a, b and c. */
   nodes?: number;
-  /** Which of the networks it gets, from 1; by default the first that is free. */
+  /** The index of its network, from 1. Default: the first free one. */
   index?: number;
-  /** Images that all workers have from the start. Default: all that a cluster of ours may run. */
+  /** Images preloaded on all workers. Default: all that a quorumkit cluster may run. */
   images?: readonly StartImage[];
-  /** Definitions of others that it has. Default: none. */
+  /** Third-party CRDs to install. Default: none. */
   customResources?: readonly CustomResources[];
   /**
-   * Whether expressions of admission policies are checked for their types, and the result is in their status. That takes
-   * a minute of processor time for some clusters of ours. Default: no.
+   * Whether admission policy expressions are type-checked, with the result in their status. This takes a minute of CPU time
+   * for some quorumkit clusters. Default: false.
    */
   checksPolicies?: boolean;
-  /** Ends the start early; what was started is taken down. */
+  /** Aborts the startup and tears down whatever was started. */
   signal?: AbortSignal;
 }
 
@@ -57,9 +56,9 @@ interface Controller {
 
 export class Kubernetes {
   readonly index: number;
-  /** The administrator's. */
+  /** Path of the admin kubeconfig. */
   readonly kubeconfig: string;
-  /** This machine, as pods reach it. */
+  /** This host's address as seen from pods. */
   readonly hostAddress: string;
   readonly controlPlane: Machine;
   readonly workers: readonly WorkerPlace[];
@@ -81,17 +80,17 @@ export class Kubernetes {
     this.#stop = stop;
   }
 
-  /** Runs kubectl as the administrator; it has to succeed. @returns what it printed */
+  /** Runs kubectl as admin; it must succeed. @returns its stdout */
   kubectl(...args: readonly string[]): Promise<string> {
     return run(this.#setting.programs.kubectl, ["--kubeconfig", this.kubeconfig, ...args]);
   }
 
-  /** Runs kubectl, whatever its exit code is. */
+  /** Runs kubectl and returns the result for any exit code. */
   tryKubectl(args: readonly string[], options?: CommandOptions): Promise<Ended> {
     return attempt(this.#setting.programs.kubectl, ["--kubeconfig", this.kubeconfig, ...args], options);
   }
 
-  /** Applies objects, as the API server's own apply. */
+  /** Applies objects with server-side apply. */
   async apply(objects: readonly object[]): Promise<void> {
     const input = objects.map((object) => JSON.stringify(object)).join("\n---\n");
     const args = ["apply", "--server-side", "--force-conflicts", "--filename", "-"];
@@ -99,7 +98,7 @@ export class Kubernetes {
     if (code !== 0) throw new Error(`kubectl apply ended with ${code}\n${stdout}${stderr}`);
   }
 
-  /** Applies files with definitions of custom resources, and waits until objects can be made. */
+  /** Applies CRD files and waits until the CRDs are established. */
   async define(files: readonly string[]): Promise<void> {
     if (files.length === 0) return;
     const all = files.flatMap((file) => ["--filename", file]);
@@ -107,7 +106,7 @@ export class Kubernetes {
     await this.kubectl("wait", "--for=condition=Established", `--timeout=${limit / 1000}s`, ...all);
   }
 
-  /** Imports files with images, as `docker save` writes them, on all workers that are on. */
+  /** Imports `docker save` archives on all running workers. */
   async loadImages(files: readonly string[]): Promise<void> {
     await Promise.all(
       this.workers
@@ -118,12 +117,12 @@ export class Kubernetes {
     );
   }
 
-  /** Ends a worker as when its power is cut. Its disk stays. */
+  /** Simulates a power loss on a worker. Its disk is kept. */
   async cutPower(name: string): Promise<void> {
     await this.#worker(name).machine.stop();
   }
 
-  /** Starts a worker again whose power was cut. */
+  /** Restarts a worker after a power loss. */
   async restorePower(name: string): Promise<void> {
     const worker = this.#worker(name);
     await removeGroup(worker.group);
@@ -139,13 +138,13 @@ export class Kubernetes {
     return worker;
   }
 
-  /** Takes all of it down. */
+  /** Tears down the cluster. */
   stop(): Promise<void> {
     return this.#stop();
   }
 }
 
-/** Brings a cluster up: its nodes are ready, and the add-ons answer. */
+/** Starts a cluster and waits until its nodes are ready and the add-ons are available. */
 export async function startKubernetes(options: KubernetesOptions = {}): Promise<Kubernetes> {
   if (process.getuid?.() !== 0) throw new Error("a test cluster of Kubernetes needs root: use sudo");
   const { nodes = 3, images = startImages, customResources = [], checksPolicies = false, signal } = options;
@@ -178,7 +177,7 @@ export async function startKubernetes(options: KubernetesOptions = {}): Promise<
     await release();
   };
   try {
-    // Of a cluster whose test was killed.
+    // Remove leftovers of a killed test.
     await clear();
     mkdirSync(folder, { mode: 0o700 });
     const places = workers.map(({ ordinal, machine: { name } }) => ({ name, address: addresses.worker(ordinal) }));

@@ -1,4 +1,4 @@
-/** containerd on a machine of a test cluster, and the image of one program that its pods may run. */
+/** Runs containerd on a host of a test cluster, and builds single-binary images for its pods. */
 import { createHash } from "node:crypto";
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
@@ -6,10 +6,10 @@ import { run } from "../command.ts";
 import { until } from "../until.ts";
 import { type Machine, tail } from "./machine.ts";
 
-/** The image of toolchain/testing/go/pod: what holds every pod, and what tests may run in pods of their own. */
+/** The image of toolchain/testing/go/pod: the sandbox (pause) image of every pod, which tests can also run directly. */
 export const podImage = "docker.io/quorumkit-test/pod:1";
 
-/** Writes an image of one program into a file as `docker save` does. It runs as nobody. @returns the file */
+/** Writes a single-binary image in `docker save` format. It runs as user `nobody`. @returns the file */
 export async function writeProgramImage(folder: string, name: string, program: string): Promise<string> {
   const content = join(folder, "content");
   const image = join(folder, "image");
@@ -36,21 +36,20 @@ export async function writeProgramImage(folder: string, name: string, program: s
   return file;
 }
 
-/** How long containerd may take to answer, in ms. */
+/** In ms. */
 const limit = 60_000;
 
-/** Where it answers, on its machine. */
+/** The path on its own host. */
 export const containerdSocket = "/run/containerd/containerd.sock";
 
-/** What decides how it is started. */
 interface ContainerdOptions {
-  /** Its files. */
+  /** Its data directory. */
   data: string;
-  /** The addresses of its pods; without any it runs none. */
+  /** The pod CIDR. Without one it runs no pods. */
   pods?: string;
 }
 
-/** Starts containerd, and waits until it answers. */
+/** Starts containerd and waits until it responds. */
 export async function startContainerd(machine: Machine, { data, pods }: ContainerdOptions): Promise<void> {
   const config = join(machine.folder, "containerd.toml");
   const networks = join(machine.folder, "networks");
@@ -69,12 +68,12 @@ export async function startContainerd(machine: Machine, { data, pods }: Containe
   if (program.hasEnded()) throw new Error(`containerd ended; it said:\n${tail(program.log)}`);
 }
 
-/** Imports a file with images, as `docker save` writes it. */
+/** Imports a `docker save` archive. */
 export async function importImages(machine: Machine, file: string): Promise<void> {
   await machine.run(["ctr", "--address", containerdSocket, "--namespace", "k8s.io", "images", "import", file]);
 }
 
-/** Gives an image a second name, as if it were a new release. */
+/** Adds a tag to an image, to simulate a new release. */
 export async function tagImage(machine: Machine, image: string, name: string): Promise<void> {
   const qualified = [image, name].map((each) => (/^[^/]+\.[^/]+\//.test(each) ? each : `docker.io/${each}`));
   await machine.run(["ctr", "--address", containerdSocket, "--namespace", "k8s.io", "images", "tag", ...qualified]);
@@ -95,7 +94,7 @@ state = "/run/containerd"
 `;
 }
 
-/** Other machines see a pod's own address: NetworkPolicies go by it. */
+/** No masquerading: NetworkPolicies on other hosts need the pod's own address. */
 function podNetwork(subnet: string): object {
   const ipam = { type: "host-local", ranges: [[{ subnet }]], routes: [{ dst: "0.0.0.0/0" }] };
   const bridge = { type: "bridge", bridge: "pods", isGateway: true, ipMasq: false, hairpinMode: true, ipam };

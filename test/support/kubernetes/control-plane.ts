@@ -1,4 +1,4 @@
-/** The control plane of a test cluster: one machine, with the flags that kubeadm gives. */
+/** The control plane of a test cluster: one host, with the flags that kubeadm sets. */
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { until } from "../until.ts";
@@ -7,16 +7,16 @@ import { kubeconfigText, type Certificates } from "./certificates.ts";
 import { tail, type Machine, type Program } from "./machine.ts";
 import type { KubernetesPrograms } from "../../../toolchain/testing/kubernetes.mjs";
 
-/** How long it may take until it answers, in ms, on a machine with other work. */
+/** In ms. Allows for a busy host. */
 const limit = 120_000;
 
-/** What the programs of a cluster are started with. */
+/** Everything needed to start a cluster's components. */
 export interface Setting {
   folder: string;
   addresses: Addresses;
   certificates: Certificates;
   programs: KubernetesPrograms;
-  /** Whether expressions of admission policies are checked for their types. */
+  /** Whether admission policy expressions are type-checked. */
   checksPolicies: boolean;
 }
 
@@ -30,7 +30,7 @@ export function writeKubeconfig({ folder, addresses, certificates }: Setting, us
   return file;
 }
 
-/** Starts etcd and the API server, and waits until it answers; then the controllers and the scheduler. */
+/** Starts etcd and the API server, waits until it is ready, then starts the controller manager and the scheduler. */
 export async function startControlPlane(machine: Machine, setting: Setting): Promise<void> {
   const { programs } = setting;
   const data = join(machine.folder, "etcd");
@@ -56,7 +56,7 @@ async function answers(machine: Machine, setting: Setting, api: Program): Promis
   if (api.hasEnded()) throw new Error(`the API server ended; it said:\n${tail(api.log)}`);
 }
 
-/** Data of a test need not outlive this machine's power. */
+/** Test data need not survive a power loss. */
 function etcdFlags(data: string): string[] {
   return [`--data-dir=${data}`, "--unsafe-no-fsync", "--log-level=warn"];
 }
@@ -80,7 +80,7 @@ function apiFlags({ addresses, certificates: { file } }: Setting): string[] {
     `--kubelet-client-certificate=${file("apiserver-to-kubelet.crt")}`,
     `--kubelet-client-key=${file("apiserver-to-kubelet.key")}`,
     "--kubelet-preferred-address-types=InternalIP",
-    // Other API servers, as that of the metrics, are reached at their pods, to which this machine has routes.
+    // Aggregated API servers, such as metrics-server, are reached at their pod addresses, to which this host has routes.
     "--enable-aggregator-routing=true",
     `--requestheader-client-ca-file=${file("front-proxy-ca.crt")}`,
     "--requestheader-allowed-names=front-proxy-client",
@@ -107,7 +107,7 @@ function controllerFlags(setting: Setting): string[] {
     `--cluster-signing-cert-file=${file("ca.crt")}`,
     `--cluster-signing-key-file=${file("ca.key")}`,
     ...(setting.checksPolicies ? [] : ["--controllers=*,-validatingadmissionpolicy-status-controller"]),
-    // A third of the usual time, so that tests needn't wait for it.
+    // A third of the default, to speed up tests.
     "--horizontal-pod-autoscaler-sync-period=5s",
   ];
 }

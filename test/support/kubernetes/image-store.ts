@@ -1,8 +1,7 @@
 /**
- * What containerd has of the images that a cluster is to start with, made once and kept: each worker gets a copy, made of
- * links, so that no image is unpacked again. Only where it has to be made is a Docker daemon needed.
- *
- * Measured on 2 busy cores, all images: made from what docker.ts keeps in 45 s (1.4 GB); a copy of links takes 1 s.
+ * A cached containerd store with a cluster's preloaded images. Each worker gets a hard-linked copy, so no image is unpacked
+ * twice. A Docker daemon is needed only to build the store. Measured on 2 busy cores with all images: 45 s to build from
+ * docker.ts's cache (1.4 GB), 1 s to copy.
  */
 import { createHash } from "node:crypto";
 import { existsSync, readFileSync, utimesSync } from "node:fs";
@@ -17,15 +16,14 @@ import { cacheDirectory, contentKey, publishDirectory, withLock } from "../toolc
 import { importImages, podImage, startContainerd, writeProgramImage } from "./containerd.ts";
 import { Machine } from "./machine.ts";
 
-/** Images that a cluster may start with, beside that of its test pods. */
+/** An image that can be preloaded, in addition to the test pod image. */
 export type StartImage = ImageTarget | ImageKind;
 
-/** All of them. */
 export const startImages: readonly StartImage[] = [...imageTargets, ...imageKinds];
 
 const name = "containerd";
 
-/** The folder of what containerd has of these images and {@link podImage}; it is to be left as it is. */
+/** Returns the folder of a containerd store with these images and {@link podImage}. Do not modify it. */
 export async function provideImageStore(images: readonly StartImage[], podProgram: string): Promise<string> {
   const directory = join(cacheDirectory("images"), `${name}-${await storeKey(images, podProgram)}`);
   await withLock(
@@ -36,7 +34,7 @@ export async function provideImageStore(images: readonly StartImage[], podProgra
     async () => {
       if (existsSync(directory)) return;
       await publishDirectory(directory, (temporary) => makeStore(temporary, images, podProgram));
-      // Tests want different sets, and one may be copying.
+      // Keep several: tests use different sets, and another test may be copying one.
       removeOlder(name, 3);
     },
   );
@@ -44,16 +42,16 @@ export async function provideImageStore(images: readonly StartImage[], podProgra
   return directory;
 }
 
-/** Copies a store to where a containerd is to have it. */
+/** Copies a store to a containerd's data directory. */
 export async function copyStore(store: string, folder: string): Promise<void> {
-  // Its databases change, and the files of images don't: those can be the same ones.
+  // Image files are immutable and can be hard-linked; the databases change and must be copied.
   const script = `cp -a --link "$1" "$2" 2>/dev/null || { rm -rf "$2" && cp -a "$1" "$2"; }
 cd "$2"
 find . -name '*.db' -exec cp --preserve=all {} {}.own \\; -exec mv {}.own {} \\;`;
   await run("sh", ["-euc", script, "sh", store, folder]);
 }
 
-/** Everything that decides what is in the images, but for the day's packages of Debian. */
+/** Hashes everything that affects the images, except the current versions of Debian packages. */
 async function storeKey(images: readonly StartImage[], podProgram: string): Promise<string> {
   using folder = temporaryFolder();
   const hash = createHash("sha256").update(JSON.stringify([...images].sort()));

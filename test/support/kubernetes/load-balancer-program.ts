@@ -1,13 +1,12 @@
 /**
- * The load balancer before a test cluster, which runs on the machine of its control plane: takes TCP connections and
- * leads each to one of the targets, in turn. Each line of its input is a list of all listeners; connections live on when
- * their listener or target is no longer in it.
+ * The load balancer of a test cluster, which runs on the control plane's host. It forwards TCP connections to the targets
+ * round-robin. Each input line lists all listeners. Open connections survive the removal of their listener or target.
  */
 import { connect, createServer, type Server, type Socket } from "node:net";
 import { createInterface } from "node:readline";
 import type { Listener } from "./load-balancer.ts";
 
-/** How long a target may take to accept, in ms. */
+/** In ms. */
 const patience = 1_000;
 let turn = 0;
 const servers = new Map<string, { server: Server; targets: readonly string[] }>();
@@ -25,7 +24,7 @@ function listen(listeners: readonly Listener[]): void {
       known.targets = targets;
       continue;
     }
-    // A connection that has one end closed goes on in the other direction.
+    // A half-closed connection stays open in the other direction.
     const server = createServer({ allowHalfOpen: true, noDelay: true }, (client) => {
       client.on("error", () => client.destroy());
       lead(client, turned(servers.get(name)?.targets ?? []));
@@ -39,7 +38,7 @@ function listen(listeners: readonly Listener[]): void {
   }
 }
 
-/** The targets in the order in which they are tried. */
+/** Returns the targets in the order in which to try them. */
 function turned(targets: readonly string[]): string[] {
   turn += 1;
   const first = targets.length === 0 ? 0 : turn % targets.length;

@@ -1,6 +1,6 @@
 /**
- * Gives Services of type LoadBalancer addresses that this machine reaches, and leads connections to them to workers, as
- * a cloud does: to all, or, where the Service wants no second hop, to those that have a ready pod of it.
+ * Implements Services of type LoadBalancer like a cloud does: assigns addresses that this host can reach, and forwards
+ * connections to all workers, or with `externalTrafficPolicy: Local` only to those with a ready pod.
  */
 import {
   CoreV1Api,
@@ -17,7 +17,7 @@ import type { Machine } from "./machine.ts";
 import { follow } from "./watch.ts";
 import type { WorkerPlace } from "./worker.ts";
 
-/** Where connections are taken, and where they are led. */
+/** A listening address and its targets. */
 export interface Listener {
   address: string;
   port: number;
@@ -34,7 +34,7 @@ interface Cluster {
 const merge = setHeaderOptions("Content-Type", PatchStrategy.MergePatch);
 const program = join(import.meta.dirname, "load-balancer-program.ts");
 
-/** Serves such Services until it is stopped. */
+/** Reconciles LoadBalancer Services until it is stopped. */
 export function startLoadBalancers(config: KubeConfig, cluster: Cluster): { stop: () => Promise<void> } {
   const balancers = new LoadBalancers(config.makeApiClient(CoreV1Api), cluster);
   const core = config.makeApiClient(CoreV1Api);

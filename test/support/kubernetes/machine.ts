@@ -1,7 +1,7 @@
 /**
- * A machine of a test cluster: its own network, processes and mounts, on this machine's kernel. When it is stopped, or
- * the process that started it ends in whatever way, the kernel ends everything that runs on it, and takes its mounts
- * and links with it. Needs root.
+ * A simulated host of a test cluster: its own network, process and mount namespaces on the real host's kernel. If it is
+ * stopped, or the process that started it exits for any reason, the kernel kills its processes and removes its mounts and
+ * links. Needs root.
  */
 import { spawn, type ChildProcessByStdio } from "node:child_process";
 import { once } from "node:events";
@@ -10,13 +10,13 @@ import { join } from "node:path";
 import type { Readable, Writable } from "node:stream";
 import { attempt, run, type CommandOptions, type Ended } from "../command.ts";
 
-/** Settings of the whole machine which a kubelet would change: it gets copies to change. */
+/** Host-wide sysctls that a kubelet would change. It gets copies instead. */
 const kernelSettings = ["vm/overcommit_memory", "vm/panic_on_oom", "kernel/panic", "kernel/panic_on_oops"];
 const keySettings = ["kernel/keys/root_maxkeys", "kernel/keys/root_maxbytes"];
 
 /**
- * The first process of a machine: it reaps what is left behind there, and ends with its standard input. Files below
- * /run and /var/lib are the machine's own, in memory; its logs are in its folder.
+ * The init process: it reaps orphans and exits when its stdin closes. Files under /run and /var/lib are private and in
+ * memory; logs go to the host's folder.
  */
 const boot = `set -eu
 mount --make-rshared /
@@ -36,19 +36,18 @@ sysctl -qw net.ipv4.ip_forward=1
 echo booted
 while read -r _; do :; done`;
 
-/** A program that was started on a machine. */
 export interface Program {
   name: string;
-  /** Where it writes. */
+  /** Path of its log file. */
   log: string;
-  /** Its exit code or signal, once it has ended. */
+  /** Resolves with its exit code or signal. */
   ended: Promise<number | string>;
   hasEnded: () => boolean;
 }
 
 export class Machine {
   readonly name: string;
-  /** Its files on this machine. */
+  /** Its folder on the real host. */
   readonly folder: string;
   #first: ChildProcessByStdio<Writable, Readable, null> | undefined;
   #programs: Program[] = [];
@@ -59,7 +58,7 @@ export class Machine {
     this.folder = folder;
   }
 
-  /** The process id of its first process, as this machine counts. */
+  /** The pid of its init process, as seen from the real host. */
   get pid(): number {
     if (this.#pid === 0) throw new Error(`the machine ${this.name} is off`);
     return this.#pid;
@@ -69,12 +68,12 @@ export class Machine {
     return this.#pid !== 0;
   }
 
-  /** Programs that were started and have not ended. */
+  /** The programs that are still running. */
   get programs(): readonly Program[] {
     return this.#programs.filter((program) => !program.hasEnded());
   }
 
-  /** Switches it on. It has no network but its loopback. */
+  /** Boots the host, with loopback as its only network. */
   async start(): Promise<void> {
     mkdirSync(join(this.folder, "log"), { recursive: true });
     const own = ["--mount", "--net", "--uts", "--ipc", "--pid", "--fork", "--kill-child", "--mount-proc"];
@@ -93,12 +92,12 @@ export class Machine {
     this.#pid = Number(readFileSync(`/proc/${first.pid ?? 0}/task/${first.pid ?? 0}/children`, "utf8").trim());
   }
 
-  /** Cuts its power. Its files stay. */
+  /** Simulates a power loss. Files are kept. */
   async stop(): Promise<void> {
     const first = this.#first;
     if (first === undefined) return;
     const gone = first.exitCode === null && first.signalCode === null ? once(first, "close") : undefined;
-    // The kernel lets the first process end when all others have.
+    // The kernel lets the init process exit only after all others have.
     if (gone !== undefined && this.isOn) process.kill(this.#pid, "SIGKILL");
     first.stdin.destroy();
     await gone;
@@ -108,22 +107,22 @@ export class Machine {
     this.#programs = [];
   }
 
-  /** Runs a command on it, whatever its exit code is. */
+  /** Runs a command on the host and returns the result for any exit code. */
   attempt(command: readonly string[], options?: CommandOptions): Promise<Ended> {
     return attempt("nsenter", this.#enter(command), options);
   }
 
-  /** Runs a command on it that has to succeed, and gives what it printed. */
+  /** Runs a command on the host that must succeed, and returns its stdout. */
   run(command: readonly string[], options?: CommandOptions): Promise<string> {
     return run("nsenter", this.#enter(command), options);
   }
 
-  /** Starts a program on it, which runs until it ends or is stopped, or the machine is. */
+  /** Starts a program that runs until it exits or is stopped, or until the host stops. */
   launch(name: string, command: readonly string[], environment: Readonly<Record<string, string>> = {}): Program {
     return this.converse(name, command, environment);
   }
 
-  /** Starts a program that is told something while it runs. */
+  /** Starts a program and allows writing lines to its stdin. */
   converse(
     name: string,
     command: readonly string[],
@@ -136,7 +135,7 @@ export class Machine {
       env: { ...process.env, ...environment },
     }) as ChildProcessByStdio<Writable, null, null>;
     closeSync(output);
-    // What is written to one that has ended is of no use to anybody.
+    // Ignore writes to a program that has exited.
     child.stdin.on("error", () => undefined);
     let isOver = false;
     const ended = new Promise<number | string>((resolve) => {
@@ -159,7 +158,7 @@ export class Machine {
   }
 }
 
-/** The end of a log. */
+/** Returns the end of a log file. */
 export function tail(file: string, characters = 3000): string {
   return readFileSync(file, "utf8").slice(-characters);
 }

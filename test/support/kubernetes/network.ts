@@ -1,9 +1,7 @@
 /**
- * The network of a test cluster: all its machines are on a bridge, which the machine of the control plane has, and so
- * does this machine by one link. It forwards nothing for them: there is no way from the cluster to anywhere else.
- *
- * Clusters run side by side, so each has networks of its own by its index; all are below 10.104.0.0/13 … 10.136.0.0/14,
- * where no other test of this repository makes any.
+ * The network of a test cluster. All its hosts are on a bridge in the control plane's host, which the real host joins
+ * through one link. The real host forwards nothing, so the cluster has no outbound access. Clusters run concurrently, so
+ * each gets its own networks by index, within 10.104.0.0/13 … 10.136.0.0/14, which no other test in this repository uses.
  */
 import { spawn } from "node:child_process";
 import { once } from "node:events";
@@ -13,33 +11,32 @@ import { join } from "node:path";
 import { attempt, run } from "../command.ts";
 import type { Machine } from "./machine.ts";
 
-/** How many clusters may run at once on this machine. */
+/** How many clusters may run at once on the real host. */
 const mostClusters = 8;
 
 /** Networks and addresses of one cluster. */
 export interface Addresses {
-  /** The link of this machine to the cluster's. */
+  /** The real host's link to the cluster. */
   link: string;
-  /** This machine, as pods and machines of the cluster reach it. */
+  /** The real host's address as seen from the cluster. */
   host: string;
-  /** The machine of the control plane. */
   controlPlane: string;
-  /** All pods. */
+  /** The pod CIDR of the whole cluster. */
   pods: string;
   services: string;
   /** `kubernetes.default`. */
   apiService: string;
   dnsService: string;
   loadBalancers: string;
-  /** The address of a worker, from 1. */
+  /** Returns a worker's address. Ordinals start at 1. */
   worker: (ordinal: number) => string;
-  /** The pods of a worker, from 1. */
+  /** Returns a worker's pod CIDR. Ordinals start at 1. */
   podsOf: (ordinal: number) => string;
-  /** An address for a Service of type LoadBalancer, from 1 to 254. */
+  /** Returns an address for a Service of type LoadBalancer; `number` is 1 to 254. */
   loadBalancer: (number: number) => string;
 }
 
-/** @param index from 1 to {@link mostClusters} */
+/** @param index from 1 to {@link maxClusters} */
 export function addressesOf(index: number): Addresses {
   const second = 100 + 4 * index;
   const machines = `10.${second}.0`;
@@ -60,19 +57,19 @@ export function addressesOf(index: number): Addresses {
   };
 }
 
-/** What the names of links and control groups of test clusters begin with. */
+/** Name prefix of the links and cgroups of test clusters. */
 export const linkPrefix = "qkk";
 
-/** An index that is nobody else's until it is released, or this process ends in whatever way. */
+/** An index that is reserved until it is released or this process exits. */
 interface Reservation {
   index: number;
   release: () => Promise<void>;
 }
 
-/** Whoever released it before has removed the file: then this one is of no use. */
+/** A previous holder may have deleted the lock file on release, which invalidates this lock. */
 const hold = `[ "$(stat --dereference --format=%i /proc/self/fd/3)" = "$(stat --format=%i "$1")" ] && echo held && exec cat`;
 
-/** Reserves an index, or the first one that is free. */
+/** Reserves the given index, or the first free one. */
 export async function reserve(index?: number): Promise<Reservation> {
   const candidates = index === undefined ? Array.from({ length: mostClusters }, (_, at) => at + 1) : [index];
   for (const candidate of candidates) {
@@ -103,7 +100,7 @@ async function tryToReserve(index: number): Promise<Reservation | undefined> {
 
 const bridge = "machines";
 
-/** Puts the machine of the control plane, with the bridge, on the network. */
+/** Connects the control plane's host, which has the bridge, to the network. */
 export async function connectHub(hub: Machine, addresses: Addresses): Promise<void> {
   const { link } = addresses;
   await run("ip", ["link", "add", link, "type", "veth", "peer", "name", "outside", "netns", String(hub.pid)]);
@@ -115,24 +112,24 @@ export async function connectHub(hub: Machine, addresses: Addresses): Promise<vo
     `ip address add ${addresses.controlPlane}/24 dev ${bridge}`,
     `ip link set ${bridge} up`,
     `ip link set outside master ${bridge} up`,
-    // All of them are its own, so that it can listen there.
+    // Make all load balancer addresses local, so that it can listen on them.
     `ip route add local ${addresses.loadBalancers} dev lo`,
   ];
   await hub.run(["sh", "-euc", setUp.join("\n")]);
 }
 
-/** Removes this machine's link, which the kernel does some time after the machine with its other end has ended. */
+/** Removes the real host's link. The kernel would do so only some time after the host at the other end has stopped. */
 export async function disconnect({ link }: Addresses): Promise<void> {
   await attempt("ip", ["link", "delete", link]);
 }
 
-/** Puts a worker on the network, with routes to the pods of all; the hub gets a route to its pods. */
+/** Connects a worker with routes to all pods, and gives the hub a route to the worker's pods. */
 export async function connectWorker(
   { hub, worker, ordinal, workers }: { hub: Machine; worker: Machine; ordinal: number; workers: number },
   addresses: Addresses,
 ): Promise<void> {
   const port = `worker${ordinal}`;
-  // Not in the hub's own space of process ids, where the worker has none.
+  // Do not enter the hub's pid namespace, in which the worker has no pid.
   const inHub = ["--target", String(hub.pid), "--net", "--", "ip", "link"];
   await attempt("nsenter", [...inHub, "delete", port]);
   const peer = ["peer", "name", "eth0", "netns", String(worker.pid)];
@@ -143,10 +140,10 @@ export async function connectWorker(
   const setUp = [
     `ip address add ${addresses.worker(ordinal)}/24 dev eth0`,
     "ip link set eth0 up",
-    // kube-proxy leads them elsewhere, but without a route nothing would be sent.
+    // kube-proxy redirects Service addresses, but without a route nothing would be sent.
     `ip route add ${addresses.services} dev eth0`,
     ...others.map(route),
-    // Pods know each other's addresses; others know those of the machines.
+    // Pods see each other's addresses; other destinations see the worker's address.
     `iptables -t nat -A POSTROUTING -s ${addresses.podsOf(ordinal)} ! -d ${addresses.pods} -j MASQUERADE`,
   ];
   await worker.run(["sh", "-euc", setUp.join("\n")]);

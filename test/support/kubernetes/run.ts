@@ -1,9 +1,6 @@
 /**
- * Brings a test cluster up and keeps it until it is told to end, to try things by hand:
- *
- *     node test/support/kubernetes/run.ts [--nodes 3] [--index 1]
- *
- * prints what to set KUBECONFIG to. Needs root.
+ * Starts a test cluster for manual experiments and keeps it until interrupted. `node test/support/kubernetes/run.ts [--nodes
+ * 3] [--index 1]` prints the value for KUBECONFIG. Needs root.
  */
 import { once } from "node:events";
 import { parseArgs } from "node:util";

@@ -1,6 +1,6 @@
 /**
- * Makes the volumes of the storage class `standard`: folders of this machine, which every machine of the cluster
- * reaches. As with a cloud's volumes they are root's until Kubernetes gives them to the fsGroup of a pod.
+ * Provisions volumes of the storage class `standard` as folders on the real host, which all workers can reach. Like cloud
+ * volumes, they belong to root until Kubernetes applies a pod's fsGroup.
  */
 import { mkdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
@@ -18,7 +18,7 @@ import { follow } from "./watch.ts";
 const chosen = "volume.kubernetes.io/storage-provisioner";
 const merge = setHeaderOptions("Content-Type", PatchStrategy.MergePatch);
 
-/** Serves claims until it is stopped. @param folder where volumes lie */
+/** Reconciles claims until it is stopped. @param folder holds the volumes */
 export function startProvisioner(config: KubeConfig, folder: string): { stop: () => Promise<void> } {
   const api = config.makeApiClient(CoreV1Api);
   const claims = follow(
@@ -73,7 +73,7 @@ async function make(api: CoreV1Api, { metadata, spec }: V1PersistentVolumeClaim,
   await unless(409, api.createPersistentVolume({ body: volume as unknown as V1PersistentVolume }));
 }
 
-/** A claim that asks for more gets it at once. */
+/** Expands a volume immediately if its claim requests more. */
 async function grow(api: CoreV1Api, volume: string, claim: V1PersistentVolumeClaim, has: string | undefined) {
   const wanted = claim.spec?.resources?.requests?.["storage"];
   const name = claim.metadata?.name ?? "";

@@ -1,4 +1,4 @@
-/** Follows objects of a test cluster, for the small controllers that stand in for those of a cloud. */
+/** Watches objects of a test cluster, for the small controllers that replace a cloud's. */
 import {
   type KubeConfig,
   type KubernetesListObject,
@@ -7,7 +7,7 @@ import {
 } from "@kubernetes/client-node";
 import { setTimeout as delay } from "node:timers/promises";
 
-/** Follows all objects of a kind, and tells of each that is new or has changed, one after the other. */
+/** Watches all objects of a kind and calls the handlers sequentially for each change. */
 export function follow<Kind extends KubernetesObject>(
   config: KubeConfig,
   path: string,

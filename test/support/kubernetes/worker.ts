@@ -1,4 +1,4 @@
-/** A worker of a test cluster: a machine with containerd, a kubelet, kube-proxy, and a firewall for NetworkPolicies. */
+/** A worker of a test cluster: a host with containerd, a kubelet, kube-proxy, and a firewall for NetworkPolicies. */
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { until } from "../until.ts";
@@ -6,23 +6,22 @@ import { containerdSocket } from "./containerd.ts";
 import { type Setting, writeKubeconfig } from "./control-plane.ts";
 import type { Machine } from "./machine.ts";
 
-/** A worker before it is started. */
 export interface WorkerPlace {
   machine: Machine;
   /** From 1. */
   ordinal: number;
   zone: string;
-  /** Its control group. */
+  /** Its cgroup. */
   group: string;
 }
 
-/** Starts what makes the machine a node of its cluster; the API server answers already. */
+/** Starts the kubelet and kube-proxy. The API server must already be up. */
 export function startKubelet(place: WorkerPlace, setting: Setting): void {
   const { machine, group } = place;
   const { programs, addresses } = setting;
   makeGroup(group);
   mkdirSync(join(machine.folder, "static-pods"), { recursive: true });
-  // Names that the cluster doesn't know are asked for at this machine, which refuses to answer: that takes no time.
+  // External names are resolved through the real host, which refuses the connection, so lookups fail fast.
   writeFileSync(join(machine.folder, "resolv.conf"), `nameserver ${addresses.host}\n`);
   const config = join(machine.folder, "kubelet.json");
   writeFileSync(config, JSON.stringify(kubeletConfig(place, setting), undefined, 2));
@@ -41,12 +40,12 @@ export function startKubelet(place: WorkerPlace, setting: Setting): void {
     "--proxy-mode=iptables",
     `--hostname-override=${machine.name}`,
     `--cluster-cidr=${addresses.pods}`,
-    // It is the whole machine's, and of no use here.
+    // This setting is host-wide and not needed here.
     "--conntrack-max-per-core=0",
   ]);
 }
 
-/** Starts the firewall; the API server has to know the node. */
+/** Starts the firewall. The node must already be registered. */
 export function startFirewall({ machine }: WorkerPlace, setting: Setting): void {
   const roles = ["--run-firewall=true", "--run-router=false", "--run-service-proxy=false", "--run-loadbalancer=false"];
   const command = [
@@ -88,7 +87,7 @@ function kubeletConfig({ machine, group }: WorkerPlace, { addresses, certificate
 const mounted = "/sys/fs/cgroup";
 const perController = !existsSync(join(mounted, "cgroup.controllers"));
 
-/** Makes a group, which a kubelet can be given as its root; `path` is as `/name/of/it`. */
+/** Creates a cgroup that can serve as a kubelet's root. `path` has the form `/name/of/it`. */
 function makeGroup(path: string): void {
   if (!perController) {
     let parent = mounted;
@@ -105,7 +104,7 @@ function makeGroup(path: string): void {
     for (const name of path.split("/").filter(Boolean)) {
       const group = join(parent, name);
       mkdirSync(group, { recursive: true });
-      // A new group of this controller has no processors and no memory until it is given some.
+      // A new cpuset has no CPUs and no memory nodes until they are assigned.
       for (const file of ["cpuset.cpus", "cpuset.mems"]) {
         if (existsSync(join(group, file))) writeFileSync(join(group, file), readFileSync(join(parent, file)));
       }
@@ -114,7 +113,7 @@ function makeGroup(path: string): void {
   }
 }
 
-/** Removes a group with all below it, once its processes have ended. */
+/** Removes a cgroup and its descendants once their processes have exited. */
 export async function removeGroup(path: string): Promise<void> {
   for (const hierarchy of hierarchies()) {
     await until(`${join(hierarchy, path)} is gone`, 10_000, () => {
@@ -132,7 +131,7 @@ function removeBelow(group: string): void {
   rmdirSync(group);
 }
 
-/** Version 1 has a tree of groups for each controller, version 2 one for all. */
+/** cgroup v1 has one hierarchy per controller; v2 has a single one. */
 function hierarchies(): string[] {
   if (!perController) return [mounted];
   const folders = readdirSync(mounted, { withFileTypes: true }).filter((entry) => entry.isDirectory());

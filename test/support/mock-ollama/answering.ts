@@ -1,10 +1,10 @@
-/** Writes one answer of a model: at its pace, and with its fault. */
+/** Writes one model response, at the configured pace and with the chosen fault. */
 import type { ServerResponse } from "node:http";
 import { errorBody, prepareAnswer, tokenChunk, type PreparedAnswer, type Shape } from "./answers.ts";
 import { secretMessage, type Behaviour, type Fault } from "./behaviour.ts";
 import type { Recorder } from "./record.ts";
 
-/** What a request asks for, as far as the mock minds it. */
+/** The request parameters that the mock uses. */
 export interface Wish {
   path: string;
   shape: Shape;
@@ -23,7 +23,7 @@ const contentTypes: Readonly<Record<Shape, string>> = {
 
 const json = "application/json; charset=utf-8";
 
-/** Answers that were written before, so that a fast mock only copies bytes. */
+/** Caches prepared responses, so that a fast mock only copies bytes. */
 class AnswerCache {
   readonly #answers = new Map<string, PreparedAnswer & { all: Buffer }>();
 
@@ -42,7 +42,6 @@ class AnswerCache {
 
 const cache = new AnswerCache();
 
-/** An answer that is being written. */
 export class Answering {
   readonly #response: ServerResponse;
   readonly #wish: Wish;
@@ -55,7 +54,7 @@ export class Answering {
   #ended = false;
   #hanging = false;
   #released = false;
-  /** When the first token was written, on the clock of performance.now(). */
+  /** When the first token was written, from performance.now(). */
   #began = 0;
 
   constructor(
@@ -71,7 +70,7 @@ export class Answering {
     this.#answer = cache.get(wish, behaviour.promptTokens);
   }
 
-  /** @param onEnd told once, however it ends */
+  /** @param onEnd called once, regardless of the outcome */
   start(onEnd: () => void): void {
     this.#recorder.began();
     this.#response.once("close", () => {
@@ -92,7 +91,7 @@ export class Answering {
     }
   }
 
-  /** Lets one that hangs go on. */
+  /** Resumes a hanging response. */
   release(): void {
     if (!this.#hanging) return;
     this.#hanging = false;
@@ -108,7 +107,7 @@ export class Answering {
     else this.#whole();
   }
 
-  /** Without a stream the whole text takes as long as its tokens. */
+  /** A non-streaming response takes as long as streaming its tokens would. */
   #wait(): void {
     this.#written = this.#wish.tokens;
     const rest = this.#interval * Math.max(0, this.#wish.tokens - 1);
@@ -165,12 +164,12 @@ export class Answering {
     return this.#answer.chunks[index] ?? "";
   }
 
-  /** Whether the fault happens after so many tokens; then nothing more is to be done. */
+  /** Injects the fault if it is due after this many tokens. If it returns true, the caller must stop. */
   #happens(tokens: number): boolean {
     const fault = this.#fault;
     if (fault === undefined || this.#released) return false;
     const { kind, afterTokens = 0 } = fault;
-    // The whole answer of a request without a stream comes at once, or not.
+    // A non-streaming response is written in one step, so such a drop happens there.
     if (afterTokens > 0 && !this.#wish.stream && kind === "drop") return false;
     if (tokens !== (this.#wish.stream ? afterTokens : 0)) return false;
     if (kind === "hang") {
@@ -182,7 +181,7 @@ export class Answering {
     return true;
   }
 
-  /** What was written goes out first. */
+  /** Flushes the written data first. */
   #drop(): void {
     this.#end("dropped");
     setImmediate(() => this.#response.socket?.destroySoon());

@@ -2,34 +2,33 @@
 import { createHash } from "node:crypto";
 import type { Behaviour, MockModel } from "./behaviour.ts";
 
-/** The APIs that give answers of a model. */
+/** The APIs that return model output. */
 export type Shape = "generate" | "chat" | "openai-chat" | "openai-completion";
 
-/** What decides the bytes of an answer. */
+/** The parameters that determine the bytes of a response. */
 export interface AnswerParts {
   shape: Shape;
   model: string;
   tokens: number;
   promptTokens: number;
-  /** OpenAI: whether the stream ends with a record of what was used. */
+  /** OpenAI only: whether the stream ends with a usage record. */
   includeUsage: boolean;
 }
 
-/** An answer of a model, ready to be written. */
 export interface PreparedAnswer {
-  /** A part of the stream for each token; the text of number n is ` t<n>`. */
+  /** One stream chunk per token. The text of token n is ` t<n>`. */
   chunks: readonly Buffer[];
-  /** What comes after the last token. */
+  /** The bytes after the last token. */
   end: Buffer;
-  /** The answer of a request that wants no stream. */
+  /** The non-streaming response. */
   whole: Buffer;
 }
 
-/** Time of everything: the bytes of an answer are the same for the same request. */
+/** A fixed timestamp, so that the same request always gets the same bytes. */
 const createdAt = "2026-01-01T00:00:00Z";
 const created = Math.floor(Date.parse(createdAt) / 1000);
 
-/** Durations in nanoseconds, as Ollama counts. */
+/** Durations are in nanoseconds, as in Ollama. */
 function counts(parts: AnswerParts): Record<string, number> {
   return {
     total_duration: 1_000_000 * (parts.tokens + 2),
@@ -43,7 +42,7 @@ function counts(parts: AnswerParts): Record<string, number> {
 
 const tokenText = (index: number): string => ` t${index}`;
 
-/** The chunk of a stream with one token in it. */
+/** Returns a stream chunk with one token. */
 export function tokenChunk({ shape, model }: Pick<AnswerParts, "shape" | "model">, text: string): string {
   switch (shape) {
     case "generate":
@@ -57,7 +56,6 @@ export function tokenChunk({ shape, model }: Pick<AnswerParts, "shape" | "model"
   }
 }
 
-/** Makes all bytes of an answer. */
 export function prepareAnswer(parts: AnswerParts): PreparedAnswer {
   const { shape, model, tokens } = parts;
   const texts = Array.from({ length: tokens }, (_, index) => tokenText(index));
@@ -157,7 +155,7 @@ function event(record: Record<string, unknown>): string {
   return `data: ${JSON.stringify(record)}\n\n`;
 }
 
-/** An error in the shape of the API that was asked. */
+/** Returns an error in the format of the called API. */
 export function errorBody(path: string, status: number, message: string): string {
   if (!path.startsWith("/v1/")) return JSON.stringify({ error: message });
   const type = status === 400 ? "invalid_request_error" : status === 404 ? "not_found_error" : "api_error";
@@ -214,7 +212,7 @@ export function openaiModels({ models }: Behaviour): Record<string, unknown> {
   return { object: "list", data };
 }
 
-/** A vector for each text, the same for the same text. */
+/** Returns a deterministic vector for a string. */
 export function vectorOf(text: string): number[] {
   const bytes = createHash("sha256").update(text).digest();
   return Array.from({ length: 8 }, (_, index) => Number(((bytes[index] ?? 0) / 255).toFixed(6)));

@@ -1,57 +1,51 @@
-/** How a mock model server behaves: what it has, how fast it writes, and what goes wrong. */
+/** The behaviour of a mock model server: its models, its speed and its faults. */
 import { Random } from "../random.ts";
 
-/** A model that it has. */
 export interface MockModel {
-  /** With its tag. */
+  /** Includes the tag. */
   name: string;
-  /** 64 hex digits. Default: made from the name. */
+  /** 64 hex digits. Default: derived from the name. */
   digest?: string;
   /** In bytes. Default: 1,000,000. */
   size?: number;
 }
 
-/** Something that goes wrong. The first one of the list that hits a request is the one that happens to it. */
+/** A fault to inject. The first fault in the list that matches a request is applied. */
 export interface Fault {
-  /**
-   * `error`: answered with {@link status}. `hang`: nothing more comes, until it is let go on. `drop`: the connection is
-   * destroyed.
-   */
+  /** `error`: responds with {@link status}. `hang`: sends nothing more until released. `drop`: destroys the connection. */
   kind: "error" | "hang" | "drop";
-  /** Of an error. Default: 500. */
+  /** For `error`. Default: 500. */
   status?: number;
-  /** Of an error. Default: a text that no client should ever see. */
+  /** For `error`. Default: a message that no client should ever see. */
   message?: string;
-  /** Of hang and drop: tokens that are written before. 0, the default: it happens before the headers. */
+  /** For `hang` and `drop`: tokens to write first. With the default of 0, the fault occurs before the headers. */
   afterTokens?: number;
-  /** Share of the requests that it hits, 0 to 1. Default: all. Which ones follows from the seed. */
+  /** Fraction of requests affected, from 0 to 1. The seed determines which. Default: all. */
   share?: number;
-  /** Hits so many requests, and then no more. Default: without end. */
+  /** Number of requests affected. Default: unlimited. */
   next?: number;
-  /** Whether it hits questions about health and models, too. Default: only requests for answers of a model. */
+  /** Whether it also affects health checks and model queries. Default: only inference requests. */
   everything?: boolean;
 }
 
-/** All that can be set. */
 export interface Behaviour {
   version: string;
   models: readonly MockModel[];
-  /** Names of those in memory. */
+  /** Names of the models in memory. */
   loaded: readonly string[];
-  /** From the request to the first token, in milliseconds. */
   firstTokenMilliseconds: number;
-  /** After the first one. 0: all at once. */
+  /** Rate after the first token. 0 sends all tokens immediately. */
   tokensPerSecond: number;
-  /** In an answer, where the request doesn't ask for fewer (num_predict, max_tokens). */
+  /** Tokens per response, unless the request asks for fewer (num_predict, max_tokens). */
   tokens: number;
-  /** Counted for a prompt. */
+  /** The token count reported for a prompt. */
   promptTokens: number;
-  /** Whether each token of a stream says when it was written: `@<nanoseconds of the machine's monotonic clock>`. */
+  /** Whether each streamed token contains its write time: `@<nanoseconds on the host's monotonic clock>`. */
   stamps: boolean;
   faults: readonly Fault[];
-  /** Of the shares of faults. */
+  /** Seed for faults that have a `share`. */
   seed: number;
-  /** Requests whose bodies are kept, the latest of them. */
+  /** Number of recent requests whose bodies are kept. */
   keep: number;
 }
 
@@ -69,7 +63,7 @@ export const defaultBehaviour: Behaviour = {
   keep: 1_000,
 };
 
-/** What an error of the mock says by default: a test finds it where it leaks. */
+/** The mock's default error message, which lets tests detect leaks. */
 export const secretMessage = "llama runner at /root/.ollama/models has failed";
 
 /** Chooses the fault of each request. */
@@ -84,7 +78,7 @@ export class FaultChooser {
     this.#random = new Random(seed);
   }
 
-  /** @param generates whether the request wants an answer of a model */
+  /** @param generates whether it is an inference request */
   choose(generates: boolean): Fault | undefined {
     for (const [index, fault] of this.#faults.entries()) {
       const left = this.#left[index] ?? 0;

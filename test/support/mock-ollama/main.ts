@@ -1,6 +1,6 @@
 /**
- * A mock model server in a process of its own: `node main.ts [--port N] [--control-port N] [--behaviour JSON]`. Prints one
- * line of JSON when it listens: `{"url", "controlUrl"}`. The control plane: `POST /set` (parts of a Behaviour), `/refuse`,
+ * Runs a mock model server as a separate process: `node main.ts [--port N] [--control-port N] [--behaviour JSON]`. Prints
+ * one JSON line once it listens: `{"url", "controlUrl"}`. Control API: `POST /set` (a partial MockBehaviour), `/refuse`,
  * `/accept`, `/release`; `GET /counts`, `/received`.
  */
 import { once } from "node:events";

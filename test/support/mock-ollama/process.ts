@@ -1,4 +1,4 @@
-/** A mock model server as a process of its own, and its control plane as functions. */
+/** Starts a mock model server as a separate process, and wraps its control API. */
 import { spawn, type ChildProcess } from "node:child_process";
 import { once } from "node:events";
 import { createInterface } from "node:readline";
@@ -15,11 +15,11 @@ export interface MockProcess {
   accept: () => Promise<void>;
   release: () => Promise<void>;
   counts: () => Promise<Counts>;
-  /** Ends it. @param signal Default: SIGKILL */
+  /** @param signal Default: SIGKILL */
   kill: (signal?: NodeJS.Signals) => Promise<void>;
 }
 
-/** @param prefix a command that runs it, for example `["taskset", "-c", "0"]` */
+/** @param prefix a wrapper command, for example `["taskset", "-c", "0"]` */
 export async function startMockProcess(
   behaviour: Partial<Behaviour> = {},
   prefix: readonly string[] = [],

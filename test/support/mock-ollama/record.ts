@@ -1,31 +1,30 @@
-/** What a mock model server got, and what became of it. */
+/** Records the requests that a mock model server received, and their outcomes. */
 import type { IncomingHttpHeaders } from "node:http";
 
-/** A request as it came. */
 export interface Received {
   method: string;
-  /** With its query. */
+  /** Includes the query. */
   path: string;
   headers: IncomingHttpHeaders;
-  /** Parsed; the text itself where it is no JSON, and undefined where there is none. */
+  /** The parsed JSON, the raw string if it is not JSON, or undefined if there is no body. */
   body: unknown;
 }
 
-/** Numbers since the start. All but `requests` and `paths` are of requests for answers of a model. */
+/** Counts since startup. All except `requests` and `paths` count only inference requests. */
 export interface Counts {
   requests: number;
   /** By path, without queries. */
   paths: Record<string, number>;
   generating: number;
-  /** Answered whole. */
+  /** Completed responses. */
   answered: number;
-  /** Faults that happened. */
+  /** Injected faults. */
   errors: number;
   hung: number;
   dropped: number;
-  /** The client went away before the end. */
+  /** The client disconnected before the end. */
   cancelled: number;
-  /** Being worked on now, and at most at the same time. */
+  /** Current and peak number of concurrent requests. */
   active: number;
   mostActive: number;
 }
@@ -42,7 +41,7 @@ export class Recorder {
   readonly received: Received[] = [];
   readonly #waiting = new Set<() => void>();
 
-  /** @param keep how many of the latest are kept */
+  /** @param keep number of recent requests to keep */
   came(request: Received, keep: number): void {
     const { counts, received } = this;
     const [path = ""] = request.path.split("?");
@@ -60,7 +59,7 @@ export class Recorder {
     this.#tell();
   }
 
-  /** A fault happens; the request goes on being active until it ends. */
+  /** Records a hang. The request stays active until it ends. */
   hung(): void {
     this.counts.hung += 1;
     this.#tell();
@@ -72,14 +71,14 @@ export class Recorder {
     this.#tell();
   }
 
-  /** Bodies of the requests for answers of a model, the oldest first. */
+  /** Returns the JSON bodies of the recorded requests, oldest first. */
   bodies(): Record<string, unknown>[] {
     return this.received
       .map(({ body }) => body)
       .filter((body): body is Record<string, unknown> => typeof body === "object" && body !== null);
   }
 
-  /** Resolves as soon as the numbers are so; the time limit (ms) is for what never comes. */
+  /** Waits until the counts satisfy the condition. The timeout is in ms. */
   async reached(what: string, wanted: (counts: Counts) => boolean, limit = 20_000): Promise<void> {
     if (wanted(this.counts)) return;
     await new Promise<void>((resolve, reject) => {

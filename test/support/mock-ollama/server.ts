@@ -1,7 +1,4 @@
-/**
- * A mock model server: speaks as Ollama 0.9.6 does, at any pace, and fails as it is told to. In the process of a test, or
- * in one of its own (main.ts).
- */
+/** A mock of Ollama 0.9.6 with configurable speed and faults. Runs in the test's process or in its own (main.ts). */
 import { once } from "node:events";
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";
@@ -35,12 +32,12 @@ export class MockOllama {
     this.#server = createServer((request, response) => {
       this.#receive(request, response);
     });
-    // As Go's server has it: connections that idle are kept.
+    // Keep idle connections open, as Go's server does.
     this.#server.keepAliveTimeout = 0;
     this.#server.requestTimeout = 0;
   }
 
-  /** Starts one on 127.0.0.1. @param port 0: a free one */
+  /** Starts a mock on 127.0.0.1. @param port 0 picks a free port */
   static async start(behaviour: Partial<Behaviour> = {}, port = 0): Promise<MockOllama> {
     const mock = new MockOllama({ ...defaultBehaviour, ...behaviour });
     mock.#port = port;
@@ -60,19 +57,19 @@ export class MockOllama {
     return this.#behaviour;
   }
 
-  /** Changes how it behaves, for requests from now on. Faults and their seed begin anew where they are given. */
+  /** Changes the behaviour for future requests. Passing faults or a seed resets the fault sequence. */
   set(changes: Partial<Behaviour>): void {
     this.#behaviour = { ...this.#behaviour, ...changes };
     if (changes.faults !== undefined || changes.seed !== undefined) this.#chooser = new FaultChooser(this.#behaviour);
   }
 
-  /** Lets what hangs go on, and what comes too. */
+  /** Resumes hanging responses and removes all hang faults. */
   release(): void {
     this.set({ faults: this.#behaviour.faults.filter(({ kind }) => kind !== "hang") });
     for (const answering of this.#answering) answering.release();
   }
 
-  /** As if the process were gone: connections end, and no further one is made. */
+  /** Simulates a dead process: closes all connections and refuses new ones. */
   async refuse(): Promise<void> {
     if (!this.#server.listening) return;
     const closed = once(this.#server, "close");
@@ -81,7 +78,7 @@ export class MockOllama {
     await closed;
   }
 
-  /** Listens, again on the same port after {@link refuse}. */
+  /** Starts listening. After {@link refuse}, it uses the same port. */
   async accept(): Promise<void> {
     if (this.#server.listening) return;
     this.#server.listen(this.#port, "127.0.0.1");
@@ -96,7 +93,7 @@ export class MockOllama {
   #receive(request: IncomingMessage, response: ServerResponse): void {
     const chunks: Buffer[] = [];
     request.on("data", (chunk: Buffer) => {
-      // The middle of a picture is left out: a mock that parses it holds up all that is measured beside it.
+      // Skip the middle of an image: parsing it would block the mock and distort concurrent measurements.
       if (chunk.length < 4_096 || chunk.includes(0x22) || this.#behaviour.keep > 0) chunks.push(chunk);
     });
     request.on("error", () => undefined);
@@ -158,7 +155,7 @@ export class MockOllama {
     };
   }
 
-  /** Embeddings come whole; a fault of theirs happens before the answer. */
+  /** Embeddings are not streamed, so their faults occur before the response. */
   #embed(path: string, body: Body, fault: ReturnType<FaultChooser["choose"]>, response: ServerResponse): void {
     const { recorder } = this;
     const { firstTokenMilliseconds: delay, promptTokens } = this.#behaviour;
@@ -193,7 +190,7 @@ export class MockOllama {
     });
   }
 
-  /** Answers what is no work of a model. */
+  /** Handles requests that do not run a model. */
   #tell(method: string, path: string, body: Body, response: ServerResponse): void {
     const behaviour = this.#behaviour;
     const found = (answer: Record<string, unknown>): void => {
@@ -272,7 +269,7 @@ function objectOf(value: unknown): Body {
   return typeof value === "object" && value !== null ? (value as Body) : {};
 }
 
-/** Undefined where the text is no JSON object. */
+/** Returns undefined if the string is not a JSON object. */
 function parse(text: string): Body | undefined {
   if (text === "") return undefined;
   try {

@@ -1,4 +1,4 @@
-/** Real Ollamas on 127.0.0.1, for tests. */
+/** Runs real Ollama servers on 127.0.0.1 for tests. */
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { cp, mkdir, mkdtemp, rm } from "node:fs/promises";
@@ -9,28 +9,27 @@ import process from "node:process";
 import { provideOllama } from "../toolchain.ts";
 
 export interface OllamaOptions {
-  /** A free one where none is given. */
+  /** Default: a free port. */
   port?: number;
-  /** Where its models are and stay. Without it they are removed with it. */
+  /** A persistent models directory. If omitted, the models are removed when the server stops. */
   modelsDirectory?: string;
-  /** Further variables, for example OLLAMA_MAX_LOADED_MODELS. */
+  /** Additional variables, for example OLLAMA_MAX_LOADED_MODELS. */
   environment?: Readonly<Record<string, string>>;
 }
 
-/** An Ollama that runs. */
 export interface RunningOllama {
   /** `http://127.0.0.1:<port>`. */
   readonly url: string;
   readonly port: number;
   readonly pid: number;
   readonly modelsDirectory: string;
-  /** Ends it in order, with the processes of its models. Can be called twice, and after `kill`. */
+  /** Stops it gracefully, including its model processes. Idempotent, and safe after `kill`. */
   stop: () => Promise<void>;
-  /** Ends it as a crash of the machine would, with the processes of its models. */
+  /** Kills it and its model processes, like a host crash. */
   kill: () => Promise<void>;
-  /** How often it has loaded a model. */
+  /** Returns the number of model loads. */
   loads: () => number;
-  /** Its last lines. */
+  /** Returns its last log lines. */
   log: () => string;
 }
 
@@ -38,20 +37,20 @@ const stopMilliseconds = 10_000;
 const startMilliseconds = 60_000;
 const keptLines = 200;
 
-/** Starts an Ollama and waits until it listens. @throws Error with what it wrote where it doesn't */
+/** Starts Ollama and waits until it listens. @throws Error with its output if it does not */
 export async function startOllama(options: OllamaOptions = {}): Promise<RunningOllama> {
   const program = await provideOllama();
   const directory = await mkdtemp(join(tmpdir(), "quorumkit-ollama-"));
   const modelsDirectory = options.modelsDirectory ?? join(directory, "models");
   await mkdir(modelsDirectory, { recursive: true });
   const child = spawn(program, ["serve"], {
-    // With a group of its own the processes of its models can be ended with it.
+    // Its own process group allows killing its model processes with it.
     detached: true,
     stdio: ["ignore", "ignore", "pipe"],
     env: {
       PATH: process.env["PATH"] ?? "",
       HOME: directory,
-      // Tests run many, on few cores.
+      // Tests run many servers on few cores.
       OLLAMA_NUM_PARALLEL: "2",
       ...options.environment,
       OLLAMA_HOST: `127.0.0.1:${options.port ?? 0}`,
@@ -108,7 +107,10 @@ export async function startOllama(options: OllamaOptions = {}): Promise<RunningO
   };
 }
 
-/** Gives one Ollama the models of another. Made there anew they would be other builds: a manifest names its directory. */
+/**
+ * Copies the models of one Ollama to another. Recreating them would give different builds, because a manifest contains its
+ * directory.
+ */
 export async function copyModels(from: RunningOllama, to: RunningOllama): Promise<void> {
   await cp(from.modelsDirectory, to.modelsDirectory, { recursive: true });
 }
@@ -117,6 +119,6 @@ function killGroup(group: number): void {
   try {
     process.kill(-group, "SIGKILL");
   } catch {
-    // Nobody is left in it.
+    // The group is already empty.
   }
 }

@@ -1,4 +1,7 @@
-/** A process that runs a managed model server and nothing else, to be killed: `DATA_DIRECTORY PORT BINARY`. Writes the pid. */
+/**
+ * Runs only a managed model server, so that a test can kill this process. Arguments: `DATA_DIRECTORY PORT BINARY`. Prints
+ * the server's pid.
+ */
 import process from "node:process";
 import { ollama } from "@quorumkit/schema/internal/workloads.ts";
 import { recordingLog, testConfig } from "../../../node-runtime/node/testing/in-process-node.ts";

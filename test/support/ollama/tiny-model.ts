@@ -1,4 +1,4 @@
-/** A language model of 0.6 MB with random weights: real Ollamas load it, and what they say with it means nothing. */
+/** A 0.6 MB language model with random weights. A real Ollama can load it, but its output is meaningless. */
 import { createHash } from "node:crypto";
 import { Random } from "../random.ts";
 
@@ -8,14 +8,14 @@ const heads = 4;
 const layers = 2;
 const context = 512;
 
-/** Kinds of tokens in the tokenizer of llama. */
+/** Token types of the llama tokenizer. */
 const kinds = { normal: 1, unknown: 2, control: 3, byte: 6 } as const;
 const words = ["▁the", "▁a", "▁node", "▁is", "▁up", "▁leader", "e", "t", "a", "o", "n", "▁"];
 
-/** How a chat becomes a prompt. */
+/** The chat template. */
 const template = "{{ range .Messages }}{{ .Role }}: {{ .Content }}\n{{ end }}";
 
-/** The file. The same seed gives the same bytes. @param padding bytes of text that make it larger */
+/** Builds the model file, deterministically for a seed. @param padding bytes of text to enlarge the file */
 export function tinyModelFile(seed = 7, padding = 0): Buffer {
   const tokens = vocabulary();
   const normal = normalNumbers(seed);
@@ -55,11 +55,9 @@ export function tinyModelFile(seed = 7, padding = 0): Buffer {
 }
 
 /**
- * Makes the model on an Ollama, so that it generates, chats and embeds.
- * @param name without a tag it gets `latest`
- * @param options.seed models of different seeds have different digests
- * @param options.parameters of the model, for example `num_predict`
- * @throws Error with what the Ollama answered
+ * Creates the model on an Ollama server. It supports generate, chat and embeddings. @param name the tag defaults to `latest`
+ * @param options.seed different seeds give different digests @param options.parameters model parameters, for example
+ * `num_predict` @throws Error with Ollama's response
  */
 export async function provideTinyModel(
   url: string,
@@ -127,22 +125,22 @@ function facts(tokens: readonly Token[]): Record<string, GgufValue> {
   };
 }
 
-/** Numbers of the normal distribution, the same for the same seed (Box and Muller). */
+/** Returns a seeded generator of normally distributed numbers (Box-Muller). */
 function normalNumbers(seed: number): () => number {
   const random = new Random(seed);
   return () => Math.sqrt(-2 * Math.log(1 - random.number())) * Math.cos(2 * Math.PI * random.number());
 }
 
-// Its file has the format GGUF, version 3, as llama.cpp reads it: facts about a model, then its tensors.
+// The file format is GGUF version 3, as llama.cpp reads it: the model's metadata, then its tensors.
 
-/** A value of a fact. GGUF has a type for each; these are the ones that a small model needs. */
+/** A metadata value. Only the GGUF types that a small model needs are supported. */
 type GgufValue =
   | { type: "uint32" | "float32"; value: number }
   | { type: "string"; value: string }
   | { type: "int32s" | "float32s"; value: readonly number[] }
   | { type: "strings"; value: readonly string[] };
 
-/** Numbers in 32-bit floats. `dimensions` begins with the innermost. */
+/** A tensor of 32-bit floats. `dimensions` starts with the innermost. */
 interface GgufTensor {
   name: string;
   dimensions: readonly number[];
@@ -153,7 +151,6 @@ const version = 3;
 const alignment = 32;
 const types = { uint32: 4, int32: 5, float32: 6, string: 8, array: 9 } as const;
 
-/** The bytes of the file. */
 function encodeGguf(facts: Readonly<Record<string, GgufValue>>, tensors: readonly GgufTensor[]): Buffer {
   const entries = Object.entries(facts);
   const head = [Buffer.from("GGUF"), uint32(version), uint64(tensors.length), uint64(entries.length)];

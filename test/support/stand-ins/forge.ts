@@ -1,10 +1,9 @@
 /**
- * Stands in for GitHub and GitLab, which tests can't write to: a server on 127.0.0.1 that keeps the comments of one pull
- * request, issues and commit statuses in memory, and answers as their APIs do. Both see the same things.
- *
- * It has of the real ones: pages with a `link` header, accounts by token and what they may do, the limits of texts,
- * GitLab carrying out lines such as `/close` outside code, and its refusal to make a pending status pending. It renders
- * and mails nothing, and its faults are ordered.
+ * A fake GitHub and GitLab, since tests cannot write to the real ones: a server on 127.0.0.1 that keeps one pull request's
+ * comments, issues and commit statuses in memory. Both APIs share that state. It reproduces pagination with a `link` header,
+ * accounts and permissions by token, length limits, GitLab's quick actions (such as `/close`) outside code blocks, and
+ * GitLab's rejection of a pending-to-pending status. It renders nothing and sends no mail, and fails only if a test injects
+ * a fault.
  */
 import { once } from "node:events";
 import { writeFileSync } from "node:fs";
@@ -13,7 +12,7 @@ import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { text as read } from "node:stream/consumers";
 
-/** A comment, or an issue, which has a title. */
+/** A comment, or an issue if it has a title. */
 export interface Item {
   id: number;
   author: string;
@@ -22,26 +21,26 @@ export interface Item {
   closed?: boolean;
 }
 
-/** What happens to the next call that fits, such as `POST /repos/acme/shop/issues/7/comments`. */
+/** A fault for the next matching call, such as `POST /repos/acme/shop/issues/7/comments`. */
 export interface Fault {
   call: RegExp;
-  /** Without one the answer is as always. */
+  /** Without a status, the response is the normal one. */
   status?: number;
   headers?: Readonly<Record<string, string>>;
-  /** The call is carried out, whatever the answer says. */
+  /** The call takes effect regardless of the response. */
   saves?: boolean;
-  /** Happens before the answer goes out. */
+  /** Runs before the response is sent. */
   meanwhile?: () => Promise<void> | void;
 }
 
-/** A job of the pull request, by what differs from a usual one. */
+/** How a CI job differs from the default pull request job. */
 export interface Job {
   run?: number;
   attempt?: number;
   head?: string;
   token?: keyof typeof accounts;
   fork?: boolean;
-  /** Who has started it. */
+  /** The user who triggered the job. */
   sender?: string;
   /** Nightly jobs belong to no pull request. */
   nightly?: boolean;
@@ -49,7 +48,7 @@ export interface Job {
   workflow?: string;
 }
 
-/** By token. */
+/** Account names by token. */
 export const accounts = {
   "github-token": "github-actions[bot]",
   "gitlab-token": "project_42_bot",
@@ -75,11 +74,11 @@ export class StandInForge {
   readonly issues: Item[] = [];
   /** Oldest first. */
   readonly statuses: { name: string; commit: string; state: string; description: string; url: string }[] = [];
-  /** Lines that GitLab has carried out. */
+  /** Quick actions that GitLab has run. */
   readonly carriedOut: string[] = [];
-  /** Calls that weren't reads. */
+  /** All calls other than reads. */
   readonly writes: string[] = [];
-  /** In the order in which they happen. */
+  /** Matched in order. */
   readonly faults: Fault[] = [];
   readonly #routes = [
     ...this.#shelf(this.comments, `${repository}/issues/7/comments`, `${repository}/issues/comments`, showOnGithub),
@@ -109,12 +108,12 @@ export class StandInForge {
   ];
   #lastId = 100;
 
-  /** By name. */
+  /** Returns the latest status for each name. */
   latestStatuses(): Map<string, StandInForge["statuses"][number]> {
     return new Map(this.statuses.map((status) => [status.name, status]));
   }
 
-  /** Carries a call out. */
+  /** Handles an API call. */
   answer(call: string, body: Body, token: string): Reply {
     const author = Object.entries<string>(accounts).find(([each]) => each === token)?.[1];
     if (author === undefined) return { status: 401, body: { message: `Bad credentials: ${token}` } };
@@ -126,7 +125,7 @@ export class StandInForge {
     return found?.work({ id: Number(/\d+$/.exec(call)?.[0]), commit, body, author }) ?? missing;
   }
 
-  /** The calls on comments or issues, which are alike. */
+  /** Returns the routes for comments or for issues, which work alike. */
   #shelf(items: Item[], all: string, one: string, show: (item: Item) => object): Route[] {
     const [limit, tooLong] = all.startsWith(project) ? [1_000_000, 400] : [65_536, 422];
     const save = (status: number, item: Item, body: Body): Reply => {
@@ -162,7 +161,7 @@ export class StandInForge {
     return { status: 201, body: {} };
   }
 
-  /** Like GitLab, it takes the next line of three backticks for the end of any block. */
+  /** Like GitLab, treats the next line of three backticks as the end of any code block. */
   #carryOut(text: string): string {
     return text.replace(/^```[^]+?\n```$|^\/[a-z_]+(?: .*)?$/gm, (found) => {
       if (found.startsWith("`")) return found;
@@ -184,7 +183,7 @@ function numberOf(author: string): number {
   return Object.values<string>(accounts).indexOf(author);
 }
 
-/** Issues have an id beside their number, which is another one. */
+/** An issue's id differs from its number. */
 function showOnGithub({ id, author, text, title }: Item): object {
   const item = { id, body: text, html_url: `https://github.test/${id}`, user: { login: author } };
   return title === undefined ? item : { ...item, id: id + 1_000_000, number: id, title };
@@ -198,7 +197,7 @@ function showOnGitlab({ id, author, text, title }: Item): object {
 
 export interface RunningForge extends AsyncDisposable {
   forge: StandInForge;
-  /** The environment of a job; `folder` is where its files go. */
+  /** Returns a job's environment. Its files are written to `folder`. */
   job: (name: "github" | "gitlab", folder: string, job?: Job) => NodeJS.ProcessEnv;
 }
 
@@ -247,7 +246,7 @@ function pageOf(body: unknown, asked: URLSearchParams): { body: unknown; more: b
   return { body: body.slice(start, start + size), more: body.length > start + size };
 }
 
-/** The newest commit of the branch, and that of the base. */
+/** The latest commits of the branch and of its base. */
 const commits = { head: "a".repeat(40), base: "b".repeat(40) };
 
 function githubJob(url: string, folder: string, { token = "github-token", head = commits.head, ...job }: Job) {

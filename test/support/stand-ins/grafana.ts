@@ -1,8 +1,7 @@
 /**
- * Stands in for Grafana where there is none: it reads what Grafana would be provisioned with, on each request, and is
- * healthy when all of that is there and sound. It shows nothing and asks no data source.
- *
- * - GET /api/health: as Grafana's; 503 with the problems when there are any.
+ * A stand-in for Grafana. It reads the provisioning files on each request and is healthy if they are complete and valid. It
+ * renders nothing and queries no data source.
+ * - GET /api/health: like Grafana's; 503 with the problems if there are any.
  * - GET /api/provisioned: data sources, dashboards and problems.
  */
 import { accessSync, constants, existsSync, readdirSync, readFileSync } from "node:fs";
@@ -15,7 +14,6 @@ const provisioning = process.env["GF_PATHS_PROVISIONING"] ?? "/etc/grafana/provi
 const data = process.env["GF_PATHS_DATA"] ?? "/var/lib/grafana";
 const port = Number(process.env["GF_SERVER_HTTP_PORT"] ?? 3000);
 
-/** What is provisioned. */
 interface Provisioned {
   datasources: { name: string; uid: string; type: string; url: string }[];
   dashboards: { uid: string; title: string; file: string }[];
@@ -49,7 +47,7 @@ function read(): Provisioned {
   return { datasources, dashboards: dashboards.map(({ uid, title, file }) => ({ uid, title, file })), problems };
 }
 
-/** The YAML files of a kind of provisioning. */
+/** Reads the YAML files of one provisioning kind. */
 function readConfigs(kind: string, problems: string[]): { file: string; document: Document }[] {
   const folder = join(provisioning, kind);
   const names = existsSync(folder) ? readdirSync(folder).filter((name) => /\.ya?ml$/.test(name)) : [];
@@ -73,7 +71,7 @@ function readDashboards(provider: string, path: string | undefined, problems: st
     problems.push(`${provider}: there is no folder ${path ?? "(no path)"}`);
     return [];
   }
-  // As Grafana does, folders whose names begin with a dot are left out: Kubernetes keeps what its links lead to there.
+  // Like Grafana, skip folders that start with a dot. Kubernetes keeps the targets of its symlinks there.
   const files = readdirSync(path, { recursive: true, encoding: "utf8" }).filter((name) => /^[^.].*\.json$/.test(name));
   return files.sort().flatMap((name) => {
     const file = join(path, name);
@@ -85,7 +83,7 @@ function readDashboards(provider: string, path: string | undefined, problems: st
   });
 }
 
-/** Data sources that panels name; a variable (`$source`) is chosen in Grafana, and its own ones need no provisioning. */
+/** Returns the data sources that panels reference, except variables (`$source`) and built-in ones, which need no provisioning. */
 function usedSources({ file, document }: Dashboard): { file: string; uid: string }[] {
   return [...JSON.stringify(document).matchAll(/"datasource":\{[^{}]*"uid":"([^"]+)"/g)]
     .map(([, uid = ""]) => uid)
@@ -98,7 +96,7 @@ function repeated(what: string, things: readonly { uid: string }[]): string[] {
   return uids.filter((uid, index) => uids.indexOf(uid) !== index).map((uid) => `there are two ${what}s ${uid}`);
 }
 
-/** Grafana keeps its own database there. */
+/** Grafana keeps its database in the data directory. */
 function checkWritable(problems: string[]): void {
   try {
     accessSync(data, constants.W_OK);
@@ -107,7 +105,7 @@ function checkWritable(problems: string[]): void {
   }
 }
 
-/** As Grafana does it in these files: `$NAME` and `${NAME}` are variables of the environment. */
+/** Expands `$NAME` and `${NAME}` from the environment, as Grafana does in these files. */
 function expand(content: string): string {
   return content.replace(/\$(?:\{(\w+)\}|(\w+))/g, (_match, braced?: string, plain?: string) => {
     return process.env[braced ?? plain ?? ""] ?? "";
