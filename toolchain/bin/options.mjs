@@ -1,17 +1,17 @@
-/** Runs the commands of package.json, which all read their options in one way. */
+/** Runs the scripts of package.json, which share one option parser. */
 import { parseArgs } from "node:util";
 import { Problem, runMain } from "../installer/problem.mjs";
 
 /**
  * @typedef {Record<string, any>} Values
- * @typedef {{ name: string, help: string, options?: Record<string, { type: "string" | "boolean", default?: string | boolean }>,
- *   positionals?: boolean }} Command `name` is as its user types it, e.g. `npm start`
+ * @typedef {{ name: string, help: string, options?: Record<string, { type: "string" | "boolean", default?: string | boolean
+ * }>,
+ * positionals?: boolean }} Command `name` is as the user types it, e.g. `npm start`
  */
 
 /**
- * Prints the help where that is asked for, else does the work. An option that is unknown or malformed is named.
- *
- * @param {Command} command @param {(values: Values, positionals: string[]) => Promise<number>} work its result is the exit code
+ * Prints the help if requested, and otherwise runs `work`. Reports an unknown or malformed option by name.
+ * @param {Command} command @param {(values: Values, positionals: string[]) => Promise<number>} work returns the exit code
  */
 export function runCommand(command, work) {
   return runMain(async () => {

@@ -12,10 +12,10 @@ import { isAtLeast } from "../installer/versions.mjs";
 
 const lockFile = join(root, "package-lock.json");
 
-/** Keeps the hash of the lock file that was installed. */
+/** Stores the hash of the installed lock file. */
 const hashFile = join(root, "node_modules", ".quorumkit-lock-hash");
 
-/** Runs `npm ci`, which also gets the pinned Node.js, when the packages aren't what package-lock.json says. */
+/** Runs `npm ci` if the installed packages differ from package-lock.json. This also installs the pinned Node.js. */
 export async function ensurePackages() {
   if (!isAtLeast(process.version, minimumNodeVersion)) {
     throw new Problem("Starting", `Node.js is ${process.version}, older than ${minimumNodeVersion}`, [
@@ -24,7 +24,7 @@ export async function ensurePackages() {
   }
   if (packagesAreInstalled()) return;
   const progress = startProgress("installing the npm packages");
-  // npm runs on the Node.js that is outside node_modules: it is about to replace the one inside.
+  // npm must run on a Node.js outside node_modules, because it replaces the one inside.
   const path = (process.env.PATH ?? "").split(delimiter).filter((folder) => !folder.includes("node_modules"));
   const result = await capture("npm", ["ci", "--no-audit", "--no-fund", "--loglevel=error"], {
     cwd: root,
@@ -49,7 +49,7 @@ function packagesAreInstalled() {
   return readFileSync(hashFile, "utf8").trim() === lockHash();
 }
 
-/** Whether npm's own record of what is in node_modules agrees with the lock file, as after `npm install` by hand. */
+/** Whether npm's own record of node_modules matches the lock file, as it does after a manual `npm install`. */
 function npmRecordAgrees() {
   const record = join(root, "node_modules", ".package-lock.json");
   if (!existsSync(record)) return false;

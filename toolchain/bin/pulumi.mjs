@@ -1,5 +1,5 @@
 #!/usr/bin/env node
-// `npx pulumi …`: the Pulumi CLI, wherever it is from, in the environment that this project's stacks need.
+// `npx pulumi …`: runs the installed, downloaded or built Pulumi CLI in the environment that the stacks need.
 import process from "node:process";
 import { prepareBackend } from "../installer/backend.mjs";
 import { root, toolEnvironment } from "../installer/environment.mjs";
@@ -8,7 +8,7 @@ import { capture, runInForeground } from "../installer/process.mjs";
 import { findProject, stackNeeds } from "../installer/project.mjs";
 import { provideTools } from "../installer/provide.mjs";
 
-/** Commands that work without a backend, or choose it. */
+/** Commands that need no backend, or that select one. */
 const withoutBackend = new Set([
   "login",
   "logout",
@@ -19,10 +19,10 @@ const withoutBackend = new Set([
   "gen-completion",
   "completion",
 ]);
-/** Commands that run the program, and so the provider plugins. */
+/** Commands that run the program, and therefore the provider plugins. */
 const runsProviders = new Set(["up", "update", "preview", "destroy", "refresh", "import", "watch"]);
 
-/** @param {string[]} args @returns {string | undefined} the stack that they name */
+/** @param {string[]} args @returns {string | undefined} */
 function namedStack(args) {
   for (const [index, arg] of args.entries()) {
     if (arg === "--stack" || arg === "-s") return args[index + 1];

@@ -1,4 +1,4 @@
-// The scripts as their users run them, each in a process of its own.
+// Runs the scripts as users do, each in its own process.
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import process from "node:process";
@@ -19,7 +19,7 @@ for (const [script, command] of [
   ["test-system.mjs", "npm run test:system"],
   ["images.mjs", "npm run images"],
 ]) {
-  test(`${command}: --help explains, an unknown option is rejected by name`, async () => {
+  test(`${command}: prints help for --help, and rejects an unknown option by name`, async () => {
     const help = await run(script, ["--help"]);
     assert.equal(help.code, 0);
     assert.ok(help.stdout.startsWith(command));
@@ -31,7 +31,7 @@ for (const [script, command] of [
   });
 }
 
-test("npm start: a stack that can't be, or has no file, is an error that says what to do", async () => {
+test("npm start: rejects an invalid stack name or a missing stack file, with a remedy", async () => {
   const malformed = await run("start.mjs", ["--stack", "../etc"]);
   assert.equal(malformed.code, 1);
   assert.match(malformed.stderr, /"..\/etc" can't be the name of a stack/);
@@ -40,13 +40,13 @@ test("npm start: a stack that can't be, or has no file, is an error that says wh
   assert.match(missing.stderr, /there is no file .*Pulumi\.no-such-stack\.yaml/);
 });
 
-test("npm run images: an image that isn't made here is rejected with those that are", async () => {
+test("npm run images: rejects an unknown image and lists the valid ones", async () => {
   const result = await run("images.mjs", ["--target", "nginx"]);
   assert.equal(result.code, 1);
   assert.match(result.stderr, /there is no image nginx\n.*\n.*choose from: node, load-balancer/);
 });
 
-test("npm run images: without Docker it says what to do, and makes nothing", async (context) => {
+test("npm run images: prints a remedy and builds nothing if Docker is unavailable", async (context) => {
   const nowhere = { ...process.env, DOCKER_HOST: `unix://${temporaryFolder(context)}/none.sock` };
   const stopped = await run("images.mjs", [], {
     ...nowhere,
@@ -61,7 +61,7 @@ test("npm run images: without Docker it says what to do, and makes nothing", asy
   assert.match(missing.stderr, /- install Docker: https:/);
 });
 
-test("npm test and npm run test:system: what isn't there is rejected with what is", async () => {
+test("npm test and npm run test:system: reject an unknown name and list the valid ones", async () => {
   const step = await run("test.mjs", ["no-such-step"]);
   assert.equal(step.code, 1);
   assert.match(step.stderr, /there is no step no-such-step/);
@@ -72,7 +72,7 @@ test("npm test and npm run test:system: what isn't there is rejected with what i
   assert.match(part.stderr, /choose from: properties, store, cluster/);
 });
 
-/** A machine without Pulumi, Go or network. @param {import("node:test").TestContext} context */
+/** Simulates a host without Pulumi, Go or network. @param {import("node:test").TestContext} context */
 function bareMachine(context) {
   const folder = temporaryFolder(context, {
     "offline.mjs":
@@ -89,7 +89,7 @@ function bareMachine(context) {
   return { folder, env };
 }
 
-test("without download and Go the error names both, and both ways out", async (context) => {
+test("reports both causes and both remedies if the download fails and Go is missing", async (context) => {
   const result = await run("pulumi.mjs", ["version"], bareMachine(context).env);
   assert.equal(result.code, 1);
   assert.match(result.stderr, /Getting pulumi 3\.259\.0 failed/);
@@ -100,7 +100,7 @@ test("without download and Go the error names both, and both ways out", async (c
   assert.doesNotMatch(result.stderr, /\n\s+at /, "no stack trace");
 });
 
-test("the wrapper hands on arguments, exit code and signals", async (context) => {
+test("the wrapper forwards arguments, the exit code and signals", async (context) => {
   const { env } = bareMachine(context);
   const cli = join(temporaryFolder(context, { pulumi: '#!/bin/sh\necho "$# $2"\nexit 7\n' }), "pulumi");
   const result = await run("pulumi.mjs", ["stack", "two words"], { ...env, QUORUMKIT_PULUMI: cli });

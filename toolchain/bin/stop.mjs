@@ -1,4 +1,4 @@
-// `npm run stop`: takes down what `npm start` brought up.
+// `npm run stop`: destroys the stack that `npm start` deployed.
 import { root } from "../installer/environment.mjs";
 import { runCommand } from "./options.mjs";
 import { ensurePackages } from "./packages.mjs";

@@ -1,4 +1,4 @@
-// `npm run test:system`: the long tests, on real engines, ending with the line `N passed, N failed`.
+// `npm run test:system`: runs the long tests against real engines. The last line is `N passed, N failed`.
 import { existsSync } from "node:fs";
 import { randomInt } from "node:crypto";
 import process from "node:process";
@@ -29,7 +29,7 @@ async function git(...args) {
   throw new Problem("Looking for what has changed", result.stderr.trim(), ["name the parts instead"]);
 }
 
-/** The files that differ from where this branch left the main one; on the main branch itself, from what is published of it. */
+/** Lists the files changed since the merge base with main. On main itself, it compares with origin/main. */
 async function changedFiles() {
   const branches = await git(
     "for-each-ref",

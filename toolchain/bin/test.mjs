@@ -1,4 +1,4 @@
-// `npm test`: what every change has to pass, ending with the line `N passed, N failed`.
+// `npm test`: the checks that every change must pass. The last line is `N passed, N failed`.
 import process from "node:process";
 import { root } from "../installer/environment.mjs";
 import { runCommand } from "./options.mjs";
@@ -19,7 +19,7 @@ The long tests, on real engines: npm run test:system -- --help`;
 
 /** @typedef {import("../testing/run-phase.mjs").Phase} Phase @typedef {import("../testing/run-phase.mjs").Outcome} Outcome */
 
-/** Property tests draw the same few cases in each run: an old fault doesn't stop a change that has nothing to do with it. */
+/** Property tests generate the same few cases in each run, so that an old bug does not block an unrelated change. */
 const { TEST_SEED = "1", TEST_CASES = "10" } = process.env;
 
 await runCommand({ name: "npm test", help, positionals: true }, async (_values, wanted) => {

@@ -1,4 +1,4 @@
-/** Builds the images of node-runtime/Dockerfile by the docker command. */
+/** Builds the images of node-runtime/Dockerfile with the Docker CLI. */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import process from "node:process";
@@ -8,32 +8,30 @@ import { sourceDate } from "./source-date.ts";
 
 const step = "Building the images";
 
-/** What is built, and how. */
 interface BuildRequest {
   target: ImageTarget;
-  /** Folder that makeContext filled. */
+  /** The folder that createBuildContext filled. */
   context: string;
-  /** As in DOCKER_HOST; without it the docker command finds its engine itself. */
+  /** In the format of DOCKER_HOST. Defaults to the Docker CLI's own engine. */
   host?: string | undefined;
-  /** Name of the image; its default where none is given. */
+  /** Overrides the default image name. */
   name?: string;
-  /** Builds every step again. */
+  /** Disables the build cache. */
   fresh?: boolean;
-  /** Told which step runs. */
+  /** Receives the current build step. */
   onProgress?: (detail: string) => void;
 }
 
-/** An image that was built. */
 export interface BuiltImage {
   name: string;
   id: string;
   /** In bytes. */
   size: number;
-  /** Digests of its layers: the same for the same input. */
+  /** The layer digests, which are reproducible. */
   layers: string[];
 }
 
-/** Builds one image. @throws Problem that says what to do */
+/** Builds one image. @throws Problem with remedies */
 export async function buildImage(request: BuildRequest): Promise<BuiltImage> {
   const { target, context, host, fresh = false, onProgress } = request;
   const name = request.name ?? imageNames()[target];
@@ -59,13 +57,13 @@ export async function buildImage(request: BuildRequest): Promise<BuiltImage> {
   return inspectImage(name, host);
 }
 
-/** Whether the engine has an image; undefined where no engine answers. */
+/** Whether the engine has the image. Returns undefined if the engine is unreachable. */
 export async function hasImage(name: string, host?: string): Promise<boolean | undefined> {
   const { code, stderr } = await docker(["image", "inspect", name], host);
   return code === 0 ? true : /no such image/i.test(stderr) ? false : undefined;
 }
 
-/** Says of an image that the engine has what it is. */
+/** Returns the id, size and layers of a local image. */
 export async function inspectImage(name: string, host?: string): Promise<BuiltImage> {
   const { code, stdout, stderr } = await docker(["image", "inspect", name], host);
   if (code !== 0) throw new Problem(`Looking at ${name}`, stderr.trim(), ["build it: npx quorumkit images"]);
@@ -84,7 +82,7 @@ export async function copyFromImage(name: string, path: string, to: string, host
   }
 }
 
-/** Fails with what to do, where no engine answers. */
+/** Throws a Problem with remedies if the engine is unreachable. */
 export async function checkEngine(host?: string): Promise<void> {
   const { code, stderr } = await docker(["version", "--format", "{{.Server.Version}}"], host);
   if (code === 0) return;
@@ -106,20 +104,20 @@ async function must(args: readonly string[], host?: string): Promise<{ stdout: s
 function docker(args: readonly string[], host?: string, onProgress?: (detail: string) => void) {
   return capture("docker", [...(host === undefined ? [] : ["--host", host]), ...args], {
     onLine: (line) => {
-      // "Step 3/20 : COPY …" of the builder of old engines, "#7 [node 2/4] COPY …" of BuildKit.
+      // The legacy builder prints "Step 3/20 : COPY …", and BuildKit prints "#7 [node 2/4] COPY …".
       const found = /^Step (\d+\/\d+) : |^#\d+ \[([^\]]+)\] /.exec(line);
       if (found !== null) onProgress?.(`step ${found[1] ?? found[2] ?? ""}`);
     },
   });
 }
 
-/** An engine without a network of its own lets the steps use the host's. */
+/** Builds use the host network if the engine has no bridge network. */
 async function networkOf(host?: string): Promise<string[]> {
   const { code } = await docker(["network", "inspect", "bridge"], host);
   return code === 0 ? [] : ["--network", "host"];
 }
 
-/** Names of variables that hold a proxy; the engine hands them to the steps and keeps them out of the image. */
+/** Lists the proxy variables that are set. Docker passes them to build steps but keeps them out of the image. */
 function proxies(): string[] {
   return ["HTTP_PROXY", "HTTPS_PROXY", "NO_PROXY"]
     .flatMap((name) => [name, name.toLowerCase()])

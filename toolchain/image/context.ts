@@ -1,4 +1,4 @@
-/** Puts together what node-runtime/Dockerfile builds from: programs, our bundle, and what is known of them. */
+/** Assembles the build context of node-runtime/Dockerfile: executables, the runtime bundle and their inventories. */
 import { execFileSync } from "node:child_process";
 import {
   constants,
@@ -19,15 +19,14 @@ import type { Inventory } from "./sbom/cyclonedx.ts";
 import { joinInventories } from "./sbom/document.ts";
 import { describeGoProgram, describeNode } from "./sbom/programs.ts";
 
-/** What is known of the parts. */
 export interface Parts {
-  /** The bundled program, with the packages that are in it. */
+  /** The runtime bundle and the packages in it. */
   bundle: Inventory;
-  /** Version of the Node.js that runs it. */
+  /** The version of the Node.js that runs the bundle. */
   node: string;
 }
 
-/** Where the package has what only the repository can make. */
+/** The published package's folder of files that only a checkout can generate. */
 const packaged = join(toolchainDirectory, "image");
 
 const etcdPrograms = {
@@ -36,7 +35,7 @@ const etcdPrograms = {
   etcdutl: "works on the data of an etcd that doesn't run",
 } as const;
 
-/** Makes the context in a folder, which is emptied first. */
+/** Creates the build context in a folder, which is emptied first. */
 export async function makeContext(folder: string, parts: string = packaged): Promise<void> {
   if (process.platform !== "linux") {
     throw new Problem("Making the images", `their programs are those of this machine, which is ${process.platform}`, [
@@ -58,7 +57,7 @@ export async function makeContext(folder: string, parts: string = packaged): Pro
   writeInventory(join(folder, "node.json"), [...common, ...etcd]);
 }
 
-/** In the package they are ready, in a checkout they are made. */
+/** Copies the prebuilt parts in the published package, or builds them in a checkout. */
 async function provideParts(folder: string, directory: string): Promise<Parts> {
   const description = join(directory, "parts.json");
   if (!existsSync(description)) {
@@ -85,7 +84,7 @@ async function findEtcdPrograms(): Promise<{ name: string; file: string; version
   });
 }
 
-/** Links a file where it can, for Node.js alone has 127 MB. */
+/** Uses a hard link if possible, because Node.js alone is 127 MB. */
 function place(from: string, to: string): void {
   try {
     linkSync(from, to);

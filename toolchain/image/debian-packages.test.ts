@@ -19,7 +19,7 @@ function stanza(name: string, state = "install ok installed"): string {
   return `Package: ${name}\nStatus: ${state}\nArchitecture: amd64\nVersion: 1.0-1\n`;
 }
 
-test("the database says what a package holds, and which one a path is from", () => {
+test("lists the paths of a package and finds the owner of a path", () => {
   const database = join(folder, "dpkg");
   mkdirSync(join(database, "info"), { recursive: true });
   writeFileSync(
@@ -35,7 +35,7 @@ test("the database says what a package holds, and which one a path is from", () 
   assert.equal(ownerOf("/nowhere/else"), undefined);
 });
 
-test("an image without a package manager says its packages in a file each", () => {
+test("reads one status file per package in an image without a package manager", () => {
   const place = join(folder, statusFolder);
   mkdirSync(place, { recursive: true });
   for (const name of ["zlib1g", "dash"]) writeFileSync(join(place, name), stanza(name));
@@ -45,7 +45,7 @@ test("an image without a package manager says its packages in a file each", () =
   );
 });
 
-test("a package without a version is refused by name", () => {
+test("rejects a package without a version, and names it", () => {
   writeFileSync(join(folder, statusFolder, "broken"), "Package: broken\nStatus: install ok installed\n");
   assert.throws(() => readStatusFolder(folder), /broken/);
 });

@@ -1,4 +1,4 @@
-/** What Debian's package database says of a root file system. This runs while an image is built, with Node.js alone. */
+/** Reads the dpkg database of a root file system. Runs during the image build, without npm packages. */
 import { existsSync, readdirSync, readFileSync, realpathSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
 
@@ -7,13 +7,13 @@ export interface DebianPackage {
   name: string;
   version: string;
   architecture: string;
-  /** The source package that it was built from, and its version. */
+  /** The source package that it was built from. */
   source: { name: string; version: string };
-  /** What the database says of it, as it is written there. */
+  /** Its verbatim entry in the database. */
   stanza: string;
 }
 
-/** The packages of a dpkg status file, or of a part of one. */
+/** Parses the installed packages in a dpkg status file, or in a part of one. */
 export function parsePackages(text: string): DebianPackage[] {
   return text
     .split(/\n{2,}/)
@@ -24,7 +24,7 @@ export function parsePackages(text: string): DebianPackage[] {
       if (name === undefined || version === undefined || architecture === undefined) {
         throw new Error(`a package of the database has no name, version or architecture:\n${stanza}`);
       }
-      // For example `glibc`, or `util-linux (2.38.1-5)` where the versions differ.
+      // For example `glibc`, or `util-linux (2.38.1-5)` if the versions differ.
       const source = /^(\S+)(?: \((.+)\))?$/.exec(field("Source") ?? name);
       return {
         name,
@@ -36,7 +36,7 @@ export function parsePackages(text: string): DebianPackage[] {
     });
 }
 
-/** The packages that an image says it has: one file each, as images without a package manager write them. */
+/** Reads the packages of an image from one status file each, the convention of images without a package manager. */
 export function readStatusFolder(root: string): DebianPackage[] {
   const folder = join(root, statusFolder);
   return readdirSync(folder)
@@ -44,13 +44,13 @@ export function readStatusFolder(root: string): DebianPackage[] {
     .flatMap((name) => parsePackages(readFileSync(join(folder, name), "utf8")));
 }
 
-/** Where {@link readStatusFolder} looks; scanners of images look there too. */
+/** The folder that {@link readStatusFolder} and image scanners read. */
 export const statusFolder = "var/lib/dpkg/status.d";
 
-/** The packages of the running system, and which of them each path is from. */
+/** The packages of the running system, and the owner of each path. */
 export interface DebianDatabase {
   packages: ReadonlyMap<string, DebianPackage>;
-  /** Real paths (no link among their folders) of what a package holds, folders among them. */
+  /** Lists a package's files and folders, with symlinks in their parent folders resolved. */
   pathsOf: (name: string) => string[];
   ownerOf: (path: string) => string | undefined;
 }
@@ -81,7 +81,7 @@ function isBelowRoot(path: string): boolean {
   return path.startsWith("/") && path !== "/.";
 }
 
-/** The database says /bin/sh, which is /usr/bin/sh. What was left out of the system stays as it is said. */
+/** Resolves the database's /bin/sh to /usr/bin/sh. A path whose folder does not exist is returned unchanged. */
 export function realPlace(path: string): string {
   const folder = dirname(path);
   return existsSync(folder) ? join(realpathSync(folder), basename(path)) : path;

@@ -1,4 +1,4 @@
-/** Makes the images, and says what they are. */
+/** Builds the images and prints their details. */
 import { mkdirSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, relative } from "node:path";
@@ -8,18 +8,17 @@ import { buildImage, checkEngine, copyFromImage, hasImage, type BuiltImage } fro
 import { makeContext } from "./context.ts";
 import { imageNames, imageTargets, type ImageTarget } from "./names.ts";
 
-/** Which images, and how. */
 export interface ImagesRequest {
   targets?: readonly ImageTarget[];
-  /** As in DOCKER_HOST; without it the docker command finds its engine itself. */
+  /** In the format of DOCKER_HOST. Defaults to the Docker CLI's own engine. */
   host?: string | undefined;
-  /** Builds every step again. */
+  /** Disables the build cache. */
   fresh?: boolean;
-  /** Folder that keeps what the images are built from and their bills of materials; without it neither is kept. */
+  /** The folder in which to keep the build context and the SBOMs. By default, neither is kept. */
   output?: string;
 }
 
-/** Makes images. Gives what to print. */
+/** Builds the images and returns a summary to print. */
 export async function makeImages({ targets = imageTargets, host, fresh = false, output }: ImagesRequest) {
   await checkEngine(host);
   const folder = output ?? mkdtempSync(join(tmpdir(), "quorumkit-images-"));
@@ -40,12 +39,9 @@ export async function makeImages({ targets = imageTargets, host, fresh = false, 
   }
 }
 
-/**
- * Makes the images that containers of a stack are going to look for and that their engine doesn't have.
- * @param text the stack file, or the program
- */
+/** Builds the images that a stack's containers need and that their engine lacks. @param text the stack file, or the program */
 export async function makeMissingImages(text: string): Promise<void> {
-  // One that names images has its own.
+  // A stack that names images supplies its own.
   if (/\bimage["']?\s*:/.test(text)) return;
   const host = /\bdocker_?host["']?\s*:\s*["']?([^\s"',}]+)/i.exec(text)?.[1] ?? "unix:///var/run/docker.sock";
   const wanted = /\bcompose\b|ComposeCluster/.test(text) ? imageTargets : (["node"] as const);

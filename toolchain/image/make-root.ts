@@ -1,9 +1,8 @@
 /**
- * `node make-root.ts --into DIR [--package NAME]… [--program FILE]… `: fills a folder with the packages of Debian that an
- * image needs, and no others: no package manager, no perl, no setuid programs. This runs while the image is built.
- *
- * A `program` is a file that comes into the image otherwise (Node.js), or one of a package of which nothing else is needed.
- * The libraries of all programs come along, each with its whole package.
+ * `node make-root.ts --into DIR [--package NAME]… [--program FILE]…`: fills a folder with only the Debian packages that an
+ * image needs: no package manager, perl or setuid programs. Runs during the image build. A `program` is either added to the
+ * image separately (Node.js) or is the only file needed from its package. The shared libraries of all programs are included,
+ * each with its whole package.
  */
 import { execFileSync } from "node:child_process";
 import {
@@ -25,7 +24,7 @@ import { dirname, join, resolve } from "node:path";
 import { parseArgs } from "node:util";
 import { readDatabase, realPlace, statusFolder, type DebianDatabase } from "./debian-packages.ts";
 
-/** Documentation, and what only the tools of a full system use. Copyright notices are kept. */
+/** Documentation, and files that only a full system uses. Copyright notices are kept. */
 const leftOut = [
   /^\/usr\/share\/(man|info|locale|lintian|gdb|gcc|bug|doc-base|bash-completion|menu)(\/|$)/,
   /^\/usr\/share\/doc\/[^/]+\/(?!copyright$)/,
@@ -34,7 +33,6 @@ const leftOut = [
   /^\/etc\/(init\.d|logrotate\.d|cron\.[a-z]+|update-motd\.d|ufw|pam\.d)(\/|$)/,
 ];
 
-/** Bits of a mode that let whoever starts a program become someone else. */
 const setIdentity = 0o6000;
 
 class Root {
@@ -46,7 +44,7 @@ class Root {
   constructor(into: string, database: DebianDatabase) {
     this.#into = into;
     this.#database = database;
-    // On a system of today these are links, although packages have them as folders.
+    // With a merged /usr these are symlinks, although packages list them as folders.
     for (const name of ["bin", "lib", "lib64", "sbin"]) this.#addFolderLink(name);
   }
 
@@ -57,7 +55,7 @@ class Root {
     for (const path of this.#database.pathsOf(name)) this.#copy(path);
   }
 
-  /** A program of a package, without the rest of the package; one from elsewhere gives its libraries only. */
+  /** Adds a program without the rest of its package. If no package owns it, adds only its libraries. */
   addProgram(path: string): void {
     const owner = this.#database.ownerOf(path);
     if (owner === undefined) this.#addLibraries(path);
@@ -68,7 +66,7 @@ class Root {
     }
   }
 
-  /** Says which packages there are, for scanners and for the SBOM. */
+  /** Records the included packages, for scanners and for the SBOM. */
   writeStatus(): string[] {
     const names = [...this.#packages].sort();
     mkdirSync(join(this.#into, statusFolder), { recursive: true });
@@ -103,7 +101,7 @@ class Root {
     this.#copied.add(`/${name}`);
   }
 
-  /** Where a link leads, if another package has that. */
+  /** Adds the package that owns a symlink's target. */
   #addTarget(target: string): void {
     if (!existsSync(target)) return;
     const owner = this.#database.ownerOf(realpathSync(target));
@@ -132,13 +130,13 @@ function isElf(path: string): boolean {
   return start.toString("latin1") === "\x7fELF";
 }
 
-/** What the dynamic linker would load for a program or a library. */
+/** Lists the libraries that the dynamic linker would load. */
 function librariesOf(path: string): string[] {
   let text: string;
   try {
     text = execFileSync("ldd", [path], { encoding: "utf8", stdio: ["ignore", "pipe", "pipe"] });
   } catch {
-    // It ends so where a program is static, and has none.
+    // ldd fails for a statically linked program.
     return [];
   }
   const missing = /^\s*(\S+) => not found/m.exec(text)?.[1];

@@ -1,7 +1,7 @@
-/** Names of the images that are built here: those which the options of a cluster have by default. */
+/** The names of the built images, which are the defaults of the cluster options. */
 import { readClusterSpec } from "@quorumkit/schema";
 
-/** The images of node-runtime/Dockerfile, by its targets. */
+/** The build targets of node-runtime/Dockerfile. */
 export const imageTargets = ["node", "load-balancer"] as const;
 export type ImageTarget = (typeof imageTargets)[number];
 

@@ -1,11 +1,11 @@
-/** The time that files of an image get. */
+/** The timestamp of the files in an image. */
 import { execFileSync } from "node:child_process";
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import process from "node:process";
 import { toolchainDirectory } from "../installer/scripts.ts";
 
-/** SOURCE_DATE_EPOCH, else the time of the last commit, also in the package; else 1970. In seconds. */
+/** Returns SOURCE_DATE_EPOCH, else the last commit's time (stored in the package too), else 0. In seconds. */
 export function sourceDate(): string {
   const chosen = process.env["SOURCE_DATE_EPOCH"];
   if (chosen !== undefined && /^\d+$/.test(chosen)) return chosen;

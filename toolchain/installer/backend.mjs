@@ -10,9 +10,8 @@ import { capture } from "./process.mjs";
 const service = "https://api.pulumi.com";
 
 /**
- * The state backend that the user has chosen, by environment or by `pulumi login`.
- *
- * @param {NodeJS.ProcessEnv} env @returns {string | undefined} its URL; undefined: none was chosen
+ * Returns the URL of the state backend set by the environment or by `pulumi login`, if any.
+ * @param {NodeJS.ProcessEnv} env @returns {string | undefined}
  */
 export function chosenBackend(env = process.env) {
   if (env.PULUMI_BACKEND_URL) return env.PULUMI_BACKEND_URL;
@@ -26,7 +25,7 @@ export function chosenBackend(env = process.env) {
   return current || (env.PULUMI_ACCESS_TOKEN ? service : undefined);
 }
 
-/** @param {string} url @returns {boolean} whether it is a Pulumi service, which keeps the encryption keys itself */
+/** @param {string} url @returns {boolean} whether it is a Pulumi service, which manages the encryption keys */
 export function isService(url) {
   return /^https?:/.test(url);
 }
@@ -37,9 +36,8 @@ export function passphraseFile(env = process.env) {
 }
 
 /**
- * Makes the file with a random passphrase, readable by its owner only, unless it is there.
- *
- * @param {string} file @returns {boolean} whether it was made now
+ * Creates the file with a random passphrase, readable only by its owner, unless it exists.
+ * @param {string} file @returns {boolean} whether this call created it
  */
 export function ensurePassphrase(file) {
   if (existsSync(file)) return false;
@@ -59,9 +57,8 @@ export function ensurePassphrase(file) {
 }
 
 /**
- * Makes sure that there is a backend and, where secrets are encrypted here, a passphrase: a local file backend and a
- * generated passphrase when the user has chosen none.
- *
+ * Ensures a backend and, if secrets are encrypted locally, a passphrase. The defaults are a local file backend and a
+ * generated passphrase.
  * @param {string} cli @param {(message: string) => void} say @param {NodeJS.ProcessEnv} env
  * @returns {Promise<NodeJS.ProcessEnv>} the variables to add for Pulumi
  */

@@ -6,7 +6,7 @@ import { chosenBackend, ensurePassphrase, isService, passphraseFile, prepareBack
 import { Problem } from "./problem.mjs";
 import { temporaryFolder, writeFile } from "../testing/temporary.mjs";
 
-test("a backend is chosen by environment or by an earlier login", (context) => {
+test("reads the backend from the environment or an earlier login", (context) => {
   const home = temporaryFolder(context);
   assert.equal(chosenBackend({ PULUMI_HOME: home }), undefined);
   assert.equal(chosenBackend({ PULUMI_HOME: home, PULUMI_ACCESS_TOKEN: "token" }), "https://api.pulumi.com");
@@ -17,12 +17,12 @@ test("a backend is chosen by environment or by an earlier login", (context) => {
   assert.throws(() => chosenBackend({ PULUMI_HOME: home }), Problem);
 });
 
-test("only a Pulumi service keeps the encryption keys itself", () => {
+test("only a Pulumi service manages the encryption keys", () => {
   assert.ok(isService("https://api.pulumi.com"));
   for (const url of ["file://~", "s3://bucket", "gs://bucket", "azblob://container"]) assert.ok(!isService(url));
 });
 
-test("the passphrase is random, its owner's only, and made once", async (context) => {
+test("the passphrase is random, readable only by its owner, and generated once", async (context) => {
   const file = join(temporaryFolder(context), "quorumkit", "passphrase");
   assert.equal(ensurePassphrase(file), true);
   assert.equal(statSync(file).mode & 0o777, 0o600);
@@ -39,7 +39,7 @@ function recordingCli(context) {
   return { cli: join(folder, "pulumi"), calls: () => readFileSync(join(folder, "calls"), "utf8") };
 }
 
-test("without a choice: a local backend and a passphrase file, both told", async (context) => {
+test("defaults to a local backend and a passphrase file, and logs both", async (context) => {
   const { cli, calls } = recordingCli(context);
   const folder = temporaryFolder(context);
   const env = { PATH: process.env.PATH, PULUMI_HOME: join(folder, "pulumi"), XDG_CONFIG_HOME: folder };
@@ -55,7 +55,7 @@ test("without a choice: a local backend and a passphrase file, both told", async
   );
 });
 
-test("with a choice nothing is changed: no login, no passphrase beside the user's own", async (context) => {
+test("neither logs in nor generates a passphrase if the user has configured them", async (context) => {
   const { cli, calls } = recordingCli(context);
   const env = { PATH: process.env.PATH, PULUMI_HOME: "/nowhere", XDG_CONFIG_HOME: temporaryFolder(context) };
   const say = () => assert.fail("there is nothing to say");

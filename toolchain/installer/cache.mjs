@@ -19,12 +19,12 @@ import { setTimeout as sleep } from "node:timers/promises";
 const staleAfter = 30_000;
 const refreshEvery = 5_000;
 
-/** @param {NodeJS.ProcessEnv} env @returns {string} the folder of everything that was downloaded or built */
+/** @param {NodeJS.ProcessEnv} env @returns {string} the cache folder for downloaded and built tools */
 export function toolsDirectory(env = process.env) {
   return join(env.XDG_CACHE_HOME || join(homedir(), ".cache"), "quorumkit", "tools");
 }
 
-/** @param {string} folder @returns {string[]} every file under it, in an order that is the same everywhere */
+/** @param {string} folder @returns {string[]} all files under it, in a deterministic order */
 function filesUnder(folder) {
   return readdirSync(folder, { withFileTypes: true })
     .flatMap((entry) => (entry.isDirectory() ? filesUnder(join(folder, entry.name)) : [join(folder, entry.name)]))
@@ -32,9 +32,8 @@ function filesUnder(folder) {
 }
 
 /**
- * A short key of everything that decides what a build gives: the same content has the same key wherever it lies.
- *
- * @param {string[]} folders whose files are read @param {string[]} settings flags, versions, platform
+ * Computes a cache key from the inputs of a build. It does not depend on the location of the folders.
+ * @param {string[]} folders whose files are hashed @param {string[]} settings flags, versions, platform
  * @returns {string} 16 hexadecimal digits
  */
 export function contentKey(folders, settings) {
@@ -51,9 +50,8 @@ export function contentKey(folders, settings) {
 }
 
 /**
- * Makes a folder whole or not at all: `fill` writes into a temporary one, which then gets the name. A run that finds
- * the folder made by another meanwhile takes that one.
- *
+ * Creates a folder atomically: `fill` writes to a temporary folder, which is then renamed. If a concurrent run has created
+ * the folder first, that one is kept.
  * @param {string} directory @param {(temporary: string) => Promise<void>} fill
  */
 export async function publishDirectory(directory, fill) {
@@ -85,17 +83,16 @@ function readLock(file) {
     }
   } catch (error) {
     if (/** @type {NodeJS.ErrnoException} */ (error).code === "ENOENT") return undefined;
-    // Half written: its owner is about to finish it, or died while writing.
+    // The file is incomplete: its owner is still writing it, or died while doing so.
     return { pid: 0, stale: existsSync(file) && Date.now() - statSync(file).mtimeMs > staleAfter };
   }
 }
 
 /**
- * Runs `work` while holding the lock file, so that two runs don't build the same thing at once. It only saves work:
- * {@link publishDirectory} keeps results right without it, so a lock whose owner died is simply taken over.
- *
+ * Runs `work` while holding the lock file, so that two runs do not build the same tool. The lock only saves work: {@link
+ * publishDirectory} is correct without it, so a stale lock is simply removed.
  * @template T
- * @param {string} file @param {(pid: number) => void} onWait told once whom it waits for
+ * @param {string} file @param {(pid: number) => void} onWait called once with the owner's pid
  * @param {() => Promise<T>} work @returns {Promise<T>}
  */
 export async function withLock(file, onWait, work) {

@@ -10,7 +10,7 @@ import { temporaryFolder } from "../testing/temporary.mjs";
 
 const sources = { "go.mod": "module a\n", "shim/shim.go": "package shim\n" };
 
-test("a key depends on content and settings, and not on where the files lie", (context) => {
+test("a key depends on content and settings, not on the location of the files", (context) => {
   const one = temporaryFolder(context, sources);
   const two = temporaryFolder(context, sources);
   const key = contentKey([one], ["-trimpath", "linux"]);
@@ -31,7 +31,7 @@ test("the cache is under XDG_CACHE_HOME, else under the home folder", () => {
   assert.match(toolsDirectory({}), /\.cache.quorumkit.tools$/);
 });
 
-test("a folder is published whole or not at all", async (context) => {
+test("a folder is published atomically", async (context) => {
   const folder = temporaryFolder(context);
   const target = join(folder, "tool");
   await assert.rejects(
@@ -48,7 +48,7 @@ test("a folder is published whole or not at all", async (context) => {
   assert.deepEqual(readdirSync(folder), ["tool"]);
 });
 
-test("of two runs that want the lock, the second waits for the first", async (context) => {
+test("a second run waits until the first releases the lock", async (context) => {
   const lock = join(temporaryFolder(context), "tool.lock");
   /** @type {string[]} */
   const events = [];
@@ -69,7 +69,7 @@ test("of two runs that want the lock, the second waits for the first", async (co
   assert.ok(!existsSync(lock));
 });
 
-test("the lock of a run that died is taken over", async (context) => {
+test("acquires the stale lock of a dead process", async (context) => {
   const lock = join(temporaryFolder(context), "tool.lock");
   const { stdout } = await capture(process.execPath, ["-p", "process.pid"]);
   writeFileSync(lock, JSON.stringify({ pid: Number(stdout), host: hostname() }));

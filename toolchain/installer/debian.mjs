@@ -4,7 +4,7 @@ import { Problem } from "./problem.mjs";
 import { capture } from "./process.mjs";
 import { startProgress } from "./terminal.mjs";
 
-/** Asked by Debian's packages before they start a service; 101 forbids it. */
+/** Debian packages run this before they start a service. Exit code 101 forbids the start. */
 const policyFile = "/usr/sbin/policy-rc.d";
 
 /** @param {string[]} packages @returns {Promise<string[]>} those that aren't installed */
@@ -40,9 +40,7 @@ async function install(packages) {
 }
 
 /**
- * Makes sure that these Debian packages are installed. As root it installs them, without starting their services;
- * otherwise it fails with the command that would.
- *
+ * Installs missing Debian packages without starting their services. If the user is not root, throws with the command to run.
  * @param {string[]} packages
  */
 export async function ensureDebianPackages(packages) {

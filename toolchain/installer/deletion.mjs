@@ -1,17 +1,17 @@
-/** What the deletion of resources in a stack's state destroys, keeps and leaves running. */
+/** Determines what deleting resources of a stack destroys, keeps and leaves running. */
 import { existsSync } from "node:fs";
 import { storedData } from "./stored-data.mjs";
 
 /**
  * @typedef {import("./stored-data.mjs").StoredData} StoredData
  * @typedef {import("./stored-data.mjs").Resource & { urn: string, id?: string, parent?: string, custom?: boolean,
- *   external?: boolean, protect?: boolean, retainOnDelete?: boolean, deletedWith?: string, delete?: boolean }} StateResource
+ * external?: boolean, protect?: boolean, retainOnDelete?: boolean, deletedWith?: string, delete?: boolean }} StateResource
  *
  * @typedef {object} Impact
  * @property {{ location: string, directory?: string, advice?: string }[]} deleted
  * @property {string[]} kept Locations that no resource of quorumkit deletes.
  * @property {string[]} foreign Deleted resources that quorumkit does not own.
- * @property {string[]} unknown What has an outcome that the state does not show, with the reason.
+ * @property {string[]} unknown Outcomes that the state does not show, with the reason.
  * @property {string[]} unmanaged Resources that are only removed from the state.
  */
 
@@ -28,7 +28,7 @@ export function assessDeletion(resources, exists = existsSync) {
   const removed = managed.filter(({ retainOnDelete }) => !retainOnDelete);
   const all = managed.flatMap((resource) => (storedData(resource) ?? []).map((data) => withOptions(data, resource)));
   const isMissing = (/** @type {StoredData} */ { directory }) => directory !== undefined && !exists(directory);
-  // A deleted namespace, bucket or directory takes along whatever is in it, retained or not.
+  // Deleting a namespace, bucket or directory deletes its content, retained or not.
   const deletedPaths = all.filter(({ onDelete }) => onDelete === "deleted").map(({ path }) => `${path}/`);
   const isDeleted = (/** @type {StoredData} */ { path }) => deletedPaths.some((outer) => `${path}/`.startsWith(outer));
   const present = all.filter((data) => !isMissing(data));

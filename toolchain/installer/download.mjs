@@ -5,10 +5,10 @@ import { Readable, Transform } from "node:stream";
 import { pipeline } from "node:stream/promises";
 import { capture } from "./process.mjs";
 
-/** How long a server may take to answer, and then to send the next bytes, in ms. */
+/** The timeout for the response, and then for each further chunk. */
 const silenceLimit = 20_000;
 
-/** @param {unknown} error @returns {string} the reason under fetch's own "fetch failed" */
+/** @param {unknown} error @returns {string} the message, with the cause behind fetch's "fetch failed" */
 function reasonOf(error) {
   if (!(error instanceof Error)) return String(error);
   const cause = error.cause instanceof Error ? error.cause.message || /** @type {any} */ (error.cause).code : "";
@@ -39,8 +39,7 @@ async function get(url, read) {
 }
 
 /**
- * The SHA-256 that a checksums file (`<hex>  <name>` a line, or nothing but the one of the only file) gives for a file.
- *
+ * Finds a file's SHA-256 in a checksums file, which has `<hex> <name>` lines or a single bare checksum.
  * @param {string} text @param {string} name @returns {string | undefined}
  */
 export function checksumOf(text, name) {
@@ -53,9 +52,7 @@ export function checksumOf(text, name) {
 }
 
 /**
- * Downloads an official release, checks it against its published SHA-256 and unpacks it into a folder. Nothing of it
- * is unpacked before the checksum is right.
- *
+ * Downloads an official release, verifies its published SHA-256 and only then unpacks it into a folder.
  * @param {import("./releases.mjs").Release} release @param {string} folder
  * @param {(text: string) => void} onProgress
  */
@@ -100,9 +97,8 @@ export async function downloadRelease(release, folder, onProgress) {
 }
 
 /**
- * Unpacks an archive so that its programs lie in `folder` itself, and removes the archive. Archives hold one folder with
- * the programs, or with a `bin` that does. The system's tar also reads the zip files of macOS and Windows.
- *
+ * Unpacks an archive's executables directly into `folder`, and removes the archive. An archive has one folder that contains
+ * the executables or a `bin` folder. The system's tar also reads zip files on macOS and Windows.
  * @param {string} file @param {string} folder
  */
 async function unpack(file, folder) {

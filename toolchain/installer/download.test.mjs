@@ -21,8 +21,7 @@ import { kubernetesTool } from "../testing/tools.mjs";
 const archive = "pulumi-v1.0.0-linux-x64.tar.gz";
 
 /**
- * A release server with a real archive; `checksums` makes the text of the checksums file from the archive's SHA-256.
- *
+ * Serves a real archive. `checksums` returns the checksums file for the archive's SHA-256.
  * @param {import("node:test").TestContext} context @param {(sha256: string) => string} checksums
  */
 async function serve(context, checksums) {
@@ -49,7 +48,7 @@ async function serve(context, checksums) {
   return { archive, url: `${base}/${archive}`, checksumsUrl: `${base}/checksums.txt` };
 }
 
-test("a release with the published checksum is unpacked, its programs executable", async (context) => {
+test("unpacks a release with the published checksum, and its programs are executable", async (context) => {
   const release = await serve(context, (sha256) => `${"0".repeat(64)}  other.tar.gz\n${sha256}  ${archive}\n`);
   const folder = temporaryFolder(context);
   /** @type {string[]} */
@@ -63,7 +62,7 @@ test("a release with the published checksum is unpacked, its programs executable
   );
 });
 
-test("a release that is the program itself gets its name and can be run", async (context) => {
+test("saves a bare executable under its name, with execute permission", async (context) => {
   const { url, checksumsUrl } = await serve(context, (sha256) => `${sha256} *${archive}\n`);
   const folder = temporaryFolder(context);
   await downloadRelease({ archive, url, checksumsUrl, program: "tool" }, folder, () => undefined);
@@ -71,7 +70,7 @@ test("a release that is the program itself gets its name and can be run", async 
   assert.equal(statSync(join(folder, "tool")).mode & 0o777, 0o755);
 });
 
-test("a release with another checksum is refused before anything is unpacked", async (context) => {
+test("rejects a checksum mismatch before unpacking", async (context) => {
   const release = await serve(context, () => `${"0".repeat(64)}  ${archive}\n`);
   const folder = temporaryFolder(context);
   await assert.rejects(
@@ -81,7 +80,7 @@ test("a release with another checksum is refused before anything is unpacked", a
   assert.deepEqual(readdirSync(folder), []);
 });
 
-test("a release without a checksum, or that isn't there, is refused with its URL", async (context) => {
+test("rejects a missing release or checksum, and reports the URL", async (context) => {
   const unlisted = await serve(context, () => "");
   await assert.rejects(
     downloadRelease(unlisted, temporaryFolder(context), () => {}),
@@ -102,14 +101,14 @@ test("checksum files are read by exact file name", () => {
   assert.equal(checksumOf(`123  ${archive}\n`, archive), undefined);
 });
 
-test("a checksum file may have nothing but the checksum of the one file that it is beside", () => {
+test("accepts a checksum file with a single bare checksum", () => {
   const sum = "b".repeat(64);
   assert.equal(checksumOf(sum, "kubelet"), sum);
   assert.equal(checksumOf(`${sum}\n`, "kubelet"), sum);
   assert.equal(checksumOf(`${sum}\n${sum}\n`, "kubelet"), undefined);
 });
 
-test("release addresses are those of the publishers", () => {
+test("release URLs point to the official downloads", () => {
   assert.deepEqual(pulumiRelease("3.259.0", "linux", "x64"), {
     archive: "pulumi-v3.259.0-linux-x64.tar.gz",
     url: "https://get.pulumi.com/releases/sdk/pulumi-v3.259.0-linux-x64.tar.gz",
@@ -126,7 +125,7 @@ test("release addresses are those of the publishers", () => {
   assert.equal(etcdRelease("3.6.5", "win32", "arm64"), undefined);
 });
 
-test("the release of Docker Compose for a platform is one program with a checksum of its own", () => {
+test("a Docker Compose release is one executable with its own checksum file", () => {
   const url = "https://github.com/docker/compose/releases/download/v2.40.0/docker-compose-linux-x86_64";
   assert.deepEqual(composeRelease("2.40.0", "linux", "x64"), {
     archive: "docker-compose-linux-x86_64",
@@ -137,7 +136,7 @@ test("the release of Docker Compose for a platform is one program with a checksu
   assert.equal(composeRelease("2.40.0", "freebsd", "x64"), undefined);
 });
 
-test("each program of Kubernetes is published by itself; all are for Linux only", () => {
+test("each Kubernetes executable is downloaded separately, and only for Linux", () => {
   const releases = kubernetesReleases(kubernetesTool, "linux", "arm64") ?? [];
   const kubelet = "https://dl.k8s.io/release/v1.33.3/bin/linux/arm64/kubelet";
   assert.equal(releases.length, 6);
@@ -161,7 +160,7 @@ test("each program of Kubernetes is published by itself; all are for Linux only"
   assert.equal(corednsRelease("1.12.4", "linux", "ia32"), undefined);
 });
 
-test("Ollama's releases are found by platform, checksums beside them", () => {
+test("resolves Ollama's release and checksum URLs by platform", () => {
   assert.deepEqual(ollamaTool.release("0.9.6", "linux", "arm64"), {
     archive: "ollama-linux-arm64.tgz",
     url: "https://github.com/ollama/ollama/releases/download/v0.9.6/ollama-linux-arm64.tgz",

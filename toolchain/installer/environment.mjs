@@ -6,12 +6,12 @@ import { fileURLToPath } from "node:url";
 /** The repository's root. */
 export const root = join(dirname(fileURLToPath(import.meta.url)), "..", "..");
 
-/** @returns {string} the pinned Node.js, which runs everything but these scripts */
+/** @returns {string} the pinned Node.js, which runs everything except these scripts */
 export function pinnedNode() {
   return join(root, "node_modules", "node", "bin", process.platform === "win32" ? "node.exe" : "node");
 }
 
-/** @param {string} directory @returns {string[]} where the programs of its packages are, and of those around it */
+/** @param {string} directory @returns {string[]} the node_modules/.bin folders of it and its ancestors */
 function packagePrograms(directory) {
   const folder = join(directory, "node_modules", ".bin");
   const above = dirname(directory) === directory ? [] : packagePrograms(dirname(directory));
@@ -19,8 +19,7 @@ function packagePrograms(directory) {
 }
 
 /**
- * PATH with the programs of a project's packages first. Among those of this repository is the pinned Node.js.
- *
+ * Returns PATH with the project's node_modules/.bin first. In this repository, that includes the pinned Node.js.
  * @param {NodeJS.ProcessEnv} env @param {string[]} folders that come next @param {string} project its directory
  * @returns {string}
  */
@@ -29,10 +28,9 @@ export function pinnedPath(env, folders = [], project = root) {
 }
 
 /**
- * The environment of Pulumi and of everything that calls it. The project's own Node.js comes first on PATH, so that it runs
- * the program; QUORUMKIT_PULUMI names the CLI, and the wrapper in node_modules/.bin runs that one without searching again.
- * Further variables name the executables that nodes start.
- *
+ * Returns the environment for Pulumi and its callers. The project's Node.js is first on PATH, so that it runs the program.
+ * QUORUMKIT_PULUMI lets the wrapper in node_modules/.bin run the CLI without searching again. Further variables name the
+ * executables that nodes start.
  * @param {import("./provide.mjs").ProvidedTools} tools @param {NodeJS.ProcessEnv} env
  * @param {string} project its directory @returns {NodeJS.ProcessEnv}
  */

@@ -15,7 +15,7 @@ test("Pulumi runs with the pinned Node.js first on PATH, then its plugins", () =
   });
 });
 
-test("nodes find the etcd that was provided", () => {
+test("passes the path of the installed etcd to nodes", () => {
   const programs = [{ name: "etcd", variable: "QUORUMKIT_ETCD", path: "/tools/etcd" }];
   assert.equal(toolEnvironment({ ...tools, programs }, {}).QUORUMKIT_ETCD, "/tools/etcd");
   assert.equal(toolEnvironment(tools, { QUORUMKIT_ETCD: "/other/etcd" }).QUORUMKIT_ETCD, "/other/etcd");

@@ -10,11 +10,11 @@ import { isAtLeast } from "./versions.mjs";
 const modules = join(dirname(fileURLToPath(import.meta.url)), "go");
 const goSettings = {
   ...{ CGO_ENABLED: "0", GOTOOLCHAIN: "local", GOFLAGS: "-mod=readonly -buildvcs=false" },
-  // Most compilations end before their garbage would matter: collecting it takes an eighth of a build's time.
+  // Most compiler runs exit before garbage matters, and collecting it takes an eighth of the build time.
   ...{ GOGC: "off", GOMEMLIMIT: "2GiB" },
 };
 
-/** Of programs with parts in C or C++, for which Go's own flags ask for what a debugger needs. */
+/** For programs with C or C++ code. Go's default flags would add debug information. */
 const cgoSettings = { CGO_ENABLED: "1", CGO_CFLAGS: "-O2", CGO_CXXFLAGS: "-O2" };
 
 /** @param {import("./tools.mjs").GoBuild} build @returns {string} the folder of its Go module */
@@ -24,7 +24,7 @@ export function sourceFolder(build) {
 
 /** @param {import("./tools.mjs").GoBuild} build @returns {string[]} the flags of `go build` */
 export function buildFlags(build) {
-  // What a debugger would need isn't linked (-s -w), so it isn't compiled either: a twentieth of a build's time.
+  // Debug information is not linked (-s -w), so it is not generated either. This saves 5% of the build time.
   const ldflags = ["-s", "-w", build.ldflags].filter(Boolean).join(" ");
   const noDebugging = "-dwarf=false";
   return [
@@ -35,8 +35,7 @@ export function buildFlags(build) {
 }
 
 /**
- * The installed Go, or why there is none that can build the pinned modules.
- *
+ * Returns the installed Go's version, or the reason why no Go can build the pinned modules.
  * @param {NodeJS.ProcessEnv} env
  * @returns {Promise<{ version: string, missing?: undefined } | { version?: undefined, missing: string }>}
  */
@@ -49,10 +48,8 @@ export async function findGo(env = process.env) {
 }
 
 /**
- * The folder of a module's files, which is not to be changed. It is fetched where it isn't there, and has to be what the
- * go.sum in `cwd` says.
- *
- * @param {string} module one that the go.mod there requires @param {string} cwd @returns {Promise<string>}
+ * Downloads a module if needed, verifies it against the go.sum in `cwd`, and returns its read-only folder.
+ * @param {string} module required by the go.mod in `cwd` @param {string} cwd @returns {Promise<string>}
  */
 export async function moduleFolder(module, cwd) {
   const result = await capture("go", ["mod", "download", "-json", module], {
@@ -64,7 +61,7 @@ export async function moduleFolder(module, cwd) {
   throw new Error(`fetching the Go module ${module}: ${answer.Error ?? errorLines(result.stderr)}`);
 }
 
-/** @param {string} text @returns {string} the lines of Go's output that say what went wrong */
+/** @param {string} text @returns {string} Go's last output lines, without progress messages */
 function errorLines(text) {
   const lines = text.split("\n").filter((line) => line.trim() && !/^go: (downloading|extracting|finding)/.test(line));
   return lines.slice(-8).join("\n");
@@ -82,7 +79,7 @@ export async function goBuild(build, folder, onProgress) {
   for (const { module, path } of build.fromModules ?? []) {
     const copy = join(cwd, basename(path));
     cpSync(join(await moduleFolder(module, cwd), path), copy);
-    // Modules are read-only, and these copies are removed.
+    // Module files are read-only, and these copies must be removable.
     chmodSync(copy, 0o644);
   }
 

@@ -10,7 +10,7 @@ import { isAtLeast, parseVersion } from "./versions.mjs";
 
 const wrapper = fileURLToPath(new URL("../bin/pulumi.mjs", import.meta.url));
 
-/** @param {string} name @returns {string} the file name of a program on this system */
+/** @param {string} name @returns {string} the executable's file name on this platform */
 export function executableName(name) {
   return process.platform === "win32" ? `${name}.exe` : name;
 }
@@ -26,8 +26,7 @@ export function isExecutable(file) {
 }
 
 /**
- * Pulumi's own folder: plugins and credentials. Like Pulumi this goes by the system's user entry and not by HOME.
- *
+ * Returns Pulumi's folder for plugins and credentials. Like Pulumi, it uses the passwd entry, not HOME.
  * @param {NodeJS.ProcessEnv} env @returns {string}
  */
 export function pulumiHome(env = process.env) {
@@ -35,9 +34,8 @@ export function pulumiHome(env = process.env) {
 }
 
 /**
- * Every program of this name on PATH, first one first, each once. Those of a node_modules/.bin are left out: they are
- * npm's wrappers, ours among them, and not the program itself.
- *
+ * Returns all executables of this name in PATH order, without duplicates. Skips node_modules/.bin, which has only wrappers,
+ * including ours.
  * @param {string} name @param {NodeJS.ProcessEnv} env @returns {string[]}
  */
 export function programsOnPath(name, env = process.env) {
@@ -50,13 +48,12 @@ export function programsOnPath(name, env = process.env) {
 }
 
 /**
- * The installed Pulumi CLI: the first one on PATH, else in Pulumi's own folder, that is new enough.
- *
+ * Finds the first Pulumi CLI that is new enough, on PATH or else in Pulumi's home folder.
  * @param {{ env?: NodeJS.ProcessEnv, minimumVersion: string, onRejected?: (message: string) => void }} options
  * @returns {Promise<{ path: string, version: string, where: string } | undefined>}
  */
 export async function locatePulumi({ env = process.env, minimumVersion, onRejected }) {
-  // Pulumi's installer, unlike Pulumi, goes by HOME.
+  // Pulumi's installer, unlike Pulumi, uses HOME.
   const installed = [pulumiHome(env), join(env.HOME || homedir(), ".pulumi")];
   const candidates = programsOnPath("pulumi", env).map((path) => ({ path, where: "on PATH" }));
   for (const home of new Set(installed)) {
@@ -79,8 +76,7 @@ export async function locatePulumi({ env = process.env, minimumVersion, onReject
 }
 
 /**
- * Whether this CLI finds the Node.js language host by itself: beside it, or on PATH.
- *
+ * Whether the CLI will find the Node.js language host, in its own folder or on PATH.
  * @param {string} cli @param {NodeJS.ProcessEnv} env
  */
 export function hasLanguageHost(cli, env = process.env) {
@@ -92,10 +88,9 @@ export function hasLanguageHost(cli, env = process.env) {
 }
 
 /**
- * A provider plugin where the CLI looks for it: on PATH, or installed in Pulumi's own folder.
- *
- * @param {string} name e.g. `pulumi-resource-docker` @param {string} version the oldest that will do
- * @param {NodeJS.ProcessEnv} env @returns {string | undefined} the program
+ * Finds a provider plugin as the CLI does: on PATH, or in Pulumi's home folder.
+ * @param {string} name e.g. `pulumi-resource-docker` @param {string} version the minimum
+ * @param {NodeJS.ProcessEnv} env @returns {string | undefined} the executable
  */
 export function locatePlugin(name, version, env = process.env) {
   const [onPath] = programsOnPath(name, env);
@@ -109,11 +104,11 @@ export function locatePlugin(name, version, env = process.env) {
 }
 
 /**
- * The etcd that QUORUMKIT_ETCD names, else the first one on PATH with the right version and its tools beside it.
- *
- * @param {{ env?: NodeJS.ProcessEnv, minorVersion: string, tools?: string[], before?: string, onRejected?: (message: string) => void }} options
- *   `before` is taken where PATH has none
- * @returns {Promise<string | undefined>} the program
+ * Returns QUORUMKIT_ETCD, or else the first etcd on PATH with the right version and its tools in the same folder.
+ * @param {{ env?: NodeJS.ProcessEnv, minorVersion: string, tools?: string[], before?: string, onRejected?: (message: string) => void }}
+ * options
+ * `before` is the fallback if PATH has none
+ * @returns {Promise<string | undefined>} the executable
  */
 export async function locateEtcd({
   env = process.env,
@@ -131,7 +126,7 @@ export async function locateEtcd({
       "unset it: etcd is then looked for, downloaded or built",
     ]);
   }
-  // One of the cache is found again without this, or followed by a newer one.
+  // A cached etcd needs no fallback: it is found again, or replaced by a newer one.
   const kept = before && isExecutable(before) && !before.startsWith(toolsDirectory(env)) ? [before] : [];
   for (const path of [...programsOnPath("etcd", env), ...kept]) {
     const reason = (await rejectEtcd(path, minorVersion, env)) ?? missingBeside(path, tools);

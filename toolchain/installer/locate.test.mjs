@@ -17,7 +17,7 @@ function environment(folder, ...path) {
   return { PATH: folders.join(delimiter), HOME: join(folder, "home"), PULUMI_HOME: join(folder, "home", ".pulumi") };
 }
 
-test("the CLI on PATH goes before the one in Pulumi's folder", async (context) => {
+test("prefers the CLI on PATH to the one in Pulumi's home folder", async (context) => {
   const folder = temporaryFolder(context, { "a/pulumi": cli("v3.220.0"), "home/.pulumi/bin/pulumi": cli("v3.259.0") });
   assert.deepEqual(await locatePulumi({ env: environment(folder, "a"), minimumVersion }), {
     path: join(folder, "a", "pulumi"),
@@ -30,7 +30,7 @@ test("the CLI on PATH goes before the one in Pulumi's folder", async (context) =
   );
 });
 
-test("a CLI that is too old or broken is passed over, and said to be", async (context) => {
+test("skips and reports a CLI that is too old or broken", async (context) => {
   const folder = temporaryFolder(context, {
     "old/pulumi": cli("v3.99.0"),
     "broken/pulumi": "#!/bin/sh\nexit 3\n",
@@ -84,7 +84,7 @@ test("a plugin is found on PATH or in Pulumi's folder at the version or later", 
 
 const etcd = (/** @type {string} */ version) => `#!/bin/sh\necho "etcd Version: ${version}"\necho "Git SHA: 1.2.3"\n`;
 
-test("etcd is the first 3.6 on PATH with its tools beside it", async (context) => {
+test("finds the first etcd 3.6 on PATH that has its tools next to it", async (context) => {
   const folder = temporaryFolder(context, {
     "old/etcd": etcd("3.5.21"),
     "alone/etcd": etcd("3.6.1"),
@@ -103,7 +103,7 @@ test("etcd is the first 3.6 on PATH with its tools beside it", async (context) =
   ]);
 });
 
-test("where PATH has no etcd, the one before is gone on with, but for one of the cache", async (context) => {
+test("falls back to the previous etcd if PATH has none, unless it is in the cache", async (context) => {
   const folder = temporaryFolder(context, {
     "before/etcd": etcd("3.6.1"),
     "path/etcd": etcd("3.6.4"),
@@ -118,7 +118,7 @@ test("where PATH has no etcd, the one before is gone on with, but for one of the
   assert.equal(await locateEtcd({ ...wanted, env: environment(folder, "path") }), join(folder, "path", "etcd"));
 });
 
-test("the etcd that QUORUMKIT_ETCD names is taken, or refused with what is wrong; nothing else is tried", async (context) => {
+test("uses QUORUMKIT_ETCD or rejects it with the reason, and tries nothing else", async (context) => {
   const folder = temporaryFolder(context, { "good/etcd": etcd("3.6.4"), "new/etcd": etcd("3.7.0") });
   const locate = (/** @type {string} */ named) =>
     locateEtcd({ env: { ...environment(folder), QUORUMKIT_ETCD: named }, minorVersion: "3.6" });
@@ -127,7 +127,7 @@ test("the etcd that QUORUMKIT_ETCD names is taken, or refused with what is wrong
   await assert.rejects(locate(join(folder, "none")), /QUORUMKIT_ETCD is \S+none, but it doesn't run/);
 });
 
-test("Docker Compose is the docker command's plugin before one on PATH, if it is new enough", async (context) => {
+test("prefers the Docker CLI's Compose plugin to one on PATH, if it is new enough", async (context) => {
   const folder = temporaryFolder(context, {
     "docker/cli-plugins/docker-compose": cli("2.30.3"),
     "old/cli-plugins/docker-compose": cli("2.20.0"),
@@ -143,13 +143,13 @@ test("Docker Compose is the docker command's plugin before one on PATH, if it is
   const onRejected = (/** @type {string} */ message) => rejected.push(message);
   assert.equal(await locate("docker"), join(folder, "docker", "cli-plugins", "docker-compose"));
   assert.deepEqual(rejected, []);
-  // Another one may be installed on this machine, where Docker's packages put it.
+  // This host may have a system-wide Compose plugin.
   const other = await locate("old");
   assert.ok(other !== undefined && other !== join(folder, "old", "cli-plugins", "docker-compose"));
   assert.match(rejected[0] ?? "", /old.* is not used: it is 2\.20\.0, older than 2\.24\.0/);
 });
 
-test("a docker command that is named has to be new enough; one on PATH is passed over", async (context) => {
+test("rejects an outdated Docker CLI that is set explicitly, and skips one on PATH", async (context) => {
   const folder = temporaryFolder(context, {
     "old/docker": cli("Docker version 20.10.24+dfsg1, build 5d6db84"),
     "new/docker": cli("Docker version 28.2.2, build e6534b4"),
@@ -162,7 +162,7 @@ test("a docker command that is named has to be new enough; one on PATH is passed
   await assert.rejects(locateDockerCli({ env, minimumVersion }), /it is 20\.10\.24, older than 25\.0\.0/);
 });
 
-test("Kubernetes is the first API server on PATH of the right version with the other programs beside it", async (context) => {
+test("finds the first API server on PATH with the right version and the other programs next to it", async (context) => {
   const folder = temporaryFolder(context, {
     "old/kube-apiserver": cli("Kubernetes v1.32.1"),
     "alone/kube-apiserver": cli("Kubernetes v1.33.0"),
@@ -187,7 +187,7 @@ test("Kubernetes is the first API server on PATH of the right version with the o
   ]);
 });
 
-test("of the folder that QUORUMKIT_KUBERNETES names what it has is taken, and it has to be there", (context) => {
+test("uses QUORUMKIT_KUBERNETES for the programs that it has, and rejects a missing folder", (context) => {
   const folder = temporaryFolder(context, { "bin/kubelet": "#!/bin/sh\n", "bin/kubectl": "#!/bin/sh\n" });
   const env = { QUORUMKIT_KUBERNETES: join(folder, "bin") };
   assert.equal(namedKubernetesFolder(["kubelet", "kubectl"], env), join(folder, "bin"));
@@ -199,7 +199,7 @@ test("of the folder that QUORUMKIT_KUBERNETES names what it has is taken, and it
   );
 });
 
-test("an Ollama says its own version, not that of a server that runs", async (context) => {
+test("reads the version of the Ollama executable, not of a running server", async (context) => {
   const ollama = (/** @type {string} */ version) => `#!/bin/sh
 if [ "$OLLAMA_HOST" = 127.0.0.1:11434 ]; then echo "ollama version is 0.99.0"; exit; fi
 echo "Warning: could not connect to a running Ollama instance"

@@ -1,12 +1,12 @@
 import process from "node:process";
 import { style } from "./terminal.mjs";
 
-/** A step that failed for a reason which its user can do something about. */
+/** A failure that the user can fix. */
 export class Problem extends Error {
   /**
-   * @param {string} step what was being done, e.g. "building the Pulumi CLI"
-   * @param {string} reason why it failed
-   * @param {string[]} remedies what to do, each one a way out of its own
+   * @param {string} step the failed step, e.g. "building the Pulumi CLI"
+   * @param {string} reason
+   * @param {string[]} remedies alternative fixes, each sufficient alone
    */
   constructor(step, reason, remedies) {
     super(`${step} failed: ${reason}`);
@@ -16,7 +16,7 @@ export class Problem extends Error {
     this.remedies = remedies;
   }
 
-  /** The text that a user sees. */
+  /** Formats the error for the user. */
   describe() {
     const indent = (/** @type {string} */ text) => text.trimEnd().split("\n").join("\n  ");
     const remedies = this.remedies.map((remedy) => `  - ${indent(remedy).replaceAll("\n", "\n  ")}`);
@@ -27,9 +27,8 @@ export class Problem extends Error {
 }
 
 /**
- * Runs a script's main function; a failure prints what the user needs and no stack trace (QUORUMKIT_DEBUG=1 adds it).
- *
- * @param {() => Promise<number>} main its result is the exit code
+ * Runs a script's main function. Prints a failure without its stack trace, unless QUORUMKIT_DEBUG=1.
+ * @param {() => Promise<number>} main returns the exit code
  */
 export async function runMain(main) {
   try {

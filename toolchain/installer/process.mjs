@@ -8,9 +8,8 @@ import process from "node:process";
  */
 
 /**
- * Runs a command to its end and gives its output. A command that can't be started, or is ended by a signal or the time
- * limit (in ms), has a code other than 0 and the reason in `stderr`: this never throws.
- *
+ * Runs a command and returns its output. Never throws: if the command cannot start, is killed by a signal or exceeds the
+ * timeout (in ms), the code is non-zero and `stderr` has the reason.
  * @param {string} command @param {string[]} args @param {CaptureOptions} [options] @returns {Promise<Captured>}
  */
 export function capture(command, args, options = {}) {
@@ -20,7 +19,7 @@ export function capture(command, args, options = {}) {
       env: options.env ?? process.env,
       stdio: ["ignore", "pipe", "pipe"],
     });
-    // Not spawn's own time limit, which keeps this process waiting when the command can't be started.
+    // spawn's own timeout would keep this process alive if the command cannot start.
     const timer = options.timeout ? setTimeout(() => child.kill(), options.timeout) : undefined;
     const output = { stdout: "", stderr: "" };
     for (const stream of /** @type {const} */ (["stdout", "stderr"])) {
@@ -39,7 +38,7 @@ export function capture(command, args, options = {}) {
     child.on("exit", (_code, signal) => {
       clearTimeout(timer);
       if (!signal) return;
-      // What it started may live on and hold the pipes open.
+      // Its children may survive it and keep the pipes open.
       child.stdout.destroy();
       child.stderr.destroy();
     });
@@ -51,21 +50,20 @@ export function capture(command, args, options = {}) {
 }
 
 /**
- * Runs a command in the foreground, as if it stood in place of this process, and gives its exit code.
- *
+ * Runs a command in the foreground, forwards signals to it, and returns its exit code.
  * @param {string} command @param {string[]} args
  * @param {{ cwd?: string, env?: NodeJS.ProcessEnv, stdout?: "inherit" | 2 }} [options] `stdout: 2` sends it to stderr
  * @returns {Promise<number>}
  */
 export function runInForeground(command, args, options = {}) {
-  // A terminal sends Ctrl-C to the child itself; passed on as well it would arrive twice, and Pulumi takes the second
-  // one as an order to stop without cleaning up.
+  // A terminal sends Ctrl-C to the child directly. Forwarding it would deliver it twice, and on a second SIGINT Pulumi exits
+  // without cleaning up.
   const onTerminal = process.stdin.isTTY || process.stdout.isTTY || process.stderr.isTTY;
   const pass = (/** @type {NodeJS.Signals} */ signal) => {
     if (signal !== "SIGINT" || !onTerminal) child.kill(signal);
   };
   const signals = /** @type {const} */ (["SIGINT", "SIGTERM", "SIGHUP"]);
-  // Before the child is there: a signal must never end this process and leave the child behind.
+  // Registered before the spawn, so that a signal can never kill this process and orphan the child.
   for (const signal of signals) process.on(signal, pass);
   const child = spawn(command, args, {
     cwd: options.cwd,

@@ -1,4 +1,4 @@
-/** A Pulumi project: where its stack files are, and what its stacks need. */
+/** Locates a Pulumi project's stack files, and detects the tools that its stacks need. */
 import { existsSync, readdirSync, readFileSync, statSync } from "node:fs";
 import { dirname, extname, join, resolve } from "node:path";
 import { Problem } from "./problem.mjs";
@@ -8,12 +8,12 @@ import { engineTools } from "./workloads/index.mjs";
 
 const projectFiles = ["Pulumi.yaml", "Pulumi.yml", "Pulumi.json"];
 
-/** @param {string} directory @returns {string | undefined} the file that makes it a project */
+/** @param {string} directory @returns {string | undefined} */
 function projectFile(directory) {
   return projectFiles.map((name) => join(directory, name)).find((file) => existsSync(file));
 }
 
-/** @param {string} from @returns {string | undefined} the directory of the project that this one belongs to */
+/** @param {string} from @returns {string | undefined} the directory of the nearest enclosing project */
 export function findProject(from) {
   const directory = resolve(from);
   if (projectFile(directory)) return directory;
@@ -28,8 +28,7 @@ export function stackFile(stack, project) {
 }
 
 /**
- * Fails when there is no file for this stack, but some for others.
- *
+ * Throws if this stack has no file but other stacks do.
  * @param {string} stack @param {string} project its directory
  */
 export function checkStackFile(stack, project) {
@@ -39,7 +38,7 @@ export function checkStackFile(stack, project) {
   const names = existsSync(folder)
     ? readdirSync(folder).flatMap((name) => /^Pulumi\.(.+)\.(?:ya?ml|json)$/.exec(name)?.[1] ?? [])
     : [];
-  // A program that says everything itself has no stack files.
+  // A program that defines everything in code has no stack files.
   if (names.length === 0) return;
   throw new Problem(`Choosing the stack "${stack}"`, `there is no file ${file}`, [
     `choose one of these by --stack: ${names.join(", ")}`,
@@ -48,9 +47,8 @@ export function checkStackFile(stack, project) {
 }
 
 /**
- * What a stack or a program may need, judged by its text: the plugin of Docker or Kubernetes when it runs there, etcd when
- * it runs several nodes on this machine. One too many costs time only; a plugin that this misses is fetched by Pulumi itself.
- *
+ * Guesses the required tools from the source of a stack or program: the Docker or Kubernetes plugin for those targets, and
+ * etcd for a local cluster. A false positive only costs time, and Pulumi downloads a missed plugin itself.
  * @param {string} text @returns {Need[]}
  */
 export function needsNamedIn(text) {
@@ -68,8 +66,7 @@ export function needsNamedIn(text) {
 }
 
 /**
- * What describes the clusters of a stack: its file with the spec that it names, or else the program.
- *
+ * Returns the source that defines a stack's clusters: the stack file and its referenced spec, or else the program.
  * @param {string} stack @param {string} project its directory @returns {string}
  */
 export function stackText(stack, project) {
@@ -82,12 +79,12 @@ export function stackText(stack, project) {
   return /^\s*["']?quorumkit:cluster\b/m.test(text) ? text : programText(project);
 }
 
-/** @param {string | undefined} stack @param {string} project its directory @returns {Need[]} what it may need */
+/** @param {string | undefined} stack @param {string} project its directory @returns {Need[]} */
 export function stackNeeds(stack, project) {
   return stack ? needsNamedIn(stackText(stack, project)) : [];
 }
 
-/** @param {string} directory @returns {string} the sources below it, packages left out */
+/** @param {string} directory @returns {string} all sources under it, excluding node_modules */
 function programText(directory) {
   return readdirSync(directory, { withFileTypes: true })
     .map((entry) => {
@@ -97,7 +94,7 @@ function programText(directory) {
         if (entry.isDirectory()) return /^(\.|node_modules$)/.test(entry.name) ? "" : programText(path);
         return isSource || projectFiles.includes(entry.name) ? readFileSync(path, "utf8") : "";
       } catch {
-        // The data of a database, for example, that another account has in the project.
+        // Unreadable, for example a database directory that a different user owns.
         return "";
       }
     })

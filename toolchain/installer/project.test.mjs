@@ -5,7 +5,7 @@ import { root } from "./environment.mjs";
 import { checkStackFile, findProject, needsNamedIn, stackFile, stackNeeds } from "./project.mjs";
 import { temporaryFolder } from "../testing/temporary.mjs";
 
-test("the project is the one around a directory; its stack files are where it says", (context) => {
+test("finds the enclosing project, and honours its stackConfigDir", (context) => {
   const folder = temporaryFolder(context, {
     "a/Pulumi.yaml": "name: a\nruntime: nodejs\n",
     "b/Pulumi.yaml": "name: b\nstackConfigDir: 'the stacks' # of b\n",
@@ -23,7 +23,7 @@ test("the project is the one around a directory; its stack files are where it sa
   assert.equal(stackFile("dev", d), join(d, "stacks", "Pulumi.dev.json"));
 });
 
-test("a stack needs no file where no stack has one", (context) => {
+test("a stack needs no file if no stack has one", (context) => {
   const folder = temporaryFolder(context, {
     "a/Pulumi.yaml": "name: a\n",
     "b/Pulumi.yaml": "",
@@ -36,7 +36,7 @@ test("a stack needs no file where no stack has one", (context) => {
   });
 });
 
-test("a program that describes its clusters itself says what it needs", (context) => {
+test("detects needs from the program if it defines its clusters in code", (context) => {
   const folder = temporaryFolder(context, {
     "Pulumi.yaml": "name: shop\n",
     "Pulumi.dev.yaml": "encryptionsalt: v1\n",
@@ -51,25 +51,25 @@ test("a program that describes its clusters itself says what it needs", (context
   ]);
 });
 
-test("a stack's file is found by its own name, also in a full stack name", () => {
+test("finds a stack's file by its short or fully qualified name", () => {
   assert.equal(stackFile("dev", root), join(root, "stacks", "Pulumi.dev.yaml"));
   assert.equal(stackFile("organization/quorumkit/dev", root), stackFile("dev", root));
 });
 
-test("the docker plugin is wanted by a stack that runs containers", () => {
+test("a stack that runs containers needs the docker plugin", () => {
   for (const value of ["container", '"compose"', "container # comment"]) {
     assert.deepEqual(needsNamedIn(`config:\n  quorumkit:runner: ${value}\n`), ["docker"]);
   }
   assert.deepEqual(needsNamedIn("config:\n  quorumkit:runner: process\n  a: containers\n# container\n"), []);
 });
 
-test("the kubernetes plugin is wanted by a stack that runs there", () => {
+test("a stack on Kubernetes needs the kubernetes plugin", () => {
   assert.deepEqual(needsNamedIn("    target:\n      kind: kubernetes\n      kubernetes: { context: x }\n"), [
     "kubernetes",
   ]);
 });
 
-test("etcd is wanted by a stack of several nodes on this machine, or that names it, and by no lone node", () => {
+test("a local cluster or a stack that names etcd needs etcd; a single node does not", () => {
   assert.deepEqual(needsNamedIn("    target:\n      kind: local-cluster\n"), ["etcd"]);
   assert.deepEqual(needsNamedIn("    consensus: { x: 1 }\n    consensus:\n      engine: etcd\n"), ["etcd"]);
   assert.deepEqual(needsNamedIn("    target: { kind: local-cluster }\n"), ["etcd"]);

@@ -1,4 +1,4 @@
-/** Gets a tool from its official release or, where that can't be reached, from conda-forge or its pinned Go modules. */
+/** Installs a tool from its official release or, if that is unreachable, from conda-forge or its pinned Go modules. */
 import { existsSync, readdirSync, rmSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
 import process from "node:process";
@@ -14,15 +14,14 @@ import { minimumGoVersion } from "./tools.mjs";
 /**
  * @typedef {import("./tools.mjs").Tool} Tool
  * @typedef {import("./releases.mjs").Release} Release
- * @typedef {{ folder?: string, reason?: string }} Outcome the folder of its programs, or why it can't be had
+ * @typedef {{ folder?: string, reason?: string }} Outcome the folder of the executables, or the reason for the failure
  */
 
 /**
- * Gets a tool from where it is had soonest: what an earlier run has left, its official release, conda-forge, or Go.
- *
- * @param {Tool} tool @param {Release | Release[] | undefined | null} release null where none can be checked
- * @param {string[]} [earlier] what was tried before and why it failed
- * @returns {Promise<string>} the folder of its programs
+ * Gets a tool from the fastest source: the cache, its official release, conda-forge, or a Go build.
+ * @param {Tool} tool @param {Release | Release[] | undefined | null} release null if no release can be verified
+ * @param {string[]} [earlier] why previous attempts failed
+ * @returns {Promise<string>} the folder of its executables
  */
 export async function provideTool(tool, release, earlier = []) {
   const left = [release && releaseDirectory(tool, release), condaFolder(tool)].find((path) => path && existsSync(path));
@@ -36,9 +35,8 @@ export async function provideTool(tool, release, earlier = []) {
 }
 
 /**
- * The official release of a tool, downloaded once; nothing is downloaded when a build is there already.
- *
- * @param {Tool} tool @param {Release | Release[] | undefined} release several where each program is published by itself
+ * Downloads a tool's official release, unless it or a build is cached.
+ * @param {Tool} tool @param {Release | Release[] | undefined} release an array if each executable is published separately
  * @returns {Promise<Outcome>}
  */
 export async function provideDownloaded(tool, release) {
@@ -54,17 +52,16 @@ export async function provideDownloaded(tool, release) {
   );
 }
 
-/** @param {Tool} tool @param {Release | Release[]} release @returns {string} where it lies once it was downloaded */
+/** @param {Tool} tool @param {Release | Release[]} release @returns {string} its folder in the cache */
 function releaseDirectory(tool, release) {
-  // The name of an archive says the version, that of a program doesn't.
+  // An archive's name includes the version, but a bare executable's name does not.
   const [{ archive, program } = { archive: "", program: "" }] = [release].flat();
   const name = program ? `${tool.name}-v${tool.version}` : archive.replace(/\.(tar\.gz|tgz|zip)$/, "");
   return join(toolsDirectory(), name);
 }
 
 /**
- * Installs the packages of conda-forge that a tool names, once, where there is micromamba.
- *
+ * Installs a tool's conda-forge packages once, if micromamba is available.
  * @param {Tool} tool @param {NodeJS.ProcessEnv} env @returns {Promise<Outcome>}
  */
 export async function provideFromConda(tool, env = process.env) {
@@ -84,9 +81,9 @@ export async function provideFromConda(tool, env = process.env) {
   );
 }
 
-/** Where conda-forge has none it is undefined. @param {Tool} tool @param {NodeJS.ProcessEnv} env */
+/** Returns undefined if the tool is not on conda-forge. @param {Tool} tool @param {NodeJS.ProcessEnv} env */
 function condaFolder({ name, condaPackages }, env = process.env) {
-  // micromamba takes no folder that is there already.
+  // micromamba rejects an existing folder as the prefix.
   return condaPackages && join(toolsDirectory(env), `${name}-conda-${contentKey([], condaPackages)}`, "prefix", "bin");
 }
 
@@ -104,9 +101,8 @@ async function attempt(way, title, done, folder, fill) {
 }
 
 /**
- * Builds the tool from its pinned Go modules, or takes the build out of the cache.
- *
- * @param {Tool} tool @param {string[]} earlier what was tried before and why it failed
+ * Builds the tool from its pinned Go modules, unless a build is cached.
+ * @param {Tool} tool @param {string[]} earlier why previous attempts failed
  * @returns {Promise<string>} its folder
  */
 export async function provideBuilt(tool, earlier) {
@@ -132,8 +128,7 @@ export async function provideBuilt(tool, earlier) {
 }
 
 /**
- * A build of this tool that is in the cache: by the installed Go, or by any when Go isn't installed (any more).
- *
+ * Finds a cached build by the installed Go version, or by any version if Go is not installed.
  * @param {Tool} tool @returns {Promise<string | undefined>} its folder
  */
 export async function findBuilt(tool) {
@@ -147,7 +142,7 @@ export async function findBuilt(tool) {
   return name && join(dirname(directory), name);
 }
 
-/** The folder of a build, named by everything that decides its content. @param {Tool} tool @param {string} goVersion */
+/** Returns a build's cache folder, keyed by all build inputs. @param {Tool} tool @param {string} goVersion */
 function builtDirectory(tool, goVersion) {
   const builds = tool.builds.flatMap((build) => [
     build.binary,

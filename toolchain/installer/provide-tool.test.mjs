@@ -10,9 +10,8 @@ import { temporaryFolder } from "../testing/temporary.mjs";
 import { dockerCliTool, versitygwTool } from "../testing/tools.mjs";
 
 /**
- * An environment with a micromamba that notes its arguments.
- *
- * @param {import("node:test").TestContext} context @param {string} script what it does then
+ * Returns an environment with a stub micromamba that records its arguments.
+ * @param {import("node:test").TestContext} context @param {string} script what the stub runs afterwards
  */
 function withMicromamba(context, script) {
   const home = temporaryFolder(context);
@@ -22,7 +21,7 @@ function withMicromamba(context, script) {
   return { env, calls: () => readFileSync(join(home, "calls"), "utf8").trim().split("\n") };
 }
 
-test("a tool of conda-forge is installed once", async (context) => {
+test("installs a conda-forge tool only once", async (context) => {
   const { env, calls } = withMicromamba(context, 'mkdir -p "$4/bin"; echo docker > "$4/bin/docker"');
   const { folder = "" } = await provideFromConda(dockerCliTool, env);
   assert.equal(readFileSync(join(folder, "docker"), "utf8"), "docker\n");
@@ -31,7 +30,7 @@ test("a tool of conda-forge is installed once", async (context) => {
   assert.match(calls()[0] ?? "", /^create --yes --prefix \S+ --override-channels --channel conda-forge docker-cli=28$/);
 });
 
-test("what was installed is taken the next time, before a release is asked for", async (context) => {
+test("reuses an installed tool before trying a download", async (context) => {
   const { env } = withMicromamba(context, 'mkdir -p "$4/bin"');
   const { folder } = await provideFromConda(dockerCliTool, env);
   const before = process.env["XDG_CACHE_HOME"];
@@ -53,7 +52,7 @@ test("what was installed is taken the next time, before a release is asked for",
   assert.ok(!isAsked);
 });
 
-test("a tool that can't be installed leaves nothing behind, and a reason", async (context) => {
+test("a failed installation returns a reason and leaves no files behind", async (context) => {
   const { env } = withMicromamba(context, "echo 'no such package' >&2; exit 1");
   assert.deepEqual(await provideFromConda(dockerCliTool, env), { reason: "conda-forge: no such package" });
   const none = { ...env, PATH: dirname(process.execPath) };

@@ -1,4 +1,4 @@
-/** Finds the programs that stacks, nodes and images need; what is missing is downloaded or built. */
+/** Finds the executables that stacks, nodes and images need, and downloads or builds the missing ones. */
 import { existsSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import process from "node:process";
@@ -32,12 +32,10 @@ import { engineTools } from "./workloads/index.mjs";
  *   `source` says where the CLI is from; `pluginFolders` must be on PATH
  */
 
-/** Plugins of the CLI, by the need for them. */
 const plugins = { docker: dockerPlugin, kubernetes: kubernetesPlugin };
 
 /**
- * The Pulumi CLI with its language host, and what else is asked for.
- *
+ * Ensures the Pulumi CLI, its language host and the requested tools.
  * @param {{ needs?: readonly Need[] }} [options] @returns {Promise<ProvidedTools>}
  */
 export async function provideTools({ needs = [] } = {}) {
@@ -51,7 +49,7 @@ export async function provideTools({ needs = [] } = {}) {
   return { ...tools, programs: await providePrograms(needs) };
 }
 
-/** Provides those of the needs that nodes start. @param {readonly Need[]} needs @returns {Promise<Program[]>} */
+/** Ensures the requested executables that nodes start. @param {readonly Need[]} needs @returns {Promise<Program[]>} */
 export async function providePrograms(needs) {
   const programs = needs.includes("etcd")
     ? [{ name: "etcd", variable: "QUORUMKIT_ETCD", path: await provideEtcd() }]
@@ -62,7 +60,7 @@ export async function providePrograms(needs) {
   return programs;
 }
 
-/** @param {string[]} rejected gets what isn't used, and why @returns {Promise<ProvidedTools>} */
+/** @param {string[]} rejected collects the reasons for skipping candidates @returns {Promise<ProvidedTools>} */
 async function provideCli(rejected) {
   const { minimumVersion, version } = pulumiTool;
   const found = await locatePulumi({ minimumVersion, onRejected: (message) => rejected.push(message) });
@@ -98,9 +96,8 @@ async function providePlugin(cli, name) {
 }
 
 /**
- * Puts a plugin where every Pulumi finds it.
- *
- * @param {string} cli @param {keyof typeof plugins} name @returns {Promise<string>} its place
+ * Installs a plugin so that any Pulumi CLI finds it.
+ * @param {string} cli @param {keyof typeof plugins} name @returns {Promise<string>} its path
  */
 export async function installPlugin(cli, name) {
   const plugin = plugins[name];
@@ -122,11 +119,10 @@ function runPluginInstall(cli, args) {
 }
 
 /**
- * etcd 3.6. etcdctl and etcdutl lie beside it, unless QUORUMKIT_ETCD names one that stands alone.
- *
- * @param {{ tools?: string[], before?: string | undefined }} [wanted] the tools that must lie beside it, and an etcd to go
- *   on with where PATH has none
- * @returns {Promise<string>} the program
+ * Ensures etcd 3.6. etcdctl and etcdutl are in the same folder, unless QUORUMKIT_ETCD names a standalone etcd.
+ * @param {{ tools?: string[], before?: string | undefined }} [wanted] the tools required next to it, and a fallback etcd if
+ * PATH has none
+ * @returns {Promise<string>} the executable
  */
 export async function provideEtcd(wanted = {}) {
   /** @type {string[]} */
@@ -157,10 +153,8 @@ export async function provideEngine(tool) {
 }
 
 /**
- * One version of Node.js for Linux, which images get: that of the npm package `node` where it is installed, else from
- * npm's registry.
- *
- * @param {string} version @returns {Promise<string>} the program
+ * Ensures a Linux Node.js of this version for images: from the installed npm package `node`, else from the npm registry.
+ * @param {string} version @returns {Promise<string>} the executable
  */
 export async function provideNode(version) {
   const found = findPackage(version, dirname(fileURLToPath(import.meta.url)));
@@ -187,7 +181,7 @@ export async function provideNode(version) {
   }
 }
 
-/** @param {string} version @param {string} from @returns {string | undefined} the program of the npm package `node` */
+/** @param {string} version @param {string} from @returns {string | undefined} the executable of the npm package `node` */
 function findPackage(version, from) {
   const manifest = join(from, "node_modules", "node", "package.json");
   const program = join(dirname(manifest), "bin", "node");

@@ -1,10 +1,10 @@
-/** Where the official releases of the tools lie. */
+/** The download URLs of the tools' official releases. */
 
 /**
- * @typedef {(version: string, platform: string, architecture: string) => Release | undefined} Finder knows the platform and
- *   the architecture as `process` names them; undefined where none is published
- * @typedef {{ archive: string, url: string, checksumsUrl: string, program?: string }} Release where `program` is given, what
- *   is published is no archive but the program itself, which gets this name
+ * @typedef {(version: string, platform: string, architecture: string) => Release | undefined} Finder takes the platform and
+ * architecture names of `process`; returns undefined if no release is published
+ * @typedef {{ archive: string, url: string, checksumsUrl: string, program?: string }} Release if `program` is set, the
+ * download is a bare executable, which is saved under that name
  */
 
 /** @type {Finder} */
@@ -33,7 +33,7 @@ export const etcdRelease = (version, platform, architecture) => {
   return { archive, url: `${base}/${archive}`, checksumsUrl: `${base}/SHA256SUMS` };
 };
 
-/** @param {string} platform @param {string} architecture @returns {"amd64" | "arm64" | undefined} as Go names it */
+/** @param {string} platform @param {string} architecture @returns {"amd64" | "arm64" | undefined} */
 export function linuxProcessor(platform, architecture) {
   const processors = /** @type {const} */ ({ x64: "amd64", arm64: "arm64" });
   return platform === "linux" ? processors[/** @type {keyof typeof processors} */ (architecture)] : undefined;

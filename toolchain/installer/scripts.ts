@@ -1,12 +1,12 @@
 /**
- * The scripts here (*.mjs) for programs in TypeScript. They are plain JavaScript for any Node.js from 18, since they run before
- * packages are installed; the package has them beside its programs, which load them as they are.
+ * Loads the *.mjs scripts of this folder from TypeScript. They are plain JavaScript for Node.js 18 or later, because they
+ * run before packages are installed. The published package ships them unbundled.
  */
 import { existsSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { pathToFileURL } from "node:url";
 
-/** Those that are loaded, by their names. */
+/** The loadable scripts, by file name. */
 export interface Scripts {
   "backend.mjs": typeof import("./backend.mjs");
   "cache.mjs": typeof import("./cache.mjs");
@@ -22,7 +22,7 @@ export interface Scripts {
   "workloads/index.mjs": typeof import("./workloads/index.mjs");
 }
 
-/** The folder `toolchain`, in a checkout or in the package. It is searched for because this module may run from a bundle. */
+/** The `toolchain` folder, in a checkout or in the package. It is searched for because this module may be bundled. */
 export const toolchainDirectory = findToolchain(import.meta.dirname);
 
 export const { contentKey } = await load("cache.mjs");
@@ -36,7 +36,7 @@ export async function load<Name extends keyof Scripts>(name: Name): Promise<Scri
   return (await import(pathToFileURL(join(toolchainDirectory, "installer", name)).href)) as Scripts[Name];
 }
 
-/** An error whose message also says what to do, where that is known. */
+/** Converts a Problem to an error whose message includes the remedies. Returns other errors unchanged. */
 export function explain(error: unknown): unknown {
   return error instanceof Problem ? new Error(error.describe(), { cause: error }) : error;
 }

@@ -1,4 +1,4 @@
-/** What `start`, `stop` and `tools` do with a stack of a project, here and for users of the package. */
+/** Implements `start`, `stop` and `tools`, for this repository and for users of the package. */
 import { existsSync } from "node:fs";
 import { dirname } from "node:path";
 import process from "node:process";
@@ -23,14 +23,13 @@ import { formatDuration, note, style } from "./terminal.mjs";
  * @typedef {{ cli: string, env: NodeJS.ProcessEnv, project: string }} Pulumi `project` is the directory that it runs in
  */
 
-/** No refresh: the provider looks at the processes themselves each time, so a node that died is started by a plain up. */
+/** No refresh is needed: the provider checks the processes on every run, so a plain `up` restarts a dead node. */
 const flags = ["--yes", "--skip-preview"];
 
 /**
  * Runs `pulumi up`.
- *
- * @param {Confirmable & { stop: string, json?: boolean }} request `stop` is the command that takes the stack down again
- * @returns {Promise<string>} what to print: the outputs as JSON, or what there is now
+ * @param {Confirmable & { stop: string, json?: boolean }} request `stop` is the command that destroys the stack
+ * @returns {Promise<string>} the outputs as JSON, or a summary to print
  */
 export async function startStack({ project, stack, stop, json = false, yes = false }) {
   checkStackFile(stack, project);
@@ -46,10 +45,9 @@ export async function startStack({ project, stack, stop, json = false, yes = fal
 }
 
 /**
- * Runs `pulumi destroy`, and reports what became of the data.
- *
- * @param {Confirmable & { start: string }} request `start` is the command that brings the stack up again
- * @returns {Promise<string>} what to print
+ * Runs `pulumi destroy`, and reports what happened to the data.
+ * @param {Confirmable & { start: string }} request `start` is the command that deploys the stack again
+ * @returns {Promise<string>} the report to print
  */
 export async function stopStack({ project, stack, start, yes = false }) {
   const pulumi = await openStack(stack, project);
@@ -116,13 +114,12 @@ async function confirmOrAbort(pulumi, stack, state, lines, yes) {
   }
 }
 
-/** Endings of the names of what the kit draws and issues for nodes. Whoever has one node has all of it. */
+/** Name suffixes of the credentials generated for nodes. Access to one node exposes all of them. */
 const nodeKeys = ["-certificates", "-token", "-admin-token", "-backup-password"];
 
 /**
- * Replaces what every node of a stack knows, while it serves.
- *
- * @param {Confirmable} request @returns {Promise<string>} what to print
+ * Rotates the credentials that the nodes of a stack share, while they keep serving.
+ * @param {Confirmable} request @returns {Promise<string>} the report to print
  */
 export async function replaceKeys({ project, stack, yes = false }) {
   const pulumi = await openStack(stack, project);
@@ -164,8 +161,7 @@ What the stack file itself holds (API keys, passwords, keys of a bucket) is chan
 }
 
 /**
- * The resources with those keys.
- *
+ * Finds the resources that hold these credentials.
  * @param {{ deployment?: { resources?: { urn: string, delete?: boolean }[] } }} state as `pulumi stack export` prints it
  * @returns {string[]} URNs
  */
@@ -178,9 +174,8 @@ export function keysAmong({ deployment }) {
 }
 
 /**
- * Gets Pulumi and, where the stack needs them, its plugins, etcd and its engine, so that any Pulumi brings it up.
- *
- * @param {Chosen} request @returns {Promise<string>} what to print: where each is, and what is left to do
+ * Installs Pulumi and the plugins, etcd and engine that the stack needs, so that any Pulumi CLI can deploy it.
+ * @param {Chosen} request @returns {Promise<string>} the path of each tool, and the remaining manual steps
  */
 export async function installTools({ project, stack }) {
   checkStackFile(stack, project);
@@ -203,8 +198,7 @@ export async function installTools({ project, stack }) {
 }
 
 /**
- * Names the passphrase that an earlier start has made, which Pulumi doesn't find by itself.
- *
+ * Returns the variable for the passphrase file of an earlier `start`, which Pulumi cannot find without it.
  * @param {NodeJS.ProcessEnv} env @returns {string[]}
  */
 export function variableOfPassphrase(env) {
@@ -214,7 +208,7 @@ export function variableOfPassphrase(env) {
   return [`PULUMI_CONFIG_PASSPHRASE_FILE="${file}"`];
 }
 
-/** Gets the tools and the backend ready. @param {string} stack @param {string} project @returns {Promise<Pulumi>} */
+/** Prepares the tools and the backend. @param {string} stack @param {string} project @returns {Promise<Pulumi>} */
 async function openStack(stack, project) {
   const tools = await provideTools({ needs: stackNeeds(stack, project) });
   note(tools.source);
@@ -274,7 +268,7 @@ async function previewDeletions({ cli, env, project }, stack, { resources }) {
     .map(({ oldState }) => resources.find(({ urn, id }) => urn === oldState.urn && id === oldState.id) ?? oldState);
 }
 
-/** Without its secrets. @param {Pulumi} pulumi @param {string} stack @returns {Promise<Record<string, unknown>>} */
+/** Omits secret values. @param {Pulumi} pulumi @param {string} stack @returns {Promise<Record<string, unknown>>} */
 async function readOutputs({ cli, env, project }, stack) {
   const result = await capture(cli, ["stack", "output", "--json", "--stack", stack], { cwd: project, env });
   if (result.code !== 0) throw new Problem(`Reading the outputs of stack "${stack}"`, result.stderr.trim(), []);

@@ -4,7 +4,7 @@ import { test } from "node:test";
 import { keysAmong, variableOfPassphrase } from "./stack.mjs";
 import { temporaryFolder, writeFile } from "../testing/temporary.mjs";
 
-test("a passphrase that was made is named, where Pulumi needs it and has none", (context) => {
+test("exports the generated passphrase file if Pulumi needs a passphrase and has none", (context) => {
   const folder = temporaryFolder(context);
   const env = { XDG_CONFIG_HOME: folder, PULUMI_HOME: folder, PULUMI_BACKEND_URL: "file://~" };
   assert.deepEqual(variableOfPassphrase(env), []);
@@ -15,7 +15,7 @@ test("a passphrase that was made is named, where Pulumi needs it and has none", 
   assert.deepEqual(variableOfPassphrase({ ...env, PULUMI_BACKEND_URL: "https://api.pulumi.com" }), []);
 });
 
-test("what every node knows is found among the resources of a stack", () => {
+test("finds the nodes' shared credentials among the resources of a stack", () => {
   const urn = (type, name) => `urn:pulumi:prod::shop::quorumkit:compose:ComposeCluster$${type}::${name}`;
   const drawn = (name) => urn("quorumkit:security:RandomToken", name);
   const keys = [

@@ -1,4 +1,4 @@
-/** Which data a resource stores, and whether deleting the resource deletes that data. Pure. */
+/** Determines which data a resource stores, and whether deleting the resource deletes that data. Pure. */
 
 /**
  * @typedef {Readonly<Record<string, unknown>>} Properties
@@ -166,7 +166,7 @@ export function readProperty(value, path, secret = false) {
   }
   const [key, ...rest] = path;
   if (key === undefined) return { value, secret };
-  // A preview puts a string in the place of a secret or unknown object.
+  // A preview replaces a secret or unknown object with a string.
   return typeof value === "object" ? readProperty(value[key], rest, secret) : { value: null, secret };
 }
 

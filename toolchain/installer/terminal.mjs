@@ -8,19 +8,18 @@ const plainInterval = 10_000;
 /** @type {Output} */
 let output = process.stderr;
 
-/** Sends progress and notes elsewhere: a plugin of Pulumi has a log of its own. @param {Output} stream */
+/** Redirects progress and notes, for example to a Pulumi plugin's log. @param {Output} stream */
 export function sendProgressTo(stream) {
   output = stream;
 }
 
-/** Says something beside the progress. @param {string} message */
+/** Prints a dimmed note to the progress stream. @param {string} message */
 export function note(message) {
   output.write(`${style("dim", message, output)}\n`);
 }
 
 /**
- * The text in a colour, when the stream is a terminal and NO_COLOR is not set.
- *
+ * Colours the text if the stream is a terminal and NO_COLOR is not set.
  * @param {keyof typeof codes} name @param {string} text @param {{ isTTY?: boolean }} stream
  */
 export function style(name, text, stream = process.stderr) {
@@ -35,9 +34,8 @@ export function formatDuration(milliseconds) {
 }
 
 /**
- * Shows how far one step has come: one line redrawn on a terminal, else a line at the start and every ten seconds, or
- * whenever the interval of the stream (in ms) is over.
- *
+ * Shows the progress of one step. On a terminal it redraws one line. Otherwise it prints a line at the start and at the
+ * stream's `interval` (in ms, ten seconds by default).
  * @param {string} title @param {Output} stream
  */
 export function startProgress(title, stream = output) {
@@ -64,19 +62,19 @@ export function startProgress(title, stream = output) {
     update(text) {
       detail = text;
     },
-    /** Lets something else be printed above it. @param {() => void} print */
+    /** Prints other output above the progress line. @param {() => void} print */
     say(print) {
       if (stream.isTTY) stream.write("\r\x1b[2K");
       print();
       draw();
     },
-    /** @param {string} [text] what was done, instead of the title */
+    /** @param {string} [text] the success message; defaults to the title */
     succeed(text = title) {
       end(
         `${style("green", "✓", stream)} ${text} ${style("dim", `(${formatDuration(Date.now() - started)})`, stream)}`,
       );
     },
-    /** Ends without a word: the caller says what happened. */
+    /** Stops without a message. The caller reports the outcome. */
     clear() {
       end("");
     },
@@ -84,11 +82,10 @@ export function startProgress(title, stream = output) {
 }
 
 /**
- * Shows how far some work has come. Of work that fails it says nothing: the caller says why.
- *
+ * Shows progress while `work` runs. On failure it prints nothing, because the caller reports the error.
  * @template Result
  * @param {string} title @param {(update: (detail: string) => void) => Promise<Result>} work
- * @param {string} [done] what was done, instead of the title @returns {Promise<Result>}
+ * @param {string} [done] the success message; defaults to the title @returns {Promise<Result>}
  */
 export async function withProgress(title, work, done = title) {
   const progress = startProgress(title);

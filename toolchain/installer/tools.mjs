@@ -1,20 +1,19 @@
 /**
- * The tools this project runs, each at one pinned version. The modules under `go/` say how each is built where its
- * official release can't be reached; their versions are the last that a Go module proxy serves whole, so leave them.
+ * The tools that this project runs, each at a pinned version. The modules under `go/` build a tool if its official release
+ * is unreachable. Do not change their versions: they are the last that a Go module proxy serves completely.
  *
  * @typedef {{ module: string, path: string }} ModuleFile a file of a Go module
  * @typedef {{ binary: string, folder: string, package: string, ldflags?: string, fromModules?: ModuleFile[],
- *   cgo?: boolean, unoptimized?: string[] }} GoBuild `folder` is absolute or relative to `go/`;
- *   `fromModules` are copied beside the sources, which embed them; `cgo`
- *   needs gcc and g++; `unoptimized` are packages that are compiled faster than they run
+ * cgo?: boolean, unoptimized?: string[] }} GoBuild `folder` is absolute or relative to `go/`;
+ * `fromModules` are copied next to the sources, which embed them; `cgo` needs gcc and g++;
+ * `unoptimized` packages are compiled without optimization, to save build time
  * @typedef {{ name: string, version: string, builds: GoBuild[], install: string, condaPackages?: string[] }} Tool
- *   `condaPackages` are what conda-forge has of it
+ * `condaPackages` are its packages on conda-forge
  */
 
 /**
- * The Pulumi CLI with its Node.js language host. Both lie in one folder, as in the official release: the CLI looks for
- * the language host beside itself, and warns when it finds it anywhere else.
- *
+ * The Pulumi CLI and its Node.js language host. They share a folder, as in the official release, because the CLI warns if it
+ * finds the language host anywhere else.
  * @type {Tool & { minimumVersion: string }}
  */
 export const pulumiTool = {
@@ -62,7 +61,7 @@ export const kubernetesPlugin = {
       binary: "pulumi-resource-kubernetes",
       folder: "provider-kubernetes",
       package: ".",
-      // Half of all that is compiled, and what runs of it registers types.
+      // These packages are half of the compiled code, and only their type registration runs.
       unoptimized: ["github.com/pulumi/pulumi-kubernetes/sdk/v4/..."],
       fromModules: [
         {
@@ -76,8 +75,7 @@ export const kubernetesPlugin = {
 };
 
 /**
- * etcd 3.6 with its tools, which lie beside it. Members of a cluster talk to each other, so all of them are 3.6.
- *
+ * etcd and its tools, in one folder. Members communicate with each other, so all must run 3.6.
  * @type {Tool & { minorVersion: string }}
  */
 export const etcdTool = {
@@ -109,5 +107,5 @@ export const etcdTool = {
 /** The oldest Go that builds the modules under `go/` (their `go` directive). */
 export const minimumGoVersion = "1.26.0";
 
-/** The oldest Node.js that these scripts run on; the rest runs on the pinned one in node_modules. */
+/** The oldest Node.js that these scripts run on. Everything else runs on the pinned one in node_modules. */
 export const minimumNodeVersion = "18.3.0";

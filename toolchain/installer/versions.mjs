@@ -1,6 +1,5 @@
 /**
- * The first `major.minor.patch` in a text such as `v3.259.0`, `go1.26` or `3.200.0-alpha.1`; a missing patch is 0.
- *
+ * Parses the first `major.minor.patch` in a string such as `v3.259.0`, `go1.26` or `3.200.0-alpha.1`. A missing patch is 0.
  * @param {string} text @returns {[number, number, number] | undefined}
  */
 export function parseVersion(text) {
@@ -9,8 +8,7 @@ export function parseVersion(text) {
 }
 
 /**
- * Whether `version` is `minimum` or later. A text without a version never is.
- *
+ * Whether `version` is `minimum` or later. False if either string contains no version.
  * @param {string} version @param {string} minimum @returns {boolean}
  */
 export function isAtLeast(version, minimum) {

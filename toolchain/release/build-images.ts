@@ -1,4 +1,4 @@
-/** What `npm run images` runs on the pinned Node.js. */
+/** The part of `npm run images` that runs on the pinned Node.js. */
 import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { runMain } from "../installer/scripts.ts";

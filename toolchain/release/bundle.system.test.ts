@@ -26,7 +26,7 @@ after(() => {
   rmSync(folder, { recursive: true, force: true });
 });
 
-/** Starts the bundled node, far from any node_modules, and gives the address that it reports when it is ready. */
+/** Starts the bundled node without access to any node_modules, and returns its address once it is ready. */
 async function startNode(id: string, more: Record<string, unknown> = {}) {
   const [port, metricsPort] = await freePorts(2);
   const config = {
@@ -58,13 +58,13 @@ async function startNode(id: string, more: Record<string, unknown> = {}) {
   assert.fail(`the bundled node did not become ready:\n${text}`);
 }
 
-test("the bundle is one folder without node_modules, and says the version of its package", () => {
+test("the bundle is one folder without node_modules, and has its package's version", () => {
   const { version } = JSON.parse(readFileSync(join(bundle.directory, "package.json"), "utf8")) as { version: string };
   assert.match(version, /^\d+\.\d+\.\d+/);
   assert.ok(bundle.bytes < 15_000_000, `${bundle.bytes} bytes`);
 });
 
-test("the bundled node serves its API, its store and its pages, and stops when told to", async () => {
+test("the bundled node serves its API, store and pages, and shuts down on request", async () => {
   const { node, ended, url } = await startNode("lone");
   try {
     const headers = { authorization: `Bearer ${token}`, "content-type": "application/json" };
@@ -143,7 +143,7 @@ test("every file that a module locates through import.meta exists in the bundle"
   assert.deepEqual(targets.filter((target) => !existsSync(target)).map(String), []);
 });
 
-test("programs are ASCII, which takes half the memory, and the licences of their libraries lie beside them", () => {
+test("the code is ASCII, which halves its memory use, and library licences are next to it", () => {
   const files = readdirSync(bundle.directory, { recursive: true, encoding: "utf8" });
   const textOf = (name: string) => readFileSync(join(bundle.directory, name), "utf8");
   const programs = files.filter((name) => /\.m?js$/.test(name) && !name.startsWith("status-page"));
@@ -154,7 +154,7 @@ test("programs are ASCII, which takes half the memory, and the licences of their
   assert.ok(files.some((name) => name.endsWith(".LEGAL.txt") && textOf(name).includes("MIT")));
 });
 
-test("errors of the store keep the names of their classes", () => {
+test("store errors keep their class names", () => {
   const programs = readdirSync(bundle.directory, { recursive: true, encoding: "utf8" }).filter((name) =>
     /\.m?js$/.test(name),
   );

@@ -1,6 +1,6 @@
 /**
- * `node toolchain/release/bundle.ts`: puts the node program, with everything it needs, into dist/runtime/. That folder runs
- * anywhere that Node.js 24 does, without node_modules: container images and hosts get it.
+ * `node toolchain/release/bundle.ts`: bundles the node runtime and its dependencies into dist/runtime/. That folder runs on
+ * any Node.js 24 without node_modules, and is shipped to container images and hosts.
  */
 import { createHash } from "node:crypto";
 import { chmodSync, cpSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
@@ -15,7 +15,7 @@ const root = join(import.meta.dirname, "..", "..");
 const source = join(root, "node-runtime");
 const defaultOutput = join(root, "dist", "runtime");
 
-/** Program files of the bundle: by what they are made from. A worker thread needs a file of its own. */
+/** Maps each entry point to its output file. A worker thread needs its own file. */
 const entries = {
   "bin/quorumkit-node.ts": "quorumkit-node.mjs",
   "index.ts": "index.mjs",
@@ -26,18 +26,17 @@ const entries = {
   "backup/repository/passphrase-worker.ts": "backup/repository/passphrase-worker.js",
 } as const;
 
-/** What a bundle holds. */
 export interface RuntimeBundle {
   directory: string;
-  /** Path of the program that starts a node. */
+  /** The path of the script that starts a node. */
   entry: string;
-  /** Size of all files together. */
+  /** The total size of all files. */
   bytes: number;
-  /** Modules that it was made from, as paths from the repository's root. */
+  /** The bundled modules, relative to the repository's root. */
   inputs: string[];
 }
 
-/** Makes the bundle in a folder, which is emptied first. */
+/** Builds the bundle in a folder, which is emptied first. */
 export async function bundleRuntime(directory: string = defaultOutput): Promise<RuntimeBundle> {
   rmSync(directory, { recursive: true, force: true });
   const addons = findNativeAddons(source);
@@ -55,7 +54,7 @@ export async function bundleRuntime(directory: string = defaultOutput): Promise<
   return { directory, entry, bytes: sizeOf(directory), inputs: [...inputs].sort() };
 }
 
-/** Bundles the program files of one folder. Gives the modules of which something is left in them. */
+/** Bundles the entry points of one output folder. Returns the modules that survive tree shaking. */
 async function bundleFolder(
   folder: string,
   files: readonly (readonly [string, string])[],
@@ -65,23 +64,23 @@ async function bundleFolder(
   const top = relative(join(directory, folder), directory).replaceAll(sep, "/");
   const extension = extname(files[0]?.[1] ?? "");
   const { metafile } = await build({
-    // The bundle names modules by their paths from here: it is the same wherever it is made.
+    // Module paths in the bundle are relative to this, so the output does not depend on the checkout's location.
     absWorkingDir: root,
     metafile: true,
     entryPoints: files.map(([from, to]) => ({ in: join(source, from), out: to.slice(0, -extension.length) })),
     outdir: directory,
     outExtension: { ".js": extension },
     bundle: true,
-    // What only some nodes import (an engine, the client of S3) stays out of the memory of others. The parts lie beside
-    // the program, so that the folder that they count from is the same.
+    // Code that only some nodes import (an engine, the S3 client) stays out of the memory of the others. Chunks are written
+    // next to the entry point, so that their relative paths have the same base.
     splitting: top === "",
     chunkNames: "part-[name]-[hash]",
     platform: "node",
     target: "node24",
     format: "esm",
     logLevel: "warning",
-    // V8 keeps a program's text in memory, at two bytes a letter where one letter of a comment isn't ASCII. Names stay as
-    // they are, for stack traces; `keepNames` would set one on each closure of each request.
+    // V8 keeps the source in memory, at two bytes per character if even one comment has a non-ASCII character. Identifiers
+    // are not minified, for stack traces: `keepNames` would set a name on each closure of each request.
     minifyWhitespace: true,
     lineLimit: 200,
     legalComments: "external",
@@ -93,7 +92,7 @@ async function bundleFolder(
   );
 }
 
-/** What a plug-in has made up is named `namespace:path`. */
+/** A plugin's virtual modules are named `namespace:path`. */
 function isFile(input: string): boolean {
   return !/^[\w-]+:/.test(input);
 }
@@ -103,8 +102,8 @@ function copyStatusPage(directory: string): void {
 }
 
 /**
- * Its version is what the node says of itself, and `type` makes the worker's file a module. The version ends with a digest
- * of the program: by it an update sees that a node runs an earlier one, also between two releases.
+ * The node reports this manifest's version, and `type` lets a worker's file load as an ES module. The version ends with a
+ * digest of the code, so that an update detects an outdated node even between releases.
  */
 function writeManifest(file: string): void {
   const directory = dirname(file);
@@ -124,7 +123,7 @@ function writeManifest(file: string): void {
   writeFileSync(file, `${JSON.stringify({ name, version, license, type: "module", engines, ...program }, null, 2)}\n`);
 }
 
-/** For programs that run a node themselves. They have the schema from the package `quorumkit`. */
+/** Writes the types for programs that embed a node. They import the schema from the package `quorumkit`. */
 function writeTypes(file: string): void {
   const text = readFileSync(join(source, "published.ts"), "utf8");
   writeFileSync(file, text.replace("@quorumkit/schema", "quorumkit/schema"));

@@ -1,7 +1,4 @@
-/**
- * What the images are built from, as the package `quorumkit` has it: the same as in the repository, so the layers are the
- * same.
- */
+/** The package `quorumkit` must yield the same build context as the repository, so that the layers are identical. */
 import assert from "node:assert/strict";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -18,7 +15,7 @@ after(() => {
   rmSync(folder, { recursive: true, force: true });
 });
 
-test("the package builds the images from what the repository does", async () => {
+test("the package and the repository produce the same build context", async () => {
   const kit = join(folder, "kit");
   const parts = join(kit, "toolchain", "image");
   const { inputs } = await bundleRuntime(join(kit, "runtime"));

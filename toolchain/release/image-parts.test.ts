@@ -5,7 +5,7 @@ import { test } from "node:test";
 import { folderFor } from "../../test/support/temporary.ts";
 import { makeParts } from "./image-parts.ts";
 
-test("the parts of the images can be made, and name the packages that are in the program and no others", async (t) => {
+test("builds the image parts, which list exactly the bundled packages", async (t) => {
   const folder = folderFor(t);
   const names = (await makeParts(folder)).bundle.components.map(({ name }) => name);
   for (const name of ["@quorumkit/schema", "fastify", "libp2p"]) assert.ok(names.includes(name), name);

@@ -1,4 +1,4 @@
-/** What goes into the images and is known in the repository only. The package `quorumkit` takes it along. */
+/** The image inputs that only a checkout can generate. The package `quorumkit` ships them prebuilt. */
 import { cpSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { valueAt } from "@quorumkit/schema";
@@ -10,7 +10,7 @@ import { sourceDate } from "../image/source-date.ts";
 
 const root = join(import.meta.dirname, "..", "..");
 
-/** What runs while an image is built. */
+/** The scripts that run during the image build. */
 const scripts = [
   "debian-packages.ts",
   "make-root.ts",
@@ -22,17 +22,14 @@ const scripts = [
   "sbom/write.ts",
 ] as const;
 
-/** Puts the bundled program, the Dockerfile and its scripts into a folder. */
+/** Writes the runtime bundle, the Dockerfile and its scripts to a folder. */
 export async function makeParts(folder: string): Promise<Parts> {
   const { inputs } = await bundleRuntime(join(folder, "runtime"));
   copyBuild(folder);
   return describeParts(inputs);
 }
 
-/**
- * Fills `toolchain/image` of the package, whose `runtime` is the bundled program.
- * @param inputs what `bundleRuntime` says that it was made from
- */
+/** Fills `toolchain/image` of the package, whose `runtime` folder is the bundle. @param inputs as returned by `bundleRuntime` */
 export function writeImageParts(directory: string, inputs: readonly string[]): void {
   rmSync(directory, { recursive: true, force: true });
   copyBuild(join(directory, "context"));

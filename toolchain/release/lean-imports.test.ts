@@ -6,7 +6,7 @@ import { build } from "esbuild";
 import { folderFor } from "../../test/support/temporary.ts";
 import { leanImports } from "./lean-imports.ts";
 
-test("a module gets what it imports of the schema, zod and Node.js, and no more", async (t) => {
+test("bundles only the imported parts of the schema, zod and Node.js builtins", async (t) => {
   const entry = join(folderFor(t), "entry.ts");
   writeFileSync(
     entry,

@@ -1,4 +1,4 @@
-/** Keeps what a node never uses out of its memory: four kinds of imports would bring it along. */
+/** Rewrites four kinds of imports that would load code into memory that a node never uses. */
 import { readFileSync } from "node:fs";
 import { isBuiltin } from "node:module";
 import { join } from "node:path";
@@ -6,7 +6,7 @@ import type { Plugin } from "esbuild";
 
 const schema = join(import.meta.dirname, "..", "..", "schema");
 
-/** `import { a, type B } from "place"`, or `export`. */
+/** Matches `import { a, type B } from "module"`, and the same with `export`. */
 const namesFrom = /^(?:import|export) \{([^}]*)\} from "([^"]+)";/gm;
 
 function namesIn(list: string): string[] {
@@ -16,7 +16,7 @@ function namesIn(list: string): string[] {
     .filter((name) => name !== "" && !name.startsWith("type "));
 }
 
-/** The file that has each export of the schema. */
+/** Maps each export of the schema to the file that defines it. */
 const homes = new Map(
   [...readFileSync(join(schema, "index.ts"), "utf8").matchAll(namesFrom)].flatMap(([, list = "", file = ""]) =>
     namesIn(list).map((name) => [name, join(schema, file)] as const),
@@ -24,8 +24,8 @@ const homes = new Map(
 );
 
 /**
- * The text of a module for the bundle. Through the schema's index a node would build the options of all targets and the import of
- * other formats, since commands need them; through zod's `z` it would hold its messages in all languages.
+ * Returns a module's source with narrower imports. The schema's index would load the options of all targets and the
+ * importers of other formats, which only commands need. zod's `z` would load the messages of all locales.
  */
 export function leanText(path: string): string {
   return readFileSync(path, "utf8")
@@ -39,12 +39,12 @@ export function leanText(path: string): string {
     });
 }
 
-/** Comes after the plug-ins that load modules themselves; those take {@link leanText}. */
+/** Must come after plugins that load modules themselves. Those use {@link leanText}. */
 export const leanImports: Plugin = {
   name: "lean-imports",
   setup(builder) {
     builder.onLoad({ filter: /\.ts$/ }, ({ path }) => ({ contents: leanText(path), loader: "ts" }));
-    // Fastify asks for its own compilers of schemas only where it is given none; their text is a fifth of the program's.
+    // Fastify loads its default schema compilers only if it is given none. They are a fifth of the bundle's size.
     builder.onResolve({ filter: /^@fastify\/(ajv|fast-json-stringify)-compiler$/ }, ({ path }) => ({
       path,
       namespace: "left-out",
@@ -52,8 +52,8 @@ export const leanImports: Plugin = {
     builder.onLoad({ filter: /./, namespace: "left-out" }, ({ path }) => ({
       contents: `throw new Error("${path} is not in the bundle: give fastify the compilers of zod");`,
     }));
-    // Importing a module of Node.js reads all its members, and some load much: those of node:http the whole of fetch, those
-    // of node:tls all root certificates. Here only those are read that are used.
+    // Importing a Node.js builtin evaluates all its exports, and some are expensive: node:http loads all of fetch, and
+    // node:tls all root certificates. This shim reads only the exports that are used.
     builder.onResolve({ filter: /^(node:)?[a-z0-9_/]+$/ }, ({ path, kind }) =>
       kind === "import-statement" && isBuiltin(path)
         ? { path: path.replace(/^(node:)?/, "node:"), namespace: "builtin" }

@@ -44,7 +44,7 @@ export function copyNativeAddons(addons: readonly NativeAddon[], bundleDirectory
   }
 }
 
-/** Adds the platform check to each module of an addon, and replaces its `__dirname`. Requires `placesPreamble`. */
+/** Adds the platform check to each module of an addon, and replaces its `__dirname`. Requires `bundlePreamble`. */
 export function relocateNativeAddons(addons: readonly NativeAddon[]): Plugin {
   return {
     name: "relocate-native-addons",

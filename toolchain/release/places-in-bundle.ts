@@ -1,16 +1,15 @@
 /**
- * Modules find files beside themselves by `import.meta.url` and `import.meta.dirname`. In a bundle these keep the values that
- * they would have if every module still stood in its own file, as JavaScript.
+ * Modules locate files through `import.meta.url` and `import.meta.dirname`. In a bundle, these keep the values that they
+ * would have if each module were a separate JavaScript file.
  */
 import { readFileSync } from "node:fs";
 import { dirname, relative, sep } from "node:path";
 import type { Plugin } from "esbuild";
 
 /**
- * What each file of a bundle begins with: the folder that places count from, and what CommonJS packages expect to find. Names
- * begin with `bundle`, because the modules of the bundle share this scope.
- *
- * @param top the way from the file's folder to that one
+ * Returns the banner of each bundle file: the bundle's root URL, and the globals that CommonJS packages expect. Names start
+ * with `bundle` because all bundled modules share this scope.
+ * @param top the path from the file's folder to the bundle's root
  */
 export function placesPreamble(top: string): string {
   return [
@@ -23,7 +22,7 @@ export function placesPreamble(top: string): string {
   ].join("\n");
 }
 
-/** Puts the places of the modules below `source` into them. */
+/** Replaces `import.meta` paths in the modules under `source` with their original locations. */
 export function keepPlaces(source: string, read = (path: string) => readFileSync(path, "utf8")): Plugin {
   return {
     name: "keep-places",

@@ -1,4 +1,4 @@
-/** Judges a bill of materials by the JSON schema of CycloneDX, as its own library carries it. */
+/** Validates an SBOM against the JSON schema in the CycloneDX library. */
 import { readFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { dirname, join } from "node:path";
@@ -7,13 +7,13 @@ import { specVersion } from "../image/sbom/cyclonedx.ts";
 
 const library = createRequire(import.meta.url).resolve("@cyclonedx/cyclonedx-library/package.json");
 
-/** What is wrong with a document: places and reasons, none when it is sound. */
+/** Returns the path and message of each validation error. */
 export function listSchemaProblems(document: unknown): string[] {
   const ajv = new Ajv({ strict: false, allErrors: true });
   for (const format of ["iri-reference", "idn-email", "uri"]) ajv.addFormat(format, true);
   ajv.addFormat("date-time", { validate: (text: string) => !Number.isNaN(Date.parse(text)) });
   for (const name of ["spdx", "jsf-0.82"]) {
-    // It refers to them by these names, beside its own.
+    // The main schema references them by these names, relative to its own.
     ajv.addSchema({ ...readSchema(name), $id: `http://cyclonedx.org/schema/${name}.SNAPSHOT.schema.json` });
   }
   const validate = ajv.compile(readSchema(`bom-${specVersion}`));

@@ -1,4 +1,4 @@
-/** Finds what a Kubernetes cluster of tests is made of; what is missing is downloaded or built. */
+/** Finds the executables of the test Kubernetes cluster, and downloads or builds the missing ones. */
 import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import process from "node:process";
@@ -28,7 +28,7 @@ import {
  * @typedef {"prometheus-operator" | "cert-manager" | "gateway-api" | "vertical-pod-autoscaler"} CustomResources
  */
 
-/** The paths of its programs. It runs on Linux only. */
+/** Returns the paths of the executables. Linux only. */
 export async function provideKubernetes() {
   const { platform, arch } = process;
   if (platform !== "linux") {
@@ -36,7 +36,7 @@ export async function provideKubernetes() {
       "run these tests on Linux, or in a virtual machine with it",
     ]);
   }
-  // One after the other: each build takes all processors.
+  // Sequential, because each build uses all CPUs.
   const etcd = await provideEtcd();
   const pod = await provide(podTool);
   const router = await provide(kubeRouterTool, kubeRouterRelease(kubeRouterTool.version, platform, arch));
@@ -54,7 +54,7 @@ export async function provideKubernetes() {
     kubeRouter: join(router, "kube-router"),
     coredns: join(dns, "coredns"),
     metricsServer: join(metrics, "metrics-server"),
-    /** What pods run when a test only tries the cluster: toolchain/testing/go/pod. */
+    /** The pod workload for tests of the cluster itself: toolchain/testing/go/pod. */
     pod: join(pod, "pod"),
   };
 }
@@ -64,13 +64,13 @@ export async function provideCertManager() {
   return join(await provide(certManagerTool), "cert-manager");
 }
 
-/** @returns {Promise<string>} kubeconform, which judges manifests without a cluster */
+/** @returns {Promise<string>} kubeconform, which validates manifests without a cluster */
 export async function provideKubeconform() {
   const release = kubeconformRelease(kubeconformTool.version, process.platform, process.arch);
   return join(await provide(kubeconformTool, release), "kubeconform");
 }
 
-/** @returns {Promise<string>} the folder of Kubernetes' own programs */
+/** @returns {Promise<string>} the folder of the core Kubernetes executables */
 async function provideControlPlane() {
   const programs = kubernetesTool.builds.map(({ binary }) => binary);
   const named = namedKubernetesFolder(programs);
@@ -81,14 +81,14 @@ async function provideControlPlane() {
 }
 
 /**
- * @param {import("../installer/tools.mjs").Tool} tool @param {Release | Release[] | null} [release] @returns {Promise<string>} its
- * folder
+ * @param {import("../installer/tools.mjs").Tool} tool @param {Release | Release[] | null} [release]
+ * @returns {Promise<string>} its folder
  */
 async function provide(tool, release = null) {
   return namedKubernetesFolder(tool.builds.map(({ binary }) => binary)) ?? provideTool(tool, release);
 }
 
-/** Where the versions of Go modules with definitions of custom resources are pinned, unless `list` says another place. */
+/** The Go module that pins the versions of the CRD sources, unless `list` names a different one. */
 const moduleList = "custom-resources";
 
 /** @type {Record<CustomResources, { module: string, list?: string, folder: string, files: RegExp }>} */
@@ -112,12 +112,11 @@ const sources = {
   },
 };
 
-/** All whose definitions a cluster may have. */
+/** All projects whose CRDs a test cluster can install. */
 export const customResources = /** @type {CustomResources[]} */ (Object.keys(sources));
 
 /**
- * The files with these definitions as their projects publish them, fetched once.
- *
+ * Downloads the upstream CRD files once, and returns their paths.
  * @param {readonly CustomResources[]} wanted @returns {Promise<string[]>}
  */
 export async function provideCustomResources(wanted) {
@@ -159,9 +158,8 @@ async function provideDefinitions(name) {
 }
 
 /**
- * What a chart would fill in: labels, which decide nothing.
- *
- * @param {string} text a definition, maybe with parts of a Helm template @returns {string} YAML
+ * Replaces Helm template expressions with a placeholder. They occur only in labels, which have no effect.
+ * @param {string} text a CRD that may contain Helm templates @returns {string} YAML
  */
 export function withoutTemplate(text) {
   return text.replaceAll(/'\{\{[^']*\}\}'/g, "chart");

@@ -9,10 +9,9 @@ import { capture } from "../installer/process.mjs";
 import { parseVersion } from "../installer/versions.mjs";
 
 /**
- * The folder with these programs of Kubernetes: that of the first kube-apiserver on PATH with the right version and the
- * others beside it.
- *
- * @param {{ env?: NodeJS.ProcessEnv, minorVersion: string, programs: string[], onRejected?: (message: string) => void }} options
+ * Returns the folder of the first kube-apiserver on PATH that has the right version and all of `programs` next to it.
+ * @param {{ env?: NodeJS.ProcessEnv, minorVersion: string, programs: string[], onRejected?: (message: string) => void }}
+ * options
  * @returns {Promise<string | undefined>}
  */
 export async function locateKubernetes({ env = process.env, minorVersion, programs, onRejected }) {
@@ -28,9 +27,8 @@ export async function locateKubernetes({ env = process.env, minorVersion, progra
 }
 
 /**
- * The folder that QUORUMKIT_KUBERNETES names, if it has all of these programs. Whoever names one vouches for what is in
- * it; what it doesn't have is looked for elsewhere.
- *
+ * Returns the folder in QUORUMKIT_KUBERNETES if it has all of these programs. Their versions are not checked. The caller
+ * searches elsewhere if any is missing.
  * @param {string[]} programs @param {NodeJS.ProcessEnv} env @returns {string | undefined}
  */
 export function namedKubernetesFolder(programs, env = process.env) {
@@ -45,7 +43,7 @@ export function namedKubernetesFolder(programs, env = process.env) {
   return programs.every((name) => isExecutable(join(named, executableName(name)))) ? resolve(named) : undefined;
 }
 
-/** Where Docker and its packages put plugins of the docker command. @param {NodeJS.ProcessEnv} env */
+/** Lists the folders of Docker CLI plugins. @param {NodeJS.ProcessEnv} env */
 function dockerPluginFolders(env) {
   const own = env.DOCKER_CONFIG || join(env.HOME || homedir(), ".docker");
   const shared = ["/usr/local/lib", "/usr/local/libexec", "/usr/lib", "/usr/libexec"];
@@ -53,11 +51,9 @@ function dockerPluginFolders(env) {
 }
 
 /**
- * Docker Compose that is new enough: the one that QUORUMKIT_DOCKER_COMPOSE names, else the docker command's plugin, else
- * one on PATH.
- *
+ * Finds a Docker Compose that is new enough: QUORUMKIT_DOCKER_COMPOSE, else the Docker CLI plugin, else on PATH.
  * @param {{ env?: NodeJS.ProcessEnv, minimumVersion: string, onRejected?: (message: string) => void }} options
- * @returns {Promise<string | undefined>} the program, which runs without the docker command too
+ * @returns {Promise<string | undefined>} the executable, which also runs standalone
  */
 export function locateCompose({ env = process.env, minimumVersion, onRejected }) {
   const plugins = dockerPluginFolders(env).map((folder) => join(folder, executableName("docker-compose")));
@@ -67,10 +63,9 @@ export function locateCompose({ env = process.env, minimumVersion, onRejected })
 }
 
 /**
- * A docker command that is new enough: the one that QUORUMKIT_DOCKER_CLI names, else one on PATH.
- *
+ * Finds a Docker CLI that is new enough: QUORUMKIT_DOCKER_CLI, else on PATH.
  * @param {{ env?: NodeJS.ProcessEnv, minimumVersion: string, onRejected?: (message: string) => void }} options
- * @returns {Promise<string | undefined>} the program
+ * @returns {Promise<string | undefined>} the executable
  */
 export function locateDockerCli({ env = process.env, minimumVersion, onRejected }) {
   const candidates = programsOnPath("docker", env);

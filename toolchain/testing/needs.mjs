@@ -1,4 +1,4 @@
-/** What phases of the tests need beside Debian's packages, and how it gets into the environment of their tests. */
+/** Installs the tools that test phases need besides Debian packages, and builds the tests' environment. */
 import { join } from "node:path";
 import process from "node:process";
 import { pinnedPath, programVariables, toolEnvironment } from "../installer/environment.mjs";
@@ -13,9 +13,8 @@ import { provideKubeconform, provideKubernetes } from "./kubernetes.mjs";
 /** @typedef {"pulumi" | "docker" | "etcd" | "checker" | "compose" | "kubernetes" | "versitygw" | "actionlint" | (string & {})} Need a tool, or the name of an engine */
 
 /**
- * Finds, downloads or builds what these needs are.
- *
- * @param {readonly Need[]} needs @returns {Promise<NodeJS.ProcessEnv>} the environment of tests with them
+ * Finds, downloads or builds the tools.
+ * @param {readonly Need[]} needs @returns {Promise<NodeJS.ProcessEnv>} the environment for the tests
  */
 export async function provideNeeds(needs) {
   const programs = {
@@ -32,32 +31,32 @@ export async function provideNeeds(needs) {
   const env = needs.includes("pulumi")
     ? toolEnvironment(await provideTools({ needs: plugins }), plain)
     : { ...plain, PATH: pinnedPath(process.env) };
-  // Tests find them again by themselves.
+  // The tests locate these again, so they need no variables.
   if (needs.includes("kubernetes")) await Promise.all([await provideKubernetes(), await provideKubeconform()]);
   return env;
 }
 
-/** The checker of histories: the one that QUORUMKIT_LINEARIZABILITY_CHECKER names, else built. */
+/** Returns QUORUMKIT_LINEARIZABILITY_CHECKER, or builds the linearizability checker. */
 export async function provideChecker() {
   return process.env.QUORUMKIT_LINEARIZABILITY_CHECKER || provideOwn(checkerTool);
 }
 
-/** The S3 service of tests: the one that QUORUMKIT_VERSITYGW names, else built. */
+/** Returns QUORUMKIT_VERSITYGW, or builds the S3 server for tests. */
 export async function provideVersitygw() {
   return process.env.QUORUMKIT_VERSITYGW || provideOwn(versitygwTool);
 }
 
-/** What checks workflows of GitHub: the one that QUORUMKIT_ACTIONLINT names, else built. */
+/** Returns QUORUMKIT_ACTIONLINT, or builds the linter for GitHub workflows. */
 export async function provideActionlint() {
   return process.env.QUORUMKIT_ACTIONLINT || provideOwn(actionlintTool);
 }
 
-/** @param {import("../installer/tools.mjs").Tool} tool that is always built @returns {Promise<string>} the program */
+/** @param {import("../installer/tools.mjs").Tool} tool that is always built @returns {Promise<string>} the executable */
 async function provideOwn(tool) {
   return join(await provideBuilt(tool, []), executableName(tool.name));
 }
 
-/** Docker Compose, which is run by itself: `docker-compose config`. */
+/** Ensures a Docker Compose that runs standalone: `docker-compose config`. */
 async function provideCompose() {
   /** @type {string[]} */
   const rejected = [];
@@ -68,7 +67,7 @@ async function provideCompose() {
   return join(await provideTool(composeTool, release, rejected), executableName("docker-compose"));
 }
 
-/** A docker command that knows `docker stack config`. What Docker publishes has no checksum, so it is had elsewhere. */
+/** Ensures a Docker CLI with `docker stack config`. Docker's own downloads have no checksum, so they are not used. */
 async function provideDockerCli() {
   /** @type {string[]} */
   const rejected = [];

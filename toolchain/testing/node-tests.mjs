@@ -3,24 +3,25 @@ import process from "node:process";
 import { fileURLToPath } from "node:url";
 import { capture } from "../installer/process.mjs";
 
-/** So many of the slowest tests are told. */
+/** The number of slowest tests to report. */
 const told = 3;
 
 const reporter = fileURLToPath(new URL("reporter.mjs", import.meta.url));
 const seed = new URL("seed.mjs", import.meta.url).href;
 
 /**
- * @typedef {{ title: string, text: string, isFinal?: boolean }} Failure `isFinal` is not to be tried again
- * @typedef {{ passed: number, failed: number, skipped: number, failures: Failure[], notes?: string[], slowest?: Timed[] }} Outcome `notes` are
- *   what the tests said of themselves (`t.diagnostic`)
- * @typedef {{ title: string, milliseconds: number }} Timed a test that took its time
+ * @typedef {{ title: string, text: string, isFinal?: boolean }} Failure `isFinal` forbids a retry
+ * @typedef {{ passed: number, failed: number, skipped: number, failures: Failure[], notes?: string[], slowest?: Timed[] }}
+ * Outcome
+ * `notes` are the tests' `t.diagnostic` messages
+ * @typedef {{ title: string, milliseconds: number }} Timed
  */
 
-/** What starts a command in a network namespace of its own, with a loopback interface, where the user may make one (root). */
+/** Runs a command in a new network namespace with only a loopback interface. Empty unless the user is root. */
 const ownNetworkPrefix =
   process.getuid?.() === 0 ? ["unshare", "--net", "sh", "-c", 'ip link set lo up && exec "$@"', "sh"] : [];
 
-/** @param {string} line @returns {any} the reporter's object, or undefined for a line that isn't one */
+/** @param {string} line @returns {any} the reporter's object, or undefined for any other line */
 function parseLine(line) {
   if (!line.startsWith('{"kind":')) return undefined;
   try {
@@ -31,14 +32,15 @@ function parseLine(line) {
 }
 
 /**
- * Runs test files with node:test and counts their tests. A run that breaks off, or runs no test, has a failure more.
- * With CI=true a skipped test is a failed one: there nothing may be skipped.
+ * Runs test files with node:test and counts the results. A run that aborts or runs no test adds one failure. With CI=true, a
+ * skipped test counts as failed.
  *
- * @param {{ node: string, root: string, files: string[], concurrency: number, timeoutSeconds: number, env: NodeJS.ProcessEnv,
+ * @param {{ node: string, root: string, files: string[], concurrency: number, timeoutSeconds: number, env:
+ * NodeJS.ProcessEnv,
  * ownNetwork?: boolean, wrapper?: string, onProgress: (text: string) => void, onFailure?: (failure: Failure) => void }}
- * options `onFailure` is told at once; with `ownNetwork` the tests see a loopback interface of their own and no other,
- * where the user may make one (root);
- *   `wrapper` is a program that starts the runner as its command, and gives it what the files share
+ * options
+ * `onFailure` is called immediately; `ownNetwork` isolates the tests in a loopback-only network namespace (root only);
+ * `wrapper` is a program that sets up what the files share and then starts the runner
  * @returns {Promise<Outcome>}
  */
 export async function runNodeTests(options) {
@@ -71,7 +73,7 @@ export async function runNodeTests(options) {
     if (result.kind === "skipped" && env.CI === "true") fail(title, `skipped, which CI=true forbids: ${result.reason}`);
     else if (result.kind === "skipped") outcome.skipped++;
     if (result.kind === "failed") {
-      // A file that breaks before its first test has said why on stderr only.
+      // If a file crashes before its first test, the reason is only on stderr.
       const crashed = resolve(root, result.name) === file;
       const text = crashed ? `${result.error}\n${(stderrOfFile.get(file) ?? "").slice(-4000)}` : result.error;
       fail(title, text, result.isFinal);
@@ -87,10 +89,10 @@ export async function runNodeTests(options) {
     "--test-reporter-destination=stdout",
     ...files,
   ];
-  // Each test file is a process, and most of its time went into compiling the same modules again.
+  // Each test file is a process, which would otherwise spend most of its time recompiling the same modules.
   const compiled = join(root, "node_modules", ".cache", "node-compile-cache");
   const runnerEnv = { NODE_COMPILE_CACHE: compiled, ...env };
-  // Set when this is itself run by a test; a runner that sees it takes itself for a test file.
+  // Set if a test calls this function. A runner that inherits it behaves as a test file.
   delete runnerEnv.NODE_TEST_CONTEXT;
   const prefix = [...(ownNetwork ? ownNetworkPrefix : []), ...(wrapper ? [node, join(root, wrapper)] : [])];
   const [program = node, ...its] = [...prefix, node, ...args];

@@ -26,7 +26,7 @@ function runFiles(context, files, env = process.env, ownNetwork = false) {
   });
 }
 
-test("tests of a network of their own reach themselves and nothing else", async (context) => {
+test("tests with ownNetwork see only the loopback interface", async (context) => {
   const file = `import { networkInterfaces } from "node:os";
     import assert from "node:assert/strict";
     test("interfaces", () => assert.deepEqual(Object.keys(networkInterfaces()), ["lo"]));`;
@@ -43,7 +43,7 @@ test("tests and subtests are counted, suites are not", async (context) => {
   assert.deepEqual([outcome.passed, outcome.failed, outcome.failures], [5, 0, []]);
 });
 
-test("the slowest tests are told, the slowest first", async (context) => {
+test("reports the slowest tests, slowest first", async (context) => {
   const waiting = (/** @type {string} */ name, /** @type {number} */ milliseconds) =>
     `test("${name}", () => new Promise((resolve) => setTimeout(resolve, ${milliseconds})));`;
   const { slowest = [] } = await runFiles(context, {
@@ -65,7 +65,7 @@ test("a failure is counted once, with its path and its error", async (context) =
   assert.match(outcome.failures[0]?.text ?? "", /boom/);
 });
 
-test("a violation says that it isn't to be tried again; property tests draw from the seed of the run", async (context) => {
+test("marks a violation as final; property tests use the run's seed", async (context) => {
   const violation = new URL("../../test/support/violation.ts", import.meta.url).href;
   const outcome = await runFiles(
     context,
@@ -98,7 +98,7 @@ test("a broken file, a broken hook and a file that exits are failures", async (c
   assert.ok(exit.failed >= 1, JSON.stringify(exit));
 });
 
-test("no test at all is a failure, and so is a runner that can't start", async (context) => {
+test("fails if no test runs or the runner cannot start", async (context) => {
   const none = await runFiles(context, { "a.test.mjs": 'describe("empty", () => {});' });
   assert.equal(none.failed, 1, JSON.stringify(none));
   const options = {
@@ -112,7 +112,7 @@ test("no test at all is a failure, and so is a runner that can't start", async (
   assert.deepEqual([broken.passed, broken.failed], [0, 1]);
 });
 
-test("a skipped test is failed with CI=true, and only counted otherwise", async (context) => {
+test("a skipped test fails with CI=true, and is only counted otherwise", async (context) => {
   const files = { "a.test.mjs": 'test("one", () => {}); test.skip("two", () => {});' };
   const skipped = await runFiles(context, files, { ...process.env, CI: "" });
   assert.deepEqual([skipped.passed, skipped.failed, skipped.skipped], [1, 0, 1]);
@@ -120,7 +120,7 @@ test("a skipped test is failed with CI=true, and only counted otherwise", async 
   assert.deepEqual([strict.passed, strict.failed, strict.skipped], [1, 1, 0]);
 });
 
-test("what tests say of themselves is kept, what the runner says is not", async (context) => {
+test("keeps the diagnostics of tests, but not those of the runner", async (context) => {
   const outcome = await runFiles(context, {
     "a.test.mjs": 'test("one", (t) => { t.diagnostic("SEED=7"); });',
   });

@@ -1,4 +1,4 @@
-/** Which tests there are, and what `npm test` and `npm run test:system` make of them. */
+/** Finds the test files, and groups them for `npm test` and `npm run test:system`. */
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { join, relative } from "node:path";
 
@@ -19,15 +19,14 @@ function testFiles(folder) {
   });
 }
 
-/** Beside the code, a test that needs a real engine or long waits says so in its name. @param {string} file */
+/** Outside test/, a test that needs a real engine or long waits is named `*.system.test.*`. @param {string} file */
 function isSystemTest(file) {
   return file.startsWith("test/") || /\.system\.test\.\w+$/.test(file);
 }
 
 /**
- * The test files of a checkout: `unit` stand beside the code and are quick, `system` take real engines and their time.
- *
- * @param {string} root @returns {{ unit: string[], system: string[] }} relative to it, with slashes
+ * Lists the test files: fast `unit` tests next to the code, and slow `system` tests that use real engines.
+ * @param {string} root @returns {{ unit: string[], system: string[] }} relative to it, with forward slashes
  */
 export function listTestFiles(root) {
   const files = testFiles(root).map((file) => relative(root, file).replaceAll("\\", "/"));
@@ -35,9 +34,8 @@ export function listTestFiles(root) {
 }
 
 /**
- * What each part of `npm run test:system` needs. It has the tests in `test/` and its name, and those in its folders. A change to
- * a folder has to pass all parts that name it; a test is in the one that names its folder most closely.
- *
+ * The parts of `npm run test:system` and their requirements. A part runs the tests in `test/NAME` and in its `folders`. A
+ * change must pass all parts that list its folder. A test belongs to the part with the longest matching folder.
  * @type {Record<string, { folders: string[] } & Partial<Phase>>}
  */
 export const parts = {
@@ -83,7 +81,7 @@ export const parts = {
     folders: ["test/support/mock-ollama", "test/support/ollama", "node-runtime/workloads/inference"],
     needs: ["etcd", "ollama"],
   },
-  // Chromium breaks off all requests when the machine gets a network, and other tests make some all the time.
+  // Chromium aborts all requests when the host gains a network interface, and other tests create them constantly.
   browser: { folders: ["node-runtime/status-page"], debian: ["chromium", "iproute2"], ownNetwork: true },
   engine: {
     folders: ["components", "schema", "stacks", "examples", "toolchain"],
@@ -131,7 +129,7 @@ export const parts = {
   },
 };
 
-/** @param {string} name @param {string} file @returns {number} how closely the part names the file, 0 if it doesn't */
+/** @param {string} name @param {string} file @returns {number} the length of the part's longest matching folder, or 0 */
 function closeness(name, file) {
   const folders = [`test/${name}`, ...(parts[name]?.folders ?? [])];
   return Math.max(0, ...folders.filter((folder) => `${file}/`.startsWith(`${folder}/`)).map(({ length }) => length));
@@ -144,9 +142,7 @@ export function partOf(file) {
 }
 
 /**
- * The parts of this checkout. `properties` are the unit tests that draw their cases: `npm test` runs them with one seed,
- * this with a new one.
- *
+ * Lists the parts. `properties` has the property tests, which `npm test` runs with a fixed seed and this with a new one.
  * @param {string} root @returns {Phase[]}
  */
 export function listParts(root) {
@@ -154,22 +150,21 @@ export function listParts(root) {
   const drawn = unit.filter((file) => readFileSync(join(root, file), "utf8").includes("fast-check"));
   const engines = Object.entries(parts).map(([name, { needs, debian, ownNetwork, wrapper }]) => {
     const files = system.filter((file) => partOf(file) === name);
-    // One file at a time: these start nodes, browsers and daemons, and wait for them.
+    // One file at a time, because these tests start nodes, browsers and daemons, and wait for them.
     return { name, files, concurrency: 1, timeoutSeconds: 3600, needs, debian, ownNetwork, wrapper };
   });
   const properties = { name: "properties", files: drawn, concurrency: 2, timeoutSeconds: 300 };
   return [properties, ...engines].filter(({ files }) => files.length > 0);
 }
 
-/** @param {readonly string[]} changed files, relative to the root @returns {string[]} the parts that they have to pass */
+/** @param {readonly string[]} changed files, relative to the root @returns {string[]} the parts that they must pass */
 export function partsFor(changed) {
   return Object.keys(parts).filter((name) => changed.some((file) => closeness(name, file) > 0));
 }
 
 /**
- * What `npm test` runs: each list beside the others, in its order, and the smoke run when they are through, since nothing
- * may keep it from the machine.
- *
+ * Lists the steps of `npm test`. The lists in `beside` run in parallel, each in order. The smoke test runs last, because it
+ * must not compete for the host.
  * @param {string} root @returns {{ beside: Phase[][], smoke: Phase }}
  */
 export function listSteps(root) {

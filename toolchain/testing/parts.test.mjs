@@ -6,7 +6,7 @@ import { root } from "../installer/environment.mjs";
 import { listParts, listSteps, listTestFiles, partOf, parts, partsFor } from "./parts.mjs";
 import { temporaryFolder } from "./temporary.mjs";
 
-test("tests under test/, and those that say so in their name, are system tests", (context) => {
+test("tests under test/ and *.system.test files are system tests", (context) => {
   const root = temporaryFolder(context, {
     "schema/kit/a.test.ts": "",
     "schema/kit/a.ts": "",
@@ -23,7 +23,7 @@ test("tests under test/, and those that say so in their name, are system tests",
   });
 });
 
-test("every test file is run: quick ones by `npm test`, each of the others by one part", () => {
+test("every test file is run, either by `npm test` or by one part", () => {
   const { unit, system } = listTestFiles(root);
   assert.deepEqual(
     system.filter((file) => partOf(file) === undefined),
@@ -36,7 +36,7 @@ test("every test file is run: quick ones by `npm test`, each of the others by on
   assert.ok(system.includes(listSteps(root).smoke.files?.[0] ?? ""));
 });
 
-test("the parts name what is there", () => {
+test("every folder that a part lists exists", () => {
   const named = Object.values(parts).flatMap(({ folders }) => folders);
   assert.deepEqual(
     named.filter((folder) => !existsSync(join(root, folder))),
@@ -44,13 +44,13 @@ test("the parts name what is there", () => {
   );
 });
 
-test("a test beside the code belongs to the part that names its folder most closely", () => {
+test("a test next to the code belongs to the part with the longest matching folder", () => {
   assert.equal(partOf("node-runtime/cluster/events/events.system.test.ts"), "cluster");
   assert.equal(partOf("node-runtime/store/etcd/resync.system.test.ts"), "store");
   assert.equal(partOf("test/nowhere/a.test.ts"), undefined);
 });
 
-test("a change is for all parts that name its folder", () => {
+test("a change selects all parts that list its folder", () => {
   assert.deepEqual(partsFor(["docs/backups.md", "README.md"]), []);
   assert.deepEqual(partsFor(["node-runtime/status-page/main.js"]), ["cluster", "browser"]);
   assert.deepEqual(partsFor(["components/targets/kubernetes/place.ts", "alerts/index.ts"]), [

@@ -17,8 +17,7 @@ export const composeRelease = (version, platform, architecture) => {
 };
 
 /**
- * Each program is published by itself. Tests run them on Linux only.
- *
+ * Each executable is published separately. Tests run them on Linux only.
  * @param {import("../installer/tools.mjs").Tool} tool @param {string} platform @param {string} architecture
  * @returns {Release[] | undefined}
  */

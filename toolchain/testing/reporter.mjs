@@ -1,7 +1,7 @@
-// A reporter for `node --test` that writes one JSON object a line for each result, for toolchain/testing/node-tests.mjs.
+// A reporter for `node --test` that writes one JSON line per result, for toolchain/testing/node-tests.mjs.
 import { inspect } from "node:util";
 
-/** The failure as the test threw it, not node:test's wrapper around it (test/support/violation.ts). @param {any} error */
+/** Unwraps the test's own error from node:test's wrapper (see test/support/violation.ts). @param {any} error */
 function describe(error) {
   const cause = error?.cause ?? error;
   const text = cause instanceof Error ? inspect(cause, { depth: 4 }) : String(cause?.message ?? cause);
@@ -15,7 +15,7 @@ export default async function* report(source) {
   for await (const { type, data } of source) {
     if (type === "test:start") path.splice(data.nesting, Infinity, data.name);
     if (type === "test:stderr") yield `${JSON.stringify({ kind: "stderr", file: data.file, text: data.message })}\n`;
-    // Those without a file are the runner's own.
+    // Diagnostics without a file come from the runner.
     if (type === "test:diagnostic" && data.file) yield `${JSON.stringify({ kind: "note", text: data.message })}\n`;
     if (type !== "test:pass" && type !== "test:fail") continue;
     const name = [...path.slice(0, data.nesting), data.name].join(" > ");

@@ -1,4 +1,4 @@
-/** Runs one phase of the tests and prints how it went. */
+/** Runs one test phase and prints its outcome. */
 import { join } from "node:path";
 import process from "node:process";
 import { ensureDebianPackages } from "../installer/debian.mjs";
@@ -10,17 +10,17 @@ import { provideNeeds } from "./needs.mjs";
 import { runNodeTests } from "./node-tests.mjs";
 
 /**
- * One with a `command` counts as one test; the others count what node:test ran.
+ * A phase with a `command` counts as one test. The others count the tests that node:test ran.
  *
  * @typedef {{ name: string, command?: string[], files?: string[], concurrency?: number, timeoutSeconds?: number,
- *   debian?: string[], needs?: import("./needs.mjs").Need[], ownNetwork?: boolean,
- *   wrapper?: string }} Phase
+ * debian?: string[], needs?: import("./needs.mjs").Need[], ownNetwork?: boolean,
+ * wrapper?: string }} Phase
  * @typedef {import("./node-tests.mjs").Outcome} Outcome
  * @typedef {import("./node-tests.mjs").Failure} Failure
  * @typedef {ReturnType<typeof import("../installer/terminal.mjs").startProgress>} Progress
  */
 
-/** A test that takes as long as this is named when its phase is through: where the time goes is what one wants to know then. */
+/** The slowest tests of a phase are listed if they take at least this long. */
 const slowMilliseconds = 10_000;
 
 /**
@@ -47,10 +47,10 @@ function failAsOne({ name }, text, onFailure) {
 }
 
 /**
- * Gets what the phase needs, runs it and prints its outcome; each failure is printed as it comes. A phase that can't even
- * start is one failure.
- *
- * @param {Phase} phase @param {{ progress: Progress, env: NodeJS.ProcessEnv, withNotes?: boolean }} options `env` is added to that of its tests
+ * Installs the phase's tools, runs it and prints its outcome. Failures are printed as they occur. A phase that cannot start
+ * counts as one failure.
+ * @param {Phase} phase @param {{ progress: Progress, env: NodeJS.ProcessEnv, withNotes?: boolean }} options `env` is added
+ * to the tests' environment
  * @returns {Promise<Outcome>}
  */
 export async function runPhase(phase, { progress, env, withNotes = false }) {
@@ -89,8 +89,8 @@ function printFailure(phase, { title, text }) {
 }
 
 /**
- * The last lines of a run: its failures once more, since much may lie between, and the counts. @param {readonly { phase:
- * Phase, outcome: Outcome }[]} results @returns {number} the exit code
+ * Prints all failures again, because they may have scrolled away, and then the totals.
+ * @param {readonly { phase: Phase, outcome: Outcome }[]} results @returns {number} the exit code
  */
 export function printTotals(results) {
   for (const { phase, outcome } of results) for (const failure of outcome.failures) printFailure(phase.name, failure);
@@ -101,9 +101,8 @@ export function printTotals(results) {
 }
 
 /**
- * Runs it again when it fails. If it passes then, it is named as flaky, with the first error. What must never happen, as
- * the loss of an acknowledged write, is not tried again.
- *
+ * Retries a failed run once. If the retry passes, reports the run as flaky with the first error. An invariant violation,
+ * such as a lost acknowledged write, is never retried.
  * @param {() => Promise<Outcome>} run @returns {Promise<Outcome>}
  */
 export async function runTwice(run) {

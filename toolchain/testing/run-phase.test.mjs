@@ -16,7 +16,7 @@ async function tries(...outcomes) {
   return [count, outcome.failed];
 }
 
-test("what fails is tried once more, and named as flaky when it passes then", async (t) => {
+test("retries a failed run once, and reports it as flaky if it then passes", async (t) => {
   const log = t.mock.method(console, "log", () => undefined);
   assert.deepEqual(await tries(well), [1, 0]);
   assert.equal(log.mock.callCount(), 0);
@@ -26,6 +26,6 @@ test("what fails is tried once more, and named as flaky when it passes then", as
   assert.deepEqual(await tries(unwell(failure), unwell(failure), well), [2, 1]);
 });
 
-test("what must never happen is not tried again", async () => {
+test("does not retry an invariant violation", async () => {
   assert.deepEqual(await tries(unwell({ title: "up", text: "a write is lost", isFinal: true }), well), [1, 1]);
 });

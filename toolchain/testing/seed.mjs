@@ -1,4 +1,4 @@
-// Loaded before each test file: what cases property tests draw, and how many where they don't say it.
+// Loaded before each test file. Sets the seed and the default number of runs for property tests.
 import process from "node:process";
 import fc from "fast-check";
 

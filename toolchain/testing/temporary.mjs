@@ -3,8 +3,7 @@ import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 
 /**
- * A folder that is gone after the test, holding these files (path: content).
- *
+ * Creates a folder with these files (path: content), which is removed after the test.
  * @param {import("node:test").TestContext} context @param {Record<string, string>} files @returns {string}
  */
 export function temporaryFolder(context, files = {}) {
@@ -14,7 +13,7 @@ export function temporaryFolder(context, files = {}) {
   return folder;
 }
 
-/** @param {string} file @param {string} content a script (`#!`) is made executable */
+/** @param {string} file @param {string} content a script (`#!`) gets execute permission */
 export function writeFile(file, content) {
   mkdirSync(dirname(file), { recursive: true });
   writeFileSync(file, content, { mode: content.startsWith("#!") ? 0o755 : 0o644 });

@@ -6,11 +6,7 @@ import { fileURLToPath } from "node:url";
 /** @param {string} name @returns {string} the folder of a Go module under `go/` */
 export const goModule = (name) => fileURLToPath(new URL(`go/${name}`, import.meta.url));
 
-/**
- * Docker Compose as a program of its own, which tests start the written compose.yaml with.
- *
- * @type {Tool & { minimumVersion: string }}
- */
+/** Standalone Docker Compose, with which tests start the generated compose.yaml. @type {Tool & { minimumVersion: string }} */
 export const composeTool = {
   name: "docker-compose",
   version: "2.40.0",
@@ -27,11 +23,7 @@ export const composeTool = {
   condaPackages: ["docker-compose=2.40"],
 };
 
-/**
- * The docker command that knows `docker stack config`, which tests check the written swarm stack with.
- *
- * @type {Tool & { minimumVersion: string }}
- */
+/** A Docker CLI with `docker stack config`, to validate the generated Swarm stack. @type {Tool & { minimumVersion: string }} */
 export const dockerCliTool = {
   name: "docker-cli",
   version: "28.5.0",
@@ -48,11 +40,7 @@ export const dockerCliTool = {
   condaPackages: ["docker-cli=28"],
 };
 
-/**
- * Judges the histories that the fault tests record. It is this repository's own, so it is always built.
- *
- * @type {Tool}
- */
+/** Checks the histories that the fault tests record. Its source is in this repository, so it is always built. @type {Tool} */
 export const checkerTool = {
   name: "linearizability-checker",
   version: "(porcupine 1.3.1)",
@@ -62,9 +50,8 @@ export const checkerTool = {
 };
 
 /**
- * Writes the code that `pulumi import` prints, for its test. The Node.js language host of an official release does so
- * itself; the one that can be built is older than that.
- *
+ * Generates the code that `pulumi import` prints, for its test. An official Node.js language host does this itself, but the
+ * version that can be built from source is too old.
  * @type {Tool}
  */
 export const importCodeTool = {
@@ -74,11 +61,7 @@ export const importCodeTool = {
   install: "go build in toolchain/testing/go/import-code",
 };
 
-/**
- * Kubernetes, which tests bring up on this machine.
- *
- * @type {Tool & { minorVersion: string }}
- */
+/** The Kubernetes that tests start on this host. @type {Tool & { minorVersion: string }} */
 export const kubernetesTool = {
   name: "kubernetes",
   version: "1.33.3",
@@ -97,11 +80,7 @@ export const kubernetesTool = {
   condaPackages: ["kubernetes-server=1.33", "kubernetes-node=1.33", "kubernetes-client=1.33"],
 };
 
-/**
- * The firewall of that Kubernetes, which does what NetworkPolicies say.
- *
- * @type {Tool}
- */
+/** Enforces NetworkPolicies in the test cluster. @type {Tool} */
 export const kubeRouterTool = {
   name: "kube-router",
   version: "2.1.0",
@@ -116,11 +95,7 @@ export const kubeRouterTool = {
     "https://github.com/cloudnativelabs/kube-router/releases/tag/v2.1.0, and name its folder by QUORUMKIT_KUBERNETES",
 };
 
-/**
- * The names of that Kubernetes: CoreDNS with the plugins that it needs.
- *
- * @type {Tool}
- */
+/** The test cluster's DNS: CoreDNS with the required plugins. @type {Tool} */
 export const corednsTool = {
   name: "coredns",
   version: "1.12.4",
@@ -128,11 +103,7 @@ export const corednsTool = {
   install: "https://github.com/coredns/coredns/releases/tag/v1.12.4, and name its folder by QUORUMKIT_KUBERNETES",
 };
 
-/**
- * What pods and nodes of that Kubernetes use.
- *
- * @type {Tool}
- */
+/** Reports the resource usage of the test cluster's pods and nodes. @type {Tool} */
 export const metricsServerTool = {
   name: "metrics-server",
   version: "0.7.2",
@@ -148,11 +119,7 @@ export const metricsServerTool = {
     "https://github.com/kubernetes-sigs/metrics-server/releases/tag/v0.7.2, and name its folder by QUORUMKIT_KUBERNETES",
 };
 
-/**
- * What pods of that Kubernetes run when a test only tries them. It is this repository's own, so it is always built.
- *
- * @type {Tool}
- */
+/** The pod workload for tests of the cluster itself. Its source is in this repository, so it is always built. @type {Tool} */
 export const podTool = {
   name: "pod",
   version: "(of this repository)",
@@ -161,9 +128,8 @@ export const podTool = {
 };
 
 /**
- * Issues certificates in that Kubernetes: the controllers of cert-manager in a program of this repository, so that it is
+ * Issues certificates in the test cluster. It wraps cert-manager's controllers in a program of this repository, so it is
  * always built.
- *
  * @type {Tool}
  */
 export const certManagerTool = {
@@ -173,11 +139,7 @@ export const certManagerTool = {
   install: "go build in toolchain/testing/go/cert-manager, and name its folder by QUORUMKIT_KUBERNETES",
 };
 
-/**
- * Judges manifests without a cluster.
- *
- * @type {Tool}
- */
+/** Validates manifests without a cluster. @type {Tool} */
 export const kubeconformTool = {
   name: "kubeconform",
   version: "0.7.0",
@@ -192,11 +154,7 @@ export const kubeconformTool = {
   install: "https://github.com/yannh/kubeconform/releases/tag/v0.7.0, and name its folder by QUORUMKIT_KUBERNETES",
 };
 
-/**
- * An S3 service in a folder, which tests store backups in.
- *
- * @type {Tool}
- */
+/** An S3 server backed by a folder, in which tests store backups. @type {Tool} */
 export const versitygwTool = {
   name: "versitygw",
   version: "1.8.0",
@@ -211,11 +169,7 @@ export const versitygwTool = {
   install: "https://github.com/versity/versitygw/releases/tag/v1.8.0, and name the program by QUORUMKIT_VERSITYGW",
 };
 
-/**
- * Checks workflows of GitHub. Only the tests of the examples need it.
- *
- * @type {Tool}
- */
+/** Lints GitHub workflows. Only the tests of the examples need it. @type {Tool} */
 export const actionlintTool = {
   name: "actionlint",
   version: "1.7.12",

@@ -1,9 +1,7 @@
-/** The part of CycloneDX 1.6 (https://cyclonedx.org/docs/1.6/json/) that the bill of materials of an image uses. */
+/** The subset of CycloneDX 1.6 (https://cyclonedx.org/docs/1.6/json/) that an image's SBOM uses. */
 
-/** Version of the specification. */
 export const specVersion = "1.6";
 
-/** A thing that an image is made of. */
 export interface Component {
   type: "application" | "library" | "container" | "operating-system" | "platform";
   "bom-ref": string;
@@ -13,7 +11,6 @@ export interface Component {
   licenses?: License[];
   hashes?: { alg: "SHA-256" | "SHA-512"; content: string }[];
   purl?: string;
-  /** What it is made of itself. */
   components?: Component[];
   properties?: { name: string; value: string }[];
 }
@@ -21,19 +18,18 @@ export interface Component {
 /** One id or name, or an expression such as `MIT OR Apache-2.0`. */
 type License = { license: { id: string } | { name: string } } | { expression: string };
 
-/** What a component needs to work. */
 interface Dependency {
   ref: string;
   dependsOn: string[];
 }
 
-/** Components, and which of them need which. */
+/** Components and their dependency graph. */
 export interface Inventory {
   components: Component[];
   dependencies: Dependency[];
 }
 
-/** A whole document. */
+/** A complete SBOM document. */
 export interface Bom extends Inventory {
   $schema: string;
   bomFormat: "CycloneDX";
@@ -60,11 +56,11 @@ export function packageUrl(
     .sort(([a], [b]) => (a < b ? -1 : 1))
     .map(([key, value]) => `${key}=${encodeURIComponent(value)}`)
     .join("&");
-  // A colon, as in the epoch of a version of Debian, has to stay as it is.
+  // A colon, as in the epoch of a Debian version, must not be escaped.
   return `pkg:${type}/${path}@${encodeURIComponent(version).replaceAll("%3A", ":")}${query === "" ? "" : `?${query}`}`;
 }
 
-/** The licence of a package.json or a lock file: an id of SPDX, an expression of them, or anything else. */
+/** Parses the license field of a package.json or lock file: an SPDX id, an SPDX expression or free text. */
 export function licensesOf(text: string | undefined): { licenses: License[] } | Record<string, never> {
   if (text === undefined || text === "") return {};
   if (/\s(OR|AND|WITH)\s/.test(text)) return { licenses: [{ expression: text }] };

@@ -46,12 +46,12 @@ function document(inventories = [program, describeDebian(release, parsePackages(
   return writeBom({ image: { name: "quorumkit/node", version: "0.1.0" }, time: new Date(0), inventories });
 }
 
-test("a bill of materials is valid CycloneDX", () => {
+test("the SBOM is valid CycloneDX", () => {
   assert.deepEqual(listSchemaProblems(JSON.parse(document())), []);
   assert.notDeepEqual(listSchemaProblems({ ...(JSON.parse(document()) as Bom), components: [{ name: "x" }] }), []);
 });
 
-test("the same inventory gives the same text, in whatever order; another one has another serial number", () => {
+test("the output does not depend on inventory order; a different inventory gets a different serial number", () => {
   const debian = describeDebian(release, parsePackages(status));
   const { serialNumber } = JSON.parse(document()) as Bom;
   assert.equal(document(), document());
@@ -60,7 +60,7 @@ test("the same inventory gives the same text, in whatever order; another one has
   assert.notEqual((JSON.parse(document([debian])) as Bom).serialNumber, serialNumber);
 });
 
-test("the image depends on what nothing else in it depends on", () => {
+test("the image depends on the top-level components", () => {
   const { dependencies } = JSON.parse(document()) as Bom;
   assert.deepEqual(dependencies.find(({ ref }) => ref === "quorumkit/node:0.1.0")?.dependsOn, [
     "os:debian-12",
@@ -68,7 +68,7 @@ test("the image depends on what nothing else in it depends on", () => {
   ]);
 });
 
-test("packages of Debian are those that are installed, each with its source", () => {
+test("lists the installed Debian packages, each with its source package", () => {
   const { components } = describeDebian(release, parsePackages(status));
   assert.deepEqual(
     components.map(({ purl }) => purl),
@@ -80,7 +80,7 @@ test("packages of Debian are those that are installed, each with its source", ()
   );
 });
 
-test("a component that several inventories have is in there once", () => {
+test("lists a component once if several inventories have it", () => {
   assert.equal(joinInventories([program, program]).components.length, 3);
   assert.equal(joinInventories([program, program]).dependencies.length, 1);
 });

@@ -1,16 +1,15 @@
-/** Makes the bill of materials of an image. The same inventory gives the same text. */
+/** Generates the SBOM of an image. The output is deterministic. */
 import { createHash } from "node:crypto";
 import type { DebianPackage } from "../debian-packages.ts";
 import { packageUrl, specVersion, type Bom, type Component, type Inventory } from "./cyclonedx.ts";
 
-/** What a bill of materials is about. */
 interface BomRequest {
   image: { name: string; version: string };
   time: Date;
   inventories: readonly Inventory[];
 }
 
-/** The text of the document: JSON, in a fixed order. */
+/** Returns the document as JSON, in a fixed order. */
 export function writeBom({ image, time, inventories }: BomRequest): string {
   const { components, dependencies } = joinInventories(inventories);
   const subject: Component = {
@@ -43,7 +42,7 @@ export function writeBom({ image, time, inventories }: BomRequest): string {
   return `${JSON.stringify(bom, null, 2)}\n`;
 }
 
-/** Several inventories as one, in a fixed order, where they may have components in common. */
+/** Merges inventories in a fixed order, and removes duplicate components. */
 export function joinInventories(inventories: readonly Inventory[]): Inventory {
   const components = new Map<string, Component>();
   for (const component of inventories.flatMap((inventory) => inventory.components)) {
@@ -56,10 +55,7 @@ export function joinInventories(inventories: readonly Inventory[]): Inventory {
   };
 }
 
-/**
- * The packages of Debian in an image.
- * @param release text of its os-release
- */
+/** Returns the inventory of an image's Debian packages. @param release the content of its os-release */
 export function describeDebian(release: string, packages: readonly DebianPackage[]): Inventory {
   const value = (key: string) => new RegExp(`^${key}="?([^"\\n]*)`, "m").exec(release)?.[1] ?? "";
   const [id, version] = [value("ID"), value("VERSION_ID")];
@@ -91,7 +87,7 @@ function sortedBy<Item>(items: readonly Item[], key: (item: Item) => string): It
   return items.toSorted((a, b) => (key(a) < key(b) ? -1 : 1));
 }
 
-/** A UUID of version 8 (RFC 9562): its bits are those of a hash. */
+/** Derives a version 8 UUID (RFC 9562) from a hash of the text. */
 function uuidOf(text: string): string {
   const hex = createHash("sha256").update(text).digest("hex");
   const variant = ((parseInt(hex.charAt(16), 16) & 0x3) | 0x8).toString(16);

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { readGoBuildInfo } from "./go-build-info.ts";
 
-/** A program as the linker lays it out, with the magic once more where it doesn't count. */
+/** Returns an executable in the linker's layout, with a second copy of the magic bytes that must be ignored. */
 function program(goVersion: string, modules: string, flags = 2): Buffer {
   const header = Buffer.alloc(32);
   header.write("\xff Go buildinf:", "latin1");
@@ -32,7 +32,7 @@ const modules = [
   "",
 ].join("\n");
 
-test("a program says its Go, its package and its modules; a replaced one is what replaced it", () => {
+test("reads the Go version, main package and modules, and applies replacements", () => {
   assert.deepEqual(readGoBuildInfo(program("go1.26.8", modules)), {
     goVersion: "go1.26.8",
     path: "go.etcd.io/etcd/server/v3",
@@ -43,7 +43,7 @@ test("a program says its Go, its package and its modules; a replaced one is what
   });
 });
 
-test("a program without build information, or with that of an old Go, is refused", () => {
+test("rejects an executable without build information, or built by an old Go", () => {
   assert.throws(() => readGoBuildInfo(Buffer.alloc(4096)), /no build information/);
   assert.throws(() => readGoBuildInfo(program("go1.17", modules, 0)), /no build information/);
 });

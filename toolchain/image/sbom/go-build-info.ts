@@ -1,36 +1,35 @@
 /**
- * The modules that a Go program was built from, which the linker writes into it (package debug/buildinfo). They are read
- * from the program itself: where it was downloaded there is no Go, and what counts is what is in it.
+ * Reads the module list that the linker embeds in a Go executable (package debug/buildinfo). Go may not be installed if the
+ * executable was downloaded, and only its actual content matters.
  */
 
-/** What a Go program says of its build. */
 interface GoBuildInfo {
   /** For example `go1.26.8`. */
   goVersion: string;
-  /** The package of its main function. */
+  /** The main package. */
   path: string;
   modules: GoModule[];
 }
 
-/** A module at a version; where one replaced another it is the replacement. */
+/** For a replaced module, this is the replacement. */
 interface GoModule {
   name: string;
   version: string;
 }
 
 const magic = Buffer.from("\xff Go buildinf:", "latin1");
-/** The header is aligned to this, and what it tells of begins after twice as much. */
+/** The header's alignment. The data starts at twice this offset. */
 const alignment = 16;
 const headerSize = 32;
-/** In the byte of flags: both texts follow the header, as Go has written them since 1.18. */
+/** Set if both strings follow the header, as they do since Go 1.18. */
 const inlineTexts = 2;
-/** Marks around the list of modules. */
+/** The length of the markers around the module list. */
 const sentinel = 16;
 
-/** Reads the build information of a program. @throws Error when it has none, or that of a Go before 1.18 */
+/** Reads the build information of an executable. @throws Error if it has none, or was built before Go 1.18 */
 export function readGoBuildInfo(program: Buffer): GoBuildInfo {
   for (let at = program.indexOf(magic); at !== -1; at = program.indexOf(magic, at + 1)) {
-    // The program also holds the magic among its constants, where it reads build information itself.
+    // An executable that reads build information itself also has the magic bytes among its constants.
     if (at % alignment !== 0 || ((program[at + magic.length + 1] ?? 0) & inlineTexts) === 0) continue;
     const [goVersion, next] = readText(program, at + headerSize);
     const [modules] = readText(program, next);
@@ -39,7 +38,7 @@ export function readGoBuildInfo(program: Buffer): GoBuildInfo {
   throw new Error("the program has no build information of Go 1.18 or later");
 }
 
-/** A text with its length before it, seven bits to a byte. Latin-1 keeps bytes apart that are no text. */
+/** Reads a string with a varint length prefix. Latin-1 preserves bytes that are not text. */
 function readText(program: Buffer, start: number): [text: string, next: number] {
   let length = 0;
   let at = start;

@@ -1,4 +1,4 @@
-/** What is known of the programs of an image before it is built: our bundle, Node.js and etcd. */
+/** Inventories of the programs in an image, known before the build: the runtime bundle, Node.js and etcd. */
 import { createHash } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
@@ -16,10 +16,7 @@ interface LockFile {
   packages: Record<string, { name?: string; version?: string; license?: string; integrity?: string }>;
 }
 
-/**
- * The bundled program with the packages that are in it.
- * @param inputs files that it was made from, relative to the repository's root
- */
+/** Returns the inventory of the runtime bundle. @param inputs its source files, relative to the repository's root */
 export function describeBundle(root: string, inputs: readonly string[]): Inventory {
   const lock = JSON.parse(readFileSync(join(root, "package-lock.json"), "utf8")) as LockFile;
   const program = workspaceComponent(root, "node-runtime", "application");
@@ -34,7 +31,7 @@ export function describeBundle(root: string, inputs: readonly string[]): Invento
   };
 }
 
-/** `node_modules/pino`, `node_modules/a/node_modules/@b/c` or `schema` for a file in it. */
+/** Returns a file's package folder: `node_modules/pino`, `node_modules/a/node_modules/@b/c` or `schema`. */
 function packageFolder(file: string): string {
   return /^(?:.*\/)?node_modules\/(?:@[^/]+\/)?[^/]+/.exec(file)?.[0] ?? file.split("/")[0] ?? file;
 }
@@ -68,14 +65,11 @@ function npmComponent(lock: LockFile, folder: string): Component {
   };
 }
 
-/**
- * Node.js, with what is linked into it.
- * @param versions its `process.versions`
- */
+/** Returns the inventory of Node.js and its linked libraries. @param versions its `process.versions` */
 export function describeNode(file: string, versions: Readonly<Record<string, string | undefined>>): Inventory {
   const version = versions["node"] ?? "";
   const purl = packageUrl("generic", "node", version);
-  // The last two are numbers of interfaces, not of things.
+  // `modules` and `napi` are ABI versions, not components.
   const parts = Object.entries(versions).filter(([name]) => !["node", "modules", "napi"].includes(name));
   const node: Component = {
     type: "application",
@@ -96,7 +90,7 @@ export function describeNode(file: string, versions: Readonly<Record<string, str
   return { components: [node], dependencies: [] };
 }
 
-/** etcd or one of its tools, with the modules of Go that it is built from. */
+/** Returns the inventory of etcd or one of its tools, with its Go modules. */
 export function describeGoProgram(name: string, file: string, version: string, description: string): Inventory {
   const content = readFileSync(file);
   const { goVersion, modules } = readGoBuildInfo(content);

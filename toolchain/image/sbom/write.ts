@@ -1,9 +1,8 @@
 /**
- * `node write.ts --image NAME --version V --known FILE --system DIR --into DIR`: writes the bill of materials of an image
- * below `into`, as `usr/share/sbom/<last part of NAME>.cdx.json`. It joins what was known before the build (an inventory)
- * with the packages of Debian in the root `system`. This runs while the image is built.
- *
- * The same image gives the same document: its serial number comes from its content, its time from SOURCE_DATE_EPOCH.
+ * `node write.ts --image NAME --version V --known FILE --system DIR --into DIR`: writes an image's SBOM under `into`, as
+ * `usr/share/sbom/quorumkit-<last part of NAME>.cdx.json`. It merges the `known` inventory with the Debian packages in the
+ * root `system`. Runs during the image build. The output is reproducible: the serial number is derived from the content, and
+ * the timestamp from SOURCE_DATE_EPOCH.
  */
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";

@@ -7,7 +7,7 @@ import * as methods from "../../../node-runtime/store/etcd/generated/methods.ts"
 import { type Method, Reader, Writer } from "../../../node-runtime/store/etcd/grpc/wire.ts";
 import { etcdFiles, protocolFile } from "./etcd-messages.ts";
 
-test("what is made from etcd.proto is fresh", () => {
+test("the code generated from etcd.proto is up to date", () => {
   for (const [path, text] of etcdFiles()) assert.equal(readFileSync(path, "utf8"), text, "run `npm run generate`");
 });
 
@@ -15,7 +15,7 @@ const { root } = protobuf.parse(readFileSync(protocolFile, "utf8"), { keepCase: 
 root.resolveAll();
 const asOurs = { longs: String, enums: String, defaults: true, arrays: true };
 
-/** Lengths on both sides of those that take another byte. */
+/** Lengths on both sides of each boundary at which the varint grows by a byte. */
 const bytes = fc
   .tuple(fc.constantFrom(0, 1, 100, 127, 128, 16_383, 16_384), fc.nat(255))
   .map(([length, value]) => Buffer.alloc(length, value));
@@ -34,7 +34,7 @@ function valuesOf({ type, resolvedType }: protobuf.Field, depth: number): fc.Arb
   return scalars[type] ?? fc.oneof(fc.bigInt(least, least + 2n ** 64n - 1n), fc.bigInt(0n, 300n), edges).map(String);
 }
 
-/** Every field is there, and one of each `oneof`. */
+/** Sets every field, and one field of each `oneof`. */
 function messagesOf({ fieldsArray, oneofsArray }: protobuf.Type, depth = 0): fc.Arbitrary<object> {
   const part = (field: protobuf.Field): fc.Arbitrary<object> => {
     if (field.repeated && depth > 3) return fc.constant({ [field.name]: [] });
@@ -48,7 +48,7 @@ function messagesOf({ fieldsArray, oneofsArray }: protobuf.Type, depth = 0): fc.
 }
 
 for (const { name, path, write, read } of Object.values(methods) as Method<object, object>[]) {
-  test(`${name}: requests are written and answers are read as protobufjs does`, () => {
+  test(`${name}: encodes requests and decodes responses like protobufjs`, () => {
     const { resolvedRequestType: asked, resolvedResponseType: answered } =
       root.lookupService(path.split("/")[1] ?? "").methods[name] ?? {};
     assert.ok(asked && answered);
@@ -63,7 +63,7 @@ for (const { name, path, write, read } of Object.values(methods) as Method<objec
   });
 }
 
-test("numbers and text are taken in the place of decimals and bytes", () => {
+test("accepts numbers for decimal strings, and strings for bytes", () => {
   const writer = new Writer(0);
   methods.range.write(writer, { key: "schlüssel/🗝", limit: -1, revision: 2 ** 40 });
   const type = root.lookupType("RangeRequest");
@@ -74,7 +74,7 @@ test("numbers and text are taken in the place of decimals and bytes", () => {
   });
 });
 
-test("fields of a later etcd are passed over, and a message that is cut off is refused", () => {
+test("skips unknown fields of a newer etcd, and rejects a truncated message", () => {
   const later = protobuf.Writer.create();
   later.uint32(20 * 8).uint64(2 ** 50);
   later.uint32(21 * 8 + 1).double(1.5);

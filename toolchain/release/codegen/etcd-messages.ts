@@ -1,6 +1,6 @@
 /**
- * What is made from etcd.proto: the types of its messages, and for each method what writes its requests and reads its answers.
- * 64-bit integers are decimal strings, bytes Buffers, enums names. Comments of the proto go along. `npm run generate` writes them.
+ * Generates the message types of etcd.proto, and each method's request encoder and response decoder. 64-bit integers become
+ * decimal strings, bytes become Buffers and enums become names. Comments are copied. Run by `npm run generate`.
  */
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
@@ -9,12 +9,12 @@ import protobuf from "protobufjs";
 const folder = join(import.meta.dirname, "..", "..", "..", "node-runtime", "store", "etcd");
 export const protocolFile = join(folder, "etcd.proto");
 
-/** The texts by their paths. */
+/** Returns the generated sources by path. */
 export function etcdFiles(): Map<string, string> {
   const { root } = protobuf.parse(readFileSync(protocolFile, "utf8"), { keepCase: true, alternateCommentMode: true });
   const services = (root.resolveAll().lookup("etcdserverpb") as protobuf.Namespace).nestedArray;
   const methods = services.flatMap((service) => (service instanceof protobuf.Service ? service.methodsArray : []));
-  /** Whether each is one of a request. */
+  /** The value is true for messages that belong to a request. */
   const messages = new Map<protobuf.Type, boolean>();
   const add = (type: protobuf.Type | null, isRequest: boolean): void => {
     if (type === null || messages.has(type)) return;
@@ -48,7 +48,7 @@ function interfaceOf([type, isRequest]: [protobuf.Type, boolean]): string {
   return `export interface ${type.name} {\n${fields.join("")}}\n`;
 }
 
-/** The one message that answers may lack. */
+/** The only message field that may be absent from a response. */
 const nullable = "prev_kv";
 
 function typeOf({ name, type, resolvedType, repeated }: protobuf.Field, isRequest: boolean): string {
@@ -65,7 +65,7 @@ function quoted(text: string): string {
   return JSON.stringify(text);
 }
 
-/** @throws Error for a field of a kind that grpc/wire.ts doesn't have */
+/** @throws Error if grpc/wire.ts does not support the field's type */
 function tagOf({ id, name, type, resolvedType, repeated }: protobuf.Field): number {
   if (resolvedType instanceof protobuf.Type || type === "bytes" || type === "string") return id * 8 + 2;
   if (!repeated && (resolvedType !== null || /^(bool|uint32|u?int64)$/.test(type))) return id * 8;
@@ -110,7 +110,7 @@ ${cases.join("")}      default: reader.skip(tag);
 
 function valueOf({ type, resolvedType: inner }: protobuf.Field): string {
   if (inner instanceof protobuf.Type) return `read${inner.name}(reader, reader.end())`;
-  // A value that a later etcd has added counts as the first, as one that is left out does.
+  // An unknown enum value from a newer etcd is read as the first value, like an absent one.
   if (inner !== null)
     return `(${JSON.stringify(inner.valuesById)} as const)[reader.number() as 0] ?? ${firstOf(inner)}`;
   const scalars: Readonly<Record<string, string>> = {
@@ -134,7 +134,7 @@ function defaultOf({ name, type, resolvedType: inner, repeated }: protobuf.Field
   return scalars[type] ?? '"0"';
 }
 
-/** The empty messages that stand in an answer until its own are read. */
+/** Emits the empty messages that are the defaults of a response's fields. */
 function defaultsOf({ fieldsArray: fields }: protobuf.Type): string[] {
   return fields.flatMap(({ name, resolvedType: inner, repeated, partOf }) =>
     inner instanceof protobuf.Type && !repeated && partOf === null && name !== nullable

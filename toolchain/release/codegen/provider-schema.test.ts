@@ -9,11 +9,11 @@ import { providerSchema } from "./provider-schema.ts";
 const text = providerSchema();
 const { resources } = JSON.parse(text) as { resources: Record<string, { inputProperties: Record<string, unknown> }> };
 
-test("it is fresh", () => {
+test("the checked-in schema is up to date", () => {
   assert.equal(readFileSync(schemaFile, "utf8"), text, "run `npm run generate`");
 });
 
-test("it has every resource of the provider", () => {
+test("lists every resource of the provider", () => {
   assert.deepEqual(Object.keys(resources).sort(), [...handlers.keys()].sort());
 });
 
@@ -21,7 +21,7 @@ for (const [type, handler] of handlers) {
   test(`${type} checks every input that its schema names`, async () => {
     const names = Object.keys(resources[type]?.inputProperties ?? {});
     const context = { urn: "", log: () => Promise.resolve(), signal: new AbortController().signal };
-    // No input may be a symbol, so one that isn't refused is unknown to the handler.
+    // A symbol is never a valid input, so an input that is not rejected is unknown to the handler.
     const failures = await handler.check?.(
       context,
       undefined,

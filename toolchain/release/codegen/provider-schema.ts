@@ -1,7 +1,7 @@
 /**
- * The Pulumi package schema of the kit's provider, by which `pulumi import` writes code. It is read from the sources of the
- * resource classes: only these have the texts, and the types of the outputs. What is secret, and what replaces a resource,
- * is known to the handlers. `npm run generate` writes it.
+ * Generates the provider's Pulumi package schema, which `pulumi import` uses to generate code. Descriptions and output types
+ * come from the sources of the resource classes. The handlers define which properties are secret or force a replacement. Run
+ * by `npm run generate`.
  */
 import { globSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -12,7 +12,6 @@ import { version } from "@quorumkit/components/internal/version.ts";
 
 const components = join(import.meta.dirname, "..", "..", "..", "components");
 
-/** A type of a Pulumi schema. */
 interface TypeSpec {
   type?: string;
   $ref?: string;
@@ -40,7 +39,7 @@ interface ResourceSpec extends ObjectSpec {
 
 type Declaration = ts.InterfaceDeclaration | ts.TypeAliasDeclaration;
 
-/** Reads the resource classes, and the types that these name. */
+/** Reads the resource classes and the types that they reference. */
 class SchemaReader {
   readonly types: Record<string, ObjectSpec> = {};
   readonly #statements: readonly ts.Statement[];
@@ -57,7 +56,7 @@ class SchemaReader {
     );
   }
 
-  /** The resources by their type tokens. */
+  /** Returns the resources by type token. */
   resources(): Record<string, ResourceSpec> {
     const classes = this.#statements.filter((statement) => ts.isClassDeclaration(statement));
     return Object.fromEntries(
@@ -79,7 +78,7 @@ class SchemaReader {
     return {
       ...documentation(declaration),
       type: "object",
-      // The state has the inputs too.
+      // The state also includes the inputs.
       properties: { ...all.properties, ...args.properties },
       required: [...new Set([...all.required, ...args.required])],
       inputProperties: args.properties,
@@ -115,7 +114,7 @@ class SchemaReader {
     return { type: "object", properties: Object.fromEntries(entries), required };
   }
 
-  /** `name` is for an object that has none of its own. */
+  /** `name` is used for an anonymous object type. */
   #type(node: ts.TypeNode | undefined, name: string): TypeSpec {
     switch (node?.kind) {
       case ts.SyntaxKind.StringKeyword:
@@ -161,7 +160,6 @@ class SchemaReader {
 
 const anything: TypeSpec = { $ref: "pulumi.json#/Any" };
 
-/** The type token of a resource class. */
 function tokenOf({ members }: ts.ClassDeclaration): string | undefined {
   const property = members.find((member) => member.name?.getText() === "__pulumiType");
   return property !== undefined && ts.isPropertyDeclaration(property) && property.initializer !== undefined
@@ -188,7 +186,7 @@ function byName<Value>(values: Readonly<Record<string, Value>>): Record<string, 
   return Object.fromEntries(Object.entries(values).sort(([a], [b]) => (a < b ? -1 : 1)));
 }
 
-/** The text of the schema. */
+/** Returns the schema as JSON. */
 export function providerSchema(): string {
   const reader = new SchemaReader(
     globSync(["resources/host/*.ts", "plan/service.ts"], { cwd: components }).map((file) => join(components, file)),
@@ -198,10 +196,10 @@ export function providerSchema(): string {
     name: "quorumkit",
     version,
     description: "Clusters that must not lose data",
-    // The classes are exported flat, whatever the module in their tokens.
+    // The classes are exported at the top level, regardless of the module in their tokens.
     meta: { moduleFormat: "^()" },
     language: { nodejs: { packageName: "@quorumkit/components" } },
-    // By name, so that a class may move to another file.
+    // Sorted, so that moving a class to a different file does not change the output.
     resources: byName(resources),
     types: byName(reader.types),
   };

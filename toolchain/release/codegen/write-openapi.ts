@@ -19,7 +19,7 @@ export function openApiFile(system: SystemName): string {
   return fileURLToPath(new URL(`../../../docs/${name}`, import.meta.url));
 }
 
-/** The document as it is checked in. Nothing is opened and nothing listens. */
+/** Returns the document as it is checked in. Opens no store and listens on no port. */
 export async function openApiText(system: SystemName): Promise<string> {
   const { value: config } = readNodeConfig({ system, node: { id: "node-1" } });
   if (config === undefined) throw new Error("the smallest config is not valid");

@@ -1,6 +1,6 @@
 /**
- * `npm run build`: makes the package `quorumkit`. dist/kit is what it holds, dist/quorumkit-VERSION.tgz is the package for
- * `npm install`. With `--unpacked` only the first, which is what npm needs of a clone that it was given as a git URL.
+ * `npm run build`: builds the package `quorumkit`. dist/kit has its content, and dist/quorumkit-VERSION.tgz is the tarball
+ * for `npm install`. `--unpacked` builds only dist/kit, which is enough for an install from a git URL.
  */
 import { execFileSync } from "node:child_process";
 import { cpSync, rmSync, statSync } from "node:fs";
@@ -13,18 +13,17 @@ import { publishedManifest, writeFormerNames, writeJson } from "./manifest.ts";
 import { copyToKit, kit, root } from "./places.ts";
 import { buildPrograms } from "./programs.ts";
 
-/** Makes dist/kit. */
 async function buildKit(): Promise<void> {
   rmSync(kit, { recursive: true, force: true });
   await buildLibraries();
   const [{ inputs }] = await Promise.all([bundleRuntime(join(kit, "runtime")), buildPrograms()]);
-  // Programs of the package use the scripts that get tools as they are.
+  // The package's programs load the installer scripts unbundled.
   copyToKit(["toolchain/installer/*.mjs", "toolchain/installer/{go,workloads}/**/*.*"]);
   writeImageParts(join(kit, "toolchain", "image"), inputs);
   writeFormerNames();
 }
 
-/** Packs it with a manifest that has nothing of the repository's own. Gives the file. */
+/** Packs the kit with a manifest without repository-only fields. Returns the tarball's path. */
 function pack(): string {
   const output = dirname(kit);
   const place = join(output, "package");

@@ -1,6 +1,6 @@
 /**
- * What programs import. It is CommonJS, which every Pulumi program can load, whichever way it is compiled and whichever
- * Node.js runs it; ES modules import the same names.
+ * Builds the libraries that programs import. They are CommonJS, which any Pulumi program can load with any compiler settings
+ * and Node.js version. ES modules can import the same names.
  */
 import { execFileSync } from "node:child_process";
 import { globSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
@@ -10,7 +10,7 @@ import { publishedManifest } from "./manifest.ts";
 import { copyToKit, entries, kit, kubernetesClient, libraries, root } from "./places.ts";
 import { finishTypes, placeOfTypes } from "./types.ts";
 
-/** Writes JavaScript and types of all libraries. */
+/** Writes the JavaScript and declaration files of all libraries. */
 export async function buildLibraries(): Promise<void> {
   compile();
   for (const file of globSync("**/*.{js,d.ts}", { cwd: kit })) {
@@ -19,13 +19,13 @@ export async function buildLibraries(): Promise<void> {
   }
   finishTypes(entries.map((name) => `${name}/index.d.ts`));
   writeFileSync(join(kit, "package.json"), '{ "type": "commonjs" }\n');
-  // Editors complete and check stack files by it.
+  // Editors use it to complete and validate stack files.
   copyToKit(["schema/generated/stack.schema.json"]);
   await bundleKubernetesClient();
   requireDependencies();
 }
 
-/** What a library imports has to come with the package. */
+/** Throws if a library imports a module that is not a dependency of the package. */
 function requireDependencies(): void {
   const { dependencies, peerDependencies } = publishedManifest() as Record<string, object>;
   const known = ["node:", ...Object.keys({ ...dependencies, ...peerDependencies })];
@@ -71,7 +71,7 @@ function compile(): void {
   rmSync(config);
 }
 
-/** Names modules by where they are in the package. */
+/** Rewrites module specifiers to their paths in the package. */
 function withPlaces(file: string, text: string): string {
   return text
     .replaceAll(/(["'])([^"'\s]+)\1/g, (all, quote: string, name: string) => {
@@ -90,7 +90,7 @@ function placeOf(file: string, module: string): string {
   return file.endsWith(".d.ts") ? placeOfTypes(file, module) : module;
 }
 
-/** Its client has 15 MB, of which the kit needs little: that is taken along. */
+/** The Kubernetes client is 15 MB, so only the small part that the kit uses is bundled. */
 async function bundleKubernetesClient(): Promise<void> {
   const modules = `${kubernetesClient.name}/dist`;
   await build({
@@ -111,7 +111,7 @@ async function bundleKubernetesClient(): Promise<void> {
   });
 }
 
-/** The kit asks by itself (requests.ts): without the classes of every kind of object, it loads four times as fast. */
+/** The kit sends its own requests (requests.ts). Without the generated API classes, the client loads four times as fast. */
 const leaveOutRequests: Plugin = {
   name: "leave-out-requests",
   setup(builder) {

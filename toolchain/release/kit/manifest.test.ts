@@ -22,7 +22,7 @@ function read(folder: string): Manifest {
 
 const manifest = publishedManifest() as unknown as Manifest;
 
-test("the package asks for what its libraries import, in the versions that they are tested with", () => {
+test("the package depends on what its libraries import, at the tested versions", () => {
   const asked: Ranges = { ...manifest.dependencies, ...manifest.peerDependencies };
   for (const name of Object.keys(libraries)) {
     const { dependencies, peerDependencies } = read(name);
@@ -33,7 +33,7 @@ test("the package asks for what its libraries import, in the versions that they 
   }
 });
 
-test("the former names are there where a package manager can have them", () => {
+test("the former package names are optional dependencies", () => {
   const { dependencies, optionalDependencies } = publishedManifest() as Record<string, Ranges>;
   assert.deepEqual(
     Object.keys(dependencies ?? {}).filter((name) => name.startsWith("@quorumkit/")),
@@ -49,12 +49,12 @@ test("the former names are there where a package manager can have them", () => {
   ]);
 });
 
-test("all parts have the version of the package", () => {
+test("all workspaces have the package's version", () => {
   assert.equal(version, manifest.version);
   for (const folder of read(".").workspaces) assert.equal(read(folder).version, version, folder);
 });
 
-test("nothing of the repository's own is published", () => {
+test("repository-only fields are not published", () => {
   const fields = Object.keys(manifest);
   assert.deepEqual(
     fields.filter((field) => ["scripts", "workspaces", "devDependencies", "private"].includes(field)),
@@ -72,7 +72,7 @@ test("the package contains every file that the README links to", () => {
   );
 });
 
-test("npm pack is refused, with the command that builds the package", () => {
+test("npm pack fails, and prints the command that builds the package", () => {
   const { status, stderr } = spawnSync("npm", ["pack", "--dry-run"], { cwd: root, encoding: "utf8" });
   assert.equal(status, 1);
   assert.match(stderr, /Run `npm run build`/);

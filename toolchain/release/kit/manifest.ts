@@ -1,9 +1,9 @@
-/** What the package says of itself, and the names that its parts had as packages of their own. */
+/** Generates the published package.json, and shims for the former `@quorumkit/*` package names. */
 import { cpSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { kit, libraries, root } from "./places.ts";
 
-/** What only the repository needs. npm warns of scripts that an installed package has. */
+/** npm warns about scripts in an installed package. */
 const ownFields = ["private", "workspaces", "scripts", "devDependencies", "allowScripts"];
 
 export function publishedManifest(): Record<string, unknown> {
@@ -14,14 +14,14 @@ export function publishedManifest(): Record<string, unknown> {
   return {
     ...Object.fromEntries(published),
     dependencies: Object.fromEntries(needed.filter((dependency) => !isFormerName(dependency))),
-    // pnpm 10 doesn't find folders of a package, and installs nothing where it has to.
+    // pnpm 10 cannot resolve folders inside a package, and installs nothing if such a dependency is required.
     optionalDependencies: Object.fromEntries(needed.filter(isFormerName)),
   };
 }
 
 /**
- * Writes packages with the former names, which hand on to `quorumkit`. They import it by its name, because some package
- * managers copy them.
+ * Writes packages with the former names that re-export `quorumkit`. They import it by name, because some package managers
+ * copy them.
  */
 export function writeFormerNames(): void {
   const { version, license } = publishedManifest();
@@ -39,7 +39,7 @@ export function writeFormerNames(): void {
   mkdirSync(dirname(launcher));
   const here = '$(cd "$(dirname "$0")" && pwd -P)';
   writeFileSync(launcher, `#!/bin/sh\nexec "${here}/../../../components/${provider}" "$@"\n`, { mode: 0o755 });
-  // `--policy-pack` takes the folder.
+  // `--policy-pack` points to this folder.
   cpSync(join(root, "policy", "PulumiPolicy.yaml"), join(kit, "names", "policy", "PulumiPolicy.yaml"));
 }
 

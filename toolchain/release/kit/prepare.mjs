@@ -1,10 +1,10 @@
-// npm runs this after each installation of this repository, and before it packs it. Only then there is something to do:
-// who installs `quorumkit` from a git URL gets what is built here.
+// npm runs this after every install of this repository and before packing it. It builds only if `quorumkit` is being
+// installed from a git URL.
 import { execFileSync } from "node:child_process";
 import { fileURLToPath } from "node:url";
 import process from "node:process";
 
-// Not a `prepack` script: other package managers run that one when they install from a git URL.
+// This is not a `prepack` script, because other package managers run that when they install from a git URL.
 if (process.env.npm_command === "pack") {
   console.error(
     "`npm pack` would publish this repository's own package.json. Run `npm run build`: it writes the tarball to dist/.",
@@ -14,6 +14,6 @@ if (process.env.npm_command === "pack") {
 
 if (process.env.npm_package_resolved) {
   const build = fileURLToPath(new URL("build.ts", import.meta.url));
-  // The Node.js of the repository, which npm puts first on the PATH.
+  // This is the repository's pinned Node.js, which npm puts first on PATH.
   execFileSync("node", [build, "--unpacked"], { stdio: "inherit" });
 }

@@ -1,11 +1,11 @@
-/** The programs of the package, each bundled with what it needs: the provider, the command line, the policy pack. */
+/** Bundles the package's programs with their dependencies: the provider, the CLI and the policy pack. */
 import { chmodSync } from "node:fs";
 import { join, posix } from "node:path";
 import { build, type Plugin } from "esbuild";
 import { keepPlaces, placesPreamble } from "../places-in-bundle.ts";
 import { copyToKit, kit, kubernetesClient, root } from "./places.ts";
 
-/** By the source of each: what is copied as it is beside it. */
+/** Maps each entry point to the files that are copied unchanged with it. */
 const programs = {
   "components/provider/main.ts": ["components/provider/pulumi-resource-quorumkit", "components/generated/*.json"],
   "cli/main.ts": ["cli/quorumkit.mjs"],
@@ -28,7 +28,7 @@ async function bundleProgram(source: string): Promise<void> {
     outdir: join(kit, directory),
     outExtension: { ".js": ".mjs" },
     bundle: true,
-    // What only some commands and resources need is loaded when they run.
+    // Code that only some commands and resources need is loaded on demand.
     splitting: true,
     chunkNames: "part-[name]-[hash]",
     format: "esm",
@@ -42,14 +42,14 @@ async function bundleProgram(source: string): Promise<void> {
   });
 }
 
-/** What is beside the programs: the project's own SDK, and the client of Kubernetes. Resources are no part of a program. */
+/** Keeps the project's Pulumi SDK and the Kubernetes client external, and rejects imports of provider SDKs. */
 function leaveOut(directory: string): Plugin {
   return {
     name: "leave-out",
     setup(builder) {
       builder.onResolve({ filter: /^@/ }, ({ path }) => {
         if (path === "@pulumi/pulumi") return { external: true, path };
-        // They bring the whole SDK along, the compiler of TypeScript with it.
+        // They would load the whole SDK, including the TypeScript compiler.
         if (/^@pulumi\/(?:aws|docker|kubernetes)$/.test(path))
           return { errors: [{ text: `${directory} loads ${path}` }] };
         if (path !== kubernetesClient.name) return undefined;

@@ -1,6 +1,6 @@
 /**
- * Types of the libraries. A program has to compile whatever its settings, but the types of two packages need newer ones
- * than `pulumi new typescript` writes: what is used of these is taken along.
+ * Vendors the declaration files of two dependencies. A program must compile with any settings, but their types need newer
+ * settings than `pulumi new typescript` writes.
  */
 import { existsSync, globSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join, posix, relative, sep } from "node:path";
@@ -8,7 +8,7 @@ import { kit, root } from "./places.ts";
 
 const grafana = "@grafana/grafana-foundation-sdk";
 
-/** Where the types of a module are taken from, and where they are in the package. */
+/** The source of each module's declarations, and their path in the package. */
 const taken: Readonly<Record<string, { from: string; to: string }>> = {
   [`${grafana}/dashboard`]: { from: `${grafana}/dist/dashboard/index.d.ts`, to: "types/grafana/dashboard/index.d.ts" },
   [`${grafana}/cog`]: { from: `${grafana}/dist/cog/index.d.ts`, to: "types/grafana/cog/index.d.ts" },
@@ -16,12 +16,12 @@ const taken: Readonly<Record<string, { from: string; to: string }>> = {
   "zod/v4/core": { from: "zod/v4/core/index.d.cts", to: "types/zod/v4/core/index.d.cts" },
 };
 
-/** The texts of messages in sixty languages, whose files old settings refuse. */
+/** The messages of sixty locales, whose files do not compile with older settings. */
 const leftOut = /^export \* as locales .*\n/gm;
 
 const imports = /(from |import\()(["'])([^"']+)\2/g;
 
-/** Lets the types that lie in the package refer to those that are taken along, and removes what no import leads to. */
+/** Copies the vendored declarations into the package, and removes declaration files that no import reaches. */
 export function finishTypes(entries: readonly string[]): void {
   for (const { from, to } of Object.values(taken)) takeTypes(join(root, "node_modules", from), join(kit, to));
   const used = new Set<string>();
@@ -29,7 +29,7 @@ export function finishTypes(entries: readonly string[]): void {
   for (const file of globSync("**/*.d.{ts,cts}", { cwd: kit })) if (!used.has(join(kit, file))) rmSync(join(kit, file));
 }
 
-/** Where a declaration file finds what it names as `module`. */
+/** Returns the specifier that a declaration file must use for `module`. */
 export function placeOfTypes(file: string, module: string): string {
   const place = taken[module]?.to;
   if (place === undefined) return module;
@@ -50,7 +50,7 @@ function follow(file: string, used: Set<string>): void {
   for (const target of targetsOf(file, readFileSync(file, "utf8"))) follow(target, used);
 }
 
-/** The declaration files that one refers to by a relative path. */
+/** Lists the declaration files that a file imports by relative path. */
 function targetsOf(file: string, text: string): string[] {
   const names = [...text.matchAll(imports)].map(([, , , name = ""]) => name).filter((name) => name.startsWith("."));
   return names.map((name) => {

@@ -1,21 +1,20 @@
-/** Holds components to the resources that they had. Pure. */
+/** Checks that components still have their recorded resources. Pure. */
 import type { Found } from "./look.ts";
 
-/** Identities of resources, by the variant that has them. */
+/** Resource identities by variant. */
 export type ResourceList = Readonly<Record<string, readonly string[]>>;
 
-/** How to write the list anew. */
+/** The command that regenerates the list. */
 export const writeCommand = "node toolchain/testing/resource-list/write.ts";
 
-/** What a list is to become, and what is gone from it. */
 interface Comparison {
-  /** What is there, and what it was called before: a state may be older than the last release. */
+  /** The current identities and their former ones, because a state may be older than the last release. */
   list: ResourceList;
-  /** A sentence for each, with what to do. */
+  /** One message per removed resource, with the fix. */
   gone: string[];
 }
 
-/** Compares. `component` is the name that every component was given. */
+/** Compares recorded and current resources. `component` is the name that every component was given. */
 export function compare(
   recorded: ResourceList,
   found: Readonly<Record<string, readonly Found[]>>,
@@ -27,7 +26,7 @@ export function compare(
     (found[title] ?? []).map(({ identity }) => identity).filter((each) => !recorded[title]?.includes(each));
   const gone = Object.entries(recorded).flatMap(([title, known]) => {
     const missing = known.filter((old) => !isThere(title, old));
-    // Children come back with the alias of their parent.
+    // An alias on the parent also covers its children.
     const parents = missing.map((old) => partsOf(old).types);
     return missing
       .filter((old) => !parents.includes(partsOf(old).parents))
@@ -40,7 +39,7 @@ export function compare(
   return { list: Object.fromEntries(list), gone };
 }
 
-/** One line for each resource: its name, and its type behind those of its parents. */
+/** Formats one line per resource: its name, and its type prefixed with those of its parents. */
 export function formatList(list: ResourceList): string {
   const head = [
     "# The resources of every component, by the names that are in people's states. A test holds the kit to them: what is",
@@ -82,7 +81,7 @@ function describe(title: string, old: string, successor: string | undefined, com
   );
 }
 
-/** What stands in its place now: of the same name, or else of the same type. */
+/** Finds the likely replacement: a new resource with the same name, or else with the same type. */
 function successorOf(old: string, fresh: readonly string[]): string | undefined {
   const { name, type } = partsOf(old);
   return (
@@ -91,7 +90,7 @@ function successorOf(old: string, fresh: readonly string[]): string | undefined 
   );
 }
 
-/** As the code has it: names of resources begin with that of the component. */
+/** Formats the name as source code. Resource names start with the component's name. */
 function templateOf(name: string, component: string): string {
   return name.startsWith(component) ? `\`\${name}${name.slice(component.length)}\`` : `"${name}"`;
 }

@@ -1,15 +1,15 @@
-/** Runs components under Pulumi's mocks, to see as what the engine would know their resources. */
+/** Runs components under Pulumi's mocks to find the identities that the engine would give their resources. */
 import type * as pulumi from "@pulumi/pulumi";
 import { captureRegistrations, type Registration } from "../../../test/engine/mocks.ts";
 
-/** A resource, in the names by which a stack's state has it: `TYPE::NAME`, types of its parents before its own. */
+/** A resource as a stack's state identifies it: `TYPE::NAME`, with its parents' types before its own. */
 export interface Found {
   identity: string;
-  /** Those that it had before, by its aliases and its parent's. */
+  /** Its former identities, from its aliases and its parent's. */
   before: string[];
 }
 
-/** Makes a component and gives its resources, itself among them. */
+/** Creates a component and returns its resources, including itself. */
 export async function lookAt(make: () => pulumi.Resource): Promise<Found[]> {
   return identify(await captureRegistrations(make));
 }
@@ -53,7 +53,7 @@ function nameIn(found: Found | undefined): string {
   return nameOf(found?.identity ?? "");
 }
 
-/** The engine takes it that a child whose name begins with its parent's was renamed with it. */
+/** The engine assumes that a child whose name starts with its parent's was renamed with the parent. */
 function renamed(child: string, parent: string, oldParent: string): string {
   return child.startsWith(parent) ? `${oldParent}${child.slice(parent.length)}` : child;
 }

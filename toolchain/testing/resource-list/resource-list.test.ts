@@ -6,19 +6,19 @@ import { lookAt } from "./look.ts";
 import { lookAtAll, readList, writeList } from "./files.ts";
 import { componentName } from "./variants.ts";
 
-test("no component loses a resource that is in people's states", async () => {
+test("no component loses a resource that is in users' states", async () => {
   const recorded = await readList();
   const { list, gone } = compare(recorded, await lookAtAll(), componentName);
   assert.deepEqual(gone, [], gone.join("\n"));
   if (formatList(list) === formatList(recorded)) return;
-  // Whoever adds a resource commits the list with it.
+  // A commit that adds a resource must include the updated list.
   assert.notEqual(process.env["CI"], "true", `resources are new: ${writeCommand}, and commit what it writes`);
   await writeList(list);
 });
 
 class Child extends pulumi.CustomResource {}
 
-/** A component whose child is called and placed as a test wants it. */
+/** A component with a configurable child. */
 class Component extends pulumi.ComponentResource {
   constructor(
     type: string,
@@ -37,13 +37,13 @@ async function check(make: () => pulumi.Resource) {
   return compare(recorded, { "A component": await lookAt(make) }, "orders");
 }
 
-test("what is as before passes", async () => {
+test("accepts unchanged resources", async () => {
   const { gone, list } = await check(() => new Component("test:A", ["test:Node", "orders-node"]));
   assert.deepEqual(gone, []);
   assert.deepEqual(list, recorded);
 });
 
-test("another name, type or parent is refused with the alias that is missing", async () => {
+test("rejects a changed name, type or parent, and suggests the missing alias", async () => {
   const another = async (type: string, child: [string, string]) => (await check(() => new Component(type, child))).gone;
   const [renamed, ...more] = await another("test:A", ["test:Node", "orders-member"]);
   assert.deepEqual(more, []);
@@ -62,7 +62,7 @@ test("another name, type or parent is refused with the alias that is missing", a
   assert.deepEqual(children, []);
 });
 
-test("with the alias in place it passes, and both names are kept", async () => {
+test("accepts a rename with an alias, and records both names", async () => {
   const alias = [{ name: "orders-node" }];
   const { gone, list } = await check(() => new Component("test:A", ["test:Node", "orders-member"], alias));
   assert.deepEqual(gone, []);
@@ -71,13 +71,13 @@ test("with the alias in place it passes, and both names are kept", async () => {
   assert.deepEqual((await check(() => new Component("test:A", ["test:Other", "orders-x"], both))).gone, []);
 });
 
-test("children follow an alias of their component", async () => {
+test("children inherit an alias of their component", async () => {
   const own = [{ type: "test:A" }];
   assert.deepEqual((await check(() => new Component("test:B", ["test:Node", "orders-node"], [], own))).gone, []);
   const alias = [{ name: "orders-node" }];
   assert.deepEqual((await check(() => new Component("test:B", ["test:Node", "orders-x"], alias, own))).gone, []);
 });
 
-test("a list is read as it was written", () => {
+test("the list round-trips through format and parse", () => {
   assert.deepEqual(parseList(formatList(recorded)), recorded);
 });

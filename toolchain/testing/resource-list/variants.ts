@@ -1,4 +1,4 @@
-/** Components in the variants that decide which resources they have. */
+/** The component configurations that lead to different sets of resources. */
 import type * as pulumi from "@pulumi/pulumi";
 import type { ClusterArgs } from "../../../components/generated/args.ts";
 import { ComposeCluster } from "../../../components/targets/compose/compose-cluster.ts";
@@ -34,7 +34,7 @@ const onKubernetes = (more: object, kubernetes: object = {}, found = false) =>
     discovered: { operator: found, certManager: found },
   });
 
-/** What is in the list, by its title there. */
+/** The variants by their titles in the list. */
 export const variants: Readonly<Record<string, () => pulumi.ComponentResource>> = {
   "SingleNode, a process": () => singleNode({ runOn: "process" }),
   "SingleNode, a container": () => singleNode({ runOn: "container" }),

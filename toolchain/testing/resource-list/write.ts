@@ -1,4 +1,4 @@
-/** `node toolchain/testing/resource-list/write.ts`: writes the list anew, without what is gone. */
+/** `node toolchain/testing/resource-list/write.ts`: regenerates the list, and drops removed resources. */
 import { compare } from "./compare.ts";
 import { lookAtAll, readList, writeList } from "./files.ts";
 import { componentName } from "./variants.ts";
