@@ -2,7 +2,7 @@
  * Assembles a cluster's rules. A new alert needs a definition in rules/ or workloads/, test cases with the same key, and a
  * runbook with the same name in docs/runbooks/. The compiler and `node --test alerts` report what is missing.
  */
-import { type AlertInput, ruleContext } from "./input.ts";
+import { type AlertInput, createRuleContext } from "./input.ts";
 import { recordingRules as recordingGroups } from "./recordings.ts";
 import { type AlertDefinition, type AlertDefinitions, type RuleGroup, type Surroundings, writeAlerts } from "./rule.ts";
 import { backupAlerts, drillAlerts } from "./rules/backups.ts";
@@ -16,7 +16,7 @@ import { requestAlerts } from "./rules/requests.ts";
 import { resourceAlerts } from "./rules/resources.ts";
 import { settingAlerts } from "./rules/settings.ts";
 import { storeAlerts } from "./rules/store.ts";
-import { watchingAlerts } from "./rules/watching.ts";
+import { monitoringAlerts } from "./rules/watching.ts";
 import { mergeWorkloads, workloadAlerts } from "./workloads/index.ts";
 
 /** Base URL of the runbooks; `<AlertName>.md` is appended. */
@@ -39,7 +39,7 @@ export const alertGroups = {
   regions: regionAlerts,
   ...workloadGroups,
   loadBalancer: loadBalancerAlerts,
-  watching: watchingAlerts,
+  watching: monitoringAlerts,
 } as const;
 
 /** The name of a group of alerts. */
@@ -60,7 +60,7 @@ export type AlertName = KnownAlertKey extends infer Key
 
 /** Returns only the recording rules. Dashboards need them even if alerting is disabled. */
 export function recordingRules(input: AlertInput): RuleGroup[] {
-  return recordingGroups(ruleContext(input));
+  return recordingGroups(createRuleContext(input));
 }
 
 /**
@@ -75,15 +75,15 @@ export function recordingRules(input: AlertInput): RuleGroup[] {
  * if (spec) console.log(rulesYaml(alertRules(alertInputOf(spec))));
  */
 export function alertRules(input: AlertInput): RuleGroup[] {
-  const groups = Object.entries(definedAlerts(input)).map(([group, definitions]): RuleGroup => {
-    return { name: `quorumkit-alerts-${group}`, rules: writeAlerts(definitions, surroundingsOf(input, group)) };
+  const groups = Object.entries(getAlertDefinitions(input)).map(([group, definitions]): RuleGroup => {
+    return { name: `quorumkit-alerts-${group}`, rules: writeAlerts(definitions, getAlertMetadata(input, group)) };
   });
   return [...recordingRules(input), ...groups.filter(({ rules }) => rules.length > 0)];
 }
 
 /** Returns the alerts that apply to a cluster, by group. */
-export function definedAlerts(input: AlertInput): Record<AlertGroup, AlertDefinitions> {
-  const context = ruleContext(input);
+export function getAlertDefinitions(input: AlertInput): Record<AlertGroup, AlertDefinitions> {
+  const context = createRuleContext(input);
   const ownGroups = workloadAlerts[context.workload]?.groups ?? {};
   const groups = Object.entries(alertGroups).map(([group, define]) => {
     if (group in workloadGroups && !(group in ownGroups)) return [group, {}];
@@ -94,7 +94,7 @@ export function definedAlerts(input: AlertInput): Record<AlertGroup, AlertDefini
 }
 
 /** Returns the labels and links shared by all alerts of a group. */
-export function surroundingsOf(input: AlertInput, group: string): Surroundings {
+export function getAlertMetadata(input: AlertInput, group: string): Surroundings {
   const { system, cluster, regions, runbooks = runbookBase, dashboards = {} } = input;
   return {
     labels: {

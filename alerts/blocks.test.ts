@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { readAlertKey, rulesYaml, writeAlerts } from "./rule.ts";
+import { parseAlertKey, rulesYaml, writeAlerts } from "./rule.ts";
 import { absentTarget, burnRateAlerts, burnThreshold, watchdog } from "./blocks.ts";
 
 describe("burn-rate alerts", () => {
@@ -75,6 +75,6 @@ test("the building blocks produce a rule file for a custom service", () => {
 });
 
 test("rejects a key without a severity", () => {
-  assert.throws(() => readAlertKey("NodeDown"), /not the key of an alert: NodeDown; write it like NodeDown\/critical/);
-  assert.throws(() => readAlertKey("NodeDown/urgent"), RangeError);
+  assert.throws(() => parseAlertKey("NodeDown"), /not the key of an alert: NodeDown; write it like NodeDown\/critical/);
+  assert.throws(() => parseAlertKey("NodeDown/urgent"), RangeError);
 });

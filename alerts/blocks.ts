@@ -9,7 +9,7 @@ export const burnWindows = ["5m", "30m", "1h", "2h", "6h", "1d", "3d"] as const;
 export type BurnWindow = (typeof burnWindows)[number];
 
 /** Both windows must exceed the threshold: the long one shows significance, the short one that the burn continues. */
-interface Burn {
+interface BurnRateWindow {
   severity: "critical" | "warning";
   long: BurnWindow;
   short: BurnWindow;
@@ -19,15 +19,15 @@ interface Burn {
 }
 
 /** Window pairs for a 30-day SLO. */
-export const burns = [
+export const burnRateWindows = [
   { severity: "critical", long: "1h", short: "5m", factor: 14.4, for: "2m" },
   { severity: "critical", long: "6h", short: "30m", factor: 6, for: "15m" },
   { severity: "warning", long: "1d", short: "2h", factor: 3, for: "1h" },
   { severity: "warning", long: "3d", short: "6h", factor: 1, for: "3h" },
-] as const satisfies readonly Burn[];
+] as const satisfies readonly BurnRateWindow[];
 
 /** Caps the threshold. With a low SLO, no error ratio could reach a burn rate of 14.4. */
-const always = 0.9;
+const maxBurnThreshold = 0.9;
 
 /** The alert keys of one SLO. */
 export type BurnKey<Name extends string> =
@@ -53,7 +53,7 @@ export interface Objective<Name extends string> {
 
 /** Returns the error ratio above which a window pair fires. */
 export function burnThreshold(objective: number, factor: number): number {
-  return Math.min(factor * (1 - objective), always);
+  return Math.min(factor * (1 - objective), maxBurnThreshold);
 }
 
 /**
@@ -69,10 +69,10 @@ export function burnThreshold(objective: number, factor: number): number {
  * });
  */
 export function burnRateAlerts<const Name extends string>(
-  given: Objective<Name>,
+  slo: Objective<Name>,
 ): Readonly<Record<BurnKey<Name>, AlertDefinition>> {
-  const { name, objective, errorRatio, summary, bad, when = true } = given;
-  const alerts = burns.map((burn): [string, AlertDefinition] => {
+  const { name, objective, errorRatio, summary, bad, when = true } = slo;
+  const alerts = burnRateWindows.map((burn): [string, AlertDefinition] => {
     const { severity, long, short, factor } = burn;
     const limit = decimal(burnThreshold(objective, factor));
     return [
@@ -82,7 +82,7 @@ export function burnRateAlerts<const Name extends string>(
         for: burn.for,
         labels: { window: long },
         summary: `${summary} too often`,
-        description: `{{ $value | humanizePercentage }} ${bad} within ${long}, and it goes on. The objective allows ${decimal((1 - objective) * 100)}% over 30 days: at ${factor} times that the month's budget lasts ${lasts(factor)}.`,
+        description: `{{ $value | humanizePercentage }} ${bad} within ${long}, and it goes on. The objective allows ${decimal((1 - objective) * 100)}% over 30 days: at ${factor} times that the month's budget lasts ${formatBudgetLifetime(factor)}.`,
         when,
       },
     ];
@@ -91,7 +91,7 @@ export function burnRateAlerts<const Name extends string>(
 }
 
 /** Formats how long a 30-day error budget lasts at this burn rate. */
-function lasts(factor: number): string {
+function formatBudgetLifetime(factor: number): string {
   const hours = (30 * 24) / factor;
   return hours < 72 ? `${decimal(hours)} hours` : `${decimal(hours / 24)} days`;
 }

@@ -1,6 +1,6 @@
 /** Alertmanager inhibition rules: an alert is muted while the alert for its cause is firing. */
 import type { AlertName } from "./alert-rules.ts";
-import { oneOf } from "./rule.ts";
+import { matchAlerts } from "./rule.ts";
 import { workloadAlerts } from "./workloads/index.ts";
 
 /** While a source alert fires, target alerts with the same values for the `equal` labels are muted. */
@@ -15,7 +15,7 @@ export interface Inhibition {
  * Effects of quorum loss on the nodes and the load balancer. Possible causes (disk, memory, clocks, certificates) and
  * client-facing alerts are not muted.
  */
-const ofLostQuorum = [
+const inhibitedByLostQuorum = [
   "NodeDown",
   "NodeNotReady",
   "NodeRestarting",
@@ -77,69 +77,73 @@ export const inhibitions: readonly Inhibition[] = [
     targets: ['severity=~"warning|info"'],
     equal: ["cluster", "alertname", "instance", "use"],
   },
-  { sources: [oneOf("QuorumLost", "NoLeader")], targets: [oneOf(...ofLostQuorum)], equal: ["cluster"] },
-  // Both fire if the majority is lost.
-  { sources: [oneOf("QuorumLost")], targets: [oneOf("NoLeader")], equal: ["cluster"] },
   {
-    sources: [oneOf("NodeDown")],
+    sources: [matchAlerts("QuorumLost", "NoLeader")],
+    targets: [matchAlerts(...inhibitedByLostQuorum)],
+    equal: ["cluster"],
+  },
+  // Both fire if the majority is lost.
+  { sources: [matchAlerts("QuorumLost")], targets: [matchAlerts("NoLeader")], equal: ["cluster"] },
+  {
+    sources: [matchAlerts("NodeDown")],
     targets: ['alertname!="NodeDown"', 'instance=~".+"'],
     equal: ["cluster", "instance"],
   },
   {
-    sources: [oneOf("LoadBalancerDown")],
-    targets: [oneOf("NginxDown", "LoadBalancerNoBackend", "LoadBalancerNoLeader", "LoadBalancerBackendOut")],
+    sources: [matchAlerts("LoadBalancerDown")],
+    targets: [matchAlerts("NginxDown", "LoadBalancerNoBackend", "LoadBalancerNoLeader", "LoadBalancerBackendOut")],
     equal: ["cluster"],
   },
   ...Object.values(workloadAlerts).flatMap((workload) => workload.inhibitions ?? []),
   // A failed drill is more informative than the lack of a recent successful one.
   {
-    sources: [oneOf("DrillFailed")],
-    targets: [oneOf("BackupUnverified", "DrillOverTarget")],
+    sources: [matchAlerts("DrillFailed")],
+    targets: [matchAlerts("BackupUnverified", "DrillOverTarget")],
     equal: ["cluster"],
   },
   // The conflict is the reason why every attempt fails.
-  { sources: [oneOf("BackupTimelineConflict")], targets: [oneOf("BackupFailing")], equal: ["cluster"] },
+  { sources: [matchAlerts("BackupTimelineConflict")], targets: [matchAlerts("BackupFailing")], equal: ["cluster"] },
   // If a backup is overdue, the alert about its failed attempts is redundant.
   {
-    sources: [oneOf("BackupChangesLate")],
-    targets: [oneOf("BackupFailing"), 'operation="delta"'],
+    sources: [matchAlerts("BackupChangesLate")],
+    targets: [matchAlerts("BackupFailing"), 'operation="delta"'],
     equal: ["cluster"],
   },
   {
-    sources: [oneOf("BackupMissing", "BackupTooOld")],
-    targets: [oneOf("BackupFailing"), 'operation="full"'],
+    sources: [matchAlerts("BackupMissing", "BackupTooOld")],
+    targets: [matchAlerts("BackupFailing"), 'operation="full"'],
     equal: ["cluster"],
   },
   // If self-healing does not help a component, the more specific alert is sent.
-  { sources: [oneOf("FaultToleranceFailure")], targets: [oneOf("HealingRepeating")], equal: ["cluster"] },
+  { sources: [matchAlerts("FaultToleranceFailure")], targets: [matchAlerts("HealingRepeating")], equal: ["cluster"] },
   {
-    sources: [oneOf("EngineRestarting", "NodeRestarting")],
-    targets: [oneOf("HealingRepeating")],
+    sources: [matchAlerts("EngineRestarting", "NodeRestarting")],
+    targets: [matchAlerts("HealingRepeating")],
     equal: ["cluster", "instance"],
   },
   {
-    sources: [oneOf("ClusterSizeReduced", "LearnerStuck")],
-    targets: [oneOf("RedundancyReduced")],
+    sources: [matchAlerts("ClusterSizeReduced", "LearnerStuck")],
+    targets: [matchAlerts("RedundancyReduced")],
     equal: ["cluster"],
   },
   {
-    sources: [oneOf("RecoveryConditionFound"), 'condition="network-partition"'],
-    targets: [oneOf("NodeSuspected")],
+    sources: [matchAlerts("RecoveryConditionFound"), 'condition="network-partition"'],
+    targets: [matchAlerts("NodeSuspected")],
     equal: ["cluster"],
   },
   ...conditions.map(({ condition, toldBy }): Inhibition => ({
-    sources: [oneOf(...toldBy)],
-    targets: [oneOf("RecoveryConditionFound"), `condition=~"${condition}"`],
+    sources: [matchAlerts(...toldBy)],
+    targets: [matchAlerts("RecoveryConditionFound"), `condition=~"${condition}"`],
     equal: ["cluster"],
   })),
   ...signals.map(({ signal, toldBy }): Inhibition => ({
-    sources: [oneOf(...toldBy)],
-    targets: [oneOf("TroublePredicted"), `signal="${signal}"`],
+    sources: [matchAlerts(...toldBy)],
+    targets: [matchAlerts("TroublePredicted"), `signal="${signal}"`],
     equal: ["cluster", "instance"],
   })),
   ...requestSignals.map(({ signal, toldBy }): Inhibition => ({
-    sources: [oneOf(...toldBy)],
-    targets: [oneOf("TroublePredicted"), `signal="${signal}"`],
+    sources: [matchAlerts(...toldBy)],
+    targets: [matchAlerts("TroublePredicted"), `signal="${signal}"`],
     equal: ["cluster"],
   })),
 ];

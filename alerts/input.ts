@@ -68,7 +68,7 @@ export interface FaultTolerancePromises {
 
 type CompleteInput = AlertInput & Required<Pick<AlertInput, "backups" | "faultTolerance">>;
 
-function withPromises(input: AlertInput): CompleteInput {
+function withDefaultTargets(input: AlertInput): CompleteInput {
   return {
     backups: { changesAge: null, recoveryPoint: input.thresholds.backupAge, recoveryTime: "15m" },
     faultTolerance: { features: [], confidence: 1 },
@@ -105,8 +105,8 @@ export function alertInputOf(spec: AlertSpec): AlertInput {
     engine: engineOf(consensus, members, gateways) === "embedded" ? "embedded" : consensus.mode,
     thresholds: observability.alerts.thresholds,
     objectives: observability.alerts.objectives,
-    ...(spec.backup === undefined ? {} : { backups: backupPromises(spec.backup, observability.alerts.thresholds) }),
-    ...(spec.faultTolerance === undefined ? {} : { faultTolerance: faultTolerancePromises(spec.faultTolerance) }),
+    ...(spec.backup === undefined ? {} : { backups: getBackupTargets(spec.backup, observability.alerts.thresholds) }),
+    ...(spec.faultTolerance === undefined ? {} : { faultTolerance: getFaultToleranceTargets(spec.faultTolerance) }),
     ...(regions?.mode === undefined ? {} : { regions: { mode: regions.mode, here: regions.here } }),
     scrapeInterval: monitoring.scrapeInterval,
     parts: {
@@ -119,11 +119,14 @@ export function alertInputOf(spec: AlertSpec): AlertInput {
 }
 
 /** Allowed lag of incremental backups, in intervals and at least in ms. A single failed attempt should not alert. */
-const late = { intervals: 5, atLeast: 600_000 } as const;
+const backupLateness = { intervals: 5, atLeast: 600_000 } as const;
 
-function backupPromises({ delta, drill }: ClusterSpec["backup"], { backupAge }: Alerts["thresholds"]): BackupPromises {
-  const behind = Math.max(late.intervals * parseDuration(delta.interval), late.atLeast);
-  const changesAge = delta.enabled ? promDuration(behind) : null;
+function getBackupTargets(
+  { delta, drill }: ClusterSpec["backup"],
+  { backupAge }: Alerts["thresholds"],
+): BackupPromises {
+  const maxLag = Math.max(backupLateness.intervals * parseDuration(delta.interval), backupLateness.atLeast);
+  const changesAge = delta.enabled ? promDuration(maxLag) : null;
   return {
     changesAge,
     recoveryPoint: changesAge ?? backupAge,
@@ -131,7 +134,7 @@ function backupPromises({ delta, drill }: ClusterSpec["backup"], { backupAge }: 
   };
 }
 
-function faultTolerancePromises(faultTolerance: ClusterSpec["faultTolerance"]): FaultTolerancePromises {
+function getFaultToleranceTargets(faultTolerance: ClusterSpec["faultTolerance"]): FaultTolerancePromises {
   const parts = {
     circuit_breaker: faultTolerance.circuitBreakerEnabled,
     predictive_detection: faultTolerance.predictiveDetection.enabled,
@@ -155,25 +158,25 @@ export interface RuleContext {
   /** Selects a series exported by the nodes; with a window, a range vector. */
   node: (metric: string, matchers?: Matchers, window?: string) => string;
   /** Selects a series exported by a supporting service. */
-  around: (job: keyof typeof jobs, metric: string, matchers?: Matchers, window?: string) => string;
+  service: (job: keyof typeof jobs, metric: string, matchers?: Matchers, window?: string) => string;
   /** Selects a recorded series. */
   recorded: (name: string) => string;
   /** Returns a rate window that is at least the given length and covers four samples. */
   window: (atLeast: string) => string;
 }
 
-export function ruleContext(input: AlertInput): RuleContext {
+export function createRuleContext(input: AlertInput): RuleContext {
   const cluster: Matchers = { cluster: input.cluster };
-  const smallest = 4 * parseDuration(input.scrapeInterval);
+  const minWindow = 4 * parseDuration(input.scrapeInterval);
   return {
-    input: withPromises(input),
+    input: withDefaultTargets(input),
     metrics: metricsOf(input.system),
     workload: systems[input.system].workload,
     cluster,
     node: (metric, matchers, window) =>
       select(metric, { ...cluster, job: nodeJobs[input.system], ...matchers }, window),
-    around: (job, metric, matchers, window) => select(metric, { ...cluster, job: jobs[job], ...matchers }, window),
+    service: (job, metric, matchers, window) => select(metric, { ...cluster, job: jobs[job], ...matchers }, window),
     recorded: (name) => select(name, cluster),
-    window: (atLeast) => promDuration(Math.max(parseDuration(atLeast), smallest)),
+    window: (atLeast) => promDuration(Math.max(parseDuration(atLeast), minWindow)),
   };
 }

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import fc from "fast-check";
-import { decimal, growth, percent, promDuration, rewriteDuration, select } from "./promql.ts";
+import { decimal, increaseFromZero, percent, promDuration, toPromDuration, select } from "./promql.ts";
 
 describe("durations", () => {
   for (const [given, written] of [
@@ -13,7 +13,7 @@ describe("durations", () => {
     ["1500ms", "1s500ms"],
   ] as const) {
     test(`${given} is ${written}`, () => {
-      assert.equal(rewriteDuration(given), written);
+      assert.equal(toPromDuration(given), written);
     });
   }
 
@@ -45,7 +45,7 @@ test("formats numbers without floating-point noise", () => {
 
 test("increaseFromZero counts the first event of a counter", () => {
   assert.equal(
-    growth("a_total", { b: "c" }, "5m"),
+    increaseFromZero("a_total", { b: "c" }, "5m"),
     '(a_total{b="c"} unless a_total{b="c"} offset 5m or increase(a_total{b="c"}[5m]))',
   );
 });

@@ -9,14 +9,14 @@ export type Matchers = Readonly<Record<string, Matcher | undefined>>;
 
 /** Formats a selector: `select("up", { job: "coordinator" }, "5m")` is `up{job="coordinator"}[5m]`. */
 export function select(metric: string, matchers: Matchers = {}, window?: string): string {
-  const written = Object.entries(matchers).flatMap(([label, matcher]) =>
-    matcher === undefined ? [] : [writeMatcher(label, matcher)],
+  const formatted = Object.entries(matchers).flatMap(([label, matcher]) =>
+    matcher === undefined ? [] : [formatMatcher(label, matcher)],
   );
-  const labels = written.length === 0 ? "" : `{${written.join(",")}}`;
+  const labels = formatted.length === 0 ? "" : `{${formatted.join(",")}}`;
   return `${metric}${labels}${window === undefined ? "" : `[${window}]`}`;
 }
 
-function writeMatcher(label: string, matcher: Matcher): string {
+function formatMatcher(label: string, matcher: Matcher): string {
   if (typeof matcher === "string") return `${label}=${JSON.stringify(matcher)}`;
   if ("not" in matcher) return `${label}!=${JSON.stringify(matcher.not)}`;
   if ("matches" in matcher) return `${label}=~${JSON.stringify(matcher.matches)}`;
@@ -47,7 +47,7 @@ export function promDuration(milliseconds: number): string {
 }
 
 /** Converts a spec duration (`1.5h`) to Prometheus syntax (`1h30m`). */
-export function rewriteDuration(text: string): string {
+export function toPromDuration(text: string): string {
   return promDuration(parseDuration(text));
 }
 
@@ -62,23 +62,23 @@ export function decimal(value: number): string {
 }
 
 /** Formats `0.8` as `80%`. */
-export function percent(share: number): string {
-  return `${decimal(share * 100)}%`;
+export function percent(fraction: number): string {
+  return `${decimal(fraction * 100)}%`;
 }
 
 /** Like `increase()`, but a series that started within the window counts from 0. */
-export function growth(metric: string, matchers: Matchers, window: string): string {
+export function increaseFromZero(metric: string, matchers: Matchers, window: string): string {
   const now = select(metric, matchers);
   // increase() misses the first sample, and a labelled counter often only appears with its first event.
   return `(${now} unless ${now} offset ${window} or increase(${select(metric, matchers, window)}))`;
 }
 
 /** The per-second rate of a counter, summed by cluster. */
-export function rateOf(selector: string): string {
+export function clusterRate(selector: string): string {
   return `sum by (cluster) (rate(${selector}))`;
 }
 
 /** A quantile of a histogram, grouped by the labels `by`. */
-export function quantile(share: number, by: string, buckets: string): string {
-  return `histogram_quantile(${share}, sum by (${by}, le) (rate(${buckets})))`;
+export function quantile(fraction: number, by: string, buckets: string): string {
+  return `histogram_quantile(${fraction}, sum by (${by}, le) (rate(${buckets})))`;
 }

@@ -1,13 +1,13 @@
 /** Recording rules for shared ratios and quantiles. Their names are the same on every system. */
 import { burnWindows, type BurnWindow } from "./blocks.ts";
 import type { RuleContext } from "./input.ts";
-import { type Matchers, quantile, rateOf } from "./promql.ts";
+import { type Matchers, quantile, clusterRate } from "./promql.ts";
 import {
   balancedRequests,
-  boundMatcher,
-  boundOf,
+  bucketMatcher,
+  getBucketBound,
   clientRequests,
-  failed,
+  serverErrorStatus,
   timedBalancedRequests,
   timedRequests,
 } from "./requests.ts";
@@ -63,7 +63,7 @@ export function recordingRules(context: RuleContext): RuleGroup[] {
         ...requestRules(context),
         ...(parts.loadBalancer ? balancerRules(context) : []),
         ...storeRules(context),
-        ...machineRules(context),
+        ...hostRules(context),
         ...(workloadAlerts[context.workload]?.recordingRules?.(context) ?? []),
       ],
     },
@@ -73,45 +73,48 @@ export function recordingRules(context: RuleContext): RuleGroup[] {
 const rule = (record: string, expression: string): RecordingRule => ({ record, expression });
 
 /** The ratio is absent if there were no events, and 0 if only the numerator is absent. */
-function shareOf(part: string, all: string): string {
+function ratio(part: string, all: string): string {
   return `(${part} or 0 * ${all}) / (${all} > 0)`;
 }
 
 function nodeRatios({ node, metrics, input, window }: RuleContext, burn: BurnWindow): RecordingRule[] {
-  const within = window(burn);
-  const count = (matchers: Matchers) => rateOf(node(metrics.node.requests, { ...clientRequests, ...matchers }, within));
+  const range = window(burn);
+  const count = (matchers: Matchers) =>
+    clusterRate(node(metrics.node.requests, { ...clientRequests, ...matchers }, range));
   const timed = timedRequests(input.system);
   const duration = metrics.node.requestDuration;
-  const fast = rateOf(
-    node(`${duration}_bucket`, { ...timed, le: boundMatcher(boundOf(input.objectives.latency)) }, within),
+  const fast = clusterRate(
+    node(`${duration}_bucket`, { ...timed, le: bucketMatcher(getBucketBound(input.objectives.latency)) }, range),
   );
   return [
-    rule(records.requestErrors(burn), shareOf(count({ status: failed }), count({}))),
-    rule(records.slowRequests(burn), slowShare(fast, rateOf(node(`${duration}_count`, timed, within)))),
+    rule(records.requestErrors(burn), ratio(count({ status: serverErrorStatus }), count({}))),
+    rule(records.slowRequests(burn), slowRatio(fast, clusterRate(node(`${duration}_count`, timed, range)))),
   ];
 }
 
-function balancerRatios({ around, metrics, input, window }: RuleContext, burn: BurnWindow): RecordingRule[] {
-  const within = window(burn);
+function balancerRatios({ service, metrics, input, window }: RuleContext, burn: BurnWindow): RecordingRule[] {
+  const range = window(burn);
   const { requests, requestDuration } = metrics.loadBalancer;
   const count = (matchers: Matchers) =>
-    rateOf(around("loadBalancer", requests, { ...balancedRequests, ...matchers }, within));
+    clusterRate(service("loadBalancer", requests, { ...balancedRequests, ...matchers }, range));
   const timed = (suffix: string, matchers: Matchers) =>
-    rateOf(around("loadBalancer", `${requestDuration}${suffix}`, { ...timedBalancedRequests, ...matchers }, within));
-  const fast = timed("_bucket", { le: boundMatcher(boundOf(input.objectives.latency)) });
+    clusterRate(
+      service("loadBalancer", `${requestDuration}${suffix}`, { ...timedBalancedRequests, ...matchers }, range),
+    );
+  const fast = timed("_bucket", { le: bucketMatcher(getBucketBound(input.objectives.latency)) });
   return [
-    rule(records.balancerErrors(burn), shareOf(count({ status: failed }), count({}))),
-    rule(records.balancerSlow(burn), slowShare(fast, timed("_count", {}))),
+    rule(records.balancerErrors(burn), ratio(count({ status: serverErrorStatus }), count({}))),
+    rule(records.balancerSlow(burn), slowRatio(fast, timed("_count", {}))),
   ];
 }
 
-const slowShare = (fast: string, all: string) => `1 - ${fast} / (${all} > 0)`;
+const slowRatio = (fast: string, all: string) => `1 - ${fast} / (${all} > 0)`;
 
 function requestRules({ node, metrics, input, window }: RuleContext): RecordingRule[] {
-  const within = window("5m");
-  const buckets = node(`${metrics.node.requestDuration}_bucket`, timedRequests(input.system), within);
+  const range = window("5m");
+  const buckets = node(`${metrics.node.requestDuration}_bucket`, timedRequests(input.system), range);
   return [
-    rule(records.requests, rateOf(node(metrics.node.requests, clientRequests, within))),
+    rule(records.requests, clusterRate(node(metrics.node.requests, clientRequests, range))),
     rule(records.requestSeconds("p50"), quantile(0.5, "cluster", buckets)),
     rule(records.requestSeconds("p95"), quantile(0.95, "cluster", buckets)),
     rule(records.requestSeconds("p99"), quantile(0.99, "cluster", buckets)),
@@ -120,16 +123,16 @@ function requestRules({ node, metrics, input, window }: RuleContext): RecordingR
 }
 
 function healingSuccess({ node, metrics, window }: Pick<RuleContext, "node" | "metrics" | "window">): string {
-  const within = window("1h");
-  const sum = (metric: string) => `sum by (cluster) (increase(${node(metric, {}, within)}))`;
-  return shareOf(sum(metrics.node.healingSuccesses), sum(metrics.node.healingAttempts));
+  const range = window("1h");
+  const sum = (metric: string) => `sum by (cluster) (increase(${node(metric, {}, range)}))`;
+  return ratio(sum(metrics.node.healingSuccesses), sum(metrics.node.healingAttempts));
 }
 
-function balancerRules({ around, metrics, window }: RuleContext): RecordingRule[] {
+function balancerRules({ service, metrics, window }: RuleContext): RecordingRule[] {
   const { requests, upstreamTries } = metrics.loadBalancer;
-  const all = rateOf(around("loadBalancer", requests, balancedRequests, window("5m")));
-  const tries = rateOf(around("loadBalancer", upstreamTries, {}, window("5m")));
-  return [rule(records.balancerRequests, all), rule(records.balancerRetries, shareOf(tries, all))];
+  const all = clusterRate(service("loadBalancer", requests, balancedRequests, window("5m")));
+  const tries = clusterRate(service("loadBalancer", upstreamTries, {}, window("5m")));
+  return [rule(records.balancerRequests, all), rule(records.balancerRetries, ratio(tries, all))];
 }
 
 function storeRules({ node, metrics, input, window }: RuleContext): RecordingRule[] {
@@ -156,16 +159,16 @@ function storeRules({ node, metrics, input, window }: RuleContext): RecordingRul
   ];
 }
 
-function machineRules({ around, metrics, input, window }: RuleContext): RecordingRule[] {
+function hostRules({ service, metrics, input, window }: RuleContext): RecordingRule[] {
   if (!input.parts.nodeExporter) return [];
   const { machineCpu, machineMemory, machineMemoryFree } = metrics.exporter;
-  const machine = (metric: string, matchers?: Matchers, within?: string) =>
-    around("nodeExporter", metric, matchers, within);
+  const host = (metric: string, matchers?: Matchers, range?: string) =>
+    service("nodeExporter", metric, matchers, range);
   return [
     rule(
       records.machineCpuUsed,
-      `1 - avg by (cluster, instance) (rate(${machine(machineCpu, { mode: "idle" }, window("5m"))}))`,
+      `1 - avg by (cluster, instance) (rate(${host(machineCpu, { mode: "idle" }, window("5m"))}))`,
     ),
-    rule(records.machineMemoryUsed, `1 - ${machine(machineMemoryFree)} / ${machine(machineMemory)}`),
+    rule(records.machineMemoryUsed, `1 - ${host(machineMemoryFree)} / ${host(machineMemory)}`),
   ];
 }

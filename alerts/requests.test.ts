@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, test } from "node:test";
-import { boundMatcher, boundOf, clientRequests, failed, timedRequests } from "./requests.ts";
+import { bucketMatcher, getBucketBound, clientRequests, serverErrorStatus, timedRequests } from "./requests.ts";
 import type { Matcher } from "./promql.ts";
 
 const openapi = JSON.parse(readFileSync(join(import.meta.dirname, "..", "docs", "openapi.json"), "utf8")) as {
@@ -12,7 +12,7 @@ const openapi = JSON.parse(readFileSync(join(import.meta.dirname, "..", "docs", 
 const routes = Object.keys(openapi.paths).map((path) => path.replaceAll(/\{(\w+)\}/g, ":$1"));
 
 /** Prometheus anchors regular expressions at both ends. */
-function takes(matcher: Matcher | undefined, value: string): boolean {
+function matches(matcher: Matcher | undefined, value: string): boolean {
   assert.ok(typeof matcher === "object");
   if ("matches" in matcher) return new RegExp(`^(?:${matcher.matches})$`).test(value);
   assert.ok("matchesNot" in matcher);
@@ -20,8 +20,8 @@ function takes(matcher: Matcher | undefined, value: string): boolean {
 }
 
 test("counts all requests except probes and region requests", () => {
-  const left = routes.filter((route) => !takes(clientRequests.route, route));
-  assert.deepEqual(left.sort(), [
+  const excluded = routes.filter((route) => !matches(clientRequests.route, route));
+  assert.deepEqual(excluded.sort(), [
     "/api/health",
     "/api/health/db",
     "/api/health/log",
@@ -41,7 +41,7 @@ test("counts all requests except probes and region requests", () => {
 
 test("excludes task claims from latency", () => {
   const timed = routes.filter(
-    (route) => takes(clientRequests.route, route) && !takes(timedRequests("coordinator").route, route),
+    (route) => matches(clientRequests.route, route) && !matches(timedRequests("coordinator").route, route),
   );
   assert.deepEqual(timed.sort(), ["/api/tasks/claim", "/api/v1/tasks/claim"]);
   assert.deepEqual(timedRequests("grape"), clientRequests);
@@ -50,20 +50,20 @@ test("excludes task claims from latency", () => {
 test("excludes model responses and forwarded requests from latency", () => {
   const models = ["/api/generate", "/api/v1/chat", "/api/embed", "/api/pull", "/api/blobs/:digest"];
   const openAi = ["/v1/chat/completions", "/v1/completions", "/v1/embeddings"];
-  const passedOn = "/api/v1/inference/backends/:name/forward/*";
+  const forwarded = "/api/v1/inference/backends/:name/forward/*";
   for (const route of [...models, ...openAi]) {
-    assert.ok(takes(clientRequests.route, route), route);
-    assert.ok(!takes(timedRequests("ollamamax").route, route), route);
+    assert.ok(matches(clientRequests.route, route), route);
+    assert.ok(!matches(timedRequests("ollamamax").route, route), route);
   }
   for (const route of ["/api/tags", "/v1/models", "/api/v1/inference/backends", "/api/v1/inference/explain"]) {
-    assert.ok(takes(timedRequests("ollamamax").route, route), route);
+    assert.ok(matches(timedRequests("ollamamax").route, route), route);
   }
-  assert.ok(!takes(clientRequests.route, passedOn));
+  assert.ok(!matches(clientRequests.route, forwarded));
 });
 
 test("status codes that count as failures", () => {
   const statuses = Array.from({ length: 500 }, (_, index) => 100 + index);
-  const failures = statuses.filter((status) => takes(failed, String(status)));
+  const failures = statuses.filter((status) => matches(serverErrorStatus, String(status)));
   assert.deepEqual(
     failures,
     statuses.filter((status) => status >= 500 && status !== 501),
@@ -78,12 +78,12 @@ describe("a latency SLO maps to the next bucket bound", () => {
     ["10s", 10],
   ] as const) {
     test(latency, () => {
-      assert.equal(boundOf(latency), bound);
+      assert.equal(getBucketBound(latency), bound);
     });
   }
 
   test("matches the bound format of every Prometheus version", () => {
-    assert.equal(boundMatcher(0.25), "0.25");
-    assert.ok(takes(boundMatcher(1), "1") && takes(boundMatcher(1), "1.0") && !takes(boundMatcher(1), "10"));
+    assert.equal(bucketMatcher(0.25), "0.25");
+    assert.ok(matches(bucketMatcher(1), "1") && matches(bucketMatcher(1), "1.0") && !matches(bucketMatcher(1), "10"));
   });
 });

@@ -12,7 +12,7 @@ export function timedRequests(system: SystemName): Matchers {
 }
 
 /** Status codes that count as server errors. 501 does not: the client requested a feature that the system lacks. */
-export const failed: Matcher = { matches: "50[02-9]|5[1-9]." };
+export const serverErrorStatus: Matcher = { matches: "50[02-9]|5[1-9]." };
 
 /** Client requests to the load balancer. */
 export const balancedRequests: Matchers = { kind: { not: "health" } };
@@ -21,12 +21,12 @@ export const balancedRequests: Matchers = { kind: { not: "health" } };
 export const timedBalancedRequests: Matchers = { kind: { matches: "read|search" } };
 
 /** Returns the smallest request histogram bound that covers the latency, in seconds. */
-export function boundOf(latency: string): number {
-  const wanted = parseDuration(latency) / 1_000;
-  return requestSeconds.find((bound) => bound >= wanted) ?? Math.max(...requestSeconds);
+export function getBucketBound(latency: string): number {
+  const targetSeconds = parseDuration(latency) / 1_000;
+  return requestSeconds.find((bound) => bound >= targetSeconds) ?? Math.max(...requestSeconds);
 }
 
 /** Matches a bound in the `le` label. Prometheus 2 keeps the node's format (`1`); Prometheus 3 writes `1.0`. */
-export function boundMatcher(bound: number): Matcher {
+export function bucketMatcher(bound: number): Matcher {
   return Number.isInteger(bound) ? { matches: `${bound}(\\.0)?` } : String(bound);
 }

@@ -61,7 +61,7 @@ export interface AlertDefinition {
 export type AlertDefinitions = Readonly<Record<AlertKey, AlertDefinition>>;
 
 /** Returns the name and severity in a key. Throws a RangeError if the key is invalid. */
-export function readAlertKey(key: string): { name: string; severity: Severity } {
+export function parseAlertKey(key: string): { name: string; severity: Severity } {
   const [name = "", second] = key.split("/");
   const severity = severities.find((known) => known === second);
   if (name === "" || severity === undefined) {
@@ -71,7 +71,7 @@ export function readAlertKey(key: string): { name: string; severity: Severity } 
 }
 
 /** Returns an Alertmanager matcher for the alerts of these names. */
-export function oneOf(...names: readonly AlertName[]): string {
+export function matchAlerts(...names: readonly AlertName[]): string {
   return `alertname=~"${names.join("|")}"`;
 }
 
@@ -93,22 +93,22 @@ export interface Surroundings {
  * const rules = writeAlerts(alerts, { labels: { team: "shop" }, runbooks: "https://wiki.example.com/runbooks/" });
  * writeFileSync("checkout.rules.yaml", rulesYaml([{ name: "checkout", rules }]));
  */
-export function writeAlerts(definitions: AlertDefinitions, surroundings: Surroundings = {}): AlertRule[] {
+export function writeAlerts(definitions: AlertDefinitions, metadata: Surroundings = {}): AlertRule[] {
   return Object.entries<AlertDefinition>(definitions)
     .filter(([, { when = true }]) => when)
-    .map(([key, definition]) => writeAlert(key as AlertKey, definition, surroundings));
+    .map(([key, definition]) => toAlertRule(key as AlertKey, definition, metadata));
 }
 
-function writeAlert(key: AlertKey, definition: AlertDefinition, surroundings: Surroundings): AlertRule {
-  const { name, severity } = readAlertKey(key);
+function toAlertRule(key: AlertKey, definition: AlertDefinition, metadata: Surroundings): AlertRule {
+  const { name, severity } = parseAlertKey(key);
   const { expression, labels, summary, description } = definition;
-  const { runbooks, dashboard } = surroundings;
+  const { runbooks, dashboard } = metadata;
   return {
     alert: name,
     expression,
     ...(definition.for === undefined ? {} : { for: definition.for }),
     ...(definition.keepFiringFor === undefined ? {} : { keepFiringFor: definition.keepFiringFor }),
-    labels: { severity, ...surroundings.labels, ...labels },
+    labels: { severity, ...metadata.labels, ...labels },
     annotations: {
       summary,
       description,
@@ -123,7 +123,7 @@ export function wireGroups(groups: readonly RuleGroup[]): Record<string, unknown
   return groups.map(({ name, interval, rules }) => ({
     name,
     ...(interval === undefined ? {} : { interval }),
-    rules: rules.map(wireRule),
+    rules: rules.map(toWireRule),
   }));
 }
 
@@ -133,7 +133,7 @@ export function rulesYaml(groups: readonly RuleGroup[]): string {
   return writeYaml({ groups: wireGroups(groups) }, { lineWidth: 0 });
 }
 
-function wireRule(rule: RecordingRule | AlertRule): Record<string, unknown> {
+function toWireRule(rule: RecordingRule | AlertRule): Record<string, unknown> {
   if ("record" in rule) return { record: rule.record, expr: rule.expression };
   return {
     alert: rule.alert,

@@ -4,10 +4,10 @@ import { join } from "node:path";
 import { describe, test } from "node:test";
 import { systemNames, systems } from "@quorumkit/schema";
 import { alertRules, runbookBase } from "./alert-rules.ts";
-import { readAlertKey } from "./rule.ts";
+import { parseAlertKey } from "./rule.ts";
 import { knownMetrics, resultLabels } from "./testing/expression.ts";
-import { everyKey } from "./testing/promtool.ts";
-import { sampleInput, sampleOf } from "./testing/sample.ts";
+import { allAlertKeys } from "./testing/promtool.ts";
+import { sampleInput, createSample } from "./testing/sample.ts";
 
 const docs = join(import.meta.dirname, "..", "docs");
 const folder = join(docs, "runbooks");
@@ -23,12 +23,15 @@ const api: Record<string, Record<string, unknown>> = Object.assign(
 ) as Record<string, Record<string, unknown>>;
 
 /** The severities that each alert's runbook must list. */
-const severities = Map.groupBy(everyKey(sampleOf(sampleInput("coordinator"))).map(readAlertKey), ({ name }) => name);
+const severities = Map.groupBy(
+  allAlertKeys(createSample(sampleInput("coordinator"))).map(parseAlertKey),
+  ({ name }) => name,
+);
 
 const sections = ["Meaning", "Impact", "Diagnosis", "Mitigation", "What not to do"];
 
 /** Returns the text of each section by title. */
-function sectionsOf(text: string): Map<string, string> {
+function parseSections(text: string): Map<string, string> {
   const parts = text.split(/^## /m).slice(1);
   return new Map(
     parts.map((part): [string, string] => {
@@ -41,7 +44,7 @@ function sectionsOf(text: string): Map<string, string> {
 const blocks = (text: string, language: string) =>
   [...text.matchAll(new RegExp(`^\`\`\`${language}\\n([\\s\\S]*?)^\`\`\``, "gm"))].map(([, block = ""]) => block);
 
-const pathOf = (path: string) => path.replace(/\/ID(?=\/|$)/, "/{id}");
+const toOpenApiPath = (path: string) => path.replace(/\/ID(?=\/|$)/, "/{id}");
 
 test("every alert has a runbook, and every runbook has an alert", () => {
   assert.deepEqual(pages.map(({ name }) => name).sort(), [...severities.keys()].sort());
@@ -58,7 +61,7 @@ for (const { name, text } of pages) {
     test("has its title, its severities, and all sections", () => {
       const named = [...new Set(severities.get(name)?.map(({ severity }) => severity))];
       assert.ok(text.startsWith(`# ${name}\n\nSeverity: ${named.join(", ")}. `), `severities are ${named.join(", ")}`);
-      const found = sectionsOf(text);
+      const found = parseSections(text);
       assert.deepEqual([...found.keys()], sections);
       for (const [title, body] of found) assert.ok(body.length > 20, `${title} says nothing`);
     });
@@ -72,10 +75,13 @@ for (const { name, text } of pages) {
 
     test("uses only existing API paths and methods", () => {
       for (const [path] of text.matchAll(/(?<![\w.*])\/(?:api|admin)\/[\w/-]+/g)) {
-        assert.ok(api[pathOf(path)] !== undefined, `${path} is no path of the API`);
+        assert.ok(api[toOpenApiPath(path)] !== undefined, `${path} is no path of the API`);
       }
       for (const [, method = "GET", path = ""] of text.matchAll(/^q (?:-X (\w+) )?"\$NODE([^"?]+)/gm)) {
-        assert.ok(api[pathOf(path)]?.[method.toLowerCase()] !== undefined, `${method} ${path} is not in the API`);
+        assert.ok(
+          api[toOpenApiPath(path)]?.[method.toLowerCase()] !== undefined,
+          `${method} ${path} is not in the API`,
+        );
       }
     });
 

@@ -1,14 +1,14 @@
 /** Alerts for missing, old or unverified backups. They fire only if backups are enabled. */
 import { nodeJobs, parseDuration } from "@quorumkit/schema";
 import type { RuleContext } from "../input.ts";
-import { decimal, growth, rewriteDuration, seconds } from "../promql.ts";
+import { decimal, increaseFromZero, toPromDuration, seconds } from "../promql.ts";
 import type { AlertDefinitions } from "../rule.ts";
 
 /** A backup has shrunk if it is below this fraction of the largest size in the last two days. */
-const shrunk = 0.5;
-const worthComparing = 1_048_576;
+const shrinkRatio = 0.5;
+const minComparableBytes = 1_048_576;
 /** Failures per hour at which a frequent operation alerts. */
-const repeated = 3;
+const repeatedFailures = 3;
 /** Seconds by which a backup may be dated ahead of the Prometheus clock. */
 const clockTolerance = 300;
 
@@ -20,16 +20,16 @@ export function backupAlerts({ node, metrics, input, cluster, window }: RuleCont
   const { backupTimelineConflict } = metrics.node;
   // One node takes the backup for the whole cluster.
   const latest = (metric: string, condition: string) => `max by (cluster) (${node(metric)}) ${condition}`;
-  const wanted = `and on (cluster) ${latest(backupEnabled, "== 1")}`;
-  const older = (metric: string, age: string, times: number) =>
-    `time() - (${latest(metric, "> 0")}) > ${decimal((parseDuration(age) * times) / 1_000)} ${wanted}`;
+  const ifEnabled = `and on (cluster) ${latest(backupEnabled, "== 1")}`;
+  const olderThan = (metric: string, age: string, times: number) =>
+    `time() - (${latest(metric, "> 0")}) > ${decimal((parseDuration(age) * times) / 1_000)} ${ifEnabled}`;
   const old = {
     for: "10m",
     summary: "The latest backup of {{ $labels.cluster }} is old",
-    description: `The latest backup of {{ $labels.cluster }} began {{ $value | humanizeDuration }} ago (limit ${rewriteDuration(backupAge)}).`,
+    description: `The latest backup of {{ $labels.cluster }} began {{ $value | humanizeDuration }} ago (limit ${toPromDuration(backupAge)}).`,
   };
   const failing = (operations: string, times: number, reason: string) => ({
-    expression: `sum by (cluster, operation) (${growth(backupFailures, matchers(operations), window("1h"))}) >= ${times}`,
+    expression: `sum by (cluster, operation) (${increaseFromZero(backupFailures, matchers(operations), window("1h"))}) >= ${times}`,
     keepFiringFor: "10m",
     labels: { reason },
   });
@@ -45,7 +45,7 @@ export function backupAlerts({ node, metrics, input, cluster, window }: RuleCont
     .join(" or ");
   return {
     "BackupTimelineConflict/critical": {
-      expression: `${latest(backupTimelineConflict, "== 1")} ${wanted}`,
+      expression: `${latest(backupTimelineConflict, "== 1")} ${ifEnabled}`,
       for: "1m",
       summary: "Cluster {{ $labels.cluster }} writes no backups: its backup location holds another timeline",
       description:
@@ -53,17 +53,17 @@ export function backupAlerts({ node, metrics, input, cluster, window }: RuleCont
     },
     // The alerts on the age of backups cannot fire while a timestamp is in the future.
     "BackupClockAhead/warning": {
-      expression: `(${ahead}) ${wanted}`,
+      expression: `(${ahead}) ${ifEnabled}`,
       for: "5m",
       summary: "Backups of {{ $labels.cluster }} are dated in the future",
       description:
         "A backup or drill of {{ $labels.cluster }} is dated {{ $value | humanizeDuration }} ahead, so its real age is unknown.",
     },
     "BackupMissing/critical": {
-      expression: `${latest(backupLastSuccess, "== 0")} ${wanted}`,
-      for: rewriteDuration(backupAge),
+      expression: `${latest(backupLastSuccess, "== 0")} ${ifEnabled}`,
+      for: toPromDuration(backupAge),
       summary: "Cluster {{ $labels.cluster }} has no backup",
-      description: `Cluster {{ $labels.cluster }} is to be backed up, and has had no backup for ${rewriteDuration(backupAge)}.`,
+      description: `Cluster {{ $labels.cluster }} is to be backed up, and has had no backup for ${toPromDuration(backupAge)}.`,
     },
     // A missing series does not mean healthy (cloudnative-pg/charts#331).
     "BackupMissing/warning": {
@@ -73,27 +73,27 @@ export function backupAlerts({ node, metrics, input, cluster, window }: RuleCont
       description:
         "Cluster {{ $labels.cluster }} is to be backed up, and no node has known of its backups for an hour.",
     },
-    "BackupTooOld/warning": { ...old, expression: older(backupLastSuccess, backupAge, 1) },
-    "BackupTooOld/critical": { ...old, expression: older(backupLastSuccess, backupAge, 2) },
+    "BackupTooOld/warning": { ...old, expression: olderThan(backupLastSuccess, backupAge, 1) },
+    "BackupTooOld/critical": { ...old, expression: olderThan(backupLastSuccess, backupAge, 2) },
     "BackupUnverified/warning/old": {
-      expression: older(backupLastVerified, verificationAge, 1),
+      expression: olderThan(backupLastVerified, verificationAge, 1),
       for: "10m",
       labels: { reason: "old" },
       summary: "No backup of {{ $labels.cluster }} has been tried of late",
-      description: `A backup of {{ $labels.cluster }} was last restored to check it {{ $value | humanizeDuration }} ago (limit ${rewriteDuration(verificationAge)}).`,
+      description: `A backup of {{ $labels.cluster }} was last restored to check it {{ $value | humanizeDuration }} ago (limit ${toPromDuration(verificationAge)}).`,
     },
     "BackupUnverified/warning/never": {
-      expression: `${latest(backupLastVerified, "== 0")} ${wanted} and on (cluster) ${latest(backupLastSuccess, "> 0")}`,
-      for: rewriteDuration(verificationAge),
+      expression: `${latest(backupLastVerified, "== 0")} ${ifEnabled} and on (cluster) ${latest(backupLastSuccess, "> 0")}`,
+      for: toPromDuration(verificationAge),
       labels: { reason: "never" },
       summary: "No backup of {{ $labels.cluster }} was ever tried",
-      description: `Cluster {{ $labels.cluster }} has backups, and none was restored to check it within ${rewriteDuration(verificationAge)}.`,
+      description: `Cluster {{ $labels.cluster }} has backups, and none was restored to check it within ${toPromDuration(verificationAge)}.`,
     },
     "BackupChangesLate/warning": {
-      expression: older(backupCoveredUntil, changesAge ?? backupAge, 1),
+      expression: olderThan(backupCoveredUntil, changesAge ?? backupAge, 1),
       for: "5m",
       summary: "Changes of {{ $labels.cluster }} are not backed up",
-      description: `The latest changes of {{ $labels.cluster }} that are backed up were made {{ $value | humanizeDuration }} ago (limit ${changesAge ?? rewriteDuration(backupAge)}).`,
+      description: `The latest changes of {{ $labels.cluster }} that are backed up were made {{ $value | humanizeDuration }} ago (limit ${changesAge ?? toPromDuration(backupAge)}).`,
       when: changesAge !== null,
     },
     // Full backups are infrequent, so a single failure counts.
@@ -103,13 +103,13 @@ export function backupAlerts({ node, metrics, input, cluster, window }: RuleCont
       description: 'A full backup of {{ $labels.cluster }} failed {{ $value | printf "%.0f" }} times within an hour.',
     },
     "BackupFailing/warning/repeated": {
-      ...failing("delta|retention|checkpoint", repeated, "repeated"),
+      ...failing("delta|retention|checkpoint", repeatedFailures, "repeated"),
       summary: "Backups of {{ $labels.cluster }} keep failing ({{ $labels.operation }})",
       description:
         'Operation {{ $labels.operation }} of the backups of {{ $labels.cluster }} failed {{ $value | printf "%.0f" }} times within an hour.',
     },
     "BackupShrunk/warning": {
-      expression: `${size} / on (cluster) (${largest} > ${worthComparing}) < ${shrunk}`,
+      expression: `${size} / on (cluster) (${largest} > ${minComparableBytes}) < ${shrinkRatio}`,
       for: "10m",
       summary: "Backups of {{ $labels.cluster }} have become much smaller",
       description:
@@ -126,28 +126,28 @@ export function drillAlerts({ node, metrics, input }: RuleContext) {
   const { recoveryPoint, recoveryTime } = input.backups;
   // Every node exports the result stored in the cluster, but a node may lag briefly.
   const result = (metric: string) => `max by (cluster) (${node(metric)})`;
-  const wanted = `and on (cluster) ${result(backupEnabled)} == 1`;
-  const over = (metric: string, limit: string, reason: string) => ({
-    expression: `${result(metric)} > ${seconds(limit)} ${wanted}`,
+  const ifEnabled = `and on (cluster) ${result(backupEnabled)} == 1`;
+  const exceeds = (metric: string, limit: string, reason: string) => ({
+    expression: `${result(metric)} > ${seconds(limit)} ${ifEnabled}`,
     for: "5m",
     labels: { reason },
   });
   return {
     "DrillFailed/critical": {
-      expression: `${result(drillSucceeded)} == 0 ${wanted}`,
+      expression: `${result(drillSucceeded)} == 0 ${ifEnabled}`,
       for: "5m",
       summary: "A backup of {{ $labels.cluster }} could not be restored",
       description: "The latest restore drill of {{ $labels.cluster }} did not give back the state that was backed up.",
     },
     "DrillOverTarget/warning/point": {
-      ...over(drillRecoveryPoint, recoveryPoint, "point"),
+      ...exceeds(drillRecoveryPoint, recoveryPoint, "point"),
       summary: "A restore of {{ $labels.cluster }} would lose too much",
-      description: `The state that the latest drill of {{ $labels.cluster }} gave back was {{ $value | humanizeDuration }} old (limit ${rewriteDuration(recoveryPoint)}).`,
+      description: `The state that the latest drill of {{ $labels.cluster }} gave back was {{ $value | humanizeDuration }} old (limit ${toPromDuration(recoveryPoint)}).`,
     },
     "DrillOverTarget/warning/time": {
-      ...over(drillRecoveryTime, recoveryTime, "time"),
+      ...exceeds(drillRecoveryTime, recoveryTime, "time"),
       summary: "A restore of {{ $labels.cluster }} takes long",
-      description: `The latest drill of {{ $labels.cluster }} took {{ $value | humanizeDuration }} until the restored node was ready (limit ${rewriteDuration(recoveryTime)}).`,
+      description: `The latest drill of {{ $labels.cluster }} took {{ $value | humanizeDuration }} until the restored node was ready (limit ${toPromDuration(recoveryTime)}).`,
     },
   } satisfies AlertDefinitions;
 }

@@ -1,29 +1,29 @@
 /** Alerts for fault predictions, and for self-healing that is blocked by its limits. */
 import { nodeJobs } from "@quorumkit/schema";
 import type { RuleContext } from "../input.ts";
-import { decimal, growth, percent } from "../promql.ts";
+import { decimal, increaseFromZero, percent } from "../promql.ts";
 import { records } from "../recordings.ts";
 import type { AlertDefinitions } from "../rule.ts";
 
 /** Minimum fraction of a day's predictions that must come true, and the minimum sample size. */
 const accuracy = { atLeast: 0.5, judged: 10 } as const;
 /** This many attempts per hour on one component indicate that self-healing does not fix the cause. */
-const again = 6;
+const repeatedHealingAttempts = 6;
 /** A suspicion level (phi) of 8 is wrong once in a hundred million times. */
-const suspicious = 8;
+const phiThreshold = 8;
 
 export function faultToleranceAlerts({ node, metrics, input, cluster, window }: RuleContext) {
-  const own = metrics.node;
+  const nodeMetrics = metrics.node;
   const { features, confidence } = input.faultTolerance;
-  const mine = { ...cluster, job: nodeJobs[input.system] };
+  const nodeMatchers = { ...cluster, job: nodeJobs[input.system] };
   const outcomes = (outcome: string) =>
-    `sum by (cluster) (${growth(own.predictionOutcomes, { ...mine, outcome: { matches: outcome } }, "1d")})`;
+    `sum by (cluster) (${increaseFromZero(nodeMetrics.predictionOutcomes, { ...nodeMatchers, outcome: { matches: outcome } }, "1d")})`;
   const copies = (metric: string) => `max by (cluster, component) (${node(metric)})`;
   // Excludes nodes that are down, which are expected to be suspected.
   const down = `label_replace(${node(metrics.exporter.up)} == 0, "peer", "$1", "instance", "(.+)")`;
   return {
     "TroublePredicted/warning": {
-      expression: `max by (cluster, instance, signal) (${node(own.predictionConfidence)}) >= ${decimal(confidence)}`,
+      expression: `max by (cluster, instance, signal) (${node(nodeMetrics.predictionConfidence)}) >= ${decimal(confidence)}`,
       for: "10m",
       keepFiringFor: "10m",
       summary: "Trouble is ahead of {{ $labels.instance }}: {{ $labels.signal }}",
@@ -40,21 +40,21 @@ export function faultToleranceAlerts({ node, metrics, input, cluster, window }: 
       when: features.includes("predictive_detection"),
     },
     "HealingRefused/warning": {
-      expression: `sum by (cluster, reason) (increase(${node(own.healingRefused, { reason: { matches: "budget|quorum|attempts" } }, window("10m"))})) > 0`,
+      expression: `sum by (cluster, reason) (increase(${node(nodeMetrics.healingRefused, { reason: { matches: "budget|quorum|attempts" } }, window("10m"))})) > 0`,
       for: "30m",
       summary: "Cluster {{ $labels.cluster }} may not heal itself ({{ $labels.reason }})",
       description:
         "For half an hour something in {{ $labels.cluster }} has been due to be healed, and was left alone by its limits: {{ $labels.reason }}.",
     },
     "HealingRepeating/warning": {
-      expression: `sum by (cluster, instance, target) (${growth(own.healingAttempts, mine, window("1h"))}) >= ${again}`,
+      expression: `sum by (cluster, instance, target) (${increaseFromZero(nodeMetrics.healingAttempts, nodeMatchers, window("1h"))}) >= ${repeatedHealingAttempts}`,
       keepFiringFor: "10m",
       summary: "Node {{ $labels.instance }} heals {{ $labels.target }} over and over",
       description:
         'Node {{ $labels.instance }} has healed {{ $labels.target }} {{ $value | printf "%.0f" }} times within an hour: the cause is still there.',
     },
     "NodeSuspected/warning": {
-      expression: `max by (cluster, peer) (${node(own.suspicion)}) > ${suspicious} unless on (cluster, peer) ${down}`,
+      expression: `max by (cluster, peer) (${node(nodeMetrics.suspicion)}) > ${phiThreshold} unless on (cluster, peer) ${down}`,
       for: "2m",
       summary: "Nodes of {{ $labels.cluster }} don't hear of {{ $labels.peer }}",
       description:
@@ -62,7 +62,7 @@ export function faultToleranceAlerts({ node, metrics, input, cluster, window }: 
       when: input.members + input.gateways > 1,
     },
     "RedundancyReduced/warning": {
-      expression: `${copies(own.redundancyCopies)} < ${copies(own.redundancyWanted)}`,
+      expression: `${copies(nodeMetrics.redundancyCopies)} < ${copies(nodeMetrics.redundancyWanted)}`,
       for: "10m",
       summary: "Cluster {{ $labels.cluster }} has too few copies of its {{ $labels.component }}",
       description:
@@ -71,7 +71,7 @@ export function faultToleranceAlerts({ node, metrics, input, cluster, window }: 
       when: features.includes("redundancy") && input.members > 1,
     },
     "FaultToleranceOff/info": {
-      expression: `min by (cluster, feature) (${node(own.faultToleranceEnabled, { feature: { matches: features.join("|") } })}) == 0`,
+      expression: `min by (cluster, feature) (${node(nodeMetrics.faultToleranceEnabled, { feature: { matches: features.join("|") } })}) == 0`,
       for: "4h",
       summary: "Fault tolerance of {{ $labels.cluster }} is still off ({{ $labels.feature }})",
       description:

@@ -1,24 +1,28 @@
 /** Alerts for the load balancer. */
-import { growth, percent } from "../promql.ts";
+import { increaseFromZero, percent } from "../promql.ts";
 import { records } from "../recordings.ts";
 import { jobs } from "@quorumkit/schema";
 import type { RuleContext } from "../input.ts";
 import type { AlertDefinitions } from "../rule.ts";
 import { expiryAlerts } from "./settings.ts";
 
-const manyRetries = 0.05;
+const maxRetryRatio = 0.05;
 
 export function loadBalancerAlerts(context: RuleContext) {
-  const { node, around, recorded, metrics, input, window, cluster } = context;
+  const { node, service, recorded, metrics, input, window, cluster } = context;
   const { backendReady, backendLeads, reloads, certificateExpiry } = metrics.loadBalancer;
   const { nginxUp, nginxAccepted, nginxHandled, up } = metrics.exporter;
   const when = input.parts.loadBalancer;
   const withExporter = input.parts.nginxExporter;
-  const ready = around("loadBalancer", backendReady);
-  const connections = (metric: string) => `increase(${around("nginx", metric, {}, window("5m"))})`;
-  const refusedReloads = growth(reloads, { ...cluster, job: jobs.loadBalancer, outcome: "refused" }, window("15m"));
+  const ready = service("loadBalancer", backendReady);
+  const connections = (metric: string) => `increase(${service("nginx", metric, {}, window("5m"))})`;
+  const rejectedReloads = increaseFromZero(
+    reloads,
+    { ...cluster, job: jobs.loadBalancer, outcome: "refused" },
+    window("15m"),
+  );
   const certificate = expiryAlerts({
-    ends: `min by (cluster, instance) (${around("loadBalancer", certificateExpiry)})`,
+    ends: `min by (cluster, instance) (${service("loadBalancer", certificateExpiry)})`,
     warning: input.thresholds.certificateExpiry,
     summary: "The certificate that clients of {{ $labels.cluster }} see ends soon",
     description: "The certificate of the load balancer ends in {{ $value | humanizeDuration }}.",
@@ -26,14 +30,14 @@ export function loadBalancerAlerts(context: RuleContext) {
   });
   return {
     "LoadBalancerDown/critical": {
-      expression: `${around("loadBalancer", up)} == 0`,
+      expression: `${service("loadBalancer", up)} == 0`,
       for: "1m",
       summary: "The load balancer of {{ $labels.cluster }} is down",
       description: "Prometheus has not reached {{ $labels.instance }} for more than a minute.",
       when,
     },
     "NginxDown/critical": {
-      expression: `${around("nginx", nginxUp)} == 0`,
+      expression: `${service("nginx", nginxUp)} == 0`,
       for: "1m",
       summary: "The nginx of {{ $labels.cluster }} does not answer",
       description: "The nginx of the load balancer has not answered its exporter for more than a minute.",
@@ -47,7 +51,7 @@ export function loadBalancerAlerts(context: RuleContext) {
       when,
     },
     "LoadBalancerNoLeader/warning": {
-      expression: `max by (cluster) (${around("loadBalancer", backendLeads)}) == 0`,
+      expression: `max by (cluster) (${service("loadBalancer", backendLeads)}) == 0`,
       for: "2m",
       summary: "The load balancer of {{ $labels.cluster }} knows no leader",
       description:
@@ -64,15 +68,15 @@ export function loadBalancerAlerts(context: RuleContext) {
       when,
     },
     "LoadBalancerRetries/warning": {
-      expression: `${recorded(records.balancerRetries)} > ${manyRetries}`,
+      expression: `${recorded(records.balancerRetries)} > ${maxRetryRatio}`,
       for: "10m",
       keepFiringFor: "5m",
       summary: "Many requests of {{ $labels.cluster }} need a second node",
-      description: `For each request through the load balancer there are {{ $value | humanizePercentage }} further tries at other nodes (limit ${percent(manyRetries)}).`,
+      description: `For each request through the load balancer there are {{ $value | humanizePercentage }} further tries at other nodes (limit ${percent(maxRetryRatio)}).`,
       when,
     },
     "LoadBalancerReloadRefused/warning": {
-      expression: `sum by (cluster, instance) (${refusedReloads}) > 0`,
+      expression: `sum by (cluster, instance) (${rejectedReloads}) > 0`,
       summary: "The load balancer of {{ $labels.cluster }} refused new settings",
       description: `nginx has refused new settings {{ $value | printf "%.0f" }} times within 15 minutes, and runs with the old ones.`,
       when,

@@ -1,5 +1,5 @@
 /** Alerts for the quorum, the leader and the members. */
-import { rewriteDuration, seconds } from "../promql.ts";
+import { toPromDuration, seconds } from "../promql.ts";
 import type { RuleContext } from "../input.ts";
 import type { AlertDefinitions } from "../rule.ts";
 
@@ -60,7 +60,7 @@ export function quorumAlerts(context: RuleContext) {
       for: "5m",
       keepFiringFor: "5m",
       summary: "The clocks of {{ $labels.cluster }} differ",
-      description: `The clock of node {{ $labels.peer }} is {{ $value | humanizeDuration }} away from that of another node (limit ${rewriteDuration(thresholds.clockSkew)}).`,
+      description: `The clock of node {{ $labels.peer }} is {{ $value | humanizeDuration }} away from that of another node (limit ${toPromDuration(thresholds.clockSkew)}).`,
     },
   } satisfies AlertDefinitions;
 }

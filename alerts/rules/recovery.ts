@@ -14,24 +14,24 @@ const severe = [
 ] as const;
 
 /** Conditions that the cluster tolerates for a while. */
-const bearable = ["process-crash", "network-partition", "resource-exhaustion", "slow-follower"] as const;
+const tolerable = ["process-crash", "network-partition", "resource-exhaustion", "slow-follower"] as const;
 
 /** These alerts are inhibited while a more specific alert is firing. */
 export function recoveryAlerts({ node, metrics }: RuleContext) {
-  const found = (conditions: readonly string[]) => ({
+  const detected = (conditions: readonly string[]) => ({
     expression: `max by (cluster, condition) (${node(metrics.node.recoveryConditions, { condition: { matches: conditions.join("|") } })}) == 1`,
     summary: "Cluster {{ $labels.cluster }}: {{ $labels.condition }}",
     keepFiringFor: "5m",
   });
   return {
     "RecoveryConditionFound/critical": {
-      ...found(severe),
+      ...detected(severe),
       for: "1m",
       description:
         "The nodes of {{ $labels.cluster }} have found {{ $labels.condition }} for more than a minute: recovery is due.",
     },
     "RecoveryConditionFound/warning": {
-      ...found(bearable),
+      ...detected(tolerable),
       for: "5m",
       description:
         "The nodes of {{ $labels.cluster }} have found {{ $labels.condition }} for more than five minutes, and have not mended it themselves.",

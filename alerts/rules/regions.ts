@@ -8,12 +8,12 @@ import type { AlertDefinitions } from "../rule.ts";
 export function regionAlerts({ node, metrics: { node: metrics }, input }: RuleContext) {
   const when = input.regions?.mode === "standby";
   // A single node may be partitioned or lagging, so the healthiest node represents the region.
-  const most = (metric: string) => `max by (cluster) (${node(metric)})`;
+  const max = (metric: string) => `max by (cluster) (${node(metric)})`;
   const lag = `(min by (cluster) (${node(metrics.regionLag)}) < +Inf)`;
-  const late = `${lag} > ${most(metrics.regionLagThreshold)}`;
+  const late = `${lag} > ${max(metrics.regionLagThreshold)}`;
   const lagging = { for: "1m", when, summary: "A standby of {{ $labels.cluster }} is behind" };
-  const over = (measured: string, target: string, reason: string) => ({
-    expression: `${most(measured)} > ${most(target)}`,
+  const exceeds = (measured: string, target: string, reason: string) => ({
+    expression: `${max(measured)} > ${max(target)}`,
     for: "5m",
     labels: { reason },
     when,
@@ -21,14 +21,14 @@ export function regionAlerts({ node, metrics: { node: metrics }, input }: RuleCo
   return {
     // The lease cannot be read without the witnesses. The next alert covers that case.
     "RegionNoPrimary/critical": {
-      expression: `${most(metrics.regionPrimaryAlive)} == 0 and ${most(metrics.regionWitnessed)} == 1`,
+      expression: `${max(metrics.regionPrimaryAlive)} == 0 and ${max(metrics.regionWitnessed)} == 1`,
       for: "1m",
       summary: "No region of {{ $labels.cluster }} takes writes",
       description: "No region of {{ $labels.cluster }} has renewed the lease of the primary for more than a minute.",
       when,
     },
     "RegionWitnessesUnreachable/critical": {
-      expression: `${most(metrics.regionWitnessed)} == 0`,
+      expression: `${max(metrics.regionWitnessed)} == 0`,
       for: "1m",
       summary: "A region of {{ $labels.cluster }} can't reach the witnesses",
       description:
@@ -37,7 +37,7 @@ export function regionAlerts({ node, metrics: { node: metrics }, input }: RuleCo
     },
     // Without a quorum every witness fails the probe, and the previous alert fires instead.
     "RegionWitnessDown/warning": {
-      expression: `max by (cluster, witness) (${node(metrics.regionWitnessUp)}) == 0 and on (cluster) ${most(metrics.regionWitnessed)} == 1`,
+      expression: `max by (cluster, witness) (${node(metrics.regionWitnessUp)}) == 0 and on (cluster) ${max(metrics.regionWitnessed)} == 1`,
       for: "5m",
       summary: "A witness of {{ $labels.cluster }} is down",
       description:
@@ -46,7 +46,7 @@ export function regionAlerts({ node, metrics: { node: metrics }, input }: RuleCo
     },
     // A probe during a switchover can see both the old and the new primary, but only once.
     "RegionMultiplePrimaries/critical": {
-      expression: `${most(metrics.regionPrimaries)} > 1`,
+      expression: `${max(metrics.regionPrimaries)} > 1`,
       for: "1m",
       summary: "More than one region of {{ $labels.cluster }} is the primary",
       description:
@@ -61,13 +61,13 @@ export function regionAlerts({ node, metrics: { node: metrics }, input }: RuleCo
     },
     "RegionLagging/critical": {
       ...lagging,
-      expression: `${late} > ${most(metrics.regionRpoTarget)}`,
+      expression: `${late} > ${max(metrics.regionRpoTarget)}`,
       description:
         "This region's copy of {{ $labels.cluster }} is {{ $value | humanizeDuration }} old, more than rpo_target: it won't take over by itself.",
     },
     // A missing series does not mean healthy.
     "RegionLagUnknown/critical": {
-      expression: `${most(metrics.nodeStatus)} == 1 unless ${lag}`,
+      expression: `${max(metrics.nodeStatus)} == 1 unless ${lag}`,
       for: "5m",
       summary: "Nobody knows how far a standby of {{ $labels.cluster }} is behind",
       description:
@@ -75,7 +75,7 @@ export function regionAlerts({ node, metrics: { node: metrics }, input }: RuleCo
       when,
     },
     "RegionWritesSetAside/warning": {
-      expression: `${most(metrics.regionSetAside)} > 0`,
+      expression: `${max(metrics.regionSetAside)} > 0`,
       for: "1m",
       summary: "A failover of {{ $labels.cluster }} has left writes behind",
       description:
@@ -83,20 +83,20 @@ export function regionAlerts({ node, metrics: { node: metrics }, input }: RuleCo
       when,
     },
     "RegionDrillFailed/critical": {
-      expression: `${most(metrics.regionDrillSucceeded)} == 0`,
+      expression: `${max(metrics.regionDrillSucceeded)} == 0`,
       for: "5m",
       summary: "A drill of a failover of {{ $labels.cluster }} failed",
       description: "In the latest drill of {{ $labels.cluster }} no other region took over and gave the primary back.",
       when,
     },
     "RegionDrillOverTarget/warning/point": {
-      ...over(metrics.regionDrillRecoveryPoint, metrics.regionRpoTarget, "point"),
+      ...exceeds(metrics.regionDrillRecoveryPoint, metrics.regionRpoTarget, "point"),
       summary: "A failover of {{ $labels.cluster }} would lose too much",
       description:
         "The latest drill of {{ $labels.cluster }} measured an RPO of {{ $value | humanizeDuration }}, more than rpo_target.",
     },
     "RegionDrillOverTarget/warning/time": {
-      ...over(metrics.regionDrillRecoveryTime, metrics.regionRtoTarget, "time"),
+      ...exceeds(metrics.regionDrillRecoveryTime, metrics.regionRtoTarget, "time"),
       summary: "A failover of {{ $labels.cluster }} takes too long",
       description:
         "The latest drill of {{ $labels.cluster }} measured an RTO of {{ $value | humanizeDuration }}, more than rto_target.",

@@ -1,21 +1,21 @@
 /** Client-facing alerts: latency and SLO error budgets. */
 import { burnRateAlerts } from "../blocks.ts";
-import { rewriteDuration, seconds } from "../promql.ts";
+import { toPromDuration, seconds } from "../promql.ts";
 import { records } from "../recordings.ts";
-import { boundOf } from "../requests.ts";
+import { getBucketBound } from "../requests.ts";
 import type { RuleContext } from "../input.ts";
 import type { AlertDefinitions } from "../rule.ts";
 
 export function requestAlerts({ recorded, input }: RuleContext) {
   const { thresholds, objectives, parts } = input;
-  const slow = `took longer than ${boundOf(objectives.latency)}s`;
+  const slow = `took longer than ${getBucketBound(objectives.latency)}s`;
   return {
     "HighLatency/warning": {
       expression: `${recorded(records.requestSeconds("p95"))} > ${seconds(thresholds.requestLatency)}`,
       for: "5m",
       keepFiringFor: "5m",
       summary: "Requests of {{ $labels.cluster }} are slow",
-      description: `1 of 20 requests takes longer than {{ $value | humanizeDuration }} (limit ${rewriteDuration(thresholds.requestLatency)}).`,
+      description: `1 of 20 requests takes longer than {{ $value | humanizeDuration }} (limit ${toPromDuration(thresholds.requestLatency)}).`,
     },
     ...burnRateAlerts({
       name: "AvailabilityBudgetBurn",

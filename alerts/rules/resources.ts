@@ -5,21 +5,21 @@ import type { RuleContext } from "../input.ts";
 import type { AlertDefinitions } from "../rule.ts";
 
 /** Returns the critical threshold: three quarters of the way from `warning` to full. */
-export function nearlyFull(warning: number): number {
+export function criticalThreshold(warning: number): number {
   return warning + (1 - warning) * 0.75;
 }
 
 /** Fraction of the threshold above which predictions count. A nearly empty disk grows fast at first but does not fill up. */
-const worthPredicting = 0.75;
+const minUsageForPrediction = 0.75;
 
-const manyFiles = 0.8;
+const maxOpenFilesRatio = 0.8;
 
-const manyWatches = 0.8;
+const maxWatchesRatio = 0.8;
 
 /** Excludes in-memory and overlay file systems. */
-const notDisks = { fstype: { matchesNot: "tmpfs|ramfs|overlay|squashfs|nsfs|iso9660" } };
+const realFilesystems = { fstype: { matchesNot: "tmpfs|ramfs|overlay|squashfs|nsfs|iso9660" } };
 
-export function resourceAlerts({ node, around, recorded, metrics, input, window }: RuleContext) {
+export function resourceAlerts({ node, service, recorded, metrics, input, window }: RuleContext) {
   const { diskUsage, memoryUsage, cpuUsage } = input.thresholds;
   const { diskFree, memoryUsage: memory, memoryLimit, watches, watchLimit } = metrics.node;
   const { maximumFiles, openFiles } = metrics.process;
@@ -34,9 +34,9 @@ export function resourceAlerts({ node, around, recorded, metrics, input, window 
   };
   return {
     "DiskSpace/warning": { ...space, expression: `${disk} > ${decimal(diskUsage)}` },
-    "DiskSpace/critical": { ...space, expression: `${disk} > ${decimal(nearlyFull(diskUsage))}` },
+    "DiskSpace/critical": { ...space, expression: `${disk} > ${decimal(criticalThreshold(diskUsage))}` },
     "DiskFillingUp/warning": {
-      expression: `${disk} > ${decimal(diskUsage * worthPredicting)} and on (cluster, instance) predict_linear(${node(diskFree, {}, window("6h"))}, 86400) < 0`,
+      expression: `${disk} > ${decimal(diskUsage * minUsageForPrediction)} and on (cluster, instance) predict_linear(${node(diskFree, {}, window("6h"))}, 86400) < 0`,
       for: "30m",
       summary: "The disk of {{ $labels.instance }} will be full within a day",
       description:
@@ -49,21 +49,21 @@ export function resourceAlerts({ node, around, recorded, metrics, input, window 
       description: "Node {{ $labels.instance }} uses {{ $value | humanizePercentage }} of the memory that it may have.",
     },
     "MemoryFillingUp/warning": {
-      expression: `${used} > ${decimal(memoryUsage * worthPredicting)} and on (cluster, instance) predict_linear(${node(memory, {}, window("1h"))}, 14400) > ${node(memoryLimit)}`,
+      expression: `${used} > ${decimal(memoryUsage * minUsageForPrediction)} and on (cluster, instance) predict_linear(${node(memory, {}, window("1h"))}, 14400) > ${node(memoryLimit)}`,
       for: "30m",
       summary: "Node {{ $labels.instance }} will run out of memory within hours",
       description:
         "Node {{ $labels.instance }} uses {{ $value | humanizePercentage }} of the memory that it may have; as it grows now, all of it within 4 hours.",
     },
     "OpenFiles/warning": {
-      expression: `${node(openFiles)} / ${node(maximumFiles)} > ${manyFiles}`,
+      expression: `${node(openFiles)} / ${node(maximumFiles)} > ${maxOpenFilesRatio}`,
       for: "10m",
       summary: "Node {{ $labels.instance }} has many files open",
       description:
         "Node {{ $labels.instance }} has {{ $value | humanizePercentage }} of the files open that it may have.",
     },
     "WatchesNearLimit/warning": {
-      expression: `${node(watches)} / ${node(watchLimit)} > ${manyWatches}`,
+      expression: `${node(watches)} / ${node(watchLimit)} > ${maxWatchesRatio}`,
       for: "5m",
       summary: "Node {{ $labels.instance }} has many watches open",
       description:
@@ -85,7 +85,7 @@ export function resourceAlerts({ node, around, recorded, metrics, input, window 
       when,
     },
     "MachineDiskSpace/warning": {
-      expression: `1 - ${around("nodeExporter", machineDiskFree, notDisks)} / ${around("nodeExporter", machineDisk, notDisks)} > ${decimal(diskUsage)}`,
+      expression: `1 - ${service("nodeExporter", machineDiskFree, realFilesystems)} / ${service("nodeExporter", machineDisk, realFilesystems)} > ${decimal(diskUsage)}`,
       for: "10m",
       summary: "A disk of machine {{ $labels.instance }} is running full",
       description: `{{ $value | humanizePercentage }} of {{ $labels.mountpoint }} on machine {{ $labels.instance }} is used (limit ${percent(diskUsage)}).`,

@@ -24,7 +24,7 @@ export function settingAlerts({ node, metrics, input }: RuleContext) {
   } satisfies AlertDefinitions;
 }
 
-interface Expiry {
+interface ExpiryAlertOptions {
   /** Expression for the expiry time, in seconds since the epoch. */
   ends: string;
   /** Time before expiry at which to warn. The alert becomes critical at a third of it. */
@@ -35,11 +35,11 @@ interface Expiry {
 }
 
 /** Returns a warning and a critical alert for a certificate's expiry. */
-export function expiryAlerts(expiry: Expiry): Record<"warning" | "critical", AlertDefinition> {
+export function expiryAlerts(expiry: ExpiryAlertOptions): Record<"warning" | "critical", AlertDefinition> {
   const { ends, warning, summary, description, when = true } = expiry;
-  const left = (share: number) => decimal((parseDuration(warning) * share) / 1_000);
-  const alert = (share: number) => ({
-    expression: `${ends} - time() < ${left(share)}`,
+  const secondsLeft = (fraction: number) => decimal((parseDuration(warning) * fraction) / 1_000);
+  const alert = (fraction: number) => ({
+    expression: `${ends} - time() < ${secondsLeft(fraction)}`,
     for: "5m",
     summary,
     description,

@@ -1,9 +1,9 @@
 /** Alerts for the store and etcd. */
-import { decimal, rewriteDuration, seconds } from "../promql.ts";
+import { decimal, toPromDuration, seconds } from "../promql.ts";
 import { records } from "../recordings.ts";
 import type { RuleContext } from "../input.ts";
 import type { AlertDefinitions } from "../rule.ts";
-import { nearlyFull } from "./resources.ts";
+import { criticalThreshold } from "./resources.ts";
 
 export function storeAlerts({ node, recorded, metrics, input, window }: RuleContext) {
   const { thresholds, engine } = input;
@@ -41,7 +41,7 @@ export function storeAlerts({ node, recorded, metrics, input, window }: RuleCont
       for: "10m",
       keepFiringFor: "5m",
       summary: "The disk of {{ $labels.instance }} is slow",
-      description: `1 of 100 fsyncs of the consensus log of {{ $labels.instance }} takes longer than {{ $value | humanizeDuration }} (limit ${rewriteDuration(thresholds.fsync)}).`,
+      description: `1 of 100 fsyncs of the consensus log of {{ $labels.instance }} takes longer than {{ $value | humanizeDuration }} (limit ${toPromDuration(thresholds.fsync)}).`,
       when,
     },
     "SlowCommit/warning": {
@@ -49,7 +49,7 @@ export function storeAlerts({ node, recorded, metrics, input, window }: RuleCont
       for: "10m",
       keepFiringFor: "5m",
       summary: "Commits of {{ $labels.instance }} are slow",
-      description: `1 of 100 commits of the database of {{ $labels.instance }} takes longer than {{ $value | humanizeDuration }} (limit ${rewriteDuration(thresholds.commit)}).`,
+      description: `1 of 100 commits of the database of {{ $labels.instance }} takes longer than {{ $value | humanizeDuration }} (limit ${toPromDuration(thresholds.commit)}).`,
       when: engine !== "external",
     },
     "QuotaUsage/warning": {
@@ -58,7 +58,7 @@ export function storeAlerts({ node, recorded, metrics, input, window }: RuleCont
     },
     "QuotaUsage/critical": {
       ...quota,
-      expression: `${recorded(records.quotaUsed)} > ${decimal(nearlyFull(thresholds.quotaUsage))}`,
+      expression: `${recorded(records.quotaUsed)} > ${decimal(criticalThreshold(thresholds.quotaUsage))}`,
     },
   } satisfies AlertDefinitions;
 }

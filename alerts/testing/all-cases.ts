@@ -16,7 +16,7 @@ import { settingCases } from "./cases/settings.ts";
 import { storeCases } from "./cases/store.ts";
 import { taskCases } from "../workloads/tasks/testing/cases.ts";
 import { vectorCases } from "../workloads/vectors/testing/cases.ts";
-import { watchingCases } from "./cases/watching.ts";
+import { monitoringCases } from "./cases/watching.ts";
 import type { Sample } from "./sample.ts";
 
 const groups: { readonly [Group in AlertGroup]: CasesOf<Group> } = {
@@ -37,7 +37,7 @@ const groups: { readonly [Group in AlertGroup]: CasesOf<Group> } = {
   tasks: taskCases,
   vectors: vectorCases,
   loadBalancer: loadBalancerCases,
-  watching: watchingCases,
+  watching: monitoringCases,
 };
 
 /** Returns the test cases of every alert by key, including alerts that do not apply to the sample. */

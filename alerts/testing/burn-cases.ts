@@ -1,5 +1,5 @@
 /** Test cases for burn-rate alerts: each window pair just above its threshold, just below it, and after recovery. */
-import { burns, burnThreshold, type BurnKey } from "../blocks.ts";
+import { burnRateWindows, burnThreshold, type BurnKey } from "../blocks.ts";
 import type { AlertCase, FiringCase, RuleCases } from "./case.ts";
 import type { SeriesValues } from "./sample.ts";
 import { parseDuration } from "@quorumkit/schema";
@@ -11,7 +11,7 @@ const events = 1_000_000;
 const intervals = { "1h": "1m", "6h": "5m", "1d": "10m", "3d": "30m" } as const;
 
 /** Event counters in promtool's series notation. */
-export interface Events {
+export interface EventSeries {
   good: string;
   bad: string;
   all: string;
@@ -20,9 +20,9 @@ export interface Events {
 export function burnCases<const Name extends string>(
   name: Name,
   objective: number,
-  series: (events: Events) => SeriesValues,
+  series: (events: EventSeries) => SeriesValues,
 ): Record<BurnKey<Name>, RuleCases> {
-  const cases = burns.map((burn): [string, RuleCases] => {
+  const cases = burnRateWindows.map((burn): [string, RuleCases] => {
     const limit = burnThreshold(objective, burn.factor);
     const interval = intervals[burn.long];
     const step = parseDuration(interval);
@@ -30,7 +30,7 @@ export function burnCases<const Name extends string>(
     const short = Math.ceil(parseDuration(burn.short) / step) + 2;
     const steady = (about: string, bad: number): AlertCase => ({
       about,
-      series: series(eventsOf([{ bad, times: long }])),
+      series: series(toEventSeries([{ bad, times: long }])),
       interval,
       at: `${(long * step) / 60_000}m`,
     });
@@ -39,10 +39,10 @@ export function burnCases<const Name extends string>(
       ...steady("a tenth above the limit all the time", above),
       alerts: [{ value: `${Number((above * 100).toPrecision(4))}%` }],
     };
-    const over: AlertCase = {
+    const recovered: AlertCase = {
       about: "it was above the limit, and is over",
       series: series(
-        eventsOf([
+        toEventSeries([
           { bad: above, times: long },
           { bad: 0, times: short },
         ]),
@@ -52,18 +52,18 @@ export function burnCases<const Name extends string>(
     };
     return [
       `${name}/${burn.severity}/${burn.long}`,
-      { fires: [fires], silent: [steady("a twentieth below the limit all the time", limit * 0.95), over] },
+      { fires: [fires], silent: [steady("a twentieth below the limit all the time", limit * 0.95), recovered] },
     ];
   });
   return Object.fromEntries(cases) as Record<BurnKey<Name>, RuleCases>;
 }
 
 /** Returns counters that increase at a constant rate within each phase. */
-function eventsOf(stretches: readonly { bad: number; times: number }[]): Events {
-  const write = (share: (bad: number) => number): string => {
+function toEventSeries(phases: readonly { bad: number; times: number }[]): EventSeries {
+  const write = (fraction: (bad: number) => number): string => {
     let from = 0;
-    const parts = stretches.map(({ bad, times }) => {
-      const step = Math.round(share(bad) * events);
+    const parts = phases.map(({ bad, times }) => {
+      const step = Math.round(fraction(bad) * events);
       const text = `${from}+${step}x${times}`;
       // The next phase starts one step later.
       from += step * (times + 1);

@@ -6,13 +6,13 @@ import type { SyntaxNode } from "@lezer/common";
 /** The labels of each series, by series name. */
 export type KnownSeries = ReadonlyMap<string, ReadonlySet<string>>;
 
-const ofTargets = ["cluster", "job", "instance"];
+const targetLabels = ["cluster", "job", "instance"];
 
 /** Returns the series of a system's metrics. A histogram has three. */
 export function knownMetrics(system: SystemName): Map<string, ReadonlySet<string>> {
   const known = new Map<string, ReadonlySet<string>>();
   for (const { name, definition } of listMetrics(system)) {
-    const labels = [...ofTargets, ...definition.labels];
+    const labels = [...targetLabels, ...definition.labels];
     if (definition.type === "histogram") {
       known.set(`${name}_bucket`, new Set([...labels, "le"]));
       known.set(`${name}_sum`, new Set(labels));
@@ -36,11 +36,11 @@ export function resultLabels(expression: string, known: KnownSeries): ResultLabe
   const text = (node: SyntaxNode) => expression.slice(node.from, node.to);
   const labelsIn = (node: SyntaxNode | null) => node?.getChildren("LabelName").map(text) ?? [];
 
-  const textsIn = (node: SyntaxNode | null): string[] => {
+  const stringLiterals = (node: SyntaxNode | null): string[] => {
     const found: string[] = [];
     for (let child = node?.firstChild ?? null; child !== null; child = child.nextSibling) {
       if (child.type.name === "StringLiteral") found.push(text(child).slice(1, -1));
-      if (child.type.name === "FunctionCallBody") found.push(...textsIn(child));
+      if (child.type.name === "FunctionCallBody") found.push(...stringLiterals(child));
     }
     return found;
   };
@@ -64,22 +64,22 @@ export function resultLabels(expression: string, known: KnownSeries): ResultLabe
     const labels = known.get(metric);
     if (labels === undefined) throw new Error(`there is no metric ${metric}: ${expression}`);
     const matchers = node.getChild("LabelMatchers")?.getChildren("UnquotedLabelMatcher") ?? [];
-    require(matchers.flatMap(labelsIn), labels, metric);
+    requireLabels(matchers.flatMap(labelsIn), labels, metric);
     return labels;
   };
 
   const readAggregate = (node: SyntaxNode): ReadonlySet<string> => {
     const by = labelsIn(node.getChild("AggregateModifier")?.getChild("GroupingLabels") ?? null);
     const body = node.getChild("FunctionCallBody");
-    const inner = body === null ? undefined : read(only(body));
-    require(by, inner, text(node));
+    const inner = body === null ? undefined : read(firstChildExpression(body));
+    requireLabels(by, inner, text(node));
     return new Set(by);
   };
 
   const readCall = (node: SyntaxNode): ResultLabels => {
     const called = node.getChild("FunctionIdentifier");
     const body = node.getChild("FunctionCallBody");
-    const of = (body === null ? [] : children(body)).map(read).find((labels) => labels !== undefined);
+    const argumentLabels = (body === null ? [] : children(body)).map(read).find((labels) => labels !== undefined);
     switch (called === null ? "" : text(called)) {
       case "time":
         return undefined;
@@ -89,13 +89,13 @@ export function resultLabels(expression: string, known: KnownSeries): ResultLabe
         // absent() keeps only the labels of equality matchers.
         return new Set(["cluster", "job"]);
       case "histogram_quantile":
-        require(["le"], of, text(node));
-        return new Set([...(of ?? [])].filter((label) => label !== "le"));
+        requireLabels(["le"], argumentLabels, text(node));
+        return new Set([...(argumentLabels ?? [])].filter((label) => label !== "le"));
       case "label_replace":
         // The first string is the destination label; the others are the replacement and its source.
-        return new Set([...(of ?? []), ...textsIn(body).slice(0, 1)]);
+        return new Set([...(argumentLabels ?? []), ...stringLiterals(body).slice(0, 1)]);
       default:
-        return of;
+        return argumentLabels;
     }
   };
 
@@ -108,13 +108,13 @@ export function resultLabels(expression: string, known: KnownSeries): ResultLabe
       if (!sameLabels(left, right)) throw new Error(`the two sides have different labels: ${text(node)}`);
       return left;
     }
-    require(on, left, text(node));
-    require(on, right, text(node));
+    requireLabels(on, left, text(node));
+    requireLabels(on, right, text(node));
     return isSet ? left : new Set(on);
   };
 
-  const require = (labels: readonly string[], there: ResultLabels, where: string): void => {
-    const missing = labels.filter((label) => there?.has(label) !== true);
+  const requireLabels = (labels: readonly string[], available: ResultLabels, where: string): void => {
+    const missing = labels.filter((label) => available?.has(label) !== true);
     if (missing.length > 0) throw new Error(`${missing.join(", ")} is no label of ${where}`);
   };
 
@@ -148,7 +148,7 @@ function children(node: SyntaxNode): SyntaxNode[] {
   return found;
 }
 
-function only(node: SyntaxNode): SyntaxNode {
+function firstChildExpression(node: SyntaxNode): SyntaxNode {
   const [child] = children(node);
   if (child === undefined) throw new Error("an aggregation of nothing");
   return child;

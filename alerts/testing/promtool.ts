@@ -3,8 +3,8 @@ import { stringify } from "yaml";
 import {
   alertGroups,
   alertRules,
-  definedAlerts,
-  surroundingsOf,
+  getAlertDefinitions,
+  getAlertMetadata,
   type AlertGroup,
   type KnownAlertKey,
 } from "../alert-rules.ts";
@@ -26,9 +26,9 @@ export function promtoolFiles(sample: Sample): PromtoolFiles[] {
   const { input } = sample;
   const cases = allCases(sample);
   const recordings = alertRules(input).flatMap(({ rules }) => rules.filter((rule) => "record" in rule));
-  return Object.entries(definedAlerts(input)).flatMap(([group, definitions]) =>
+  return Object.entries(getAlertDefinitions(input)).flatMap(([group, definitions]) =>
     Object.entries(definitions).flatMap(([key, definition]) =>
-      writeAlerts({ [key]: definition }, surroundingsOf(input, group)).map((rule): PromtoolFiles => {
+      writeAlerts({ [key]: definition }, getAlertMetadata(input, group)).map((rule): PromtoolFiles => {
         const known = key as KnownAlertKey;
         const { fires, silent } = cases[known];
         // Tests that span days sample and evaluate every half hour.
@@ -43,8 +43,8 @@ export function promtoolFiles(sample: Sample): PromtoolFiles[] {
                 rule_files: [ruleFile],
                 evaluation_interval: [...intervals].join(),
                 tests: [
-                  ...fires.map((test) => testOf(rule, test, test.alerts)),
-                  ...silent.map((test) => testOf(rule, test, [])),
+                  ...fires.map((test) => toPromtoolTest(rule, test, test.alerts)),
+                  ...silent.map((test) => toPromtoolTest(rule, test, [])),
                 ],
               },
               { lineWidth: 0, aliasDuplicateObjects: false },
@@ -56,7 +56,7 @@ export function promtoolFiles(sample: Sample): PromtoolFiles[] {
 }
 
 /** Returns the keys of all alerts, including those that do not apply to the sample. */
-export function everyKey(sample: Sample): string[] {
+export function allAlertKeys(sample: Sample): string[] {
   return (Object.keys(alertGroups) as AlertGroup[]).flatMap((group) => Object.keys(alertGroups[group](sample.context)));
 }
 
@@ -64,7 +64,7 @@ function isUsedIn({ expression }: AlertRule): (recording: RecordingRule) => bool
   return ({ record }) => expression.includes(record);
 }
 
-function testOf(
+function toPromtoolTest(
   rule: AlertRule,
   { about, series, interval = "1m", at }: AlertCase,
   alerts: readonly Firing[],

@@ -1,6 +1,6 @@
 /** A sample cluster for tests, and its series in promtool notation. */
 import { jobs, nodeJobs, readClusterSpec, type SystemName } from "@quorumkit/schema";
-import { type AlertInput, alertInputOf, ruleContext, type RuleContext } from "../input.ts";
+import { type AlertInput, alertInputOf, createRuleContext, type RuleContext } from "../input.ts";
 import { select } from "../promql.ts";
 
 /** A series without its values: `up{cluster="orders",job="coordinator",instance="orders-1"}`. */
@@ -19,7 +19,7 @@ export interface Sample {
   /** A series of a node, by default of `orders-1`. */
   node: (metric: string, labels?: Readonly<Record<string, string>>) => Series;
   /** A series of a supporting service. */
-  around: (job: keyof typeof jobs, metric: string, labels?: Readonly<Record<string, string>>) => Series;
+  service: (job: keyof typeof jobs, metric: string, labels?: Readonly<Record<string, string>>) => Series;
 }
 
 /** Returns the alert input for a default spec, with overrides in file (snake_case) format. */
@@ -33,8 +33,8 @@ export function regionInput(mode: NonNullable<AlertInput["regions"]>["mode"]): A
   return { ...sampleInput("coordinator"), regions: { mode, here: "west" } };
 }
 
-export function sampleOf(input: AlertInput): Sample {
-  const context = ruleContext(input);
+export function createSample(input: AlertInput): Sample {
+  const context = createRuleContext(input);
   const job = nodeJobs[input.system];
   return {
     input,
@@ -42,7 +42,7 @@ export function sampleOf(input: AlertInput): Sample {
     metrics: context.metrics,
     job,
     node: (metric, labels) => select(metric, { cluster: "orders", instance: "orders-1", job, ...labels }),
-    around: (name, metric, labels) =>
+    service: (name, metric, labels) =>
       select(metric, { cluster: "orders", instance: jobs[name], job: jobs[name], ...labels }),
   };
 }
@@ -55,11 +55,11 @@ export function histogram(
   of: (suffix: string, labels: Readonly<Record<string, string>>) => Series,
   { above, upTo, times }: { above: number; upTo: number; times: number },
 ): SeriesValues {
-  const risen = `0+60x${times}`;
+  const increasing = `0+60x${times}`;
   return {
     [of("_bucket", { le: String(above) })]: `0x${times}`,
-    [of("_bucket", { le: String(upTo) })]: risen,
-    [of("_bucket", { le: "+Inf" })]: risen,
-    [of("_count", {})]: risen,
+    [of("_bucket", { le: String(upTo) })]: increasing,
+    [of("_bucket", { le: "+Inf" })]: increasing,
+    [of("_count", {})]: increasing,
   };
 }

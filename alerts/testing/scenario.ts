@@ -6,23 +6,23 @@ import type { Sample, SeriesValues } from "./sample.ts";
 const nodes = ["orders-1", "orders-2", "orders-3"];
 
 /** Generates the values of a metric in a healthy cluster for `minutes`. Metrics without a generator stay at 0. */
-type Healthy = (at: { instance: string; minutes: number }) => string;
+type ValueGenerator = (at: { instance: string; minutes: number }) => string;
 
 const always =
-  (value: number): Healthy =>
+  (value: number): ValueGenerator =>
   ({ minutes }) =>
     `${value}x${minutes}`;
 const rising =
-  (step: number): Healthy =>
+  (step: number): ValueGenerator =>
   ({ minutes }) =>
     `0+${step}x${minutes}`;
 const onlyOn =
-  (leader: string): Healthy =>
+  (leader: string): ValueGenerator =>
   ({ instance, minutes }) =>
     `${instance === leader ? 1 : 0}x${minutes}`;
 
 /** Keyed by metric name without prefix, followed by label values if they matter. */
-const healthy: Readonly<Record<string, Healthy>> = {
+const healthy: Readonly<Record<string, ValueGenerator>> = {
   up: always(1),
   node_status: always(1),
   cluster_size: always(nodes.length),
@@ -88,7 +88,7 @@ const healthy: Readonly<Record<string, Healthy>> = {
 };
 
 /** Label sets by metric. `node_id` and `peer` are set to the instance. */
-const labelsOf: Readonly<Record<string, readonly Readonly<Record<string, string>>[]>> = {
+const labelSets: Readonly<Record<string, readonly Readonly<Record<string, string>>[]>> = {
   request_total: [{ method: "GET", route: "/api/v1/kv/:key", status: "200" }],
   request_duration_seconds: [{ method: "GET", route: "/api/v1/kv/:key", status: "200" }],
   cluster_members: [{ role: "voter" }, { role: "learner" }, { role: "gateway" }],
@@ -120,41 +120,41 @@ const labelsOf: Readonly<Record<string, readonly Readonly<Record<string, string>
 
 /** Returns the series of a cluster that stays healthy for `minutes`. */
 export function healthySeries(sample: Sample, minutes: number): SeriesValues {
-  const { input, node, around } = sample;
+  const { input, node, service } = sample;
   const series: Record<string, string> = {};
   for (const { name, definition, from } of listMetrics(input.system)) {
-    for (const labels of labelsOf[definition.name] ?? [{}]) {
+    for (const labels of labelSets[definition.name] ?? [{}]) {
       const chosen = healthy[[definition.name, ...Object.values(labels)].join(" ")] ?? healthy[definition.name];
       const value = chosen ?? always(0);
       const write = (instance: string, of: (name: string, labels: Record<string, string>) => string): void => {
         const own = { ...Object.fromEntries(definition.labels.map((label) => [label, instance])), ...labels };
-        for (const [suffix, values] of seriesOf(definition, value({ instance, minutes }), minutes)) {
+        for (const [suffix, values] of expandSeries(definition, value({ instance, minutes }), minutes)) {
           series[of(`${name}${suffix.name}`, { ...own, ...suffix.labels })] = values;
         }
       };
       if (name === "up") {
         for (const instance of nodes) series[node("up", { instance })] = `1x${minutes}`;
-        for (const job of Object.keys(jobs) as (keyof typeof jobs)[]) series[around(job, "up")] = `1x${minutes}`;
+        for (const job of Object.keys(jobs) as (keyof typeof jobs)[]) series[service(job, "up")] = `1x${minutes}`;
       } else if (from === "node") {
         for (const instance of nodes) write(instance, (metric, own) => node(metric, { instance, ...own }));
       } else if (from === "load-balancer") {
         const each = definition.labels.some((label) => label === "node_id") ? nodes : ["load-balancer"];
-        for (const instance of each) write(instance, (metric, own) => around("loadBalancer", metric, own));
+        for (const instance of each) write(instance, (metric, own) => service("loadBalancer", metric, own));
       } else {
-        const job = (Object.keys(jobs) as (keyof typeof jobs)[]).find((key) => name.startsWith(prefixOfJob[key]));
-        if (job !== undefined) write(jobs[job], (metric, own) => around(job, metric, own));
+        const job = (Object.keys(jobs) as (keyof typeof jobs)[]).find((key) => name.startsWith(metricPrefixByJob[key]));
+        if (job !== undefined) write(jobs[job], (metric, own) => service(job, metric, own));
       }
     }
   }
   // The load balancer sees one leader.
   for (const id of nodes) {
-    series[around("loadBalancer", "load_balancer_backend_leads", { node_id: id })] =
+    series[service("loadBalancer", "load_balancer_backend_leads", { node_id: id })] =
       `${id === "orders-1" ? 1 : 0}x${minutes}`;
   }
   return series;
 }
 
-const prefixOfJob: Readonly<Record<keyof typeof jobs, string>> = {
+const metricPrefixByJob: Readonly<Record<keyof typeof jobs, string>> = {
   loadBalancer: "load_balancer_",
   nginx: "nginx_",
   nodeExporter: "node_",
@@ -163,7 +163,7 @@ const prefixOfJob: Readonly<Record<keyof typeof jobs, string>> = {
 };
 
 /** Returns the series of a metric with their values. All histogram observations fall into the smallest bucket. */
-function seriesOf(
+function expandSeries(
   { type, buckets = [0.001] }: MetricDefinition,
   value: string,
   minutes: number,
@@ -183,21 +183,21 @@ function seriesOf(
 /** Like `healthySeries`, but the last node goes down halfway through and the others detect it. */
 export function withoutOneNode(sample: Sample, minutes: number): SeriesValues {
   const half = Math.floor(minutes / 2);
-  const gone = "orders-3";
-  const { node, around, metrics } = sample;
+  const failedNode = "orders-3";
+  const { node, service, metrics } = sample;
   const series = Object.fromEntries(
     Object.entries(healthySeries(sample, minutes)).map(([name, values]): [string, string] => [
       name,
-      name.includes(`instance="${gone}"`) ? `${values.replace(/x\d+$/, `x${half}`)} stale` : values,
+      name.includes(`instance="${failedNode}"`) ? `${values.replace(/x\d+$/, `x${half}`)} stale` : values,
     ]),
   );
   const then = (before: number, after: number) => `${before}x${half} ${after}x${half}`;
   return {
     ...series,
-    [node("up", { instance: gone })]: then(1, 0),
+    [node("up", { instance: failedNode })]: then(1, 0),
     [node(metrics.node.clusterSize, { instance: "orders-1" })]: then(3, 2),
     [node(metrics.node.clusterSize, { instance: "orders-2" })]: then(3, 2),
-    [around("loadBalancer", metrics.loadBalancer.backendReady, { node_id: gone })]: then(1, 0),
+    [service("loadBalancer", metrics.loadBalancer.backendReady, { node_id: failedNode })]: then(1, 0),
   };
 }
 

@@ -6,7 +6,13 @@ import { describe, it } from "node:test";
 import { alertInputOf, alertRules, runbookBase, select } from "@quorumkit/alerts";
 import { dashboardsFor } from "@quorumkit/dashboards";
 import { readClusterSpec, systemNames, type ClusterSpec } from "@quorumkit/schema";
-import { boundMatcher, boundOf, clientRequests, failed, timedRequests } from "../../alerts/requests.ts";
+import {
+  bucketMatcher,
+  getBucketBound,
+  clientRequests,
+  serverErrorStatus,
+  timedRequests,
+} from "../../alerts/requests.ts";
 import { select as ownSelect, type Matchers } from "../../dashboards/kit/query.ts";
 import * as own from "../../dashboards/kit/requests.ts";
 
@@ -28,9 +34,9 @@ for (const system of systemNames) {
     it("count the same requests", () => {
       assert.equal(written(own.clientRequests), select("requests", clientRequests));
       assert.equal(written(own.timedRequests(system)), select("requests", timedRequests(system)));
-      assert.equal(written({ status: own.failedStatus }), select("requests", { status: failed }));
+      assert.equal(written({ status: own.failedStatus }), select("requests", { status: serverErrorStatus }));
       for (const latency of ["1ms", "30ms", spec.observability.alerts.objectives.latency, "1s", "10s"]) {
-        const le = boundMatcher(boundOf(latency));
+        const le = bucketMatcher(getBucketBound(latency));
         assert.equal(written({ le: own.boundMatcher(latency) }), select("requests", { le }), latency);
       }
     });

@@ -10,7 +10,7 @@ import { runbookBase } from "@quorumkit/alerts";
 import { dashboardsFor, listQueries } from "@quorumkit/dashboards";
 import { readClusterSpec, systemNames, systems } from "@quorumkit/schema";
 import { stringify } from "yaml";
-import { sampleInput, sampleOf } from "../../alerts/testing/sample.ts";
+import { sampleInput, createSample } from "../../alerts/testing/sample.ts";
 import { healthySeries } from "../../alerts/testing/scenario.ts";
 import { attempt } from "../support/command.ts";
 import { temporaryFolder } from "../support/temporary.ts";
@@ -38,7 +38,7 @@ describe("promtool evaluates every query of the workload dashboard", () => {
       const rules = join(folder.path, "rules.yaml");
       const tests = join(folder.path, "tests.yaml");
       writeFileSync(rules, stringify({ groups: [] }));
-      const series = healthySeries(sampleOf(sampleInput(system)), minutes);
+      const series = healthySeries(createSample(sampleInput(system)), minutes);
       writeFileSync(
         tests,
         stringify(

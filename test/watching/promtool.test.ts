@@ -5,8 +5,8 @@ import { join } from "node:path";
 import { before, describe, test } from "node:test";
 import { systemNames } from "@quorumkit/schema";
 import type { AlertInput } from "@quorumkit/alerts";
-import { everyKey, promtoolFiles } from "../../alerts/testing/promtool.ts";
-import { regionInput, sampleInput, sampleOf } from "../../alerts/testing/sample.ts";
+import { allAlertKeys, promtoolFiles } from "../../alerts/testing/promtool.ts";
+import { regionInput, sampleInput, createSample } from "../../alerts/testing/sample.ts";
 import { attempt } from "../support/command.ts";
 import { temporaryFolder } from "../support/temporary.ts";
 import { ensureDebianPackages } from "../support/toolchain.ts";
@@ -25,7 +25,7 @@ describe("promtool test rules", () => {
   for (const [name, input] of Object.entries(samples)) {
     test(`every alert of ${name} fires and stays silent`, async () => {
       using folder = temporaryFolder();
-      const files = promtoolFiles(sampleOf(input));
+      const files = promtoolFiles(createSample(input));
       const tests = files.map(({ key, rules, tests: write }) => {
         const path = join(folder.path, key.replaceAll("/", "-"));
         writeFileSync(`${path}.rules.yaml`, rules);
@@ -40,9 +40,9 @@ describe("promtool test rules", () => {
 
   test("each alert is in one of the samples", () => {
     const tested = new Set<string>(
-      Object.values(samples).flatMap((input) => promtoolFiles(sampleOf(input)).map(({ key }) => key)),
+      Object.values(samples).flatMap((input) => promtoolFiles(createSample(input)).map(({ key }) => key)),
     );
-    const known = everyKey(sampleOf(sampleInput("coordinator")));
+    const known = allAlertKeys(createSample(sampleInput("coordinator")));
     assert.deepEqual([...tested].sort(), [...known].sort());
   });
 });

@@ -7,7 +7,7 @@ import { alertInputOf, alertRules, rulesYaml, type AlertInput } from "@quorumkit
 import { clusterSpecSchema, readClusterSpec, schemaAt, systemNames } from "@quorumkit/schema";
 import fc from "fast-check";
 import { stringify } from "yaml";
-import { sampleInput, sampleOf, type SeriesValues } from "../../alerts/testing/sample.ts";
+import { sampleInput, createSample, type SeriesValues } from "../../alerts/testing/sample.ts";
 import { healthySeries, recordedNames, withoutOneNode } from "../../alerts/testing/scenario.ts";
 import { arbitraryOf } from "../../schema/testing/arbitrary.ts";
 import { attempt } from "../support/command.ts";
@@ -122,14 +122,14 @@ describe("all rules together", () => {
   for (const system of systemNames) {
     test(`stay silent for a healthy ${system} cluster, and record every expected series`, async () => {
       const input = sampleInput(system);
-      const sample = sampleOf(input);
+      const sample = createSample(input);
       await whatFires(input, healthySeries(sample, 75), 70, { "Watchdog/none": 1 }, recordedNames(sample));
     });
   }
 
   test("report only the consequences of a lost node", async () => {
     const input = sampleInput("coordinator");
-    await whatFires(input, withoutOneNode(sampleOf(input), 60), 40, {
+    await whatFires(input, withoutOneNode(createSample(input), 60), 40, {
       "ClusterSizeReduced/warning": 1,
       "NodeDown/critical": 1,
       "QuorumAtRisk/critical": 1,
@@ -139,7 +139,7 @@ describe("all rules together", () => {
 
   test("report quorum loss for a cluster that is down", async () => {
     const input = sampleInput("grape");
-    const sample = sampleOf(input);
+    const sample = createSample(input);
     const series = Object.fromEntries(
       Object.entries(healthySeries(sample, 60)).map(([name, values]): [string, string] => {
         if (!name.includes(`job="${sample.job}"`)) return [name, values];

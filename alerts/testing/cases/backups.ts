@@ -5,9 +5,9 @@ export const backupCases: CasesOf<"backups"> = ({ node, metrics }) => {
     metrics.node;
   const interval = "30m";
   /** Series that span `hours`. Timestamps are seconds since the first sample. */
-  const during = (hours: number, enabled: 0 | 1, made: string, verified = "0") => ({
+  const during = (hours: number, enabled: 0 | 1, lastSuccess: string, verified = "0") => ({
     [node(backupEnabled)]: `${enabled}x${hours * 2}`,
-    [node(backupLastSuccess)]: made,
+    [node(backupLastSuccess)]: lastSuccess,
     // A second node has taken no backup.
     [node(backupLastSuccess, { instance: "orders-2" })]: `0x${hours * 2}`,
     [node(backupLastVerified)]: verified,

@@ -1,16 +1,16 @@
 import type { CasesOf } from "../case.ts";
 
 export const faultToleranceCases: CasesOf<"faultTolerance"> = ({ node, metrics }) => {
-  const own = metrics.node;
+  const nodeMetrics = metrics.node;
   const instance = "orders-1";
-  const confidence = node(own.predictionConfidence, { signal: "disk_used_share" });
-  const outcome = (name: string) => node(own.predictionOutcomes, { outcome: name });
-  const refused = (reason: string) => node(own.healingRefused, { reason });
-  const attempts = node(own.healingAttempts, { target: "etcd" });
-  const suspicion = node(own.suspicion, { peer: "orders-2" });
+  const confidence = node(nodeMetrics.predictionConfidence, { signal: "disk_used_share" });
+  const outcome = (name: string) => node(nodeMetrics.predictionOutcomes, { outcome: name });
+  const refused = (reason: string) => node(nodeMetrics.healingRefused, { reason });
+  const attempts = node(nodeMetrics.healingAttempts, { target: "etcd" });
+  const suspicion = node(nodeMetrics.suspicion, { peer: "orders-2" });
   const suspected = node(metrics.exporter.up, { instance: "orders-2" });
   const copies = (metric: string) => node(metric, { component: "state" });
-  const enabled = (feature: string) => node(own.faultToleranceEnabled, { feature });
+  const enabled = (feature: string) => node(nodeMetrics.faultToleranceEnabled, { feature });
   return {
     "TroublePredicted/warning": {
       fires: [
@@ -92,7 +92,7 @@ export const faultToleranceCases: CasesOf<"faultTolerance"> = ({ node, metrics }
       fires: [
         {
           about: "one of two copies",
-          series: { [copies(own.redundancyCopies)]: "2 1x15", [copies(own.redundancyWanted)]: "2x16" },
+          series: { [copies(nodeMetrics.redundancyCopies)]: "2 1x15", [copies(nodeMetrics.redundancyWanted)]: "2x16" },
           at: "14m",
           alerts: [{ labels: { component: "state" }, value: "1" }],
         },
@@ -100,7 +100,7 @@ export const faultToleranceCases: CasesOf<"faultTolerance"> = ({ node, metrics }
       silent: [
         {
           about: "there are more than are wanted",
-          series: { [copies(own.redundancyCopies)]: "3x16", [copies(own.redundancyWanted)]: "2x16" },
+          series: { [copies(nodeMetrics.redundancyCopies)]: "3x16", [copies(nodeMetrics.redundancyWanted)]: "2x16" },
           at: "14m",
         },
       ],
@@ -111,7 +111,7 @@ export const faultToleranceCases: CasesOf<"faultTolerance"> = ({ node, metrics }
           about: "off on one node for more than four hours",
           series: {
             [enabled("self_healing")]: "0x300",
-            [node(own.faultToleranceEnabled, { feature: "self_healing", instance: "orders-2" })]: "1x300",
+            [node(nodeMetrics.faultToleranceEnabled, { feature: "self_healing", instance: "orders-2" })]: "1x300",
           },
           at: "250m",
           alerts: [{ labels: { feature: "self_healing" } }],

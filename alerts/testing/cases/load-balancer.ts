@@ -3,38 +3,38 @@ import type { CasesOf } from "../case.ts";
 /** In seconds. */
 const day = 86_400;
 
-export const loadBalancerCases: CasesOf<"loadBalancer"> = ({ node, around, metrics }) => {
+export const loadBalancerCases: CasesOf<"loadBalancer"> = ({ node, service, metrics }) => {
   const names = metrics.loadBalancer;
   const { up, nginxUp, nginxAccepted, nginxHandled } = metrics.exporter;
   const balancer = (metric: string, labels?: Readonly<Record<string, string>>) =>
-    around("loadBalancer", metric, labels);
-  const own = { job: "load-balancer", instance: "load-balancer" };
+    service("loadBalancer", metric, labels);
+  const balancerLabels = { job: "load-balancer", instance: "load-balancer" };
   const nginx = { job: "nginx", instance: "nginx" };
   const ready = (number: number) => balancer(names.backendReady, { node_id: `orders-${number}` });
   const leads = (number: number) => balancer(names.backendLeads, { node_id: `orders-${number}` });
   const status = (number: number) =>
     node(metrics.node.nodeStatus, { instance: `orders-${number}`, node_id: `orders-${number}` });
   const reloads = (outcome: string) => balancer(names.reloads, { outcome });
-  const tries = (further: number) => ({
+  const tries = (retries: number) => ({
     [balancer(names.requests, { kind: "read", status: "200" })]: "0+100x30",
-    [balancer(names.upstreamTries)]: `0+${further}x30`,
+    [balancer(names.upstreamTries)]: `0+${retries}x30`,
   });
   const connections = (handled: string) => ({
-    [around("nginx", nginxAccepted)]: "0+60x20",
-    [around("nginx", nginxHandled)]: handled,
+    [service("nginx", nginxAccepted)]: "0+60x20",
+    [service("nginx", nginxHandled)]: handled,
   });
   const certificate = (days: number) => ({ [balancer(names.certificateExpiry)]: `${days * day + 600}x20` });
   const instance = { instance: "load-balancer" };
   return {
     "LoadBalancerDown/critical": {
-      fires: [{ about: "gone", series: { [balancer(up)]: "1 0x5" }, at: "3m", alerts: [{ labels: own }] }],
+      fires: [{ about: "gone", series: { [balancer(up)]: "1 0x5" }, at: "3m", alerts: [{ labels: balancerLabels }] }],
       silent: [{ about: "one scrape missed", series: { [balancer(up)]: "1 1 0 1 1" }, at: "3m" }],
     },
     "NginxDown/critical": {
       fires: [
-        { about: "gone", series: { [around("nginx", nginxUp)]: "1 0x5" }, at: "3m", alerts: [{ labels: nginx }] },
+        { about: "gone", series: { [service("nginx", nginxUp)]: "1 0x5" }, at: "3m", alerts: [{ labels: nginx }] },
       ],
-      silent: [{ about: "a reload", series: { [around("nginx", nginxUp)]: "1 1 0 1 1" }, at: "3m" }],
+      silent: [{ about: "a reload", series: { [service("nginx", nginxUp)]: "1 1 0 1 1" }, at: "3m" }],
     },
     "LoadBalancerNoBackend/critical": {
       fires: [{ about: "none is ready", series: { [ready(1)]: "1 0x5", [ready(2)]: "0x6" }, at: "3m", alerts: [{}] }],

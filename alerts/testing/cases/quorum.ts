@@ -8,14 +8,14 @@ export const quorumCases: CasesOf<"quorum"> = ({ node, metrics, input }) => {
   const leads = (number: number) => node(leaderStatus, { ...on(number), node_id: `orders-${number}` });
   const changes = input.thresholds.leaderChanges;
   /** Series for a cluster of `voters` etcd members whose last ones are down. In stretched mode only the first is local. */
-  const etcds = (voters: number, gone: number): SeriesValues => ({
+  const etcds = (voters: number, down: number): SeriesValues => ({
     [node(clusterMembers, { ...on(1), role: "voter" })]: `${voters}x10`,
     [node(clusterMembers, { ...on(1), role: "gateway" })]: "2x10",
-    [node(metrics.node.clusterSize, on(1))]: `${voters + 2 - gone}x10`,
+    [node(metrics.node.clusterSize, on(1))]: `${voters + 2 - down}x10`,
     ...Object.fromEntries(
       Array.from({ length: input.regions?.mode === "stretched" ? 1 : voters }, (_, index): [string, string][] => [
-        [node(hasLeader, on(index + 1)), index < voters - gone ? "1x10" : "1 stale"],
-        [node(isLearner, on(index + 1)), index < voters - gone ? "0x10" : "0 stale"],
+        [node(hasLeader, on(index + 1)), index < voters - down ? "1x10" : "1 stale"],
+        [node(isLearner, on(index + 1)), index < voters - down ? "0x10" : "0 stale"],
       ]).flat(),
     ),
   });

@@ -6,7 +6,7 @@ export const regionCases: CasesOf<"regions"> = ({ node, metrics: { node: metrics
   const witness = "https://witness.eu.example.com";
   const witnessUp = (labels = {}) => node(metrics.regionWitnessUp, { witness, ...labels });
   const primaries = node(metrics.regionPrimaries);
-  const lagOf = (values: string, rpo = 300) => ({
+  const lagSeries = (values: string, rpo = 300) => ({
     [node(metrics.regionLag)]: values,
     [node(metrics.regionLagThreshold)]: "30x10",
     [node(metrics.regionRpoTarget)]: `${rpo}x10`,
@@ -85,28 +85,28 @@ export const regionCases: CasesOf<"regions"> = ({ node, metrics: { node: metrics
       ],
     },
     "RegionLagging/warning": {
-      fires: [{ about: "over the threshold", series: lagOf("1 31x5"), at: "3m", alerts: [{ value: "31s" }] }],
+      fires: [{ about: "over the threshold", series: lagSeries("1 31x5"), at: "3m", alerts: [{ value: "31s" }] }],
       silent: [
-        { about: "at the threshold", series: lagOf("30x6"), at: "3m" },
-        { about: "no copy is another alert", series: lagOf(noCopy), at: "3m" },
-        { about: "one node is behind", series: { ...lagOf("90x6"), [second(metrics.regionLag)]: "1x6" }, at: "3m" },
+        { about: "at the threshold", series: lagSeries("30x6"), at: "3m" },
+        { about: "no copy is another alert", series: lagSeries(noCopy), at: "3m" },
+        { about: "one node is behind", series: { ...lagSeries("90x6"), [second(metrics.regionLag)]: "1x6" }, at: "3m" },
       ],
     },
     "RegionLagging/critical": {
-      fires: [{ about: "over the RPO", series: lagOf("1 301x5"), at: "3m", alerts: [{ value: "5m 1s" }] }],
+      fires: [{ about: "over the RPO", series: lagSeries("1 301x5"), at: "3m", alerts: [{ value: "5m 1s" }] }],
       silent: [
-        { about: "at the RPO", series: lagOf("300x6"), at: "3m" },
-        { about: "the usual lag where nothing may be lost", series: lagOf("1x6", 0), at: "3m" },
+        { about: "at the RPO", series: lagSeries("300x6"), at: "3m" },
+        { about: "the usual lag where nothing may be lost", series: lagSeries("1x6", 0), at: "3m" },
       ],
     },
     "RegionLagUnknown/critical": {
       fires: [
-        { about: "no whole copy", series: { ...ready, ...lagOf(noCopy) }, at: "6m", alerts: [{}] },
+        { about: "no whole copy", series: { ...ready, ...lagSeries(noCopy) }, at: "6m", alerts: [{}] },
         { about: "ready nodes say nothing of it", series: ready, at: "6m", alerts: [{}] },
       ],
       silent: [
-        { about: "the first copy takes minutes", series: { ...ready, ...lagOf("Inf Inf Inf 1x7") }, at: "6m" },
-        { about: "the primary", series: { ...ready, ...lagOf("0x10") }, at: "6m" },
+        { about: "the first copy takes minutes", series: { ...ready, ...lagSeries("Inf Inf Inf 1x7") }, at: "6m" },
+        { about: "the primary", series: { ...ready, ...lagSeries("0x10") }, at: "6m" },
       ],
     },
     "RegionWritesSetAside/warning": {

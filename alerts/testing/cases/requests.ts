@@ -1,11 +1,11 @@
-import { boundOf } from "../../requests.ts";
-import { burnCases, type Events } from "../burn-cases.ts";
+import { getBucketBound } from "../../requests.ts";
+import { burnCases, type EventSeries } from "../burn-cases.ts";
 import type { CasesOf } from "../case.ts";
 import { histogram, type Series, type SeriesValues } from "../sample.ts";
 
 type Labels = Readonly<Record<string, string>>;
 
-export const requestCases: CasesOf<"requests"> = ({ node, around, metrics, input }) => {
+export const requestCases: CasesOf<"requests"> = ({ node, service, metrics, input }) => {
   const { objectives } = input;
   const route = { method: "GET", route: "/api/v1/kv/:key" };
   const { requests, requestDuration } = metrics.node;
@@ -15,25 +15,25 @@ export const requestCases: CasesOf<"requests"> = ({ node, around, metrics, input
   const probed = (suffix: string, labels: Labels) =>
     node(`${requestDuration}${suffix}`, { method: "GET", route: "/api/v1/health/detailed", status: "200", ...labels });
   /** Includes many failing probes, which must not count. */
-  const failures = ({ good, bad, all }: Events): SeriesValues => ({
+  const failures = ({ good, bad, all }: EventSeries): SeriesValues => ({
     [node(requests, { ...route, status: "200" })]: good,
     [node(requests, { ...route, status: "503" })]: bad,
     [node(requests, { ...route, route: "/api/v1/ready", status: "503" })]: all,
   });
-  const balancedFailures = ({ good, bad, all }: Events): SeriesValues => ({
-    [around("loadBalancer", balancer.requests, { kind: "write", status: "201" })]: good,
-    [around("loadBalancer", balancer.requests, { kind: "read", status: "502" })]: bad,
-    [around("loadBalancer", balancer.requests, { kind: "health", status: "503" })]: all,
+  const balancedFailures = ({ good, bad, all }: EventSeries): SeriesValues => ({
+    [service("loadBalancer", balancer.requests, { kind: "write", status: "201" })]: good,
+    [service("loadBalancer", balancer.requests, { kind: "read", status: "502" })]: bad,
+    [service("loadBalancer", balancer.requests, { kind: "health", status: "503" })]: all,
   });
   const slow =
     (of: (suffix: string, labels: Labels) => Series) =>
-    ({ good, all }: Events): SeriesValues => ({
-      [of("_bucket", { le: String(boundOf(objectives.latency)) })]: good,
+    ({ good, all }: EventSeries): SeriesValues => ({
+      [of("_bucket", { le: String(getBucketBound(objectives.latency)) })]: good,
       [of("_bucket", { le: "+Inf" })]: all,
       [of("_count", {})]: all,
     });
   const read = (suffix: string, labels: Labels) =>
-    around("loadBalancer", `${balancer.requestDuration}${suffix}`, { kind: "read", ...labels });
+    service("loadBalancer", `${balancer.requestDuration}${suffix}`, { kind: "read", ...labels });
   return {
     "HighLatency/warning": {
       fires: [

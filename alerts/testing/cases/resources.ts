@@ -1,36 +1,40 @@
 import type { CasesOf } from "../case.ts";
 
-export const resourceCases: CasesOf<"resources"> = ({ node, around, metrics, job }) => {
+export const resourceCases: CasesOf<"resources"> = ({ node, service, metrics, job }) => {
   const { diskFree, diskTotal, memoryUsage, memoryLimit, watches, watchLimit } = metrics.node;
   const { maximumFiles, openFiles } = metrics.process;
   const { machineCpu, machineMemory, machineMemoryFree, machineDisk, machineDiskFree } = metrics.exporter;
-  const own = { job, instance: "orders-1" };
-  const machine = { job: "node-exporter", instance: "node-exporter" };
+  const nodeLabels = { job, instance: "orders-1" };
+  const hostLabels = { job: "node-exporter", instance: "node-exporter" };
   const disk = (free: string, times = 20) => ({ [node(diskFree)]: free, [node(diskTotal)]: `1000x${times}` });
   const memory = (used: string, times = 20) => ({ [node(memoryUsage)]: used, [node(memoryLimit)]: `1000x${times}` });
   const files = (open: string) => ({ [node(openFiles)]: open, [node(maximumFiles)]: "1000x30" });
-  const watching = (open: string) => ({ [node(watches)]: open, [node(watchLimit)]: "1000x20" });
+  const watchSeries = (open: string) => ({ [node(watches)]: open, [node(watchLimit)]: "1000x20" });
   /** Idle seconds per minute for each of the host's two CPUs. */
   const idle = (seconds: number) => ({
-    [around("nodeExporter", machineCpu, { cpu: "0", mode: "idle" })]: `0+${seconds}x20`,
-    [around("nodeExporter", machineCpu, { cpu: "1", mode: "idle" })]: `0+${seconds}x20`,
+    [service("nodeExporter", machineCpu, { cpu: "0", mode: "idle" })]: `0+${seconds}x20`,
+    [service("nodeExporter", machineCpu, { cpu: "1", mode: "idle" })]: `0+${seconds}x20`,
   });
-  const machineFree = (free: string) => ({
-    [around("nodeExporter", machineMemoryFree)]: free,
-    [around("nodeExporter", machineMemory)]: "1000x20",
+  const hostMemory = (free: string) => ({
+    [service("nodeExporter", machineMemoryFree)]: free,
+    [service("nodeExporter", machineMemory)]: "1000x20",
   });
-  const place = { device: "/dev/vda1", fstype: "ext4", mountpoint: "/" };
-  const fileSystem = (free: string, labels = place) => ({
-    [around("nodeExporter", machineDiskFree, labels)]: free,
-    [around("nodeExporter", machineDisk, labels)]: "1000x20",
+  const rootMount = { device: "/dev/vda1", fstype: "ext4", mountpoint: "/" };
+  const fileSystem = (free: string, labels = rootMount) => ({
+    [service("nodeExporter", machineDiskFree, labels)]: free,
+    [service("nodeExporter", machineDisk, labels)]: "1000x20",
   });
   return {
     "DiskSpace/warning": {
-      fires: [{ about: "81% are used", series: disk("190x20"), at: "10m", alerts: [{ labels: own, value: "81%" }] }],
+      fires: [
+        { about: "81% are used", series: disk("190x20"), at: "10m", alerts: [{ labels: nodeLabels, value: "81%" }] },
+      ],
       silent: [{ about: "80% are used", series: disk("200x20"), at: "10m" }],
     },
     "DiskSpace/critical": {
-      fires: [{ about: "96% are used", series: disk("40x20"), at: "10m", alerts: [{ labels: own, value: "96%" }] }],
+      fires: [
+        { about: "96% are used", series: disk("40x20"), at: "10m", alerts: [{ labels: nodeLabels, value: "96%" }] },
+      ],
       silent: [{ about: "94% are used", series: disk("60x20"), at: "10m" }],
     },
     "DiskFillingUp/warning": {
@@ -39,7 +43,7 @@ export const resourceCases: CasesOf<"resources"> = ({ node, around, metrics, job
           about: "0.3 of 390 free bytes go in a minute: 21 hours are left",
           series: disk("390-0.3x120", 120),
           at: "100m",
-          alerts: [{ labels: own, value: "64%" }],
+          alerts: [{ labels: nodeLabels, value: "64%" }],
         },
       ],
       silent: [
@@ -48,7 +52,9 @@ export const resourceCases: CasesOf<"resources"> = ({ node, around, metrics, job
       ],
     },
     "MemoryUsage/warning": {
-      fires: [{ about: "91% are used", series: memory("910x20"), at: "10m", alerts: [{ labels: own, value: "91%" }] }],
+      fires: [
+        { about: "91% are used", series: memory("910x20"), at: "10m", alerts: [{ labels: nodeLabels, value: "91%" }] },
+      ],
       silent: [{ about: "90% are used", series: memory("900x20"), at: "10m" }],
     },
     "MemoryFillingUp/warning": {
@@ -57,7 +63,7 @@ export const resourceCases: CasesOf<"resources"> = ({ node, around, metrics, job
           about: "1.5 more bytes a minute: all are used within 4 hours",
           series: memory("650+1.5x120", 120),
           at: "100m",
-          alerts: [{ labels: own, value: "80%" }],
+          alerts: [{ labels: nodeLabels, value: "80%" }],
         },
       ],
       silent: [
@@ -66,16 +72,23 @@ export const resourceCases: CasesOf<"resources"> = ({ node, around, metrics, job
       ],
     },
     "OpenFiles/warning": {
-      fires: [{ about: "81% are open", series: files("810x30"), at: "15m", alerts: [{ labels: own, value: "81%" }] }],
+      fires: [
+        { about: "81% are open", series: files("810x30"), at: "15m", alerts: [{ labels: nodeLabels, value: "81%" }] },
+      ],
       silent: [{ about: "80% are open", series: files("800x30"), at: "15m" }],
     },
     "WatchesNearLimit/warning": {
       fires: [
-        { about: "81% are open", series: watching("810x20"), at: "10m", alerts: [{ labels: own, value: "81%" }] },
+        {
+          about: "81% are open",
+          series: watchSeries("810x20"),
+          at: "10m",
+          alerts: [{ labels: nodeLabels, value: "81%" }],
+        },
       ],
       silent: [
-        { about: "80% are open", series: watching("800x20"), at: "10m" },
-        { about: "81% have been open for 4 minutes", series: watching("810x20"), at: "4m" },
+        { about: "80% are open", series: watchSeries("800x20"), at: "10m" },
+        { about: "81% have been open for 4 minutes", series: watchSeries("810x20"), at: "4m" },
       ],
     },
     "HighCpuUsage/warning": {
@@ -91,9 +104,14 @@ export const resourceCases: CasesOf<"resources"> = ({ node, around, metrics, job
     },
     "MachineMemory/warning": {
       fires: [
-        { about: "91% are used", series: machineFree("90x20"), at: "10m", alerts: [{ labels: machine, value: "91%" }] },
+        {
+          about: "91% are used",
+          series: hostMemory("90x20"),
+          at: "10m",
+          alerts: [{ labels: hostLabels, value: "91%" }],
+        },
       ],
-      silent: [{ about: "89% are used", series: machineFree("110x20"), at: "10m" }],
+      silent: [{ about: "89% are used", series: hostMemory("110x20"), at: "10m" }],
     },
     "MachineDiskSpace/warning": {
       fires: [
@@ -101,7 +119,7 @@ export const resourceCases: CasesOf<"resources"> = ({ node, around, metrics, job
           about: "81% of the root are used",
           series: fileSystem("190x20"),
           at: "15m",
-          alerts: [{ labels: { ...machine, ...place }, value: "81%" }],
+          alerts: [{ labels: { ...hostLabels, ...rootMount }, value: "81%" }],
         },
       ],
       silent: [

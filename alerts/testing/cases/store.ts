@@ -3,7 +3,7 @@ import type { CasesOf } from "../case.ts";
 
 export const storeCases: CasesOf<"store"> = ({ node, metrics, job, input }) => {
   const { engine } = metrics;
-  const own = { job, instance: "orders-1" };
+  const nodeLabels = { job, instance: "orders-1" };
   const healthy = node(metrics.node.storeHealthy);
   const up = node(engine.up);
   const restarts = node(engine.restarts);
@@ -17,11 +17,13 @@ export const storeCases: CasesOf<"store"> = ({ node, metrics, job, input }) => {
       : { [node(engine.databaseSize)]: `${used}x20`, [node(engine.quota)]: "2000x20" };
   return {
     "StoreUnhealthy/critical": {
-      fires: [{ about: "no writes for a minute", series: { [healthy]: "1 0x5" }, at: "3m", alerts: [{ labels: own }] }],
+      fires: [
+        { about: "no writes for a minute", series: { [healthy]: "1 0x5" }, at: "3m", alerts: [{ labels: nodeLabels }] },
+      ],
       silent: [{ about: "one refused write, then they go on", series: { [healthy]: "1 1 0 1 1" }, at: "3m" }],
     },
     "EngineDown/critical": {
-      fires: [{ about: "etcd is gone", series: { [up]: "1 0x5" }, at: "3m", alerts: [{ labels: own }] }],
+      fires: [{ about: "etcd is gone", series: { [up]: "1 0x5" }, at: "3m", alerts: [{ labels: nodeLabels }] }],
       silent: [{ about: "etcd is started again at once", series: { [up]: "1 1 0 1 1" }, at: "3m" }],
     },
     "EngineRestarting/warning": {
@@ -30,7 +32,7 @@ export const storeCases: CasesOf<"store"> = ({ node, metrics, job, input }) => {
           about: "three starts within an hour",
           series: { [restarts]: "0x9 1x9 2x9 3x40" },
           at: "60m",
-          alerts: [{ labels: own, value: "3" }],
+          alerts: [{ labels: nodeLabels, value: "3" }],
         },
       ],
       silent: [{ about: "two starts within an hour", series: { [restarts]: "0x9 1x9 2x50" }, at: "60m" }],
@@ -71,11 +73,15 @@ export const storeCases: CasesOf<"store"> = ({ node, metrics, job, input }) => {
       ],
     },
     "QuotaUsage/warning": {
-      fires: [{ about: "81% are used", series: database(1620), at: "10m", alerts: [{ labels: own, value: "81%" }] }],
+      fires: [
+        { about: "81% are used", series: database(1620), at: "10m", alerts: [{ labels: nodeLabels, value: "81%" }] },
+      ],
       silent: [{ about: "80% are used", series: database(1600), at: "10m" }],
     },
     "QuotaUsage/critical": {
-      fires: [{ about: "96% are used", series: database(1920), at: "10m", alerts: [{ labels: own, value: "96%" }] }],
+      fires: [
+        { about: "96% are used", series: database(1920), at: "10m", alerts: [{ labels: nodeLabels, value: "96%" }] },
+      ],
       silent: [{ about: "94% are used", series: database(1880), at: "10m" }],
     },
   };

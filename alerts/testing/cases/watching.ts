@@ -1,13 +1,13 @@
 import { jobs } from "@quorumkit/schema";
 import type { CasesOf, RuleCases } from "../case.ts";
 
-export const watchingCases: CasesOf<"watching"> = ({ node, around, metrics, job }) => {
+export const monitoringCases: CasesOf<"watching"> = ({ node, service, metrics, job }) => {
   const { exporter } = metrics;
-  const own = (name: keyof typeof jobs) => ({ job: jobs[name], instance: jobs[name] });
+  const jobLabels = (name: keyof typeof jobs) => ({ job: jobs[name], instance: jobs[name] });
   const prometheus = (metric: string, labels?: Readonly<Record<string, string>>) =>
-    around("prometheus", metric, labels);
+    service("prometheus", metric, labels);
   const alertmanager = (metric: string, labels?: Readonly<Record<string, string>>) =>
-    around("alertmanager", metric, labels);
+    service("alertmanager", metric, labels);
   const absent = (name: string, series: string): RuleCases => ({
     fires: [{ about: "it is gone", series: { [series]: "1x2 stale" }, at: "10m", alerts: [{ labels: { job: name } }] }],
     silent: [{ about: "it is there, and down", series: { [series]: "0x12" }, at: "10m" }],
@@ -18,7 +18,7 @@ export const watchingCases: CasesOf<"watching"> = ({ node, around, metrics, job 
   const reconfigured = alertmanager(exporter.alertmanagerConfigReload);
   const failed = alertmanager(exporter.alertmanagerNotificationsFailed, { integration: "slack" });
   const reload = (series: string, name: keyof typeof jobs): RuleCases => ({
-    fires: [{ about: "refused", series: { [series]: "1 0x10" }, at: "8m", alerts: [{ labels: own(name) }] }],
+    fires: [{ about: "refused", series: { [series]: "1 0x10" }, at: "8m", alerts: [{ labels: jobLabels(name) }] }],
     silent: [{ about: "refused, then taken", series: { [series]: "1 0 0 1x10" }, at: "8m" }],
   });
   return {
@@ -28,21 +28,21 @@ export const watchingCases: CasesOf<"watching"> = ({ node, around, metrics, job 
       silent: [],
     },
     "TargetAbsent/critical/nodes": absent(job, node(exporter.up)),
-    "TargetAbsent/critical/load-balancer": absent(jobs.loadBalancer, around("loadBalancer", exporter.up)),
-    "TargetAbsent/warning/nginx": absent(jobs.nginx, around("nginx", exporter.up)),
-    "TargetAbsent/warning/node-exporter": absent(jobs.nodeExporter, around("nodeExporter", exporter.up)),
-    "TargetAbsent/warning/alertmanager": absent(jobs.alertmanager, around("alertmanager", exporter.up)),
+    "TargetAbsent/critical/load-balancer": absent(jobs.loadBalancer, service("loadBalancer", exporter.up)),
+    "TargetAbsent/warning/nginx": absent(jobs.nginx, service("nginx", exporter.up)),
+    "TargetAbsent/warning/node-exporter": absent(jobs.nodeExporter, service("nodeExporter", exporter.up)),
+    "TargetAbsent/warning/alertmanager": absent(jobs.alertmanager, service("alertmanager", exporter.up)),
     "TargetDown/warning": {
       fires: [
         {
           about: "an exporter is down",
-          series: { [around("nodeExporter", exporter.up)]: "1 0x10" },
+          series: { [service("nodeExporter", exporter.up)]: "1 0x10" },
           at: "8m",
-          alerts: [{ labels: own("nodeExporter") }],
+          alerts: [{ labels: jobLabels("nodeExporter") }],
         },
       ],
       silent: [
-        { about: "an exporter restarts", series: { [around("nodeExporter", exporter.up)]: "1 0 0 0 1x10" }, at: "8m" },
+        { about: "an exporter restarts", series: { [service("nodeExporter", exporter.up)]: "1 0 0 0 1x10" }, at: "8m" },
         { about: "a node is down", series: { [node(exporter.up)]: "0x12" }, at: "8m" },
       ],
     },
@@ -64,7 +64,7 @@ export const watchingCases: CasesOf<"watching"> = ({ node, around, metrics, job 
           about: "one a minute",
           series: { [dropped]: "0+1x20" },
           at: "17m",
-          alerts: [{ labels: own("prometheus"), value: "10" }],
+          alerts: [{ labels: jobLabels("prometheus"), value: "10" }],
         },
       ],
       silent: [{ about: "some long ago", series: { [dropped]: "4x20" }, at: "17m" }],

@@ -1,5 +1,5 @@
 import type { AlertName } from "../../alert-rules.ts";
-import { oneOf } from "../../rule.ts";
+import { matchAlerts } from "../../rule.ts";
 import type { WorkloadAlerts } from "../definition.ts";
 import { modelServerAlerts } from "./model-servers.ts";
 import { inferenceAlerts } from "./requests.ts";
@@ -25,22 +25,26 @@ export const inference: WorkloadAlerts<typeof groups, never> = {
   groups,
   inhibitedByQuorumLoss: ["InferenceModelCopiesMissing"],
   inhibitions: [
-    { sources: [oneOf("InferenceAllBackendsDown")], targets: [oneOf(...causedByOutage)], equal: ["cluster"] },
     {
-      sources: [oneOf("InferenceBackendDown")],
-      targets: [oneOf("InferenceBreakerOpen", "InferenceBreakerFlapping")],
+      sources: [matchAlerts("InferenceAllBackendsDown")],
+      targets: [matchAlerts(...causedByOutage)],
+      equal: ["cluster"],
+    },
+    {
+      sources: [matchAlerts("InferenceBackendDown")],
+      targets: [matchAlerts("InferenceBreakerOpen", "InferenceBreakerFlapping")],
       equal: ["cluster", "backend"],
     },
     // Copies stay missing while their transfer fails.
     {
-      sources: [oneOf("ModelTransferFailing")],
-      targets: [oneOf("InferenceModelCopiesMissing")],
+      sources: [matchAlerts("ModelTransferFailing")],
+      targets: [matchAlerts("InferenceModelCopiesMissing")],
       equal: ["cluster"],
     },
     // Rejected requests are the result of a full queue.
     {
-      sources: [oneOf("InferenceRequestsRefused")],
-      targets: [oneOf("InferenceQueueFilling")],
+      sources: [matchAlerts("InferenceRequestsRefused")],
+      targets: [matchAlerts("InferenceQueueFilling")],
       equal: ["cluster"],
     },
   ],

@@ -1,30 +1,30 @@
 /** Alerts for model servers and model replicas. */
 import { nodeJobs } from "@quorumkit/schema";
-import { growth, type Matchers } from "../../promql.ts";
+import { increaseFromZero, type Matchers } from "../../promql.ts";
 import type { RuleContext } from "../../input.ts";
 import type { AlertDefinitions } from "../../rule.ts";
 
 /** Breaker state changes in 15 minutes: more than one cycle of open, half-open and closed. */
-const flaps = 6;
+const breakerFlapThreshold = 6;
 /** Restarts of a model server in 30 minutes. */
-const restarts = 3;
+const restartThreshold = 3;
 /** This many loads of one model on one node in 15 minutes indicate that models evict each other from memory. */
-const loads = 12;
+const thrashingThreshold = 12;
 /** Failed model transfers in 30 minutes. */
 const failedTransfers = 3;
 
 export function modelServerAlerts({ node, metrics, input, cluster, window }: RuleContext) {
   const names = metrics.inference;
   const healthy = node(names.backendHealthy);
-  const best = (metric: string, by: string) => `max by (cluster, ${by}) (${node(metric)})`;
+  const maxBy = (metric: string, by: string) => `max by (cluster, ${by}) (${node(metric)})`;
   // A backend is `<node>/<name>`. Setting `instance` to its node lets NodeDown inhibit the alert.
-  const atNode = (vector: string) => `label_replace(${vector}, "instance", "$1", "backend", "(.+)/.*")`;
-  const risen = (metric: string, matchers: Matchers, atLeast: string) =>
-    growth(metric, { ...cluster, job: nodeJobs[input.system], ...matchers }, window(atLeast));
-  const missing = `${best(names.modelCopiesWanted, "model")} - ${best(names.modelCopies, "model")}`;
+  const withNodeInstance = (vector: string) => `label_replace(${vector}, "instance", "$1", "backend", "(.+)/.*")`;
+  const increase = (metric: string, matchers: Matchers, atLeast: string) =>
+    increaseFromZero(metric, { ...cluster, job: nodeJobs[input.system], ...matchers }, window(atLeast));
+  const missing = `${maxBy(names.modelCopiesWanted, "model")} - ${maxBy(names.modelCopies, "model")}`;
   return {
     "InferenceBackendDown/warning": {
-      expression: atNode(`max by (cluster, backend) (${healthy}) == 0`),
+      expression: withNodeInstance(`max by (cluster, backend) (${healthy}) == 0`),
       for: "2m",
       summary: "Model server {{ $labels.backend }} does not answer",
       description:
@@ -39,7 +39,7 @@ export function modelServerAlerts({ node, metrics, input, cluster, window }: Rul
         "No model server of {{ $labels.cluster }} takes requests: each is down or drained. Every request to a model fails.",
     },
     "InferenceDrainForgotten/info": {
-      expression: atNode(`max by (cluster, backend) (${node(names.backendDraining)}) == 1`),
+      expression: withNodeInstance(`max by (cluster, backend) (${node(names.backendDraining)}) == 1`),
       for: "4h",
       summary: "Model server {{ $labels.backend }} is still drained",
       description: "Model server {{ $labels.backend }} has had no requests for more than four hours: it is drained.",
@@ -54,39 +54,39 @@ export function modelServerAlerts({ node, metrics, input, cluster, window }: Rul
         "Model server {{ $labels.backend }} is well, but the breaker of node {{ $labels.instance }} has kept requests away from it for more than two minutes.",
     },
     "InferenceBreakerFlapping/warning": {
-      expression: `max by (cluster, instance, backend) (changes(${node(names.breakerOpen, {}, window("15m"))})) >= ${flaps}`,
+      expression: `max by (cluster, instance, backend) (changes(${node(names.breakerOpen, {}, window("15m"))})) >= ${breakerFlapThreshold}`,
       keepFiringFor: "15m",
       summary: "Model server {{ $labels.backend }} comes and goes",
       description: `The breaker of node {{ $labels.instance }} for model server {{ $labels.backend }} has changed {{ $value }} times within ${window("15m")}.`,
     },
     "InferenceModelWithoutCopy/critical": {
-      expression: `${best(names.modelCopiesWanted, "model")} > 0 unless on (cluster, model) ${best(names.modelCopies, "model")} > 0`,
+      expression: `${maxBy(names.modelCopiesWanted, "model")} > 0 unless on (cluster, model) ${maxBy(names.modelCopies, "model")} > 0`,
       for: "2m",
       summary: "No model server of {{ $labels.cluster }} has {{ $labels.model }}",
       description:
         "Model {{ $labels.model }} is wanted on {{ $value }} model servers of {{ $labels.cluster }}, and none that is there has it: every request for it fails.",
     },
     "InferenceModelCopiesMissing/warning": {
-      expression: `${missing} > 0 and on (cluster, model) ${best(names.modelCopies, "model")} > 0`,
+      expression: `${missing} > 0 and on (cluster, model) ${maxBy(names.modelCopies, "model")} > 0`,
       for: "30m",
       summary: "Model {{ $labels.model }} of {{ $labels.cluster }} lacks copies",
       description: "Model {{ $labels.model }} is on {{ $value }} model servers fewer than it should be.",
     },
     "InferenceModelThrashing/warning": {
-      expression: `sum by (cluster, instance, model) (${risen(names.modelLoads, {}, "15m")}) >= ${loads}`,
+      expression: `sum by (cluster, instance, model) (${increase(names.modelLoads, {}, "15m")}) >= ${thrashingThreshold}`,
       for: "5m",
       keepFiringFor: "15m",
       summary: "Node {{ $labels.instance }} loads {{ $labels.model }} again and again",
       description: `Model {{ $labels.model }} was loaded {{ $value | humanize }} times within ${window("15m")} on node {{ $labels.instance }}: models push each other out of memory.`,
     },
     "ModelServerRestarting/warning": {
-      expression: `round(increase(${node(names.modelServerRestarts, {}, window("30m"))})) >= ${restarts}`,
+      expression: `round(increase(${node(names.modelServerRestarts, {}, window("30m"))})) >= ${restartThreshold}`,
       keepFiringFor: "15m",
       summary: "The model server of {{ $labels.instance }} keeps restarting",
       description: `Node {{ $labels.instance }} has started its model server {{ $value }} times within ${window("30m")}.`,
     },
     "ModelTransferFailing/warning": {
-      expression: `sum by (cluster, instance, way) (${risen(names.transfers, { outcome: "failed" }, "30m")}) >= ${failedTransfers}`,
+      expression: `sum by (cluster, instance, way) (${increase(names.transfers, { outcome: "failed" }, "30m")}) >= ${failedTransfers}`,
       keepFiringFor: "15m",
       summary: "Node {{ $labels.instance }} can't fetch models",
       description: `Node {{ $labels.instance }} failed {{ $value | humanize }} times within ${window("30m")} to fetch a copy of a model ({{ $labels.way }}).`,

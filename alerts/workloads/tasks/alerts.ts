@@ -1,12 +1,12 @@
 /** Alerts for the `tasks` workload. */
-import { rewriteDuration, seconds } from "../../promql.ts";
+import { toPromDuration, seconds } from "../../promql.ts";
 import { records } from "./recordings.ts";
 import type { RuleContext } from "../../input.ts";
 import type { AlertDefinitions } from "../../rule.ts";
 
-const nearlyFull = 0.9;
+const maxQueueUsage = 0.9;
 /** Fraction of tasks that may fail permanently. */
-const failures = 0.1;
+const maxFailureRatio = 0.1;
 
 export function taskAlerts({ node, recorded, metrics, input, window }: RuleContext) {
   const { tasks, queueLimit, rejected, claimed, maintenance } = metrics.tasks;
@@ -14,23 +14,23 @@ export function taskAlerts({ node, recorded, metrics, input, window }: RuleConte
   // The gauges are cluster-wide, so every node reports the same value.
   const inCluster = (selector: string) => `max by (cluster) (${selector})`;
   const waiting = `sum by (cluster) (max by (cluster, status) (${node(tasks, { status: { matches: "pending|scheduled" } })}))`;
-  const within = window("10m");
+  const range = window("10m");
   return {
     "QueueTimeHigh/warning": {
       expression: `${recorded(records.queueSeconds)} > ${seconds(queueWait)}`,
       for: "10m",
       summary: "Tasks of {{ $labels.cluster }} wait for long",
-      description: `1 of 20 tasks waits longer than {{ $value | humanizeDuration }} until a worker takes it (limit ${rewriteDuration(queueWait)}).`,
+      description: `1 of 20 tasks waits longer than {{ $value | humanizeDuration }} until a worker takes it (limit ${toPromDuration(queueWait)}).`,
     },
     "TasksNotClaimed/warning": {
       // Queue wait is measured on claim, so QueueTimeHigh cannot fire if no worker claims tasks.
-      expression: `${inCluster(node(tasks, { status: "pending" }))} > 0 and on (cluster) sum by (cluster) (rate(${node(claimed, {}, within)})) == 0 and on (cluster) ${inCluster(node(maintenance))} == 0`,
+      expression: `${inCluster(node(tasks, { status: "pending" }))} > 0 and on (cluster) sum by (cluster) (rate(${node(claimed, {}, range)})) == 0 and on (cluster) ${inCluster(node(maintenance))} == 0`,
       for: "5m",
       summary: "Nobody works on the tasks of {{ $labels.cluster }}",
-      description: `{{ $value }} tasks of {{ $labels.cluster }} are due, and no worker has claimed any for ${within}.`,
+      description: `{{ $value }} tasks of {{ $labels.cluster }} are due, and no worker has claimed any for ${range}.`,
     },
     "QueueFull/warning": {
-      expression: `${waiting} / on (cluster) ${inCluster(node(queueLimit))} > ${nearlyFull}`,
+      expression: `${waiting} / on (cluster) ${inCluster(node(queueLimit))} > ${maxQueueUsage}`,
       for: "5m",
       summary: "The queue of {{ $labels.cluster }} is nearly full",
       description: "{{ $value | humanizePercentage }} of the tasks that may wait in {{ $labels.cluster }} are waiting.",
@@ -42,7 +42,7 @@ export function taskAlerts({ node, recorded, metrics, input, window }: RuleConte
       description: "The queue of {{ $labels.cluster }} is full: {{ $value | humanize }} tasks a second are refused.",
     },
     "TasksFailing/warning": {
-      expression: `${recorded(records.taskFailures)} > ${failures}`,
+      expression: `${recorded(records.taskFailures)} > ${maxFailureRatio}`,
       for: "15m",
       summary: "Tasks of {{ $labels.cluster }} fail",
       description: "{{ $value | humanizePercentage }} of the tasks of {{ $labels.cluster }} that end fail for good.",

@@ -1,5 +1,5 @@
 import type { RuleContext } from "../../input.ts";
-import { quantile, rateOf } from "../../promql.ts";
+import { quantile, clusterRate } from "../../promql.ts";
 import type { RecordingRule } from "../../rule.ts";
 
 /** The names of the recorded series. */
@@ -12,8 +12,8 @@ export const records = {
 
 export function recordingRules({ node, metrics: { tasks }, window }: RuleContext): RecordingRule[] {
   const waits = node(`${tasks.queueSeconds}_bucket`, {}, window("5m"));
-  const failed = rateOf(node(tasks.failed, {}, window("15m")));
-  const completed = rateOf(node(tasks.completed, {}, window("15m")));
+  const failed = clusterRate(node(tasks.failed, {}, window("15m")));
+  const completed = clusterRate(node(tasks.completed, {}, window("15m")));
   return [
     { record: records.queueSeconds, expression: quantile(0.95, "cluster", waits) },
     { record: records.taskFailures, expression: `${failed} / (${failed} + ${completed})` },

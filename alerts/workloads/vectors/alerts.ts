@@ -1,5 +1,5 @@
 /** Alerts for the `vectors` workload. */
-import { rewriteDuration, seconds } from "../../promql.ts";
+import { toPromDuration, seconds } from "../../promql.ts";
 import { records } from "./recordings.ts";
 import type { RuleContext } from "../../input.ts";
 import type { AlertDefinitions } from "../../rule.ts";
@@ -12,7 +12,7 @@ export function vectorAlerts({ recorded, input }: RuleContext) {
       for: "2m",
       keepFiringFor: "5m",
       summary: "Searches of {{ $labels.cluster }} are slow",
-      description: `1 of 20 searches takes longer than {{ $value | humanizeDuration }} (limit ${rewriteDuration(searchLatency)}).`,
+      description: `1 of 20 searches takes longer than {{ $value | humanizeDuration }} (limit ${toPromDuration(searchLatency)}).`,
     },
   } satisfies AlertDefinitions;
 }

@@ -7,9 +7,9 @@ export const modelServerCases: CasesOf<"modelServers"> = ({ node, metrics, job }
   const healthy = (of: string, instance = "orders-1") => node(names.backendHealthy, { backend: of, instance });
   const draining = (of: string) => node(names.backendDraining, { backend: of });
   const breaker = node(names.breakerOpen, { backend, instance: "orders-2" });
-  const copies = (there: number, wanted: number) => ({
-    [node(names.modelCopies, { model })]: `${there}x60`,
-    [node(names.modelCopies, { model, instance: "orders-2" })]: `${there}x60`,
+  const copies = (actual: number, wanted: number) => ({
+    [node(names.modelCopies, { model })]: `${actual}x60`,
+    [node(names.modelCopies, { model, instance: "orders-2" })]: `${actual}x60`,
     [node(names.modelCopiesWanted, { model })]: `${wanted}x60`,
   });
   const up = { [node(metrics.exporter.up)]: "1x20" };

@@ -4,30 +4,30 @@ import { histogram } from "../../../testing/sample.ts";
 export const inferenceCases: CasesOf<"inference"> = ({ node, metrics }) => {
   const names = metrics.inference;
   const model = "llama3.2:1b";
-  const answered = (code: string, worker = "orders-2", operation = "chat") =>
+  const responses = (code: string, worker = "orders-2", operation = "chat") =>
     node(names.requests, { operation, model, code, node: worker });
   const queue = (waiting: number, limit: number) => ({
     [node(names.queued)]: `${waiting}x20`,
     [node(names.queueLimit)]: `${limit}x20`,
   });
-  const refused = (reason: string, share: number) => ({
+  const rejected = (reason: string, share: number) => ({
     [node(names.refused, { reason })]: `0+${share}x30`,
-    [answered("429", "")]: `0+${share}x30`,
-    [answered("200")]: `0+${1_000 - share}x30`,
+    [responses("429", "")]: `0+${share}x30`,
+    [responses("200")]: `0+${1_000 - share}x30`,
   });
   const outcomes = (failed: number) => ({
-    [answered("502")]: `0+${failed}x30`,
-    [answered("200")]: `0+${100 - failed}x30`,
+    [responses("502")]: `0+${failed}x30`,
+    [responses("200")]: `0+${100 - failed}x30`,
     // A healthy second operation must not mask the failures.
-    [answered("200", "orders-2", "embed")]: "0+1000x30",
+    [responses("200", "orders-2", "embed")]: "0+1000x30",
   });
   const firstToken = (suffix: string, labels: object) =>
     node(`${names.firstTokenSeconds}${suffix}`, { model, ...labels });
   const overhead = (suffix: string, labels: object) => node(`${names.overheadSeconds}${suffix}`, { ...labels });
-  const streams = (cut: number) => ({
-    [node(names.cutStreams, { node: "orders-2" })]: `0+${cut}x30`,
-    [answered("200")]: "0+1000x30",
-    [answered("200", "orders-3")]: "0+1000x30",
+  const streams = (aborted: number) => ({
+    [node(names.cutStreams, { node: "orders-2" })]: `0+${aborted}x30`,
+    [responses("200")]: "0+1000x30",
+    [responses("200", "orders-3")]: "0+1000x30",
   });
   return {
     "InferenceQueueFilling/warning": {
@@ -48,21 +48,21 @@ export const inferenceCases: CasesOf<"inference"> = ({ node, metrics }) => {
       fires: [
         {
           about: "2% find the queue full",
-          series: refused("queue-full", 20),
+          series: rejected("queue-full", 20),
           at: "12m",
           alerts: [{ value: "2%" }],
         },
       ],
       silent: [
-        { about: "1% finds the queue full", series: refused("queue-full", 10), at: "12m" },
-        { about: "half have used their quota up", series: refused("quota", 500), at: "12m" },
+        { about: "1% finds the queue full", series: rejected("queue-full", 10), at: "12m" },
+        { about: "half have used their quota up", series: rejected("quota", 500), at: "12m" },
       ],
     },
     "InferenceRequestsRefused/critical": {
       fires: [
-        { about: "1 of 5 finds no server", series: refused("no-backend", 200), at: "10m", alerts: [{ value: "20%" }] },
+        { about: "1 of 5 finds no server", series: rejected("no-backend", 200), at: "10m", alerts: [{ value: "20%" }] },
       ],
-      silent: [{ about: "1 of 10 waits too long", series: refused("queue-timeout", 100), at: "10m" }],
+      silent: [{ about: "1 of 10 waits too long", series: rejected("queue-timeout", 100), at: "10m" }],
     },
     "InferenceErrors/warning": {
       fires: [
