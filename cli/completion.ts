@@ -1,8 +1,8 @@
 /** `quorumkit completion`: prints a shell script that completes commands, options, choices and stacks. */
 import { Argument, type Command, type Option } from "commander";
-import type { Surroundings } from "./options.ts";
+import type { CliContext } from "./options.ts";
 
-interface OptionWords {
+interface OptionCompletion {
   /** For example `--stack`, `-c`. */
   names: string[];
   description: string;
@@ -10,21 +10,21 @@ interface OptionWords {
   value: "stacks" | "files" | readonly string[] | undefined;
 }
 
-interface CommandWords {
+interface CommandCompletion {
   name: string;
   description: string;
-  options: OptionWords[];
+  options: OptionCompletion[];
   /** Candidates for the first argument. */
   argument: "files" | readonly string[];
 }
 
 /** Returns the program's commands, and its top-level options under an empty command name. */
-function wordsOf(program: Command): { own: CommandWords; commands: CommandWords[] } {
+function getCompletions(program: Command): { own: CommandCompletion; commands: CommandCompletion[] } {
   const help = program.createHelp();
-  const read = (command: Command): CommandWords => ({
+  const read = (command: Command): CommandCompletion => ({
     name: command === program ? "" : command.name(),
     description: firstSentence(command.description()),
-    options: help.visibleOptions(command).map(optionWords),
+    options: help.visibleOptions(command).map(toOptionCompletion),
     argument: command.registeredArguments[0]?.argChoices ?? "files",
   });
   const commands = help.visibleCommands(program).map(read);
@@ -35,7 +35,7 @@ function wordsOf(program: Command): { own: CommandWords; commands: CommandWords[
   };
 }
 
-function optionWords({ long, short, description, required, optional, argChoices }: Option): OptionWords {
+function toOptionCompletion({ long, short, description, required, optional, argChoices }: Option): OptionCompletion {
   const names = [long, short].filter((name) => name !== undefined);
   const value = long === "--stack" ? "stacks" : (argChoices ?? "files");
   return { names, description: firstSentence(description), value: required || optional ? value : undefined };
@@ -55,7 +55,7 @@ const listStacks = [
   `ls "$d/\${s:-.}" 2>/dev/null | sed -n "s/^Pulumi\\.\\(.*\\)\\.yaml\\$/\\1/p"`,
 ].join("; ");
 
-function bashScript(name: string, own: CommandWords, commands: readonly CommandWords[]): string {
+function bashScript(name: string, own: CommandCompletion, commands: readonly CommandCompletion[]): string {
   const all = [own, ...commands];
   const values = all.flatMap((command) => command.options.flatMap((option) => valueCase(command.name, option)));
   return `# Completion of ${name} for bash: eval "$(npx ${name} completion bash)"
@@ -68,7 +68,7 @@ _${name}() {
   case "$command $previous" in
 ${values.map((line) => `    ${line}`).join("\n")}
     *) case $command in
-${all.map((command) => `      "${command.name}") words="${wordsAfter(command)}" ;;`).join("\n")}
+${all.map((command) => `      "${command.name}") words="${listCandidates(command)}" ;;`).join("\n")}
     esac ;;
   esac
   COMPREPLY=($(compgen -W "$words" -- "$current"))
@@ -78,17 +78,17 @@ complete -o default -F _${name} ${name}
 }
 
 /** If there are no candidates, bash completes file names. */
-function valueCase(command: string, { names, value }: OptionWords): string[] {
+function valueCase(command: string, { names, value }: OptionCompletion): string[] {
   if (value === undefined) return [];
   const words = value === "stacks" ? "$(_quorumkit_stacks)" : value === "files" ? "" : value.join(" ");
   return [`${names.map((name) => `"${command} ${name}"`).join("|")}) words="${words}" ;;`];
 }
 
-function wordsAfter({ argument, options }: CommandWords): string {
+function listCandidates({ argument, options }: CommandCompletion): string {
   return [...(argument === "files" ? [] : argument), ...options.flatMap(({ names }) => names.slice(0, 1))].join(" ");
 }
 
-function fishScript(name: string, own: CommandWords, commands: readonly CommandWords[]): string {
+function fishScript(name: string, own: CommandCompletion, commands: readonly CommandCompletion[]): string {
   const start = `complete -c ${name} -n __fish_use_subcommand`;
   return [
     `# Completion of ${name} for fish: npx ${name} completion fish | source`,
@@ -96,20 +96,20 @@ function fishScript(name: string, own: CommandWords, commands: readonly CommandW
     ...commands.map((command) => `${start} -f -a ${command.name} -d ${fishQuote(command.description)}`),
     ...own.options.map((option) => `${start} ${fishOption(option)}`),
     ...commands.flatMap(({ name: command, options, argument }) => {
-      const within = `complete -c ${name} -n ${fishQuote(`__fish_seen_subcommand_from ${command}`)}`;
-      const words = argument === "files" ? [] : [`${within} -f -a ${fishQuote(argument.join(" "))}`];
-      return [...words, ...options.map((option) => `${within} ${fishOption(option)}`)];
+      const condition = `complete -c ${name} -n ${fishQuote(`__fish_seen_subcommand_from ${command}`)}`;
+      const words = argument === "files" ? [] : [`${condition} -f -a ${fishQuote(argument.join(" "))}`];
+      return [...words, ...options.map((option) => `${condition} ${fishOption(option)}`)];
     }),
     "",
   ].join("\n");
 }
 
-function fishOption({ names, description, value }: OptionWords): string {
+function fishOption({ names, description, value }: OptionCompletion): string {
   const flags = names.map((name) => (name.startsWith("--") ? `-l ${name.slice(2)}` : `-s ${name.slice(1)}`));
   return [...flags, `-d ${fishQuote(description)}`, ...fishValue(value)].join(" ");
 }
 
-function fishValue(value: OptionWords["value"]): string[] {
+function fishValue(value: OptionCompletion["value"]): string[] {
   if (value === undefined) return [];
   if (value === "files") return ["-r"];
   return [`-x -a ${fishQuote(value === "stacks" ? "(__quorumkit_stacks)" : value.join(" "))}`];
@@ -119,7 +119,7 @@ function fishQuote(text: string): string {
   return `'${text.replaceAll("\\", "\\\\").replaceAll("'", "\\'")}'`;
 }
 
-function zshScript(name: string, own: CommandWords, commands: readonly CommandWords[]): string {
+function zshScript(name: string, own: CommandCompletion, commands: readonly CommandCompletion[]): string {
   const described = commands.map((command) => `    ${zshQuote(`${command.name}:${command.description}`)}`);
   const cases = commands.map(
     (command) =>
@@ -144,7 +144,7 @@ compdef _${name} ${name}
 `;
 }
 
-function zshOption({ names, description, value }: OptionWords): string {
+function zshOption({ names, description, value }: OptionCompletion): string {
   const text = description.replace(/[[\]:]/g, "\\\\$&");
   const values = value === undefined ? "" : `:value:${zshValue(value)}`;
   const [first = "", ...others] = names;
@@ -152,11 +152,11 @@ function zshOption({ names, description, value }: OptionWords): string {
   return `${zshQuote(`(${names.join(" ")})`)}{${names.join(",")}}${zshQuote(`[${text}]${values}`)}`;
 }
 
-function argumentSpec({ argument }: CommandWords): string {
+function argumentSpec({ argument }: CommandCompletion): string {
   return zshQuote(`*:argument:${zshValue(argument)}`);
 }
 
-function zshValue(value: NonNullable<OptionWords["value"]>): string {
+function zshValue(value: NonNullable<OptionCompletion["value"]>): string {
   if (value === "files") return "_files";
   return value === "stacks" ? "_quorumkit_stacks" : `(${value.join(" ")})`;
 }
@@ -168,7 +168,7 @@ function zshQuote(text: string): string {
 const scripts = { bash: bashScript, zsh: zshScript, fish: fishScript } as const;
 
 /** Adds `completion`. The script is generated from the commands that `program` has when it runs. */
-export function addCompletionCommand(program: Command, { print }: Surroundings): void {
+export function addCompletionCommand(program: Command, { print }: CliContext): void {
   program
     .command("completion")
     .description("Print a script by which your shell completes commands, options and the names of stacks.")
@@ -185,7 +185,7 @@ It completes \`quorumkit\`: put node_modules/.bin on your PATH, or alias quorumk
 `,
     )
     .action((shell: keyof typeof scripts) => {
-      const { own, commands } = wordsOf(program);
+      const { own, commands } = getCompletions(program);
       print(scripts[shell](program.name(), own, commands));
     });
 }

@@ -60,10 +60,10 @@ async function runAt(now: number, ...args: string[]) {
   return { code, out, errors };
 }
 
-const usual = () => ["--stack", "test", "--output", output];
+const defaultArgs = () => ["--stack", "test", "--output", output];
 
 /** Returns the contents of every file under a directory, by path. */
-function tree(directory: string): Record<string, string> {
+function readTree(directory: string): Record<string, string> {
   const files = readdirSync(directory, { recursive: true, withFileTypes: true }).filter((entry) => entry.isFile());
   const paths = files.map((entry) => join(entry.parentPath, entry.name)).sort();
   return Object.fromEntries(paths.map((path) => [relative(directory, path), readFileSync(path, "utf8")]));
@@ -74,16 +74,16 @@ function exists(path: string): boolean {
 }
 
 /** Returns the permission bits of a path under the output directory. */
-function modeOf(path: string): number {
+function getMode(path: string): number {
   return statSync(join(output, path)).mode & 0o777;
 }
 
 describe("a first run", () => {
   test("writes the compose file and everything that it mounts", async () => {
-    const { code, out, errors } = await run(...usual());
+    const { code, out, errors } = await run(...defaultArgs());
     assert.equal(errors, "");
     assert.equal(code, 0);
-    const files = tree(output);
+    const files = readTree(output);
     const { name, services } = parse(files["compose.yaml"] ?? "") as {
       name: string;
       services: Record<string, { volumes?: { type: string; source: string }[] }>;
@@ -113,8 +113,8 @@ describe("a first run", () => {
 
   test("exposes no secret on the terminal or in the compose file", async () => {
     writeStack("test", { more: ["    observability:", `      grafana: { admin_password: ${adminPassword} }`] });
-    const { out, errors } = await run(...usual());
-    const files = tree(output);
+    const { out, errors } = await run(...defaultArgs());
+    const files = readTree(output);
     const secrets = [adminPassword, files["materials/join-token"]?.trim() ?? "", "PRIVATE KEY"];
     for (const secret of secrets) {
       assert.notEqual(secret, "");
@@ -130,9 +130,9 @@ describe("a first run", () => {
     writeStack("test", {
       more: [`    observability: { alertmanager: { receivers: [{ name: on-call, url: "${url}" }] } }`],
     });
-    const { code, out, errors } = await run(...usual());
+    const { code, out, errors } = await run(...defaultArgs());
     assert.deepEqual([code, errors, out.includes("6f9c3a52")], [0, "", false]);
-    const [[path, text] = ["", ""], ...others] = Object.entries(tree(output)).filter(([, each]) =>
+    const [[path, text] = ["", ""], ...others] = Object.entries(readTree(output)).filter(([, each]) =>
       each.includes("6f9c3a52"),
     );
     assert.match(path, /^secrets\/[^/]*alertmanager\//);
@@ -146,23 +146,23 @@ describe("a first run", () => {
 
   test("cores-as-number: a numeric CPU limit becomes the quota of the node's container", async () => {
     writeStack("test", { more: ["    resources: { limits: { cpu: 0.25 } }"] });
-    assert.equal((await run(...usual())).code, 0);
-    const { services } = parse(tree(output)["compose.yaml"] ?? "") as {
+    assert.equal((await run(...defaultArgs())).code, 0);
+    const { services } = parse(readTree(output)["compose.yaml"] ?? "") as {
       services: Record<string, { cpu_quota: number; cpu_period: number }>;
     };
     assert.equal(Number(services["orders-1"]?.cpu_quota) / Number(services["orders-1"]?.cpu_period), 0.25);
   });
 
   test("keeps secrets private, and other files readable by container users", async () => {
-    await run(...usual());
-    assert.equal(modeOf("compose.yaml"), 0o644);
-    assert.equal(modeOf("secrets"), 0o700);
-    assert.equal(modeOf("materials"), 0o700);
-    for (const path of Object.keys(tree(output))) {
+    await run(...defaultArgs());
+    assert.equal(getMode("compose.yaml"), 0o644);
+    assert.equal(getMode("secrets"), 0o700);
+    assert.equal(getMode("materials"), 0o700);
+    for (const path of Object.keys(readTree(output))) {
       const mode = path.startsWith("config/") || path === "compose.yaml" ? 0o644 : 0o600;
       // Only root can chown a file to the user that reads it.
       const shared = process.getuid?.() !== 0 && path.startsWith("secrets/");
-      assert.equal(modeOf(path), shared ? 0o644 : mode, path);
+      assert.equal(getMode(path), shared ? 0o644 : mode, path);
       if (process.getuid?.() === 0 && path.startsWith("secrets/orders-1/")) {
         assert.equal(statSync(join(output, path)).uid, 10_001, path);
       }
@@ -175,23 +175,23 @@ describe("a first run", () => {
     writeFileSync(key, "", { mode: 0o600 });
     const tls = `{ enabled: true, cert_file: ${cert}, key_file: ${key} }`;
     writeStack("test", { more: ["    load_balancer:", `      tls: ${tls}`] });
-    const { out } = await run(...usual());
+    const { out } = await run(...defaultArgs());
     assert.deepEqual(out.match(/^ {2}\S+ has to be readable.*$/gm), [
       `  ${key} has to be readable for the account 10001, and isn't on this host`,
     ]);
   });
 
   test("can be repeated after an interruption", async () => {
-    await run(...usual());
-    const files = tree(output);
+    await run(...defaultArgs());
+    const files = readTree(output);
     rmSync(join(output, "compose.yaml"));
     rmSync(join(output, "secrets"), { recursive: true });
-    assert.equal((await run(...usual())).code, 0);
-    assert.deepEqual(tree(output), files);
+    assert.equal((await run(...defaultArgs())).code, 0);
+    assert.deepEqual(readTree(output), files);
   });
 
   test("reports the result as JSON", async () => {
-    const { out } = await run(...usual(), "--json");
+    const { out } = await run(...defaultArgs(), "--json");
     const report = JSON.parse(out) as {
       directory: string;
       main: string;
@@ -200,7 +200,7 @@ describe("a first run", () => {
     };
     assert.equal(report.directory, output);
     assert.equal(report.main, "compose.yaml");
-    const written = Object.keys(tree(output)).filter((path) => !/^(?:materials\/|\.)/.test(path));
+    const written = Object.keys(readTree(output)).filter((path) => !/^(?:materials\/|\.)/.test(path));
     assert.deepEqual(report.files.map(({ path }) => path).sort(), written.sort());
     assert.equal(report.commands.update.length, 4);
     assert.equal(report.commands.stop, `docker compose --file ${output}/compose.yaml down`);
@@ -208,27 +208,27 @@ describe("a first run", () => {
 
   test("quotes a directory with a space for the shell", async () => {
     output = join(folder, "an 'odd' name");
-    const { out } = await run(...usual());
+    const { out } = await run(...defaultArgs());
     assert.ok(out.includes(`--file '${folder}/an '\\''odd'\\'' name/compose.yaml' up`), out);
   });
 });
 
 describe("a later run", () => {
   test("changes nothing if the spec is unchanged", async () => {
-    await run(...usual());
-    const files = tree(output);
-    const { code, out } = await runAt(start + 100 * day, ...usual());
+    await run(...defaultArgs());
+    const files = readTree(output);
+    const { code, out } = await runAt(start + 100 * day, ...defaultArgs());
     assert.equal(code, 0);
-    assert.deepEqual(tree(output), files);
+    assert.deepEqual(readTree(output), files);
     assert.doesNotMatch(out, /Notes:/);
   });
 
   test("keeps the token, the CA and the certificates, and adds certificates for new nodes", async () => {
-    await run(...usual());
-    const before = tree(output);
+    await run(...defaultArgs());
+    const before = readTree(output);
     writeStack("test", { members: 5 });
-    const { out } = await runAt(start + day, ...usual());
-    const files = tree(output);
+    const { out } = await runAt(start + day, ...defaultArgs());
+    const files = readTree(output);
     assert.match(out, /Notes:\n {2}issues a certificate for orders-4\n {2}issues a certificate for orders-5\n/);
     for (const name of ["join-token", "node.crt", "node.key", "ca.crt"]) {
       const path = `secrets/orders-1/etc/quorumkit/${name}`;
@@ -243,10 +243,10 @@ describe("a later run", () => {
 
   test("removes obsolete files, but only those that it wrote", async () => {
     writeStack("test", { members: 5 });
-    await run(...usual());
+    await run(...defaultArgs());
     writeFileSync(join(output, "compose.override.yaml"), "services: {}\n");
     writeStack("test", { members: 3 });
-    await run(...usual());
+    await run(...defaultArgs());
     assert.deepEqual(
       readdirSync(join(output, "secrets")).filter((name) => name.startsWith("orders-")),
       ["orders-1", "orders-2", "orders-3"],
@@ -255,10 +255,10 @@ describe("a later run", () => {
   });
 
   test("renews certificates that expire soon", async () => {
-    await run(...usual());
-    const before = tree(output);
-    const { out } = await runAt(start + 340 * day, ...usual());
-    const files = tree(output);
+    await run(...defaultArgs());
+    const before = readTree(output);
+    const { out } = await runAt(start + 340 * day, ...defaultArgs());
+    const files = readTree(output);
     assert.match(out, /issues a certificate for orders-1: the one it has ends on 2027-01-01/);
     assert.notEqual(
       files["secrets/orders-1/etc/quorumkit/node.crt"],
@@ -275,54 +275,57 @@ describe("a later run", () => {
       ["join-token", /materials\/join-token holds no secret: restore it/],
       ["certificates.json", /materials\/certificates\.json can't be read: restore it/],
     ] as const) {
-      await run(...usual());
-      const files = tree(output);
+      await run(...defaultArgs());
+      const files = readTree(output);
       writeFileSync(join(output, "materials", name), "");
-      const { code, errors } = await run(...usual());
+      const { code, errors } = await run(...defaultArgs());
       assert.equal(code, 1);
       assert.match(errors, pattern);
       writeFileSync(join(output, "materials", name), files[`materials/${name}`] ?? "");
-      assert.deepEqual(tree(output), files);
+      assert.deepEqual(readTree(output), files);
     }
   });
 });
 
 describe("a foreign output path is left untouched", () => {
-  async function refuses(pattern: RegExp, ...args: string[]): Promise<void> {
-    const before = exists(output) && statSync(output).isDirectory() ? tree(output) : undefined;
-    const { code, out, errors } = await run(...usual(), ...args);
+  async function expectRejected(pattern: RegExp, ...args: string[]): Promise<void> {
+    const before = exists(output) && statSync(output).isDirectory() ? readTree(output) : undefined;
+    const { code, out, errors } = await run(...defaultArgs(), ...args);
     assert.equal(code, 1);
     assert.equal(out, "");
     assert.match(errors, pattern);
-    if (before !== undefined) assert.deepEqual(tree(output), before);
+    if (before !== undefined) assert.deepEqual(readTree(output), before);
   }
 
   test("a directory with other files", async () => {
     mkdirSync(output);
     writeFileSync(join(output, "notes.txt"), "mine");
-    await refuses(/out has files that aren't written by this command: name an empty directory/);
+    await expectRejected(/out has files that aren't written by this command: name an empty directory/);
     writeFileSync(join(output, ".quorumkit.json"), '{"cluster":"orders","kind":"compose","files":["../notes.txt"]}');
-    await refuses(/out has files that aren't written by this command/);
+    await expectRejected(/out has files that aren't written by this command/);
   });
 
   test("a directory of a different cluster or kind", async () => {
-    await run(...usual());
-    await refuses(/out holds the compose files of cluster orders, not the swarm files of cluster orders/, "--swarm");
+    await run(...defaultArgs());
+    await expectRejected(
+      /out holds the compose files of cluster orders, not the swarm files of cluster orders/,
+      "--swarm",
+    );
     writeStack("test", { name: "bills" });
-    await refuses(/out holds the compose files of cluster orders, not the compose files of cluster bills/);
+    await expectRejected(/out holds the compose files of cluster orders, not the compose files of cluster bills/);
   });
 
   test("a file", async () => {
     writeFileSync(output, "mine");
-    await refuses(/out is a file: name a directory/);
+    await expectRejected(/out is a file: name a directory/);
     assert.equal(readFileSync(output, "utf8"), "mine");
   });
 });
 
 describe("an invalid stack file", () => {
-  async function refuses(lines: readonly string[]): Promise<string[]> {
+  async function expectRejected(lines: readonly string[]): Promise<string[]> {
     writeStack("test", { more: lines });
-    const { code, out, errors } = await run(...usual());
+    const { code, out, errors } = await run(...defaultArgs());
     assert.equal(code, 1);
     assert.equal(out, "");
     assert.equal(exists(output), false);
@@ -330,19 +333,19 @@ describe("an invalid stack file", () => {
   }
 
   test("gets all problems reported at once, each with its location", async () => {
-    const [title, ...problems] = await refuses(["    api: { port: 0 }", "    storage: { data_dirs: /x }"]);
+    const [title, ...problems] = await expectRejected(["    api: { port: 0 }", "    storage: { data_dirs: /x }"]);
     assert.equal(title, "compose-file: Pulumi.test.yaml has 2 problems:");
     assert.match(problems[0] ?? "", /^ {2}Pulumi\.test\.yaml:8:12 api\.port: port must be between 1 and 65535, got 0/);
     assert.match(problems[1] ?? "", /^ {2}Pulumi\.test\.yaml:9:16 storage\.data_dirs: .*did you mean data_dir\?/);
   });
 
   test("gets target-specific errors reported", async () => {
-    const [, problem] = await refuses(["    gateways: 1"]);
+    const [, problem] = await expectRejected(["    gateways: 1"]);
     assert.match(problem ?? "", /Pulumi\.test\.yaml:8:5 gateways: gateways must be 0 where target\.kind is compose/);
   });
 
   test("is rejected with a suggested fix if an encrypted value needs Pulumi", async () => {
-    assert.deepEqual(await refuses(["    security:", "      admin_token:", "        secure: v1:abc:def"]), [
+    assert.deepEqual(await expectRejected(["    security:", "      admin_token:", "        secure: v1:abc:def"]), [
       "compose-file: Pulumi.test.yaml can't be read without Pulumi:",
       "  Pulumi.test.yaml:9:7 security.admin_token is encrypted (secure: …), and only Pulumi has its key",
       "What to do: name a file that holds the value where there is an option for it (security.admin_token_file), or write " +
@@ -351,7 +354,7 @@ describe("an invalid stack file", () => {
   });
 
   test("gets the location of a YAML syntax error reported", async () => {
-    const [title, problem] = await refuses(["    api: { port: 1"]);
+    const [title, problem] = await expectRejected(["    api: { port: 1"]);
     assert.equal(title, "compose-file: Pulumi.test.yaml is no YAML:");
     assert.match(problem ?? "", /^ {2}Pulumi\.test\.yaml:\d+:\d+ /);
   });
@@ -359,7 +362,7 @@ describe("an invalid stack file", () => {
   test("is rejected if it is for a different target", async () => {
     const path = join(folder, "Pulumi.test.yaml");
     writeFileSync(path, readFileSync(path, "utf8").replace("kind: compose", "kind: local-cluster"));
-    const { code, errors } = await run(...usual());
+    const { code, errors } = await run(...defaultArgs());
     assert.equal(code, 1);
     assert.match(errors, /Pulumi\.test\.yaml:7:7 target\.kind: .*must be compose/);
     assert.equal(exists(output), false);
@@ -367,7 +370,7 @@ describe("an invalid stack file", () => {
 
   test("is reported if it has no cluster or does not exist", async () => {
     writeFileSync(join(folder, "Pulumi.test.yaml"), "config: {}\n");
-    assert.match((await run(...usual())).errors, /quorumkit:cluster is required/);
+    assert.match((await run(...defaultArgs())).errors, /quorumkit:cluster is required/);
     const { code, errors } = await run("--stack", "nobody", "--output", output);
     assert.equal(code, 1);
     assert.match(errors, /there is no Pulumi\.nobody\.yaml/);
@@ -382,7 +385,7 @@ describe("an invalid stack file", () => {
         "kind: compose\n      compose: { publish_address: 10.0.0.5 }",
       ),
     );
-    const { code, errors } = await run(...usual(), "--swarm");
+    const { code, errors } = await run(...defaultArgs(), "--swarm");
     assert.equal(code, 1);
     assert.match(errors, /Pulumi\.test\.yaml:8:18 target\.compose\.publish_address: .* a swarm knows no others/);
     assert.equal(exists(output), false);
@@ -392,26 +395,26 @@ describe("an invalid stack file", () => {
 test("gets a warning that Pulumi resource overrides are ignored", async () => {
   const path = join(folder, "Pulumi.test.yaml");
   writeFileSync(path, `${readFileSync(path, "utf8")}  quorumkit:overrides: { network: { merge: {} } }\n`);
-  const { code, errors } = await run(...usual());
+  const { code, errors } = await run(...defaultArgs());
   assert.equal(code, 0);
   assert.match(errors, /warning: Pulumi\.test\.yaml: quorumkit:overrides change resources of Pulumi, not this file/);
 });
 
 test("--swarm writes a stack, and lists the required labels and the unpublished ports", async () => {
-  const { code, out } = await run(...usual(), "--swarm");
+  const { code, out } = await run(...defaultArgs(), "--swarm");
   assert.equal(code, 0);
-  const files = tree(output);
+  const files = readTree(output);
   assert.ok("stack.yaml" in files && !("compose.yaml" in files));
   assert.ok(out.includes("  docker node update --label-add quorumkit.orders.orders-1=true MACHINE\n"));
   assert.ok(
     out.includes("  port 8080 of orders-1 isn't published: a swarm can't do so on the loopback address alone\n"),
   );
   assert.ok(out.includes(`  docker stack deploy --compose-file ${output}/stack.yaml orders\n`));
-  assert.equal(modeOf("secrets/orders-1/etc/quorumkit/join-token"), 0o600);
+  assert.equal(getMode("secrets/orders-1/etc/quorumkit/join-token"), 0o600);
   assert.equal(statSync(join(output, "secrets/orders-1/etc/quorumkit/join-token")).uid, process.getuid?.());
-  const again = await run(...usual(), "--swarm");
+  const again = await run(...defaultArgs(), "--swarm");
   assert.equal(again.code, 0);
-  assert.deepEqual(tree(output), files);
+  assert.deepEqual(readTree(output), files);
 });
 
 describe("the command line", () => {
@@ -456,7 +459,7 @@ describe("the command line", () => {
         process.setgid(${nobody});
         process.setuid(${nobody});
       }
-      process.exitCode = await run(${JSON.stringify(["compose-file", ...usual()])}, surroundings);`;
+      process.exitCode = await run(${JSON.stringify(["compose-file", ...defaultArgs()])}, surroundings);`;
     const { status, stderr } = spawnSync(process.execPath, ["--input-type=module", "--eval", program], {
       encoding: "utf8",
       cwd: folder,
@@ -464,9 +467,9 @@ describe("the command line", () => {
     assert.equal(stderr, "");
     assert.equal(status, 0);
     assert.equal(statSync(join(output, "materials/join-token")).uid, root ? nobody : process.getuid?.());
-    assert.equal(modeOf("secrets"), 0o700);
-    assert.equal(modeOf("secrets/orders-1/etc/quorumkit/node.yaml"), 0o644);
-    assert.equal(modeOf("materials/join-token"), 0o600);
+    assert.equal(getMode("secrets"), 0o700);
+    assert.equal(getMode("secrets/orders-1/etc/quorumkit/node.yaml"), 0o644);
+    assert.equal(getMode("materials/join-token"), 0o600);
   });
 });
 
@@ -474,11 +477,11 @@ describe("the file is parsed as Pulumi parses it", () => {
   test("merge-key: merged values are applied", async () => {
     const resources = '{ requests: &small { cpu: "1", memory: 3Gi }, limits: { <<: *small, cpu: "2" } }';
     writeStack("test", { more: [`    resources: ${resources}`] });
-    assert.equal((await run(...usual())).code, 0);
-    const merged = tree(output);
+    assert.equal((await run(...defaultArgs())).code, 0);
+    const merged = readTree(output);
     writeStack("test", { more: [`    resources: ${resources.replace("<<: *small", "memory: 3Gi")}`] });
-    assert.equal((await run(...usual())).code, 0);
-    assert.deepEqual(tree(output), merged);
+    assert.equal((await run(...defaultArgs())).code, 0);
+    assert.deepEqual(readTree(output), merged);
   });
 
   test("key-without-project-name: the key belongs to the project, and its errors have line numbers", async () => {
@@ -488,16 +491,16 @@ describe("the file is parsed as Pulumi parses it", () => {
     };
     writeFileSync(join(folder, "Pulumi.yaml"), "name: quorumkit\nruntime: nodejs\n");
     stack("3");
-    assert.equal((await run(...usual())).code, 0);
+    assert.equal((await run(...defaultArgs())).code, 0);
     stack("many");
-    assert.match((await run(...usual())).errors, /Pulumi\.test\.yaml:5:5 members: /);
+    assert.match((await run(...defaultArgs())).errors, /Pulumi\.test\.yaml:5:5 members: /);
     writeFileSync(join(folder, "Pulumi.yaml"), "name: shop\nruntime: nodejs\n");
-    assert.match((await run(...usual())).errors, /quorumkit:cluster is required \(shop:cluster is another key/);
+    assert.match((await run(...defaultArgs())).errors, /quorumkit:cluster is required \(shop:cluster is another key/);
   });
 
   test("parses a number with a leading 0 as octal, with a warning", async () => {
     writeStack("test", { more: ["    api: { port: 07001 }"] });
-    const { code, errors } = await run(...usual());
+    const { code, errors } = await run(...defaultArgs());
     assert.equal(code, 0);
     assert.match(errors, /Pulumi\.test\.yaml:8:12 api\.port: Pulumi reads a number .* as octal: this is 3585/);
   });

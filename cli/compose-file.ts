@@ -18,10 +18,10 @@ import { adminToken, balancerSubject, clientNames } from "@quorumkit/components/
 import { joinSecrets } from "@quorumkit/components/internal/plan/secrets.ts";
 import { balancerName, type ServicePlan } from "@quorumkit/components/internal/plan/service.ts";
 import { pageUsers, pageUsersText } from "@quorumkit/components/internal/services/load-balancer/pages.ts";
-import { provideMaterials, provideNameKey, type WantedMaterials } from "./materials.ts";
-import { type OutputDirectory, takeDirectory, writeDirectory } from "./output-directory.ts";
+import { ensureMaterials, ensureNameKey, type RequiredMaterials } from "./materials.ts";
+import { type OutputDirectory, claimDirectory, writeDirectory } from "./output-directory.ts";
 import { openPlainStack } from "./stack.ts";
-import { block, type Surroundings } from "./options.ts";
+import { block, type CliContext } from "./options.ts";
 
 /** The result of a run, as `--json` prints it. */
 interface Report {
@@ -42,18 +42,18 @@ export interface ComposeFileOptions {
   json: boolean;
 }
 
-export async function composeFileCommand(options: ComposeFileOptions, surroundings: Surroundings): Promise<void> {
-  const report = await write(options, surroundings);
-  surroundings.print(options.json ? `${JSON.stringify(report, null, 2)}\n` : describe(report));
+export async function composeFileCommand(options: ComposeFileOptions, context: CliContext): Promise<void> {
+  const report = await write(options, context);
+  context.print(options.json ? `${JSON.stringify(report, null, 2)}\n` : formatReport(report));
 }
 
-async function write({ stack, output, swarm }: ComposeFileOptions, surroundings: Surroundings): Promise<Report> {
-  const { path: shown, cluster, overrides, accept, warnOf } = await openPlainStack(stack, "compose", surroundings);
+async function write({ stack, output, swarm }: ComposeFileOptions, context: CliContext): Promise<Report> {
+  const { path: stackPath, cluster, overrides, accept, warnOf } = await openPlainStack(stack, "compose", context);
   const validation = planCompose(cluster);
   const planned = accept(validation);
   warnOf(validation.warnings);
   if (Object.keys(overrides).length > 0) {
-    surroundings.warn(`${shown}: quorumkit:overrides change resources of Pulumi, not this file`);
+    context.warn(`${stackPath}: quorumkit:overrides change resources of Pulumi, not this file`);
   }
   const problems = swarm ? swarmProblems(planned.services) : [];
   const errors = problems.filter(({ severity }) => severity === "error");
@@ -61,26 +61,26 @@ async function write({ stack, output, swarm }: ComposeFileOptions, surroundings:
   warnOf(problems);
 
   const path = resolve(output);
-  const directory = await takeDirectory(path, { cluster: services.cluster, kind: swarm ? "swarm" : "compose" });
+  const directory = await claimDirectory(path, { cluster: services.cluster, kind: swarm ? "swarm" : "compose" });
   const { kept } = directory;
-  const { texts: made, notes: renewals } = await provideMaterials(kept, wantedOf(planned), surroundings.now);
+  const { texts: generated, notes: renewals } = await ensureMaterials(kept, getRequiredMaterials(planned), context.now);
   const { spec } = planned;
   const reached = reachedByOthers(spec, openingsOfServices(spec, services.services)) ?? [];
-  const notes = [...renewals, ...(await unreadableFiles(services)), ...reached];
+  const notes = [...renewals, ...(await findUnreadableFiles(services)), ...reached];
   const texts = {
-    ...nodeConfigs(planned),
-    ...made,
-    [pageUsers]: pageUsersText(spec, made["grafana-password"] ?? ""),
+    ...renderNodeConfigs(planned),
+    ...generated,
+    [pageUsers]: pageUsersText(spec, generated["grafana-password"] ?? ""),
   };
   const files = swarm
-    ? swarmStack(services, { texts, nameKey: await provideNameKey(kept) }, spec.resources.requests)
+    ? swarmStack(services, { texts, nameKey: await ensureNameKey(kept) }, spec.resources.requests)
     : composeFile(services, { texts });
   await writeDirectory(directory, files);
   return {
     directory: path,
     main: files.main,
     files: files.files.map((file) => ({ path: file.path, secret: file.secret })),
-    commands: commandsOf(directory, files.main, services),
+    commands: buildCommands(directory, files.main, services),
     before: swarm ? labelCommands(services) : [],
     notes: swarm
       ? [
@@ -96,7 +96,7 @@ async function write({ stack, output, swarm }: ComposeFileOptions, surroundings:
 }
 
 /** Returns the secrets and certificates that the services reference but the plan does not contain. */
-function wantedOf({ spec, services: { cluster, services } }: ComposePlan): WantedMaterials {
+function getRequiredMaterials({ spec, services: { cluster, services } }: ComposePlan): RequiredMaterials {
   const files = services.flatMap((service) => service.files.flatMap((directory) => directory.files));
   const names = new Set(files.flatMap(({ content }) => ("from" in content ? [content.from] : [])));
   const certified = services.filter(({ name }) => names.has(`certificate/${name}`));
@@ -113,9 +113,9 @@ function wantedOf({ spec, services: { cluster, services } }: ComposePlan): Wante
 }
 
 /** Finds mounted host files that the container's user cannot read. This host may be the deployment host. */
-async function unreadableFiles({ services }: ServicePlan): Promise<string[]> {
+async function findUnreadableFiles({ services }: ServicePlan): Promise<string[]> {
   const wanted = services.flatMap(({ hostPaths, user }) => hostPaths.map(({ host }) => ({ host, user })));
-  const looked = wanted.map(async ({ host, user: { uid, gid } }) => {
+  const checks = wanted.map(async ({ host, user: { uid, gid } }) => {
     // The file may exist on a different host.
     const found = await stat(host).catch(() => undefined);
     if (found?.isFile() !== true) return [];
@@ -124,7 +124,7 @@ async function unreadableFiles({ services }: ServicePlan): Promise<string[]> {
       ? [`${host} has to be readable for the account ${uid}, and isn't on this host`]
       : [];
   });
-  return [...new Set((await Promise.all(looked)).flat())];
+  return [...new Set((await Promise.all(checks)).flat())];
 }
 
 const notice = [
@@ -133,7 +133,7 @@ const notice = [
   "",
 ].join("\n");
 
-function nodeConfigs({ plan }: ComposePlan): Record<string, string> {
+function renderNodeConfigs({ plan }: ComposePlan): Record<string, string> {
   const texts = plan.nodes.map(({ id, content }) => [
     `node-config/${id}`,
     `${notice}${writeYaml(joinSecrets(content), { lineWidth: 120 })}`,
@@ -141,7 +141,7 @@ function nodeConfigs({ plan }: ComposePlan): Record<string, string> {
   return Object.fromEntries(texts) as Record<string, string>;
 }
 
-function commandsOf({ path, purpose }: OutputDirectory, main: string, plan: ServicePlan): Report["commands"] {
+function buildCommands({ path, purpose }: OutputDirectory, main: string, plan: ServicePlan): Report["commands"] {
   const file = shellQuote(join(path, main));
   if (purpose.kind === "swarm") {
     const deploy = `docker stack deploy --compose-file ${file} ${purpose.cluster}`;
@@ -154,20 +154,20 @@ function commandsOf({ path, purpose }: OutputDirectory, main: string, plan: Serv
   };
 }
 
-function describe({ directory, files, commands, before, notes }: Report): string {
+function formatReport({ directory, files, commands, before, notes }: Report): string {
   return [
     `Wrote ${files.length} files to ${directory}:`,
     ...files.map(({ path, secret }) => `  ${path}${secret ? " (secret)" : ""}`),
     ...block("Notes:", notes),
     ...block("Once, with the names of machines of the swarm:", before),
     ...block("Start:", [commands.start]),
-    ...block("Take over changes, of a cluster that runs:", chained(commands.update)),
+    ...block("Take over changes, of a cluster that runs:", chainCommands(commands.update)),
     ...block("Stop; the data stays in its volumes:", [commands.stop]),
     "",
   ].join("\n");
 }
 
 /** Joins commands with `&&`, so that each runs only if the previous command succeeded. */
-function chained(commands: readonly string[]): string[] {
+function chainCommands(commands: readonly string[]): string[] {
   return commands.map((command, index) => (index === commands.length - 1 ? command : `${command} &&`));
 }

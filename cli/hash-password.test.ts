@@ -14,7 +14,7 @@ function call(args: readonly string[], input: string) {
 }
 
 /** Returns the problems of a config with these users or keys. */
-function problemsOf(security: object): string[] {
+function validateSecurity(security: object): string[] {
   const providers = [{ type: "jwt", secret: "a-secret-of-the-tests-with-more-than-32-bytes" }];
   const read = readNodeConfig({
     system: "coordinator",
@@ -29,16 +29,16 @@ test("hashes a piped password into a form that a node accepts", () => {
   assert.deepEqual([stderr, status], ["", 0]);
   const hash = stdout.trimEnd();
   assert.ok(checkPassword("pass wörd", hash));
-  assert.deepEqual(problemsOf({ users: [{ username: "ada", password_hash: hash, roles: [] }] }), []);
+  assert.deepEqual(validateSecurity({ users: [{ username: "ada", password_hash: hash, roles: [] }] }), []);
 });
 
 test("rejects an empty password and multi-line input", () => {
-  const refusals = ["", "\n", "one\ntwo\n"].map((input) => {
+  const rejections = ["", "\n", "one\ntwo\n"].map((input) => {
     const { stdout, stderr, status } = call([], input);
     return [stdout, status, stderr];
   });
   const none = "hash-password: there is no password: type one, or give it on standard input\n";
-  assert.deepEqual(refusals, [
+  assert.deepEqual(rejections, [
     ["", 1, none],
     ["", 1, none],
     ["", 1, "hash-password: standard input has several lines: give it the password alone\n"],
@@ -49,7 +49,7 @@ test("prints a new API key with its hash", () => {
   const { key, key_hash } = JSON.parse(call(["--api-key", "--json"], "").stdout) as Record<string, string>;
   assert.equal(createHash("sha256").update(String(key)).digest("hex"), key_hash);
   for (const given of [{ key }, { key_hash }]) {
-    assert.deepEqual(problemsOf({ api_keys: [{ ...given, name: "Service", permissions: ["worker"] }] }), []);
+    assert.deepEqual(validateSecurity({ api_keys: [{ ...given, name: "Service", permissions: ["worker"] }] }), []);
   }
 });
 

@@ -4,7 +4,7 @@ import { createInterface } from "node:readline";
 import { Writable } from "node:stream";
 import { text } from "node:stream/consumers";
 import type { Command } from "commander";
-import { examples, type Surroundings } from "./options.ts";
+import { examples, type CliContext } from "./options.ts";
 
 interface HashOptions {
   apiKey: boolean;
@@ -14,7 +14,7 @@ interface HashOptions {
 /** A terminal or a pipe. */
 export type PasswordInput = NodeJS.ReadableStream & { isTTY?: boolean };
 
-export function addHashCommand(program: Command, surroundings: Surroundings): void {
+export function addHashCommand(program: Command, context: CliContext): void {
   program
     .command("hash-password")
     .description(
@@ -24,9 +24,9 @@ export function addHashCommand(program: Command, surroundings: Surroundings): vo
     .option("--json", "print one JSON document", false)
     .addHelpText("after", examples(["hash-password", "hash-password --api-key"]))
     .action(async ({ apiKey, json }: HashOptions) => {
-      const { print, printError } = surroundings;
+      const { print, printError } = context;
       if (apiKey) {
-        const { key, keyHash } = drawKey();
+        const { key, keyHash } = generateKey();
         print(json ? `${JSON.stringify({ key, key_hash: keyHash })}\n` : `key: ${key}\nkey_hash: ${keyHash}\n`);
         printError("hash-password: keep the key where the program that uses it finds it: it is not shown again\n");
         return;
@@ -36,7 +36,7 @@ export function addHashCommand(program: Command, surroundings: Surroundings): vo
     });
 }
 
-function drawKey(): { key: string; keyHash: string } {
+function generateKey(): { key: string; keyHash: string } {
   const key = `qk_${randomBytes(32).toString("base64url")}`;
   return { key, keyHash: createHash("sha256").update(key).digest("hex") };
 }
@@ -48,38 +48,40 @@ function hashPassword(password: string): string {
   const { ln, r, p } = cost;
   const salt = randomBytes(16);
   const hash = scryptSync(password, salt, 32, { N: 2 ** ln, r, p, maxmem: 64 * 1024 * 1024 });
-  const shown = (bytes: Buffer) => bytes.toString("base64").replace(/=+$/, "");
-  return `$scrypt$ln=${ln},r=${r},p=${p}$${shown(salt)}$${shown(hash)}`;
+  const encode = (bytes: Buffer) => bytes.toString("base64").replace(/=+$/, "");
+  return `$scrypt$ln=${ln},r=${r},p=${p}$${encode(salt)}$${encode(hash)}`;
 }
 
 /** Login rejects longer passwords. */
-const mostCharacters = 1_024;
+const maxPasswordLength = 1_024;
 
 /** Reads the password. On a terminal, prompts twice without echo. */
 export async function readPassword(input: PasswordInput, printError: (text: string) => void): Promise<string> {
-  const [password, again] = input.isTTY === true ? await askTwice(input, printError) : [await oneLine(input)];
-  if (again !== undefined && again !== password) throw new Error("these were two different passwords; try again");
+  const [password, confirmation] =
+    input.isTTY === true ? await promptTwice(input, printError) : [await readSingleLine(input)];
+  if (confirmation !== undefined && confirmation !== password)
+    throw new Error("these were two different passwords; try again");
   if (password === "") throw new Error("there is no password: type one, or give it on standard input");
-  if (password.length > mostCharacters) throw new Error(`a password may have ${mostCharacters} characters`);
+  if (password.length > maxPasswordLength) throw new Error(`a password may have ${maxPasswordLength} characters`);
   return password;
 }
 
-async function oneLine(input: PasswordInput): Promise<string> {
+async function readSingleLine(input: PasswordInput): Promise<string> {
   const line = (await text(input)).replace(/\r?\n$/, "");
   if (/[\r\n]/.test(line)) throw new Error("standard input has several lines: give it the password alone");
   return line;
 }
 
-async function askTwice(input: PasswordInput, printError: (text: string) => void): Promise<[string, string]> {
-  const nowhere = new Writable({
+async function promptTwice(input: PasswordInput, printError: (text: string) => void): Promise<[string, string]> {
+  const discard = new Writable({
     write: (_chunk, _encoding, done) => {
       done();
     },
   });
   // In terminal mode, readline echoes the input to its output stream.
-  const lines = createInterface({ input, output: nowhere, terminal: true, historySize: 0 });
+  const lines = createInterface({ input, output: discard, terminal: true, historySize: 0 });
   const typed = lines[Symbol.asyncIterator]();
-  const ask = async (question: string): Promise<string> => {
+  const prompt = async (question: string): Promise<string> => {
     printError(question);
     const line = await typed.next();
     printError("\n");
@@ -87,7 +89,7 @@ async function askTwice(input: PasswordInput, printError: (text: string) => void
     return line.value;
   };
   try {
-    return [await ask("Password: "), await ask("Again: ")];
+    return [await prompt("Password: "), await prompt("Again: ")];
   } finally {
     lines.close();
   }

@@ -2,19 +2,19 @@
 import { resolve } from "node:path";
 import { defineImportCommand } from "@quorumkit/schema/import-command";
 import { InvalidArgumentError, type Command } from "commander";
-import { examples, type Surroundings } from "./options.ts";
+import { examples, type CliContext } from "./options.ts";
 import { readTextFile, whyUnreadable } from "@quorumkit/components/internal/plan/stack-file/project.ts";
 
 /** EX_CONFIG from sysexits.h. quorumkit-node uses the same exit code for a rejected file. */
-const badConfig = 78;
+const configErrorCode = 78;
 
-export function addImportCommand(program: Command, surroundings: Surroundings): void {
-  const { directory, print, printError, styleError, exitWith } = surroundings;
+export function addImportCommand(program: Command, context: CliContext): void {
+  const { directory, print, printError, styleError, exitWith } = context;
   const command = program
     .command("import-config")
     .addHelpText("after", examples(["import-config --config node1_config.json > Pulumi.imported.yaml"]));
   defineImportCommand(command, {
-    parseCount: wholeNumber,
+    parseCount: parseWholeNumber,
     readFile: (file) => {
       try {
         return readTextFile(resolve(directory, file));
@@ -31,12 +31,12 @@ export function addImportCommand(program: Command, surroundings: Surroundings): 
     fail: (error, document, json) => {
       printError(`import-config: ${error}\n`);
       if (json) print(`${JSON.stringify({ ok: false, error, ...document })}\n`);
-      exitWith(badConfig);
+      exitWith(configErrorCode);
     },
   });
 }
 
-function wholeNumber(text: string): number {
+function parseWholeNumber(text: string): number {
   if (!/^\d+$/.test(text)) throw new InvalidArgumentError("It must be a whole number.");
   return Number(text);
 }

@@ -12,12 +12,12 @@ for (const stream of [process.stdout, process.stderr]) {
 }
 
 // Commander detects colour support from the terminal, NO_COLOR and FORCE_COLOR.
-const seen = new Command().configureOutput();
+const output = new Command().configureOutput();
 const code = await run(process.argv.slice(2), {
   directory: process.cwd(),
   print: (text) => process.stdout.write(text),
   printError: (text) => process.stderr.write(text),
-  colours: { output: () => seen.getOutHasColors?.() === true, error: () => seen.getErrHasColors?.() === true },
+  colours: { output: () => output.getOutHasColors?.() === true, error: () => output.getErrHasColors?.() === true },
   now: Date.now,
 });
 if (code !== 0) process.exitCode = code;

@@ -10,7 +10,7 @@ import { readIfThere, writePrivately } from "@quorumkit/components/internal/prov
 import { clusterCertificates } from "@quorumkit/components/internal/provider/security/cluster-certificates.ts";
 import { randomToken } from "@quorumkit/components/internal/provider/security/random-token.ts";
 
-export interface WantedMaterials {
+export interface RequiredMaterials {
   /** Secrets to generate, by their names in the plan: `join-token`, `grafana-password`. */
   drawn: readonly string[];
   /** The CA and its certificates. Omitted if the nodes need none. */
@@ -33,17 +33,17 @@ interface CertificatesState {
 }
 
 /** Creates missing materials in `directory`, renews certificates that expire soon, and keeps the rest. */
-export async function provideMaterials(
+export async function ensureMaterials(
   directory: string,
-  { drawn, certificates, certificatesFile = defaultCertificatesFile }: WantedMaterials,
+  { drawn, certificates, certificatesFile = defaultCertificatesFile }: RequiredMaterials,
   now: () => number,
 ): Promise<ProvidedMaterials> {
   const texts: Record<string, string> = {};
   const notes: string[] = [];
-  for (const name of drawn) texts[name] = await provideToken(join(directory, name), name, notes);
+  for (const name of drawn) texts[name] = await ensureToken(join(directory, name), name, notes);
   if (certificates !== undefined) {
     const file = join(directory, certificatesFile);
-    const state = await provideCertificates(file, certificates, now, notes);
+    const state = await ensureCertificates(file, certificates, now, notes);
     texts["certificate-authority"] = state.caCertificate;
     for (const [id, { certificate, key }] of Object.entries(state.certificates)) {
       texts[`certificate/${id}`] = certificate;
@@ -54,15 +54,15 @@ export async function provideMaterials(
 }
 
 /** Returns the key from which the names of Swarm secrets are derived. */
-export function provideNameKey(directory: string): Promise<string> {
-  return provideToken(join(directory, "name-key"), "name-key", []);
+export function ensureNameKey(directory: string): Promise<string> {
+  return ensureToken(join(directory, "name-key"), "name-key", []);
 }
 
-async function provideToken(path: string, name: string, notes: string[]): Promise<string> {
-  const kept = await readIfThere(path);
-  if (kept !== undefined) {
-    if (kept.trim().length < 8) throw new Error(`${path} holds no secret: restore it, or remove it for a new one`);
-    return kept.trim();
+async function ensureToken(path: string, name: string, notes: string[]): Promise<string> {
+  const stored = await readIfThere(path);
+  if (stored !== undefined) {
+    if (stored.trim().length < 8) throw new Error(`${path} holds no secret: restore it, or remove it for a new one`);
+    return stored.trim();
   }
   const { state } = await randomToken.create(context, { length: 48 });
   const token = state["token"] as string;
@@ -72,7 +72,7 @@ async function provideToken(path: string, name: string, notes: string[]): Promis
 }
 
 /** Reuses the Pulumi resource handler, and stores in a file what `pulumi up` would record in its state. */
-async function provideCertificates(
+async function ensureCertificates(
   path: string,
   wanted: { clusterName: string; nodes: CertificateSubject[] },
   now: () => number,

@@ -2,7 +2,7 @@
 import type { styleText } from "node:util";
 import { type Command, InvalidArgumentError } from "commander";
 
-export function stackName(text: string): string {
+export function parseStackName(text: string): string {
   if (!/^\w[\w.-]*$/.test(text)) throw new InvalidArgumentError("It must be the name of a stack.");
   return text;
 }
@@ -12,12 +12,12 @@ export function withStack(command: Command): Command {
   return command.option(
     "--stack <stack>",
     "the stack: the part of its file between Pulumi. and .yaml",
-    stackName,
+    parseStackName,
     "dev",
   );
 }
 
-export function directoryName(text: string): string {
+export function parseDirectoryName(text: string): string {
   if (text === "") throw new InvalidArgumentError("It must be a directory.");
   return text;
 }
@@ -49,7 +49,7 @@ export function count(number: number, noun: string): string {
 /** Applies a `node:util` text style. */
 export type Style = (format: Parameters<typeof styleText>[0], text: string) => string;
 
-export interface Surroundings {
+export interface CliContext {
   /** The working directory. */
   directory: string;
   print: (text: string) => void;
@@ -67,7 +67,7 @@ export interface Surroundings {
 }
 
 /** The part of the context that the caller supplies. The rest is derived from it. */
-export interface Terminal extends Pick<Surroundings, "directory" | "print" | "printError" | "now"> {
+export interface Terminal extends Pick<CliContext, "directory" | "print" | "printError" | "now"> {
   /** Whether stdout and stderr support colours. If omitted, colours are off. */
   colours?: { output: () => boolean; error: () => boolean };
 }

@@ -21,12 +21,12 @@ const marker = z.object({
   files: z.array(z.string().regex(/^(?!\/)(?!(?:.*\/)?\.\.(?:\/|$))/, "a path below the directory")),
 });
 
-type Purpose = Omit<z.output<typeof marker>, "files">;
+type DirectoryPurpose = Omit<z.output<typeof marker>, "files">;
 
 /** A directory that is safe to write to. */
 export interface OutputDirectory {
   path: string;
-  purpose: Purpose;
+  purpose: DirectoryPurpose;
   /** Files written by the previous run. */
   before: string[];
 }
@@ -40,17 +40,20 @@ class ForeignDirectory extends Error {
  * Claims a directory for a cluster before anything else is written, so that an interrupted run can be repeated. `kept` is a
  * private subdirectory for the materials that are generated once.
  */
-export async function takeDirectory(path: string, purpose: Purpose): Promise<OutputDirectory & { kept: string }> {
-  const directory = await openDirectory(path, purpose);
+export async function claimDirectory(
+  path: string,
+  purpose: DirectoryPurpose,
+): Promise<OutputDirectory & { kept: string }> {
+  const directory = await inspectDirectory(path, purpose);
   await mkdir(path, { recursive: true });
   await writeMarker(path, purpose, directory.before);
   const kept = join(path, materialsDirectory);
-  await closeDirectory(kept);
+  await createPrivateDirectory(kept);
   return { ...directory, kept };
 }
 
 /** Rejects a non-empty directory that does not belong to this cluster and kind. Writes nothing. */
-async function openDirectory(path: string, purpose: Purpose): Promise<OutputDirectory> {
+async function inspectDirectory(path: string, purpose: DirectoryPurpose): Promise<OutputDirectory> {
   const names = await listNames(path);
   if (names.length === 0) return { path, purpose, before: [] };
   const name = names.includes(kubernetesMarkerName) ? kubernetesMarkerName : markerName;
@@ -68,7 +71,7 @@ async function openDirectory(path: string, purpose: Purpose): Promise<OutputDire
 }
 
 /** Creates a directory that only its owner can enter. */
-async function closeDirectory(path: string): Promise<void> {
+async function createPrivateDirectory(path: string): Promise<void> {
   await mkdir(path, { recursive: true, mode: 0o700 });
   await chmod(path, 0o700);
 }
@@ -78,7 +81,7 @@ export async function writeDirectory(directory: OutputDirectory, { main, files }
   const { path, purpose, before } = directory;
   const planned = new Set(files.map((file) => file.path));
   await writeMarker(path, purpose, [...new Set([...before, ...planned])].sort());
-  if (files.some((file) => file.path.startsWith("secrets/"))) await closeDirectory(join(path, "secrets"));
+  if (files.some((file) => file.path.startsWith("secrets/"))) await createPrivateDirectory(join(path, "secrets"));
   const isMain = (file: WrittenFile) => file.path === main;
   for (const file of files.filter((each) => !isMain(each))) await writeFile(path, file);
   for (const file of files.filter(isMain)) await writeFile(path, file);
@@ -87,27 +90,27 @@ export async function writeDirectory(directory: OutputDirectory, { main, files }
 }
 
 async function writeFile(root: string, { path, text, secret, reader }: WrittenFile): Promise<void> {
-  await openFolders(root, dirname(path));
-  const place = join(root, path);
+  await createMountableFolders(root, dirname(path));
+  const destination = join(root, path);
   if (!secret) {
-    await writePrivately(place, text);
-    await chmod(place, 0o644);
+    await writePrivately(destination, text);
+    await chmod(destination, 0o644);
     return;
   }
-  const own = process.getuid?.();
-  await writePrivately(place, text, own === 0 ? reader : undefined);
+  const processUid = process.getuid?.();
+  await writePrivately(destination, text, processUid === 0 ? reader : undefined);
   // Only root can chown the file to the container's user, so make it world-readable instead. Other users on this host still
   // cannot reach it, because the secrets directory is private.
-  if (own !== 0 && reader !== undefined && reader.uid !== own) await chmod(place, 0o644);
+  if (processUid !== 0 && reader !== undefined && reader.uid !== processUid) await chmod(destination, 0o644);
 }
 
 /** Creates folders that every user in a container can enter, regardless of the umask. */
-async function openFolders(root: string, folder: string): Promise<void> {
+async function createMountableFolders(root: string, folder: string): Promise<void> {
   const names = folder === "." ? [] : folder.split("/");
   for (const [index, name] of names.entries()) {
-    const place = join(root, ...names.slice(0, index + 1));
-    await mkdir(place, { recursive: true });
-    if (index > 0 || name !== "secrets") await chmod(place, 0o755);
+    const destination = join(root, ...names.slice(0, index + 1));
+    await mkdir(destination, { recursive: true });
+    if (index > 0 || name !== "secrets") await chmod(destination, 0o755);
   }
 }
 
@@ -123,7 +126,7 @@ async function removeFile(root: string, path: string): Promise<void> {
   }
 }
 
-async function writeMarker(path: string, purpose: Purpose, files: string[]): Promise<void> {
+async function writeMarker(path: string, purpose: DirectoryPurpose, files: string[]): Promise<void> {
   const name = purpose.kind === "kubernetes" ? kubernetesMarkerName : markerName;
   await writePrivately(join(path, name), `${JSON.stringify({ ...purpose, files }, null, 2)}\n`);
   if (name !== markerName) await rm(join(path, markerName), { force: true });

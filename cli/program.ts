@@ -9,16 +9,16 @@ import type { DoctorOptions } from "./doctor/doctor.ts";
 import { addHashCommand } from "./hash-password.ts";
 import { addImportCommand } from "./import-command.ts";
 import type { InitOptions } from "./init/init.ts";
-import { targets, titleOf } from "./init/templates.ts";
+import { targets, getTargetTitle } from "./init/templates.ts";
 import { addNodeCommand, addRegionsCommand } from "./node-command.ts";
 import { systems } from "./generated/systems.ts";
 import {
   addColourOption,
-  directoryName,
+  parseDirectoryName,
   examples,
-  stackName,
+  parseStackName,
   type Style,
-  type Surroundings,
+  type CliContext,
   type Terminal,
   withStack,
 } from "./options.ts";
@@ -28,23 +28,21 @@ import type { RenderOptions } from "./render.ts";
 import { addToolCommands } from "./tool-commands.ts";
 import type { ValidateOptions } from "./validate.ts";
 
-function addDoctorCommand(program: Command, surroundings: Surroundings): void {
+function addDoctorCommand(program: Command, context: CliContext): void {
   program
     .command("doctor")
     .description(
       "Check that this host has what the cluster in a stack file needs, and name the command that fixes what is missing. " +
         "It changes nothing, and does not check clusters that are defined in code.",
     )
-    .option("--stack <stack>", "the stack; dev, or the only one, where none is named", stackName)
+    .option("--stack <stack>", "the stack; dev, or the only one, where none is named", parseStackName)
     .option("--json", "print one JSON document", false)
     .addHelpText("after", examples(["doctor", "doctor --stack prod --json"]))
     .addHelpText("after", "\nExit codes: 0 nothing is missing, 1 something is, 2 bad command line.\n")
-    .action(async (options: DoctorOptions) =>
-      (await import("./doctor/doctor.ts")).doctorCommand(options, surroundings),
-    );
+    .action(async (options: DoctorOptions) => (await import("./doctor/doctor.ts")).doctorCommand(options, context));
 }
 
-function addInitCommand(program: Command, surroundings: Surroundings): void {
+function addInitCommand(program: Command, context: CliContext): void {
   program
     .command("init")
     .description("Make a project with one stack that runs. It is named after its directory.")
@@ -52,26 +50,33 @@ function addInitCommand(program: Command, surroundings: Surroundings): void {
     .addOption(new Option("--target <kind>", "where the cluster runs").choices(targets).default("single-node"))
     .addOption(new Option("--system <name>", "what it does").choices(Object.keys(systems)).default("coordinator"))
     .option("--json", "print one JSON document", false)
-    .addHelpText("after", explained("Targets", Object.fromEntries(targets.map((target) => [target, titleOf(target)]))))
-    .addHelpText("after", explained("Systems", systems))
+    .addHelpText(
+      "after",
+      formatChoices("Targets", Object.fromEntries(targets.map((target) => [target, getTargetTitle(target)]))),
+    )
+    .addHelpText("after", formatChoices("Systems", systems))
     .addHelpText("after", examples(["init orders", "init orders --target local-cluster"]))
     .action(async (directory: string, options: InitOptions) => {
       const { initCommand } = await import("./init/init.ts");
-      initCommand(directory, options, surroundings);
+      initCommand(directory, options, context);
     });
 }
 
-function explained(title: string, meanings: Readonly<Record<string, string>>): string {
+function formatChoices(title: string, meanings: Readonly<Record<string, string>>): string {
   const lines = Object.entries(meanings).map(([word, meaning]) => `  ${word.padEnd(15)}${meaning}`);
   return `\n${title}:\n${lines.join("\n")}`;
 }
 
 /** Adds `render` and `compose-file`. */
-function addOutputCommands(program: Command, surroundings: Surroundings): void {
+function addOutputCommands(program: Command, context: CliContext): void {
   const render = program.command("render");
   withStack(render)
     .description("Write plain manifests of a stack (target.kind: kubernetes): the objects that `pulumi up` makes.")
-    .requiredOption("--output <directory>", "an empty directory, none yet, or that of an earlier run", directoryName)
+    .requiredOption(
+      "--output <directory>",
+      "an empty directory, none yet, or that of an earlier run",
+      parseDirectoryName,
+    )
     .option("--discover", "ask the Kubernetes cluster for what decides options that are auto", false)
     .option("--json", "print one JSON document", false)
     .addHelpText(
@@ -81,26 +86,30 @@ function addOutputCommands(program: Command, surroundings: Surroundings): void {
         "render --stack prod-us-west --output manifests --discover",
       ]),
     )
-    .action(async (options: RenderOptions) => (await import("./render.ts")).renderCommand(options, surroundings))
+    .action(async (options: RenderOptions) => (await import("./render.ts")).renderCommand(options, context))
     // The option's name in earlier releases.
     .addOption(new Option("--out <directory>").hideHelp())
-    .on("option:out", (directory: string) => render.setOptionValue("output", directoryName(directory)));
+    .on("option:out", (directory: string) => render.setOptionValue("output", parseDirectoryName(directory)));
 
   withStack(program.command("compose-file"))
     .description(
       "Write a stack (target.kind: compose) as DIRECTORY/compose.yaml, with all files that it mounts. Tokens and " +
         `certificates are made once and kept there. See ${docsPath("compose-file.md")}`,
     )
-    .requiredOption("--output <directory>", "an empty directory, none yet, or that of an earlier run", directoryName)
+    .requiredOption(
+      "--output <directory>",
+      "an empty directory, none yet, or that of an earlier run",
+      parseDirectoryName,
+    )
     .option("--swarm", "write DIRECTORY/stack.yaml, for docker stack deploy, instead", false)
     .option("--json", "print one JSON document", false)
     .addHelpText("after", examples(["compose-file --stack coordinator-compose --output /srv/orders"]))
     .action(async (options: ComposeFileOptions) =>
-      (await import("./compose-file.ts")).composeFileCommand(options, surroundings),
+      (await import("./compose-file.ts")).composeFileCommand(options, context),
     );
 }
 
-function addValidateCommand(program: Command, surroundings: Surroundings): void {
+function addValidateCommand(program: Command, context: CliContext): void {
   program
     .command("validate")
     .description(
@@ -108,12 +117,12 @@ function addValidateCommand(program: Command, surroundings: Surroundings): void 
         "stack file of the project.",
     )
     .argument("[file...]", "stack files, and config files of nodes")
-    .option("--stack <stack>", "the stack file: the part between Pulumi. and .yaml", stackName)
+    .option("--stack <stack>", "the stack file: the part between Pulumi. and .yaml", parseStackName)
     .option("--json", "print one JSON document", false)
     .addHelpText("after", examples(["validate", "validate --stack dev", "validate node.yaml --json"]))
     .addHelpText("after", "\nExit codes: 0 all is well, 1 there are mistakes, 2 bad command line.\n")
     .action(async (files: string[], options: ValidateOptions) =>
-      (await import("./validate.ts")).validateCommand(files, options, surroundings),
+      (await import("./validate.ts")).validateCommand(files, options, context),
     );
 }
 
@@ -122,34 +131,34 @@ export async function run(args: readonly string[], terminal: Terminal): Promise<
   const { printError, colours } = terminal;
   let name = "quorumkit";
   let exitCode = 0;
-  const styleError = styleWhere(colours?.error);
-  const complain = (text: string) => {
+  const styleError = createStyle(colours?.error);
+  const reportError = (text: string) => {
     printError(`${name}: ${text}\n`);
   };
-  const surroundings: Surroundings = {
+  const context: CliContext = {
     ...terminal,
-    style: styleWhere(colours?.output),
+    style: createStyle(colours?.output),
     styleError,
     warn: (line) => {
-      complain(`${styleError("yellow", "warning")}: ${line}`);
+      reportError(`${styleError("yellow", "warning")}: ${line}`);
     },
     exitWith: (code) => (exitCode = code),
   };
   try {
-    const program = buildProgram(surroundings, colours);
+    const program = buildProgram(context, colours);
     program.commands.forEach((command) => command.hook("preAction", () => void (name = command.name())));
     await program.parseAsync([...args], { from: "user" });
     return exitCode;
   } catch (error) {
     if (error instanceof CommanderError) return error.exitCode === 0 ? 0 : 2;
     const message = error instanceof Error ? error.message : String(error);
-    complain(message.replace(/^pulumi\.InputPropertiesError: /, ""));
+    reportError(message.replace(/^pulumi\.InputPropertiesError: /, ""));
     return 1;
   }
 }
 
 /** Builds the CLI. A command's implementation is loaded only when it runs. */
-export function buildProgram(surroundings: Surroundings, colours: Terminal["colours"]): Command {
+export function buildProgram(context: CliContext, colours: Terminal["colours"]): Command {
   const program = new Command("quorumkit")
     .description("Clusters that must not lose data: starts a project for one, checks it, and runs its nodes.")
     .version(version, "-V, --version", "print the version")
@@ -158,32 +167,32 @@ export function buildProgram(surroundings: Surroundings, colours: Terminal["colo
     .enablePositionalOptions()
     .configureHelp({ styleTitle: (title) => styleText("bold", title, { validateStream: false }) })
     .configureOutput({
-      writeOut: surroundings.print,
-      writeErr: surroundings.printError,
+      writeOut: context.print,
+      writeErr: context.printError,
       getOutHasColors: () => colours?.output() === true,
       getErrHasColors: () => colours?.error() === true,
     })
     .showHelpAfterError("(--help says more)");
 
   program.commandsGroup("Start a cluster:");
-  addInitCommand(program, surroundings);
-  addDoctorCommand(program, surroundings);
-  addToolCommands(program, surroundings);
+  addInitCommand(program, context);
+  addDoctorCommand(program, context);
+  addToolCommands(program, context);
   program.commandsGroup("Change a cluster:");
-  addValidateCommand(program, surroundings);
-  addPreviewCommand(program, surroundings);
-  addRegionsCommand(program, surroundings);
-  addImportCommand(program, surroundings);
-  addHashCommand(program, surroundings);
+  addValidateCommand(program, context);
+  addPreviewCommand(program, context);
+  addRegionsCommand(program, context);
+  addImportCommand(program, context);
+  addHashCommand(program, context);
   program.commandsGroup("Repair a cluster:");
-  addRecoverCommand(program, surroundings);
+  addRecoverCommand(program, context);
   program.commandsGroup("Write a cluster for other tools:");
-  addOutputCommands(program, surroundings);
+  addOutputCommands(program, context);
   program.commandsGroup("Run a node by itself:");
-  addNodeCommand(program, surroundings);
+  addNodeCommand(program, context);
 
   program.commandsGroup("This program:");
-  addCompletionCommand(program, surroundings);
+  addCompletionCommand(program, context);
   program.helpCommand("help [command]", "print the help of a command");
   program.addHelpText("after", `\nDocumentation: ${docsPath()}`);
 
@@ -191,6 +200,6 @@ export function buildProgram(surroundings: Surroundings, colours: Terminal["colo
   return program;
 }
 
-function styleWhere(seen: (() => boolean) | undefined): Style {
-  return (format, text) => (seen?.() === true ? styleText(format, text, { validateStream: false }) : text);
+function createStyle(hasColours: (() => boolean) | undefined): Style {
+  return (format, text) => (hasColours?.() === true ? styleText(format, text, { validateStream: false }) : text);
 }

@@ -6,8 +6,8 @@ import process from "node:process";
 const main = new URL("main.ts", import.meta.url);
 const source = existsSync(main);
 // Nodes and the provider need 24. The bundle also starts on 22, so that `init` can add 24 to a project.
-const oldest = source ? 24 : 22;
-if (Number(process.versions.node.split(".")[0]) < oldest) {
+const minVersion = source ? 24 : 22;
+if (Number(process.versions.node.split(".")[0]) < minVersion) {
   process.stderr.write(
     `quorumkit: needs Node.js 24 or newer, this is ${process.versions.node}.\n` +
       "Fix: npm install --save-dev node@24 (it goes into the project only), or install Node.js 24.\n",

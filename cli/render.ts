@@ -9,10 +9,10 @@ import { discoverKubernetes } from "@quorumkit/components/internal/targets/kuber
 import { certificateSubjects, connectionOf } from "@quorumkit/components/internal/targets/kubernetes/preflight.ts";
 import type { PlannedObject } from "@quorumkit/components/internal/targets/kubernetes/object.ts";
 import { materialsOf, planKubernetes, resolveObjects } from "@quorumkit/components/internal/targets/kubernetes/plan.ts";
-import { defaultCertificatesFile, provideMaterials, provideNameKey } from "./materials.ts";
-import { materialsDirectory, takeDirectory, writeDirectory } from "./output-directory.ts";
+import { defaultCertificatesFile, ensureMaterials, ensureNameKey } from "./materials.ts";
+import { materialsDirectory, claimDirectory, writeDirectory } from "./output-directory.ts";
 import { openPlainStack } from "./stack.ts";
-import { block, type Surroundings } from "./options.ts";
+import { block, type CliContext } from "./options.ts";
 
 export interface RenderOptions {
   stack: string;
@@ -47,13 +47,13 @@ const regionsNeedPulumi = {
   rule: "render-makes-no-region",
 } as const;
 
-export async function renderCommand(options: RenderOptions, surroundings: Surroundings): Promise<void> {
-  const report = await render(options, surroundings);
-  surroundings.print(options.json ? `${JSON.stringify(report, null, 2)}\n` : describe(report));
+export async function renderCommand(options: RenderOptions, context: CliContext): Promise<void> {
+  const report = await render(options, context);
+  context.print(options.json ? `${JSON.stringify(report, null, 2)}\n` : formatReport(report));
 }
 
-async function render({ stack, output, discover }: RenderOptions, surroundings: Surroundings): Promise<Report> {
-  const { cluster, overrides, accept, warnOf } = await openPlainStack(stack, "kubernetes", surroundings);
+async function render({ stack, output, discover }: RenderOptions, context: CliContext): Promise<Report> {
+  const { cluster, overrides, accept, warnOf } = await openPlainStack(stack, "kubernetes", context);
   const validation = planKubernetes(cluster, undefined, overrides);
   warnOf(validation.warnings);
   let plan = accept(validation);
@@ -61,8 +61,8 @@ async function render({ stack, output, discover }: RenderOptions, surroundings: 
   if (discover) plan = accept(planKubernetes(cluster, await discoverKubernetes(connectionOf(plan)), overrides));
 
   const clusterName = plan.spec.name;
-  const path = resolve(surroundings.directory, output);
-  const directory = await takeDirectory(path, { cluster: clusterName, kind: "kubernetes" });
+  const path = resolve(context.directory, output);
+  const directory = await claimDirectory(path, { cluster: clusterName, kind: "kubernetes" });
   const { kept } = directory;
   const { drawn, certificates } = materialsOf(plan);
   const wanted = {
@@ -72,16 +72,16 @@ async function render({ stack, output, discover }: RenderOptions, surroundings: 
     ...(existsSync(join(kept, defaultCertificatesFile)) ? {} : { certificatesFile: "certificates" }),
     ...(certificates ? { certificates: { clusterName, nodes: certificateSubjects(plan) } } : {}),
   };
-  const { texts, notes } = await provideMaterials(kept, wanted, surroundings.now);
-  const nameKey = drawn.includes("join-token") ? {} : { "name-key": await provideNameKey(kept) };
+  const { texts, notes } = await ensureMaterials(kept, wanted, context.now);
+  const nameKey = drawn.includes("join-token") ? {} : { "name-key": await ensureNameKey(kept) };
   const objects = resolveObjects(plan, { ...texts, ...nameKey });
-  await writeDirectory(directory, filesOf(objects));
+  await writeDirectory(directory, toFiles(objects));
   return {
     directory: path,
     objects: objects.map((object) => ({
       kind: object.manifest.kind,
       name: object.manifest.metadata.name,
-      file: fileOf(object),
+      file: getFilePath(object),
       secret: object.secret === true,
     })),
     commands: [
@@ -95,14 +95,14 @@ async function render({ stack, output, discover }: RenderOptions, surroundings: 
   };
 }
 
-function filesOf(objects: readonly PlannedObject[]) {
+function toFiles(objects: readonly PlannedObject[]) {
   const files = objects.map((object): WrittenFile => ({
-    path: fileOf(object),
+    path: getFilePath(object),
     text: writeYaml(object.manifest, { lineWidth: 120 }),
     secret: object.secret === true,
   }));
-  const shown = files.filter(({ secret }) => !secret).map(({ path }) => path);
-  const kustomization = { apiVersion: "kustomize.config.k8s.io/v1beta1", kind: "Kustomization", resources: shown };
+  const resources = files.filter(({ secret }) => !secret).map(({ path }) => path);
+  const kustomization = { apiVersion: "kustomize.config.k8s.io/v1beta1", kind: "Kustomization", resources };
   const notice =
     "# Written by `quorumkit render`. What is changed here by hand is undone by its next run: change the stack file.\n";
   return writtenFiles({ path: mainFile, text: `${notice}${writeYaml(kustomization)}`, secret: false }, [
@@ -112,11 +112,11 @@ function filesOf(objects: readonly PlannedObject[]) {
   ]);
 }
 
-function fileOf({ key, secret }: PlannedObject): string {
+function getFilePath({ key, secret }: PlannedObject): string {
   return secret === true ? `secrets/${key}.yaml` : `${key}.yaml`;
 }
 
-function describe({ directory, objects, commands, notes }: Report): string {
+function formatReport({ directory, objects, commands, notes }: Report): string {
   return [
     `Wrote ${objects.length} objects to ${directory}:`,
     ...objects.map(({ kind, name, file, secret }) => `  ${file}  ${kind} ${name}${secret ? " (secret)" : ""}`),

@@ -34,17 +34,14 @@ import {
   type SharedFile,
   syntaxProblem,
 } from "@quorumkit/components/internal/plan/stack-file/shared-spec.ts";
-import { count, type Surroundings } from "./options.ts";
+import { count, type CliContext } from "./options.ts";
 
 /** Returns a stack file's display path, its text, and the shared spec that it references. */
-export function openStack(
-  stack: string,
-  { directory }: Pick<Surroundings, "directory">,
-): StackTexts & { path: string } {
+export function openStack(stack: string, { directory }: Pick<CliContext, "directory">): StackSource & { path: string } {
   const file = stackFile(stack, directory);
   const path = relative(directory, file);
   try {
-    return { path, ...withShared(path, readTextFile(file), directory) };
+    return { path, ...loadStackSource(path, readTextFile(file), directory) };
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code !== "ENOENT") throw error;
     throw new Error(`there is no ${path}: ${describeStacks(listStacks(directory))}`, { cause: error });
@@ -52,7 +49,7 @@ export function openStack(
 }
 
 /** Returns a stack file's text with the shared spec that it references. `path` is relative to `directory`. */
-export function withShared(path: string, text: string, directory: string): StackTexts {
+export function loadStackSource(path: string, text: string, directory: string): StackSource {
   const project = projectNameAt(directory);
   return { text, project, shared: openShared(path, readStackText(text, project).config[specKey], directory) };
 }
@@ -66,14 +63,14 @@ function describeStacks(stacks: readonly string[]): string {
  * Opens a stack for commands that write a cluster for other tools. Returns its args and functions that report plan problems
  * with their locations. Throws if only Pulumi can read all of it, or if it is for a different target.
  */
-export async function openPlainStack(stack: string, wanted: "compose" | "kubernetes", surroundings: Surroundings) {
+export async function openPlainStack(stack: string, wanted: "compose" | "kubernetes", context: CliContext) {
   const plain = await import("@quorumkit/components/internal/plan/stack-file/plain-stack.ts");
   const { placedError, placeOf } = await import("@quorumkit/components/internal/plan/stack-file/stack-file.ts");
-  const { path, text } = openStack(stack, surroundings);
-  const read = plain.readPlainStack(path, text, surroundings.directory);
-  const placed = (problem: Problem) => ({ ...problem, ...read.locate(problem.path) });
+  const { path, text } = openStack(stack, context);
+  const read = plain.readPlainStack(path, text, context.directory);
+  const located = (problem: Problem) => ({ ...problem, ...read.locate(problem.path) });
   const warnOf = (warnings: readonly Problem[]) => {
-    for (const warning of warnings) surroundings.warn(`${placeOf(path, placed(warning))}: ${warning.message}`);
+    for (const warning of warnings) context.warn(`${placeOf(path, located(warning))}: ${warning.message}`);
   };
   plain.requireTarget(path, read, wanted);
   warnOf(read.warnings);
@@ -84,13 +81,13 @@ export async function openPlainStack(stack: string, wanted: "compose" | "kuberne
     warnOf,
     /** Returns the value, or throws one error that lists all problems. */
     accept: <Value>({ value, errors }: Pick<Validation<Value>, "value" | "errors">): Value => {
-      if (value === undefined) throw placedError(path, errors.map(placed));
+      if (value === undefined) throw placedError(path, errors.map(located));
       return value;
     },
   };
 }
 
-interface StackReading {
+interface StackReadResult {
   problems: PlacedProblem[];
   hasCluster: boolean;
   /** Options with encrypted values. They count as set, but their values are unknown. */
@@ -100,7 +97,7 @@ interface StackReading {
 }
 
 /** A stack file and the shared spec that it references. */
-export interface StackTexts {
+export interface StackSource {
   text: string;
   /** The project name. */
   project?: string | undefined;
@@ -108,25 +105,25 @@ export interface StackTexts {
 }
 
 /** Parses and plans a stack file. `directory` is where the cluster would store its files on this host. */
-export async function readStack({ text, project, shared }: StackTexts, directory = "/"): Promise<StackReading> {
+export async function readStack({ text, project, shared }: StackSource, directory = "/"): Promise<StackReadResult> {
   const file = readStackText(text, project);
-  const nothing = { hasCluster: false, encrypted: [], plan: undefined };
-  if (file.syntaxErrors.length > 0) return { ...nothing, problems: file.syntaxErrors.map(syntaxProblem) };
-  const { wire, overrides, problems: misread, locate } = readCluster(file.config, file, shared);
-  const ofFile = [...Object.keys(file.config).flatMap((key) => misspelledKey(key, file)), ...misread];
-  if (wire === undefined) return { ...nothing, problems: ofFile };
+  const empty = { hasCluster: false, encrypted: [], plan: undefined };
+  if (file.syntaxErrors.length > 0) return { ...empty, problems: file.syntaxErrors.map(syntaxProblem) };
+  const { wire, overrides, problems: readProblems, locate } = readCluster(file.config, file, shared);
+  const fileProblems = [...Object.keys(file.config).flatMap((key) => checkMisspelledKey(key, file)), ...readProblems];
+  if (wire === undefined) return { ...empty, problems: fileProblems };
   const hasCluster = true;
   if (isEncrypted(file.config[clusterKey]))
-    return { problems: ofFile, hasCluster, encrypted: [clusterKey], plan: undefined };
+    return { problems: fileProblems, hasCluster, encrypted: [clusterKey], plan: undefined };
 
-  const { value, encrypted } = withStandIns(wire);
+  const { value, encrypted } = withPlaceholders(wire);
   const { problems, plan } = await planWire(value, isEncrypted(overrides) ? undefined : overrides, directory);
-  const refused = misread.filter(({ severity }) => severity === "error").map(({ path }) => path);
-  const placed = problems
-    .filter(({ path }) => !leadsInto(path, [...encrypted, ...refused]))
+  const rejected = readProblems.filter(({ severity }) => severity === "error").map(({ path }) => path);
+  const located = problems
+    .filter(({ path }) => !isWithinPaths(path, [...encrypted, ...rejected]))
     .map((problem) => ({ ...problem, ...locate(problem.path) }));
-  const inOrder = [...ofFile, ...placed].sort(byPlace);
-  return { problems: inOrder, hasCluster, encrypted, plan: refused.length > 0 ? undefined : plan };
+  const inOrder = [...fileProblems, ...located].sort(byPlace);
+  return { problems: inOrder, hasCluster, encrypted, plan: rejected.length > 0 ? undefined : plan };
 }
 
 /** Validates and plans a cluster that is given in the file format. */
@@ -139,7 +136,7 @@ async function planWire(wire: unknown, overrides: unknown, directory: string): P
   if (regions.mode === undefined || regions.secret !== undefined) {
     return planTarget(target.kind, args, overrides ?? {}, directory);
   }
-  const withSecret = layer(args, { regions: { secret: standIns(0)[0] } });
+  const withSecret = layer(args, { regions: { secret: getPlaceholders(0)[0] } });
   const { problems, plan } = await planTarget(target.kind, withSecret, overrides ?? {}, directory);
   return { problems: [...problems, secretMissing], plan };
 }
@@ -158,7 +155,7 @@ export function isGlobal({ regions: { mode, here } }: ClusterSpec): boolean {
 }
 
 /** Detects a misspelled quorumkit key. Pulumi would silently accept it as program config. */
-function misspelledKey(key: string, file: StackText): PlacedProblem[] {
+function checkMisspelledKey(key: string, file: StackText): PlacedProblem[] {
   // Excludes quorumkit:spec, because any short user-defined key is similar to it.
   const known = [clusterKey, overridesKey];
   const near = [...known, specKey].includes(key) || !key.startsWith("quorumkit:") ? undefined : nearest(key, known);
@@ -218,9 +215,11 @@ async function withOverrides(
   children: readonly string[],
 ): Promise<PlannedTarget> {
   const { checkOverrides, overrideProblem } = await import("@quorumkit/components/internal/plan/args/overrides.ts");
-  const wrong = checkOverrides(overrides, children).map(({ path, message }) => overrideProblem(path, message));
+  const overrideProblems = checkOverrides(overrides, children).map(({ path, message }) =>
+    overrideProblem(path, message),
+  );
   return {
-    problems: [...errors, ...warnings, ...wrong],
+    problems: [...errors, ...warnings, ...overrideProblems],
     plan: value && { ...value.plan, spec: value.spec, services: value.services?.services ?? [] },
   };
 }
@@ -235,25 +234,27 @@ export function describePlan({ system, spec, nodes }: TargetPlan): string {
 // Only Pulumi can decrypt stack file values (`secure: …`), so each is replaced with a placeholder. Pure.
 
 /** Replaces each encrypted value with a valid placeholder, and returns the replaced paths. */
-function withStandIns(cluster: unknown): { value: unknown; encrypted: string[] } {
+function withPlaceholders(cluster: unknown): { value: unknown; encrypted: string[] } {
   const optionAt = optionsOf(cluster);
   const encrypted: string[] = [];
   const value = mapConfigLeaves(cluster, (leaf, path) => {
     if (!isEncrypted(leaf)) return leaf;
     encrypted.push(formatPath(path));
     const field = optionAt(path);
-    return standIns(encrypted.length).find((text) => field !== undefined && safeParse(field, text).success) ?? leaf;
+    return (
+      getPlaceholders(encrypted.length).find((text) => field !== undefined && safeParse(field, text).success) ?? leaf
+    );
   });
   return { value, encrypted };
 }
 
 /** Whether `path` equals one of the given paths or is nested under it. */
-function leadsInto(path: string, places: readonly string[]): boolean {
-  return places.some((place) => path === place || path.startsWith(`${place}.`) || path.startsWith(`${place}[`));
+function isWithinPaths(path: string, prefixes: readonly string[]): boolean {
+  return prefixes.some((prefix) => path === prefix || path.startsWith(`${prefix}.`) || path.startsWith(`${prefix}[`));
 }
 
 /** Returns candidates, one of which is valid for each secret option. They are unique because some options must differ. */
-function standIns(number: number): string[] {
+function getPlaceholders(number: number): string[] {
   const digits = String(number).padStart(53, "0");
   return [`encrypted${digits}`, `https://encrypted-${number}.example`, `$2b$12$${digits}`, digits.slice(-32)];
 }

@@ -1,7 +1,7 @@
 /** The `quorumkit` commands that run Pulumi and install its prerequisites. They expose the toolchain scripts to any project. */
 import { Option, type Command } from "commander";
 import type { ImageTarget } from "@quorumkit/toolchain/image/names.ts";
-import { type Surroundings, withStack } from "./options.ts";
+import { type CliContext, withStack } from "./options.ts";
 import type { Scripts } from "./toolchain.ts";
 
 interface StackOptions {
@@ -15,9 +15,9 @@ interface ConfirmOptions extends StackOptions {
 const imageTargets: readonly ImageTarget[] = ["node", "load-balancer"];
 
 /** Adds `start`, `stop`, `replace-keys`, `tools` and `images`. */
-export function addToolCommands(program: Command, { directory, print, warn }: Surroundings): void {
-  const printed = async (work: () => Promise<string>) => {
-    print(`${await explained(work)}\n`);
+export function addToolCommands(program: Command, { directory, print, warn }: CliContext): void {
+  const printResult = async (work: () => Promise<string>) => {
+    print(`${await withErrorHints(work)}\n`);
   };
 
   withConfirmation(withStack(program.command("start")))
@@ -27,11 +27,11 @@ export function addToolCommands(program: Command, { directory, print, warn }: Su
     )
     .option("--json", "print the outputs of the stack as JSON, and everything else on stderr", false)
     .action(({ stack, json, yes }: ConfirmOptions & { json: boolean }) =>
-      printed(async () => {
+      printResult(async () => {
         const { startStack } = await script("stack.mjs");
-        const project = await projectAround(directory);
-        await provideImages(project, stack);
-        return startStack({ project, stack, json, yes, stop: typed("stop", stack) });
+        const project = await requireProject(directory);
+        await ensureImages(project, stack);
+        return startStack({ project, stack, json, yes, stop: formatCommand("stop", stack) });
       }),
     );
 
@@ -40,11 +40,11 @@ export function addToolCommands(program: Command, { directory, print, warn }: Su
       "Run `pulumi destroy` for a stack. The data of its nodes is kept unless it was deployed with keep_data: false.",
     )
     .action(({ stack, yes }: ConfirmOptions) =>
-      printed(async () => {
+      printResult(async () => {
         const { stopStack } = await script("stack.mjs");
-        const project = await projectAround(directory);
-        await provideProvider(warn);
-        return stopStack({ project, stack, yes, start: typed("start", stack) });
+        const project = await requireProject(directory);
+        await ensureProvider(warn);
+        return stopStack({ project, stack, yes, start: formatCommand("start", stack) });
       }),
     );
 
@@ -54,19 +54,19 @@ export function addToolCommands(program: Command, { directory, print, warn }: Su
         "token and the password of backups. For a node that was stolen, or a file of one that got out.",
     )
     .action(({ stack, yes }: ConfirmOptions) =>
-      printed(async () => {
+      printResult(async () => {
         const { replaceKeys } = await script("stack.mjs");
-        return replaceKeys({ project: await projectAround(directory), stack, yes });
+        return replaceKeys({ project: await requireProject(directory), stack, yes });
       }),
     );
 
   withStack(program.command("tools"))
     .description("Get what a stack needs, and say where it is. A plain `pulumi up` works afterwards.")
     .action(({ stack }: StackOptions) =>
-      printed(async () => {
+      printResult(async () => {
         const { installTools } = await script("stack.mjs");
-        const project = await projectAround(directory);
-        await provideProvider(warn);
+        const project = await requireProject(directory);
+        await ensureProvider(warn);
         return installTools({ project, stack });
       }),
     );
@@ -80,7 +80,7 @@ export function addToolCommands(program: Command, { directory, print, warn }: Su
     .addOption(new Option("--target <target>", "build one of them").choices(imageTargets))
     .option("--no-cache", "build every step again; without it unchanged steps are taken over")
     .action(({ target, cache }: { target?: ImageTarget; cache: boolean }) =>
-      printed(async () => {
+      printResult(async () => {
         const { makeImages } = await import("@quorumkit/toolchain/image/images.ts");
         return makeImages({ targets: target === undefined ? imageTargets : [target], fresh: !cache });
       }),
@@ -99,11 +99,11 @@ function withConfirmation(command: Command): Command {
 }
 
 /** Formats a command as the user would type it. */
-function typed(command: string, stack: string): string {
+function formatCommand(command: string, stack: string): string {
   return `npx quorumkit ${command}${stack === "dev" ? "" : ` --stack ${stack}`}`;
 }
 
-async function projectAround(directory: string): Promise<string> {
+async function requireProject(directory: string): Promise<string> {
   const { findProject } = await script("project.mjs");
   const project = findProject(directory);
   if (project !== undefined) return project;
@@ -113,7 +113,7 @@ async function projectAround(directory: string): Promise<string> {
 }
 
 /** Installs the provider. `destroy` and `refresh` need it too, but do not run the program that would install it. */
-async function provideProvider(warn: Surroundings["warn"]): Promise<void> {
+async function ensureProvider(warn: CliContext["warn"]): Promise<void> {
   const { placeProvider } = await import("@quorumkit/components/internal/resources/host/provider-plugin.ts");
   const { pulumiHome } = await script("locate.mjs");
   const warning = placeProvider(pulumiHome());
@@ -121,7 +121,7 @@ async function provideProvider(warn: Surroundings["warn"]): Promise<void> {
 }
 
 /** Builds missing images, because the stack's containers use images that are not published. */
-async function provideImages(project: string, stack: string): Promise<void> {
+async function ensureImages(project: string, stack: string): Promise<void> {
   const { checkStackFile, needsNamedIn, stackText } = await script("project.mjs");
   checkStackFile(stack, project);
   const text = stackText(stack, project);
@@ -136,7 +136,7 @@ async function script<Name extends keyof Scripts>(name: Name): Promise<Scripts[N
 }
 
 /** Adds a suggested fix to any error. */
-async function explained<Result>(work: () => Promise<Result>): Promise<Result> {
+async function withErrorHints<Result>(work: () => Promise<Result>): Promise<Result> {
   try {
     return await work();
   } catch (error) {

@@ -1,7 +1,7 @@
 /** `quorumkit validate`: reports all errors in stack files and node config files at once. */
 import { basename, relative, resolve } from "node:path";
 import { describeProblem, dialectOf, readLocated, readNodeConfig, show } from "@quorumkit/schema";
-import { describePlan, openStack, readStack, type StackTexts, withShared } from "./stack.ts";
+import { describePlan, openStack, readStack, type StackSource, loadStackSource } from "./stack.ts";
 import { clusterKey } from "@quorumkit/components/internal/plan/stack-file/config.ts";
 import {
   listStacks,
@@ -14,7 +14,7 @@ import {
   type PlacedProblem,
   syntaxProblem,
 } from "@quorumkit/components/internal/plan/stack-file/shared-spec.ts";
-import { count, type Surroundings } from "./options.ts";
+import { count, type CliContext } from "./options.ts";
 
 export interface ValidateOptions {
   stack?: string;
@@ -34,43 +34,43 @@ interface CheckedFile {
 export async function validateCommand(
   files: readonly string[],
   { stack, json }: ValidateOptions,
-  surroundings: Surroundings,
+  context: CliContext,
 ): Promise<void> {
-  const { directory, print, exitWith } = surroundings;
-  const named = [...(stack === undefined ? [] : [openStack(stack, surroundings).path]), ...files];
-  const shown =
+  const { directory, print, exitWith } = context;
+  const named = [...(stack === undefined ? [] : [openStack(stack, context).path]), ...files];
+  const paths =
     named.length > 0 ? named : listStacks(directory).map((each) => relative(directory, stackFile(each, directory)));
-  if (shown.length === 0) {
+  if (paths.length === 0) {
     throw new Error(
       "there is no stack file here: name a file, or go to the directory of Pulumi.yaml. `npx quorumkit init` makes a project",
     );
   }
   const checked: CheckedFile[] = [];
-  for (const file of new Set(shown)) checked.push(await checkFile(directory, file, named.length > 0));
+  for (const file of new Set(paths)) checked.push(await checkFile(directory, file, named.length > 0));
   if (checked.some(hasErrors)) exitWith(1);
-  print(json ? `${JSON.stringify(documentOf(checked), null, 2)}\n` : describe(checked, surroundings));
+  print(json ? `${JSON.stringify(toJsonReport(checked), null, 2)}\n` : formatReport(checked, context));
 }
 
 /** `explicit` means that the user named the file, in which case it must define a cluster. */
-async function checkFile(directory: string, file: string, wanted: boolean): Promise<CheckedFile> {
+async function checkFile(directory: string, file: string, explicit: boolean): Promise<CheckedFile> {
   const path = resolve(directory, file);
-  const whole = (message: string, want: string): PlacedProblem[] => [
+  const fileError = (message: string, want: string): PlacedProblem[] => [
     { severity: "error", path: "", message, want, rule: "file", line: 1, column: 1 },
   ];
   let text: string;
   try {
     text = readTextFile(path);
   } catch (error) {
-    const problems = whole(`the file can't be read: ${whyUnreadable(error)}`, "a readable file");
+    const problems = fileError(`the file can't be read: ${whyUnreadable(error)}`, "a readable file");
     return { file, kind: "unreadable", problems, encrypted: [] };
   }
   try {
     return isStackFile(path, text)
-      ? await checkStack(file, withShared(file, text, directory), wanted)
+      ? await checkStack(file, loadStackSource(file, text, directory), explicit)
       : checkNode(file, text);
   } catch (error) {
     const { message } = error as Error;
-    return { file, kind: "unreadable", problems: whole(message, "a stack file or a node's config"), encrypted: [] };
+    return { file, kind: "unreadable", problems: fileError(message, "a stack file or a node's config"), encrypted: [] };
   }
 }
 
@@ -83,10 +83,10 @@ function isStackFile(path: string, text: string): boolean {
   return /^["']?(?:config|encryptionsalt|secretsprovider)["']?:/m.test(text);
 }
 
-async function checkStack(file: string, texts: StackTexts, wanted: boolean): Promise<CheckedFile> {
+async function checkStack(file: string, texts: StackSource, explicit: boolean): Promise<CheckedFile> {
   const { problems, encrypted, hasCluster, plan } = await readStack(texts);
   const missing: PlacedProblem = {
-    severity: wanted ? "error" : "warning",
+    severity: explicit ? "error" : "warning",
     path: "",
     message: `${clusterKey} is missing, so there is no cluster to check`,
     want: "name and system at least, for example {name: orders, system: coordinator}",
@@ -118,7 +118,7 @@ function hasErrors({ problems }: CheckedFile): boolean {
   return problems.some(({ severity }) => severity === "error");
 }
 
-function documentOf(checked: readonly CheckedFile[]) {
+function toJsonReport(checked: readonly CheckedFile[]) {
   return {
     ok: !checked.some(hasErrors),
     files: checked.map(({ file, kind, problems, encrypted }) => ({
@@ -141,7 +141,7 @@ function documentOf(checked: readonly CheckedFile[]) {
   };
 }
 
-function describe(checked: readonly CheckedFile[], { style }: Surroundings): string {
+function formatReport(checked: readonly CheckedFile[], { style }: CliContext): string {
   const lines = checked.flatMap((each) => {
     const { file, kind, problems, encrypted, describes } = each;
     const unknown =
@@ -152,9 +152,9 @@ function describe(checked: readonly CheckedFile[], { style }: Surroundings): str
     return [
       ...problems.map((problem) => {
         const { severity, path } = problem;
-        const place = kind === "unreadable" ? file : describePlace(file, problem);
+        const location = kind === "unreadable" ? file : describePlace(file, problem);
         const word = style(severity === "error" ? "red" : "yellow", severity);
-        return `${place}: ${word}: ${path === "" ? "" : `${path}: `}${describeProblem(problem)}`;
+        return `${location}: ${word}: ${path === "" ? "" : `${path}: `}${describeProblem(problem)}`;
       }),
       ...summary,
     ];
@@ -163,8 +163,8 @@ function describe(checked: readonly CheckedFile[], { style }: Surroundings): str
   const errors = checked.flatMap(({ file, problems }) =>
     problems.filter(({ severity }) => severity === "error").map((problem) => ({ file, ...problem })),
   );
-  const mistakes = new Set(errors.map((error) => JSON.stringify(error))).size;
+  const errorCount = new Set(errors.map((error) => JSON.stringify(error))).size;
   const files = new Set(errors.map(({ file }) => file)).size;
-  const sum = mistakes === 0 ? [] : ["", `${count(mistakes, "mistake")} in ${count(files, "file")}.`];
-  return `${[...new Set(lines), ...sum].join("\n")}\n`;
+  const totals = errorCount === 0 ? [] : ["", `${count(errorCount, "mistake")} in ${count(files, "file")}.`];
+  return `${[...new Set(lines), ...totals].join("\n")}\n`;
 }

@@ -5,8 +5,8 @@ import { readLocated } from "@quorumkit/schema";
 import { stateDirectory } from "@quorumkit/components/internal/resources/state-directory.ts";
 import { describePlan, openStack, readStack } from "../stack.ts";
 import { findProject, listStacks } from "@quorumkit/components/internal/plan/stack-file/project.ts";
-import { count, type Surroundings } from "../options.ts";
-import { examine, type Examined } from "./examine.ts";
+import { count, type CliContext } from "../options.ts";
+import { examine, type ExaminedStack } from "./examine.ts";
 import type { Finding } from "./judge.ts";
 
 export interface DoctorOptions {
@@ -15,21 +15,21 @@ export interface DoctorOptions {
 }
 
 /** The stack that `quorumkit start` uses by default. */
-const usualStack = "dev";
+const defaultStack = "dev";
 
-export async function doctorCommand(options: DoctorOptions, surroundings: Surroundings): Promise<void> {
-  const { print, exitWith, directory } = surroundings;
+export async function doctorCommand(options: DoctorOptions, context: CliContext): Promise<void> {
+  const { print, exitWith, directory } = context;
   const stack = options.stack ?? chooseStack(listStacks(directory));
-  const { examined, title, mistakes, file } = await openExamined(stack, surroundings);
+  const { examined, title, mistakes, file } = await loadStack(stack, context);
   if (!options.json) print(`${title}\n\n`);
   const findings: Finding[] = [];
-  const tell = (finding: Finding) => {
+  const report = (finding: Finding) => {
     findings.push(finding);
-    if (!options.json) print(describe(finding, surroundings));
+    if (!options.json) print(formatFinding(finding, context));
   };
-  if (mistakes !== undefined) tell(mistakes);
+  if (mistakes !== undefined) report(mistakes);
   // Print each finding immediately, because some checks take seconds.
-  for await (const finding of examine(examined)) tell(finding);
+  for await (const finding of examine(examined)) report(finding);
   const missing = findings.filter(({ state }) => state === "missing").length;
   if (missing > 0) exitWith(1);
   const scope = describeScope(examined.plan === undefined ? undefined : file, stack);
@@ -44,7 +44,7 @@ export async function doctorCommand(options: DoctorOptions, surroundings: Surrou
 }
 
 /** `file` is the stack file, if its cluster was checked. */
-function describeScope(file: string | undefined, stack = usualStack): { checked: string; notChecked: string } {
+function describeScope(file: string | undefined, stack = defaultStack): { checked: string; notChecked: string } {
   const reason = `doctor does not run the program. Use \`pulumi preview --stack ${stack}\``;
   return file === undefined
     ? {
@@ -58,25 +58,25 @@ function describeScope(file: string | undefined, stack = usualStack): { checked:
 }
 
 function chooseStack(stacks: readonly string[]): string | undefined {
-  if (stacks.includes(usualStack) || stacks.length === 0) return stacks.length === 0 ? undefined : usualStack;
+  if (stacks.includes(defaultStack) || stacks.length === 0) return stacks.length === 0 ? undefined : defaultStack;
   const [only, ...others] = stacks;
   if (others.length === 0) return only;
   throw new Error(`there are several stacks: choose one by --stack (${stacks.join(", ")})`);
 }
 
-async function openExamined(stack: string | undefined, surroundings: Surroundings) {
-  const project = findProject(surroundings.directory);
+async function loadStack(stack: string | undefined, context: CliContext) {
+  const project = findProject(context.directory);
   const name = project?.name ?? "project";
-  const directory = dirname(stateDirectory(name, stack ?? usualStack, "cluster"));
-  const examined: Examined = {
-    project: project?.directory ?? surroundings.directory,
-    label: `${name}/${stack ?? usualStack}`,
+  const directory = dirname(stateDirectory(name, stack ?? defaultStack, "cluster"));
+  const examined: ExaminedStack = {
+    project: project?.directory ?? context.directory,
+    label: `${name}/${stack ?? defaultStack}`,
     directory,
     secretsProvider: undefined,
     plan: undefined,
-    option: stack === undefined || stack === usualStack ? "" : ` --stack ${stack}`,
+    option: stack === undefined || stack === defaultStack ? "" : ` --stack ${stack}`,
     env: process.env,
-    now: surroundings.now(),
+    now: context.now(),
   };
   if (stack === undefined)
     return {
@@ -86,7 +86,7 @@ async function openExamined(stack: string | undefined, surroundings: Surrounding
       file: undefined,
     };
 
-  const { path, ...texts } = openStack(stack, surroundings);
+  const { path, ...texts } = openStack(stack, context);
   const { plan, problems, hasCluster } = await readStack(texts, stateDirectory(name, stack, "cluster"));
   const errors = problems.filter(({ severity }) => severity === "error").length;
   const mistakes: Finding = {
@@ -96,7 +96,7 @@ async function openExamined(stack: string | undefined, surroundings: Surrounding
     fix: `npx quorumkit validate --stack ${stack}`,
   };
   return {
-    examined: { ...examined, plan, secretsProvider: secretsProviderOf(texts.text) },
+    examined: { ...examined, plan, secretsProvider: readSecretsProvider(texts.text) },
     title: `Stack ${stack} (${path})${plan === undefined ? "" : `: ${describePlan(plan)}`}`,
     // A stack file needs no cluster if the program defines it.
     mistakes: plan === undefined && (hasCluster || errors > 0) ? mistakes : undefined,
@@ -104,15 +104,15 @@ async function openExamined(stack: string | undefined, surroundings: Surrounding
   };
 }
 
-function secretsProviderOf(text: string): string | undefined {
+function readSecretsProvider(text: string): string | undefined {
   const { secretsprovider: provider } = (readLocated(text).value ?? {}) as { secretsprovider?: unknown };
   return typeof provider === "string" ? provider : undefined;
 }
 
-const words = { ok: ["green", "ok"], warning: ["yellow", "warning"], missing: ["red", "missing"] } as const;
+const stateLabels = { ok: ["green", "ok"], warning: ["yellow", "warning"], missing: ["red", "missing"] } as const;
 
-function describe({ name, state, found, fix }: Finding, { style }: Surroundings): string {
-  const [colour, word] = words[state];
+function formatFinding({ name, state, found, fix }: Finding, { style }: CliContext): string {
+  const [colour, word] = stateLabels[state];
   const line = `${style(colour, word.padEnd(8))} ${style("bold", name.padEnd(18))} ${found}\n`;
   return fix === undefined ? line : `${line}${" ".repeat(9)}${style("cyan", `fix: ${fix}`)}\n`;
 }

@@ -9,30 +9,30 @@ import { engineTools, Problem } from "@quorumkit/toolchain/installer/scripts.ts"
 import { loadScript } from "../toolchain.ts";
 import {
   type Finding,
-  judgeCapacity,
-  judgeCertificates,
-  judgeDisk,
-  judgeImages,
-  judgeLogin,
-  judgeNode,
-  judgePorts,
-  judgeProgram,
+  checkCapacity,
+  checkCertificates,
+  checkDisk,
+  checkImages,
+  checkLogin,
+  checkNodeVersion,
+  checkPorts,
+  checkProgram,
 } from "./judge.ts";
 import {
-  askDocker,
+  queryDocker,
   findCertificates,
   findLogin,
   findNode,
   findPackage,
-  freeDisk,
-  machineCapacity,
-  tryPorts,
-  withOwnTools,
+  getFreeDisk,
+  getHostCapacity,
+  probePorts,
+  withInstalledTools,
   type DockerEngine,
 } from "./look.ts";
-import { needsOf, type Needs } from "./needs.ts";
+import { getRequirements, type HostRequirements } from "./needs.ts";
 
-export interface Examined {
+export interface ExaminedStack {
   /** The project directory. */
   project: string;
   /** `<project>/<stack>`, the label on its containers. */
@@ -50,43 +50,47 @@ export interface Examined {
 }
 
 /** Runs all checks in sequence. */
-export async function* examine(stack: Examined): AsyncGenerator<Finding> {
+export async function* examine(stack: ExaminedStack): AsyncGenerator<Finding> {
   const { plan } = stack;
-  const env = await withOwnTools(stack.env);
+  const env = await withInstalledTools(stack.env);
   yield* examineTools(stack, env);
   if (plan === undefined) return;
-  const needs = needsOf(plan);
+  const needs = getRequirements(plan);
   yield* examinePrograms(needs, stack, env);
   const docker = needs.docker === undefined ? undefined : yield* examineDocker(needs.docker);
   if (needs.kubernetes !== undefined) yield await examineKubernetes(needs.kubernetes);
-  yield* examineMachine(needs, stack, docker);
+  yield* examineHost(needs, stack, docker);
 }
 
 /** Checks the tools that every stack needs. */
-async function* examineTools(stack: Examined, env: NodeJS.ProcessEnv): AsyncGenerator<Finding> {
+async function* examineTools(stack: ExaminedStack, env: NodeJS.ProcessEnv): AsyncGenerator<Finding> {
   const { project, option, secretsProvider } = stack;
   const { version, path } = await findNode(project);
-  yield judgeNode(version, path);
+  yield checkNodeVersion(version, path);
   const { pulumiTool } = await loadScript("tools.mjs");
   const { locatePulumi, hasLanguageHost } = await loadScript("locate.mjs");
   const rejected: string[] = [];
   const { minimumVersion } = pulumiTool;
   const pulumi = await locatePulumi({ env, minimumVersion, onRejected: (message) => rejected.push(message) });
   const tools = `npx quorumkit tools${option}`;
-  yield judgeProgram("Pulumi", pulumi && `${pulumi.version.replace(/^v/, "")}, ${pulumi.path}`, rejected, tools);
+  yield checkProgram("Pulumi", pulumi && `${pulumi.version.replace(/^v/, "")}, ${pulumi.path}`, rejected, tools);
   if (pulumi !== undefined && !hasLanguageHost(pulumi.path, env)) {
-    yield judgeProgram(
+    yield checkProgram(
       "Pulumi for Node.js",
       undefined,
       ["pulumi-language-nodejs is not beside it, nor on PATH"],
       tools,
     );
   }
-  yield* judgeLogin(await findLogin(stack.env, secretsProvider), `npx quorumkit start${option}`);
-  yield judgeProgram("@pulumi/pulumi", findPackage("@pulumi/pulumi", project), [], "npm install");
+  yield* checkLogin(await findLogin(stack.env, secretsProvider), `npx quorumkit start${option}`);
+  yield checkProgram("@pulumi/pulumi", findPackage("@pulumi/pulumi", project), [], "npm install");
 }
 
-async function* examinePrograms(needs: Needs, { option }: Examined, env: NodeJS.ProcessEnv): AsyncGenerator<Finding> {
+async function* examinePrograms(
+  needs: HostRequirements,
+  { option }: ExaminedStack,
+  env: NodeJS.ProcessEnv,
+): AsyncGenerator<Finding> {
   const { etcdTool, dockerPlugin, kubernetesPlugin } = await loadScript("tools.mjs");
   const { locateEtcd, locatePlugin, programsOnPath } = await loadScript("locate.mjs");
   const tools = `npx quorumkit tools${option}`;
@@ -102,10 +106,10 @@ async function* examinePrograms(needs: Needs, { option }: Examined, env: NodeJS.
     ...(needs.kubernetes === undefined ? [] : [{ name: "Kubernetes plugin", tool: kubernetesPlugin }]),
   ];
   for (const { name, tool } of plugins) {
-    yield judgeProgram(name, locatePlugin(tool.name, tool.version, env), [], tools);
+    yield checkProgram(name, locatePlugin(tool.name, tool.version, env), [], tools);
   }
   if (needs.ssh !== undefined) {
-    yield judgeProgram("ssh", programsOnPath("ssh", env)[0], [], `install it; the node is on ${needs.ssh}`);
+    yield checkProgram("ssh", programsOnPath("ssh", env)[0], [], `install it; the node is on ${needs.ssh}`);
   }
 }
 
@@ -115,7 +119,7 @@ async function examineEngine(declared: Engine, tools: string, env: NodeJS.Proces
   const tool = engineTools.find((each) => each.name === binary);
   if (tool !== undefined)
     return examineProgram(tool.title, tools, (onRejected) => locateEngine(tool, { env, onRejected }));
-  return judgeProgram(name, env[engineVariable(declared)] || programsOnPath(binary, env)[0], [], installHint);
+  return checkProgram(name, env[engineVariable(declared)] || programsOnPath(binary, env)[0], [], installHint);
 }
 
 /** Checks a program that nodes start. */
@@ -126,7 +130,7 @@ export async function examineProgram(
 ): Promise<Finding> {
   const rejected: string[] = [];
   try {
-    return judgeProgram(name, await locate((message) => rejected.push(message)), rejected, tools);
+    return checkProgram(name, await locate((message) => rejected.push(message)), rejected, tools);
   } catch (error) {
     if (!(error instanceof Problem)) throw error;
     // An environment variable names an unusable program, and there is no fallback in that case.
@@ -138,27 +142,27 @@ export async function examineProgram(
 async function* examineDocker({
   host,
   images,
-}: NonNullable<Needs["docker"]>): AsyncGenerator<
+}: NonNullable<HostRequirements["docker"]>): AsyncGenerator<
   Finding,
   (DockerEngine & { containers: ExistingContainer[] }) | undefined
 > {
   const name = "Docker";
-  let found: DockerEngine;
+  let engineInfo: DockerEngine;
   try {
-    found = await askDocker(host);
+    engineInfo = await queryDocker(host);
   } catch (error) {
     const fix = "start Docker (sudo systemctl start docker), or install it: https://docs.docker.com/engine/install";
     yield { name, state: "missing", found: `${host}: ${(error as Error).message}`, fix };
     return undefined;
   }
-  yield { name, state: "ok", found: `${found.version} with API ${found.api}, ${host}` };
+  yield { name, state: "ok", found: `${engineInfo.version} with API ${engineInfo.api}, ${host}` };
   const missing: string[] = [];
   for (const image of images) if ((await engine.imageId(host, image)) === undefined) missing.push(image);
-  yield judgeImages(missing, images.length);
-  return { ...found, containers: await engine.containers(host) };
+  yield checkImages(missing, images.length);
+  return { ...engineInfo, containers: await engine.containers(host) };
 }
 
-async function examineKubernetes(connection: NonNullable<Needs["kubernetes"]>): Promise<Finding> {
+async function examineKubernetes(connection: NonNullable<HostRequirements["kubernetes"]>): Promise<Finding> {
   const name = "Kubernetes";
   try {
     const { context, get } = await connectKubernetes(connection);
@@ -172,27 +176,31 @@ async function examineKubernetes(connection: NonNullable<Needs["kubernetes"]>): 
   }
 }
 
-async function* examineMachine(
-  needs: Needs,
-  { label, directory, option, plan, now }: Examined,
+async function* examineHost(
+  needs: HostRequirements,
+  { label, directory, option, plan, now }: ExaminedStack,
   docker: (DockerEngine & { containers: ExistingContainer[] }) | undefined,
 ): AsyncGenerator<Finding> {
   const directories = [directory, ...needs.dataDirectories];
-  const ports = await tryPorts(needs.ports, { stack: label, directories, containers: docker?.containers ?? [] });
+  const ports = await probePorts(needs.ports, { stack: label, directories, containers: docker?.containers ?? [] });
   // Docker binds the containers' privileged ports, and may be allowed to even if this process is not.
-  yield* judgePorts(ports.filter(({ code }) => code !== "EACCES" || needs.docker === undefined));
+  yield* checkPorts(ports.filter(({ code }) => code !== "EACCES" || needs.docker === undefined));
   const unknown = needs.docker !== undefined && docker === undefined;
   if (needs.resources !== undefined && !unknown)
-    yield judgeCapacity(docker?.capacity ?? machineCapacity(), needs.resources);
+    yield checkCapacity(docker?.capacity ?? getHostCapacity(), needs.resources);
   // Docker Desktop has its own disk.
   const volumes = docker !== undefined && existsSync(docker.directory) ? [docker.directory] : [];
-  const disks = await Promise.all([...needs.dataDirectories, ...volumes].map(freeDisk));
+  const disks = await Promise.all([...needs.dataDirectories, ...volumes].map(getFreeDisk));
   const [fullest] = disks.sort((a, b) => a.free - b.free);
-  if (fullest !== undefined) yield judgeDisk(fullest.place, fullest.free);
+  if (fullest !== undefined) yield checkDisk(fullest.place, fullest.free);
   const components = existsSync(directory) ? readdirSync(directory).map((name) => join(directory, name)) : [];
-  const places = components.flatMap((component) => [
+  const certificateDirectories = components.flatMap((component) => [
     component,
     ...(plan?.nodes ?? []).map(({ id }) => join(component, id)),
   ]);
-  yield* judgeCertificates(findCertificates(places, needs.certificates), now, `npx quorumkit start${option}`);
+  yield* checkCertificates(
+    findCertificates(certificateDirectories, needs.certificates),
+    now,
+    `npx quorumkit start${option}`,
+  );
 }

@@ -1,22 +1,26 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import {
-  judgeCapacity,
-  judgeCertificates,
-  judgeDisk,
-  judgeImages,
-  judgeLogin,
-  judgeNode,
-  judgePorts,
-  judgeProgram,
+  checkCapacity,
+  checkCertificates,
+  checkDisk,
+  checkImages,
+  checkLogin,
+  checkNodeVersion,
+  checkPorts,
+  checkProgram,
 } from "./judge.ts";
 
 const gibibyte = 1024 ** 3;
 
 test("reports a program as present, or as missing with a fix", () => {
-  assert.deepEqual(judgeNode("24.1.0", "/bin/node"), { name: "Node.js 24", state: "ok", found: "24.1.0, /bin/node" });
-  assert.equal(judgeNode("22.20.0", "/bin/node").fix, "npm install --save-dev node@24");
-  assert.deepEqual(judgeProgram("etcd 3.6", undefined, ["/bin/etcd is not used: it is 3.5.1, not 3.6"], "get it"), {
+  assert.deepEqual(checkNodeVersion("24.1.0", "/bin/node"), {
+    name: "Node.js 24",
+    state: "ok",
+    found: "24.1.0, /bin/node",
+  });
+  assert.equal(checkNodeVersion("22.20.0", "/bin/node").fix, "npm install --save-dev node@24");
+  assert.deepEqual(checkProgram("etcd 3.6", undefined, ["/bin/etcd is not used: it is 3.5.1, not 3.6"], "get it"), {
     name: "etcd 3.6",
     state: "missing",
     found: "/bin/etcd is not used: it is 3.5.1, not 3.6",
@@ -25,8 +29,8 @@ test("reports a program as present, or as missing with a fix", () => {
 });
 
 test("requires a passphrase only if the backend holds no keys", () => {
-  const states = (login: Parameters<typeof judgeLogin>[0]) =>
-    judgeLogin(login, "start").map(({ name, state }) => `${name} ${state}`);
+  const states = (login: Parameters<typeof checkLogin>[0]) =>
+    checkLogin(login, "start").map(({ name, state }) => `${name} ${state}`);
   const backend = "file:///srv/state";
   assert.deepEqual(states({ backend: undefined, keepsKeys: false, passphrase: undefined }), ["Pulumi login missing"]);
   assert.deepEqual(states({ backend, keepsKeys: true, passphrase: undefined }), ["Pulumi login ok"]);
@@ -41,7 +45,7 @@ test("reports a port in use with its listener, unless that is the stack itself",
   const port = { address: "127.0.0.1", port: 8080, option: "api.port" };
   const metrics = { ...port, port: 9090, code: undefined };
   const holder = "nginx (process 812)";
-  assert.deepEqual(judgePorts([{ ...port, code: "EADDRINUSE", holder }, metrics]), [
+  assert.deepEqual(checkPorts([{ ...port, code: "EADDRINUSE", holder }, metrics]), [
     {
       name: "Port 8080",
       state: "missing",
@@ -50,24 +54,24 @@ test("reports a port in use with its listener, unless that is the stack itself",
     },
   ]);
   const own = { ...port, code: "EADDRINUSE", holder, own: true };
-  assert.deepEqual(judgePorts([own, metrics]), [
+  assert.deepEqual(checkPorts([own, metrics]), [
     { name: "Ports", state: "ok", found: "8080, 9090: free, or this stack's own" },
   ]);
-  assert.equal(judgePorts([{ ...port, code: "EADDRNOTAVAIL" }])[0]?.found, "this machine has no address 127.0.0.1");
-  assert.deepEqual(judgePorts([]), []);
+  assert.equal(checkPorts([{ ...port, code: "EADDRNOTAVAIL" }])[0]?.found, "this machine has no address 127.0.0.1");
+  assert.deepEqual(checkPorts([]), []);
 });
 
 test("too few cores is a warning, but too little disk space is an error", () => {
-  const asked = { cores: 3, memory: 6 * gibibyte };
-  assert.equal(judgeCapacity({ cores: 4, memory: 5.8 * gibibyte }, asked).state, "ok");
-  assert.deepEqual(judgeCapacity({ cores: 1, memory: 8 * gibibyte }, asked), {
+  const requested = { cores: 3, memory: 6 * gibibyte };
+  assert.equal(checkCapacity({ cores: 4, memory: 5.8 * gibibyte }, requested).state, "ok");
+  assert.deepEqual(checkCapacity({ cores: 1, memory: 8 * gibibyte }, requested), {
     name: "Cores and memory",
     state: "warning",
     found: "1 core, 8.0 GiB, and the stack asks for 3 cores, 6.0 GiB",
     fix: "set resources.requests to what the nodes need, or use a larger machine",
   });
-  assert.equal(judgeDisk("/srv", 2 * gibibyte).state, "ok");
-  assert.equal(judgeDisk("/srv", gibibyte / 2).state, "missing");
+  assert.equal(checkDisk("/srv", 2 * gibibyte).state, "ok");
+  assert.equal(checkDisk("/srv", gibibyte / 2).state, "missing");
 });
 
 test("reports certificates a month before they expire", () => {
@@ -77,24 +81,24 @@ test("reports certificates a month before they expire", () => {
     ends: ends === undefined ? undefined : Date.parse(ends),
     renewed,
   });
-  const judge = (...args: Parameters<typeof certificate>) => judgeCertificates([certificate(...args)], now, "start")[0];
-  assert.equal(judge("2026-02-01")?.found, "1, the first ends on 2026-02-01");
-  assert.deepEqual(judge("2026-01-20"), {
+  const check = (...args: Parameters<typeof certificate>) => checkCertificates([certificate(...args)], now, "start")[0];
+  assert.equal(check("2026-02-01")?.found, "1, the first ends on 2026-02-01");
+  assert.deepEqual(check("2026-01-20"), {
     name: "Certificates",
     state: "warning",
     found: "/srv/node.crt ends on 2026-01-20",
     fix: "start: it renews the certificate",
   });
-  assert.equal(judge("2025-12-31")?.state, "missing");
-  assert.equal(judge(undefined, false)?.fix, "put a new certificate in /srv/node.crt");
-  assert.deepEqual(judgeCertificates([], now, "start"), []);
+  assert.equal(check("2025-12-31")?.state, "missing");
+  assert.equal(check(undefined, false)?.fix, "put a new certificate in /srv/node.crt");
+  assert.deepEqual(checkCertificates([], now, "start"), []);
 });
 
 test("requires only the kit's own images to be present", () => {
   assert.equal(
-    judgeImages(["prom/prometheus:v3"], 3).found,
+    checkImages(["prom/prometheus:v3"], 3).found,
     "2 of 3 are there; pulled at the start: prom/prometheus:v3",
   );
-  const own = judgeImages(["quorumkit/node:0.1.0", "prom/prometheus:v3"], 3);
+  const own = checkImages(["quorumkit/node:0.1.0", "prom/prometheus:v3"], 3);
   assert.deepEqual([own.state, own.fix], ["missing", "npx quorumkit images"]);
 });

@@ -1,6 +1,6 @@
 /** Evaluates what the probes found on a host. Pure: all gathered data is passed in. */
 import { count } from "../options.ts";
-import type { WantedPort } from "./needs.ts";
+import type { RequiredPort } from "./needs.ts";
 
 /** The result of one check. */
 export interface Finding {
@@ -18,14 +18,14 @@ const day = 86_400_000;
 const gibibyte = 1024 ** 3;
 
 /** Checks the Node.js that runs the kit's provider and its nodes. */
-export function judgeNode(version: string, place: string): Finding {
+export function checkNodeVersion(version: string, path: string): Finding {
   const name = "Node.js 24";
-  if (Number(version.split(".")[0]) >= 24) return { name, state: "ok", found: `${version}, ${place}` };
+  if (Number(version.split(".")[0]) >= 24) return { name, state: "ok", found: `${version}, ${path}` };
   return { name, state: "missing", found: `${version} is too old`, fix: "npm install --save-dev node@24" };
 }
 
 /** Reports a program's location, or why the installed candidates were rejected. */
-export function judgeProgram(
+export function checkProgram(
   name: string,
   found: string | undefined,
   rejected: readonly string[],
@@ -36,7 +36,7 @@ export function judgeProgram(
 }
 
 /** Pulumi's state backend and how it encrypts secrets. */
-export interface Login {
+export interface PulumiLogin {
   backend: string | undefined;
   /** Whether the backend holds the encryption keys itself, or the stack names a different secrets provider. */
   keepsKeys: boolean;
@@ -44,7 +44,7 @@ export interface Login {
   passphrase: string | undefined;
 }
 
-export function judgeLogin({ backend, keepsKeys, passphrase }: Login, start: string): Finding[] {
+export function checkLogin({ backend, keepsKeys, passphrase }: PulumiLogin, start: string): Finding[] {
   const login: Finding = { name: "Pulumi login", state: "ok", found: backend ?? "" };
   if (backend === undefined) {
     const fix = `pulumi login --local, or ${start}, which does so`;
@@ -58,7 +58,7 @@ export function judgeLogin({ backend, keepsKeys, passphrase }: Login, start: str
 }
 
 /** A port and its current listener. */
-export interface TriedPort extends WantedPort {
+export interface ProbedPort extends RequiredPort {
   /** The error code from binding it. Undefined if it can be bound. */
   code: string | undefined;
   /** The listener. Undefined if the OS does not report it. */
@@ -67,17 +67,17 @@ export interface TriedPort extends WantedPort {
   own?: boolean;
 }
 
-export function judgePorts(ports: readonly TriedPort[]): Finding[] {
+export function checkPorts(ports: readonly ProbedPort[]): Finding[] {
   const name = "Ports";
-  const wrong = ports.flatMap((port) => judgePort(port) ?? []);
-  if (wrong.length > 0) return wrong;
+  const problems = ports.flatMap((port) => checkPort(port) ?? []);
+  if (problems.length > 0) return problems;
   const own = ports.filter((port) => port.own === true).length;
   const numbers = ports.map(({ port }) => port).join(", ");
   const state = own === 0 ? "free" : own === ports.length ? "this stack has them" : "free, or this stack's own";
   return ports.length === 0 ? [] : [{ name, state: "ok", found: `${numbers}: ${state}` }];
 }
 
-function judgePort({ address, port, option, code, holder, own }: TriedPort): Finding | undefined {
+function checkPort({ address, port, option, code, holder, own }: ProbedPort): Finding | undefined {
   if (code === undefined || own === true) return undefined;
   const name = `Port ${port}`;
   const another = `set ${option} to another port`;
@@ -100,15 +100,20 @@ export interface Capacity {
 }
 
 /** Too little capacity is only a warning: requests are not limits, so the nodes still run, but slowly. */
-export function judgeCapacity(has: Capacity, asked: Capacity): Finding {
+export function checkCapacity(available: Capacity, requested: Capacity): Finding {
   const name = "Cores and memory";
   const describe = ({ cores, memory }: Capacity) => `${count(cores, "core")}, ${(memory / gibibyte).toFixed(1)} GiB`;
   // An 8 GiB host reports slightly less.
-  if (has.cores >= asked.cores && has.memory >= asked.memory * 0.95) {
-    return { name, state: "ok", found: `${describe(has)}; the stack asks for ${describe(asked)}` };
+  if (available.cores >= requested.cores && available.memory >= requested.memory * 0.95) {
+    return { name, state: "ok", found: `${describe(available)}; the stack asks for ${describe(requested)}` };
   }
   const fix = "set resources.requests to what the nodes need, or use a larger machine";
-  return { name, state: "warning", found: `${describe(has)}, and the stack asks for ${describe(asked)}`, fix };
+  return {
+    name,
+    state: "warning",
+    found: `${describe(available)}, and the stack asks for ${describe(requested)}`,
+    fix,
+  };
 }
 
 /** A certificate in use. `ends` is its expiry, or undefined if the file is not a readable certificate. */
@@ -119,37 +124,37 @@ export interface Certificate {
   renewed: boolean;
 }
 
-export function judgeCertificates(certificates: readonly Certificate[], now: number, start: string): Finding[] {
+export function checkCertificates(certificates: readonly Certificate[], now: number, start: string): Finding[] {
   const name = "Certificates";
-  const soon = certificates.flatMap(({ file, ends, renewed }): Finding[] => {
+  const expiring = certificates.flatMap(({ file, ends, renewed }): Finding[] => {
     const fix = renewed ? `${start}: it renews the certificate` : `put a new certificate in ${file}`;
     if (ends === undefined) return [{ name, state: "missing", found: `${file} holds no certificate`, fix }];
     const left = Math.floor((ends - now) / day);
     if (left >= 30) return [];
-    if (ends <= now) return [{ name, state: "missing", found: `${file} ended on ${dateOf(ends)}`, fix }];
-    return [{ name, state: "warning", found: `${file} ends on ${dateOf(ends)}`, fix }];
+    if (ends <= now) return [{ name, state: "missing", found: `${file} ended on ${formatDate(ends)}`, fix }];
+    return [{ name, state: "warning", found: `${file} ends on ${formatDate(ends)}`, fix }];
   });
-  if (soon.length > 0 || certificates.length === 0) return soon;
+  if (expiring.length > 0 || certificates.length === 0) return expiring;
   const first = Math.min(...certificates.map(({ ends }) => ends ?? 0));
-  return [{ name, state: "ok", found: `${certificates.length}, the first ends on ${dateOf(first)}` }];
+  return [{ name, state: "ok", found: `${certificates.length}, the first ends on ${formatDate(first)}` }];
 }
 
-function dateOf(time: number): string {
+function formatDate(time: number): string {
   return new Date(time).toISOString().slice(0, 10);
 }
 
 /** In bytes. With less, a node has no space for its log and a snapshot. */
-const leastDisk = gibibyte;
+const minFreeDisk = gibibyte;
 
-export function judgeDisk(directory: string, free: number): Finding {
+export function checkDisk(directory: string, free: number): Finding {
   const name = "Disk";
   const found = `${(free / gibibyte).toFixed(1)} GiB free at ${directory}`;
-  if (free >= leastDisk) return { name, state: "ok", found };
+  if (free >= minFreeDisk) return { name, state: "ok", found };
   return { name, state: "missing", found, fix: "make room there, or set storage.data_dir to another disk" };
 }
 
 /** `missing` lists the images that are not on the Docker host. */
-export function judgeImages(missing: readonly string[], count: number): Finding {
+export function checkImages(missing: readonly string[], count: number): Finding {
   const name = "Images";
   const own = missing.filter((image) => image.startsWith("quorumkit/"));
   if (own.length > 0)

@@ -12,11 +12,11 @@ import { tryToBind } from "@quorumkit/components/internal/provider/core/ports.ts
 import { type ExistingContainer, stackLabel } from "@quorumkit/components/internal/provider/docker/engine.ts";
 import { findListener } from "@quorumkit/components/internal/provider/docker/port-problem.ts";
 import { loadScript } from "../toolchain.ts";
-import type { Capacity, Certificate, Login, TriedPort } from "./judge.ts";
-import type { WantedPort } from "./needs.ts";
+import type { Capacity, Certificate, PulumiLogin, ProbedPort } from "./judge.ts";
+import type { RequiredPort } from "./needs.ts";
 
 /** Appends the tools installed by `quorumkit tools` or `start` to the environment's PATH. */
-export async function withOwnTools(env: NodeJS.ProcessEnv): Promise<NodeJS.ProcessEnv> {
+export async function withInstalledTools(env: NodeJS.ProcessEnv): Promise<NodeJS.ProcessEnv> {
   const { toolsDirectory } = await loadScript("cache.mjs");
   const directory = toolsDirectory(env);
   const names = existsSync(directory) ? readdirSync(directory).sort().reverse() : [];
@@ -36,15 +36,15 @@ export async function findNode(project: string): Promise<{ version: string; path
 
 /** Returns the version of a package as resolved from `directory`, or undefined if it is not installed. */
 export function findPackage(name: string, directory: string): string | undefined {
-  for (let place = directory; ; place = dirname(place)) {
-    const file = join(place, "node_modules", name, "package.json");
+  for (let current = directory; ; current = dirname(current)) {
+    const file = join(current, "node_modules", name, "package.json");
     if (existsSync(file)) return (JSON.parse(readFileSync(file, "utf8")) as { version: string }).version;
-    if (place === dirname(place)) return undefined;
+    if (current === dirname(current)) return undefined;
   }
 }
 
 /** `secretsProvider` is the stack's secrets provider, if it names one. */
-export async function findLogin(env: NodeJS.ProcessEnv, secretsProvider: string | undefined): Promise<Login> {
+export async function findLogin(env: NodeJS.ProcessEnv, secretsProvider: string | undefined): Promise<PulumiLogin> {
   const { chosenBackend, isService, passphraseFile } = await loadScript("backend.mjs");
   const backend = chosenBackend(env);
   const given = ["PULUMI_CONFIG_PASSPHRASE", "PULUMI_CONFIG_PASSPHRASE_FILE"].find((name) => env[name] !== undefined);
@@ -57,24 +57,24 @@ export async function findLogin(env: NodeJS.ProcessEnv, secretsProvider: string 
 }
 
 /** Tries to bind ports. The stack's own listeners are recognized by their directories and container labels. */
-export async function tryPorts(
-  wanted: readonly WantedPort[],
+export async function probePorts(
+  wanted: readonly RequiredPort[],
   {
     stack,
     directories,
     containers,
   }: { stack: string; directories: string[]; containers: readonly ExistingContainer[] },
-): Promise<TriedPort[]> {
-  const tried: TriedPort[] = [];
+): Promise<ProbedPort[]> {
+  const probed: ProbedPort[] = [];
   for (const { address, port, option } of wanted) {
     const code = await tryToBind(address, port);
     const container = containers.find(({ running, ports }) => running && ports.some((given) => given.port === port));
     const listener = code === "EADDRINUSE" && container === undefined ? await findListener(port) : undefined;
     const pid = /\(process (\d+)\)$/.exec(listener ?? "")?.[1];
-    const command = commandOf(pid);
+    const command = readCommandLine(pid);
     const process = pid === undefined || command.length === 0 ? listener : describeProcess(command, pid);
     const own = command.some((word) => directories.some((directory) => word.includes(`${directory}/`)));
-    tried.push({
+    probed.push({
       address,
       port,
       option,
@@ -83,11 +83,11 @@ export async function tryPorts(
       own: container === undefined ? own : container.labels[stackLabel] === stack,
     });
   }
-  return tried;
+  return probed;
 }
 
 /** Returns a process's command line, or an empty array if the OS does not expose it. */
-function commandOf(pid: string | undefined): string[] {
+function readCommandLine(pid: string | undefined): string[] {
   try {
     return readFileSync(`/proc/${pid ?? ""}/cmdline`, "utf8").split("\0");
   } catch {
@@ -102,7 +102,7 @@ function describeProcess(command: readonly string[], pid: string): string {
   return `${words.map((word) => basename(word)).join(" ")} (process ${pid})`;
 }
 
-export function machineCapacity(): Capacity {
+export function getHostCapacity(): Capacity {
   return { cores: availableParallelism(), memory: totalmem() };
 }
 
@@ -116,27 +116,27 @@ export interface DockerEngine {
 }
 
 /** Throws with Docker's error message if the engine does not respond. */
-export async function askDocker(host: string): Promise<DockerEngine> {
-  const ask = async (...args: string[]) => {
+export async function queryDocker(host: string): Promise<DockerEngine> {
+  const query = async (...args: string[]) => {
     const { code, stdout, stderr } = await runDocker(host, args, 15_000);
     if (code !== 0) throw new Error(stderr.trim().split("\n").at(-1));
     return stdout.trim().split(" ");
   };
-  const [version = "", api = ""] = await ask("version", "--format", "{{.Server.Version}} {{.Server.APIVersion}}");
-  const [cores, memory, ...directory] = await ask("info", "--format", "{{.NCPU}} {{.MemTotal}} {{.DockerRootDir}}");
+  const [version = "", api = ""] = await query("version", "--format", "{{.Server.Version}} {{.Server.APIVersion}}");
+  const [cores, memory, ...directory] = await query("info", "--format", "{{.NCPU}} {{.MemTotal}} {{.DockerRootDir}}");
   return { version, api, capacity: { cores: Number(cores), memory: Number(memory) }, directory: directory.join(" ") };
 }
 
 /** Finds the peer certificates of the nodes on this host, and the certificates that options name. */
-export function findCertificates(places: readonly string[], named: readonly string[]): Certificate[] {
-  const made = places.map((place) => join(place, fileNames.certFile)).filter((file) => existsSync(file));
+export function findCertificates(directories: readonly string[], named: readonly string[]): Certificate[] {
+  const issued = directories.map((directory) => join(directory, fileNames.certFile)).filter((file) => existsSync(file));
   return [
-    ...made.map((file) => ({ file, ends: endOf(file), renewed: true })),
-    ...named.map((file) => ({ file, ends: endOf(file), renewed: false })),
+    ...issued.map((file) => ({ file, ends: readExpiry(file), renewed: true })),
+    ...named.map((file) => ({ file, ends: readExpiry(file), renewed: false })),
   ];
 }
 
-function endOf(file: string): number | undefined {
+function readExpiry(file: string): number | undefined {
   try {
     return Date.parse(new X509Certificate(readFileSync(file)).validTo);
   } catch {
@@ -145,9 +145,9 @@ function endOf(file: string): number | undefined {
 }
 
 /** Returns the free bytes on the disk of a directory, which need not exist yet. */
-export async function freeDisk(directory: string): Promise<{ place: string; free: number }> {
+export async function getFreeDisk(directory: string): Promise<{ place: string; free: number }> {
   const place = existsSync(directory) ? directory : undefined;
-  if (place === undefined) return freeDisk(dirname(directory));
+  if (place === undefined) return getFreeDisk(dirname(directory));
   const { bavail, bsize } = await statfs(place);
   return { place, free: bavail * bsize };
 }

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { readStack } from "../stack.ts";
-import { needsOf } from "./needs.ts";
+import { getRequirements } from "./needs.ts";
 
 async function needs(options: string, system = "coordinator") {
   const { plan } = await readStack(
@@ -9,7 +9,7 @@ async function needs(options: string, system = "coordinator") {
     "/state",
   );
   assert.ok(plan);
-  return needsOf(plan);
+  return getRequirements(plan);
 }
 
 test("a single node needs its ports and a disk", async () => {

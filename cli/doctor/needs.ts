@@ -4,14 +4,14 @@ import { type Engine, engines } from "@quorumkit/schema/internal/workloads.ts";
 import type { TargetPlan } from "../stack.ts";
 
 /** A port that must be free. */
-export interface WantedPort {
+export interface RequiredPort {
   address: string;
   port: number;
   /** The option that sets it, in stack file notation. */
   option: string;
 }
 
-export interface Needs {
+export interface HostRequirements {
   etcd: boolean;
   /** The workload's engine, if nodes on this host run it as a child process. */
   engine: Engine | undefined;
@@ -21,7 +21,7 @@ export interface Needs {
   kubernetes: { kubeconfig?: string; context?: string } | undefined;
   /** The SSH destination for a systemd unit. */
   ssh: string | undefined;
-  ports: WantedPort[];
+  ports: RequiredPort[];
   /** The nodes' data directories on this host. */
   dataDirectories: string[];
   /** Certificate files that the options name. */
@@ -30,7 +30,7 @@ export interface Needs {
   resources: { cores: number; memory: number } | undefined;
 }
 
-export function needsOf(plan: TargetPlan): Needs {
+export function getRequirements(plan: TargetPlan): HostRequirements {
   const { spec, nodes, services } = plan;
   const { kind, singleNode, compose, kubernetes } = spec.target;
   const runOn = kind === "single-node" ? singleNode.runOn : undefined;
@@ -48,7 +48,7 @@ export function needsOf(plan: TargetPlan): Needs {
         : runOn === "container"
           ? { host: container.dockerHost, images: [container.image] }
           : undefined,
-    kubernetes: kind === "kubernetes" ? connectionOf(kubernetes) : undefined,
+    kubernetes: kind === "kubernetes" ? toConnection(kubernetes) : undefined,
     ssh: runOn === "systemd" ? `${singleNode.systemd.sshUser}@${singleNode.systemd.host}` : undefined,
     ports: [
       ...(processes || runOn === "container" ? nodes : []).flatMap(({ endpoints }) =>
@@ -68,6 +68,6 @@ export function needsOf(plan: TargetPlan): Needs {
   };
 }
 
-function connectionOf({ kubeconfig, context }: { kubeconfig?: string | undefined; context?: string | undefined }) {
+function toConnection({ kubeconfig, context }: { kubeconfig?: string | undefined; context?: string | undefined }) {
   return { ...(kubeconfig === undefined ? {} : { kubeconfig }), ...(context === undefined ? {} : { context }) };
 }

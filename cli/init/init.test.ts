@@ -6,7 +6,7 @@ import { afterEach, beforeEach, test } from "node:test";
 import { systemNames } from "@quorumkit/schema";
 import { run } from "../program.ts";
 import { readStack } from "../stack.ts";
-import { nameFrom, ownSpec } from "./init.ts";
+import { toProjectName, getQuorumkitSpec } from "./init.ts";
 import { stackFiles, targets } from "./templates.ts";
 
 let folder: string;
@@ -99,16 +99,16 @@ test("reuses the quorumkit dependency spec of the current project", () => {
     writeFileSync(join(folder, "shop/package.json"), JSON.stringify({ dependencies: { quorumkit: spec } }));
   };
   mkdirSync(from, { recursive: true });
-  const version = ownSpec(folder, folder);
+  const version = getQuorumkitSpec(folder, folder);
   assert.match(version, /^\d+\.\d+\.\d+/);
   manifest("file:../quorumkit.tgz");
-  assert.equal(ownSpec(join(folder, "shop/deeper"), from), "file:../../quorumkit.tgz");
+  assert.equal(getQuorumkitSpec(join(folder, "shop/deeper"), from), "file:../../quorumkit.tgz");
   const byPnpm = join(folder, "shop/node_modules/.pnpm/quorumkit@file+quorumkit.tgz/node_modules/quorumkit/dist/kit");
-  assert.equal(ownSpec(join(folder, "shop/deeper"), byPnpm), "file:../../quorumkit.tgz");
+  assert.equal(getQuorumkitSpec(join(folder, "shop/deeper"), byPnpm), "file:../../quorumkit.tgz");
   manifest("^0.0.1");
-  assert.equal(ownSpec(folder, from), version);
+  assert.equal(getQuorumkitSpec(folder, from), version);
   manifest("github:quorumkit/quorumkit");
-  assert.equal(ownSpec(folder, from), "github:quorumkit/quorumkit");
+  assert.equal(getQuorumkitSpec(folder, from), "github:quorumkit/quorumkit");
 });
 
 test("derives a valid package, project and cluster name from any directory name", () => {
@@ -123,9 +123,9 @@ test("derives a valid package, project and cluster name from any directory name"
     [`${"a".repeat(31)}-b`]: "a".repeat(31),
     ["9".repeat(60)]: `cluster-${"9".repeat(24)}`,
   };
-  for (const [directory, name] of Object.entries(names)) assert.equal(nameFrom(directory), name, directory);
+  for (const [directory, name] of Object.entries(names)) assert.equal(toProjectName(directory), name, directory);
 });
 
 test("does not name a project after any of its dependencies", () => {
-  assert.equal(nameFrom("QuorumKit", ["quorumkit"]), "quorumkit-cluster");
+  assert.equal(toProjectName("QuorumKit", ["quorumkit"]), "quorumkit-cluster");
 });

@@ -6,8 +6,8 @@ import { readTextFile } from "@quorumkit/components/internal/plan/stack-file/pro
 import { version } from "@quorumkit/components/internal/version.ts";
 import { parseJson } from "@quorumkit/schema/internal/kit/json.ts";
 import { docsPath } from "../docs.ts";
-import { block, type Surroundings } from "../options.ts";
-import { compilerOptions, type ProjectPlan, readme, stackFiles, type Target, titleOf } from "./templates.ts";
+import { block, type CliContext } from "../options.ts";
+import { compilerOptions, type ProjectPlan, readme, stackFiles, type Target, getTargetTitle } from "./templates.ts";
 
 type Dependencies = Record<string, string>;
 
@@ -23,7 +23,7 @@ export interface Manifest {
 const devDependencies: Dependencies = { "@types/node": "^24.0.0", node: "^24.0.0", typescript: "^6.0.0" };
 
 /** The project's dependencies. npm would confuse a project with a dependency of the same name. */
-const takenNames = ["quorumkit", "typescript", "node"];
+const reservedNames = ["quorumkit", "typescript", "node"];
 
 /** Adds the missing dependencies to the manifest and lists them. Preserves existing entries. */
 function completeManifest(
@@ -36,8 +36,8 @@ function completeManifest(
   const missing = (wanted: Dependencies) =>
     Object.fromEntries(Object.entries(wanted).filter(([dependency]) => known[dependency] === undefined));
   const needed = missing({ "@pulumi/pulumi": "^3.200.0", quorumkit });
-  const neededForWork = missing(devDependencies);
-  const added = [...Object.keys(needed), ...Object.keys(neededForWork)];
+  const neededDev = missing(devDependencies);
+  const added = [...Object.keys(needed), ...Object.keys(neededDev)];
   if (added.length === 0) return { manifest: before, added };
   // Newer npm versions run the script that installs Node.js only if it is explicitly allowed.
   const allowScripts = { node: true, ...before.allowScripts };
@@ -45,7 +45,7 @@ function completeManifest(
     manifest: {
       ...before,
       dependencies: sorted({ ...before.dependencies, ...needed }),
-      devDependencies: sorted({ ...before.devDependencies, ...neededForWork }),
+      devDependencies: sorted({ ...before.devDependencies, ...neededDev }),
       allowScripts,
     },
     added,
@@ -60,13 +60,13 @@ function sorted(dependencies: Dependencies): Dependencies {
  * Returns the quorumkit dependency spec for a project in `directory`. Reuses the spec of the project that this program is
  * installed in if it is a file or URL; otherwise returns the version.
  */
-export function ownSpec(directory: string, from = import.meta.dirname): string {
+export function getQuorumkitSpec(directory: string, from = import.meta.dirname): string {
   // pnpm nests packages deeper, under node_modules/.pnpm.
   const project = /^(.*?)[/\\]node_modules[/\\](?:.*[/\\])?quorumkit(?:[/\\]|$)/.exec(from)?.[1];
   const file = project === undefined ? "" : join(project, "package.json");
   if (project === undefined || !existsSync(file)) return version;
-  const { dependencies, devDependencies: forWork } = JSON.parse(readFileSync(file, "utf8")) as Manifest;
-  const spec = dependencies?.["quorumkit"] ?? forWork?.["quorumkit"];
+  const { dependencies, devDependencies: dev } = JSON.parse(readFileSync(file, "utf8")) as Manifest;
+  const spec = dependencies?.["quorumkit"] ?? dev?.["quorumkit"];
   if (spec === undefined) return version;
   const path = /^file:(.*)$/.exec(spec)?.[1];
   if (path === undefined) return /^[~^]?\d/.test(spec) ? version : spec;
@@ -74,7 +74,7 @@ export function ownSpec(directory: string, from = import.meta.dirname): string {
 }
 
 /** Letters that Unicode normalization does not reduce to ASCII. */
-const spelled: Readonly<Record<string, string>> = {
+const transliterations: Readonly<Record<string, string>> = {
   ß: "ss",
   æ: "ae",
   œ: "oe",
@@ -86,20 +86,20 @@ const spelled: Readonly<Record<string, string>> = {
 };
 
 /** Longer names leave no space for the suffixes that Kubernetes adds. */
-const longest = 32;
+const maxNameLength = 32;
 
 /**
  * Derives a name that is valid for an npm package, a Pulumi project, a cluster and its nodes: `Köln Orders 2.0` becomes
  * `koln-orders-2-0`. Avoids the `reserved` names, which would confuse npm.
  */
-export function nameFrom(directory: string, taken: readonly string[] = []): string {
+export function toProjectName(directory: string, reserved: readonly string[] = []): string {
   const plain = directory
     .toLowerCase()
-    .replace(/[^\0-\x7f]/g, (letter) => spelled[letter] ?? letter)
+    .replace(/[^\0-\x7f]/g, (letter) => transliterations[letter] ?? letter)
     .normalize("NFKD")
     .replace(/\p{Mark}/gu, "")
     .replace(/[^a-z0-9]+/g, "-")
-    .slice(0, longest)
+    .slice(0, maxNameLength)
     .replace(/^-+|-+$/g, "");
   // Some DNS names must not start with a digit.
   const name = /^[a-z]/.test(plain)
@@ -107,8 +107,8 @@ export function nameFrom(directory: string, taken: readonly string[] = []): stri
     : ["cluster", plain]
         .filter((part) => part !== "")
         .join("-")
-        .slice(0, longest);
-  return taken.includes(name) ? `${name}-cluster` : name.replace(/-+$/, "");
+        .slice(0, maxNameLength);
+  return reserved.includes(name) ? `${name}-cluster` : name.replace(/-+$/, "");
 }
 
 export interface InitOptions {
@@ -118,7 +118,7 @@ export interface InitOptions {
 }
 
 /** The result of a run, as printed by `--json`. */
-interface Report extends ProjectPlan {
+interface InitReport extends ProjectPlan {
   directory: string;
   written: string[];
   /** Existing files that were extended. */
@@ -129,26 +129,26 @@ interface Report extends ProjectPlan {
   next: string[];
 }
 
-export function initCommand(directory: string, options: InitOptions, surroundings: Surroundings): void {
+export function initCommand(directory: string, options: InitOptions, surroundings: CliContext): void {
   const report = init(resolve(surroundings.directory, directory), options, surroundings.directory);
-  surroundings.print(options.json ? `${JSON.stringify(report, null, 2)}\n` : describe(report, surroundings));
+  surroundings.print(options.json ? `${JSON.stringify(report, null, 2)}\n` : formatReport(report, surroundings));
 }
 
 /** Reads and validates everything before it writes the first file. */
-function init(directory: string, { target, system }: InitOptions, from: string): Report {
-  const plan = { name: nameFrom(basename(directory), takenNames), system, target };
+function init(directory: string, { target, system }: InitOptions, from: string): InitReport {
+  const plan = { name: toProjectName(basename(directory), reservedNames), system, target };
   const stack = stackFiles(plan);
-  requireRoom(directory, Object.keys(stack));
-  const there = (name: string) => existsSync(join(directory, name));
+  requireNoStack(directory, Object.keys(stack));
+  const exists = (name: string) => existsSync(join(directory, name));
   const others = { "tsconfig.json": compilerOptions, "README.md": readme(plan) };
-  const kept = Object.keys(others).filter(there);
-  const made = Object.entries({ ...stack, ...others }).filter(([name]) => !kept.includes(name));
-  const manifest = completedManifest(directory, plan.name);
-  const ignored = completedIgnores(directory);
-  const files = Object.fromEntries([...manifest.changed, ...ignored.changed, ...made]);
+  const kept = Object.keys(others).filter(exists);
+  const created = Object.entries({ ...stack, ...others }).filter(([name]) => !kept.includes(name));
+  const manifest = planManifestUpdate(directory, plan.name);
+  const ignored = planGitignoreUpdate(directory);
+  const files = Object.fromEntries([...manifest.changed, ...ignored.changed, ...created]);
 
   mkdirSync(directory, { recursive: true });
-  const completed = Object.keys(files).filter(there);
+  const completed = Object.keys(files).filter(exists);
   for (const [name, text] of Object.entries(files)) writeFileSync(join(directory, name), text);
   return {
     directory,
@@ -161,28 +161,28 @@ function init(directory: string, { target, system }: InitOptions, from: string):
 }
 
 /** Throws if the directory already contains a stack, or is not a directory. */
-function requireRoom(directory: string, names: readonly string[]): void {
+function requireNoStack(directory: string, names: readonly string[]): void {
   const found = statSync(directory, { throwIfNoEntry: false });
   if (found !== undefined && !found.isDirectory()) throw new Error(`${directory} is a file: name a directory`);
-  const taken = names.filter((name) => existsSync(join(directory, name)));
-  if (taken.length === 0) return;
+  const existing = names.filter((name) => existsSync(join(directory, name)));
+  if (existing.length === 0) return;
   throw new Error(
-    `${directory} has ${taken.join(" and ")} already, and nothing was written.\n` +
+    `${directory} has ${existing.join(" and ")} already, and nothing was written.\n` +
       `Fix: name another directory (npx quorumkit init DIRECTORY), or add a cluster to the program that is there: see ${docsPath("components.md")}`,
   );
 }
 
 /** The outcome for a file that may already exist: its new content, or its name in `kept` if unchanged. */
-interface Completed {
+interface FileUpdate {
   changed: [name: string, text: string][];
   kept: string[];
 }
 
-function completedManifest(directory: string, name: string): Completed {
+function planManifestUpdate(directory: string, name: string): FileUpdate {
   const file = "package.json";
   const path = join(directory, file);
   const text = existsSync(path) ? readTextFile(path) : undefined;
-  const { manifest, added } = completeManifest(parseManifest(path, text), name, ownSpec(directory));
+  const { manifest, added } = completeManifest(parseManifest(path, text), name, getQuorumkitSpec(directory));
   if (text !== undefined && added.length === 0) return { changed: [], kept: [file] };
   const indent = /^[\t ]+(?=")/m.exec(text ?? "")?.[0] ?? "  ";
   return { changed: [[file, `${JSON.stringify(manifest, null, indent)}\n`]], kept: [] };
@@ -195,7 +195,7 @@ function parseManifest(path: string, text: string | undefined): Manifest | undef
   throw new Error(`${path} is no package.json that npm could read: mend it, or remove it. Nothing was written`);
 }
 
-function completedIgnores(directory: string): Completed {
+function planGitignoreUpdate(directory: string): FileUpdate {
   const file = ".gitignore";
   const path = join(directory, file);
   const text = existsSync(path) ? readTextFile(path) : "";
@@ -211,10 +211,10 @@ function nextCommands(directory: string): string[] {
   ];
 }
 
-function describe(report: Report, { style }: Surroundings): string {
+function formatReport(report: InitReport, { style }: CliContext): string {
   const { directory, name, system, target, written, completed, kept, next } = report;
   return [
-    `Made the project ${style("bold", name)} in ${directory}: ${system}, ${titleOf(target)}.`,
+    `Made the project ${style("bold", name)} in ${directory}: ${system}, ${getTargetTitle(target)}.`,
     ...written.map((file) => `  ${file}`),
     ...completed.map((file) => `  ${file} (was there, and got what it lacked)`),
     ...kept.map((file) => `  ${file} (was there, and is as it was)`),

@@ -47,7 +47,7 @@ const templates: Readonly<Record<Target, Template>> = {
   },
 };
 
-export function titleOf(target: Target): string {
+export function getTargetTitle(target: Target): string {
   return templates[target].title;
 }
 
@@ -58,7 +58,7 @@ export function stackFiles(plan: ProjectPlan): Record<string, string> {
 
 function projectFile({ name, system, target }: ProjectPlan): string {
   return `name: ${name}
-description: A ${system} cluster, ${titleOf(target)}.
+description: A ${system} cluster, ${getTargetTitle(target)}.
 main: index.ts
 runtime:
   name: nodejs
@@ -103,7 +103,7 @@ export const compilerOptions = `{
 export function readme({ name, system, target }: ProjectPlan): string {
   return `# ${name}
 
-A ${system} cluster: ${titleOf(target)}. [Pulumi.dev.yaml](Pulumi.dev.yaml) describes it, [index.ts](index.ts) makes it.
+A ${system} cluster: ${getTargetTitle(target)}. [Pulumi.dev.yaml](Pulumi.dev.yaml) describes it, [index.ts](index.ts) makes it.
 
 \`\`\`sh
 npm install

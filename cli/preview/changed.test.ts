@@ -4,22 +4,22 @@ import { mkdirSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { folderFor } from "../../test/support/temporary.ts";
-import { deletedFrom, openGit, type StackFile, touchedBy } from "./changed.ts";
+import { findDeletedReferences, openGit, type StackFile, findAffectedStacks } from "./changed.ts";
 
-const places = { project: "/infra", stackDirectory: "/infra/stacks", extension: ".yaml" };
+const layout = { project: "/infra", stackDirectory: "/infra/stacks", extension: ".yaml" };
 const stackFile = (stack: string, text = ""): StackFile => {
   return { stack, path: `/infra/stacks/Pulumi.${stack}.yaml`, text };
 };
 const all = [stackFile("dev"), stackFile("prod", "config:\n  shop:rules: rules/README.md\n")];
-const touched = (...paths: string[]) =>
-  touchedBy(
+const affected = (...paths: string[]) =>
+  findAffectedStacks(
     paths.map((path) => `/infra/${path}`),
     all,
-    places,
+    layout,
   );
 
 test("a stack file affects its stack, and the program affects all stacks", () => {
-  assert.deepEqual(touched("stacks/Pulumi.dev.yaml").stacks, ["dev"]);
+  assert.deepEqual(affected("stacks/Pulumi.dev.yaml").stacks, ["dev"]);
   for (const path of [
     "index.ts",
     "package-lock.json",
@@ -31,20 +31,20 @@ test("a stack file affects its stack, and the program affects all stacks", () =>
     ".github/workflows/ci.yml",
     "README.ts",
   ]) {
-    assert.deepEqual(touched(path).stacks, ["dev", "prod"], path);
+    assert.deepEqual(affected(path).stacks, ["dev", "prod"], path);
   }
 });
 
 test("documentation affects only a stack that references it", () => {
   for (const path of ["README.md", "LICENSE", "../CHANGELOG.md", "docs/readme.txt"]) {
-    assert.deepEqual(touched(path).stacks, [], path);
+    assert.deepEqual(affected(path).stacks, [], path);
   }
-  assert.deepEqual(touched("rules/README.md").stacks, ["prod"]);
+  assert.deepEqual(affected("rules/README.md").stacks, ["prod"]);
 });
 
 test("ignored files affect only a stack that references them", () => {
   const ignoring = (path: string) =>
-    touchedBy([`/infra/${path}`], all, places, ["docs/**", "rules/*", "../site/**"]).stacks;
+    findAffectedStacks([`/infra/${path}`], all, layout, ["docs/**", "rules/*", "../site/**"]).stacks;
   assert.deepEqual(["docs/a/b.md", "../site/a.md", "rules/README.md", "index.ts"].map(ignoring), [
     [],
     [],
@@ -54,7 +54,7 @@ test("ignored files affect only a stack that references them", () => {
 });
 
 test("reports a deleted stack file", () => {
-  const { stacks, gone } = touched("stacks/Pulumi.old.yaml");
+  const { stacks, gone } = affected("stacks/Pulumi.old.yaml");
   assert.deepEqual([stacks, gone], [[], [{ stack: "old", path: "/infra/stacks/Pulumi.old.yaml" }]]);
 });
 
@@ -63,33 +63,33 @@ test("lists files that are new, renamed, deleted or have unusual names", async (
   const run = (...args: string[]) =>
     execFileSync("git", ["-c", "user.name=t", "-c", "user.email=t@t", ...args], { cwd: directory, encoding: "utf8" });
   mkdirSync(join(directory, "infra"));
-  const place = (name: string) => join(directory, "infra", name);
-  for (const name of ["kept.ts", "renamed.ts", "gone.pem"]) writeFileSync(place(name), `${name}\n`.repeat(10));
+  const pathTo = (name: string) => join(directory, "infra", name);
+  for (const name of ["kept.ts", "renamed.ts", "gone.pem"]) writeFileSync(pathTo(name), `${name}\n`.repeat(10));
   run("init", "--quiet");
   run("config", "diff.relative", "true");
   run("add", ".");
   run("commit", "--quiet", "--message", "First");
-  renameSync(place("renamed.ts"), place('größe "neu".ts'));
-  rmSync(place("gone.pem"));
-  writeFileSync(place("new.yaml"), "");
+  renameSync(pathTo("renamed.ts"), pathTo('größe "neu".ts'));
+  rmSync(pathTo("gone.pem"));
+  writeFileSync(pathTo("new.yaml"), "");
 
   const git = openGit(join(directory, "infra"));
   const changed = await git.changedSince("HEAD");
-  assert.deepEqual(changed.toSorted(), ["renamed.ts", 'größe "neu".ts', "gone.pem", "new.yaml"].map(place).toSorted());
-  assert.equal(await git.textAt("HEAD", place("gone.pem")), "gone.pem\n".repeat(10));
-  assert.equal(await git.textAt("HEAD", place("new.yaml")), undefined);
-  assert.equal(await git.textAt("", place("kept.ts")), undefined);
+  assert.deepEqual(changed.toSorted(), ["renamed.ts", 'größe "neu".ts', "gone.pem", "new.yaml"].map(pathTo).toSorted());
+  assert.equal(await git.textAt("HEAD", pathTo("gone.pem")), "gone.pem\n".repeat(10));
+  assert.equal(await git.textAt("HEAD", pathTo("new.yaml")), undefined);
+  assert.equal(await git.textAt("", pathTo("kept.ts")), undefined);
   assert.equal(await git.prefix(), "infra");
   assert.equal(await git.commit("nowhere"), "");
   assert.equal(await git.commit("HEAD"), run("rev-parse", "HEAD").trim());
-  assert.equal(await git.isBefore("HEAD"), true);
+  assert.equal(await git.isAncestor("HEAD"), true);
 
   const naming = {
     stack: "prod",
-    path: place("Pulumi.prod.yaml"),
+    path: pathTo("Pulumi.prod.yaml"),
     text: "config: { tls: { cert: gone.pem, key: kept.ts } }",
   };
-  assert.deepEqual(deletedFrom(changed, naming, join(directory, "infra")), ["gone.pem"]);
+  assert.deepEqual(findDeletedReferences(changed, naming, join(directory, "infra")), ["gone.pem"]);
 });
 
 test("finds no commits outside a repository", async (t) => {
@@ -97,13 +97,13 @@ test("finds no commits outside a repository", async (t) => {
 });
 
 test("a shared spec affects the stacks that use it, and a file that it references may be read by all stacks", () => {
-  const places = { project: "/shop", stackDirectory: "/shop/stacks", extension: ".yaml" };
+  const layout = { project: "/shop", stackDirectory: "/shop/stacks", extension: ".yaml" };
   const shared = { path: "stacks/prod.yaml", text: "security: { admin_token_file: token.txt }\n" };
   const files = ["dev", "eu", "us"].map((stack) => ({
     stack,
     path: `/shop/stacks/Pulumi.${stack}.yaml`,
     ...(stack === "dev" ? { text: "config: {}\n" } : { text: "config:\n  quorumkit:spec: prod.yaml\n", shared }),
   }));
-  assert.deepEqual(touchedBy(["/shop/stacks/prod.yaml"], files, places).stacks, ["eu", "us"]);
-  assert.deepEqual(touchedBy(["/shop/token.txt"], files, places).stacks, ["dev", "eu", "us"]);
+  assert.deepEqual(findAffectedStacks(["/shop/stacks/prod.yaml"], files, layout).stacks, ["eu", "us"]);
+  assert.deepEqual(findAffectedStacks(["/shop/token.txt"], files, layout).stacks, ["dev", "eu", "us"]);
 });

@@ -6,7 +6,7 @@ import { fromJson, readStackText, specKey } from "@quorumkit/components/internal
 import { projectNameAt } from "@quorumkit/components/internal/plan/stack-file/project.ts";
 import { sharedPathOf } from "@quorumkit/components/internal/plan/stack-file/shared-spec.ts";
 import { capture } from "@quorumkit/toolchain/installer/scripts.ts";
-import type { StackTexts } from "../stack.ts";
+import type { StackSource } from "../stack.ts";
 
 /** Read-only git queries. */
 export interface Git {
@@ -15,7 +15,7 @@ export interface Git {
   /** The directory's path in the repository. Empty at the root and outside a repository. */
   prefix: () => Promise<string>;
   /** Whether the commit is an ancestor of HEAD. */
-  isBefore: (commit: string) => Promise<boolean>;
+  isAncestor: (commit: string) => Promise<boolean>;
   /** Lists files that differ between a commit and the working tree, with both names of moved files. */
   changedSince: (commit: string) => Promise<string[]>;
   /** Returns a file's content at a commit. Undefined if it does not exist there or `commit` is empty. */
@@ -24,26 +24,26 @@ export interface Git {
 
 /** Opens the repository that contains a directory. Paths are absolute. */
 export function openGit(directory: string): Git {
-  const ask = (...args: string[]) => capture("git", ["-C", directory, ...args], { timeout: 60_000 });
-  const insist = async (...args: string[]) => {
-    const { code, stdout, stderr } = await ask(...args);
+  const tryGit = (...args: string[]) => capture("git", ["-C", directory, ...args], { timeout: 60_000 });
+  const runGit = async (...args: string[]) => {
+    const { code, stdout, stderr } = await tryGit(...args);
     if (code === 0) return stdout;
     throw new Error(`git ${args[0] ?? ""} failed: ${stderr.trim().split("\n")[0] ?? ""}`);
   };
   // Not `--show-toplevel`, which resolves symlinks, whereas the project's paths do not.
-  const root = async () => resolve(directory, (await insist("rev-parse", "--show-cdup")).replace(/\n$/, ""));
+  const root = async () => resolve(directory, (await runGit("rev-parse", "--show-cdup")).replace(/\n$/, ""));
   return {
     commit: async (name) => {
-      const { code, stdout } = await ask("rev-parse", "--verify", "--quiet", "--end-of-options", `${name}^{commit}`);
+      const { code, stdout } = await tryGit("rev-parse", "--verify", "--quiet", "--end-of-options", `${name}^{commit}`);
       return code === 0 ? stdout.trim() : "";
     },
-    prefix: async () => (await ask("rev-parse", "--show-prefix")).stdout.replace(/\/?\n$/, ""),
-    isBefore: async (commit) => (await ask("merge-base", "--is-ancestor", commit, "HEAD")).code === 0,
+    prefix: async () => (await tryGit("rev-parse", "--show-prefix")).stdout.replace(/\/?\n$/, ""),
+    isAncestor: async (commit) => (await tryGit("merge-base", "--is-ancestor", commit, "HEAD")).code === 0,
     changedSince: async (commit) => {
       const top = await root();
       const names = [
         // The flags override git config that would hide changes outside the project, or in submodules.
-        await insist(
+        await runGit(
           "diff",
           "--no-renames",
           "--no-relative",
@@ -54,25 +54,25 @@ export function openGit(directory: string): Git {
           "--",
         ),
         // Includes stack files that are still untracked.
-        await insist("-C", top, "ls-files", "--others", "--exclude-standard", "-z"),
+        await runGit("-C", top, "ls-files", "--others", "--exclude-standard", "-z"),
       ];
       return names.flatMap((text) => text.split("\0").filter((name) => name !== "")).map((name) => join(top, name));
     },
     textAt: async (commit, file) => {
       if (commit === "") return undefined;
-      const { code, stdout } = await ask("show", `${commit}:${relative(await root(), file)}`);
+      const { code, stdout } = await tryGit("show", `${commit}:${relative(await root(), file)}`);
       return code === 0 ? stdout : undefined;
     },
   };
 }
 
-export interface StackFile extends StackTexts {
+export interface StackFile extends StackSource {
   stack: string;
   path: string;
 }
 
 /** Reads a stack file and its shared spec at a commit. Undefined if the commit has no such stack. */
-export async function stackAt(git: Git, commit: string, file: string): Promise<StackTexts | undefined> {
+export async function readStackAtCommit(git: Git, commit: string, file: string): Promise<StackSource | undefined> {
   const text = await git.textAt(commit, file);
   if (text === undefined) return undefined;
   const project = projectNameAt(dirname(file));
@@ -87,14 +87,14 @@ export async function stackAt(git: Git, commit: string, file: string): Promise<S
 }
 
 /** The location of a project's stack files. */
-export interface Places {
+export interface ProjectLayout {
   project: string;
   stackDirectory: string;
   /** `.yaml` */
   extension: string;
 }
 
-export interface Touched {
+export interface AffectedStacks {
   stacks: string[];
   /** Stacks whose files the change deletes. */
   gone: { stack: string; path: string }[];
@@ -112,31 +112,33 @@ const documentation =
  * Finds the stacks that the changed files affect. `ignore` lists globs, relative to the project, of further files that no
  * program reads.
  */
-export function touchedBy(
+export function findAffectedStacks(
   changed: readonly string[],
   stacks: readonly StackFile[],
-  { project, stackDirectory, extension }: Places,
+  { project, stackDirectory, extension }: ProjectLayout,
   ignore: readonly string[] = [],
-): Touched {
+): AffectedStacks {
   const stackFileName = new RegExp(`^Pulumi\\.([^/]+)\\${extension}$`);
-  const stackOf = (path: string) => stackFileName.exec(relative(stackDirectory, path))?.[1];
+  const getStackName = (path: string) => stackFileName.exec(relative(stackDirectory, path))?.[1];
   const isSpecOf = ({ shared }: StackFile, path: string) =>
     shared !== undefined && resolve(project, shared.path) === path;
   const isIgnored = (path: string) =>
     documentation.test(basename(path)) || ignore.some((glob) => matchesGlob(relative(project, path), glob));
-  const others = changed.filter((path) => stackOf(path) === undefined && !stacks.some((file) => isSpecOf(file, path)));
+  const others = changed.filter(
+    (path) => getStackName(path) === undefined && !stacks.some((file) => isSpecOf(file, path)),
+  );
   const inputs = new Map(
     stacks.map((file) => {
-      const named = filesNamedIn(file, project);
-      return [file.stack, others.filter((path) => named.has(path) || !isIgnored(path))] as const;
+      const referenced = getReferencedFiles(file, project);
+      return [file.stack, others.filter((path) => referenced.has(path) || !isIgnored(path))] as const;
     }),
   );
-  const isTouched = (file: StackFile) =>
+  const isAffected = (file: StackFile) =>
     inputs.get(file.stack)?.length !== 0 || changed.some((path) => path === file.path || isSpecOf(file, path));
   return {
-    stacks: stacks.filter(isTouched).map(({ stack }) => stack),
+    stacks: stacks.filter(isAffected).map(({ stack }) => stack),
     gone: changed.flatMap((path) => {
-      const stack = stackOf(path);
+      const stack = getStackName(path);
       return stack === undefined || stacks.some((file) => file.path === path) ? [] : [{ stack, path }];
     }),
     inputs,
@@ -145,13 +147,13 @@ export function touchedBy(
 }
 
 /** Finds the files that a stack file references and the change deletes. */
-export function deletedFrom(changed: readonly string[], stack: StackFile, project: string): string[] {
-  const named = filesNamedIn(stack, project);
-  return changed.filter((path) => named.has(path) && !existsSync(path)).map((path) => relative(project, path));
+export function findDeletedReferences(changed: readonly string[], stack: StackFile, project: string): string[] {
+  const referenced = getReferencedFiles(stack, project);
+  return changed.filter((path) => referenced.has(path) && !existsSync(path)).map((path) => relative(project, path));
 }
 
 /** Resolves every string in a stack file and its shared spec as a path, relative to the project and to the file. */
-function filesNamedIn({ path, text, shared }: StackFile, project: string): ReadonlySet<string> {
+function getReferencedFiles({ path, text, shared }: StackFile, project: string): ReadonlySet<string> {
   const texts: string[] = [];
   const collect = (value: unknown): void => {
     const inner = fromJson(value);

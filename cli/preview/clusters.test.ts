@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { judgeClusters, type NodeChange, type NodeOption } from "./clusters.ts";
+import { evaluateClusters, type NodeChange, type NodeOption } from "./clusters.ts";
 import { summarize, type Verdict } from "./report.ts";
 
 const port: NodeOption = { option: "api.port", apply: "rolling", before: "1", after: "2", effect: "rolling" };
@@ -18,7 +18,7 @@ function cluster(...fates: [NodeChange["fate"], Partial<NodeChange>?][]) {
   const nodes = fates.map(([fate, more], index): NodeChange => {
     return { id: "abcdefg"[index] ?? "", member: true, fate, options: [], ...more };
   });
-  return judgeClusters([{ name: "shop", nodes }]);
+  return evaluateClusters([{ name: "shop", nodes }]);
 }
 
 const cases: [string, ReturnType<typeof cluster>, Verdict, string][] = [
@@ -78,15 +78,15 @@ const cases: [string, ReturnType<typeof cluster>, Verdict, string][] = [
   ],
 ];
 
-for (const [name, judged, verdict, reason] of cases) {
+for (const [name, evaluation, verdict, reason] of cases) {
   test(`${name}: ${verdict}`, () => {
-    assert.deepEqual(summarize(judged.findings), { verdict, reason });
+    assert.deepEqual(summarize(evaluation.findings), { verdict, reason });
   });
 }
 
 test("the worst cluster determines the verdict, and all clusters are mentioned", () => {
   const nodes = (fate: NodeChange["fate"]): NodeChange[] => [{ id: "a", member: true, fate, options: [] }];
-  const { findings } = judgeClusters([
+  const { findings } = evaluateClusters([
     { name: "one", nodes: nodes("starts") },
     { name: "two", nodes: nodes("leaves") },
   ]);

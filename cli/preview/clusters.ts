@@ -1,7 +1,7 @@
 /** Evaluates the effect of a change on clusters. Pure, and independent of the source: Pulumi or stack files. */
 import type { Apply } from "@quorumkit/schema";
 import { quorumOf } from "@quorumkit/components/internal/plan/clustered.ts";
-import { doubts, type Finding, type OptionChange } from "./report.ts";
+import { unknownFindings, type Finding, type OptionChange } from "./report.ts";
 
 /** A changed option of one node. */
 export interface NodeOption extends Omit<OptionChange, "nodes"> {
@@ -30,7 +30,7 @@ export interface ClusterChange {
 }
 
 /** The result of evaluating one or more clusters. */
-export interface Judgement {
+export interface ClusterEvaluation {
   findings: Finding[];
   options: OptionChange[];
   order: string[];
@@ -44,28 +44,29 @@ const addressOptions = ["api.port", "api.tls_port", "api.tls.enabled", "node.add
 const routedOptions = [...addressOptions, "consensus.peer_port"];
 
 /** Evaluates all clusters of a stack. */
-export function judgeClusters(clusters: readonly ClusterChange[]): Judgement {
+export function evaluateClusters(clusters: readonly ClusterChange[]): ClusterEvaluation {
   const options = clusters.flatMap(({ nodes }) => mergeOptions(nodes));
   const moved = [...new Set(options.map(({ option }) => option).filter((name) => addressOptions.includes(name)))];
   return {
-    findings: clusters.flatMap(judgeNodes),
+    findings: clusters.flatMap(evaluateNodes),
     options,
-    order: clusters.flatMap(orderOf),
-    warnings: moved.length === 0 ? [] : [`Clients that connect to nodes themselves have to follow: ${listed(moved)}.`],
+    order: clusters.flatMap(describeOrder),
+    warnings:
+      moved.length === 0 ? [] : [`Clients that connect to nodes themselves have to follow: ${formatList(moved)}.`],
   };
 }
 
-function judgeNodes(cluster: ClusterChange): Finding[] {
+function evaluateNodes(cluster: ClusterChange): Finding[] {
   const { name, nodes } = cluster;
-  const those = (fate: NodeChange["fate"]) => nodes.filter((node) => node.fate === fate);
+  const withFate = (fate: NodeChange["fate"]) => nodes.filter((node) => node.fate === fate);
   const before = nodes.filter(({ fate }) => fate !== "starts");
   const hot = (some: readonly NodeChange[], one: string, several: string): Finding[] =>
-    some.length === 0 ? [] : [{ verdict: "hot", reason: `${idsOf(some)} ${verb(some, one, several)}.` }];
+    some.length === 0 ? [] : [{ verdict: "hot", reason: `${formatIds(some)} ${verb(some, one, several)}.` }];
   const [joining, leaving, restarting, reloading] = [
-    those("starts"),
-    those("leaves"),
-    those("restarts"),
-    those("reloads"),
+    withFate("starts"),
+    withFate("leaves"),
+    withFate("restarts"),
+    withFate("reloads"),
   ];
   if (before.length === 0) {
     return hot(joining, "starts", "start").map(({ verdict, reason }) => ({
@@ -78,15 +79,17 @@ function judgeNodes(cluster: ClusterChange): Finding[] {
     return [{ verdict: joining.length === 0 ? "interrupts-writes" : "unknown", reason: `Cluster ${name} ${how}.` }];
   }
   const changed = [...new Set(reloading.flatMap(({ options }) => options.map(({ option }) => option)))];
-  const reload = `Nodes reload ${changed.length > 0 ? listed(changed) : "their config"} without a restart.`;
-  const unknown = Map.groupBy(those("unknown"), ({ cause }) => cause);
+  const reload = `Nodes reload ${changed.length > 0 ? formatList(changed) : "their config"} without a restart.`;
+  const unknown = Map.groupBy(withFate("unknown"), ({ cause }) => cause);
   return [
-    ...doubts([...unknown].map(([cause, some]) => `The effect on ${idsOf(some)} is not known: ${cause ?? ""}.`)),
-    ...(restarting.length > 0 ? [judgeRestarts(restarting, before, cluster)] : []),
+    ...unknownFindings(
+      [...unknown].map(([cause, some]) => `The effect on ${formatIds(some)} is not known: ${cause ?? ""}.`),
+    ),
+    ...(restarting.length > 0 ? [evaluateRestarts(restarting, before, cluster)] : []),
     ...hot(joining, "joins", "join"),
     ...hot(leaving, "leaves", "leave"),
     ...hot(
-      those("unmanaged"),
+      withFate("unmanaged"),
       "is only removed from the state, and keeps running unmanaged",
       "are only removed from the state, and keep running unmanaged",
     ),
@@ -94,7 +97,7 @@ function judgeNodes(cluster: ClusterChange): Finding[] {
   ];
 }
 
-function judgeRestarts(
+function evaluateRestarts(
   restarting: readonly NodeChange[],
   before: readonly NodeChange[],
   { kubernetes = false, simultaneous = false }: ClusterChange,
@@ -103,7 +106,7 @@ function judgeRestarts(
   const options = restarting.flatMap((node) => node.options).filter(({ apply }) => apply !== "hot");
   const names = [...new Set(options.map(({ option }) => option))];
   const causes = [
-    ...(names.length === 0 ? [] : [`${listed(names)} ${names.length === 1 ? "changes" : "change"}`]),
+    ...(names.length === 0 ? [] : [`${formatList(names)} ${names.length === 1 ? "changes" : "change"}`]),
     ...new Set(restarting.flatMap((node) => node.cause ?? [])),
   ];
   const cause = causes.length === 0 ? "not all is as declared" : causes.join(", and ");
@@ -111,7 +114,7 @@ function judgeRestarts(
   if (voting.length > 0 && members.length === 1) {
     return {
       verdict: "interrupts-writes",
-      reason: `${idsOf(voting)} is the only member, and takes nothing while it restarts: ${cause}.`,
+      reason: `${formatIds(voting)} is the only member, and takes nothing while it restarts: ${cause}.`,
     };
   }
   if (voting.length > 0 && members.length - 1 < quorumOf(members.length)) {
@@ -121,23 +124,23 @@ function judgeRestarts(
     };
   }
   if (simultaneous) {
-    return { verdict: "interrupts-writes", reason: `${idsOf(voting)} are stopped at the same time: ${cause}.` };
+    return { verdict: "interrupts-writes", reason: `${formatIds(voting)} are stopped at the same time: ${cause}.` };
   }
   const ports = kubernetes ? names.filter((option) => routedOptions.includes(option)) : [];
   if (ports.length > 0) {
-    const reason = `Services and network policies apply ${listed(ports)} before the pods have restarted, and requests fail until then.`;
+    const reason = `Services and network policies apply ${formatList(ports)} before the pods have restarted, and requests fail until then.`;
     return { verdict: "interrupts-writes", reason };
   }
   const together = options.filter(({ apply }) => apply === "restart").map(({ option }) => option);
   if (together.length > 0) {
     return {
       verdict: "restarts-nodes",
-      reason: `Nodes have to agree on ${listed([...new Set(together)])}: until the last has restarted, requests may fail.`,
+      reason: `Nodes have to agree on ${formatList([...new Set(together)])}: until the last has restarted, requests may fail.`,
     };
   }
   return {
     verdict: "rolls-nodes",
-    reason: `${idsOf(restarting)} ${verb(restarting, "restarts", "restart one at a time")}, and the others serve on: ${cause}.`,
+    reason: `${formatIds(restarting)} ${verb(restarting, "restarts", "restart one at a time")}, and the others serve on: ${cause}.`,
   };
 }
 
@@ -156,7 +159,7 @@ function mergeOptions(nodes: readonly NodeChange[]): OptionChange[] {
 }
 
 /** Nodes are updated one at a time, and leaving nodes last. */
-function orderOf(cluster: ClusterChange): string[] {
+function describeOrder(cluster: ClusterChange): string[] {
   const { nodes, simultaneous = false } = cluster;
   if (simultaneous) return [];
   if (cluster.kubernetes === true) return kubernetesOrder(nodes);
@@ -179,20 +182,20 @@ function orderOf(cluster: ClusterChange): string[] {
 
 /** The leader is not moved beforehand, and the state does not record which member it is. */
 function kubernetesOrder(nodes: readonly NodeChange[]): string[] {
-  const those = (fate: NodeChange["fate"]) => nodes.filter((node) => node.fate === fate && node.member);
-  const [leaving, joining, restarting] = [those("leaves"), those("starts"), those("restarts")];
+  const withFate = (fate: NodeChange["fate"]) => nodes.filter((node) => node.fate === fate && node.member);
+  const [leaving, joining, restarting] = [withFate("leaves"), withFate("starts"), withFate("restarts")];
   const steps = [
     ...leaving.toReversed().map(({ id }) => `${id} leaves, and stops`),
     ...joining.map(({ id }) => `${id} starts`),
     ...(restarting.length > 1
-      ? [`the followers among ${idsOf(restarting.toReversed())} restart in this order`, "the leader restarts"]
+      ? [`the followers among ${formatIds(restarting.toReversed())} restart in this order`, "the leader restarts"]
       : []),
   ];
   return steps.length > 1 ? steps : [];
 }
 
-function idsOf(nodes: readonly NodeChange[]): string {
-  return listed(nodes.map(({ id }) => id));
+function formatIds(nodes: readonly NodeChange[]): string {
+  return formatList(nodes.map(({ id }) => id));
 }
 
 function verb(nodes: readonly NodeChange[], one: string, several: string): string {
@@ -200,7 +203,7 @@ function verb(nodes: readonly NodeChange[], one: string, several: string): strin
 }
 
 /** Formats `a, b and c`. Truncates long lists. */
-export function listed(names: readonly string[], most = 5): string {
-  if (names.length > most) return `${names.slice(0, most).join(", ")} and ${names.length - most} more`;
+export function formatList(names: readonly string[], max = 5): string {
+  if (names.length > max) return `${names.slice(0, max).join(", ")} and ${names.length - max} more`;
   return names.length < 2 ? names.join("") : `${names.slice(0, -1).join(", ")} and ${names.at(-1) ?? ""}`;
 }

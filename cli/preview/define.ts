@@ -1,10 +1,10 @@
 /** Defines `quorumkit preview`. */
 import { type Command, Option } from "commander";
-import { examples, stackName, type Surroundings } from "../options.ts";
+import { examples, parseStackName, type CliContext } from "../options.ts";
 import type { PreviewOptions } from "./command.ts";
 import { verdicts } from "./report.ts";
 
-export function addPreviewCommand(program: Command, surroundings: Surroundings): void {
+export function addPreviewCommand(program: Command, context: CliContext): void {
   program
     .command("preview")
     .description(
@@ -47,11 +47,11 @@ export function addPreviewCommand(program: Command, surroundings: Surroundings):
     )
     .action(async ({ drift, ...options }: PreviewOptions & { drift?: true }) =>
       drift === true
-        ? (await import("./drift-command.ts")).driftCommand(options, surroundings)
-        : (await import("./command.ts")).previewCommand(options, surroundings),
+        ? (await import("./drift-command.ts")).driftCommand(options, context)
+        : (await import("./command.ts")).previewCommand(options, context),
     );
 }
 
 function collect(text: string, before: readonly string[] | undefined): string[] {
-  return [...(before ?? []), stackName(text)];
+  return [...(before ?? []), parseStackName(text)];
 }

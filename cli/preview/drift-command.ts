@@ -1,41 +1,41 @@
 /** `quorumkit preview --drift`: checks whether clusters still match their declaration. */
 import { setTimeout as wait } from "node:timers/promises";
-import type { Surroundings } from "../options.ts";
+import type { CliContext } from "../options.ts";
 import type { PreviewOptions } from "./command.ts";
 import { type Forge, openForge } from "./forge/index.ts";
-import { lookForDrift } from "./look.ts";
+import { detectDrift } from "./look.ts";
 import type { Drift, StackDrift } from "./report.ts";
-import { chooseStacks, openLookout, openProject, scopeOf } from "./setup.ts";
-import { sideBySide } from "./side-by-side.ts";
+import { selectStacks, preparePreview, openProject, getScope } from "./setup.ts";
+import { mapConcurrent } from "./side-by-side.ts";
 import { driftMarkdown } from "./text/markdown.ts";
 import { driftText } from "./text/plain.ts";
 import { maskDrift } from "./text/secrets.ts";
 import { driftHeadline } from "./text/words.ts";
 
-const answers: readonly StackDrift["answer"][] = ["differs", "unseen", "same"];
+const statusOrder: readonly StackDrift["answer"][] = ["differs", "unseen", "same"];
 
-export async function driftCommand(options: PreviewOptions, surroundings: Surroundings): Promise<void> {
-  const { directory, now, print, warn, style, exitWith } = surroundings;
+export async function driftCommand(options: PreviewOptions, context: CliContext): Promise<void> {
+  const { directory, now, print, warn, style, exitWith } = context;
   const project = openProject(directory);
   const forge =
-    options.comment && openForge(options.comment, await scopeOf(options, project), { env: process.env, now, wait });
-  const chosen = await chooseStacks(options, project);
-  const { lookout, files } = await openLookout(chosen, project, { look: true, policyArgs: [] });
-  const looked = await sideBySide(files, async (file) => {
-    const { drift, secrets } = await lookForDrift(file, lookout, chosen.git);
+    options.comment && openForge(options.comment, await getScope(options, project), { env: process.env, now, wait });
+  const chosen = await selectStacks(options, project);
+  const { lookout: previewContext, files } = await preparePreview(chosen, project, { look: true, policyArgs: [] });
+  const results = await mapConcurrent(files, async (file) => {
+    const { drift, secrets } = await detectDrift(file, previewContext, chosen.git);
     return maskDrift(drift, secrets);
   });
   const drift: Drift = {
     version: 1,
     commits: { head: chosen.head, base: chosen.base },
-    stacks: looked.toSorted((one, other) => answers.indexOf(one.answer) - answers.indexOf(other.answer)),
+    stacks: results.toSorted((one, other) => statusOrder.indexOf(one.answer) - statusOrder.indexOf(other.answer)),
   };
   const markdown = (limit: number) => driftMarkdown(drift, { limit, at: new Date(now()) });
   if (options.format === "json") print(`${JSON.stringify(drift, null, 2)}\n`);
   else print(options.format === "markdown" ? `${markdown(Infinity)}\n` : driftText(drift, style));
   const written = await report(forge, drift, markdown);
   if (written?.written === false) warn(`there is no issue: ${written.reason}`);
-  const is = (answer: StackDrift["answer"]) => looked.some((stack) => stack.answer === answer);
+  const is = (status: StackDrift["answer"]) => results.some((stack) => stack.answer === status);
   if (is("unseen")) exitWith(4);
   else if (is("differs")) exitWith(3);
 }

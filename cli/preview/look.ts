@@ -3,18 +3,26 @@ import { existsSync } from "node:fs";
 import { relative } from "node:path";
 import { mapAt, shellQuote } from "@quorumkit/schema";
 import { readTextFile, stackFile } from "@quorumkit/components/internal/plan/stack-file/project.ts";
-import { describePlan, readStack, type TargetPlan, withShared } from "../stack.ts";
+import { describePlan, readStack, type TargetPlan, loadStackSource } from "../stack.ts";
 import type { Git, StackFile } from "./changed.ts";
-import { type Applied, findDifferences } from "./engine/drift.ts";
-import { explainFailure, wentUnseen } from "./engine/explain.ts";
-import { judgeEvents } from "./engine/judge.ts";
-import { askPulumi, type EngineRun, previewStack, type Pulumi } from "./engine/pulumi.ts";
+import { type LastUpdate, findDifferences } from "./engine/drift.ts";
+import { explainFailure, ranWithoutKubernetes } from "./engine/explain.ts";
+import { evaluateEvents } from "./engine/judge.ts";
+import { queryPulumi, type EngineRun, previewStack, type Pulumi } from "./engine/pulumi.ts";
 import { findLocks, readState } from "./engine/state.ts";
 import { type Baseline, compareFiles, describeErrors } from "./plans.ts";
-import { bare, type Basis, type Difference, doubts, type StackDrift, type StackPreview, summarize } from "./report.ts";
+import {
+  minimalPreview,
+  type Basis,
+  type Difference,
+  unknownFindings,
+  type StackDrift,
+  type StackPreview,
+  summarize,
+} from "./report.ts";
 
 /** Settings shared by the previews of all stacks. */
-export interface Lookout {
+export interface PreviewContext {
   pulumi: Pulumi;
   /** Name of the Pulumi project. */
   project: string;
@@ -27,38 +35,42 @@ export interface Lookout {
 }
 
 /** A preview and the secrets to mask in all of its output. */
-export interface Looked {
+export interface PreviewResult {
   preview: StackPreview;
   secrets: string[];
 }
 
 /** Previews a stack that has a file. `baseline` is used only if Docker or Kubernetes is unreachable. */
-export async function lookAtStack(file: StackFile, baseline: Baseline, lookout: Lookout): Promise<Looked> {
-  const { backend, project, pulumi, policyArgs } = lookout;
+export async function previewStackFile(
+  file: StackFile,
+  baseline: Baseline,
+  context: PreviewContext,
+): Promise<PreviewResult> {
+  const { backend, project, pulumi, policyArgs } = context;
   const { elsewhere, resources, problems, secrets } = await readState(pulumi, file.stack, file.text, file.project);
-  const look = lookout.look && !elsewhere;
+  const look = context.look && !elsewhere;
   const run = await previewStack(pulumi, file.stack, { look, policyArgs });
-  const judged = run.complete && !wentUnseen(run);
-  const preview = judged
-    ? { stack: file.stack, basis: basisOf(look), ...judgeEvents(run.events, look, resources) }
+  const evaluated = run.complete && !ranWithoutKubernetes(run);
+  const preview = evaluated
+    ? { stack: file.stack, basis: getBasis(look), ...evaluateEvents(run.events, look, resources) }
     : await describeFailure(run, { file, baseline, look });
   // A state that is being updated, or whose update was interrupted, may not describe what is running.
   const unsettled = [...findLocks(backend, project, file.stack), ...problems];
-  const unreadable = judged && resources === undefined ? ["`pulumi stack export` could not read the state."] : [];
+  const unreadable = evaluated && resources === undefined ? ["`pulumi stack export` could not read the state."] : [];
   return {
     preview: {
       ...preview,
-      ...summarize([preview, ...doubts([...unsettled, ...unreadable])]),
+      ...summarize([preview, ...unknownFindings([...unsettled, ...unreadable])]),
       unchecked: [
         ...preview.unchecked,
-        ...(lookout.look && elsewhere ? ["Its nodes: they run on another machine than this one"] : []),
+        ...(context.look && elsewhere ? ["Its nodes: they run on another machine than this one"] : []),
       ],
     },
     secrets,
   };
 }
 
-function basisOf(look: boolean): Basis {
+function getBasis(look: boolean): Basis {
   return look ? "nodes" : "state";
 }
 
@@ -71,13 +83,13 @@ async function describeFailure(
   const { plan, problems } = await readStack(file);
   // No events: Pulumi could not even read the file.
   const errors = run.events.length === 0 ? describeErrors(problems) : "";
-  if (errors !== "") return bare(stack, { verdict: "refused", reason: errors, basis: "files" });
+  if (errors !== "") return minimalPreview(stack, { verdict: "refused", reason: errors, basis: "files" });
   if (run.code === noSuchStack) return describeNew(stack, plan);
   const { unreachable, ...failure } = explainFailure(run, stack);
-  if (unreachable !== true) return bare(stack, { basis: basisOf(look), ...failure });
+  if (unreachable !== true) return minimalPreview(stack, { basis: getBasis(look), ...failure });
   if (baseline.before === undefined) {
     const reason = `${failure.reason} \`--since COMMIT\` compares at least the stack files.`;
-    return bare(stack, { verdict: "unknown", reason, basis: "files" });
+    return minimalPreview(stack, { verdict: "unknown", reason, basis: "files" });
   }
   const compared = await compareFiles(stack, baseline, file);
   return { ...compared, warnings: [failure.reason, ...compared.warnings] };
@@ -90,43 +102,43 @@ const noSuchStack = 6;
 function describeNew(stack: string, plan: TargetPlan | undefined): StackPreview {
   const what = plan === undefined ? "what its program makes" : `a new cluster (${describePlan(plan)})`;
   const reason = `Pulumi has no stack ${stack} yet: after \`pulumi stack init ${stack}\` an update would start ${what}.`;
-  return bare(stack, { verdict: "unknown", reason, basis: "files" });
+  return minimalPreview(stack, { verdict: "unknown", reason, basis: "files" });
 }
 
 /** Checks whether a stack matches its declaration. */
-export async function lookForDrift(
+export async function detectDrift(
   { stack, text, project: name }: StackFile,
-  lookout: Lookout,
+  context: PreviewContext,
   git: Git,
 ): Promise<{ drift: StackDrift; secrets: string[] }> {
-  const { pulumi, backend, project } = lookout;
+  const { pulumi, backend, project } = context;
   const { elsewhere, secrets } = await readState(pulumi, stack, text, name);
-  const say = (answer: StackDrift["answer"], reason: string, differences: Difference[] = []) => {
+  const result = (answer: StackDrift["answer"], reason: string, differences: Difference[] = []) => {
     return { drift: { stack, answer, reason, differences }, secrets };
   };
   const [lock] = findLocks(backend, project, stack);
-  if (lock !== undefined) return say("unseen", lock);
-  if (elsewhere) return say("unseen", "Its nodes run on another machine than this one.");
+  if (lock !== undefined) return result("unseen", lock);
+  if (elsewhere) return result("unseen", "Its nodes run on another machine than this one.");
   const run = await previewStack(pulumi, stack, { look: true, refresh: true });
-  if (!run.complete || wentUnseen(run)) return say("unseen", explainFailure(run, stack).reason);
+  if (!run.complete || ranWithoutKubernetes(run)) return result("unseen", explainFailure(run, stack).reason);
   const differences = findDifferences(run.events, stack, await findApplied(pulumi, stack, git));
-  return say(differences.length === 0 ? "same" : "differs", "", differences);
+  return result(differences.length === 0 ? "same" : "differs", "", differences);
 }
 
 /** Checks whether the last update came from an ancestor of the current commit. */
-async function findApplied(pulumi: Pulumi, stack: string, git: Git): Promise<Applied> {
-  const history = await askPulumi(pulumi, ["stack", "history", "--stack", stack, "--json", "--page-size", "1"]);
+async function findApplied(pulumi: Pulumi, stack: string, git: Git): Promise<LastUpdate> {
+  const history = await queryPulumi(pulumi, ["stack", "history", "--stack", stack, "--json", "--page-size", "1"]);
   const last: unknown = Array.isArray(history) ? history[0] : undefined;
   const commit = mapAt(last, "environment")["git.head"];
-  if (typeof commit !== "string" || (await git.isBefore(commit))) return { before: true };
+  if (typeof commit !== "string" || (await git.isAncestor(commit))) return { before: true };
   return { before: false, commit };
 }
 
 /** Describes a stack whose file the change deletes. Pulumi still tracks it, and its nodes keep running. */
-export function describeGone(stack: string, path: string, project: string, base: string): StackPreview {
+export function describeDeleted(stack: string, path: string, project: string, base: string): StackPreview {
   const file = relative(project, path);
   return {
-    ...bare(stack, {
+    ...minimalPreview(stack, {
       verdict: "unknown",
       reason: `${file} is gone: the stack is no longer managed, and runs on.`,
       basis: "files",
@@ -143,13 +155,17 @@ export function describeGone(stack: string, path: string, project: string, base:
 export function describeWithoutFile(stack: string): StackPreview {
   const reason =
     "The stack is deployed but has no stack file, so it was not previewed. Commit its file, or select stacks with `--stack`.";
-  return bare(stack, { verdict: "unknown", reason, basis: "files" });
+  return minimalPreview(stack, { verdict: "unknown", reason, basis: "files" });
 }
 
 /** Reads the files of the named stacks. */
 export function readStackFiles(stacks: readonly string[], project: string): StackFile[] {
   return stacks.map((stack) => {
     const path = stackFile(stack, project);
-    return { stack, path, ...withShared(relative(project, path), existsSync(path) ? readTextFile(path) : "", project) };
+    return {
+      stack,
+      path,
+      ...loadStackSource(relative(project, path), existsSync(path) ? readTextFile(path) : "", project),
+    };
   });
 }

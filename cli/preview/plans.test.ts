@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { StackTexts } from "../stack.ts";
+import type { StackSource } from "../stack.ts";
 import { compareFiles } from "./plans.ts";
 import type { Verdict } from "./report.ts";
 
@@ -15,7 +15,7 @@ const losing = "{ kind: local-cluster, local_cluster: { keep_data: false } }";
 const compose = (image: string) =>
   file().replace("{ kind: local-cluster }", `{ kind: compose, compose: { image: ${image} } }`);
 const token = (secure: string) => file(`security: { admin_token: { secure: "${secure}" } }`);
-const since = (before: StackTexts | undefined, inputs: string[] = []) => ({ before, inputs });
+const since = (before: StackSource | undefined, inputs: string[] = []) => ({ before, inputs });
 
 const cases: [string, string | undefined, string, Verdict, RegExp][] = [
   ["a comment", file(), `# Ours.\n${file()}`, "nothing", /^$/],

@@ -20,16 +20,16 @@ import {
   specKey,
 } from "@quorumkit/components/internal/plan/stack-file/config.ts";
 import type { PlacedProblem } from "@quorumkit/components/internal/plan/stack-file/shared-spec.ts";
-import { readStack, type StackTexts, type TargetPlan } from "../stack.ts";
-import { type Judgement, judgeClusters, listed, type NodeChange, type NodeOption } from "./clusters.ts";
+import { readStack, type StackSource, type TargetPlan } from "../stack.ts";
+import { type ClusterEvaluation, evaluateClusters, formatList, type NodeChange, type NodeOption } from "./clusters.ts";
 import { compareNamed } from "./engine/watched.ts";
-import { bare, doubts, type Finding, type StackPreview, summarize } from "./report.ts";
+import { minimalPreview, unknownFindings, type Finding, type StackPreview, summarize } from "./report.ts";
 import { describeChange } from "./values.ts";
 
 /** The version that a stack is compared with. */
 export interface Baseline {
   /** Undefined if the stack has no file in the base commit. */
-  before: StackTexts | undefined;
+  before: StackSource | undefined;
   /** Other changed files that the stack may read. Only Pulumi can determine their effect. */
   inputs: readonly string[];
 }
@@ -38,11 +38,11 @@ export interface Baseline {
 export async function compareFiles(
   stack: string,
   { before, inputs }: Baseline,
-  after: StackTexts,
+  after: StackSource,
 ): Promise<StackPreview> {
   const [old, now] = [await readStack(before ?? { text: "" }), await readStack(after)];
   const result: StackPreview = {
-    ...bare(stack, { verdict: "nothing", reason: "", basis: "files" }),
+    ...minimalPreview(stack, { verdict: "nothing", reason: "", basis: "files" }),
     warnings: now.problems.filter(({ severity }) => severity === "warning").map(describeProblem),
     unchecked: now.encrypted.map((option) => `${option}: its value is encrypted`),
   };
@@ -50,7 +50,7 @@ export async function compareFiles(
   const errors = describeErrors(now.problems);
   if (errors !== "") return { ...result, verdict: "refused", reason: errors };
   if (before === undefined) return unknown("It has no file in the commit before. What runs there isn't known.");
-  const opaque = onlyPulumiKnows([...inputs, ...opaqueChanges(before, after)]);
+  const opaque = unknownEffects([...inputs, ...findOpaqueChanges(before, after)]);
   if (!now.hasCluster && !old.hasCluster) return { ...result, ...summarize(opaque) };
   if (!now.hasCluster) return unknown("Its file has no cluster: the program says what it is.");
   if (now.plan === undefined) return unknown("What decides is encrypted.");
@@ -66,15 +66,17 @@ export async function compareFiles(
   };
 }
 
-function onlyPulumiKnows(names: readonly string[]): Finding[] {
-  return doubts(
-    names.length === 0 ? [] : [`Only a preview with the state can tell the effect of the change to ${listed(names)}.`],
+function unknownEffects(names: readonly string[]): Finding[] {
+  return unknownFindings(
+    names.length === 0
+      ? []
+      : [`Only a preview with the state can tell the effect of the change to ${formatList(names)}.`],
   );
 }
 
 /** The changed keys of a stack file that the plan does not reflect: encrypted values, overrides and other config. */
-function opaqueChanges(before: StackTexts, after: StackTexts): string[] {
-  const valuesOf = ({ text, project }: StackTexts): Map<string, string> => {
+function findOpaqueChanges(before: StackSource, after: StackSource): string[] {
+  const getValues = ({ text, project }: StackSource): Map<string, string> => {
     const { config } = readStackText(text, project);
     const sections = Object.entries(mapAt(readLocated(text).value)).filter(
       ([key]) => !["config", "encryptionsalt"].includes(key),
@@ -85,7 +87,7 @@ function opaqueChanges(before: StackTexts, after: StackTexts): string[] {
     );
     return new Map([...sections, ...keys, ...encrypted].map(([key, value]) => [key, canonicalJson(value)]));
   };
-  const { added, changed, removed } = compareNamed(valuesOf(before), valuesOf(after));
+  const { added, changed, removed } = compareNamed(getValues(before), getValues(after));
   return [...added, ...changed, ...removed];
 }
 
@@ -100,38 +102,38 @@ function describeProblem({ file, line, column, path, message }: PlacedProblem): 
 }
 
 /** Evaluates the effect of an update on nodes that run according to the previous plan. */
-function comparePlans(before: TargetPlan, after: TargetPlan): Judgement {
-  const only = (finding: Finding, options: Judgement["options"] = []): Judgement => {
+function comparePlans(before: TargetPlan, after: TargetPlan): ClusterEvaluation {
+  const only = (finding: Finding, options: ClusterEvaluation["options"] = []): ClusterEvaluation => {
     return { findings: [finding], options, order: [], warnings: [] };
   };
   const [from, to] = [before.spec.target.kind, after.spec.target.kind];
   if (from !== to) return only({ verdict: "unknown", reason: `target.kind changes from ${from} to ${to}.` });
   const leaving = before.nodes.filter((old) => !after.nodes.some(({ id }) => id === old.id));
   const nodes = [
-    ...after.nodes.map((node) => nodeOf(node, before.nodes)),
+    ...after.nodes.map((node) => toNodeChange(node, before.nodes)),
     ...leaving.map(({ id, role }): NodeChange => ({ id, member: role === "member", fate: "leaves", options: [] })),
   ];
-  const judged = judgeClusters([{ name: after.name, nodes, kubernetes: to === "kubernetes" }]);
-  const refusals = after.nodes.flatMap((node, index) => {
+  const evaluation = evaluateClusters([{ name: after.name, nodes, kubernetes: to === "kubernetes" }]);
+  const rejections = after.nodes.flatMap((node, index) => {
     const old = before.nodes[index];
     return old === undefined ? [] : refuseMigrations(old.config, node.config).map(({ path }) => path);
   });
-  if (refusals.length > 0) {
-    const reason = `${[...new Set(refusals)].join(", ")} can't change in place: the data of the nodes belongs to the old value.`;
-    return only({ verdict: "refused", reason }, judged.options);
+  if (rejections.length > 0) {
+    const reason = `${[...new Set(rejections)].join(", ")} can't change in place: the data of the nodes belongs to the old value.`;
+    return only({ verdict: "refused", reason }, evaluation.options);
   }
   const changed = listChanges(clusterSpecSchema, before.spec, after.spec).map(({ path }) => path);
   const counts = nodes.some(({ fate }) => fate === "starts" || fate === "leaves") ? ["members", "gateways"] : [];
-  const judgedOptions = [...counts, ...judged.options.map(({ option }) => option)];
-  const others = changed.filter((path) => !judgedOptions.includes(path));
+  const evaluatedOptions = [...counts, ...evaluation.options.map(({ option }) => option)];
+  const others = changed.filter((path) => !evaluatedOptions.includes(path));
   return {
-    ...judged,
-    findings: [...judged.findings, ...dataLoss(before, leaving, changed), ...onlyPulumiKnows(others)],
+    ...evaluation,
+    findings: [...evaluation.findings, ...findDataLoss(before, leaving, changed), ...unknownEffects(others)],
   };
 }
 
 /** Kubernetes keeps the volumes of a StatefulSet that scales down. Backups can have their own volume. */
-function dataLoss(
+function findDataLoss(
   { spec: { target } }: TargetPlan,
   leaving: readonly PlannedNode[],
   changed: readonly string[],
@@ -139,15 +141,15 @@ function dataLoss(
   const { localCluster, compose, singleNode, kubernetes } = target;
   if ({ "local-cluster": localCluster, compose, "single-node": singleNode, kubernetes }[target.kind].keepData)
     return [];
-  const volumes = onlyPulumiKnows(changed.filter((path) => /^backup\.(?:enabled|storage)\b/.test(path)));
+  const volumes = unknownEffects(changed.filter((path) => /^backup\.(?:enabled|storage)\b/.test(path)));
   if (leaving.length === 0 || target.kind === "kubernetes") return volumes;
   return [
     ...volumes,
-    { verdict: "deletes-data", reason: `The data of ${listed(leaving.map(({ id }) => id))} is deleted.` },
+    { verdict: "deletes-data", reason: `The data of ${formatList(leaving.map(({ id }) => id))} is deleted.` },
   ];
 }
 
-function nodeOf({ id, role, config }: PlannedNode, before: readonly PlannedNode[]): NodeChange {
+function toNodeChange({ id, role, config }: PlannedNode, before: readonly PlannedNode[]): NodeChange {
   const old = before.find((node) => node.id === id);
   const changes = old === undefined ? [] : listChanges(nodeConfigSchema, old.config, config);
   const hot = strongestApply(changes) === "hot";
@@ -156,17 +158,17 @@ function nodeOf({ id, role, config }: PlannedNode, before: readonly PlannedNode[
     id,
     member: role === "member",
     fate,
-    options: changes.flatMap((change) => optionsOf(change, hot)),
+    options: changes.flatMap((change) => toNodeOptions(change, hot)),
   };
 }
 
-function optionsOf({ path, apply, before, after }: Change, hot: boolean): NodeOption[] {
+function toNodeOptions({ path, apply, before, after }: Change, hot: boolean): NodeOption[] {
   const effect = effectOf({ apply }, hot ? "reload" : "restart");
-  return readable(path, before, after).map((texts) => ({ ...texts, apply, effect }));
+  return formatChange(path, before, after).map((texts) => ({ ...texts, apply, effect }));
 }
 
 /** The values are JSON, except for `(none)` and `(hidden)`. */
-function readable(option: string, before: string, after: string) {
+function formatChange(option: string, before: string, after: string) {
   try {
     return describeChange(option, JSON.parse(before), JSON.parse(after));
   } catch {

@@ -15,7 +15,7 @@ export const verdicts = [
 export type Verdict = (typeof verdicts)[number];
 
 /** Verdicts as they appear in the headline. */
-export const titles: Readonly<Record<Verdict, string>> = {
+export const verdictTitles: Readonly<Record<Verdict, string>> = {
   failed: "the preview failed",
   refused: "pulumi up will refuse it",
   unknown: "not known",
@@ -77,18 +77,21 @@ export interface StackPreview {
   unchecked: string[];
 }
 
-const nothing = { added: [], changed: [], removed: [] };
+const noChanges = { added: [], changed: [], removed: [] };
 
 /** Creates a preview that contains only a verdict. */
-export function bare(stack: string, said: Pick<StackPreview, "verdict" | "reason" | "basis">): StackPreview {
+export function minimalPreview(
+  stack: string,
+  outcome: Pick<StackPreview, "verdict" | "reason" | "basis">,
+): StackPreview {
   return {
     stack,
-    ...said,
+    ...outcome,
     options: [],
     resources: [],
     order: [],
-    alerts: nothing,
-    dashboards: nothing,
+    alerts: noChanges,
+    dashboards: noChanges,
     warnings: [],
     unchecked: [],
   };
@@ -105,7 +108,7 @@ export interface Finding {
  * listed first, even if "not known" outranks it.
  */
 export function summarize(findings: readonly Finding[]): Finding {
-  const verdict = worstOf(findings);
+  const verdict = worstVerdict(findings);
   const rank = (finding: Finding) => (finding.verdict === "deletes-data" ? -1 : verdicts.indexOf(finding.verdict));
   const relevant = findings
     .filter((finding) => !["failed", "refused"].includes(verdict) || finding.verdict === verdict)
@@ -114,7 +117,7 @@ export function summarize(findings: readonly Finding[]): Finding {
 }
 
 /** Returns an `unknown` finding for each reason. */
-export function doubts(reasons: readonly string[]): Finding[] {
+export function unknownFindings(reasons: readonly string[]): Finding[] {
   return reasons.map((reason) => ({ verdict: "unknown", reason }));
 }
 
@@ -139,7 +142,7 @@ export interface Preview {
 }
 
 /** `unseen` means that the stack could not be checked. */
-export type DriftAnswer = "same" | "differs" | "unseen";
+export type DriftStatus = "same" | "differs" | "unseen";
 
 /** A deviation from the recorded state. */
 export interface Difference {
@@ -155,7 +158,7 @@ export interface Difference {
 
 export interface StackDrift {
   stack: string;
-  answer: DriftAnswer;
+  answer: DriftStatus;
   reason: string;
   differences: Difference[];
 }
@@ -168,12 +171,14 @@ export interface Drift {
 }
 
 /** Returns the worst verdict, or `nothing` if there are no stacks. */
-export function worstOf(stacks: readonly Pick<StackPreview, "verdict">[]): Verdict {
+export function worstVerdict(stacks: readonly Pick<StackPreview, "verdict">[]): Verdict {
   return verdicts.find((verdict) => stacks.some((stack) => stack.verdict === verdict)) ?? "nothing";
 }
 
 /** Sorts stacks by verdict, worst first, and then by name. */
-export function inOrder<Stack extends Pick<StackPreview, "stack" | "verdict">>(stacks: readonly Stack[]): Stack[] {
-  const place = ({ verdict }: Stack): number => verdicts.indexOf(verdict);
-  return stacks.toSorted((one, other) => place(one) - place(other) || one.stack.localeCompare(other.stack));
+export function sortByVerdict<Stack extends Pick<StackPreview, "stack" | "verdict">>(
+  stacks: readonly Stack[],
+): Stack[] {
+  const rank = ({ verdict }: Stack): number => verdicts.indexOf(verdict);
+  return stacks.toSorted((one, other) => rank(one) - rank(other) || one.stack.localeCompare(other.stack));
 }

@@ -5,9 +5,9 @@ import { isMap } from "@quorumkit/schema";
 import { findProject, listStacks, type Project } from "@quorumkit/components/internal/plan/stack-file/project.ts";
 import type { Need } from "@quorumkit/toolchain/installer/provide.mjs";
 import { loadScript } from "../toolchain.ts";
-import { deletedFrom, type Git, openGit, type StackFile, touchedBy } from "./changed.ts";
-import { askPulumi, type Pulumi, quietEnvironment } from "./engine/pulumi.ts";
-import { describeGone, type Lookout, readStackFiles } from "./look.ts";
+import { findDeletedReferences, type Git, openGit, type StackFile, findAffectedStacks } from "./changed.ts";
+import { queryPulumi, type Pulumi, quietEnvironment } from "./engine/pulumi.ts";
+import { describeDeleted, type PreviewContext, readStackFiles } from "./look.ts";
 import type { StackPreview } from "./report.ts";
 
 /** Finds the project that contains a directory. */
@@ -18,7 +18,7 @@ export function openProject(directory: string): Project {
 }
 
 /** Identifies a preview by the project, its directory in the repository, and the given stacks and key. */
-export async function scopeOf({ stack = [], key }: Selection, { name = "", directory }: Project): Promise<string> {
+export async function getScope({ stack = [], key }: Selection, { name = "", directory }: Project): Promise<string> {
   const prefix = await openGit(directory).prefix();
   const project = prefix === "" || prefix === name ? name : `${name} in ${prefix}`;
   return [project, stack.toSorted().join(","), key].filter(Boolean).join(" ");
@@ -32,7 +32,7 @@ export interface Selection {
   key?: string;
 }
 
-export interface Chosen {
+export interface SelectedStacks {
   git: Git;
   /** Full commit hashes. Empty if there is no such commit. */
   head: string;
@@ -51,7 +51,7 @@ export interface Chosen {
 }
 
 /** Selects the named stacks. If none is named, selects those that the change affects, or all. */
-export async function chooseStacks({ stack, since, ignore }: Selection, project: Project): Promise<Chosen> {
+export async function selectStacks({ stack, since, ignore }: Selection, project: Project): Promise<SelectedStacks> {
   const git = openGit(project.directory);
   const all = readStackFiles(stack ?? listStacks(project.directory), project.directory);
   const base = since === undefined ? "" : await git.commit(since);
@@ -59,19 +59,24 @@ export async function chooseStacks({ stack, since, ignore }: Selection, project:
     throw new Error(`--since ${since}: git knows no such commit (in CI: fetch the whole history)`);
   }
   const changed = base === "" ? [] : await git.changedSince(base);
-  const { inputs, program, ...byFiles } = touchedBy(changed, all, { ...project, project: project.directory }, ignore);
-  const touched = base === "" || stack !== undefined ? { stacks: all.map((file) => file.stack), gone: [] } : byFiles;
+  const { inputs, program, ...byFiles } = findAffectedStacks(
+    changed,
+    all,
+    { ...project, project: project.directory },
+    ignore,
+  );
+  const affected = base === "" || stack !== undefined ? { stacks: all.map((file) => file.stack), gone: [] } : byFiles;
   return {
     git,
     head: await git.commit("HEAD"),
     base,
-    files: all.filter((file) => touched.stacks.includes(file.stack)),
+    files: all.filter((file) => affected.stacks.includes(file.stack)),
     meant: stack ?? all.filter((file) => changed.includes(file.path)).map((file) => file.stack),
-    missing: new Map(all.map((file) => [file.stack, deletedFrom(changed, file, project.directory)])),
+    missing: new Map(all.map((file) => [file.stack, findDeletedReferences(changed, file, project.directory)])),
     inputs: new Map([...inputs].map(([name, paths]) => [name, paths.map((path) => relative(project.directory, path))])),
     everything: stack === undefined && (base === "" || program),
-    gone: touched.gone.map((former) => describeGone(former.stack, former.path, project.directory, base)),
-    untouched: all.map((file) => file.stack).filter((name) => !touched.stacks.includes(name)),
+    gone: affected.gone.map((former) => describeDeleted(former.stack, former.path, project.directory, base)),
+    untouched: all.map((file) => file.stack).filter((name) => !affected.stacks.includes(name)),
   };
 }
 
@@ -79,11 +84,11 @@ export async function chooseStacks({ stack, since, ignore }: Selection, project:
  * Sets up Pulumi and determines the stacks to preview. Creates neither a login nor a passphrase, because new ones would only
  * give an empty state. `skipped` stacks have a file but do not exist in the backend; `deployed` stacks have resources there.
  */
-export async function openLookout(
-  { files, meant }: Pick<Chosen, "files" | "meant">,
+export async function preparePreview(
+  { files, meant }: Pick<SelectedStacks, "files" | "meant">,
   project: Project,
-  options: Pick<Lookout, "look" | "policyArgs">,
-): Promise<{ lookout: Lookout; files: StackFile[]; skipped: string[]; deployed: string[] }> {
+  options: Pick<PreviewContext, "look" | "policyArgs">,
+): Promise<{ lookout: PreviewContext; files: StackFile[]; skipped: string[]; deployed: string[] }> {
   const [{ provideTools }, { toolEnvironment }, { needsNamedIn }, { chosenBackend, passphraseFile }] =
     await Promise.all([
       loadScript("provide.mjs"),
@@ -94,16 +99,20 @@ export async function openLookout(
   const open = async (needs: readonly Need[]): Promise<Pulumi> => {
     const tools = await provideTools({ needs });
     const env = quietEnvironment(toolEnvironment(tools, process.env, project.directory));
-    return { cli: tools.cli, env: { ...env, ...passphraseOf(env, passphraseFile(env)) }, project: project.directory };
+    return {
+      cli: tools.cli,
+      env: { ...env, ...getPassphraseEnv(env, passphraseFile(env)) },
+      project: project.directory,
+    };
   };
-  const known = await stacksOf(await open([]));
-  const there = files.filter(({ stack }) => known?.has(stack) !== false || meant.includes(stack));
+  const known = await listBackendStacks(await open([]));
+  const existing = files.filter(({ stack }) => known?.has(stack) !== false || meant.includes(stack));
   // Plugins are slow to download, so install only those that these stacks need.
-  const needs = there.flatMap(({ text }) => needsNamedIn(text));
+  const needs = existing.flatMap(({ text }) => needsNamedIn(text));
   const pulumi = await open([...new Set(needs)].filter((need) => need === "docker" || need === "kubernetes"));
   const lookout = { pulumi, project: project.name ?? "", backend: chosenBackend(pulumi.env), ...options };
   // A backend that has none of the project's stacks is probably the wrong one, which must not pass as "nothing changes".
-  const previewed = there.length === 0 ? files : there;
+  const previewed = existing.length === 0 ? files : existing;
   return {
     lookout,
     files: previewed,
@@ -113,8 +122,8 @@ export async function openLookout(
 }
 
 /** Resource counts by stack name; undefined if Pulumi cannot list the stacks, in which case each preview reports why. */
-async function stacksOf(pulumi: Pulumi): Promise<Map<string, unknown> | undefined> {
-  const listed = await askPulumi(pulumi, ["stack", "ls", "--json"]);
+async function listBackendStacks(pulumi: Pulumi): Promise<Map<string, unknown> | undefined> {
+  const listed = await queryPulumi(pulumi, ["stack", "ls", "--json"]);
   if (!Array.isArray(listed)) return undefined;
   return new Map(
     listed.filter(isMap).map(({ name, resourceCount = 0 }) => [String(name).replace(/^.*\//, ""), resourceCount]),
@@ -122,7 +131,7 @@ async function stacksOf(pulumi: Pulumi): Promise<Map<string, unknown> | undefine
 }
 
 /** Points Pulumi to the passphrase file from an earlier `start`, which it does not find automatically. */
-function passphraseOf(env: NodeJS.ProcessEnv, kept: string): NodeJS.ProcessEnv {
+function getPassphraseEnv(env: NodeJS.ProcessEnv, savedFile: string): NodeJS.ProcessEnv {
   const given = env["PULUMI_CONFIG_PASSPHRASE"] !== undefined || env["PULUMI_CONFIG_PASSPHRASE_FILE"] !== undefined;
-  return given || !existsSync(kept) ? {} : { PULUMI_CONFIG_PASSPHRASE_FILE: kept };
+  return given || !existsSync(savedFile) ? {} : { PULUMI_CONFIG_PASSPHRASE_FILE: savedFile };
 }

@@ -2,7 +2,7 @@
 import { availableParallelism } from "node:os";
 
 /** The results are in the order of the items. */
-export async function sideBySide<Item, Result>(
+export async function mapConcurrent<Item, Result>(
   items: readonly Item[],
   work: (item: Item) => Promise<Result>,
 ): Promise<Result[]> {

@@ -4,40 +4,43 @@ import { diffIds, indexById } from "@quorumkit/components/internal/plan/list-ite
 import { unknownValue } from "@quorumkit/components/internal/provider/core/values.ts";
 import type { OptionChange } from "./report.ts";
 
-type Texts = Pick<OptionChange, "option" | "before" | "after">;
+type ValueChange = Pick<OptionChange, "option" | "before" | "after">;
 
 /**
  * Formats the values as JSON. Each node has a different peer list, so for lists of items with IDs it reports only the added
  * and removed IDs and the changed fields (`cluster.peers.eu-2.port`).
  */
-export function describeChange(option: string, before: unknown, after: unknown): Texts[] {
+export function describeChange(option: string, before: unknown, after: unknown): ValueChange[] {
   const [old, now] = [indexById(before) ?? new Map<string, never>(), indexById(after) ?? new Map<string, never>()];
   const { added, dropped } = diffIds(old, now);
-  const moved = [...now].flatMap(([id, item]) => fieldsOf(`${option}.${id}`, old.get(id), item));
-  if (added.length + dropped.length + moved.length === 0) {
-    return [{ option, before: describe(before), after: describe(after) }];
+  const changed = [...now].flatMap(([id, item]) => describeFieldChanges(`${option}.${id}`, old.get(id), item));
+  if (added.length + dropped.length + changed.length === 0) {
+    return [{ option, before: formatValue(before), after: formatValue(after) }];
   }
-  const lists = { option, before: listOf(dropped, added), after: listOf(added, dropped) };
-  return [...(added.length + dropped.length > 0 ? [lists] : []), ...moved];
+  const lists = { option, before: describeIds(dropped, added), after: describeIds(added, dropped) };
+  return [...(added.length + dropped.length > 0 ? [lists] : []), ...changed];
 }
 
-function fieldsOf(
+function describeFieldChanges(
   option: string,
   before: Readonly<Record<string, unknown>> | undefined,
   after: typeof before,
-): Texts[] {
+): ValueChange[] {
   if (before === undefined || after === undefined) return [];
   return [...new Set([...Object.keys(before), ...Object.keys(after)])]
-    .map((key) => ({ option: `${option}.${key}`, before: describe(before[key]), after: describe(after[key]) }))
+    .map((key) => ({ option: `${option}.${key}`, before: formatValue(before[key]), after: formatValue(after[key]) }))
     .filter((texts) => texts.before !== texts.after);
 }
 
-function listOf(there: readonly string[], away: readonly string[]): string {
-  const parts = [there.length > 0 && `with ${there.join(", ")}`, away.length > 0 && `without ${away.join(", ")}`];
+function describeIds(present: readonly string[], absent: readonly string[]): string {
+  const parts = [
+    present.length > 0 && `with ${present.join(", ")}`,
+    absent.length > 0 && `without ${absent.join(", ")}`,
+  ];
   return parts.filter((part) => part !== false).join(", ");
 }
 
-function describe(value: unknown): string {
+function formatValue(value: unknown): string {
   if (value === unknownValue) return "(known only during the update)";
   return value === undefined ? "(none)" : canonicalJson(value);
 }

@@ -1,7 +1,7 @@
 /** Runs a subcommand of `quorumkit recover`. */
 import { createInterface } from "node:readline/promises";
 import { parseDuration } from "@quorumkit/schema";
-import type { Surroundings } from "../options.ts";
+import type { CliContext } from "../options.ts";
 import { docsPath } from "../docs.ts";
 import type { QuorumRequest } from "./decisions.ts";
 import { diagnose } from "./diagnose.ts";
@@ -23,7 +23,7 @@ export type RecoverAction =
 export async function recoverCommand(
   action: RecoverAction,
   options: RecoverOptions,
-  surroundings: Surroundings,
+  surroundings: CliContext,
 ): Promise<void> {
   // The first signal lets the command remove its one-off containers. A second one ends it immediately.
   const controller = new AbortController();
@@ -69,7 +69,7 @@ async function runAction(
   action: RecoverAction,
   cluster: ClusterHandle,
   operator: Operator,
-  { print, printError, exitWith }: Surroundings,
+  { print, printError, exitWith }: CliContext,
 ): Promise<void> {
   switch (action.name) {
     case "diagnose":
@@ -93,7 +93,7 @@ async function runAction(
   }
 }
 
-function terminalOperator({ yes }: RecoverOptions, { print }: Surroundings, signal: AbortSignal): Operator {
+function terminalOperator({ yes }: RecoverOptions, { print }: CliContext, signal: AbortSignal): Operator {
   return {
     log: (line) => {
       print(`${line}\n`);
@@ -103,10 +103,10 @@ function terminalOperator({ yes }: RecoverOptions, { print }: Surroundings, sign
       if (yes === true) return;
       if (!process.stdin.isTTY) throw new Error("nothing was changed. Pass --yes to run this plan without a prompt.");
       const prompt = createInterface({ input: process.stdin, output: process.stderr });
-      const answer = await prompt.question("Type yes to continue: ", { signal }).finally(() => {
+      const input = await prompt.question("Type yes to continue: ", { signal }).finally(() => {
         prompt.close();
       });
-      if (answer.trim() !== "yes") throw new Error("nothing was changed.");
+      if (input.trim() !== "yes") throw new Error("nothing was changed.");
     },
   };
 }

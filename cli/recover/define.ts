@@ -1,9 +1,9 @@
 /** Defines `quorumkit recover` and its subcommands. */
 import { type Command, InvalidArgumentError } from "commander";
-import { addColourOption, examples, type Surroundings } from "../options.ts";
+import { addColourOption, examples, type CliContext } from "../options.ts";
 import type { RecoverAction, RecoverOptions } from "./command.ts";
 
-export function addRecoverCommand(program: Command, surroundings: Surroundings): void {
+export function addRecoverCommand(program: Command, surroundings: CliContext): void {
   const recover = program
     .command("recover")
     .description("Diagnose and repair a cluster on Docker or Kubernetes. Without a subcommand it changes nothing.")

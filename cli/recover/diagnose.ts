@@ -14,7 +14,7 @@ export async function diagnose(cluster: ClusterHandle, print: (line: string) => 
   const { members, problems } = await probeCluster(cluster);
   for (const member of members) print(describeStatus(member));
   const ready = members.find(({ state }) => state === "ready");
-  const findings = ready === undefined ? [] : await askForFindings(cluster, ready.id);
+  const findings = ready === undefined ? [] : await fetchFindings(cluster, ready.id);
   for (const finding of findings) print(finding);
   if (problems.length === 0 && findings.length === 0) {
     print(`${cluster.deployed.cluster} is healthy.`);
@@ -37,7 +37,7 @@ function describeStatus({ id, state, reasons, view }: MemberStatus): string {
 }
 
 /** The node's own diagnosis finds what readiness does not show, such as diverged data. */
-async function askForFindings({ platform }: ClusterHandle, member: string): Promise<string[]> {
+async function fetchFindings({ platform }: ClusterHandle, member: string): Promise<string[]> {
   let [stdout, stderr] = ["", ""];
   await platform.exec(member, ["recover", "--json"], {
     stdout: (text) => (stdout += text),

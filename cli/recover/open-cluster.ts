@@ -1,6 +1,6 @@
 /** Connects to the cluster of a stack. Pulumi only reads the state. */
 import { capture } from "@quorumkit/toolchain/installer/scripts.ts";
-import { openLookout, openProject } from "../preview/setup.ts";
+import { preparePreview, openProject } from "../preview/setup.ts";
 import { dockerPlatform } from "./docker.ts";
 import { kubernetesPlatform } from "./kubernetes.ts";
 import type { ClusterHandle } from "./members.ts";
@@ -17,7 +17,7 @@ export async function openCluster(
   { stack, cluster }: ClusterSelector,
   options: WaitOptions,
 ): Promise<ClusterHandle> {
-  const { lookout } = await openLookout({ files: [], meant: [] }, openProject(directory), {
+  const { lookout } = await preparePreview({ files: [], meant: [] }, openProject(directory), {
     look: false,
     policyArgs: [],
   });

@@ -64,15 +64,15 @@ export function selectCluster(clusters: readonly DeployedCluster[], name: string
       "the stack has no ComposeCluster or KubernetesCluster. For processes and systemd, run `quorumkit-node recover` on the hosts.",
     );
   }
-  const [match, ...others] = clusters.filter((each) => name === undefined || namesOf(each).includes(name));
+  const [match, ...others] = clusters.filter((each) => name === undefined || getClusterNames(each).includes(name));
   if (match !== undefined && others.length === 0) return match;
-  const choices = clusters.map((each) => namesOf(each).at(-1)).join(", ");
+  const choices = clusters.map((each) => getClusterNames(each).at(-1)).join(", ");
   const problem = match === undefined ? `has no cluster ${name ?? ""}` : "has several clusters";
   throw new Error(`the stack ${problem}. Choose one with --cluster: ${choices}`);
 }
 
 /** Clusters in different namespaces may have the same name. */
-function namesOf(cluster: DeployedCluster): string[] {
+function getClusterNames(cluster: DeployedCluster): string[] {
   return cluster.platform === "docker"
     ? [cluster.cluster]
     : [cluster.cluster, `${cluster.namespace}/${cluster.cluster}`];

@@ -12,7 +12,7 @@ import {
   planKubernetes,
   resolveObjects,
 } from "../../components/targets/kubernetes/plan.ts";
-import { provideMaterials } from "../../cli/materials.ts";
+import { ensureMaterials } from "../../cli/materials.ts";
 import { startKubernetes, type Kubernetes } from "../support/kubernetes/cluster.ts";
 import { packKit } from "../support/packed-kit.ts";
 import { consumerProgram } from "../support/pulumi-project.ts";
@@ -119,7 +119,7 @@ async function handWritten(plan: KubernetesPlan, kubernetes: Kubernetes, folder:
   const kept = join(folder, "materials");
   await mkdir(kept);
   const certificates = { clusterName: plan.spec.name, nodes: certificateSubjects(plan) };
-  const { texts } = await provideMaterials(kept, { drawn: materialsOf(plan).drawn, certificates }, Date.now);
+  const { texts } = await ensureMaterials(kept, { drawn: materialsOf(plan).drawn, certificates }, Date.now);
   const lines = resolveObjects(plan, texts).map(
     ({ key, manifest, after }) =>
       `made[${JSON.stringify(key)}] = new ${className(manifest)}(${JSON.stringify(key)}, ${JSON.stringify(manifest)}, ` +

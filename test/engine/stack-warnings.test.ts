@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { describe, test, type TestContext } from "node:test";
 import { layer, systemNames } from "@quorumkit/schema";
 import { stackFiles, targets } from "../../cli/init/templates.ts";
-import { isGlobal, openStack, readStack, withShared } from "../../cli/stack.ts";
+import { isGlobal, openStack, readStack, loadStackSource } from "../../cli/stack.ts";
 import { readPlainStack } from "../../components/plan/stack-file/plain-stack.ts";
 import { listStacks } from "../../components/plan/stack-file/project.ts";
 import { collectWarnings } from "../../policy/testing/warnings.ts";
@@ -11,7 +11,7 @@ import { root as directory } from "../support/toolchain.ts";
 
 /** The warnings of `quorumkit validate`, the component and the policy pack, once the user has set `regions.secret`. */
 async function stackWarnings(t: TestContext, path: string, text: string): Promise<string[]> {
-  const { plan, problems } = await readStack(withShared(path, text, directory));
+  const { plan, problems } = await readStack(loadStackSource(path, text, directory));
   assert.ok(plan);
   const rules = problems.map(({ rule }) => rule).filter((rule) => rule !== "regions-share-a-secret");
   if (isGlobal(plan.spec)) return rules;

@@ -6,7 +6,7 @@ import assert from "node:assert/strict";
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { after, before, type TestContext, test } from "node:test";
-import { titles, type Verdict } from "../../cli/preview/report.ts";
+import { verdictTitles, type Verdict } from "../../cli/preview/report.ts";
 import { readValue, SteadyClient } from "../support/under-load.ts";
 import { type Outcome, PreviewedCluster, stack } from "./running-cluster.ts";
 
@@ -25,7 +25,7 @@ const none = { kept: [], restarted: [], started: [], stopped: [] };
 async function agree(t: TestContext, name: string, verdict: Verdict, expected: Partial<Outcome>): Promise<void> {
   const comment = await cluster.comment();
   t.assert.fileSnapshot(comment, join(import.meta.dirname, "comments", `${name}.md`), { serializers: [String] });
-  assert.ok(comment.includes(`**${stack}: ${titles[verdict]}**`), comment);
+  assert.ok(comment.includes(`**${stack}: ${verdictTitles[verdict]}**`), comment);
   const client = new SteadyClient(name, () => cluster.addresses);
   await client.writes(10);
   const { text, ...outcome } = await cluster.up();

@@ -1,7 +1,7 @@
 /** Renders an image of a comment for the README, in GitHub's style: `node test/previews/render.ts`. */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { readMarkdown } from "../../cli/preview/text/testing/read-markdown.ts";
+import { parseMarkdown } from "../../cli/preview/text/testing/read-markdown.ts";
 import { startBrowser } from "../browser/browser.ts";
 import { run } from "../support/command.ts";
 import { ensureDebianPackages } from "../support/toolchain.ts";
@@ -23,7 +23,7 @@ await ensureDebianPackages(["chromium", "fonts-liberation", "pngquant"]);
 const browser = await startBrowser();
 try {
   const page = await browser.newPage({ viewport: { width: 920, height: 600 }, deviceScaleFactor: 2 });
-  const { html } = readMarkdown(comment);
+  const { html } = parseMarkdown(comment);
   const author = "<header><b>github-actions</b> commented</header>";
   await page.setContent(`<!doctype html><style>${style}</style><article>${author}<section>${html}</section></article>`);
   await page.screenshot({ path: image, fullPage: true });

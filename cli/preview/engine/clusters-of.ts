@@ -1,7 +1,7 @@
 /** Finds the clusters in the engine's steps, and the effect on each node. */
 import { type Apply, applyOrder, hidden, isMap, mapAt } from "@quorumkit/schema";
 import { parseUrn } from "@quorumkit/toolchain/installer/deletion.mjs";
-import { type ClusterChange, listed, type NodeChange, type NodeOption } from "../clusters.ts";
+import { type ClusterChange, formatList, type NodeChange, type NodeOption } from "../clusters.ts";
 import { unknownValue } from "@quorumkit/components/internal/provider/core/values.ts";
 import { changeNotes } from "@quorumkit/components/internal/provider/node/on-change.ts";
 import { describeChange } from "../values.ts";
@@ -26,24 +26,26 @@ const predictable =
   /^(?:metadata\.(?:labels|annotations)|spec\.template|spec\.persistentVolumeClaimRetentionPolicy\.whenDeleted)\b/;
 
 /** Nodes, and the steps that their fates account for. */
-interface Nodes {
+interface NodeChanges {
   nodes: NodeChange[];
   steps: Step[];
 }
 
 /** Returns a stack's clusters with all their nodes. A step that is not `explained` must be evaluated separately. */
-export function clustersOf(all: readonly Step[]): { clusters: ClusterChange[]; explained: ReadonlySet<Step> } {
+export function findClusters(all: readonly Step[]): { clusters: ClusterChange[]; explained: ReadonlySet<Step> } {
   // An import changes only the state. If the resource differs from the program, a second step follows.
   const steps = all.filter(({ becomes }) => becomes !== "import" && becomes !== "other");
   const found = [...Map.groupBy(steps.filter(carriesNodes), ({ parent }) => parent)].map(([parent, carriers]) => {
     const siblings = steps.filter((step) => step.parent === parent);
-    const parts = carriers.map((step) => (step.type === membersType ? podsOf(step, siblings) : nodeOf(step, siblings)));
-    const names = carriers.map((step) => mapAt(configOf(step), "cluster")["name"]);
+    const parts = carriers.map((step) =>
+      step.type === membersType ? analyzePods(step, siblings) : analyzeNode(step, siblings),
+    );
+    const names = carriers.map((step) => mapAt(getConfig(step), "cluster")["name"]);
     const cluster: ClusterChange = {
       name: names.find((name) => typeof name === "string") ?? parseUrn(parent).name,
       nodes: parts.flatMap(({ nodes }) => nodes),
       kubernetes: carriers.some(({ type }) => type === membersType),
-      simultaneous: overlap(parts.filter(({ nodes }) => nodes.some(({ member }) => member))),
+      simultaneous: hasOverlappingDowntime(parts.filter(({ nodes }) => nodes.some(({ member }) => member))),
     };
     return { cluster, steps: parts.flatMap((part) => part.steps) };
   });
@@ -55,18 +57,18 @@ function carriesNodes({ type }: Step): boolean {
 }
 
 /** Whether a node is deleted before a different one is recreated, as happens if they depend on a replaced resource. */
-function overlap(parts: readonly Nodes[]): boolean {
+function hasOverlappingDowntime(parts: readonly NodeChanges[]): boolean {
   const gaps = parts.flatMap(({ steps }, node) => steps.flatMap(({ absent }) => (absent ? [{ ...absent, node }] : [])));
   return gaps.some((one) => gaps.some(({ from, node }) => node !== one.node && one.from < from && from < one.to));
 }
 
 /** Returns the new config, or the recorded config if the new one is absent or unknown. */
-function configOf({ new: now, old }: Step): Readonly<Record<string, unknown>> {
+function getConfig({ new: now, old }: Step): Readonly<Record<string, unknown>> {
   return isMap(now["config"]) ? now["config"] : mapAt(old, "config");
 }
 
 /** Handles a process, a systemd unit, or a config file with its container. */
-function nodeOf(step: Step, siblings: readonly Step[]): Nodes {
+function analyzeNode(step: Step, siblings: readonly Step[]): NodeChanges {
   // Resource names, unlike inputs, are never secret.
   const base = step.name.replace(/-config$/, "");
   const container = siblings.find(
@@ -75,18 +77,18 @@ function nodeOf(step: Step, siblings: readonly Step[]): Nodes {
       [base, `${base}-container`].includes(name) &&
       (becomes === "delete") === (step.becomes === "delete"),
   );
-  const { id, role } = mapAt(configOf(step), "node");
-  const options = optionsOf(step);
+  const { id, role } = mapAt(getConfig(step), "node");
+  const options = getChangedOptions(step);
   const node: NodeChange = {
     id: typeof id === "string" ? id : step.name,
     member: role !== "gateway",
     options,
-    ...fateOf(step, container, options),
+    ...predictFate(step, container, options),
   };
   return { nodes: [node], steps: container === undefined ? [step] : [step, container] };
 }
 
-function fateOf(
+function predictFate(
   step: Step,
   container: Step | undefined,
   options: readonly NodeOption[],
@@ -109,7 +111,7 @@ function fateOf(
   const others = step.changes.filter(({ path }) => !reloaded.test(path) && !inert.test(path));
   const inputs = others.filter(({ input }) => input).map(({ path }) => path);
   if (others.length > 0)
-    return { fate: "restarts", cause: inputs.length === 0 ? undefined : `${listed(inputs)} will change` };
+    return { fate: "restarts", cause: inputs.length === 0 ? undefined : `${formatList(inputs)} will change` };
   return { fate: options.length > 0 || paths.some((path) => reloaded.test(path)) ? "reloads" : "stays" };
 }
 
@@ -117,13 +119,13 @@ const unknownConfig = { fate: "unknown", cause: "its config is known only during
 
 /** The provider lists no options if a part of the config is unknown. */
 function hasUnknownConfig({ changes, new: now }: Step, options: readonly NodeOption[]): boolean {
-  const isWhole = ({ path }: Step["changes"][number]) => path === "config" || path === "secretConfig";
-  return options.length === 0 && (changes.some(isWhole) || now["config"] === unknownValue);
+  const isEntireConfig = ({ path }: Step["changes"][number]) => path === "config" || path === "secretConfig";
+  return options.length === 0 && (changes.some(isEntireConfig) || now["config"] === unknownValue);
 }
 
 /** Handles the members of a StatefulSet. The resource holds the config of the first member. */
-function podsOf(step: Step, siblings: readonly Step[]): Nodes {
-  const [before, after] = [idsIn(step.old), step.becomes === "delete" ? [] : idsIn(step.new)];
+function analyzePods(step: Step, siblings: readonly Step[]): NodeChanges {
+  const [before, after] = [getNodeIds(step.old), step.becomes === "delete" ? [] : getNodeIds(step.new)];
   if (before === undefined || after === undefined) {
     const fate = step.becomes === "same" ? { fate: "stays" as const } : unknownConfig;
     return { nodes: [{ id: step.name, member: true, options: [], ...fate }], steps: [step] };
@@ -132,39 +134,44 @@ function podsOf(step: Step, siblings: readonly Step[]): Nodes {
     ({ type, name }) => type === statefulSetType && name === step.name.replace(/before$/, "nodes"),
   );
   const paths = set?.changes.map(({ path }) => path) ?? [];
-  const options = optionsOf(step);
+  const options = getChangedOptions(step);
   // `rolls` is a secret, so only the provider can compare it.
-  const rolls =
+  const podsRestart =
     step.changes.some(({ path }) => path === "rolls") || paths.some((path) => path.startsWith("spec.template"));
-  const fateOfPod = (id: string): Pick<NodeChange, "fate" | "cause"> => {
+  const predictPodFate = (id: string): Pick<NodeChange, "fate" | "cause"> => {
     if (!after.includes(id))
       return { fate: step.becomes === "delete" && set?.retained === true ? "unmanaged" : "leaves" };
     if (!before.includes(id)) return { fate: "starts" };
     if (hasUnknownConfig(step, options)) return unknownConfig;
-    if (!rolls) return { fate: options.length > 0 ? "reloads" : "stays" };
+    if (!podsRestart) return { fate: options.length > 0 ? "reloads" : "stays" };
     return {
       fate: "restarts",
       cause: options.some(({ apply }) => apply !== "hot") ? undefined : "the pod template changes",
     };
   };
   const nodes = [...new Set([...before, ...after])].map((id): NodeChange => {
-    return { id, member: true, options: before.includes(id) && after.includes(id) ? options : [], ...fateOfPod(id) };
+    return {
+      id,
+      member: true,
+      options: before.includes(id) && after.includes(id) ? options : [],
+      ...predictPodFate(id),
+    };
   });
   const isPredictable = (path: string) =>
     predictable.test(path) || (path === "spec.replicas" && before.length !== after.length);
-  const follows =
+  const explainsSet =
     set?.becomes === "update" ? paths.length > 0 && paths.every(isPredictable) : set?.becomes === step.becomes;
-  return { nodes, steps: step.becomes === "replace" ? [] : [step, ...(set !== undefined && follows ? [set] : [])] };
+  return { nodes, steps: step.becomes === "replace" ? [] : [step, ...(set !== undefined && explainsSet ? [set] : [])] };
 }
 
 /** Undefined if the list is secret or unknown. */
-function idsIn({ nodes = [] }: Step["old"]): string[] | undefined {
+function getNodeIds({ nodes = [] }: Step["old"]): string[] | undefined {
   const ids = Array.isArray(nodes) ? nodes.map((node) => mapAt(node)["id"]) : [undefined];
   return ids.every((id) => typeof id === "string") ? ids : undefined;
 }
 
 /** Returns the options that the provider reported as changed, which include secret options. */
-export function optionsOf({ old, new: now, becomes }: Step): NodeOption[] {
+export function getChangedOptions({ old, new: now, becomes }: Step): NodeOption[] {
   if (becomes === "create" || becomes === "delete") return [];
   return Object.entries(mapAt(now, changeNotes)).flatMap(([option, effect]) => {
     const sections = option.split(".");
@@ -172,11 +179,11 @@ export function optionsOf({ old, new: now, becomes }: Step): NodeOption[] {
     const [before, after] = [old, now].map(({ config }) => mapAt(config, ...sections)[name]);
     const secret = before === undefined && after === undefined;
     const rows = secret ? [{ option, before: hidden, after: hidden }] : describeChange(option, before, after);
-    return rows.map((row) => ({ ...row, effect: String(effect), apply: applyOf(String(effect)) }));
+    return rows.map((row) => ({ ...row, effect: String(effect), apply: parseApplyMode(String(effect)) }));
   });
 }
 
 /** The provider's note starts with the apply mode: `rolling, restarts the node`. */
-function applyOf(effect: string): Apply {
+function parseApplyMode(effect: string): Apply {
   return applyOrder.find((apply) => effect.startsWith(apply)) ?? "rolling";
 }

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { findDifferences } from "./drift.ts";
-import { said, step, urnOf } from "./testing/events.ts";
+import { diagnostic, step, buildUrn } from "./testing/events.ts";
 
 const types = "quorumkit:local-cluster:LocalCluster$quorumkit:host:NodeProcess";
 const config = (level: string) => ({ config: { monitoring: { log_level: level } } });
@@ -17,18 +17,20 @@ const update = step({
 const refresh = (from: object, to: object) =>
   step({ op: "refresh", event: "resOutputsEvent", types, name: "a", old: { ...from }, new: { ...to } });
 
-function who(...[events, applied]: [Parameters<typeof findDifferences>[0], Parameters<typeof findDifferences>[2]?]) {
+function attribute(
+  ...[events, applied]: [Parameters<typeof findDifferences>[0], Parameters<typeof findDifferences>[2]?]
+) {
   return findDifferences(events, "prod", applied ?? { before: true }).map(({ right, what }) => [right, what]);
 }
 
 const what = 'monitoring.log_level is "debug", and should be "info"';
 
 test("attributes a resource that differs from the state to a manual change", () => {
-  assert.deepEqual(who([refresh(config("info"), config("debug")), update]), [["hand", what]]);
+  assert.deepEqual(attribute([refresh(config("info"), config("debug")), update]), [["hand", what]]);
 });
 
 test("reports a resource that matches the state but not the program as not yet applied", () => {
-  assert.deepEqual(who([refresh(config("debug"), config("debug")), update]), [["program", what]]);
+  assert.deepEqual(attribute([refresh(config("debug"), config("debug")), update]), [["program", what]]);
 });
 
 test("treats the state as current if it was applied from a different branch", () => {
@@ -39,26 +41,26 @@ test("treats the state as current if it was applied from a different branch", ()
 
 test("ignores defaults that a refresh adds, and notes about the last update", () => {
   assert.deepEqual(
-    who([refresh({ ...config("debug"), ...onChange }, { ...config("debug"), keepData: true }), update]),
+    attribute([refresh({ ...config("debug"), ...onChange }, { ...config("debug"), keepData: true }), update]),
     [["program", what]],
   );
 });
 
 test("does not separately report the supporting resources of a changed node", () => {
-  const around = step({
+  const supporting = step({
     op: "update",
     types: "quorumkit:cluster:ClusterMembers",
     old: {},
     new: {},
     diff: { nodes: true },
   });
-  assert.deepEqual(who([around, step({ op: "same", types, name: "b", old: {}, new: {} })]), []);
+  assert.deepEqual(attribute([supporting, step({ op: "same", types, name: "b", old: {}, new: {} })]), []);
 });
 
 test("shows the provider's note once if no option differs", () => {
   const down = step({ op: "update", types, name: "a", old: {}, new: {}, diff: { status: false } });
-  const note = said("info", "the node is not running: it will be started", urnOf(types, "a"));
-  assert.deepEqual(who([note, note, down], { before: false, commit: "b" }), [
+  const note = diagnostic("info", "the node is not running: it will be started", buildUrn(types, "a"));
+  assert.deepEqual(attribute([note, note, down], { before: false, commit: "b" }), [
     ["program", "the node is not running: it will be started"],
   ]);
 });

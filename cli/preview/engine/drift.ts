@@ -2,44 +2,44 @@
 import { canonicalJson, isMap } from "@quorumkit/schema";
 import type { EngineEvent } from "@pulumi/pulumi/automation/index.js";
 import { kindOf } from "@quorumkit/toolchain/installer/stored-data.mjs";
-import { listed } from "../clusters.ts";
+import { formatList } from "../clusters.ts";
 import type { Difference } from "../report.ts";
 import { changeNotes } from "@quorumkit/components/internal/provider/node/on-change.ts";
-import { optionsOf } from "./clusters-of.ts";
-import { notesOf } from "./judge.ts";
-import { isReal, type Step, stepsOf } from "./steps.ts";
+import { getChangedOptions } from "./clusters-of.ts";
+import { collectNotes } from "./judge.ts";
+import { isCustomResource, type Step, toSteps } from "./steps.ts";
 
 /** Whether the last update came from an ancestor of the current commit, or from a different commit. */
-export type Applied = { before: true } | { before: false; commit: string };
+export type LastUpdate = { before: true } | { before: false; commit: string };
 
 /** Finds the differences in the events of a preview with refresh. */
-export function findDifferences(events: readonly EngineEvent[], stack: string, applied: Applied): Difference[] {
-  const moved = movedResources(events);
-  const { infos } = notesOf(events);
-  return stepsOf(events)
-    .filter((step) => isReal(step) && step.becomes !== "same" && !follows(step))
+export function findDifferences(events: readonly EngineEvent[], stack: string, applied: LastUpdate): Difference[] {
+  const drifted = findDriftedResources(events);
+  const { infos } = collectNotes(events);
+  return toSteps(events)
+    .filter((step) => isCustomResource(step) && step.becomes !== "same" && !isDerivedChange(step))
     .map((step): Difference => {
       const notes = [...new Set(infos.filter(({ urn }) => urn === step.urn).map(({ text }) => text))];
-      const said = { resource: step.name, kind: kindOf(step.type) };
-      if (moved.has(step.urn)) {
+      const identity = { resource: step.name, kind: kindOf(step.type) };
+      if (drifted.has(step.urn)) {
         return {
-          ...said,
-          what: describe(step, notes),
+          ...identity,
+          what: describeDifference(step, notes),
           right: "hand",
           remedy: `\`pulumi up --refresh --stack ${stack}\` reverts it; to keep it, write it into the stack file.`,
         };
       }
       if (applied.before || step.changes.some(({ input }) => !input)) {
         return {
-          ...said,
-          what: describe(step, notes),
+          ...identity,
+          what: describeDifference(step, notes),
           right: "program",
           remedy: `\`pulumi up --stack ${stack}\` brings it about.`,
         };
       }
       return {
-        ...said,
-        what: describe(step, notes),
+        ...identity,
+        what: describeDifference(step, notes),
         right: "state",
         remedy: `It was applied from commit ${applied.commit.slice(0, 10)}, which isn't in this branch: merge that.`,
       };
@@ -47,7 +47,7 @@ export function findDifferences(events: readonly EngineEvent[], stack: string, a
 }
 
 /** Whether this is a supporting resource that changes only because nodes do. */
-function follows({ type, changes }: Step): boolean {
+function isDerivedChange({ type, changes }: Step): boolean {
   if (type === "quorumkit:kubernetes:DriftRepair") return changes.every(({ input }) => input);
   return [
     "quorumkit:cluster:LeaderLast",
@@ -57,7 +57,7 @@ function follows({ type, changes }: Step): boolean {
 }
 
 /** Finds resources that were deleted or whose actual settings differ from the state. */
-function movedResources(events: readonly EngineEvent[]): ReadonlySet<string> {
+function findDriftedResources(events: readonly EngineEvent[]): ReadonlySet<string> {
   return new Set(
     events.flatMap(({ resOutputsEvent }) => {
       const { op, urn = "", old, new: now } = resOutputsEvent?.metadata ?? {};
@@ -75,11 +75,13 @@ function sameInputs(before: unknown, after: unknown): boolean {
 }
 
 /** Describes a step by option and property names, because values may be secret. */
-function describe(step: Step, notes: readonly string[]): string {
+function describeDifference(step: Step, notes: readonly string[]): string {
   if (step.becomes === "create") return "it isn't there";
   if (step.becomes === "delete") return "the program has it no more";
-  const options = optionsOf(step).map(({ option, before, after }) => `${option} is ${before}, and should be ${after}`);
+  const options = getChangedOptions(step).map(
+    ({ option, before, after }) => `${option} is ${before}, and should be ${after}`,
+  );
   if (options.length > 0) return options.join("; ");
   if (notes.length > 0) return notes.join("; ");
-  return `${listed([...new Set(step.changes.map(({ path }) => path))])} should be otherwise`;
+  return `${formatList([...new Set(step.changes.map(({ path }) => path))])} should be otherwise`;
 }

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { judgeEvents } from "./judge.ts";
+import { evaluateEvents } from "./judge.ts";
 import { step } from "./testing/events.ts";
 
 test("a rule covers the deletion of every resource in the kit's clusters", () => {
@@ -16,7 +16,7 @@ test("a rule covers the deletion of every resource in the kit's clusters", () =>
     const events = resources.map(([, suffix, types = ""]) =>
       step({ op: "delete", types, name: `shop${suffix}`, old: {} }),
     );
-    const { verdict, reason } = judgeEvents(events, false);
+    const { verdict, reason } = evaluateEvents(events, false);
     assert.notEqual(verdict, "unknown", reason);
   }
 });

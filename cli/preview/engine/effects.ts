@@ -9,37 +9,37 @@ import {
   readProperty,
   storedData,
 } from "@quorumkit/toolchain/installer/stored-data.mjs";
-import { listed } from "../clusters.ts";
-import { doubts, type Finding, type Verdict } from "../report.ts";
+import { formatList } from "../clusters.ts";
+import { unknownFindings, type Finding, type Verdict } from "../report.ts";
 import { describeStep, isRemoval, type Step } from "./steps.ts";
 
 /** A verdict, and the sentence that introduces the resources. */
 type Effect = readonly [Verdict, string];
 
 /** Returns findings for the changing steps. The `explained` steps are already covered by the nodes' fates. */
-export function effectsOf(changing: readonly Step[], explained: ReadonlySet<Step>): Finding[] {
+export function evaluateEffects(changing: readonly Step[], explained: ReadonlySet<Step>): Finding[] {
   const effects = changing.flatMap((step) => {
-    const effect = hookEffect(step) ?? (explained.has(step) ? undefined : effectOf(step));
+    const effect = hookEffect(step) ?? (explained.has(step) ? undefined : getEffect(step));
     return effect === undefined ? [] : [{ verdict: effect[0], sentence: effect[1], resource: describeStep(step) }];
   });
   const findings = [...Map.groupBy(effects, ({ sentence }) => sentence)].map(([sentence, group]): Finding => {
     return {
       verdict: group[0]?.verdict ?? "unknown",
-      reason: `${sentence}: ${listed(group.map(({ resource }) => resource))}.`,
+      reason: `${sentence}: ${formatList(group.map(({ resource }) => resource))}.`,
     };
   });
-  return [...dataLoss(changing), ...findings];
+  return [...findDataLoss(changing), ...findings];
 }
 
 /** The same rules as for `quorumkit stop`. The preview may run on a different host than the nodes. */
-function dataLoss(changing: readonly Step[]): Finding[] {
+function findDataLoss(changing: readonly Step[]): Finding[] {
   const removed = changing.filter(isRemoval).flatMap(({ recorded, retained }) => {
     return recorded === undefined ? [] : [{ ...recorded, retainOnDelete: retained }];
   });
   const { deleted, unknown } = assessDeletion(removed, () => true);
   const locations = [...deleted.map(({ location }) => location), ...changing.filter(deletesClaims).map(describeClaims)];
-  const loss: Finding = { verdict: "deletes-data", reason: `This data is deleted: ${listed(locations)}.` };
-  return [...(locations.length > 0 ? [loss] : []), ...doubts(unknown)];
+  const loss: Finding = { verdict: "deletes-data", reason: `This data is deleted: ${formatList(locations)}.` };
+  return [...(locations.length > 0 ? [loss] : []), ...unknownFindings(unknown)];
 }
 
 /** The kit keeps the volumes of pods that a scale-down removes, but an override can change that. */
@@ -66,7 +66,7 @@ function hookEffect({ recorded }: Step): Effect | undefined {
 
 const unpredictable: Effect = ["unknown", "The effect of the change to these resources is not known"];
 
-function effectOf(step: Step): Effect | undefined {
+function getEffect(step: Step): Effect | undefined {
   const { becomes, retained, recorded } = step;
   if (becomes === "other") return ["unknown", "This release does not know the operation that Pulumi plans for"];
   if (becomes === "import") return ["hot", "These resources are imported into the state"];
@@ -97,7 +97,7 @@ interface Rule {
 }
 
 /** An update that is harmless only if all changed paths match. */
-function only(harmless: RegExp): NonNullable<Rule["update"]> {
+function harmlessIfOnly(harmless: RegExp): NonNullable<Rule["update"]> {
   return (paths) => (paths.length > 0 && paths.every((path) => harmless.test(path)) ? undefined : unpredictable);
 }
 
@@ -111,14 +111,14 @@ const rules: readonly Rule[] = [
   // If a change to these affects nodes, the steps of the nodes show it.
   { kinds: auxiliaryKinds },
   // Reverting a manual change can do whatever that change did.
-  { kinds: ["quorumkit:DriftRepair"], update: only(/^(?:objects|connection)\b/) },
+  { kinds: ["quorumkit:DriftRepair"], update: harmlessIfOnly(/^(?:objects|connection)\b/) },
   {
     kinds: ["docker:Container", ...kindsOf("kubernetes", "StatefulSet Service")],
     names: /-(?:prometheus|alertmanager|grafana|node-exporter|nginx-exporter)(?:-service)?$/,
   },
   {
     kinds: ["docker:Volume", ...kindsOf("kubernetes", "Namespace PersistentVolumeClaim")],
-    update: only(/^(?:metadata\.(?:labels|annotations)|spec\.resources)\b/),
+    update: harmlessIfOnly(/^(?:metadata\.(?:labels|annotations)|spec\.resources)\b/),
   },
   { kinds: ["docker:Container", "kubernetes:Deployment"], names: /-load-balancer$/, removal: outage },
   ...engines.map(({ name }) => ({
@@ -133,7 +133,7 @@ const rules: readonly Rule[] = [
     update: (paths) =>
       paths.some((path) => path.startsWith("spec.template"))
         ? ["rolls-nodes", "Gateways restart one at a time"]
-        : only(/^(?:metadata|spec\.replicas|spec\.persistentVolumeClaimRetentionPolicy)\b/)(paths),
+        : harmlessIfOnly(/^(?:metadata|spec\.replicas|spec\.persistentVolumeClaimRetentionPolicy)\b/)(paths),
     removal: failedRequests,
   },
   { kinds: ["kubernetes:StatefulSet"], names: /-nodes$/, update: () => unpredictable, removal: outage },
@@ -141,8 +141,8 @@ const rules: readonly Rule[] = [
   {
     kinds: kindsOf("kubernetes", "Service Ingress"),
     names: /-(?:public|ingress|voter-\d+)$/,
-    update: only(/^metadata\.(?:labels\b|annotations\["pulumi\.com\/)/),
+    update: harmlessIfOnly(/^metadata\.(?:labels\b|annotations\["pulumi\.com\/)/),
     removal: outage,
   },
-  { kinds: ["kubernetes:Service"], update: only(/^(?:metadata|spec\.ports)\b/), removal: outage },
+  { kinds: ["kubernetes:Service"], update: harmlessIfOnly(/^(?:metadata|spec\.ports)\b/), removal: outage },
 ];

@@ -4,10 +4,10 @@ import type { EngineEvent } from "@pulumi/pulumi/automation/index.js";
 import { unseenMark } from "../../../components/plan/kubernetes-names.ts";
 import type { Verdict } from "../report.ts";
 import { explainFailure } from "./explain.ts";
-import { said, urnOf } from "./testing/events.ts";
+import { diagnostic, buildUrn } from "./testing/events.ts";
 
-const node = urnOf("quorumkit:local-cluster:LocalCluster$quorumkit:host:NodeProcess", "a");
-const volume = urnOf("quorumkit:compose:ComposeCluster$docker:index/volume:Volume", "data");
+const node = buildUrn("quorumkit:local-cluster:LocalCluster$quorumkit:host:NodeProcess", "a");
+const volume = buildUrn("quorumkit:compose:ComposeCluster$docker:index/volume:Volume", "data");
 const policy = {
   policyEvent: {
     policyPackName: "house-rules",
@@ -20,19 +20,23 @@ const policy = {
 const cases: [string, { events?: EngineEvent[]; complaint?: string }, Verdict, string | RegExp][] = [
   [
     "mistakes in a stack file",
-    { events: [said("error", "pulumi.InputPropertiesError: Pulumi.prod.yaml has 1 problem:\n  line 3\n")] },
+    { events: [diagnostic("error", "pulumi.InputPropertiesError: Pulumi.prod.yaml has 1 problem:\n  line 3\n")] },
     "refused",
     "Pulumi.prod.yaml has 1 problem:\n  line 3",
   ],
   [
     "a region that was previewed without its cluster",
-    { events: [said("warning", `${unseenMark} its version`)] },
+    { events: [diagnostic("warning", `${unseenMark} its version`)] },
     "unknown",
     "The Kubernetes cluster can't be reached from here.",
   ],
   [
     "a refusal of the provider, without the value",
-    { events: [said("error", "resource 'a': property config value {hunter2} has a problem: it can't change", node)] },
+    {
+      events: [
+        diagnostic("error", "resource 'a': property config value {hunter2} has a problem: it can't change", node),
+      ],
+    },
     "refused",
     "it can't change",
   ],
@@ -40,12 +44,12 @@ const cases: [string, { events?: EngineEvent[]; complaint?: string }, Verdict, s
     "protected resources",
     {
       events: [
-        said(
+        diagnostic(
           "error",
           `Preview failed: resource "${node}" cannot be deleted\nbecause it is protected. To unprotect`,
           node,
         ),
-        said(
+        diagnostic(
           "error",
           `unable to replace resource "${volume}" as part of replacing "${node}" as it is currently marked for protection.`,
         ),
@@ -57,13 +61,13 @@ const cases: [string, { events?: EngineEvent[]; complaint?: string }, Verdict, s
   ["a policy", { events: [policy] }, "refused", "house-rules forbids it: no-public-port of a"],
   [
     "no Docker",
-    { events: [said("error", "1 error occurred:\n* Error pinging Docker server: …", volume)] },
+    { events: [diagnostic("error", "1 error occurred:\n* Error pinging Docker server: …", volume)] },
     "unknown",
     /^Docker can't be reached/,
   ],
   [
     "no Kubernetes",
-    { events: [said("error", "target.kubernetes.context: it does not answer. Fix: start it")] },
+    { events: [diagnostic("error", "target.kubernetes.context: it does not answer. Fix: start it")] },
     "unknown",
     /^The Kubernetes cluster can't be reached/,
   ],
@@ -76,13 +80,13 @@ const cases: [string, { events?: EngineEvent[]; complaint?: string }, Verdict, s
   ],
   [
     "a program that throws: its text may quote secrets",
-    { events: [said("error", "Error: hunter2 is no URL")] },
+    { events: [diagnostic("error", "Error: hunter2 is no URL")] },
     "failed",
     "The program ended with an error (1): `pulumi preview --stack prod` shows it.",
   ],
   [
     "somebody else's resource",
-    { events: [said("error", "hunter2", volume)] },
+    { events: [diagnostic("error", "hunter2", volume)] },
     "failed",
     "docker:Volume data ended with an error (1): `pulumi preview --stack prod` shows it.",
   ],

@@ -1,10 +1,10 @@
 /** Explains a failed preview in the kit's own words, because third-party messages may quote user values. Pure. */
 import { unseenMark } from "@quorumkit/components/internal/plan/kubernetes-names.ts";
 import { parseUrn } from "@quorumkit/toolchain/installer/deletion.mjs";
-import { listed } from "../clusters.ts";
+import { formatList } from "../clusters.ts";
 import type { Verdict } from "../report.ts";
 import type { EngineRun } from "./pulumi.ts";
-import { describeStep, isOurs } from "./steps.ts";
+import { describeStep, isKitResource } from "./steps.ts";
 
 /** The reason that there is no result. */
 export interface Failure {
@@ -15,7 +15,7 @@ export interface Failure {
 }
 
 /** Errors that Pulumi prints before the program runs, with explanations. */
-const complaints: readonly [RegExp, Verdict, (stack: string) => string][] = [
+const startupErrors: readonly [RegExp, Verdict, (stack: string) => string][] = [
   [
     /no stack named/,
     "unknown",
@@ -54,7 +54,7 @@ const unreachable: readonly [RegExp, string][] = [
 ];
 
 /** Whether the program continued without reaching Kubernetes. Its steps are then guesses that do not reflect what is running. */
-export function wentUnseen({ events }: Pick<EngineRun, "events">): boolean {
+export function ranWithoutKubernetes({ events }: Pick<EngineRun, "events">): boolean {
   return events.some(({ diagnosticEvent }) => diagnosticEvent?.message.includes(unseenMark) === true);
 }
 
@@ -63,7 +63,7 @@ export function explainFailure({ events, complaint, code }: EngineRun, stack: st
   const errors = events.flatMap(({ diagnosticEvent }) =>
     diagnosticEvent?.severity === "error" ? [diagnosticEvent] : [],
   );
-  const refusals = [...new Set(errors.flatMap(({ urn = "", message }) => refusalIn(urn, message)))];
+  const rejections = [...new Set(errors.flatMap(({ urn = "", message }) => extractRejection(urn, message)))];
   const policies = events.flatMap(({ policyEvent }) =>
     policyEvent?.enforcementLevel === "mandatory"
       ? [
@@ -71,15 +71,15 @@ export function explainFailure({ events, complaint, code }: EngineRun, stack: st
         ]
       : [],
   );
-  const refused = [...refusals, ...new Set(policies), ...protectedIn(errors)];
-  if (refused.length > 0) return { verdict: "refused", reason: refused.join("\n") };
-  const away = unreachable.find(([pattern]) => errors.some(({ message }) => pattern.test(message.trim())));
-  if (away !== undefined) return { verdict: "unknown", reason: away[1], unreachable: true };
-  if (wentUnseen({ events })) return { verdict: "unknown", reason: noKubernetes, unreachable: true };
-  const known = complaints.find(([pattern]) => pattern.test(complaint));
+  const reasons = [...rejections, ...new Set(policies), ...describeProtected(errors)];
+  if (reasons.length > 0) return { verdict: "refused", reason: reasons.join("\n") };
+  const connectionError = unreachable.find(([pattern]) => errors.some(({ message }) => pattern.test(message.trim())));
+  if (connectionError !== undefined) return { verdict: "unknown", reason: connectionError[1], unreachable: true };
+  if (ranWithoutKubernetes({ events })) return { verdict: "unknown", reason: noKubernetes, unreachable: true };
+  const known = startupErrors.find(([pattern]) => pattern.test(complaint));
   if (known !== undefined) return { verdict: known[1], reason: known[2](stack) };
-  const places = [...new Set(errors.map(({ urn = "" }) => placeOf(urn)))];
-  const where = places.length === 0 ? "Pulumi" : places.join(", ");
+  const sources = [...new Set(errors.map(({ urn = "" }) => describeSource(urn)))];
+  const where = sources.length === 0 ? "Pulumi" : sources.join(", ");
   return {
     verdict: "failed",
     reason: `${where} ended with an error (${code}): \`pulumi preview --stack ${stack}\` shows it.`,
@@ -87,7 +87,7 @@ export function explainFailure({ events, complaint, code }: EngineRun, stack: st
 }
 
 /** The engine has one message for a deletion, and one for a replacement. Both quote the URN. */
-function protectedIn(errors: readonly { message: string }[]): string[] {
+function describeProtected(errors: readonly { message: string }[]): string[] {
   const pattern =
     /resource "(urn:.+?)"(?: cannot be deleted\s+because it is protected|.*\s+as it is currently marked for protection)/;
   const names = new Set(
@@ -95,20 +95,20 @@ function protectedIn(errors: readonly { message: string }[]): string[] {
   );
   if (names.size === 0) return [];
   return [
-    `The change deletes or replaces protected resources: ${listed([...names].sort())}. Set \`protect: false\` and run \`pulumi up\` first.`,
+    `The change deletes or replaces protected resources: ${formatList([...names].sort())}. Set \`protect: false\` and run \`pulumi up\` first.`,
   ];
 }
 
-function placeOf(urn: string): string {
+function describeSource(urn: string): string {
   const { type, name } = parseUrn(urn);
   return type === "" || type === "pulumi:pulumi:Stack" ? "The program" : describeStep({ type, name });
 }
 
 /** Extracts the kit's own input validation errors, which mask secrets. */
-function refusalIn(urn: string, message: string): string[] {
+function extractRejection(urn: string, message: string): string[] {
   const [, problems] = /^pulumi\.InputPropertiesError: (.*)$/s.exec(message.trim()) ?? [];
   if (problems !== undefined) return [problems.trim()];
   // The engine prefixes the reason with the value.
-  const [, reason] = isOurs({ urn }) ? (/ has a problem: (.*)$/s.exec(message.trim()) ?? []) : [];
+  const [, reason] = isKitResource({ urn }) ? (/ has a problem: (.*)$/s.exec(message.trim()) ?? []) : [];
   return reason === undefined ? [] : [reason];
 }

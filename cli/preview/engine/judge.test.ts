@@ -4,8 +4,8 @@ import type { EngineEvent } from "@pulumi/pulumi/automation/index.js";
 import { refusalNote } from "../../../components/provider/core/handler.ts";
 import { unknownValue } from "../../../components/provider/core/values.ts";
 import type { Verdict } from "../report.ts";
-import { judgeEvents } from "./judge.ts";
-import { said, secret, step, urnOf } from "./testing/events.ts";
+import { evaluateEvents } from "./judge.ts";
+import { diagnostic, secret, step, buildUrn } from "./testing/events.ts";
 
 const cluster = "quorumkit:local-cluster:LocalCluster";
 const node = `${cluster}$quorumkit:host:NodeProcess`;
@@ -98,7 +98,7 @@ const cases: [string, EngineEvent[], Verdict, RegExp][] = [
   ],
   [
     "a deletion that is left to another resource",
-    [step({ ...volume, was: { deletedWith: urnOf("a:b:C", "host") } })],
+    [step({ ...volume, was: { deletedWith: buildUrn("a:b:C", "host") } })],
     "unknown",
     /deleted with host/,
   ],
@@ -262,7 +262,7 @@ const cases: [string, EngineEvent[], Verdict, RegExp][] = [
   ],
   [
     "what an update would refuse",
-    [...nodes(9090), said("info", `${refusalNote}port 1 is taken.`, urnOf(node, "d"))],
+    [...nodes(9090), diagnostic("info", `${refusalNote}port 1 is taken.`, buildUrn(node, "d"))],
     "refused",
     /^As it is now: port 1 is taken\.$/,
   ],
@@ -284,9 +284,9 @@ const cases: [string, EngineEvent[], Verdict, RegExp][] = [
 
 for (const [name, events, verdict, reason] of cases) {
   test(`${name}: ${verdict}`, () => {
-    const judged = judgeEvents(events, false);
-    assert.equal(judged.verdict, verdict, judged.reason);
-    assert.match(judged.reason, reason);
+    const result = evaluateEvents(events, false);
+    assert.equal(result.verdict, verdict, result.reason);
+    assert.match(result.reason, reason);
   });
 }
 
@@ -317,39 +317,39 @@ const operations: [string, Verdict, Record<string, unknown>?][] = [
 for (const [ops, verdict, was] of operations) {
   test(`${ops}${was === undefined ? "" : ` (${Object.keys(was).join()})`}: ${verdict}`, () => {
     const events = ops.split(" ").map((op) => step({ op, ...database, ...(was && { was }) }));
-    assert.equal(judgeEvents(events, false).verdict, verdict);
+    assert.equal(evaluateEvents(events, false).verdict, verdict);
   });
 }
 
 test("uses the state to determine whether deleting a StatefulSet with a secret spec deletes its volumes", () => {
-  const judge = (events: EngineEvent[], policy: object) => {
+  const evaluate = (events: EngineEvent[], policy: object) => {
     const spec = secret({ volumeClaimTemplates: [{}], persistentVolumeClaimRetentionPolicy: policy });
     const type = "kubernetes:apps/v1:StatefulSet";
-    return judgeEvents(events, false, [
-      { urn: urnOf(set.types, set.name), id: "id", type, custom: true, inputs: { spec } },
+    return evaluateEvents(events, false, [
+      { urn: buildUrn(set.types, set.name), id: "id", type, custom: true, inputs: { spec } },
     ]).verdict;
   };
   const deletion = [members("delete"), step({ op: "delete", ...set })];
-  assert.equal(judge(deletion, { whenDeleted: "Delete" }), "deletes-data");
-  assert.equal(judge(deletion, { whenDeleted: "Retain" }), "interrupts-writes");
+  assert.equal(evaluate(deletion, { whenDeleted: "Delete" }), "deletes-data");
+  assert.equal(evaluate(deletion, { whenDeleted: "Retain" }), "interrupts-writes");
   const scaling = [step({ op: "update", ...set, name: "shop-nodes", diff: { "spec.replicas": true } })];
-  const reasonOf = (whenScaled: string) => {
+  const getReason = (whenScaled: string) => {
     const inputs = { spec: secret({ persistentVolumeClaimRetentionPolicy: { whenScaled } }) };
-    return judgeEvents(scaling, false, [{ urn: urnOf(set.types, set.name), id: "id", type: "", inputs }]).reason;
+    return evaluateEvents(scaling, false, [{ urn: buildUrn(set.types, set.name), id: "id", type: "", inputs }]).reason;
   };
-  assert.match(reasonOf("Delete"), /^This data is deleted: the volumes of the pods/);
-  assert.doesNotMatch(reasonOf("Retain"), /deleted/);
+  assert.match(getReason("Delete"), /^This data is deleted: the volumes of the pods/);
+  assert.doesNotMatch(getReason("Retain"), /deleted/);
 });
 
 test("a refresh before a step does not count as a further member", () => {
   const refresh = step({ op: "refresh", types: node, name: "a", old: config("a"), new: config("a") });
-  assert.equal(judgeEvents([refresh, refresh, ...nodes(9090).slice(0, 1)], false).verdict, "interrupts-writes");
+  assert.equal(evaluateEvents([refresh, refresh, ...nodes(9090).slice(0, 1)], false).verdict, "interrupts-writes");
 });
 
 test("counts the steps of a replacement once", () => {
   const types = "docker:index/container:Container";
   const ops = ["create-replacement", "replace", "delete-replaced"];
-  const { resources } = judgeEvents(
+  const { resources } = evaluateEvents(
     ops.map((op) => step({ op, types, old: {}, new: {} })),
     true,
   );
@@ -357,8 +357,8 @@ test("counts the steps of a replacement once", () => {
 });
 
 test("mentions third-party warnings without their text", () => {
-  const { warnings } = judgeEvents(
-    [said("warning", "password is hunter2"), said("warning", "of ours", urnOf(node, "a"))],
+  const { warnings } = evaluateEvents(
+    [diagnostic("warning", "password is hunter2"), diagnostic("warning", "of ours", buildUrn(node, "a"))],
     true,
   );
   assert.deepEqual(warnings, ["of ours", "The program warns of something: `pulumi preview` shows it."]);
@@ -366,7 +366,7 @@ test("mentions third-party warnings without their text", () => {
 
 test("shows secret values as hidden", () => {
   const onChange = { "security.admin_token": "hot, reloaded without a restart" };
-  const { options } = judgeEvents(
+  const { options } = evaluateEvents(
     [step({ op: "update", types: node, name: "a", old: config("a"), new: { ...config("a"), onChange } })],
     true,
   );

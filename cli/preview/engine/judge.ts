@@ -5,37 +5,39 @@ import { refusalNote } from "@quorumkit/components/internal/provider/core/handle
 import { pullNote } from "@quorumkit/components/internal/provider/docker/docker-host.ts";
 import { unknownValue } from "@quorumkit/components/internal/provider/core/values.ts";
 import { parseUrn, type StateResource } from "@quorumkit/toolchain/installer/deletion.mjs";
-import { judgeClusters, listed } from "../clusters.ts";
-import { doubts, type Finding, type OptionChange, type StackPreview, summarize } from "../report.ts";
-import { clustersOf, containerType } from "./clusters-of.ts";
-import { effectsOf } from "./effects.ts";
-import { countResources, describeStep, isOurs, isReal, type Step, stepsOf } from "./steps.ts";
-import { watchedBy } from "./watched.ts";
+import { evaluateClusters, formatList } from "../clusters.ts";
+import { unknownFindings, type Finding, type OptionChange, type StackPreview, summarize } from "../report.ts";
+import { findClusters, containerType } from "./clusters-of.ts";
+import { evaluateEffects } from "./effects.ts";
+import { countResources, describeStep, isKitResource, isCustomResource, type Step, toSteps } from "./steps.ts";
+import { findMonitoringChanges } from "./watched.ts";
 
 /** The result for a stack whose event log is complete. */
-export type Foreseen = Omit<StackPreview, "stack" | "basis">;
+export type PlannedChanges = Omit<StackPreview, "stack" | "basis">;
 
 /** Evaluates the events. `probed` means that the provider probed the nodes. `state` shows which data a deletion removes. */
-export function judgeEvents(
+export function evaluateEvents(
   events: readonly EngineEvent[],
-  looked: boolean,
+  probed: boolean,
   state?: readonly StateResource[],
-): Foreseen {
-  const steps = stepsOf(events, state);
-  const notes = notesOf(events);
-  const { clusters, explained } = clustersOf(steps);
-  const nodes = judgeClusters(clusters);
-  const unknown = unknownOptions(steps);
-  const changing = steps.filter((step) => step.becomes === "other" || (isReal(step) && step.becomes !== "same"));
+): PlannedChanges {
+  const steps = toSteps(events, state);
+  const notes = collectNotes(events);
+  const { clusters, explained } = findClusters(steps);
+  const nodes = evaluateClusters(clusters);
+  const unknown = findUnknownOptions(steps);
+  const changing = steps.filter(
+    (step) => step.becomes === "other" || (isCustomResource(step) && step.becomes !== "same"),
+  );
   const findings: Finding[] = [
     ...notes.refusals.map((reason): Finding => ({
       verdict: "refused",
       reason: `As it is now: ${reason.replace(/\.$/, "")}.`,
     })),
-    ...doubts(unknown.length === 0 ? [] : [describeUnknown(unknown)]),
+    ...unknownFindings(unknown.length === 0 ? [] : [describeUnknown(unknown)]),
     ...nodes.findings,
-    ...effectsOf(changing, explained),
-    ...lostProtection(steps),
+    ...evaluateEffects(changing, explained),
+    ...findLostProtection(steps),
   ];
   const supporting: Finding = { verdict: "hot", reason: "Only supporting resources change, and no node restarts." };
   return {
@@ -43,9 +45,9 @@ export function judgeEvents(
     options: [...unknown, ...nodes.options],
     resources: countResources(steps),
     order: nodes.order,
-    ...watchedBy(steps),
+    ...findMonitoringChanges(steps),
     warnings: [...notes.warnings, ...nodes.warnings, ...driftNotes(steps, notes.infos)],
-    unchecked: looked || changing.length === 0 ? notes.unchecked : uncheckedByState(steps),
+    unchecked: probed || changing.length === 0 ? notes.unchecked : listUnchecked(steps),
   };
 }
 
@@ -53,12 +55,12 @@ export function judgeEvents(
 const pluginNote = /^using pulumi-\S+ from \$PATH/;
 
 /** Collects the provider's diagnostics, which mask secrets. The text of third-party diagnostics is not shown. */
-export function notesOf(events: readonly EngineEvent[]) {
-  const said = events.flatMap(({ diagnosticEvent }) => diagnosticEvent ?? []);
-  const own = said.flatMap(({ urn = "", severity, message }) =>
+export function collectNotes(events: readonly EngineEvent[]) {
+  const diagnostics = events.flatMap(({ diagnosticEvent }) => diagnosticEvent ?? []);
+  const own = diagnostics.flatMap(({ urn = "", severity, message }) =>
     /(?:^|\$)quorumkit:[^$]*$/.test(urn.split("::")[2] ?? "") ? [{ urn, severity, text: message.trim() }] : [],
   );
-  const foreign = said.filter(
+  const foreign = diagnostics.filter(
     ({ urn = "", severity, message }) =>
       severity === "warning" && !own.some((note) => note.urn === urn) && !pluginNote.test(message),
   );
@@ -95,17 +97,17 @@ function driftNotes(steps: readonly Step[], infos: readonly { urn: string; text:
 }
 
 /** Such a change does nothing now, but a later update or destroy can then delete the resource. */
-function lostProtection(steps: readonly Step[]): Finding[] {
-  const names = steps.filter((step) => isReal(step) && step.unprotected).map(describeStep);
+function findLostProtection(steps: readonly Step[]): Finding[] {
+  const names = steps.filter((step) => isCustomResource(step) && step.unprotected).map(describeStep);
   return names.length === 0
     ? []
-    : [{ verdict: "hot", reason: `\`protect\` or \`retainOnDelete\` is removed from ${listed(names)}.` }];
+    : [{ verdict: "hot", reason: `\`protect\` or \`retainOnDelete\` is removed from ${formatList(names)}.` }];
 }
 
 /** Finds options of existing clusters whose values are known only during the update. */
-function unknownOptions(steps: readonly Step[]): OptionChange[] {
+function findUnknownOptions(steps: readonly Step[]): OptionChange[] {
   const clusters = steps.filter(
-    (step) => isOurs(step) && !isReal(step) && !["create", "delete"].includes(step.becomes),
+    (step) => isKitResource(step) && !isCustomResource(step) && !["create", "delete"].includes(step.becomes),
   );
   return clusters.flatMap((step) =>
     unknownPaths(step.new).map((path) => {
@@ -131,10 +133,10 @@ function unknownPaths(value: unknown, path: readonly string[] = []): string[][] 
 
 function describeUnknown(options: readonly OptionChange[]): string {
   const names = [...new Set(options.map(({ option }) => option))];
-  return `${listed(names)} ${names.length === 1 ? "is" : "are"} known only during the update: look at the worst that can come of it.`;
+  return `${formatList(names)} ${names.length === 1 ? "is" : "are"} known only during the update: look at the worst that can come of it.`;
 }
 
-function uncheckedByState(steps: readonly Step[]): string[] {
+function listUnchecked(steps: readonly Step[]): string[] {
   const starts = steps.some(
     ({ type, becomes }) =>
       (type.startsWith("quorumkit:host:Node") && becomes === "create") ||

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { readEvents } from "./pulumi.ts";
-import { said, step } from "./testing/events.ts";
+import { diagnostic, step } from "./testing/events.ts";
 
 const deletion = step({ op: "delete", types: "logs:index:Sink", old: { severity: "debug" } });
-const log = [said("debug", "a secret"), deletion].map((event) => `${JSON.stringify(event)}\n`).join("");
+const log = [diagnostic("debug", "a secret"), deletion].map((event) => `${JSON.stringify(event)}\n`).join("");
 
 test("debug diagnostics are dropped, but not a step whose inputs look like one", () => {
   const { events, intact } = readEvents(log);

@@ -72,7 +72,7 @@ export function readEvents(log: string): { events: EngineEvent[]; intact: boolea
 }
 
 /** Runs a read-only Pulumi command and parses its JSON output. Returns undefined if it fails. */
-export async function askPulumi({ cli, env, project }: Pulumi, args: readonly string[]): Promise<unknown> {
+export async function queryPulumi({ cli, env, project }: Pulumi, args: readonly string[]): Promise<unknown> {
   const { code, stdout } = await capture(cli, [...args, "--non-interactive"], { cwd: project, env });
   return code === 0 ? parseJson(stdout) : undefined;
 }

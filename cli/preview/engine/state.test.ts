@@ -4,12 +4,12 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { folderFor } from "../../../test/support/temporary.ts";
 import { findLocks, readState } from "./state.ts";
-import { secret, urnOf } from "./testing/events.ts";
+import { secret, buildUrn } from "./testing/events.ts";
 
 /** A fake Pulumi that prints a state and the decrypted config. */
-function pulumiWith(folder: string, deployment: object, config: object) {
-  const answers = { stack: { version: 3, deployment }, config };
-  for (const [name, answer] of Object.entries(answers)) writeFileSync(join(folder, name), JSON.stringify(answer));
+function fakePulumi(folder: string, deployment: object, config: object) {
+  const responses = { stack: { version: 3, deployment }, config };
+  for (const [name, answer] of Object.entries(responses)) writeFileSync(join(folder, name), JSON.stringify(answer));
   const cli = join(folder, "pulumi");
   writeFileSync(cli, `#!/bin/sh\nexec cat "${folder}/$1"\n`);
   chmodSync(cli, 0o755);
@@ -23,7 +23,7 @@ test("collects the secrets of the state and the stack file for masking", async (
     "shop:size": { value: "12345678" },
     "shop:db": { objectValue: { url: "postgres://", key: "in-the-file" } },
   };
-  const pulumi = pulumiWith(
+  const pulumi = fakePulumi(
     folderFor(t),
     { resources: [{ outputs: { made: secret({ token: "in-the-state" }) } }] },
     config,
@@ -35,21 +35,21 @@ test("collects the secrets of the state and the stack file for masking", async (
 test("names and labels in a secret object are not secrets if the state also has them in plain text", async (t) => {
   const spec = secret({ labels: { "managed-by": "quorumkit" }, password: "in-the-spec" });
   const resources = [{ type: "quorumkit:kubernetes:MembersBefore", inputs: { spec, token: secret("kubernetes") } }];
-  const { secrets } = await readState(pulumiWith(folderFor(t), { resources }, {}), "prod", "");
+  const { secrets } = await readState(fakePulumi(folderFor(t), { resources }, {}), "prod", "");
   assert.deepEqual(secrets, ["kubernetes", "in-the-spec"]);
 });
 
 test("treats nodes without local files as remote", async (t) => {
   const folder = folderFor(t);
-  const stateOf = async (file: string) =>
-    (await readState(pulumiWith(folder, { resources: processes(file) }, {}), "prod", "")).elsewhere;
-  assert.equal(await stateOf(join(folder, "node.yaml")), false);
-  assert.equal(await stateOf("/nowhere/at/all/node.yaml"), true);
+  const isRemote = async (file: string) =>
+    (await readState(fakePulumi(folder, { resources: processes(file) }, {}), "prod", "")).elsewhere;
+  assert.equal(await isRemote(join(folder, "node.yaml")), false);
+  assert.equal(await isRemote("/nowhere/at/all/node.yaml"), true);
 });
 
 test("reports an interrupted update", async (t) => {
-  const resource = { urn: urnOf("quorumkit:local-cluster:LocalCluster$quorumkit:host:NodeProcess", "a") };
-  const pulumi = pulumiWith(folderFor(t), { pending_operations: [{ type: "creating", resource }] }, {});
+  const resource = { urn: buildUrn("quorumkit:local-cluster:LocalCluster$quorumkit:host:NodeProcess", "a") };
+  const pulumi = fakePulumi(folderFor(t), { pending_operations: [{ type: "creating", resource }] }, {});
   const { problems } = await readState(pulumi, "prod", "");
   assert.deepEqual(problems, [
     "An update ended in the middle of creating quorumkit:NodeProcess a: look at it, then run `pulumi up`.",

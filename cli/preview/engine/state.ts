@@ -7,7 +7,7 @@ import { hasEncrypted, isEncrypted, readStackText } from "@quorumkit/components/
 import { secretSignature, signatureKey, textsIn } from "@quorumkit/components/internal/provider/core/values.ts";
 import { parseUrn, type StateResource } from "@quorumkit/toolchain/installer/deletion.mjs";
 import { kindOf } from "@quorumkit/toolchain/installer/stored-data.mjs";
-import { askPulumi, type Pulumi } from "./pulumi.ts";
+import { queryPulumi, type Pulumi } from "./pulumi.ts";
 
 export interface RecordedState {
   /** Whether it has processes on a different host, which cannot be probed from here. */
@@ -22,20 +22,23 @@ export interface RecordedState {
 
 /** Reads the state. `file` is the text of the stack file, and `project` the project name. */
 export async function readState(pulumi: Pulumi, stack: string, file: string, project?: string): Promise<RecordedState> {
-  const exported = await askPulumi(pulumi, ["stack", "export", "--stack", stack, "--show-secrets"]);
+  const exported = await queryPulumi(pulumi, ["stack", "export", "--stack", stack, "--show-secrets"]);
   const deployment = isMap(exported) && isMap(exported["deployment"]) ? exported["deployment"] : {};
   const given = readStackText(file, project).config;
-  const open = hasEncrypted(given)
-    ? await askPulumi(pulumi, ["config", "--stack", stack, "--show-secrets", "--json"])
+  const decrypted = hasEncrypted(given)
+    ? await queryPulumi(pulumi, ["config", "--stack", stack, "--show-secrets", "--json"])
     : undefined;
-  const values = isMap(open)
-    ? Object.entries(open).map(([key, value]) => [key, isMap(value) ? (value["objectValue"] ?? value["value"]) : value])
+  const values = isMap(decrypted)
+    ? Object.entries(decrypted).map(([key, value]) => [
+        key,
+        isMap(value) ? (value["objectValue"] ?? value["value"]) : value,
+      ])
     : [];
   return {
     elsewhere: runsElsewhere(deployment),
     resources: isMap(exported) ? ((deployment["resources"] ?? []) as StateResource[]) : undefined,
-    problems: unfinishedIn(deployment),
-    secrets: [...new Set([...secretsIn(deployment), ...decryptedIn(given, Object.fromEntries(values))])],
+    problems: describePendingOperations(deployment),
+    secrets: [...new Set([...findSecrets(deployment), ...findDecryptedValues(given, Object.fromEntries(values))])],
   };
 }
 
@@ -49,7 +52,7 @@ function runsElsewhere({ resources }: Readonly<Record<string, unknown>>): boolea
 }
 
 /** Describes the operations that were in progress when an update was killed. */
-function unfinishedIn(deployment: Readonly<Record<string, unknown>>): string[] {
+function describePendingOperations(deployment: Readonly<Record<string, unknown>>): string[] {
   const pending = deployment["pending_operations"];
   const operations = Array.isArray(pending) ? pending.filter(isMap) : [];
   return operations.map(({ type, resource }) => {
@@ -62,7 +65,7 @@ function unfinishedIn(deployment: Readonly<Record<string, unknown>>): string[] {
  * Pulumi marks a whole object as secret if one part of it is, such as the spec of a StatefulSet. A string in such an
  * object does not count as a secret if the state also has it in plain text, as it has names and labels.
  */
-function secretsIn(deployment: unknown): string[] {
+function findSecrets(deployment: unknown): string[] {
   const secrets: unknown[] = [];
   const plain = JSON.stringify(deployment, (_key, value: unknown) => {
     // It repeats other resources as JSON strings, which would make every part of them a secret.
@@ -77,15 +80,17 @@ function secretsIn(deployment: unknown): string[] {
 }
 
 /** Returns the plain-text values of config that is encrypted in the stack file. */
-function decryptedIn(given: unknown, open: unknown): string[] {
-  if (isEncrypted(given)) return textsIn(open);
-  if (typeof given !== "object" || given === null || typeof open !== "object" || open === null) return [];
-  return Object.entries(given).flatMap(([key, value]) => decryptedIn(value, (open as Record<string, unknown>)[key]));
+function findDecryptedValues(given: unknown, decrypted: unknown): string[] {
+  if (isEncrypted(given)) return textsIn(decrypted);
+  if (typeof given !== "object" || given === null || typeof decrypted !== "object" || decrypted === null) return [];
+  return Object.entries(given).flatMap(([key, value]) =>
+    findDecryptedValues(value, (decrypted as Record<string, unknown>)[key]),
+  );
 }
 
 /** Describes the locks of running or killed updates. Works only with a local file backend. */
 export function findLocks(backend: string | undefined, project: string, stack: string): string[] {
-  const root = directoryOf(backend);
+  const root = getBackendDirectory(backend);
   if (root === undefined) return [];
   const folders = [
     join(root, ".pulumi", "locks", "organization", project, stack),
@@ -101,7 +106,7 @@ export function findLocks(backend: string | undefined, project: string, stack: s
     .map((file) => describeLock(file, stack));
 }
 
-function directoryOf(backend: string | undefined): string | undefined {
+function getBackendDirectory(backend: string | undefined): string | undefined {
   if (backend === undefined || !backend.startsWith("file://")) return undefined;
   const path = backend.slice("file://".length);
   if (path.startsWith("~")) return join(process.env["HOME"] ?? "", path.slice(1));

@@ -7,7 +7,7 @@ import type { ResourceCount } from "../report.ts";
 type Metadata = NonNullable<EngineEvent["resourcePreEvent"]>["metadata"];
 
 /** `other` is an engine operation that this release does not recognize. */
-export type Becomes = "same" | "create" | "import" | "update" | "replace" | "delete" | "other";
+export type StepAction = "same" | "create" | "import" | "update" | "replace" | "delete" | "other";
 
 /** The planned action for one resource. */
 export interface Step {
@@ -18,7 +18,7 @@ export interface Step {
   type: string;
   /** The logical name. */
   name: string;
-  becomes: Becomes;
+  becomes: StepAction;
   /** False for a component. */
   custom: boolean;
   /** The recorded and the new inputs, without secret values. */
@@ -39,7 +39,7 @@ export interface Step {
 type Properties = Readonly<Record<string, unknown>>;
 
 /** Every step operation of the engine (`pkg/resource/deploy/step.go` in Pulumi 3.259). Null has no effect of its own. */
-const operations: Readonly<Record<string, Becomes | null>> = {
+const operations: Readonly<Record<string, StepAction | null>> = {
   same: "same",
   create: "create",
   update: "update",
@@ -65,23 +65,23 @@ const operations: Readonly<Record<string, Becomes | null>> = {
 };
 
 /** Returns the steps in execution order. */
-export function stepsOf(events: readonly EngineEvent[], state: readonly StateResource[] = []): Step[] {
+export function toSteps(events: readonly EngineEvent[], state: readonly StateResource[] = []): Step[] {
   const all = events.flatMap(({ resourcePreEvent }) => resourcePreEvent?.metadata ?? []);
   // A deleted child still names its parent by the URN that an alias has replaced.
   const renamed = new Map(all.flatMap(({ urn, old }) => (old ? [[old.urn, urn] as const] : [])));
-  const positionOf = (op: string, { old }: Metadata) =>
+  const findPosition = (op: string, { old }: Metadata) =>
     all.findIndex((other) => other.op === op && other.old?.urn === old?.urn && other.old?.id === old?.id);
   return all.flatMap((metadata, position) => {
-    const becomes = becomesOf(metadata);
-    if (becomes === null || (metadata.op === "delete-replaced" && positionOf("replace", metadata) >= 0)) return [];
-    const step = stepOf(metadata, becomes, state);
-    const deletion = becomes === "replace" ? positionOf("delete-replaced", metadata) : -1;
+    const becomes = getAction(metadata);
+    if (becomes === null || (metadata.op === "delete-replaced" && findPosition("replace", metadata) >= 0)) return [];
+    const step = toStep(metadata, becomes, state);
+    const deletion = becomes === "replace" ? findPosition("delete-replaced", metadata) : -1;
     const absent = deletion >= 0 && deletion < position && { absent: { from: deletion, to: position } };
     return [{ ...step, parent: renamed.get(step.parent) ?? step.parent, ...absent }];
   });
 }
 
-function becomesOf({ op, old }: Metadata): Becomes | null {
+function getAction({ op, old }: Metadata): StepAction | null {
   // A managed resource that is now only read leaves Pulumi's management; in the opposite case there is nothing to delete.
   if (op === "read" && old && !isExternal(old)) return "delete";
   if (op === "replace" && old && isExternal(old)) return "create";
@@ -92,7 +92,7 @@ function isExternal(resource: object): boolean {
   return "external" in resource && resource.external === true;
 }
 
-function stepOf(metadata: Metadata, becomes: Becomes, state: readonly StateResource[]): Step {
+function toStep(metadata: Metadata, becomes: StepAction, state: readonly StateResource[]): Step {
   const { op, urn, detailedDiff, diffs } = metadata;
   const [old, now] = [metadata.old ?? undefined, metadata.new ?? undefined];
   const detailed = Object.entries(detailedDiff ?? {}).map(([path, { inputDiff }]) => ({ path, input: inputDiff }));
@@ -114,12 +114,12 @@ function stepOf(metadata: Metadata, becomes: Becomes, state: readonly StateResou
 }
 
 /** Whether a resource is a kit component or a descendant of one. */
-export function isOurs({ urn }: Pick<Step, "urn">): boolean {
+export function isKitResource({ urn }: Pick<Step, "urn">): boolean {
   return /(?:^|\$)quorumkit:/.test(urn.split("::")[2] ?? "");
 }
 
 /** False for components and providers, whose changes appear in the steps of their resources. */
-export function isReal({ type, custom }: Pick<Step, "type" | "custom">): boolean {
+export function isCustomResource({ type, custom }: Pick<Step, "type" | "custom">): boolean {
   return custom && !type.startsWith("pulumi:");
 }
 
@@ -136,7 +136,7 @@ export function describeStep({ type, name }: Pick<Step, "type" | "name">): strin
 /** Counts changed resources by kind. */
 export function countResources(steps: readonly Step[]): ResourceCount[] {
   const counts = new Map<string, ResourceCount>();
-  for (const { type, becomes } of steps.filter(isReal)) {
+  for (const { type, becomes } of steps.filter(isCustomResource)) {
     if (becomes === "same" || becomes === "other") continue;
     const kind = kindOf(type);
     const count = counts.get(kind) ?? { kind, create: 0, update: 0, replace: 0, delete: 0 };

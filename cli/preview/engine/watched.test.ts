@@ -1,19 +1,19 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { stringify } from "yaml";
-import { watchedBy } from "./watched.ts";
+import { findMonitoringChanges } from "./watched.ts";
 
 const rules = (...names: string[]) => ({ groups: [{ rules: names.map((alert) => ({ alert, expr: "up == 0" })) }] });
 const nothing = { added: [], changed: [], removed: [] };
 
 test("finds alerts in files, ConfigMaps and Prometheus Operator objects", () => {
-  const places = [
+  const sources = [
     (...names: string[]) => ({ files: { "rules/alerts.yml": stringify(rules(...names)) } }),
     (...names: string[]) => ({ data: { "alerts.yaml": stringify(rules(...names)) } }),
     (...names: string[]) => ({ spec: rules(...names) }),
   ];
-  for (const place of places) {
-    const { alerts } = watchedBy([
+  for (const place of sources) {
+    const { alerts } = findMonitoringChanges([
       { becomes: "update", old: place("NodeDown", "DiskFull"), new: place("NodeDown", "QuorumLost") },
     ]);
     assert.deepEqual(alerts, { added: ["QuorumLost"], changed: [], removed: ["DiskFull"] });
@@ -25,14 +25,14 @@ test("identifies dashboards by title", () => {
     files: { "shop.json": JSON.stringify({ title, panels: Array(panels).fill({}) }) },
   });
   const changed = (before: object, after: object) =>
-    watchedBy([{ becomes: "update", old: { ...before }, new: { ...after } }]).dashboards;
+    findMonitoringChanges([{ becomes: "update", old: { ...before }, new: { ...after } }]).dashboards;
   assert.deepEqual(changed(files("Shop", 1), files("Shop", 2)), { ...nothing, changed: ["Shop"] });
   assert.deepEqual(changed({}, files("Shop", 2)), { ...nothing, added: ["Shop"] });
 });
 
 test("ignores malformed files", () => {
   const files = { "alerts.yml": "alert: [", "shop.json": '{"panels"' };
-  assert.deepEqual(watchedBy([{ becomes: "create", old: {}, new: { files } }]), {
+  assert.deepEqual(findMonitoringChanges([{ becomes: "create", old: {}, new: { files } }]), {
     alerts: nothing,
     dashboards: nothing,
   });

@@ -3,66 +3,66 @@ import { canonicalJson, isMap, readLocated } from "@quorumkit/schema";
 import type { NamedChanges } from "../report.ts";
 import type { Step } from "./steps.ts";
 
-interface Watched {
+interface MonitoringChanges {
   alerts: NamedChanges;
   dashboards: NamedChanges;
 }
 
 /** Returns the names of added, changed and removed alerts and dashboards. */
-export function watchedBy(steps: readonly Pick<Step, "old" | "new" | "becomes">[]): Watched {
+export function findMonitoringChanges(steps: readonly Pick<Step, "old" | "new" | "becomes">[]): MonitoringChanges {
   const changed = steps.filter(({ becomes }) => becomes !== "same");
   const [before, after] = [
-    changed.flatMap((step) => definedIn(step.old)),
-    changed.flatMap((step) => (step.becomes === "delete" ? [] : definedIn(step.new))),
+    changed.flatMap((step) => findDefinitions(step.old)),
+    changed.flatMap((step) => (step.becomes === "delete" ? [] : findDefinitions(step.new))),
   ];
-  const compare = (kind: Defined["kind"]) => compareNamed(namesOf(before, kind), namesOf(after, kind));
+  const compare = (kind: Definition["kind"]) => compareNamed(indexByName(before, kind), indexByName(after, kind));
   return { alerts: compare("alert"), dashboards: compare("dashboard") };
 }
 
 /** Diffs two maps by key. */
 export function compareNamed(before: ReadonlyMap<string, string>, after: ReadonlyMap<string, string>): NamedChanges {
-  const those = (names: Iterable<string>, accept: (name: string) => boolean) => [...names].filter(accept).sort();
+  const select = (names: Iterable<string>, accept: (name: string) => boolean) => [...names].filter(accept).sort();
   return {
-    added: those(after.keys(), (name) => !before.has(name)),
-    changed: those(after.keys(), (name) => before.has(name) && before.get(name) !== after.get(name)),
-    removed: those(before.keys(), (name) => !after.has(name)),
+    added: select(after.keys(), (name) => !before.has(name)),
+    changed: select(after.keys(), (name) => before.has(name) && before.get(name) !== after.get(name)),
+    removed: select(before.keys(), (name) => !after.has(name)),
   };
 }
 
-interface Defined {
+interface Definition {
   kind: "alert" | "dashboard";
   name: string;
   text: string;
 }
 
 /** Several rules with different severities can share one name. */
-function namesOf(defined: readonly Defined[], kind: Defined["kind"]): Map<string, string> {
+function indexByName(definitions: readonly Definition[], kind: Definition["kind"]): Map<string, string> {
   const names = new Map<string, string>();
-  for (const each of defined.filter((one) => one.kind === kind)) {
+  for (const each of definitions.filter((one) => one.kind === kind)) {
     names.set(each.name, `${names.get(each.name) ?? ""}${each.text}`);
   }
   return names;
 }
 
 /** Service files are in `files`, ConfigMap files in `data`, and Prometheus Operator rules in `spec`. */
-function definedIn({ files, data, spec }: Step["old"]): Defined[] {
+function findDefinitions({ files, data, spec }: Step["old"]): Definition[] {
   const texts = [files, data].filter(isMap).flatMap((map) => Object.entries(map));
   return [
-    ...(isMap(spec) ? alertsOf(spec) : []),
-    ...texts.flatMap(([name, text]) => (typeof text === "string" ? definedInFile(name, text) : [])),
+    ...(isMap(spec) ? extractAlerts(spec) : []),
+    ...texts.flatMap(([name, text]) => (typeof text === "string" ? parseDefinitions(name, text) : [])),
   ];
 }
 
-function definedInFile(name: string, text: string): Defined[] {
-  if (/\.ya?ml$/.test(name) && text.includes("alert:")) return alertsOf(readLocated(text).value);
+function parseDefinitions(name: string, text: string): Definition[] {
+  if (/\.ya?ml$/.test(name) && text.includes("alert:")) return extractAlerts(readLocated(text).value);
   if (!name.endsWith(".json") || !text.includes('"panels"')) return [];
-  const board = readLocated(text).value;
-  return isMap(board) && typeof board["title"] === "string"
-    ? [{ kind: "dashboard", name: board["title"], text: canonicalJson(board) }]
+  const dashboard = readLocated(text).value;
+  return isMap(dashboard) && typeof dashboard["title"] === "string"
+    ? [{ kind: "dashboard", name: dashboard["title"], text: canonicalJson(dashboard) }]
     : [];
 }
 
-function alertsOf(rules: unknown): Defined[] {
+function extractAlerts(rules: unknown): Definition[] {
   const groups = isMap(rules) && Array.isArray(rules["groups"]) ? rules["groups"].filter(isMap) : [];
   return groups
     .flatMap(({ rules: inner }) => (Array.isArray(inner) ? inner.filter(isMap) : []))

@@ -1,29 +1,29 @@
 /** Client for the GitHub or GitLab API. Handles pagination and rate limits, and never exposes the token. */
 import { parseJson } from "@quorumkit/schema/internal/kit/json.ts";
-import type { Surroundings } from "./forge.ts";
+import type { ForgeContext } from "./forge.ts";
 
 /** The API rejected a call or did not respond. The message includes the fix. */
-export class Refused extends Error {}
+export class ForgeApiError extends Error {}
 
 export interface Api {
   /** Retries until there is a response. Only for calls that are safe to repeat. */
-  ask: (method: "GET" | "POST", path: string, body?: object) => Promise<unknown>;
+  request: (method: "GET" | "POST", path: string, body?: object) => Promise<unknown>;
   /** Reads all pages of a list. */
   readAll: (path: string) => Promise<unknown[]>;
   /**
    * Returns undefined if the outcome is unknown or the target no longer exists. It has already backed off in that case, and
    * the caller must check the current state before retrying.
    */
-  write: (method: "POST" | "PUT" | "PATCH" | "DELETE", path: string, body?: object) => Promise<Answer | undefined>;
+  write: (method: "POST" | "PUT" | "PATCH" | "DELETE", path: string, body?: object) => Promise<ApiResponse | undefined>;
 }
 
-export interface Answer {
+export interface ApiResponse {
   body: unknown;
   /** Whether there is another page. */
   more: boolean;
 }
 
-export interface Access {
+export interface ApiAccess {
   /** `GitHub`, for messages. */
   name: string;
   url: string;
@@ -34,26 +34,29 @@ export interface Access {
 }
 
 /** Total backoff budget of a job, in ms. */
-const patience = 5 * 60_000;
+const maxTotalWait = 5 * 60_000;
 const timeout = 30_000;
 
-export function connect({ name, url, headers, token, needs }: Access, { now, wait }: Omit<Surroundings, "env">): Api {
+export function connect(
+  { name, url, headers, token, needs }: ApiAccess,
+  { now, wait }: Omit<ForgeContext, "env">,
+): Api {
   const base = url.endsWith("/") ? url : `${url}/`;
-  let left = patience;
+  let remainingWait = maxTotalWait;
   let failures = 0;
 
   /** Waits before a retry, or throws if the budget is used up. */
-  async function pause(reason: string, milliseconds = 1000 * 2 ** failures++): Promise<void> {
-    if (milliseconds > left) {
-      throw new Refused(
+  async function backOff(reason: string, milliseconds = 1000 * 2 ** failures++): Promise<void> {
+    if (milliseconds > remainingWait) {
+      throw new ForgeApiError(
         `${reason}. It would take another ${Math.ceil(milliseconds / 1000)} s, which is too long to wait`,
       );
     }
-    left -= milliseconds;
+    remainingWait -= milliseconds;
     await wait(milliseconds);
   }
 
-  async function send(method: string, path: string, body?: object): Promise<Answer | undefined> {
+  async function send(method: string, path: string, body?: object): Promise<ApiResponse | undefined> {
     const call = `${method} ${path.replace(/\?.*/, "")}`;
     let response: Response;
     let text: string;
@@ -74,39 +77,40 @@ export function connect({ name, url, headers, token, needs }: Access, { now, wai
       text = await response.text();
     } catch (error) {
       const { name: kind, cause } = error as Error;
-      await pause(`${name} doesn't answer ${call}: ${(cause as NodeJS.ErrnoException | undefined)?.code ?? kind}`);
+      await backOff(`${name} doesn't answer ${call}: ${(cause as NodeJS.ErrnoException | undefined)?.code ?? kind}`);
       return undefined;
     }
-    const answer = parseJson(text);
-    if (response.ok && (answer !== undefined || text === "")) {
-      return { body: answer, more: /rel="?next/.test(response.headers.get("link") ?? "") };
+    const parsed = parseJson(text);
+    if (response.ok && (parsed !== undefined || text === "")) {
+      return { body: parsed, more: /rel="?next/.test(response.headers.get("link") ?? "") };
     }
-    const said = describe(answer, token) || response.statusText || "no reason";
-    const reason = `${name} answered ${response.status} to ${call}: ${said}`;
-    const asked = askedToWait(response, said, now());
-    if (asked !== undefined) await pause(reason, asked);
-    else if (response.status >= 500 || (response.status === 404 && /^(?:PUT|PATCH)$/.test(method))) await pause(reason);
+    const detail = describeApiError(parsed, token) || response.statusText || "no reason";
+    const reason = `${name} answered ${response.status} to ${call}: ${detail}`;
+    const retryDelay = getRetryDelay(response, detail, now());
+    if (retryDelay !== undefined) await backOff(reason, retryDelay);
+    else if (response.status >= 500 || (response.status === 404 && /^(?:PUT|PATCH)$/.test(method)))
+      await backOff(reason);
     else if (response.status === 404 && method === "DELETE") return { body: undefined, more: false };
-    else throw new Refused(`${reason}. ${needs}`);
+    else throw new ForgeApiError(`${reason}. ${needs}`);
     return undefined;
   }
 
-  async function insist(method: string, path: string, body?: object): Promise<Answer> {
+  async function sendWithRetry(method: string, path: string, body?: object): Promise<ApiResponse> {
     for (;;) {
-      const answer = await send(method, path, body);
-      if (answer !== undefined) return answer;
+      const result = await send(method, path, body);
+      if (result !== undefined) return result;
     }
   }
 
   return {
-    ask: async (method, path, body) => (await insist(method, path, body)).body,
+    request: async (method, path, body) => (await sendWithRetry(method, path, body)).body,
     readAll: async (path) => {
       const all: unknown[] = [];
       // A page can have fewer entries than requested without being the last.
       for (let page = 1; ; page++) {
         const rest = `${path.includes("?") ? "&" : "?"}per_page=100&page=${page}`;
-        const { body, more } = await insist("GET", `${path}${rest}`);
-        if (!Array.isArray(body)) throw new Refused(`${name} answered GET ${path} without a list`);
+        const { body, more } = await sendWithRetry("GET", `${path}${rest}`);
+        if (!Array.isArray(body)) throw new ForgeApiError(`${name} answered GET ${path} without a list`);
         all.push(...(body as unknown[]));
         if (!more) return all;
       }
@@ -116,18 +120,18 @@ export function connect({ name, url, headers, token, needs }: Access, { now, wai
 }
 
 /** Returns the delay in ms if the response indicates rate limiting. */
-function askedToWait({ status, headers }: Response, said: string, now: number): number | undefined {
+function getRetryDelay({ status, headers }: Response, detail: string, now: number): number | undefined {
   if (![403, 429, 503].includes(status)) return undefined;
   const after = headers.get("retry-after");
   if (after !== null) return Math.max(0, /^\d+$/.test(after) ? Number(after) * 1000 : Date.parse(after) - now) || 1000;
   const reset = headers.get("x-ratelimit-reset");
   if (headers.get("x-ratelimit-remaining") === "0" && reset !== null) return Math.max(1000, Number(reset) * 1000 - now);
-  return status === 429 || (status === 403 && /rate limit/i.test(said)) ? 60_000 : undefined;
+  return status === 429 || (status === 403 && /rate limit/i.test(detail)) ? 60_000 : undefined;
 }
 
 /** Sanitizes an API error to one short line, because it is untrusted text that goes into logs. */
-function describe(answer: unknown, token: string): string {
-  const { message, error, errors } = (answer ?? {}) as Record<string, unknown>;
+function describeApiError(body: unknown, token: string): string {
+  const { message, error, errors } = (body ?? {}) as Record<string, unknown>;
   const texts = [message ?? error, errors].filter((each) => each !== undefined);
   const text = texts.map((each) => (typeof each === "string" ? each : JSON.stringify(each))).join(" ");
   return text

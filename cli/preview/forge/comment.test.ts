@@ -115,10 +115,10 @@ for (const name of names) {
 
   test(`${name}: finds the comment by marker and author on any page, never by a value in it`, async (t) => {
     const { forge, open } = await start(t);
-    const others = Array.from({ length: 250 }, (_, place) => ({
-      id: 1000 + place,
+    const others = Array.from({ length: 250 }, (_, index) => ({
+      id: 1000 + index,
       author: "ada",
-      text: `comment ${place}`,
+      text: `comment ${index}`,
     }));
     forge.comments.push(...others);
     const job = open(name);
@@ -159,19 +159,19 @@ for (const name of names) {
   });
 
   test(`${name}: forks write nothing, and need no token`, async (t) => {
-    const { forge, job: jobOf, open } = await start(t);
+    const { forge, job: jobEnv, open } = await start(t);
     const reason = "pull requests of forks and of Dependabot may not write here";
     const fork = open(name, { fork: true });
     assert.equal(fork.trusted, false);
     assert.deepEqual([await fork.begin(), await fork.finish(verdict)], Array(2).fill({ written: false, reason }));
-    const env = { ...jobOf(name, folderFor(t), { fork: true }), GITHUB_TOKEN: "", QUORUMKIT_GITLAB_TOKEN: "" };
+    const env = { ...jobEnv(name, folderFor(t), { fork: true }), GITHUB_TOKEN: "", QUORUMKIT_GITLAB_TOKEN: "" };
     const surroundings = { env, now: () => 0, wait: () => Promise.resolve() };
     assert.equal(openForge(name, "shop", surroundings).trusted, false);
     assert.deepEqual(forge.writes, []);
   });
 
   test(`${name}: reports a token without write access, and never prints it`, async (t) => {
-    const { forge, open, job: jobOf } = await start(t);
+    const { forge, open, job: jobEnv } = await start(t);
     const outcome = await open(name, { token: "read-token" }).begin();
     assert.match(
       outcome.written ? "" : outcome.reason,
@@ -179,7 +179,7 @@ for (const name of names) {
     );
     assert.equal(forge.comments.length, 0);
     const token = "a-secret-of-the-tests";
-    const env = { ...jobOf(name, folderFor(t)), GITHUB_TOKEN: token, QUORUMKIT_GITLAB_TOKEN: token };
+    const env = { ...jobEnv(name, folderFor(t)), GITHUB_TOKEN: token, QUORUMKIT_GITLAB_TOKEN: token };
     const refused = await openForge(name, "shop", { env, now: () => 0, wait: () => Promise.resolve() }).begin();
     assert.match(refused.written ? "" : refused.reason, /answered 401 .*: Bad credentials: \(hidden\)/);
   });

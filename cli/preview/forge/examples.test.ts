@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { parse } from "yaml";
 import { folderFor } from "../../../test/support/temporary.ts";
-import { titles, verdicts } from "../report.ts";
+import { verdictTitles, verdicts } from "../report.ts";
 
 interface Step {
   uses?: string;
@@ -72,8 +72,8 @@ test("GitHub: compares the merge commit with its base", (t) => {
   );
   const { jobs } = read("github/preview.yml") as Workflow;
   const script = jobs["preview"]?.steps.at(-1)?.run ?? "";
-  const said = run(script, { MERGED_WITH: "HEAD^1" });
-  assert.equal(said, "quorumkit preview --since BASE --comment github\nours\nfirst\nours\ntheirs\n");
+  const output = run(script, { MERGED_WITH: "HEAD^1" });
+  assert.equal(output, "quorumkit preview --since BASE --comment github\nours\nfirst\nours\ntheirs\n");
 });
 
 test("GitHub: drift does not fail the job, but a stack that cannot be checked does", (t) => {
@@ -87,8 +87,8 @@ test("GitHub: drift does not fail the job, but a stack that cannot be checked do
 test("GitLab: the branch is merged first", (t) => {
   const run = cloneBehindItsBase(folderFor(t));
   const { preview } = read("gitlab/.gitlab-ci.yml") as { preview: { script: string[] } };
-  const said = run(preview.script.join("\n"), { CI_MERGE_REQUEST_TARGET_BRANCH_NAME: "main" });
-  assert.match(said, /\nquorumkit preview --since BASE --comment gitlab\nours\nfirst\nours\ntheirs\n$/);
+  const output = run(preview.script.join("\n"), { CI_MERGE_REQUEST_TARGET_BRANCH_NAME: "main" });
+  assert.match(output, /\nquorumkit preview --since BASE --comment gitlab\nours\nfirst\nours\ntheirs\n$/);
 });
 
 test("the docs explain each verdict, worst first", () => {
@@ -96,6 +96,6 @@ test("the docs explain each verdict, worst first", () => {
   const rows = [...table.matchAll(/^\| (.+?) +\|/gm)].map(([, title]) => title);
   assert.deepEqual(
     rows.slice(2),
-    verdicts.map((verdict) => titles[verdict]),
+    verdicts.map((verdict) => verdictTitles[verdict]),
   );
 });

@@ -2,7 +2,7 @@
 import type { Commits } from "../report.ts";
 
 /** The URL of what was written, or a human-readable reason why nothing was. */
-export type Written = { written: true; url: string } | { written: false; reason: string };
+export type WriteResult = { written: true; url: string } | { written: false; reason: string };
 
 /** The pull request that a job belongs to, or the repository that it monitors. */
 export interface Forge {
@@ -13,14 +13,14 @@ export interface Forge {
   /** False for forks and Dependabot, which get no secrets and no write access. */
   trusted: boolean;
   /** Replaces an older verdict with "Previewing COMMIT", and sets the commit status to pending. */
-  begin(): Promise<Written>;
+  begin(): Promise<WriteResult>;
   /** Updates the comment and the commit status of this preview. */
-  finish(result: { text: string; title: string; ok: boolean }): Promise<Written>;
+  finish(result: { text: string; title: string; ok: boolean }): Promise<WriteResult>;
   /** Opens or updates the drift issue of this preview, and closes it if `text` is undefined. */
-  reportDrift(report: { title: string; text: string | undefined }): Promise<Written>;
+  reportDrift(report: { title: string; text: string | undefined }): Promise<WriteResult>;
 }
 
-export interface Surroundings {
+export interface ForgeContext {
   env: NodeJS.ProcessEnv;
   /** Milliseconds since the epoch. */
   now: () => number;
@@ -36,7 +36,7 @@ export interface Entry {
 }
 
 /** The comments of a pull request, or the open issues. */
-export interface Shelf {
+export interface EntryStore {
   /** Lists only the entries that the job's account wrote. */
   list: () => Promise<Entry[]>;
   /** Returns undefined if it is unknown whether the entry was saved. List again before retrying. */
@@ -48,7 +48,7 @@ export interface Shelf {
 }
 
 /** The CI run that writes. A later run has a higher number, and a re-run a higher attempt. */
-export interface Run {
+export interface CiRun {
   number: number;
   attempt: number;
   url: string;
@@ -66,12 +66,12 @@ export interface Status {
 
 /** The parts that differ between GitHub and GitLab. */
 export interface Platform extends Pick<Forge, "limit" | "commits" | "trusted"> {
-  run: Run;
+  run: CiRun;
   /** Identifies the CI job across runs: `preview.yml/preview`. Empty if the environment does not name it. */
   job: string;
   /** A string explains why commenting is impossible: the job has no pull request. */
-  comments: Shelf | string;
-  issues: Shelf;
+  comments: EntryStore | string;
+  issues: EntryStore;
   setStatus: (status: Status) => Promise<void>;
   /**
    * The latest status of each name on the head commit. Undefined on GitLab, where the pipeline already combines its
@@ -81,30 +81,30 @@ export interface Platform extends Pick<Forge, "limit" | "commits" | "trusted"> {
 }
 
 /** Reads a required CI variable. `hint` explains how to set it. */
-export function variable(env: NodeJS.ProcessEnv, name: string, where: string): string {
+export function readVariable(env: NodeJS.ProcessEnv, name: string, hint: string): string {
   const value = env[name]?.trim() ?? "";
-  if (value === "") throw new Error(`${name} is missing: ${where}`);
+  if (value === "") throw new Error(`${name} is missing: ${hint}`);
   return value;
 }
 
 /** Reads a required numeric variable. */
-export function numberOf(env: NodeJS.ProcessEnv, name: string, where: string): number {
-  const value = variable(env, name, where);
-  if (!/^\d{1,15}$/.test(value)) throw new Error(`${name} is no number: ${where}`);
+export function readNumber(env: NodeJS.ProcessEnv, name: string, hint: string): number {
+  const value = readVariable(env, name, hint);
+  if (!/^\d{1,15}$/.test(value)) throw new Error(`${name} is no number: ${hint}`);
   return Number(value);
 }
 
 /** Reads a required URL variable. */
-export function addressOf(env: NodeJS.ProcessEnv, name: string, where: string): string {
-  const value = variable(env, name, where);
-  if (!/^https?:/.test(value) || !URL.canParse(value)) throw new Error(`${name} is no address: ${where}`);
+export function readUrl(env: NodeJS.ProcessEnv, name: string, hint: string): string {
+  const value = readVariable(env, name, hint);
+  if (!/^https?:/.test(value) || !URL.canParse(value)) throw new Error(`${name} is no address: ${hint}`);
   return value;
 }
 
 /** Reads a required token. Rejects invalid characters, because HTTP errors would quote the entire token. */
-export function tokenOf(env: NodeJS.ProcessEnv, name: string, where: string): string {
-  const value = variable(env, name, where);
+export function readToken(env: NodeJS.ProcessEnv, name: string, hint: string): string {
+  const value = readVariable(env, name, hint);
   if (!/^[\x21-\x7e]+$/.test(value))
-    throw new Error(`${name} has spaces or other characters that no token has: ${where}`);
+    throw new Error(`${name} has spaces or other characters that no token has: ${hint}`);
   return value;
 }

@@ -1,16 +1,16 @@
 /** GitHub integration for a GitHub Actions job. */
 import { readFileSync } from "node:fs";
-import { type Api, connect, Refused } from "./api.ts";
+import { type Api, connect, ForgeApiError } from "./api.ts";
 import {
-  addressOf,
+  readUrl,
   type Entry,
-  numberOf,
+  readNumber,
   type Platform,
-  type Shelf,
+  type EntryStore,
   type Status,
-  type Surroundings,
-  tokenOf,
-  variable,
+  type ForgeContext,
+  readToken,
+  readVariable,
 } from "./forge.ts";
 
 /** The event that triggered the job. It has at most one of `pull_request` and `merge_group`. */
@@ -39,35 +39,35 @@ interface StatusItem {
   target_url: string | null;
 }
 
-const given = "GitHub sets it in each step of a workflow; elsewhere leave `--comment github` away";
-const needs =
+const ciHint = "GitHub sets it in each step of a workflow; elsewhere leave `--comment github` away";
+const permissionsHint =
   "The job needs `permissions` with `pull-requests: write` and `statuses: write`, for drift `issues: write`; forks and " +
   "Dependabot never get them";
 
-export function openGithub(surroundings: Surroundings): Platform {
-  const { env } = surroundings;
-  const repository = variable(env, "GITHUB_REPOSITORY", given);
-  const id = numberOf(env, "GITHUB_RUN_ID", given);
-  const event = readEvent(variable(env, "GITHUB_EVENT_PATH", given));
+export function openGithub(context: ForgeContext): Platform {
+  const { env } = context;
+  const repository = readVariable(env, "GITHUB_REPOSITORY", ciHint);
+  const id = readNumber(env, "GITHUB_RUN_ID", ciHint);
+  const event = readEvent(readVariable(env, "GITHUB_EVENT_PATH", ciHint));
   const { pull_request: pull, merge_group: group } = event;
   const trusted =
     event.sender?.login !== "dependabot[bot]" && (pull === undefined || pull.head.repo?.full_name === repository);
   const token = trusted
-    ? tokenOf(env, "GITHUB_TOKEN", "add `GITHUB_TOKEN: ${{ github.token }}` to `env` of the step")
+    ? readToken(env, "GITHUB_TOKEN", "add `GITHUB_TOKEN: ${{ github.token }}` to `env` of the step")
     : "none";
   const api = connect(
     {
       name: "GitHub",
-      url: addressOf(env, "GITHUB_API_URL", given),
+      url: readUrl(env, "GITHUB_API_URL", ciHint),
       headers: { authorization: `Bearer ${token}`, "x-github-api-version": "2022-11-28" },
       token,
-      needs,
+      needs: permissionsHint,
     },
-    surroundings,
+    context,
   );
-  const place = `repos/${repository}`;
+  const repoPath = `repos/${repository}`;
   const commits = {
-    head: pull?.head.sha ?? group?.head_sha ?? variable(env, "GITHUB_SHA", given),
+    head: pull?.head.sha ?? group?.head_sha ?? readVariable(env, "GITHUB_SHA", ciHint),
     base: pull?.base.sha ?? group?.base_sha ?? "",
   };
   return {
@@ -78,33 +78,33 @@ export function openGithub(surroundings: Surroundings): Platform {
     run: {
       // The visible run number resets if the workflow file is renamed, but the run ID only increases.
       number: id,
-      attempt: numberOf(env, "GITHUB_RUN_ATTEMPT", given),
-      url: `${variable(env, "GITHUB_SERVER_URL", given)}/${repository}/actions/runs/${id}`,
+      attempt: readNumber(env, "GITHUB_RUN_ATTEMPT", ciHint),
+      url: `${readVariable(env, "GITHUB_SERVER_URL", ciHint)}/${repository}/actions/runs/${id}`,
     },
-    job: jobOf(env),
+    job: getJobId(env),
     comments:
       pull === undefined
         ? "this run is of no pull request: start the workflow by `on: pull_request`"
-        : openComments(api, place, pull.number),
-    issues: openIssues(api, place),
+        : openComments(api, repoPath, pull.number),
+    issues: openIssues(api, repoPath),
     setStatus: async ({ name, state, description, url }) => {
       const status = { state, context: name, description: shorten(description), target_url: url };
-      await api.ask("POST", `${place}/statuses/${commits.head}`, status);
+      await api.request("POST", `${repoPath}/statuses/${commits.head}`, status);
     },
     listStatuses: async () => {
-      const newestFirst = (await api.readAll(`${place}/commits/${commits.head}/statuses`)) as StatusItem[];
-      return [...new Map(newestFirst.toReversed().map((item) => [item.context, statusOf(item)])).values()];
+      const newestFirst = (await api.readAll(`${repoPath}/commits/${commits.head}/statuses`)) as StatusItem[];
+      return [...new Map(newestFirst.toReversed().map((item) => [item.context, toStatus(item)])).values()];
     },
   };
 }
 
 /** The workflow is identified by its file, because workflow names need not be unique. */
-function jobOf(env: NodeJS.ProcessEnv): string {
+function getJobId(env: NodeJS.ProcessEnv): string {
   const workflow = /([^/]+\.ya?ml)@/.exec(env["GITHUB_WORKFLOW_REF"] ?? "")?.[1] ?? env["GITHUB_WORKFLOW"];
   return [workflow, env["GITHUB_JOB"]].filter(Boolean).join("/");
 }
 
-function statusOf({ context = "", state, description, target_url }: StatusItem): Status {
+function toStatus({ context = "", state, description, target_url }: StatusItem): Status {
   return {
     name: context,
     state: state === "success" || state === "pending" ? state : "failure",
@@ -117,30 +117,31 @@ function readEvent(path: string): Event {
   try {
     return JSON.parse(readFileSync(path, "utf8")) as Event;
   } catch {
-    throw new Error(`GITHUB_EVENT_PATH names no JSON file that can be read: ${given}`);
+    throw new Error(`GITHUB_EVENT_PATH names no JSON file that can be read: ${ciHint}`);
   }
 }
 
-function openComments(api: Api, place: string, pull: number): Shelf {
-  const own = authorFilter(api);
+function openComments(api: Api, repoPath: string, pull: number): EntryStore {
+  const listOwn = authorFilter(api);
   return {
-    list: async () => (await own(`${place}/issues/${pull}/comments`)).map((item) => entryOf(item)),
-    create: async (body) => saved(await api.write("POST", `${place}/issues/${pull}/comments`, { body })),
-    edit: async (id, body) => saved(await api.write("PATCH", `${place}/issues/comments/${id}`, { body })),
-    remove: async (id) => (await api.write("DELETE", `${place}/issues/comments/${id}`)) !== undefined,
+    list: async () => (await listOwn(`${repoPath}/issues/${pull}/comments`)).map((item) => toEntry(item)),
+    create: async (body) => toSavedEntry(await api.write("POST", `${repoPath}/issues/${pull}/comments`, { body })),
+    edit: async (id, body) => toSavedEntry(await api.write("PATCH", `${repoPath}/issues/comments/${id}`, { body })),
+    remove: async (id) => (await api.write("DELETE", `${repoPath}/issues/comments/${id}`)) !== undefined,
   };
 }
 
-function openIssues(api: Api, place: string): Shelf {
-  const own = authorFilter(api);
+function openIssues(api: Api, repoPath: string): EntryStore {
+  const listOwn = authorFilter(api);
   return {
     list: async () => {
-      const items = await own(`${place}/issues?state=open`);
-      return items.filter(({ pull_request }) => pull_request === undefined).map((item) => entryOf(item));
+      const items = await listOwn(`${repoPath}/issues?state=open`);
+      return items.filter(({ pull_request }) => pull_request === undefined).map((item) => toEntry(item));
     },
-    create: async (body, title) => saved(await api.write("POST", `${place}/issues`, { title, body })),
-    edit: async (id, body, title) => saved(await api.write("PATCH", `${place}/issues/${id}`, { title, body })),
-    remove: async (id) => (await api.write("PATCH", `${place}/issues/${id}`, { state: "closed" })) !== undefined,
+    create: async (body, title) => toSavedEntry(await api.write("POST", `${repoPath}/issues`, { title, body })),
+    edit: async (id, body, title) =>
+      toSavedEntry(await api.write("PATCH", `${repoPath}/issues/${id}`, { title, body })),
+    remove: async (id) => (await api.write("PATCH", `${repoPath}/issues/${id}`, { state: "closed" })) !== undefined,
   };
 }
 
@@ -155,18 +156,18 @@ function authorFilter(api: Api): (path: string) => Promise<Item[]> {
 
 /** `GET user` rejects job tokens, but GraphQL accepts them. On self-hosted servers it is a sibling of `v3`. */
 async function findLogin(api: Api): Promise<string> {
-  const answer = await api.ask("POST", "../graphql", { query: "{ viewer { login } }" });
-  const { data } = answer as { data?: { viewer: { login: string } } | null };
-  if (!data) throw new Refused(`GitHub doesn't say whose token it is. ${needs}`);
+  const response = await api.request("POST", "../graphql", { query: "{ viewer { login } }" });
+  const { data } = response as { data?: { viewer: { login: string } } | null };
+  if (!data) throw new ForgeApiError(`GitHub doesn't say whose token it is. ${permissionsHint}`);
   return data.viewer.login;
 }
 
-function saved(answer: { body: unknown } | undefined): Entry | undefined {
-  return answer && entryOf(answer.body as Item);
+function toSavedEntry(response: { body: unknown } | undefined): Entry | undefined {
+  return response && toEntry(response.body as Item);
 }
 
 /** Issues are identified by number, and comments by ID. */
-function entryOf({ id, number, body, html_url }: Item): Entry {
+function toEntry({ id, number, body, html_url }: Item): Entry {
   return { id: number ?? id, text: body ?? "", url: html_url };
 }
 

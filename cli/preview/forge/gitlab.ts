@@ -1,14 +1,14 @@
 /** GitLab integration for a GitLab CI job. */
-import { type Api, connect, Refused } from "./api.ts";
+import { type Api, connect, ForgeApiError } from "./api.ts";
 import {
-  addressOf,
+  readUrl,
   type Entry,
-  numberOf,
+  readNumber,
   type Platform,
-  type Shelf,
-  type Surroundings,
-  tokenOf,
-  variable,
+  type EntryStore,
+  type ForgeContext,
+  readToken,
+  readVariable,
 } from "./forge.ts";
 
 /** A note or issue in the API's format. */
@@ -21,19 +21,20 @@ interface Item {
   author: { id: number };
 }
 
-const given = "GitLab sets it in each job; elsewhere leave `--comment gitlab` away";
-const needs = "QUORUMKIT_GITLAB_TOKEN has to be a project access token with the scope `api` and the role Developer";
+const ciHint = "GitLab sets it in each job; elsewhere leave `--comment gitlab` away";
+const permissionsHint =
+  "QUORUMKIT_GITLAB_TOKEN has to be a project access token with the scope `api` and the role Developer";
 
-export function openGitlab(surroundings: Surroundings): Platform {
-  const { env } = surroundings;
-  const project = variable(env, "CI_PROJECT_ID", given);
-  const pipeline = numberOf(env, "CI_PIPELINE_ID", given);
-  const commit = variable(env, "CI_COMMIT_SHA", given);
-  const home = variable(env, "CI_PROJECT_URL", given);
+export function openGitlab(context: ForgeContext): Platform {
+  const { env } = context;
+  const project = readVariable(env, "CI_PROJECT_ID", ciHint);
+  const pipeline = readNumber(env, "CI_PIPELINE_ID", ciHint);
+  const commit = readVariable(env, "CI_COMMIT_SHA", ciHint);
+  const projectUrl = readVariable(env, "CI_PROJECT_URL", ciHint);
   const pull = env["CI_MERGE_REQUEST_IID"];
   const trusted = env["CI_MERGE_REQUEST_SOURCE_PROJECT_ID"] === env["CI_MERGE_REQUEST_PROJECT_ID"];
   const token = trusted
-    ? tokenOf(
+    ? readToken(
         env,
         "QUORUMKIT_GITLAB_TOKEN",
         "make a project access token (scope `api`, role Developer), and add it to the CI/CD variables, masked and not " +
@@ -43,14 +44,14 @@ export function openGitlab(surroundings: Surroundings): Platform {
   const api = connect(
     {
       name: "GitLab",
-      url: addressOf(env, "CI_API_V4_URL", given),
+      url: readUrl(env, "CI_API_V4_URL", ciHint),
       headers: { "private-token": token },
       token,
-      needs,
+      needs: permissionsHint,
     },
-    surroundings,
+    context,
   );
-  const place = `projects/${encodeURIComponent(project)}`;
+  const path = `projects/${encodeURIComponent(project)}`;
   return {
     // GitLab rejects more than 1,000,000 characters.
     limit: 900_000,
@@ -60,12 +61,12 @@ export function openGitlab(surroundings: Surroundings): Platform {
       base: env["CI_MERGE_REQUEST_DIFF_BASE_SHA"] ?? "",
     },
     trusted,
-    run: { number: pipeline, attempt: 1, url: `${home}/-/pipelines/${pipeline}` },
+    run: { number: pipeline, attempt: 1, url: `${projectUrl}/-/pipelines/${pipeline}` },
     job: env["CI_JOB_NAME"] ?? "",
     comments: pull
-      ? openNotes(api, `${place}/merge_requests/${pull}/notes`, `${home}/-/merge_requests/${pull}`)
+      ? openNotes(api, `${path}/merge_requests/${pull}/notes`, `${projectUrl}/-/merge_requests/${pull}`)
       : 'CI_MERGE_REQUEST_IID is missing: give the job `rules: [{ if: $CI_PIPELINE_SOURCE == "merge_request_event" }]`',
-    issues: openIssues(api, place),
+    issues: openIssues(api, path),
     setStatus: async ({ name, state, description, url }) => {
       const status = {
         state: state === "failure" ? "failed" : state,
@@ -76,46 +77,49 @@ export function openGitlab(surroundings: Surroundings): Platform {
         pipeline_id: pipeline,
       };
       try {
-        await api.ask("POST", `${place}/statuses/${commit}`, status);
+        await api.request("POST", `${path}/statuses/${commit}`, status);
       } catch (error) {
         // GitLab returns this error if the status already has this state.
-        if (!(error instanceof Refused && error.message.includes("Cannot transition status"))) throw error;
+        if (!(error instanceof ForgeApiError && error.message.includes("Cannot transition status"))) throw error;
       }
     },
   };
 }
 
-function openNotes(api: Api, place: string, page: string): Shelf {
-  const own = authorFilter(api);
-  const entryOf = ({ id, body }: Item): Entry => ({ id, text: body ?? "", url: `${page}#note_${id}` });
+function openNotes(api: Api, path: string, page: string): EntryStore {
+  const listOwn = authorFilter(api);
+  const toEntry = ({ id, body }: Item): Entry => ({ id, text: body ?? "", url: `${page}#note_${id}` });
   return {
-    list: async () => (await own(`${place}?sort=asc&order_by=created_at`)).map(entryOf),
+    list: async () => (await listOwn(`${path}?sort=asc&order_by=created_at`)).map(toEntry),
     create: async (text) => {
-      const answer = await api.write("POST", place, { body: withoutCommands(text) });
-      return answer && entryOf(answer.body as Item);
+      const response = await api.write("POST", path, { body: escapeQuickActions(text) });
+      return response && toEntry(response.body as Item);
     },
     edit: async (id, text) => {
-      const answer = await api.write("PUT", `${place}/${id}`, { body: withoutCommands(text) });
-      return answer && entryOf(answer.body as Item);
+      const response = await api.write("PUT", `${path}/${id}`, { body: escapeQuickActions(text) });
+      return response && toEntry(response.body as Item);
     },
-    remove: async (id) => (await api.write("DELETE", `${place}/${id}`)) !== undefined,
+    remove: async (id) => (await api.write("DELETE", `${path}/${id}`)) !== undefined,
   };
 }
 
-function openIssues(api: Api, project: string): Shelf {
-  const own = authorFilter(api);
-  const entryOf = ({ id, iid, description, web_url }: Item): Entry => {
+function openIssues(api: Api, project: string): EntryStore {
+  const listOwn = authorFilter(api);
+  const toEntry = ({ id, iid, description, web_url }: Item): Entry => {
     return { id: iid ?? id, text: description ?? "", url: web_url ?? "" };
   };
   return {
-    list: async () => (await own(`${project}/issues?state=opened&scope=created_by_me`)).map(entryOf),
+    list: async () => (await listOwn(`${project}/issues?state=opened&scope=created_by_me`)).map(toEntry),
     create: async (text, title) => {
-      const answer = await api.write("POST", `${project}/issues`, { title, description: withoutCommands(text) });
-      return answer && entryOf(answer.body as Item);
+      const response = await api.write("POST", `${project}/issues`, { title, description: escapeQuickActions(text) });
+      return response && toEntry(response.body as Item);
     },
     edit: async (id, text, title) => {
-      const answer = await api.write("PUT", `${project}/issues/${id}`, { title, description: withoutCommands(text) });
-      return answer && entryOf(answer.body as Item);
+      const response = await api.write("PUT", `${project}/issues/${id}`, {
+        title,
+        description: escapeQuickActions(text),
+      });
+      return response && toEntry(response.body as Item);
     },
     remove: async (id) => (await api.write("PUT", `${project}/issues/${id}`, { state_event: "close" })) !== undefined,
   };
@@ -125,7 +129,7 @@ function openIssues(api: Api, project: string): Shelf {
 function authorFilter(api: Api): (path: string) => Promise<Item[]> {
   let account: number | undefined;
   return async (path) => {
-    account ??= ((await api.ask("GET", "user")) as { id: number }).id;
+    account ??= ((await api.request("GET", "user")) as { id: number }).id;
     return ((await api.readAll(path)) as Item[]).filter(({ author }) => author.id === account);
   };
 }
@@ -134,6 +138,6 @@ function authorFilter(api: Api): (path: string) => Promise<Item[]> {
  * GitLab executes lines such as `/merge` as quick actions, and ends a code block at a shorter fence inside a longer one. A
  * leading space prevents execution everywhere.
  */
-function withoutCommands(text: string): string {
+function escapeQuickActions(text: string): string {
   return text.replace(/^\//gm, " /");
 }

@@ -1,13 +1,13 @@
 /** Publishes a preview: a pull request comment and a commit status, or an issue about drift. */
 import { code } from "../text/escape.ts";
-import { Refused } from "./api.ts";
-import type { Forge, Platform, State, Surroundings, Written } from "./forge.ts";
+import { ForgeApiError } from "./api.ts";
+import type { Forge, Platform, State, ForgeContext, WriteResult } from "./forge.ts";
 import { openGithub } from "./github.ts";
 import { openGitlab } from "./gitlab.ts";
-import { keep, overtaken } from "./keep.ts";
+import { upsertEntry, superseded } from "./keep.ts";
 import { publishStatus } from "./statuses.ts";
 
-export type { Forge, Surroundings } from "./forge.ts";
+export type { Forge, ForgeContext } from "./forge.ts";
 export { writeSummary } from "./summary.ts";
 
 const platforms = { github: openGithub, gitlab: openGitlab };
@@ -16,12 +16,12 @@ const platforms = { github: openGithub, gitlab: openGitlab };
  * Opens the forge of the CI job; throws if a variable is missing. `scope` names what is previewed. Together with the
  * job it is the key of the comment, status and issue, so that one preview never overwrites another.
  */
-export function openForge(name: keyof typeof platforms, scope: string, surroundings: Surroundings): Forge {
-  const platform = platforms[name](surroundings);
+export function openForge(name: keyof typeof platforms, scope: string, context: ForgeContext): Forge {
+  const platform = platforms[name](context);
   const { limit, commits, trusted, run, issues, job } = platform;
-  const { now } = surroundings;
+  const { now } = context;
   const key = job === "" ? scope : `${scope} (${job})`;
-  const signed = (text: string): string => `${text}\n\nPreview of ${code(key, 200)}.`;
+  const withFooter = (text: string): string => `${text}\n\nPreview of ${code(key, 200)}.`;
   return {
     limit,
     commits,
@@ -30,31 +30,31 @@ export function openForge(name: keyof typeof platforms, scope: string, surroundi
       const text =
         `**Previewing ${commits.head.slice(0, 12)}**\n\n` +
         `The verdict comes here. If none does, [the run](${run.url}) has ended early, and nothing is known of this commit.`;
-      return tell(platform, { key, text: signed(text), title: "previewing", state: "pending" }, now);
+      return publish(platform, { key, text: withFooter(text), title: "previewing", state: "pending" }, now);
     },
     finish: ({ text, title, ok }) =>
-      tell(platform, { key, text: signed(text), title, state: ok ? "success" : "failure" }, now),
+      publish(platform, { key, text: withFooter(text), title, state: ok ? "success" : "failure" }, now),
     reportDrift: ({ title, text }) => {
-      const issue = { key, title: `${scope}: ${title}`.slice(0, 255), text: text && signed(text) };
-      return attempt(() => keep({ purpose: "drift", ...issue }, issues, platform, now));
+      const issue = { key, title: `${scope}: ${title}`.slice(0, 255), text: text && withFooter(text) };
+      return tryWrite(() => upsertEntry({ purpose: "drift", ...issue }, issues, platform, now));
     },
   };
 }
 
 /** Writes the comment first, because the status links to it. */
-async function tell(
+async function publish(
   platform: Platform,
   { key, text, title, state }: { key: string; text: string; title: string; state: State },
-  now: Surroundings["now"],
-): Promise<Written> {
+  now: ForgeContext["now"],
+): Promise<WriteResult> {
   const { comments, trusted, run } = platform;
   if (!trusted) return { written: false, reason: "pull requests of forks and of Dependabot may not write here" };
-  const comment: Written =
+  const comment: WriteResult =
     typeof comments === "string"
       ? { written: false, reason: comments }
-      : await attempt(() => keep({ key, purpose: "preview", title, text }, comments, platform, now));
-  if (comment === overtaken) return comment;
-  const status = await attempt(async () => {
+      : await tryWrite(() => upsertEntry({ key, purpose: "preview", title, text }, comments, platform, now));
+  if (comment === superseded) return comment;
+  const status = await tryWrite(async () => {
     const url = comment.written ? comment.url : run.url;
     await publishStatus(platform, key, { state, description: title, url });
     return { written: true, url };
@@ -64,11 +64,11 @@ async function tell(
     : comment;
 }
 
-async function attempt(work: () => Promise<Written>): Promise<Written> {
+async function tryWrite(work: () => Promise<WriteResult>): Promise<WriteResult> {
   try {
     return await work();
   } catch (error) {
-    if (error instanceof Refused) return { written: false, reason: error.message };
+    if (error instanceof ForgeApiError) return { written: false, reason: error.message };
     throw error;
   }
 }

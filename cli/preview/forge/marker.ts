@@ -1,10 +1,10 @@
 /** The hidden first line of a comment or issue, by which a later run finds it regardless of its content. */
 import { createHash } from "node:crypto";
-import type { Run } from "./forge.ts";
+import type { CiRun } from "./forge.ts";
 
 export type Purpose = "preview" | "drift";
 
-export interface Marker extends Pick<Run, "number" | "attempt"> {
+export interface Marker extends Pick<CiRun, "number" | "attempt"> {
   /** Digest of the preview's key. Empty in markers of releases that had one comment per pull request. */
   key: string;
   purpose: Purpose;
@@ -15,17 +15,17 @@ export interface Marker extends Pick<Run, "number" | "attempt"> {
 }
 
 /** A short hash that is safe in an HTML comment. */
-export function digestOf(text: string): string {
+export function shortDigest(text: string): string {
   return createHash("sha256").update(text).digest("hex").slice(0, 12);
 }
 
 /** The key precedes the purpose, so that a release without keys does not treat the comment as its own and delete it. */
-export function writeMarker({ key, purpose, commit, number, attempt, digest }: Marker): string {
+export function formatMarker({ key, purpose, commit, number, attempt, digest }: Marker): string {
   return `<!-- quorumkit key=${key} ${purpose} commit=${commit} run=${number}.${attempt} text=${digest} -->`;
 }
 
 /** Parses only the first line, because the rest contains user values, which could imitate a marker. */
-export function readMarker(text: string): Marker | undefined {
+export function parseMarker(text: string): Marker | undefined {
   const [, key = "", purpose, rest = ""] =
     /^<!-- quorumkit (?:key=(\w+) )?(preview|drift)\b([^\r\n]*)-->/.exec(text) ?? [];
   if (purpose === undefined) return undefined;

@@ -1,6 +1,6 @@
 /** Commit statuses: one for each preview, and a combined one that branch protection rules require. */
 import type { Platform, State, Status } from "./forge.ts";
-import { digestOf } from "./marker.ts";
+import { shortDigest } from "./marker.ts";
 
 const combinedName = "quorumkit preview";
 const prefix = `${combinedName}: `;
@@ -30,7 +30,7 @@ export async function publishStatus(
 function statusName(key: string): string {
   // GitHub rejects characters outside the Basic Multilingual Plane.
   const accepted = key.replaceAll(/[\u{10000}-\u{10FFFF}]/gu, "?").slice(0, maxKeyLength);
-  return `${prefix}${accepted === key ? key : `${accepted} ${digestOf(key)}`}`;
+  return `${prefix}${accepted === key ? key : `${accepted} ${shortDigest(key)}`}`;
 }
 
 function combine(own: Status, others: readonly Status[]): Status {

@@ -10,18 +10,20 @@ export async function writeSummary(text: string, env: NodeJS.ProcessEnv): Promis
   const path = env["GITHUB_STEP_SUMMARY"];
   if (!path) return false;
   // The step may already have written to it.
-  const taken = await stat(path).then(
+  const usedBytes = await stat(path).then(
     ({ size }) => size,
     () => 0,
   );
-  await appendFile(path, fit(`${text}\n`, limit - taken));
+  await appendFile(path, fit(`${text}\n`, limit - usedBytes));
   return true;
 }
 
 /** The notice comes first, because at the end it could fall inside a truncated code block. */
-function fit(text: string, room: number): string {
+function fit(text: string, maxBytes: number): string {
   const bytes = Buffer.from(text);
-  if (bytes.length <= room) return text;
-  const kept = bytes.subarray(0, Math.max(0, room - Buffer.byteLength(notice)));
-  return room < Buffer.byteLength(notice) ? "" : `${notice}${kept.subarray(0, kept.lastIndexOf("\n") + 1).toString()}`;
+  if (bytes.length <= maxBytes) return text;
+  const kept = bytes.subarray(0, Math.max(0, maxBytes - Buffer.byteLength(notice)));
+  return maxBytes < Buffer.byteLength(notice)
+    ? ""
+    : `${notice}${kept.subarray(0, kept.lastIndexOf("\n") + 1).toString()}`;
 }

@@ -29,30 +29,30 @@ export function list(title: string, items: readonly string[], { numbered = false
 
 /**
  * Builds a text of at most `limit` characters: always `top` and `end`, and as much of the sections as fits, in order.
- * @param leftOut describes the omitted content, given the names of the incomplete sections
+ * @param describeOmitted describes the omitted content, given the names of the incomplete sections
  */
 export function compose(
   { top, sections, end }: { top: string; sections: readonly Section[]; end: string },
   limit: number,
-  leftOut: (names: readonly string[]) => string,
+  describeOmitted: (names: readonly string[]) => string,
 ): string {
-  const whole = `${top}${sections.map((section) => fold(section, section.pieces)).join("")}${end}`;
-  if (whole.length <= limit) return whole;
+  const full = `${top}${sections.map((section) => fold(section, section.pieces)).join("")}${end}`;
+  if (full.length <= limit) return full;
   const names = sections.map(({ name }) => name);
-  const notes = names.map((_, index) => paragraph(leftOut(names.slice(index))).join(""));
-  const room = limit - end.length - Math.max(...notes.map(({ length }) => length));
+  const notes = names.map((_, index) => paragraph(describeOmitted(names.slice(index))).join(""));
+  const maxLength = limit - end.length - Math.max(...notes.map(({ length }) => length));
   let text = top;
   for (const [index, section] of sections.entries()) {
-    const pieces = takePieces(section.pieces, room - text.length - fold(section, [""]).length);
+    const pieces = takePieces(section.pieces, maxLength - text.length - fold(section, [""]).length);
     text += fold(section, pieces);
     if (pieces.length < section.pieces.length) return `${text}${notes[index] ?? ""}${end}`;
   }
   return `${text}${end}`;
 }
 
-function takePieces(pieces: readonly string[], room: number): readonly string[] {
+function takePieces(pieces: readonly string[], maxLength: number): readonly string[] {
   let length = 0;
-  const first = pieces.findIndex((piece) => (length += piece.length) > room);
+  const first = pieces.findIndex((piece) => (length += piece.length) > maxLength);
   return first === -1 ? pieces : pieces.slice(0, first);
 }
 

@@ -1,19 +1,19 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { cell, code, codeBlock, named, namedInHtml, sentence, visible } from "./escape.ts";
-import { readMarkdown } from "./testing/read-markdown.ts";
+import { cell, code, codeBlock, formatName, formatHtmlName, sentence, sanitize } from "./escape.ts";
+import { parseMarkdown } from "./testing/read-markdown.ts";
 
 test("strips colours, and escapes invisible and bidi control characters", () => {
-  assert.equal(visible("\u001b[31mred\u001b[0m"), "red");
-  assert.equal(visible("a\u202eb\u200bc\u{e0061}\u0007\ud800"), "a\\u202eb\\u200bc\\udb40\\udc61\\u0007\\ud800");
-  assert.equal(visible("one\r\ntwo\u2028three\tfour"), "one two three four");
-  assert.equal(visible("👩‍🚀 ❤️ می‌خواهم"), "👩‍🚀 ❤️ می‌خواهم");
+  assert.equal(sanitize("\u001b[31mred\u001b[0m"), "red");
+  assert.equal(sanitize("a\u202eb\u200bc\u{e0061}\u0007\ud800"), "a\\u202eb\\u200bc\\udb40\\udc61\\u0007\\ud800");
+  assert.equal(sanitize("one\r\ntwo\u2028three\tfour"), "one two three four");
+  assert.equal(sanitize("👩‍🚀 ❤️ می‌خواهم"), "👩‍🚀 ❤️ می‌خواهم");
 });
 
 test("truncates long text at a character boundary", () => {
-  assert.equal(visible("abcdef", 6), "abcdef");
-  assert.equal(visible("abcdefg", 6), "abcde…");
-  assert.equal(visible("abcd🚀fg", 6), "abcd…");
+  assert.equal(sanitize("abcdef", 6), "abcdef");
+  assert.equal(sanitize("abcdefg", 6), "abcde…");
+  assert.equal(sanitize("abcd🚀fg", 6), "abcd…");
 });
 
 const codes: [string, string][] = [
@@ -28,7 +28,7 @@ const codes: [string, string][] = [
 for (const [text, expected] of codes) {
   test(`${JSON.stringify(text)} as code is ${expected}`, () => {
     assert.equal(code(text), expected);
-    assert.equal(readMarkdown(expected).html, `<p><code>${visible(text) || " "}</code></p>`);
+    assert.equal(parseMarkdown(expected).html, `<p><code>${sanitize(text) || " "}</code></p>`);
   });
 }
 
@@ -54,23 +54,23 @@ for (const [text, expected] of sentences) {
 
 test("formats names as code unless they are plain words", () => {
   assert.deepEqual(
-    ["prod-us-west", "a_b", "@octocat"].map((name) => named(name)),
+    ["prod-us-west", "a_b", "@octocat"].map((name) => formatName(name)),
     ["prod-us-west", "`a_b`", "`@octocat`"],
   );
-  assert.equal(namedInHtml("prod-1"), "prod-1");
-  assert.equal(namedInHtml("</summary>&"), "<code>&lt;/summary&gt;&amp;</code>");
+  assert.equal(formatHtmlName("prod-1"), "prod-1");
+  assert.equal(formatHtmlName("</summary>&"), "<code>&lt;/summary&gt;&amp;</code>");
 });
 
 test("a code block ends at its own fence, and has no line that GitLab executes", () => {
   const text = "a\n````\n/close\n  b";
   const block = codeBlock(text);
-  assert.equal(readMarkdown(block).html, `<pre><code class="language-text">${text}\n</code></pre>`);
+  assert.equal(parseMarkdown(block).html, `<pre><code class="language-text">${text}\n</code></pre>`);
   assert.deepEqual(block.split("\n"), ["  `````text", "  a", "  ````", "  /close", "    b", "  `````"]);
 });
 
 test("a pipe never ends a cell, regardless of preceding backslashes", () => {
   const shown = ["|", "\\\\|", "a||b", "\\\\\\\\|\\"].map((text) => {
-    const { html } = readMarkdown(`| a |\n| - |\n| ${cell(code(text))} |`);
+    const { html } = parseMarkdown(`| a |\n| - |\n| ${cell(code(text))} |`);
     return /<td><code>(.*)<\/code><\/td>/.exec(html)?.[1];
   });
   assert.deepEqual(shown, ["|", "\\\\|", "a||b", "\\\\\\\\|\\"]);

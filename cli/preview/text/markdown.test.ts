@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
-import { linesOf } from "./escape.ts";
+import { sanitizeLines } from "./escape.ts";
 import { driftMarkdown, previewMarkdown } from "./markdown.ts";
-import { readMarkdown } from "./testing/read-markdown.ts";
-import { driftOf, previewOf, stackOf, stackPreview } from "./testing/stacks.ts";
+import { parseMarkdown } from "./testing/read-markdown.ts";
+import { driftWithText, createPreview, stackWithText, stackPreview } from "./testing/stacks.ts";
 
 const limit = 60_000;
 const at = new Date("2026-12-24T03:04:05Z");
@@ -33,7 +33,7 @@ const quiet = stackPreview();
 
 test("one stack: the verdict, then everything that a reviewer needs", () => {
   const commits = { head: "3c6a2ec0b1f7d2a9", base: "af14a07c22d9e8b7" };
-  const text = previewMarkdown(previewOf([rolling], { commits, untouched: ["load_test"] }), { limit });
+  const text = previewMarkdown(createPreview([rolling], { commits, untouched: ["load_test"] }), { limit });
   assert.deepEqual(text.split("\n"), [
     "**prod-eu: rolls nodes**, by the state alone: nodes were not looked at.",
     "",
@@ -65,7 +65,7 @@ test("one stack: the verdict, then everything that a reviewer needs", () => {
 });
 
 test("several stacks: all verdicts, worst first, with warnings visible and details collapsed", () => {
-  const text = previewMarkdown(previewOf([quiet, hot, rolling, { ...quiet, stack: "test" }]), { limit });
+  const text = previewMarkdown(createPreview([quiet, hot, rolling, { ...quiet, stack: "test" }]), { limit });
   const [shown = "", folded = ""] = text.split("\n\n<details>\n");
   assert.deepEqual(shown.split("\n"), [
     "**prod-eu: rolls nodes**, by the state alone: nodes were not looked at.",
@@ -79,21 +79,21 @@ test("several stacks: all verdicts, worst first, with warnings visible and detai
 });
 
 test("lists unchanged stacks in one line", () => {
-  const one = previewMarkdown(previewOf([quiet]), { limit });
+  const one = previewMarkdown(createPreview([quiet]), { limit });
   assert.equal(one, "**dev: nothing changes**, by the state alone: nodes were not looked at.");
-  const none = previewMarkdown(previewOf([], { untouched: ["dev", "prod"] }), { limit });
+  const none = previewMarkdown(createPreview([], { untouched: ["dev", "prod"] }), { limit });
   assert.equal(none, "**no stack was previewed**.\n\n`dev`, `prod`: not touched by the changed files.");
 });
 
 test("names an unchanged stack next to its warnings", () => {
   const locked = { ...quiet, warnings: ["Somebody is updating it."] };
-  const text = previewMarkdown(previewOf([locked, { ...quiet, stack: "test" }]), { limit });
+  const text = previewMarkdown(createPreview([locked, { ...quiet, stack: "test" }]), { limit });
   assert.match(text, /^\*\*nothing changes\*\*/);
   assert.ok(text.includes("\n- **dev: nothing changes**.\n  - **Warning**: Somebody is updating it.\n"));
 });
 
 test("shows the basis of each verdict if the bases differ", () => {
-  const text = previewMarkdown(previewOf([rolling, { ...hot, basis: "nodes" }, { ...quiet, basis: "files" }]), {
+  const text = previewMarkdown(createPreview([rolling, { ...hot, basis: "nodes" }, { ...quiet, basis: "files" }]), {
     limit,
   });
   assert.match(text, /^\*\*prod-eu: rolls nodes\*\*\.\n/);
@@ -104,7 +104,7 @@ test("shows the basis of each verdict if the bases differ", () => {
 
 test("shows Pulumi's error output below the first line of a failure", () => {
   const failed = stackPreview({ verdict: "failed", reason: "The program ended early:\n\n  at /src/index.ts\n/close" });
-  const text = previewMarkdown(previewOf([failed]), { limit });
+  const text = previewMarkdown(createPreview([failed]), { limit });
   assert.equal(
     text,
     "**dev: the preview failed**.\n\nThe program ended early:\n\n  ```text\n  \n    at /src/index.ts\n  /close\n  ```",
@@ -115,7 +115,7 @@ test("shows the part in which long values differ", () => {
   const before = JSON.stringify("🚀".repeat(100));
   const after = `${before.slice(0, -1)}!"`;
   const option = { option: "labels", before, after, effect: "", nodes: [] };
-  const text = previewMarkdown(previewOf([{ ...hot, options: [option] }]), { limit });
+  const text = previewMarkdown(createPreview([{ ...hot, options: [option] }]), { limit });
   assert.ok(text.includes(`| \`…${"🚀".repeat(5)}"\` | \`…${"🚀".repeat(5)}!"\` |`), text);
 });
 
@@ -148,24 +148,27 @@ const hostileText = fc
 
 /** Returns text with the same length and number of lines, but only letters. */
 function lettersFor(text: string): string {
-  return linesOf(text)
+  return sanitizeLines(text)
     .map((line) => "a".repeat(line.length))
     .join("\n");
 }
 
 const writers: [string, (text: string) => string][] = [
-  ["a preview of one stack", (text) => previewMarkdown(previewOf([stackOf(text)], { untouched: [text] }), { limit })],
+  [
+    "a preview of one stack",
+    (text) => previewMarkdown(createPreview([stackWithText(text)], { untouched: [text] }), { limit }),
+  ],
   [
     "a preview of several",
     (text) => {
-      const stacks = [stackOf(text), stackOf(text, "failed"), stackPreview({ stack: text })];
-      return previewMarkdown(previewOf(stacks, { commits: { head: text, base: text } }), { limit });
+      const stacks = [stackWithText(text), stackWithText(text, "failed"), stackPreview({ stack: text })];
+      return previewMarkdown(createPreview(stacks, { commits: { head: text, base: text } }), { limit });
     },
   ],
   [
     "drift",
     (text) => {
-      const stacks = [driftOf(text), { ...driftOf(text), answer: "unseen" } as const];
+      const stacks = [driftWithText(text), { ...driftWithText(text), answer: "unseen" } as const];
       return driftMarkdown({ version: 1, commits: { head: "", base: "" }, stacks }, { limit, at });
     },
   ],
@@ -175,8 +178,8 @@ for (const [name, write] of writers) {
     fc.assert(
       fc.property(hostileText, (text) => {
         const markdown = write(text);
-        const { blocks, unclosed, prose } = readMarkdown(markdown);
-        assert.deepEqual(blocks, readMarkdown(write(lettersFor(text))).blocks);
+        const { blocks, unclosed, prose } = parseMarkdown(markdown);
+        assert.deepEqual(blocks, parseMarkdown(write(lettersFor(text))).blocks);
         assert.deepEqual(unclosed, []);
         assert.doesNotMatch(markdown, /^\//m);
         assert.doesNotMatch(prose, /[@#!$]\w|(?!\n)\p{Cc}|\u202e/u);
@@ -195,13 +198,15 @@ for (const [script, letter] of [
     const long = letter.repeat(3000);
     const option = { option: "api.labels", before: `"${long}"`, after: `"a${long}"`, effect: long, nodes: [long] };
     const stacks = Array.from({ length: 60 }, (_, index) => ({
-      ...stackOf(long, index === 40 ? "deletes-data" : "rolls-nodes"),
+      ...stackWithText(long, index === 40 ? "deletes-data" : "rolls-nodes"),
       stack: `stack-${index}`,
       options: Array.from({ length: 20 }, () => option),
     }));
-    const text = previewMarkdown(previewOf(stacks, { untouched: Array.from({ length: 60 }, () => long) }), { limit });
+    const text = previewMarkdown(createPreview(stacks, { untouched: Array.from({ length: 60 }, () => long) }), {
+      limit,
+    });
     assert.ok(text.length <= limit);
-    const { html, unclosed } = readMarkdown(text);
+    const { html, unclosed } = parseMarkdown(text);
     assert.deepEqual(unclosed, []);
     const items = html.match(/<li><strong>stack-\d+: (?:deletes data|rolls nodes)<\/strong>/g);
     assert.equal(new Set(items).size, 60);
@@ -212,12 +217,12 @@ for (const [script, letter] of [
 }
 
 test("closes all blocks wherever a text is truncated", () => {
-  const preview = previewOf([rolling, { ...rolling, stack: "prod-us", reason: "a\n```\nb" }, hot]);
-  const whole = previewMarkdown(preview, { limit }).length;
-  for (let room = 800; room < whole; room += 31) {
-    const text = previewMarkdown(preview, { limit: room });
-    assert.ok(text.length <= room, `${text.length} > ${room}`);
-    assert.deepEqual(readMarkdown(text).unclosed, []);
+  const preview = createPreview([rolling, { ...rolling, stack: "prod-us", reason: "a\n```\nb" }, hot]);
+  const fullLength = previewMarkdown(preview, { limit }).length;
+  for (let maxLength = 800; maxLength < fullLength; maxLength += 31) {
+    const text = previewMarkdown(preview, { limit: maxLength });
+    assert.ok(text.length <= maxLength, `${text.length} > ${maxLength}`);
+    assert.deepEqual(parseMarkdown(text).unclosed, []);
     assert.match(text, /Left out from here on/);
   }
 });

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Style } from "../../options.ts";
 import { driftText, previewText } from "./plain.ts";
-import { driftOf, previewOf, stackOf, stackPreview } from "./testing/stacks.ts";
+import { driftWithText, createPreview, stackWithText, stackPreview } from "./testing/stacks.ts";
 
 const plain: Style = (_format, text) => text;
 
@@ -22,7 +22,7 @@ test("shows the worst stack first, without truncation", () => {
     warnings: ["The newest backup is old."],
     unchecked: ["Free space on the disks"],
   });
-  const text = previewText(previewOf([stackPreview(), rolling], { untouched: ["test"] }), plain);
+  const text = previewText(createPreview([stackPreview(), rolling], { untouched: ["test"] }), plain);
   assert.deepEqual(text.split("\n"), [
     "prod: rolls nodes, nodes were looked at",
     "  warning: The newest backup is old.",
@@ -53,7 +53,7 @@ test("shows the worst stack first, without truncation", () => {
 test("a drift report shows which side is current and the fix", () => {
   const same = { stack: "dev", answer: "same", reason: "", differences: [] } as const;
   const text = driftText(
-    { version: 1, commits: { head: "", base: "" }, stacks: [driftOf("a b"), { ...same, differences: [] }] },
+    { version: 1, commits: { head: "", base: "" }, stacks: [driftWithText("a b"), { ...same, differences: [] }] },
     plain,
   );
   assert.deepEqual(text.split("\n"), [
@@ -71,8 +71,11 @@ test("a drift report shows which side is current and the fix", () => {
 
 test("untrusted text cannot move the cursor, change colour or direction, or start a line", () => {
   const text = "a\u001b[2J\u001b[31m\u0007\u009b\u202eb\r\nprod: hot\u2028c";
-  const preview = previewText(previewOf([stackOf(text), stackPreview({ stack: text })], { untouched: [text] }), plain);
-  const drift = driftText({ version: 1, commits: { head: "", base: "" }, stacks: [driftOf(text)] }, plain);
+  const preview = previewText(
+    createPreview([stackWithText(text), stackPreview({ stack: text })], { untouched: [text] }),
+    plain,
+  );
+  const drift = driftText({ version: 1, commits: { head: "", base: "" }, stacks: [driftWithText(text)] }, plain);
   for (const shown of [preview, drift]) {
     assert.doesNotMatch(shown, /(?!\n)\p{Cc}|\p{Cf}|\p{Zl}/u);
     assert.doesNotMatch(shown, /^prod/m);

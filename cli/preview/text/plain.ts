@@ -1,17 +1,24 @@
 /** Renders terminal output. Nothing is truncated, because users come here for what a comment omits. */
 import { block, type Style } from "../../options.ts";
-import { type Drift, inOrder, type Preview, type StackDrift, type StackPreview, type Verdict } from "../report.ts";
-import { visible } from "./escape.ts";
+import {
+  type Drift,
+  sortByVerdict,
+  type Preview,
+  type StackDrift,
+  type StackPreview,
+  type Verdict,
+} from "../report.ts";
+import { sanitize } from "./escape.ts";
 import {
   describeNamed,
   describeResource,
-  fewNames,
+  maxMinorNames,
   isQuiet,
-  linesOfReason,
+  getReasonLines,
   listNames,
-  type Show,
-  verdictOf,
-  whoIsRight,
+  type TextFormatter,
+  formatVerdict,
+  sourceOfTruthLabels,
 } from "./words.ts";
 
 type Colour = Parameters<Style>[0];
@@ -28,7 +35,7 @@ const colours: Readonly<Record<Verdict, Colour>> = {
   nothing: "green",
 };
 
-const answers: Readonly<Record<StackDrift["answer"], [Colour, string]>> = {
+const statusLabels: Readonly<Record<StackDrift["answer"], [Colour, string]>> = {
   differs: ["yellow", "differs from what is recorded"],
   unseen: ["red", "nobody could look"],
   same: ["green", "as recorded"],
@@ -36,20 +43,24 @@ const answers: Readonly<Record<StackDrift["answer"], [Colour, string]>> = {
 
 const noStack = "There is no stack: `pulumi stack init NAME` makes one.";
 
-const show: Show = (text) => visible(text);
+const show: TextFormatter = (text) => sanitize(text);
 
 /** Renders a preview, worst stack first. */
 export function previewText({ stacks, untouched, skipped }: Preview, style: Style): string {
   const title = (stack: StackPreview) =>
-    `${style("bold", show(stack.stack))}: ${style(colours[stack.verdict], verdictOf(stack, undefined))}`;
-  const ordered = inOrder(stacks);
+    `${style("bold", show(stack.stack))}: ${style(colours[stack.verdict], formatVerdict(stack, undefined))}`;
+  const ordered = sortByVerdict(stacks);
   const rest = [
     ...ordered.filter(isQuiet).map(title),
-    ...(untouched.length === 0 ? [] : [`Not touched by the changed files: ${listNames(untouched, fewNames, show)}`]),
-    ...(skipped.length === 0 ? [] : [`Not in the backend, so not previewed: ${listNames(skipped, fewNames, show)}`]),
+    ...(untouched.length === 0
+      ? []
+      : [`Not touched by the changed files: ${listNames(untouched, maxMinorNames, show)}`]),
+    ...(skipped.length === 0
+      ? []
+      : [`Not in the backend, so not previewed: ${listNames(skipped, maxMinorNames, show)}`]),
   ];
   return join([
-    ...ordered.filter((stack) => !isQuiet(stack)).map((stack) => [title(stack), ...detailsOf(stack, style)]),
+    ...ordered.filter((stack) => !isQuiet(stack)).map((stack) => [title(stack), ...renderDetails(stack, style)]),
     rest.length > 0 ? rest : ordered.length > 0 ? [] : [noStack],
   ]);
 }
@@ -59,11 +70,11 @@ export function driftText({ stacks }: Drift, style: Style): string {
   if (stacks.length === 0) return join([[noStack]]);
   return join(
     stacks.map(({ stack, answer, reason, differences }) => [
-      `${style("bold", show(stack))}: ${style(...answers[answer])}`,
-      ...(answer === "same" ? [] : indent(linesOfReason({ reason }))),
+      `${style("bold", show(stack))}: ${style(...statusLabels[answer])}`,
+      ...(answer === "same" ? [] : indent(getReasonLines({ reason }))),
       ...differences.flatMap(({ resource, kind, what, right, remedy }) =>
         block(`  ${show(resource)} (${show(kind)}): ${show(what)}`, [
-          `  who is right: ${whoIsRight[right]}`,
+          `  who is right: ${sourceOfTruthLabels[right]}`,
           `  ${style("cyan", show(remedy))}`,
         ]),
       ),
@@ -71,22 +82,22 @@ export function driftText({ stacks }: Drift, style: Style): string {
   );
 }
 
-function detailsOf(stack: StackPreview, style: Style): string[] {
+function renderDetails(stack: StackPreview, style: Style): string[] {
   const { options, resources, order, alerts, dashboards, warnings, unchecked } = stack;
-  const watched = [
+  const monitoring = [
     ["alerts", alerts],
     ["dashboards", dashboards],
   ] as const;
   const changes = [
     ...resources.map((resource) => describeResource(resource, show)),
-    ...watched
+    ...monitoring
       .map(([title, names]) => [title, describeNamed(names, Infinity, show)] as const)
       .filter(([, text]) => text !== "")
       .map((parts) => parts.join(" ")),
   ];
   const lines = [
     ...warnings.map((warning) => `${style("yellow", "warning")}: ${show(warning)}`),
-    ...linesOfReason(stack),
+    ...getReasonLines(stack),
     ...block(
       "Options:",
       options.flatMap(({ option, before, after, effect, nodes }) => [

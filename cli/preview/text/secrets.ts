@@ -1,10 +1,10 @@
 /** Masks secrets in a report before it is rendered. */
 import { hidden } from "@quorumkit/schema";
 import type { StackDrift, StackPreview } from "../report.ts";
-import { visible } from "./escape.ts";
+import { sanitize } from "./escape.ts";
 
 /** Shorter secrets, such as `admin` or `true`, would match unrelated text. */
-const shortest = 8;
+const minSecretLength = 8;
 /** Long secrets are matched in pieces, because a table shows only part of a long value. */
 const pieceLength = 32;
 
@@ -42,26 +42,26 @@ export function maskDrift(drift: StackDrift, secrets: readonly string[]): StackD
 /** Replaces each secret with `[secret]`, as Pulumi does. If an encoded or partial secret remains, hides the entire string. */
 function maskSecrets(text: string, secrets: readonly string[]): string {
   const masked = secrets
-    .filter((secret) => secret.length >= shortest)
+    .filter((secret) => secret.length >= minSecretLength)
     .toSorted((one, other) => other.length - one.length)
     .reduce((rest, secret) => rest.replaceAll(secret, "[secret]"), text);
-  return findSecret(masked, secrets) ? hidden : masked;
+  return containsSecret(masked, secrets) ? hidden : masked;
 }
 
 /** Whether rendered text contains a secret: verbatim, JSON-escaped, in base64 or URL-encoded. */
-export function findSecret(text: string, secrets: readonly string[]): boolean {
-  const places = new Set([bare(text), bare(decodeUrl(text))]);
+export function containsSecret(text: string, secrets: readonly string[]): boolean {
+  const haystacks = new Set([normalize(text), normalize(decodeUrl(text))]);
   return secrets
-    .filter((secret) => secret.length >= shortest)
+    .filter((secret) => secret.length >= minSecretLength)
     .some((secret) => {
       if (text.includes(secret)) return true;
-      const pieces = formsOf(secret).flatMap((form) => piecesOf(bare(form)));
-      return [...places].some((place) => pieces.some((piece) => place.includes(piece)));
+      const pieces = getEncodings(secret).flatMap((form) => splitIntoPieces(normalize(form)));
+      return [...haystacks].some((haystack) => pieces.some((piece) => haystack.includes(piece)));
     });
 }
 
 /** Removes the characters that Markdown and JSON escaping insert, and base64 line breaks. */
-function bare(text: string): string {
+function normalize(text: string): string {
   return text.replaceAll(/[\s`\\]+/g, "");
 }
 
@@ -70,23 +70,23 @@ function decodeUrl(text: string): string {
   return text.replaceAll(/(?:%[\da-f]{2})+/gi, (run) => Buffer.from(run.replaceAll("%", ""), "hex").toString());
 }
 
-function formsOf(secret: string): string[] {
-  const plain = [secret, visible(secret), JSON.stringify(secret).slice(1, -1)];
+function getEncodings(secret: string): string[] {
+  const plain = [secret, sanitize(secret), JSON.stringify(secret).slice(1, -1)];
   // Form encoding uses `+` for a space.
-  return [...plain, secret.replaceAll(" ", "+"), ...new Set(plain.flatMap(base64Of))];
+  return [...plain, secret.replaceAll(" ", "+"), ...new Set(plain.flatMap(getBase64Forms))];
 }
 
 /** Returns the base64 characters that depend only on `part`, for each alignment within a longer text. */
-function base64Of(part: string): string[] {
+function getBase64Forms(part: string): string[] {
   const bytes = Buffer.from(part);
   return [0, 1, 2].flatMap((offset) => {
-    const whole = Buffer.concat([Buffer.alloc(offset), bytes]);
-    const [from, to] = [Math.ceil((offset * 8) / 6), Math.floor((whole.length * 8) / 6)];
-    return (["base64", "base64url"] as const).map((encoding) => whole.toString(encoding).slice(from, to));
+    const padded = Buffer.concat([Buffer.alloc(offset), bytes]);
+    const [from, to] = [Math.ceil((offset * 8) / 6), Math.floor((padded.length * 8) / 6)];
+    return (["base64", "base64url"] as const).map((encoding) => padded.toString(encoding).slice(from, to));
   });
 }
 
-function piecesOf(form: string): string[] {
-  if (form.length < shortest) return [];
+function splitIntoPieces(form: string): string[] {
+  if (form.length < minSecretLength) return [];
   return form.match(new RegExp(`.{${pieceLength}}`, "gs")) ?? [form];
 }

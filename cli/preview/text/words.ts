@@ -7,63 +7,63 @@ import {
   type NamedChanges,
   type ResourceCount,
   type StackPreview,
-  titles,
-  worstOf,
+  verdictTitles,
+  worstVerdict,
 } from "../report.ts";
-import { linesOf, visible } from "./escape.ts";
+import { sanitizeLines, sanitize } from "./escape.ts";
 
 /** Escapes untrusted text. */
-export type Show = (text: string) => string;
+export type TextFormatter = (text: string) => string;
 
-const short: Show = (name) => visible(name, 40);
+const short: TextFormatter = (name) => sanitize(name, 40);
 
-const bases: Readonly<Record<Basis, string>> = {
+const basisLabels: Readonly<Record<Basis, string>> = {
   nodes: "nodes were looked at",
   state: "by the state alone: nodes were not looked at",
   files: "by the stack files alone: neither the state nor nodes were looked at",
 };
 
 /** Labels for the side that is current in a drift. */
-export const whoIsRight: Readonly<Record<Difference["right"], string>> = {
+export const sourceOfTruthLabels: Readonly<Record<Difference["right"], string>> = {
   program: "the program",
   state: "the recorded state",
   hand: "nobody: it was changed by hand",
 };
 
 /** Formats the worst verdict: `prod: interrupts writes`. */
-export function headline({ stacks }: { stacks: readonly StackPreview[] }, show: Show = short): string {
-  const worst = worstOf(stacks);
+export function headline({ stacks }: { stacks: readonly StackPreview[] }, show: TextFormatter = short): string {
+  const worst = worstVerdict(stacks);
   const names = stacks.filter(({ verdict }) => verdict === worst).map(({ stack }) => stack);
   if (stacks.length === 0) return "no stack was previewed";
   if (worst === "nothing" && names.length !== 1) return "nothing changes";
-  return `${listNames(names, 1, show)}: ${titles[worst]}`;
+  return `${listNames(names, 1, show)}: ${verdictTitles[worst]}`;
 }
 
 /** `prod differs from what is recorded`. */
-export function driftHeadline({ stacks }: Pick<Drift, "stacks">, show: Show = short): string {
-  const [differing, unseen] = (["differs", "unseen"] as const).map((answer) =>
-    stacks.filter((stack) => stack.answer === answer).map(({ stack }) => stack),
+export function driftHeadline({ stacks }: Pick<Drift, "stacks">, show: TextFormatter = short): string {
+  const [differing, unchecked] = (["differs", "unseen"] as const).map((status) =>
+    stacks.filter((stack) => stack.answer === status).map(({ stack }) => stack),
   ) as [string[], string[]];
   if (differing.length > 0) {
     return `${listNames(differing, 1, show)} ${differing.length === 1 ? "differs" : "differ"} from what is recorded`;
   }
-  return unseen.length > 0 ? `nobody could look at ${listNames(unseen, 1, show)}` : "all is as recorded";
+  return unchecked.length > 0 ? `nobody could look at ${listNames(unchecked, 1, show)}` : "all is as recorded";
 }
 
 /** Returns the basis that all verdicts share. Undefined if they differ or there is none. */
 export function commonBasis(stacks: readonly StackPreview[]): string | undefined {
   const [only, ...others] = new Set(stacks.filter(isKnown).map(({ basis }) => basis));
-  return only === undefined || others.length > 0 ? undefined : bases[only];
+  return only === undefined || others.length > 0 ? undefined : basisLabels[only];
 }
 
 /** Formats the verdict's title, with its basis unless all stacks share it. */
-export function verdictOf(stack: StackPreview, common: string | undefined): string {
-  return `${titles[stack.verdict]}${basisOf(stack, common)}`;
+export function formatVerdict(stack: StackPreview, common: string | undefined): string {
+  return `${verdictTitles[stack.verdict]}${formatBasis(stack, common)}`;
 }
 
 /** For example `, nodes were looked at`. Empty if all stacks share the basis. */
-export function basisOf(stack: StackPreview, common: string | undefined): string {
-  return common === undefined && isKnown(stack) ? `, ${bases[stack.basis]}` : "";
+export function formatBasis(stack: StackPreview, common: string | undefined): string {
+  return common === undefined && isKnown(stack) ? `, ${basisLabels[stack.basis]}` : "";
 }
 
 function isKnown({ verdict }: StackPreview): boolean {
@@ -72,17 +72,17 @@ function isKnown({ verdict }: StackPreview): boolean {
 
 /** Whether a stack has no changes and nothing else to report. */
 export function isQuiet({ verdict, options, resources, alerts, dashboards, warnings }: StackPreview): boolean {
-  const watched = [alerts, dashboards].flatMap(({ added, changed, removed }) => [...added, ...changed, ...removed]);
-  return verdict === "nothing" && [options, resources, warnings, watched].every((list) => list.length === 0);
+  const monitoring = [alerts, dashboards].flatMap(({ added, changed, removed }) => [...added, ...changed, ...removed]);
+  return verdict === "nothing" && [options, resources, warnings, monitoring].every((list) => list.length === 0);
 }
 
 /** Splits the reason into its first sentence and any further output. */
-export function linesOfReason({ reason }: Pick<StackPreview, "reason">): string[] {
-  return reason.trim() === "" ? [] : linesOf(reason.trim());
+export function getReasonLines({ reason }: Pick<StackPreview, "reason">): string[] {
+  return reason.trim() === "" ? [] : sanitizeLines(reason.trim());
 }
 
 /** `docker:Container 2 created, 1 replaced`. */
-export function describeResource(resource: ResourceCount, show: Show): string {
+export function describeResource(resource: ResourceCount, show: TextFormatter): string {
   const words = { create: "created", update: "updated", replace: "replaced", delete: "deleted" } as const;
   const counts = (["create", "update", "replace", "delete"] as const)
     .filter((change) => resource[change] > 0)
@@ -91,26 +91,26 @@ export function describeResource(resource: ResourceCount, show: Show): string {
 }
 
 /** For example `added NodeDown; removed DiskFull`. Empty if nothing changes. */
-export function describeNamed(changes: NamedChanges, most: number, show: Show): string {
+export function describeNamed(changes: NamedChanges, max: number, show: TextFormatter): string {
   return (["added", "changed", "removed"] as const)
     .filter((kind) => changes[kind].length > 0)
-    .map((kind) => `${kind} ${listNames(changes[kind], most, show)}`)
+    .map((kind) => `${kind} ${listNames(changes[kind], max, show)}`)
     .join("; ");
 }
 
 /** Maximum number of names in lists of minor importance. */
-export const fewNames = 5;
+export const maxMinorNames = 5;
 
 /** `a, b and 3 more`. */
-export function listNames(names: readonly string[], most: number, show: Show): string {
-  const shown = names.slice(0, most).map(show).join(", ");
-  return names.length <= most ? shown : `${shown} and ${names.length - most} more`;
+export function listNames(names: readonly string[], max: number, show: TextFormatter): string {
+  const shown = names.slice(0, max).map(show).join(", ");
+  return names.length <= max ? shown : `${shown} and ${names.length - max} more`;
 }
 
 /** For example `Commit 3c6a2ec0b1, base af14a07c22.` Empty outside git. */
-export function describeCommits({ head, base }: Commits, show: Show): string {
+export function describeCommits({ head, base }: Commits, show: TextFormatter): string {
   // GitHub and GitLab turn hashes of this length into links.
-  const [ofHead, ofBase] = [head, base].map((commit) => show(commit.slice(0, 10))) as [string, string];
+  const [shortHead, shortBase] = [head, base].map((commit) => show(commit.slice(0, 10))) as [string, string];
   if (head === "") return "";
-  return `Commit ${ofHead}${base === "" ? "" : `, base ${ofBase}`}.`;
+  return `Commit ${shortHead}${base === "" ? "" : `, base ${shortBase}`}.`;
 }

@@ -3,7 +3,7 @@ import type { EngineEvent } from "@pulumi/pulumi/automation/index.js";
 import { secretSignature, signatureKey } from "../../../../components/provider/core/values.ts";
 
 /** Returns the URN of a resource in `prod`. Parent types come first: `quorumkit:compose:ComposeCluster$docker:…`. */
-export function urnOf(types: string, name: string): string {
+export function buildUrn(types: string, name: string): string {
   return `urn:pulumi:prod::infra::${types}::${name}`;
 }
 
@@ -23,9 +23,9 @@ interface Step {
 
 /** A resource with parent types is a child of the component `shop`. */
 export function step({ op, types, name = "it", old, diff = {}, was, event = "resourcePreEvent", ...now }: Step) {
-  const urn = urnOf(types, name);
+  const urn = buildUrn(types, name);
   const [type = "", ...parents] = types.split("$").toReversed();
-  const parent = parents.length === 0 ? "" : urnOf(parents.toReversed().join("$"), "shop");
+  const parent = parents.length === 0 ? "" : buildUrn(parents.toReversed().join("$"), "shop");
   const custom = !/(?:Cluster|Component)$/.test(type);
   const state = (inputs: Record<string, unknown> | undefined, more?: object) =>
     inputs && { urn, type, parent, custom, id: "id", inputs, ...more };
@@ -43,6 +43,10 @@ export function secret(value?: unknown): Record<string, string> {
   return { [signatureKey]: secretSignature, ...content };
 }
 
-export function said(severity: string, message: string, urn = urnOf("pulumi:pulumi:Stack", "infra-prod")): EngineEvent {
+export function diagnostic(
+  severity: string,
+  message: string,
+  urn = buildUrn("pulumi:pulumi:Stack", "infra-prod"),
+): EngineEvent {
   return { diagnosticEvent: { severity, message, urn } } as unknown as EngineEvent;
 }

@@ -2,7 +2,7 @@
 import { micromark } from "micromark";
 import { gfm, gfmHtml } from "micromark-extension-gfm";
 
-export interface ReadMarkdown {
+export interface ParsedMarkdown {
   html: string;
   /** The tags of all blocks in order, without those of inline code. */
   blocks: string[];
@@ -12,18 +12,18 @@ export interface ReadMarkdown {
   prose: string;
 }
 
-export function readMarkdown(markdown: string): ReadMarkdown {
+export function parseMarkdown(markdown: string): ParsedMarkdown {
   const html = micromark(markdown, { extensions: [gfm()], htmlExtensions: [gfmHtml()], allowDangerousHtml: true });
   const tags = html.match(/<[^>]+>/g) ?? [];
   return {
     html,
     blocks: tags.filter((tag) => !/^<\/?code>$/.test(tag)),
-    unclosed: unclosedOf(tags),
+    unclosed: findUnbalancedTags(tags),
     prose: html.replaceAll(/<code.*?<\/code>|<[^>]+>/gs, ""),
   };
 }
 
-function unclosedOf(tags: readonly string[]): string[] {
+function findUnbalancedTags(tags: readonly string[]): string[] {
   const open: string[] = [];
   for (const tag of tags) {
     if (tag === `</${/\w+/.exec(open.at(-1) ?? "")?.[0]}>`) open.pop();

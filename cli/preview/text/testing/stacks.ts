@@ -4,7 +4,7 @@ import type { Preview, StackDrift, StackPreview } from "../../report.ts";
 const none = { added: [], changed: [], removed: [] };
 
 /** Returns an unchanged stack with the given overrides. */
-export function stackPreview(given: Partial<StackPreview> = {}): StackPreview {
+export function stackPreview(overrides: Partial<StackPreview> = {}): StackPreview {
   return {
     stack: "dev",
     verdict: "nothing",
@@ -17,16 +17,16 @@ export function stackPreview(given: Partial<StackPreview> = {}): StackPreview {
     dashboards: none,
     warnings: [],
     unchecked: [],
-    ...given,
+    ...overrides,
   };
 }
 
-export function previewOf(stacks: StackPreview[], given: Partial<Preview> = {}): Preview {
-  return { version: 1, commits: { head: "", base: "" }, stacks, untouched: [], skipped: [], ...given };
+export function createPreview(stacks: StackPreview[], overrides: Partial<Preview> = {}): Preview {
+  return { version: 1, commits: { head: "", base: "" }, stacks, untouched: [], skipped: [], ...overrides };
 }
 
 /** Returns a stack that has this text in every field. */
-export function stackOf(text: string, verdict: StackPreview["verdict"] = "rolls-nodes"): StackPreview {
+export function stackWithText(text: string, verdict: StackPreview["verdict"] = "rolls-nodes"): StackPreview {
   const names = { added: [text], changed: [text, text], removed: [text] };
   return {
     stack: text,
@@ -43,7 +43,7 @@ export function stackOf(text: string, verdict: StackPreview["verdict"] = "rolls-
   };
 }
 
-export function driftOf(text: string): StackDrift {
+export function driftWithText(text: string): StackDrift {
   const difference = { resource: text, kind: text, what: text, right: "hand", remedy: text } as const;
   return { stack: text, answer: "differs", reason: text, differences: [difference] };
 }
