@@ -7,21 +7,21 @@ import * as loadBalancer from "./services/load-balancer/load-balancer.ts";
 import * as config from "./services/prometheus/config.ts";
 import * as prometheus from "./services/prometheus/service.ts";
 
-function takingPlain<Planner extends (...args: never[]) => unknown>(planner: Planner): Planner {
+function withPlainArgs<Planner extends (...args: never[]) => unknown>(planner: Planner): Planner {
   return ((...args) => {
     for (const arg of args) requirePlain(planner.name, arg, [anyArg]);
     return planner(...args);
   }) as Planner;
 }
 
-export const planCluster = takingPlain(plan.planCluster);
-export const planAlertRules = takingPlain(prometheus.planAlertRules);
-export const planPrometheus = takingPlain(prometheus.planPrometheus);
-export const prometheusService = takingPlain(prometheus.prometheusService);
-export const prometheusConfig = takingPlain(config.prometheusConfig);
-export const alertmanagerConfig = takingPlain(alertmanager.alertmanagerConfig);
-export const alertmanagerService = takingPlain(alertmanager.alertmanagerService);
-export const planAlertmanager = takingPlain(alertmanager.planAlertmanager);
-export const grafanaService = takingPlain(grafana.grafanaService);
-export const planGrafana = takingPlain(grafana.planGrafana);
-export const planLoadBalancer = takingPlain(loadBalancer.planLoadBalancer);
+export const planCluster = withPlainArgs(plan.planCluster);
+export const planAlertRules = withPlainArgs(prometheus.planAlertRules);
+export const planPrometheus = withPlainArgs(prometheus.planPrometheus);
+export const prometheusService = withPlainArgs(prometheus.prometheusService);
+export const prometheusConfig = withPlainArgs(config.prometheusConfig);
+export const alertmanagerConfig = withPlainArgs(alertmanager.alertmanagerConfig);
+export const alertmanagerService = withPlainArgs(alertmanager.alertmanagerService);
+export const planAlertmanager = withPlainArgs(alertmanager.planAlertmanager);
+export const grafanaService = withPlainArgs(grafana.grafanaService);
+export const planGrafana = withPlainArgs(grafana.planGrafana);
+export const planLoadBalancer = withPlainArgs(loadBalancer.planLoadBalancer);

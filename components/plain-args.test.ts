@@ -11,15 +11,15 @@ import { decidingArgs } from "./plan/args/plain.ts";
 type Path = readonly string[];
 
 /** Returns a copy with the value at a path changed. Creates missing parents. */
-function changed(value: unknown, [key, ...rest]: Path, change: (old: unknown) => unknown): unknown {
+function updateAt(value: unknown, [key, ...rest]: Path, change: (old: unknown) => unknown): unknown {
   if (key === undefined) return change(value);
   const copy = (Array.isArray(value) ? [...(value as unknown[])] : { ...(value as object) }) as Record<string, unknown>;
-  copy[key] = changed(copy[key], rest, change);
+  copy[key] = updateAt(copy[key], rest, change);
   return copy;
 }
 
 /** Returns the paths and all their ancestors, parents first. */
-function withWays(paths: readonly string[]): Path[] {
+function withAncestors(paths: readonly string[]): Path[] {
   const ways = paths.flatMap((path) => path.split(".").map((_, end, keys) => keys.slice(0, end + 1).join(".")));
   return [[], ...[...new Set(ways)].map((path) => path.split("."))];
 }
@@ -88,9 +88,9 @@ for (const [title, { make, args, child, plain }] of Object.entries(components)) 
   test(`members-as-output: ${title} reports each arg that must be plain but is not, and creates no resources`, async () => {
     const given = { ...args, overrides: { [child]: { patch: [{ op: "add", path: "/a", value: 1 }] } } };
     const patch = `overrides.${child}.patch.0`;
-    for (const path of withWays([...plain, `${patch}.op`, `${patch}.path`])) {
+    for (const path of withAncestors([...plain, `${patch}.op`, `${patch}.path`])) {
       for (const [form, delay] of Object.entries(later)) {
-        const lines = await refusalOf(() => make(changed(given, path, delay) as never));
+        const lines = await refusalOf(() => make(updateAt(given, path, delay) as never));
         const name = path.join(".") || "args";
         assert.equal(lines.length, 1, `${form} for ${name}: ${lines.join("\n")}`);
         assert.ok(lines[0]?.startsWith(`${name}: `), `${form} for ${name}: ${lines[0]}`);
@@ -133,7 +133,7 @@ for (const title of ["LocalCluster", "ComposeCluster", "KubernetesCluster"]) {
   test(`${title} creates the same resources from non-structural Outputs as from their values`, async () => {
     const { make, args } = components[title] ?? assert.fail();
     const given = { ...args, ...rich, ...(title === "KubernetesCluster" ? { p2p: {}, loadBalancer: {} } : {}) };
-    const namesOf = async (each: unknown) => {
+    const getResourceNames = async (each: unknown) => {
       const resources = await recordResources();
       make(each as never);
       await pulumi.runtime.disconnect();
@@ -147,8 +147,8 @@ for (const title of ["LocalCluster", "ComposeCluster", "KubernetesCluster"]) {
       "security.adminToken",
       "observability.alertmanager.watchdogUrl",
     ];
-    const late = paths.reduce((all: unknown, path) => changed(all, path.split("."), later.Output), given);
-    assert.deepEqual(await namesOf(late), await namesOf(given));
+    const late = paths.reduce((all: unknown, path) => updateAt(all, path.split("."), later.Output), given);
+    assert.deepEqual(await getResourceNames(late), await getResourceNames(given));
   });
 }
 
@@ -161,11 +161,11 @@ test("members-as-output: KubernetesCluster reports an Output that has no placeho
 });
 
 test("detects structural args under their snake_case names too", async () => {
-  const argsOf = (runOn: unknown) =>
+  const createArgs = (runOn: unknown) =>
     ({ ...cluster("single-node", 1), target: { single_node: { run_on: runOn } } }) as never;
-  const [line] = await refusalOf(() => new kit.SingleNode("orders", argsOf(pulumi.output("container"))));
+  const [line] = await refusalOf(() => new kit.SingleNode("orders", createArgs(pulumi.output("container"))));
   assert.match(line ?? "", /^target\.singleNode\.runOn: /);
   await recordResources();
-  assert.ok(new kit.SingleNode("orders", argsOf("container")).nodes.container);
+  assert.ok(new kit.SingleNode("orders", createArgs("container")).nodes.container);
   await pulumi.runtime.disconnect();
 });

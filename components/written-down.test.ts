@@ -68,14 +68,14 @@ const targets: Record<string, { type: new (name: string, args: never) => unknown
   },
 };
 
-function specOf(args: Args): ClusterSpec {
+function parseSpec(args: Args): ClusterSpec {
   const { value, errors } = readClusterArgs(args);
   return value ?? assert.fail(JSON.stringify(errors));
 }
 
 for (const [title, { type, args: own, chosen }] of Object.entries(targets)) {
   const args = { name: "orders", system: "coordinator", ...own };
-  const resourcesOf = async (given: Args) => {
+  const getResources = async (given: Args) => {
     const resources = await recordResources();
     new type("orders", given as never);
     await pulumi.runtime.disconnect();
@@ -83,19 +83,19 @@ for (const [title, { type, args: own, chosen }] of Object.entries(targets)) {
   };
 
   test(`three-to-one: no resource of ${title} changes if all defaults and derived values are set explicitly`, async () => {
-    const before = await resourcesOf(args);
+    const before = await getResources(args);
     // For local processes, the target chooses the data directory.
     const placed = title === "a process" || title === "a local cluster" ? { storage: { dataDir: undefined } } : {};
-    assert.deepEqual(await resourcesOf(layer(specOf(args), placed, chosen)), before);
+    assert.deepEqual(await getResources(layer(parseSpec(args), placed, chosen)), before);
   });
 }
 
 const cluster = { name: "orders", system: "coordinator", target: { kind: "kubernetes" } };
-const firstOf = (args: Args) => planCluster(specOf({ ...cluster, ...args })).nodes[0] ?? assert.fail();
+const planFirstNode = (args: Args) => planCluster(parseSpec({ ...cluster, ...args })).nodes[0] ?? assert.fail();
 const etcd = { consensus: { engine: "etcd" } };
 
 test("three-to-one: only the peers of the remaining member change if the engine is set explicitly", () => {
-  const [before, after] = [firstOf({ members: 3 }), firstOf({ members: 1, ...etcd })];
+  const [before, after] = [planFirstNode({ members: 3 }), planFirstNode({ members: 1, ...etcd })];
   assert.deepEqual(refuseMigrations(before.config, after.config), []);
   assert.deepEqual(
     listChanges(nodeConfigSchema, before.config, after.config).map(({ path }) => path),
@@ -110,10 +110,12 @@ test("three-to-one: only the peers of the remaining member change if the engine 
 });
 
 test("three-to-one: an engine or port that differs from the derived one is still a migration", () => {
-  const refused = (before: Args, after: Args) =>
-    refuseMigrations(firstOf(before).config, firstOf(after).config).map(({ path }) => path);
-  assert.deepEqual(refused({ members: 3, ...etcd }, { members: 1 }), ["consensus.engine"]);
-  assert.deepEqual(refused({ members: 1 }, { members: 3, ...etcd }), ["consensus.engine"]);
-  assert.deepEqual(refused({ members: 1 }, { members: 1, ...etcd }), ["consensus.engine"]);
-  assert.deepEqual(refused({ members: 3 }, { members: 3, consensus: { peerPort: 2390 } }), ["consensus.peer_port"]);
+  const getRejectedPaths = (before: Args, after: Args) =>
+    refuseMigrations(planFirstNode(before).config, planFirstNode(after).config).map(({ path }) => path);
+  assert.deepEqual(getRejectedPaths({ members: 3, ...etcd }, { members: 1 }), ["consensus.engine"]);
+  assert.deepEqual(getRejectedPaths({ members: 1 }, { members: 3, ...etcd }), ["consensus.engine"]);
+  assert.deepEqual(getRejectedPaths({ members: 1 }, { members: 1, ...etcd }), ["consensus.engine"]);
+  assert.deepEqual(getRejectedPaths({ members: 3 }, { members: 3, consensus: { peerPort: 2390 } }), [
+    "consensus.peer_port",
+  ]);
 });
