@@ -5,7 +5,7 @@ import { readClusterArgs } from "@quorumkit/schema";
 import * as aws from "./aws/index.ts";
 import * as kit from "./index.ts";
 import { recordResources } from "../test/engine/mocks.ts";
-import { refusalOf } from "./aws/testing/pulumi-mocks.ts";
+import { getRejection } from "./aws/testing/pulumi-mocks.ts";
 import { decidingArgs } from "./plan/args/plain.ts";
 
 type Path = readonly string[];
@@ -90,7 +90,7 @@ for (const [title, { make, args, child, plain }] of Object.entries(components)) 
     const patch = `overrides.${child}.patch.0`;
     for (const path of withAncestors([...plain, `${patch}.op`, `${patch}.path`])) {
       for (const [form, delay] of Object.entries(later)) {
-        const lines = await refusalOf(() => make(updateAt(given, path, delay) as never));
+        const lines = await getRejection(() => make(updateAt(given, path, delay) as never));
         const name = path.join(".") || "args";
         assert.equal(lines.length, 1, `${form} for ${name}: ${lines.join("\n")}`);
         assert.ok(lines[0]?.startsWith(`${name}: `), `${form} for ${name}: ${lines[0]}`);
@@ -102,7 +102,7 @@ for (const [title, { make, args, child, plain }] of Object.entries(components)) 
 
 test("members-as-output: reports all such args at once", async () => {
   const args = { ...cluster("local-cluster"), members: pulumi.output(3), name: Promise.resolve("orders") };
-  const lines = await refusalOf(() => new kit.LocalCluster("orders", args as never));
+  const lines = await getRejection(() => new kit.LocalCluster("orders", args as never));
   assert.deepEqual(
     lines.map((line) => line.split(":")[0]),
     ["name", "members"],
@@ -114,7 +114,7 @@ test("members-as-output: planning functions report an Output in their input", as
   const names = Object.keys(kit).filter((name) => /^(?:plan|discover)|(?:Service|Config)$/.test(name));
   assert.equal(names.length, 13);
   for (const name of names) {
-    const lines = await refusalOf(() => (kit[name as keyof typeof kit] as (given: unknown) => unknown)(spec));
+    const lines = await getRejection(() => (kit[name as keyof typeof kit] as (given: unknown) => unknown)(spec));
     assert.match(lines.join("\n"), /^members: .*must be known beforehand/, name);
   }
 });
@@ -154,7 +154,7 @@ for (const title of ["LocalCluster", "ComposeCluster", "KubernetesCluster"]) {
 
 test("members-as-output: KubernetesCluster reports an Output that has no placeholder, and does not report its value as missing", async () => {
   const consensus = { heartbeatInterval: "10s", electionTimeout: pulumi.output("50s") };
-  const lines = await refusalOf(
+  const lines = await getRejection(
     () => new kit.KubernetesCluster("orders", { ...cluster("kubernetes"), consensus } as never),
   );
   assert.match(lines.join("\n"), /^consensus\.electionTimeout: .*must be known beforehand/);
@@ -163,7 +163,7 @@ test("members-as-output: KubernetesCluster reports an Output that has no placeho
 test("detects structural args under their snake_case names too", async () => {
   const createArgs = (runOn: unknown) =>
     ({ ...cluster("single-node", 1), target: { single_node: { run_on: runOn } } }) as never;
-  const [line] = await refusalOf(() => new kit.SingleNode("orders", createArgs(pulumi.output("container"))));
+  const [line] = await getRejection(() => new kit.SingleNode("orders", createArgs(pulumi.output("container"))));
   assert.match(line ?? "", /^target\.singleNode\.runOn: /);
   await recordResources();
   assert.ok(new kit.SingleNode("orders", createArgs("container")).nodes.container);

@@ -13,7 +13,7 @@ export const awsRegion = z
   .regex(/^(?!cn-)[a-z]{2}-[a-z]+-\d+$/, "a commercial region of AWS, for example us-west-2");
 
 /** Creates a cross-field validation error. `path` uses config-file names; `want` is the fix. */
-export function problem(path: string, message: string, want: string): Problem {
+export function createProblem(path: string, message: string, want: string): Problem {
   return { severity: "error", path, message, want, rule: "aws" };
 }
 
@@ -23,20 +23,21 @@ export interface ArgsModel<Args> {
   /** The args that may be Outputs, by path (`*` for an index), each with a placeholder to validate instead. */
   late: Readonly<Record<string, unknown>>;
   /** Called only if every value is valid individually. */
-  between: (args: Args) => Problem[];
+  crossValidate: (args: Args) => Problem[];
 }
 
 /** Throws a single `pulumi.InputPropertiesError` that lists every problem. */
-function requireArgs<Args>(subject: string, { schema, late, between }: ArgsModel<Args>, args: object): void {
-  const early: Problem[] = [];
+function requireArgs<Args>(subject: string, { schema, late, crossValidate }: ArgsModel<Args>, args: object): void {
+  const unresolvedProblems: Problem[] = [];
   const plain = mapLeaves(args, (leaf, path) => {
     if (!isOutput(leaf)) return leaf;
-    const standIn = late[path.map((key) => (/^\d+$/.test(String(key)) ? anyArg : key)).join(".")];
-    if (standIn === undefined) early.push(mustBePlain(path.join(".")));
-    return standIn;
+    const placeholder = late[path.map((key) => (/^\d+$/.test(String(key)) ? anyArg : key)).join(".")];
+    if (placeholder === undefined) unresolvedProblems.push(mustBePlain(path.join(".")));
+    return placeholder;
   });
   const { value, errors } = validate({ schema, rules: [], smallest: {} }, plain);
-  const problems = early.length > 0 ? early : value === undefined ? errors : between(value);
+  const problems =
+    unresolvedProblems.length > 0 ? unresolvedProblems : value === undefined ? errors : crossValidate(value);
   if (problems.length > 0) throw problemsError(subject, problems, argsPath);
 }
 

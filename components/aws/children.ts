@@ -3,10 +3,10 @@ import * as pulumi from "@pulumi/pulumi";
 import { override, type Parent } from "../resources/children.ts";
 
 /** Arguments that determine a child's location and identity, or that allow its data to be deleted. */
-const owned = ["region", "bucket", "name", "clusterName", "forceDestroy"];
+const nonOverridableArgs = ["region", "bucket", "name", "clusterName", "forceDestroy"];
 
 /** Creates a child with the overrides for its kind. `which` distinguishes children of the same kind. */
-export function child<Resource, Args extends object, ChildName extends string>(
+export function createChild<Resource, Args extends object, ChildName extends string>(
   parent: Parent<ChildName>,
   type: new (name: string, args: Args, opts?: pulumi.CustomResourceOptions) => Resource,
   [kind, which]: readonly [kind: NoInfer<ChildName>, which?: string | undefined],
@@ -14,12 +14,12 @@ export function child<Resource, Args extends object, ChildName extends string>(
   options: pulumi.CustomResourceOptions = {},
 ): Resource {
   const name = [parent.name, which, kind].filter((part) => part !== undefined).join("-");
-  const given = override(parent, kind, args, owned as (keyof Args & string)[]);
-  return new type(name, given, { ...options, parent: parent.component });
+  const finalArgs = override(parent, kind, args, nonOverridableArgs as (keyof Args & string)[]);
+  return new type(name, finalArgs, { ...options, parent: parent.component });
 }
 
 /** Returns `value` with a dependency on `children`: its consumers are created after them and deleted before them. */
-export function onceMade<Value>(
+export function afterCreated<Value>(
   children: readonly pulumi.CustomResource[],
   value: pulumi.Input<Value>,
 ): pulumi.Output<Value> {

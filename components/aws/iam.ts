@@ -10,7 +10,7 @@ export interface Statement {
   Condition?: Record<string, Record<string, pulumi.Input<string>>>;
 }
 
-export function policyOf(statements: readonly Statement[]): pulumi.Output<string> {
+export function toPolicyDocument(statements: readonly Statement[]): pulumi.Output<string> {
   return pulumi.jsonStringify({
     Version: "2012-10-17",
     Statement: statements.map((statement) => ({ Effect: "Allow", ...statement })),
@@ -18,16 +18,16 @@ export function policyOf(statements: readonly Statement[]): pulumi.Output<string
 }
 
 /** Returns a trust policy that lets an AWS service assume a role. */
-export function trustOf(service: string): pulumi.Output<string> {
-  return policyOf([{ Principal: { Service: `${service}.amazonaws.com` }, Action: ["sts:AssumeRole"] }]);
+export function createServiceTrustPolicy(service: string): pulumi.Output<string> {
+  return toPolicyDocument([{ Principal: { Service: `${service}.amazonaws.com` }, Action: ["sts:AssumeRole"] }]);
 }
 
 /** Returns a trust policy that lets the pods of one service account assume a role through EKS Pod Identity. */
-export function podTrustOf(
+export function createPodTrustPolicy(
   namespace: pulumi.Input<string>,
   serviceAccount: pulumi.Input<string>,
 ): pulumi.Output<string> {
-  return policyOf([
+  return toPolicyDocument([
     {
       Principal: { Service: "pods.eks.amazonaws.com" },
       Action: ["sts:AssumeRole", "sts:TagSession"],
@@ -42,6 +42,6 @@ export function podTrustOf(
 }
 
 /** IAM limits role names to 64 characters, which Pulumi's auto-naming would exceed for a long component name. */
-export function rolePrefixOf(name: string, purpose: string): string {
+export function formatRolePrefix(name: string, purpose: string): string {
   return `${name.replaceAll(/[^\w-]/g, "-").slice(0, 36 - purpose.length)}-${purpose}-`;
 }

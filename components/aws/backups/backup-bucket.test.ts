@@ -2,15 +2,15 @@ import assert from "node:assert/strict";
 import { globSync, readFileSync } from "node:fs";
 import { test } from "node:test";
 import * as pulumi from "@pulumi/pulumi";
-import { ours, refusalOf, run, Taker } from "../testing/pulumi-mocks.ts";
+import { expectedTags, getRejection, run, OutputConsumer } from "../testing/pulumi-mocks.ts";
 import { BackupBucket, type BackupBucketArgs } from "./backup-bucket.ts";
 
 const writer = { namespace: "shop", serviceAccount: "orders" };
-const alone = { bucket: "west", region: "us-west-2", prefix: "orders", writer };
+const baseArgs = { bucket: "west", region: "us-west-2", prefix: "orders", writer };
 const copy = { bucket: "east", region: "us-east-1" };
 const keyIn = (region: string) => `arn:aws:kms:${region}:111122223333:key/1`;
-const make = (changes: Partial<BackupBucketArgs> = {}) =>
-  run(() => new Taker(new BackupBucket("b", { ...alone, ...changes }).bucket));
+const deploy = (changes: Partial<BackupBucketArgs> = {}) =>
+  run(() => new OutputConsumer(new BackupBucket("b", { ...baseArgs, ...changes }).bucket));
 const allow = (Action: string[], resource: string, Condition?: object) => ({
   Effect: "Allow",
   Action,
@@ -25,7 +25,7 @@ const reads = (bucket: string) => [
 ];
 
 test("creates one bucket and the nodes' role if there is no replica", async () => {
-  assert.deepEqual((await make()).list, [
+  assert.deepEqual((await deploy()).list, [
     "b BackupBucket",
     "b-bucket Bucket",
     "b-bucket-policy BucketPolicy",
@@ -42,13 +42,13 @@ test("creates one bucket and the nodes' role if there is no replica", async () =
 });
 
 test("gives both buckets the same protection, lock, access block and lifecycle, each in its own region", async () => {
-  const { of, comesAfter, statements } = await make({ copy, lockDays: 14 });
+  const { getResource, assertDependsOn, statements } = await deploy({ copy, lockDays: 14 });
   for (const [name, at] of [
     ["b", { bucket: "west", region: "us-west-2" }],
     ["b-copy", copy],
   ] as const) {
     const parts = {
-      bucket: { objectLockEnabled: true, tags: ours },
+      bucket: { objectLockEnabled: true, tags: expectedTags },
       versioning: { versioningConfiguration: { status: "Enabled" } },
       lock: { rule: { defaultRetention: { mode: "GOVERNANCE", days: 14 } } },
       encryption: { rules: [{ applyServerSideEncryptionByDefault: { sseAlgorithm: "AES256" } }] },
@@ -67,7 +67,7 @@ test("gives both buckets the same protection, lock, access block and lifecycle, 
       },
     };
     for (const [part, inputs] of Object.entries(parts)) {
-      assert.deepEqual(of(`${name}-${part}`).inputs, { ...at, ...inputs });
+      assert.deepEqual(getResource(`${name}-${part}`).inputs, { ...at, ...inputs });
     }
     assert.deepEqual(statements(`${name}-bucket-policy`), [
       {
@@ -78,16 +78,16 @@ test("gives both buckets the same protection, lock, access block and lifecycle, 
         Condition: { Bool: { "aws:SecureTransport": "false" } },
       },
     ]);
-    assert.equal(of(`${name}-bucket`).protect, true);
-    comesAfter(`${name}-bucket`, [`${name}-fixed`]);
-    comesAfter(`${name}-lock`, [`${name}-versioning`]);
+    assert.equal(getResource(`${name}-bucket`).protect, true);
+    assertDependsOn(`${name}-bucket`, [`${name}-fixed`]);
+    assertDependsOn(`${name}-lock`, [`${name}-versioning`]);
   }
-  assert.deepEqual(of("b-copy-fixed").inputs["values"], { "copy.bucket": "east", "copy.region": "us-east-1" });
+  assert.deepEqual(getResource("b-copy-fixed").inputs["values"], { "copy.bucket": "east", "copy.region": "us-east-1" });
 });
 
 test("creates the replication rule in the source region, after both buckets and before the first backup", async () => {
-  const { of, comesAfter, statements } = await make({ copy });
-  assert.deepEqual(of("b-replication").inputs, {
+  const { getResource, assertDependsOn, statements } = await deploy({ copy });
+  assert.deepEqual(getResource("b-replication").inputs, {
     bucket: "west",
     region: "us-west-2",
     role: "b-replication-role-arn",
@@ -101,9 +101,9 @@ test("creates the replication rule in the source region, after both buckets and 
       },
     ],
   });
-  comesAfter("b-replication", ["b-versioning", "b-copy-versioning", "b-copy-lock", "b-replication-policy"]);
-  comesAfter("b-writer-policy", ["b-replication", "b-lock", "b-encryption"]);
-  comesAfter("taker", ["b-writer-policy"]);
+  assertDependsOn("b-replication", ["b-versioning", "b-copy-versioning", "b-copy-lock", "b-replication-policy"]);
+  assertDependsOn("b-writer-policy", ["b-replication", "b-lock", "b-encryption"]);
+  assertDependsOn("taker", ["b-writer-policy"]);
   assert.deepEqual(statements("b-replication-role", "assumeRolePolicy"), [
     { Effect: "Allow", Principal: { Service: "s3.amazonaws.com" }, Action: ["sts:AssumeRole"] },
   ]);
@@ -120,14 +120,17 @@ test("creates the replication rule in the source region, after both buckets and 
 
 test("configures replication for KMS and grants each role its use of the keys", async () => {
   const [west, east] = [keyIn("us-west-2"), keyIn("us-east-1")];
-  const { of, statements } = await make({ kmsKeyArn: west, copy: { ...copy, kmsKeyArn: pulumi.output(east) } });
-  const [rule] = of("b-replication").inputs["rules"] as Record<string, unknown>[];
+  const { getResource, statements } = await deploy({
+    kmsKeyArn: west,
+    copy: { ...copy, kmsKeyArn: pulumi.output(east) },
+  });
+  const [rule] = getResource("b-replication").inputs["rules"] as Record<string, unknown>[];
   assert.deepEqual(rule?.["sourceSelectionCriteria"], { sseKmsEncryptedObjects: { status: "Enabled" } });
   assert.deepEqual(rule["destination"], {
     bucket: "arn:aws:s3:::east",
     encryptionConfiguration: { replicaKmsKeyId: east },
   });
-  assert.deepEqual(of("b-copy-encryption").inputs["rules"], [
+  assert.deepEqual(getResource("b-copy-encryption").inputs["rules"], [
     { applyServerSideEncryptionByDefault: { sseAlgorithm: "aws:kms", kmsMasterKeyId: east } },
   ]);
   const use = (action: string, region: string) =>
@@ -143,7 +146,11 @@ test("configures replication for KMS and grants each role its use of the keys", 
 
 test("lets the pods of one service account write under their prefix and only read the replica", async () => {
   const clusterName = pulumi.output("prod");
-  const { of, statements, comesAfter } = await make({ copy, prefix: "/orders//", writer: { ...writer, clusterName } });
+  const { getResource, statements, assertDependsOn } = await deploy({
+    copy,
+    prefix: "/orders//",
+    writer: { ...writer, clusterName },
+  });
   assert.deepEqual(statements("b-writer-policy"), [
     ...reads("west"),
     allow(["s3:PutObject", "s3:DeleteObject", "s3:AbortMultipartUpload"], "arn:aws:s3:::west/orders/*"),
@@ -163,9 +170,15 @@ test("lets the pods of one service account write under their prefix and only rea
       },
     },
   ]);
-  const identity = { ...writer, region: "us-west-2", clusterName: "prod", roleArn: "b-writer-role-arn", tags: ours };
-  assert.deepEqual(of("b-pod-identity").inputs, identity);
-  comesAfter("taker", ["b-pod-identity"]);
+  const identity = {
+    ...writer,
+    region: "us-west-2",
+    clusterName: "prod",
+    roleArn: "b-writer-role-arn",
+    tags: expectedTags,
+  };
+  assert.deepEqual(getResource("b-pod-identity").inputs, identity);
+  assertDependsOn("taker", ["b-pod-identity"]);
 });
 
 test("allows exactly the S3 calls that nodes make", async () => {
@@ -188,40 +201,40 @@ test("allows exactly the S3 calls that nodes make", async () => {
   );
   // A GetObject request with a VersionId needs its own permission.
   const called = [...calls, "GetObjectVersion"].map((call) => `s3:${permissionOf[call] ?? call}`);
-  const allowed = ((await make()).statements("b-writer-policy") as { Action: string[] }[]).flatMap(
+  const allowed = ((await deploy()).statements("b-writer-policy") as { Action: string[] }[]).flatMap(
     ({ Action }) => Action,
   );
   assert.deepEqual(new Set(allowed), new Set(called));
 });
 
 test("derives a valid IAM role prefix from the longest bucket name", async () => {
-  const { of } = await make({ bucket: "a.".repeat(31) + "a" });
-  assert.match(String(of("b-writer-role").inputs["namePrefix"]), /^[\w-]{30}-writer-$/);
+  const { getResource } = await deploy({ bucket: "a.".repeat(31) + "a" });
+  assert.match(String(getResource("b-writer-role").inputs["namePrefix"]), /^[\w-]{30}-writer-$/);
 });
 
 test("applies an override of a bucket setting to both buckets", async () => {
-  const { of } = await make({
+  const { getResource } = await deploy({
     copy,
     overrides: { lock: { merge: { rule: { defaultRetention: { mode: "COMPLIANCE" } } } } },
   });
   for (const name of ["b-lock", "b-copy-lock"]) {
-    assert.deepEqual(of(name).inputs["rule"], { defaultRetention: { mode: "COMPLIANCE", days: 30 } });
+    assert.deepEqual(getResource(name).inputs["rule"], { defaultRetention: { mode: "COMPLIANCE", days: 30 } });
   }
 });
 
 test("reports invalid args with a fix", async () => {
-  const refused = (changes: object) => refusalOf(() => new BackupBucket("b", { ...alone, ...changes }));
-  assert.deepEqual(await refused({ kmsKeyArn: keyIn("us-east-1"), copy: { bucket: "west", region: "us-west-2" } }), [
+  const getErrors = (changes: object) => getRejection(() => new BackupBucket("b", { ...baseArgs, ...changes }));
+  assert.deepEqual(await getErrors({ kmsKeyArn: keyIn("us-east-1"), copy: { bucket: "west", region: "us-west-2" } }), [
     `kmsKeyArn: ${keyIn("us-east-1")} is no key of the bucket's region; want arn:aws:kms:us-west-2:<account>:key/<id>`,
     "copy.bucket: the copy has the name of the bucket; want another name",
     "copy.region: a copy in us-west-2 is lost with the bucket; want another region",
     "copy.kmsKeyArn: only one of the two buckets has a key; want a key for each, or for neither",
   ]);
-  assert.deepEqual(await refused({ region: "west", prefix: "*", lockDays: 0 }), [
+  assert.deepEqual(await getErrors({ region: "west", prefix: "*", lockDays: 0 }), [
     'region: region must be a commercial region of AWS, for example us-west-2, got "west"',
     'prefix: prefix must be a prefix without *, ? and $, got "*"',
     "lockDays: lock_days must be between 1 and 3650, got 0",
   ]);
-  assert.match((await refused({ region: pulumi.output("us-west-2") })).join(), /^region: .* known beforehand/);
-  assert.match((await refused({ overrides: { locks: {} } })).join(), /did you mean lock\?/);
+  assert.match((await getErrors({ region: pulumi.output("us-west-2") })).join(), /^region: .* known beforehand/);
+  assert.match((await getErrors({ overrides: { locks: {} } })).join(), /did you mean lock\?/);
 });

@@ -7,11 +7,11 @@ import { hideSecrets } from "../../plan/args/secrets.ts";
 import type { Parent } from "../../resources/children.ts";
 import { instancesOf } from "../../resources/host/resource-class.ts";
 import { requireComponentArgs } from "../args.ts";
-import { child, onceMade } from "../children.ts";
-import { podTrustOf, policyOf, rolePrefixOf } from "../iam.ts";
+import { createChild, afterCreated } from "../children.ts";
+import { createPodTrustPolicy, toPolicyDocument, formatRolePrefix } from "../iam.ts";
 import { tags } from "../tags.ts";
 import { createBucket, createReplication } from "./buckets.ts";
-import { reading, type Store, writing } from "./permissions.ts";
+import { readStatements, type BucketLocation, writeStatements } from "./permissions.ts";
 import { type BackupBucketArgs, type ChildName, childNames, model, withCheckedKey } from "./spec.ts";
 
 export type { BackupBucketArgs };
@@ -45,8 +45,8 @@ export class BackupBucket extends pulumi.ComponentResource {
   readonly roleName: pulumi.Output<string>;
 
   readonly #parent: Parent<ChildName>;
-  readonly #copy: Store | undefined;
-  readonly #folder: string;
+  readonly #copy: BucketLocation | undefined;
+  readonly #keyPrefix: string;
 
   /** Throws a single `pulumi.InputPropertiesError` that lists every problem in the args. */
   constructor(name: string, args: BackupBucketArgs, opts?: pulumi.ComponentResourceOptions) {
@@ -58,30 +58,34 @@ export class BackupBucket extends pulumi.ComponentResource {
     const source = withCheckedKey(subject, "kms_key_arn", given);
     const copy = given.copy && withCheckedKey(subject, "copy.kms_key_arn", given.copy);
     // Normalized in the same way as on the nodes.
-    const folder = prefix
+    const keyPrefix = prefix
       .split("/")
       .map((part) => (part === "" ? "" : `${part}/`))
       .join("");
     this.#parent = parent;
     this.#copy = copy;
-    this.#folder = folder;
+    this.#keyPrefix = keyPrefix;
 
     const ready = createBucket(parent, undefined, source, lockDays);
     if (copy !== undefined) {
       ready.push(createReplication(parent, source, copy, [...ready, ...createBucket(parent, "copy", copy, lockDays)]));
     }
-    const role = child(parent, Role, ["writer-role"], {
-      namePrefix: rolePrefixOf(source.bucket, "writer"),
-      assumeRolePolicy: podTrustOf(writer.namespace, writer.serviceAccount),
+    const role = createChild(parent, Role, ["writer-role"], {
+      namePrefix: formatRolePrefix(source.bucket, "writer"),
+      assumeRolePolicy: createPodTrustPolicy(writer.namespace, writer.serviceAccount),
       tags,
     });
-    const allowed = [...reading(source, folder), ...writing(source, folder), ...(copy ? reading(copy, folder) : [])];
+    const allowed = [
+      ...readStatements(source, keyPrefix),
+      ...writeStatements(source, keyPrefix),
+      ...(copy ? readStatements(copy, keyPrefix) : []),
+    ];
     // Created last: objects written before the lock and the replication rule exist are never locked or replicated.
-    const policy = child(
+    const policy = createChild(
       parent,
       RolePolicy,
       ["writer-policy"],
-      { role: role.name, policy: policyOf(allowed) },
+      { role: role.name, policy: toPolicyDocument(allowed) },
       { dependsOn: ready },
     );
     const last: pulumi.CustomResource[] = [policy];
@@ -90,11 +94,11 @@ export class BackupBucket extends pulumi.ComponentResource {
       const identity = { region: source.region, clusterName, namespace, serviceAccount, roleArn: role.arn, tags };
       // A service account can have only one association.
       const options = { dependsOn: [policy], deleteBeforeReplace: true };
-      last.push(child(parent, PodIdentityAssociation, ["pod-identity"], identity, options));
+      last.push(createChild(parent, PodIdentityAssociation, ["pod-identity"], identity, options));
     }
 
-    this.bucket = onceMade(last, source.bucket);
-    this.copyBucket = onceMade(last, copy?.bucket);
+    this.bucket = afterCreated(last, source.bucket);
+    this.copyBucket = afterCreated(last, copy?.bucket);
     this.roleArn = role.arn;
     this.roleName = role.name;
     this.registerOutputs({
@@ -108,7 +112,7 @@ export class BackupBucket extends pulumi.ComponentResource {
   /** Grants a role read access to the replica, so that nodes in its region can restore from it. `reader` names the child. */
   letReadCopy(reader: string, roleName: pulumi.Input<string>): void {
     if (this.#copy === undefined) throw new Error(`${this.#parent.name} has no copy to read: give it the arg copy`);
-    const policy = policyOf(reading(this.#copy, this.#folder));
-    child(this.#parent, RolePolicy, ["reader-policy", reader], { role: roleName, policy });
+    const policy = toPolicyDocument(readStatements(this.#copy, this.#keyPrefix));
+    createChild(this.#parent, RolePolicy, ["reader-policy", reader], { role: roleName, policy });
   }
 }

@@ -12,51 +12,51 @@ import { BucketVersioning } from "@pulumi/aws/s3/bucketVersioning.js";
 import type * as pulumi from "@pulumi/pulumi";
 import type { Parent } from "../../resources/children.ts";
 import { FixedOptions } from "../../resources/host/cloud.ts";
-import { child } from "../children.ts";
-import { policyOf, rolePrefixOf, trustOf } from "../iam.ts";
+import { createChild } from "../children.ts";
+import { toPolicyDocument, formatRolePrefix, createServiceTrustPolicy } from "../iam.ts";
 import { tags } from "../tags.ts";
-import { arnOf, copying, type Store, tlsOnly } from "./permissions.ts";
+import { getBucketArn, replicationStatements, type BucketLocation, tlsOnlyStatements } from "./permissions.ts";
 import type { ChildName } from "./spec.ts";
 
 /** Explains how to move to a different name or region. */
-const movingABucket =
+const bucketMigrationHint =
   "A bucket keeps its name and region: make a second one, let the cluster back up there, and give up the first when its backups are old enough.";
 
 /** Creates a bucket. Returns the resources that must exist before the first object is written. */
 export function createBucket(
   parent: Parent<ChildName>,
   which: "copy" | undefined,
-  store: Store,
+  store: BucketLocation,
   lockDays: number,
 ): pulumi.Resource[] {
   const { region, kmsKeyArn } = store;
   const option = which === undefined ? "" : `${which}.`;
   const fixed = new FixedOptions(
     [parent.name, ...(which === undefined ? [] : [which]), "fixed"].join("-"),
-    { values: { [`${option}bucket`]: store.bucket, [`${option}region`]: region }, way: movingABucket },
+    { values: { [`${option}bucket`]: store.bucket, [`${option}region`]: region }, way: bucketMigrationHint },
     { parent: parent.component },
   );
-  const made = child(
+  const bucket = createChild(
     parent,
     Bucket,
     ["bucket", which],
     { bucket: store.bucket, region, objectLockEnabled: true, tags },
     { protect: true, dependsOn: [fixed] },
   );
-  const at = { bucket: made.bucket, region };
-  const versioning = child(parent, BucketVersioning, ["versioning", which], {
-    ...at,
+  const location = { bucket: bucket.bucket, region };
+  const versioning = createChild(parent, BucketVersioning, ["versioning", which], {
+    ...location,
     versioningConfiguration: { status: "Enabled" },
   });
-  const lock = child(
+  const lock = createChild(
     parent,
     BucketObjectLockConfiguration,
     ["lock", which],
-    { ...at, rule: { defaultRetention: { mode: "GOVERNANCE", days: lockDays } } },
+    { ...location, rule: { defaultRetention: { mode: "GOVERNANCE", days: lockDays } } },
     { dependsOn: [versioning] },
   );
   // Current versions never expire: the nodes track dependencies between backups and always keep the newest.
-  const tidy = {
+  const lifecycleRule = {
     id: "hidden-versions",
     status: "Enabled",
     filter: {},
@@ -64,40 +64,52 @@ export function createBucket(
     expiration: { expiredObjectDeleteMarker: true },
     abortIncompleteMultipartUpload: { daysAfterInitiation: 7 },
   };
-  child(parent, BucketLifecycleConfiguration, ["lifecycle", which], { ...at, rules: [tidy] }, { dependsOn: [lock] });
-  const byDefault =
+  createChild(
+    parent,
+    BucketLifecycleConfiguration,
+    ["lifecycle", which],
+    { ...location, rules: [lifecycleRule] },
+    { dependsOn: [lock] },
+  );
+  const defaultEncryption =
     kmsKeyArn === undefined ? { sseAlgorithm: "AES256" } : { sseAlgorithm: "aws:kms", kmsMasterKeyId: kmsKeyArn };
-  const encryption = child(parent, BucketServerSideEncryptionConfiguration, ["encryption", which], {
-    ...at,
-    rules: [{ applyServerSideEncryptionByDefault: byDefault }],
+  const encryption = createChild(parent, BucketServerSideEncryptionConfiguration, ["encryption", which], {
+    ...location,
+    rules: [{ applyServerSideEncryptionByDefault: defaultEncryption }],
   });
-  const closed = child(parent, BucketPublicAccessBlock, ["private", which], {
-    ...at,
+  const publicAccessBlock = createChild(parent, BucketPublicAccessBlock, ["private", which], {
+    ...location,
     blockPublicAcls: true,
     blockPublicPolicy: true,
     ignorePublicAcls: true,
     restrictPublicBuckets: true,
   });
-  const policy = policyOf(tlsOnly(store));
-  child(parent, BucketPolicy, ["bucket-policy", which], { ...at, policy }, { dependsOn: [closed] });
+  const policy = toPolicyDocument(tlsOnlyStatements(store));
+  createChild(
+    parent,
+    BucketPolicy,
+    ["bucket-policy", which],
+    { ...location, policy },
+    { dependsOn: [publicAccessBlock] },
+  );
   return [versioning, lock, encryption];
 }
 
 /** Replicates objects written from now on. `after` is the result of {@link createBucket} for both buckets. */
 export function createReplication(
   parent: Parent<ChildName>,
-  source: Store,
-  copy: Store,
+  source: BucketLocation,
+  copy: BucketLocation,
   after: pulumi.Resource[],
 ): pulumi.Resource {
-  const role = child(parent, Role, ["replication-role"], {
-    namePrefix: rolePrefixOf(source.bucket, "copy"),
-    assumeRolePolicy: trustOf("s3"),
+  const role = createChild(parent, Role, ["replication-role"], {
+    namePrefix: formatRolePrefix(source.bucket, "copy"),
+    assumeRolePolicy: createServiceTrustPolicy("s3"),
     tags,
   });
-  const policy = child(parent, RolePolicy, ["replication-policy"], {
+  const policy = createChild(parent, RolePolicy, ["replication-policy"], {
     role: role.name,
-    policy: policyOf(copying(source, copy)),
+    policy: toPolicyDocument(replicationStatements(source, copy)),
   });
   const key = copy.kmsKeyArn;
   const rule = {
@@ -108,11 +120,11 @@ export function createReplication(
     deleteMarkerReplication: { status: "Enabled" },
     ...(key === undefined ? {} : { sourceSelectionCriteria: { sseKmsEncryptedObjects: { status: "Enabled" } } }),
     destination: {
-      bucket: arnOf(copy),
+      bucket: getBucketArn(copy),
       ...(key === undefined ? {} : { encryptionConfiguration: { replicaKmsKeyId: key } }),
     },
   };
-  return child(
+  return createChild(
     parent,
     BucketReplicationConfig,
     ["replication"],

@@ -5,8 +5,8 @@ import { z } from "zod";
 import type { Override } from "../../plan/args/overrides.ts";
 import { problemsError } from "../../plan/args/problems.ts";
 import { argsPath } from "../../plan/args/wire.ts";
-import { type ArgsModel, awsRegion, problem } from "../args.ts";
-import type { Store } from "./permissions.ts";
+import { type ArgsModel, awsRegion, createProblem } from "../args.ts";
+import type { BucketLocation } from "./permissions.ts";
 
 export const childNames = [
   ...["bucket", "versioning", "lock", "lifecycle", "encryption", "private", "bucket-policy"],
@@ -36,20 +36,20 @@ export interface BackupBucketArgs {
   overrides?: Partial<Record<ChildName, Override>>;
 }
 
-const store = {
+const bucketFields = {
   bucket: clusterSpecSchema.shape.backup.unwrap().shape.storage.unwrap().shape.bucket.unwrap(),
   region: awsRegion,
   kmsKeyArn: z.string().optional(),
 };
 
 /** IAM would interpret the excluded characters as wildcards and variables. */
-export const prefixShape = z.string().regex(/^[^*?$]*$/, "a prefix without *, ? and $");
+export const prefixSchema = z.string().regex(/^[^*?$]*$/, "a prefix without *, ? and $");
 
 const schema = z.strictObject({
-  ...store,
-  prefix: prefixShape,
+  ...bucketFields,
+  prefix: prefixSchema,
   lockDays: z.int().min(1).max(3_650).optional(),
-  copy: z.strictObject(store).optional(),
+  copy: z.strictObject(bucketFields).optional(),
   writer: z.strictObject({
     namespace: z.string().min(1),
     serviceAccount: z.string().min(1),
@@ -57,43 +57,52 @@ const schema = z.strictObject({
   }),
 });
 
-const laterKey = "(later)";
+const unknownKeyPlaceholder = "(later)";
 
 export const model: ArgsModel<z.output<typeof schema>> = {
   schema,
   late: {
-    kmsKeyArn: laterKey,
-    "copy.kmsKeyArn": laterKey,
+    kmsKeyArn: unknownKeyPlaceholder,
+    "copy.kmsKeyArn": unknownKeyPlaceholder,
     "writer.namespace": "a",
     "writer.serviceAccount": "a",
     "writer.clusterName": "a",
   },
-  between: ({ copy, ...source }) => [
-    ...keyProblems("kms_key_arn", source.kmsKeyArn, source.region),
-    ...(copy === undefined ? [] : keyProblems("copy.kms_key_arn", copy.kmsKeyArn, copy.region)),
+  crossValidate: ({ copy, ...source }) => [
+    ...validateKmsKey("kms_key_arn", source.kmsKeyArn, source.region),
+    ...(copy === undefined ? [] : validateKmsKey("copy.kms_key_arn", copy.kmsKeyArn, copy.region)),
     ...(copy?.bucket === source.bucket
-      ? [problem("copy.bucket", "the copy has the name of the bucket", "another name")]
+      ? [createProblem("copy.bucket", "the copy has the name of the bucket", "another name")]
       : []),
     ...(copy?.region === source.region
-      ? [problem("copy.region", `a copy in ${source.region} is lost with the bucket`, "another region")]
+      ? [createProblem("copy.region", `a copy in ${source.region} is lost with the bucket`, "another region")]
       : []),
     ...(copy !== undefined && (copy.kmsKeyArn === undefined) !== (source.kmsKeyArn === undefined)
-      ? [problem("copy.kms_key_arn", "only one of the two buckets has a key", "a key for each, or for neither")]
+      ? [createProblem("copy.kms_key_arn", "only one of the two buckets has a key", "a key for each, or for neither")]
       : []),
   ],
 };
 
 /** S3 accepts any string as a key and then replicates nothing. */
-function keyProblems(path: string, key: string | undefined, region: string): Problem[] {
-  if (key === undefined || key === laterKey || new RegExp(`^arn:aws:kms:${region}:\\d{12}:key/.`).test(key)) return [];
-  return [problem(path, `${key} is no key of the bucket's region`, `arn:aws:kms:${region}:<account>:key/<id>`)];
+function validateKmsKey(path: string, key: string | undefined, region: string): Problem[] {
+  if (
+    key === undefined ||
+    key === unknownKeyPlaceholder ||
+    new RegExp(`^arn:aws:kms:${region}:\\d{12}:key/.`).test(key)
+  )
+    return [];
+  return [createProblem(path, `${key} is no key of the bucket's region`, `arn:aws:kms:${region}:<account>:key/<id>`)];
 }
 
 /** Returns the bucket with a key that is validated as soon as it resolves. */
-export function withCheckedKey(subject: string, path: string, { bucket, region, kmsKeyArn }: Store): Store {
+export function withCheckedKey(
+  subject: string,
+  path: string,
+  { bucket, region, kmsKeyArn }: BucketLocation,
+): BucketLocation {
   if (kmsKeyArn === undefined) return { bucket, region };
   const checked = pulumi.output(kmsKeyArn).apply((key) => {
-    const problems = keyProblems(path, key, region);
+    const problems = validateKmsKey(path, key, region);
     if (problems.length > 0) throw problemsError(subject, problems, argsPath);
     return key;
   });

@@ -1,19 +1,19 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import * as pulumi from "@pulumi/pulumi";
-import { ours, refusalOf, run, Taker } from "../testing/pulumi-mocks.ts";
+import { expectedTags, getRejection, run, OutputConsumer } from "../testing/pulumi-mocks.ts";
 import { EksCluster, type EksClusterArgs } from "./eks-cluster.ts";
-import { subnetsOf } from "./spec.ts";
+import { computeSubnets } from "./spec.ts";
 
 const region = "us-west-2";
 const zones = ["us-west-2a", "us-west-2b", "us-west-2c"];
-const roleOf = (name: string) => `arn:aws:iam::111122223333:role/${name}`;
-const access = { deployRoleArn: roleOf("deploy"), emergencyRoleArn: pulumi.output(roleOf("emergency")) };
+const roleArn = (name: string) => `arn:aws:iam::111122223333:role/${name}`;
+const access = { deployRoleArn: roleArn("deploy"), emergencyRoleArn: pulumi.output(roleArn("emergency")) };
 const args: EksClusterArgs = { name: "prod", region, zones, network: "10.1.0.0/16", access };
-const make = (changes: Partial<EksClusterArgs> = {}) =>
-  run(() => new Taker(new EksCluster("e", { ...args, ...changes }).kubeconfig));
+const deploy = (changes: Partial<EksClusterArgs> = {}) =>
+  run(() => new OutputConsumer(new EksCluster("e", { ...args, ...changes }).kubeconfig));
 const inZones = (kind: string) => zones.map((zone) => `e-${zone}-${kind}`);
-const { of, comesAfter, resources, statements } = await make();
+const { getResource, assertDependsOn, resources, statements } = await deploy();
 
 test("creates the expected resources, each regional one with its region", () => {
   const counts = Object.entries(Object.groupBy(resources, ({ type }) => type.split(":").at(-1) ?? ""));
@@ -29,7 +29,7 @@ test("creates the expected resources, each regional one with its region", () => 
 });
 
 test("gives each zone its own subnets and NAT gateway, and reaches S3 without NAT", () => {
-  assert.partialDeepStrictEqual(of("e-vpc").inputs, { cidrBlock: "10.1.0.0/16", enableDnsHostnames: true });
+  assert.partialDeepStrictEqual(getResource("e-vpc").inputs, { cidrBlock: "10.1.0.0/16", enableDnsHostnames: true });
   const ranges = [
     ["10.1.0.0/18", "10.1.192.0/20"],
     ["10.1.64.0/18", "10.1.208.0/20"],
@@ -38,33 +38,37 @@ test("gives each zone its own subnets and NAT gateway, and reaches S3 without NA
   for (const [index, zone] of zones.entries()) {
     const [inner, outer] = ranges[index] ?? [];
     const subnet = (kind: string, cidrBlock: string | undefined, role: string, routes: string) => {
-      const tags = { ...ours, Name: `prod-${zone}-${kind}`, [`kubernetes.io/role/${role}`]: "1" };
+      const tags = { ...expectedTags, Name: `prod-${zone}-${kind}`, [`kubernetes.io/role/${role}`]: "1" };
       const name = `e-${zone}-${kind}`;
       const inputs = { region, vpcId: "e-vpc-id", availabilityZone: zone, cidrBlock, tags };
-      assert.deepEqual(of(`${name}-subnet`).inputs, inputs);
-      assert.deepEqual(of(`${name}-routing`).inputs, { region, subnetId: `${name}-subnet-id`, routeTableId: routes });
+      assert.deepEqual(getResource(`${name}-subnet`).inputs, inputs);
+      assert.deepEqual(getResource(`${name}-routing`).inputs, {
+        region,
+        subnetId: `${name}-subnet-id`,
+        routeTableId: routes,
+      });
     };
     subnet("private", inner, "internal-elb", `e-${zone}-routes-id`);
     subnet("public", outer, "elb", "e-public-routes-id");
-    assert.equal(of(`e-${zone}-nat`).inputs["subnetId"], `e-${zone}-public-subnet-id`);
-    assert.deepEqual(of(`e-${zone}-route`).inputs, {
+    assert.equal(getResource(`e-${zone}-nat`).inputs["subnetId"], `e-${zone}-public-subnet-id`);
+    assert.deepEqual(getResource(`e-${zone}-route`).inputs, {
       region,
       routeTableId: `e-${zone}-routes-id`,
       destinationCidrBlock: "0.0.0.0/0",
       natGatewayId: `e-${zone}-nat-id`,
     });
   }
-  assert.equal(of("e-public-route").inputs["gatewayId"], "e-gateway-id");
-  assert.partialDeepStrictEqual(of("e-s3").inputs, {
+  assert.equal(getResource("e-public-route").inputs["gatewayId"], "e-gateway-id");
+  assert.partialDeepStrictEqual(getResource("e-s3").inputs, {
     serviceName: "com.amazonaws.us-west-2.s3",
     vpcEndpointType: "Gateway",
     routeTableIds: inZones("routes-id"),
   });
-  assert.deepEqual(subnetsOf("192.168.16.0/20", 2), { private: "192.168.24.0/22", public: "192.168.30.0/24" });
+  assert.deepEqual(computeSubnets("192.168.16.0/20", 2), { private: "192.168.24.0/22", public: "192.168.30.0/24" });
 });
 
 test("makes the cluster private and protected, and ignores or rejects changes that would replace it", () => {
-  const { inputs, protect, ignoreChanges } = of("e-cluster");
+  const { inputs, protect, ignoreChanges } = getResource("e-cluster");
   assert.deepEqual(inputs, {
     region,
     name: "prod",
@@ -73,7 +77,7 @@ test("makes the cluster private and protected, and ignores or rejects changes th
     accessConfig: { authenticationMode: "API", bootstrapClusterCreatorAdminPermissions: false },
     bootstrapSelfManagedAddons: false,
     deletionProtection: true,
-    tags: ours,
+    tags: expectedTags,
   });
   assert.equal(protect, true);
   assert.deepEqual(ignoreChanges, [
@@ -82,23 +86,23 @@ test("makes the cluster private and protected, and ignores or rejects changes th
     "accessConfig.bootstrapClusterCreatorAdminPermissions",
     "kubernetesNetworkConfig",
   ]);
-  assert.deepEqual(of("e-fixed").inputs["values"], {
+  assert.deepEqual(getResource("e-fixed").inputs["values"], {
     name: "prod",
     region,
     zones: zones.join(", "),
     network: args.network,
   });
-  comesAfter("e-vpc", ["e-fixed"]);
+  assertDependsOn("e-vpc", ["e-fixed"]);
 });
 
 test("sets the instance type in a launch template, whose new version rolls out zone by zone", () => {
-  assert.partialDeepStrictEqual(of("e-machines").inputs, {
+  assert.partialDeepStrictEqual(getResource("e-machines").inputs, {
     instanceType: "m6i.large",
     metadataOptions: { httpTokens: "required", httpPutResponseHopLimit: 1 },
     blockDeviceMappings: [{ ebs: { encrypted: "true" } }],
   });
   for (const [index, zone] of zones.entries()) {
-    assert.deepEqual(of(`e-${zone}-nodes`).inputs, {
+    assert.deepEqual(getResource(`e-${zone}-nodes`).inputs, {
       region,
       clusterName: "prod",
       nodeGroupNamePrefix: `${zone}-`,
@@ -109,9 +113,9 @@ test("sets the instance type in a launch template, whose new version rolls out z
       launchTemplate: { id: "e-machines-id", version: "2" },
       scalingConfig: { minSize: 1, desiredSize: 1, maxSize: 1 },
       updateConfig: { maxUnavailable: 1 },
-      tags: ours,
+      tags: expectedTags,
     });
-    comesAfter(`e-${zone}-nodes`, inZones("nodes").slice(0, index));
+    assertDependsOn(`e-${zone}-nodes`, inZones("nodes").slice(0, index));
   }
 });
 
@@ -128,14 +132,14 @@ test("attaches the policies that each role needs", () => {
     const trusted = [{ Principal: { Service: `${service}.amazonaws.com` } }];
     assert.partialDeepStrictEqual(statements(`e-${role}-role`, "assumeRolePolicy"), trusted);
   }
-  assert.deepEqual(of("e-aws-ebs-csi-driver-addon").inputs["podIdentityAssociations"], [
+  assert.deepEqual(getResource("e-aws-ebs-csi-driver-addon").inputs["podIdentityAssociations"], [
     { roleArn: "e-volumes-role-arn", serviceAccount: "ebs-csi-controller-sa" },
   ]);
   for (const who of ["deploy", "emergency"]) {
-    assert.deepEqual(of(`e-${who}-access-policy`).inputs, {
+    assert.deepEqual(getResource(`e-${who}-access-policy`).inputs, {
       region,
       clusterName: "prod",
-      principalArn: roleOf(who),
+      principalArn: roleArn(who),
       policyArn: "arn:aws:eks::aws:cluster-access-policy/AmazonEKSClusterAdminPolicy",
       accessScope: { type: "cluster" },
     });
@@ -153,20 +157,20 @@ test("creates network, cluster, access, core add-ons, node groups, other add-ons
     addons("coredns", "aws-ebs-csi-driver"),
     ["taker"],
   ];
-  for (const [index, names] of order.entries()) for (const name of names) comesAfter(name, order[index - 1] ?? []);
-  comesAfter(
+  for (const [index, names] of order.entries()) for (const name of names) assertDependsOn(name, order[index - 1] ?? []);
+  assertDependsOn(
     "taker",
     resources.filter(({ type }) => type.startsWith("aws:")).map(({ name }) => name),
   );
-  assert.partialDeepStrictEqual(JSON.parse(String(of("taker").inputs["value"])), {
+  assert.partialDeepStrictEqual(JSON.parse(String(getResource("taker").inputs["value"])), {
     clusters: [{ cluster: { server: "https://eks.example", "certificate-authority-data": "ca" } }],
     users: [{ user: { exec: { command: "aws" } } }],
   });
 });
 
 test("can allow public access from listed networks and disable deletion protection", async () => {
-  const made = await make({ publicAccessCidrs: ["203.0.113.0/24"], deletionProtection: false });
-  assert.partialDeepStrictEqual(made.of("e-cluster"), {
+  const made = await deploy({ publicAccessCidrs: ["203.0.113.0/24"], deletionProtection: false });
+  assert.partialDeepStrictEqual(made.getResource("e-cluster"), {
     protect: false,
     inputs: {
       deletionProtection: false,
@@ -179,14 +183,14 @@ test("reports invalid args with a fix", async () => {
   const changes = {
     zones: ["us-west-2a", "us-west-2a", "us-east-1c"],
     network: "10.1.0.0/24",
-    access: { deployRoleArn: roleOf("one"), emergencyRoleArn: roleOf("one") },
+    access: { deployRoleArn: roleArn("one"), emergencyRoleArn: roleArn("one") },
   };
-  assert.deepEqual(await refusalOf(() => new EksCluster("e", { ...args, ...changes })), [
+  assert.deepEqual(await getRejection(() => new EksCluster("e", { ...args, ...changes })), [
     "zones: got us-west-2a, us-west-2a, us-east-1c; want three different zones of the region, like us-west-2a",
     "network: got 10.1.0.0/24; want a network of /16 to /20 by its first address, like 10.1.0.0/16",
     "access.emergencyRoleArn: it is the role that runs Pulumi, and is lost with it; want another role",
   ]);
-  assert.deepEqual(await refusalOf(() => new EksCluster("e", { ...args, zones: zones.slice(1) })), [
+  assert.deepEqual(await getRejection(() => new EksCluster("e", { ...args, zones: zones.slice(1) })), [
     "zones: zones must be a list of string with at least 3 items, got a list of 2",
   ]);
 });

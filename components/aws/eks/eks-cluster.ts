@@ -5,9 +5,9 @@ import { hideSecrets } from "../../plan/args/secrets.ts";
 import { FixedOptions } from "../../resources/host/cloud.ts";
 import { instancesOf } from "../../resources/host/resource-class.ts";
 import { requireComponentArgs } from "../args.ts";
-import { child, onceMade } from "../children.ts";
+import { createChild, afterCreated } from "../children.ts";
 import { tags } from "../tags.ts";
-import { createInside } from "./inside.ts";
+import { createClusterResources } from "./inside.ts";
 import { createNetwork } from "./network.ts";
 import { createRole } from "./roles.ts";
 import { childNames, type EksClusterArgs, model } from "./spec.ts";
@@ -17,7 +17,7 @@ export type { EksClusterArgs };
 const type = "quorumkit:aws:EksCluster";
 
 /** Inputs whose change makes AWS replace the cluster. Changes of name and region are rejected instead. */
-const replacing = [
+const replacementTriggers = [
   "roleArn",
   "bootstrapSelfManagedAddons",
   "accessConfig.bootstrapClusterCreatorAdminPermissions",
@@ -71,7 +71,7 @@ export class EksCluster extends pulumi.ComponentResource {
     const network = createNetwork(parent, given, fixed);
     const subnetIds = network.zones.map(({ subnetId }) => subnetId);
     const role = createRole(parent, given.name, "cluster");
-    const cluster = child(
+    const cluster = createChild(
       parent,
       Cluster,
       ["cluster"],
@@ -92,12 +92,16 @@ export class EksCluster extends pulumi.ComponentResource {
         deletionProtection,
         tags,
       },
-      { protect: deletionProtection, ignoreChanges: replacing, dependsOn: [...role.policies, ...network.ways] },
+      {
+        protect: deletionProtection,
+        ignoreChanges: replacementTriggers,
+        dependsOn: [...role.policies, ...network.ways],
+      },
     );
-    const last = createInside(parent, given, cluster, network);
+    const last = createClusterResources(parent, given, cluster, network);
 
-    this.clusterName = onceMade(last, cluster.name);
-    this.kubeconfig = onceMade(last, kubeconfigOf(cluster, given));
+    this.clusterName = afterCreated(last, cluster.name);
+    this.kubeconfig = afterCreated(last, createKubeconfig(cluster, given));
     this.vpcId = network.vpcId;
     this.privateSubnetIds = pulumi.all(subnetIds);
     this.registerOutputs({
@@ -109,7 +113,7 @@ export class EksCluster extends pulumi.ComponentResource {
   }
 }
 
-function kubeconfigOf({ endpoint, certificateAuthority }: Cluster, { name, region }: EksClusterArgs) {
+function createKubeconfig({ endpoint, certificateAuthority }: Cluster, { name, region }: EksClusterArgs) {
   const exec = {
     apiVersion: "client.authentication.k8s.io/v1beta1",
     command: "aws",

@@ -7,52 +7,55 @@ import type { Cluster } from "@pulumi/aws/eks/cluster.js";
 import { NodeGroup } from "@pulumi/aws/eks/nodeGroup.js";
 import type * as pulumi from "@pulumi/pulumi";
 import type { Parent } from "../../resources/children.ts";
-import { child } from "../children.ts";
+import { createChild } from "../children.ts";
 import { tags } from "../tags.ts";
 import type { Network } from "./network.ts";
-import { createRole, volumesAccount } from "./roles.ts";
+import { createRole, ebsCsiServiceAccount } from "./roles.ts";
 import type { ChildName, EksClusterArgs } from "./spec.ts";
 
 /** Returns the children that are created last. */
-export function createInside(
+export function createClusterResources(
   parent: Parent<ChildName>,
   args: EksClusterArgs,
   cluster: Cluster,
   network: Network,
 ): pulumi.CustomResource[] {
-  const at = { region: args.region, clusterName: cluster.name };
-  const admit = (who: string, principalArn: pulumi.Input<string>) => {
-    const entry = child(parent, AccessEntry, ["access", who], { ...at, principalArn, tags });
-    return child(parent, AccessPolicyAssociation, ["access-policy", who], {
-      ...at,
+  const location = { region: args.region, clusterName: cluster.name };
+  const grantAdminAccess = (purpose: string, principalArn: pulumi.Input<string>) => {
+    const entry = createChild(parent, AccessEntry, ["access", purpose], { ...location, principalArn, tags });
+    return createChild(parent, AccessPolicyAssociation, ["access-policy", purpose], {
+      ...location,
       principalArn: entry.principalArn,
       policyArn: "arn:aws:eks::aws:cluster-access-policy/AmazonEKSClusterAdminPolicy",
       accessScope: { type: "cluster" },
     });
   };
-  const add = (addonName: string, dependsOn: pulumi.Resource[], more: Partial<AddonArgs> = {}) =>
-    child(parent, Addon, ["addon", addonName], { ...at, addonName, ...more, tags }, { dependsOn });
+  const createAddon = (addonName: string, dependsOn: pulumi.Resource[], more: Partial<AddonArgs> = {}) =>
+    createChild(parent, Addon, ["addon", addonName], { ...location, addonName, ...more, tags }, { dependsOn });
 
-  const access = [admit("deploy", args.access.deployRoleArn), admit("emergency", args.access.emergencyRoleArn)];
-  // Kubernetes nodes need these add-ons to become ready; the other add-ons need nodes.
-  const first = [
-    // Otherwise network policies would be accepted but not enforced.
-    add("vpc-cni", access, { configurationValues: JSON.stringify({ enableNetworkPolicy: "true" }) }),
-    add("kube-proxy", access),
-    add("eks-pod-identity-agent", access),
+  const access = [
+    grantAdminAccess("deploy", args.access.deployRoleArn),
+    grantAdminAccess("emergency", args.access.emergencyRoleArn),
   ];
-  const nodes = createNodes(parent, args, cluster, network, first);
+  // Kubernetes nodes need these add-ons to become ready; the other add-ons need nodes.
+  const coreAddons = [
+    // Otherwise network policies would be accepted but not enforced.
+    createAddon("vpc-cni", access, { configurationValues: JSON.stringify({ enableNetworkPolicy: "true" }) }),
+    createAddon("kube-proxy", access),
+    createAddon("eks-pod-identity-agent", access),
+  ];
+  const nodes = createNodeGroups(parent, args, cluster, network, coreAddons);
   const volumes = createRole(parent, args.name, "volumes");
   return [
-    add("coredns", nodes),
-    add("aws-ebs-csi-driver", [...nodes, ...volumes.policies], {
-      podIdentityAssociations: [{ roleArn: volumes.arn, serviceAccount: volumesAccount }],
+    createAddon("coredns", nodes),
+    createAddon("aws-ebs-csi-driver", [...nodes, ...volumes.policies], {
+      podIdentityAssociations: [{ roleArn: volumes.arn, serviceAccount: ebsCsiServiceAccount }],
     }),
   ];
 }
 
 /** Creates one node group per zone, because a volume is bound to its zone. */
-function createNodes(
+function createNodeGroups(
   parent: Parent<ChildName>,
   { name, region, machineType = "m6i.large", machinesPerZone = 1 }: EksClusterArgs,
   cluster: Cluster,
@@ -61,7 +64,7 @@ function createNodes(
 ): NodeGroup[] {
   const role = createRole(parent, name, "nodes");
   // A new template version triggers a rolling update; setting these values on the group would replace the group.
-  const template = child(parent, LaunchTemplate, ["machines"], {
+  const template = createChild(parent, LaunchTemplate, ["machines"], {
     region,
     instanceType: machineType,
     // A hop limit of 1 keeps pods from using the instance's role.
@@ -72,7 +75,7 @@ function createNodes(
   });
   const groups: NodeGroup[] = [];
   for (const { zone, subnetId } of network.zones) {
-    const group = child(
+    const group = createChild(
       parent,
       NodeGroup,
       ["nodes", zone],

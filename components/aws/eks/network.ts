@@ -10,9 +10,9 @@ import { Vpc } from "@pulumi/aws/ec2/vpc.js";
 import { VpcEndpoint } from "@pulumi/aws/ec2/vpcEndpoint.js";
 import type * as pulumi from "@pulumi/pulumi";
 import type { Parent } from "../../resources/children.ts";
-import { child } from "../children.ts";
+import { createChild } from "../children.ts";
 import { tags } from "../tags.ts";
-import { type ChildName, type EksClusterArgs, subnetsOf } from "./spec.ts";
+import { type ChildName, type EksClusterArgs, computeSubnets } from "./spec.ts";
 
 export interface Network {
   vpcId: pulumi.Output<string>;
@@ -27,45 +27,51 @@ export function createNetwork(
   { name, region, zones, network }: EksClusterArgs,
   after: pulumi.Resource,
 ): Network {
-  const named = (which?: string) => ({ ...tags, Name: which === undefined ? name : `${name}-${which}` });
-  const { id: vpcId } = child(
+  const nameTags = (which?: string) => ({ ...tags, Name: which === undefined ? name : `${name}-${which}` });
+  const { id: vpcId } = createChild(
     parent,
     Vpc,
     ["vpc"],
-    { region, cidrBlock: network, enableDnsHostnames: true, enableDnsSupport: true, tags: named() },
+    { region, cidrBlock: network, enableDnsHostnames: true, enableDnsSupport: true, tags: nameTags() },
     { dependsOn: [after] },
   );
-  const gateway = child(parent, InternetGateway, ["gateway"], { region, vpcId, tags: named() });
-  const ways: pulumi.Resource[] = [];
+  const gateway = createChild(parent, InternetGateway, ["gateway"], { region, vpcId, tags: nameTags() });
+  const egressResources: pulumi.Resource[] = [];
   const createRoutes = (which: string, out: Partial<Record<"gatewayId" | "natGatewayId", pulumi.Output<string>>>) => {
-    const { id: routeTableId } = child(parent, RouteTable, ["routes", which], { region, vpcId, tags: named(which) });
-    ways.push(
-      child(parent, Route, ["route", which], { region, routeTableId, destinationCidrBlock: "0.0.0.0/0", ...out }),
+    const { id: routeTableId } = createChild(parent, RouteTable, ["routes", which], {
+      region,
+      vpcId,
+      tags: nameTags(which),
+    });
+    egressResources.push(
+      createChild(parent, Route, ["route", which], { region, routeTableId, destinationCidrBlock: "0.0.0.0/0", ...out }),
     );
     return routeTableId;
   };
   const publicRoutes = createRoutes("public", { gatewayId: gateway.id });
 
-  const made = zones.map((zone, index) => {
+  const zoneNetworks = zones.map((zone, index) => {
     const createSubnet = (kind: "public" | "private", routeTableId: pulumi.Output<string>) => {
       const which = `${zone}-${kind}`;
-      const { id: subnetId } = child(parent, Subnet, ["subnet", which], {
+      const { id: subnetId } = createChild(parent, Subnet, ["subnet", which], {
         region,
         vpcId,
         availabilityZone: zone,
-        cidrBlock: subnetsOf(network, index)[kind],
-        tags: { ...named(which), [`kubernetes.io/role/${kind === "public" ? "elb" : "internal-elb"}`]: "1" },
+        cidrBlock: computeSubnets(network, index)[kind],
+        tags: { ...nameTags(which), [`kubernetes.io/role/${kind === "public" ? "elb" : "internal-elb"}`]: "1" },
       });
-      ways.push(child(parent, RouteTableAssociation, ["routing", which], { region, subnetId, routeTableId }));
+      egressResources.push(
+        createChild(parent, RouteTableAssociation, ["routing", which], { region, subnetId, routeTableId }),
+      );
       return subnetId;
     };
     const subnetId = createSubnet("public", publicRoutes);
-    const address = child(parent, Eip, ["address", zone], { region, domain: "vpc", tags: named(zone) });
-    const nat = child(
+    const address = createChild(parent, Eip, ["address", zone], { region, domain: "vpc", tags: nameTags(zone) });
+    const nat = createChild(
       parent,
       NatGateway,
       ["nat", zone],
-      { region, subnetId, allocationId: address.allocationId, tags: named(zone) },
+      { region, subnetId, allocationId: address.allocationId, tags: nameTags(zone) },
       { dependsOn: [gateway] },
     );
     const routes = createRoutes(zone, { natGatewayId: nat.id });
@@ -73,13 +79,13 @@ export function createNetwork(
   });
 
   // Otherwise backups would go through the NAT gateways, which bill per byte.
-  const s3 = child(parent, VpcEndpoint, ["s3"], {
+  const s3 = createChild(parent, VpcEndpoint, ["s3"], {
     region,
     vpcId,
     serviceName: `com.amazonaws.${region}.s3`,
     vpcEndpointType: "Gateway",
-    routeTableIds: made.map(({ routes }) => routes),
-    tags: named("s3"),
+    routeTableIds: zoneNetworks.map(({ routes }) => routes),
+    tags: nameTags("s3"),
   });
-  return { vpcId, zones: made, ways: [...ways, s3] };
+  return { vpcId, zones: zoneNetworks, ways: [...egressResources, s3] };
 }

@@ -3,20 +3,23 @@ import { Role } from "@pulumi/aws/iam/role.js";
 import { RolePolicyAttachment } from "@pulumi/aws/iam/rolePolicyAttachment.js";
 import type * as pulumi from "@pulumi/pulumi";
 import type { Parent } from "../../resources/children.ts";
-import { child } from "../children.ts";
-import { podTrustOf, rolePrefixOf, trustOf } from "../iam.ts";
+import { createChild } from "../children.ts";
+import { createPodTrustPolicy, formatRolePrefix, createServiceTrustPolicy } from "../iam.ts";
 import { tags } from "../tags.ts";
 import type { ChildName } from "./spec.ts";
 
-export const volumesAccount = "ebs-csi-controller-sa";
+export const ebsCsiServiceAccount = "ebs-csi-controller-sa";
 
 const roles = {
-  cluster: { trust: () => trustOf("eks"), policies: ["AmazonEKSClusterPolicy"] },
+  cluster: { trust: () => createServiceTrustPolicy("eks"), policies: ["AmazonEKSClusterPolicy"] },
   nodes: {
-    trust: () => trustOf("ec2"),
+    trust: () => createServiceTrustPolicy("ec2"),
     policies: ["AmazonEKSWorkerNodePolicy", "AmazonEKS_CNI_Policy", "AmazonEC2ContainerRegistryPullOnly"],
   },
-  volumes: { trust: () => podTrustOf("kube-system", volumesAccount), policies: ["AmazonEBSCSIDriverPolicyV2"] },
+  volumes: {
+    trust: () => createPodTrustPolicy("kube-system", ebsCsiServiceAccount),
+    policies: ["AmazonEBSCSIDriverPolicyV2"],
+  },
 };
 
 /** A resource that assumes the role must depend on `policies`: without them it can neither start nor clean up. */
@@ -26,10 +29,10 @@ export function createRole(
   purpose: keyof typeof roles,
 ): { arn: pulumi.Output<string>; policies: pulumi.Resource[] } {
   const { trust, policies } = roles[purpose];
-  const namePrefix = rolePrefixOf(cluster, purpose);
-  const role = child(parent, Role, ["role", purpose], { namePrefix, assumeRolePolicy: trust(), tags });
+  const namePrefix = formatRolePrefix(cluster, purpose);
+  const role = createChild(parent, Role, ["role", purpose], { namePrefix, assumeRolePolicy: trust(), tags });
   const attach = (policy: string) =>
-    child(parent, RolePolicyAttachment, ["role-policy", policy], {
+    createChild(parent, RolePolicyAttachment, ["role-policy", policy], {
       role: role.name,
       policyArn: `arn:aws:iam::aws:policy/${policy}`,
     });

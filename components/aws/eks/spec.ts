@@ -2,7 +2,7 @@
 import type * as pulumi from "@pulumi/pulumi";
 import { z } from "zod";
 import type { Override } from "../../plan/args/overrides.ts";
-import { type ArgsModel, awsRegion, problem } from "../args.ts";
+import { type ArgsModel, awsRegion, createProblem } from "../args.ts";
 
 export const childNames = [
   ...["vpc", "gateway", "subnet", "routes", "route", "routing", "address", "nat", "s3"],
@@ -64,24 +64,36 @@ export const model: ArgsModel<z.output<typeof schema>> = {
     "publicAccessCidrs.*": "192.0.2.0/24",
     machineType: "a",
   },
-  between: ({ region, zones, network, access }) => {
-    const { first, length } = rangeOf(network);
+  crossValidate: ({ region, zones, network, access }) => {
+    const { first, length } = parseCidr(network);
     const ownZones = new Set(zones.filter((zone) => new RegExp(`^${region}[a-z]$`).test(zone)));
     return [
       ...(ownZones.size === zones.length
         ? []
-        : [problem("zones", `got ${zones.join(", ")}`, `three different zones of the region, like ${region}a`)]),
+        : [createProblem("zones", `got ${zones.join(", ")}`, `three different zones of the region, like ${region}a`)]),
       ...(length >= 16 && length <= 20 && first % 2 ** (32 - length) === 0
         ? []
-        : [problem("network", `got ${network}`, "a network of /16 to /20 by its first address, like 10.1.0.0/16")]),
+        : [
+            createProblem(
+              "network",
+              `got ${network}`,
+              "a network of /16 to /20 by its first address, like 10.1.0.0/16",
+            ),
+          ]),
       ...(access.deployRoleArn === access.emergencyRoleArn
-        ? [problem("access.emergency_role_arn", "it is the role that runs Pulumi, and is lost with it", "another role")]
+        ? [
+            createProblem(
+              "access.emergency_role_arn",
+              "it is the role that runs Pulumi, and is lost with it",
+              "another role",
+            ),
+          ]
         : []),
     ];
   },
 };
 
-function rangeOf(network: string): { first: number; length: number } {
+function parseCidr(network: string): { first: number; length: number } {
   const [address = "", length] = network.split("/");
   return { first: address.split(".").reduce((sum, part) => sum * 256 + Number(part), 0), length: Number(length) };
 }
@@ -90,8 +102,8 @@ function rangeOf(network: string): { first: number; length: number } {
  * Returns a zone's subnets. Each pod needs an address, so each private subnet is a quarter of the VPC; load balancers and
  * NAT share the last quarter.
  */
-export function subnetsOf(network: string, zone: number): Record<"private" | "public", string> {
-  const { first, length } = rangeOf(network);
+export function computeSubnets(network: string, zone: number): Record<"private" | "public", string> {
+  const { first, length } = parseCidr(network);
   const part = (bits: number, index: number) => {
     const start = first + index * 2 ** (32 - length - bits);
     return `${[24, 16, 8, 0].map((shift) => (start >>> shift) & 255).join(".")}/${length + bits}`;

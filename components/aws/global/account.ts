@@ -2,50 +2,47 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import type { Problem } from "@quorumkit/schema";
-import { problem } from "../args.ts";
+import { createProblem } from "../args.ts";
 
 /** The environment that a Pulumi program runs in. */
-export interface Surroundings {
+export interface ProgramContext {
   /** The stack config. */
   config: Readonly<Record<string, string>>;
   env: Readonly<Record<string, string | undefined>>;
   home: string;
 }
 
-const variables = [
+const credentialVariables = [
   ...["AWS_ACCESS_KEY_ID", "AWS_WEB_IDENTITY_TOKEN_FILE"],
   ...["AWS_CONTAINER_CREDENTIALS_RELATIVE_URI", "AWS_CONTAINER_CREDENTIALS_FULL_URI"],
 ];
 
-const settings = ["accessKey", "assumeRoleWithWebIdentity", "sharedCredentialsFiles", "sharedConfigFiles"];
+const credentialSettings = ["accessKey", "assumeRoleWithWebIdentity", "sharedCredentialsFiles", "sharedConfigFiles"];
 
-function hasCredentials({ config, env, home }: Surroundings): boolean {
+function hasCredentials({ config, env, home }: ProgramContext): boolean {
   // The files that can contain a profile.
   const files = [
     env["AWS_SHARED_CREDENTIALS_FILE"] ?? join(home, ".aws", "credentials"),
     env["AWS_CONFIG_FILE"] ?? join(home, ".aws", "config"),
   ];
   return (
-    variables.some((name) => (env[name] ?? "") !== "") ||
-    settings.some((name) => `aws:${name}` in config) ||
+    credentialVariables.some((name) => (env[name] ?? "") !== "") ||
+    credentialSettings.some((name) => `aws:${name}` in config) ||
     config["aws:skipMetadataApiCheck"] === "false" ||
     files.some((file) => existsSync(file))
   );
 }
 
-export function accountProblems(surroundings: Surroundings): Problem[] {
-  const region = problem(
+export function checkAwsAccount(context: ProgramContext): Problem[] {
+  const region = createProblem(
     "aws:region",
     "the provider of AWS needs a region that is the same on every machine, though no bucket or record goes by it",
     "it in the stack's file: pulumi config set aws:region us-west-2",
   );
-  const credentials = problem(
+  const credentials = createProblem(
     "aws:profile",
     "there are no credentials for AWS, neither in variables nor in ~/.aws",
     "a profile (aws configure sso, then pulumi config set aws:profile NAME), or AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or for the role of an EC2 machine aws:skipMetadataApiCheck set to false",
   );
-  return [
-    ...("aws:region" in surroundings.config ? [] : [region]),
-    ...(hasCredentials(surroundings) ? [] : [credentials]),
-  ];
+  return [...("aws:region" in context.config ? [] : [region]), ...(hasCredentials(context) ? [] : [credentials])];
 }

@@ -7,8 +7,8 @@ import * as pulumi from "@pulumi/pulumi";
 import { readClusterArgs } from "@quorumkit/schema";
 import { valueOf } from "../../../test/engine/mocks.ts";
 import type { StackArgs } from "../../plan/stack-file/stack-file.ts";
-import { refusalOf, run } from "../testing/pulumi-mocks.ts";
-import { accountProblems } from "./account.ts";
+import { getRejection, run } from "../testing/pulumi-mocks.ts";
+import { checkAwsAccount } from "./account.ts";
 import { joinRegions } from "./join-regions.ts";
 import { planGlobal } from "./plan.ts";
 
@@ -19,7 +19,7 @@ after(() => {
 const config = { "aws:region": "ap-south-1" };
 const account = { config, env: { AWS_ACCESS_KEY_ID: "none" }, home };
 
-const regionOf = (name: string, region: string, copyTo: string) => ({
+const createRegion = (name: string, region: string, copyTo: string) => ({
   name,
   provider: "aws",
   machines: { region },
@@ -29,13 +29,13 @@ const regionOf = (name: string, region: string, copyTo: string) => ({
   backups: { bucket: `orders-${name}`, copyTo },
 });
 const list = [
-  { ...regionOf("west", "us-west-2", "east"), role: "primary" },
-  regionOf("east", "us-east-1", "west"),
-  { ...regionOf("eu", "eu-west-1", "east"), backups: { bucket: "orders-eu" } },
+  { ...createRegion("west", "us-west-2", "east"), role: "primary" },
+  createRegion("east", "us-east-1", "west"),
+  { ...createRegion("eu", "eu-west-1", "east"), backups: { bucket: "orders-eu" } },
 ];
 
 /** `changes` has one entry per region, in order. */
-function argsOf(changes: object[] = [], regions: object = {}): StackArgs {
+function createArgs(changes: object[] = [], regions: object = {}): StackArgs {
   return {
     name: "orders",
     system: "coordinator",
@@ -52,9 +52,9 @@ function argsOf(changes: object[] = [], regions: object = {}): StackArgs {
   } as StackArgs;
 }
 
-const make = (args: StackArgs) => run(() => joinRegions("g", args, account));
+const deploy = (args: StackArgs) => run(() => joinRegions("g", args, account));
 
-function problemsOf(args: StackArgs): string[] {
+function getProblems(args: StackArgs): string[] {
   const { value, errors } = readClusterArgs(args);
   assert.ok(value, JSON.stringify(errors));
   const planned = planGlobal(value);
@@ -63,7 +63,9 @@ function problemsOf(args: StackArgs): string[] {
 
 test("derives buckets, replicas and records from the spec, without stack references or in-cluster resources", async () => {
   const secret = "0123456789abcdef".repeat(4);
-  const { resources, of, result, comesAfter } = await make(argsOf([], { secret: pulumi.secret(secret) }));
+  const { resources, getResource, result, assertDependsOn } = await deploy(
+    createArgs([], { secret: pulumi.secret(secret) }),
+  );
   const pick = (type: string, ...keys: string[]) =>
     resources
       .filter((resource) => resource.type.endsWith(`:${type}`))
@@ -90,15 +92,15 @@ test("derives buckets, replicas and records from the spec, without stack referen
     new Set(["quorumkit:aws", "quorumkit:cloud", "aws:s3", "aws:iam", "aws:route53"]),
   );
   assert.ok(!JSON.stringify(resources).includes(secret));
-  assert.equal(of("g-west-east-reader-policy").inputs["role"], "g-east-writer-role");
-  assert.match(String(of("g-west-east-reader-policy").inputs["policy"]), /orders-west-copy\/orders\/\*/);
-  assert.deepEqual(of("g-fixed").inputs["values"], {
+  assert.equal(getResource("g-west-east-reader-policy").inputs["role"], "g-east-writer-role");
+  assert.match(String(getResource("g-west-east-reader-policy").inputs["policy"]), /orders-west-copy\/orders\/\*/);
+  assert.deepEqual(getResource("g-fixed").inputs["values"], {
     "aws:region": "ap-south-1",
     "machines.region of west": "us-west-2",
     "machines.region of east": "us-east-1",
     "machines.region of eu": "eu-west-1",
   });
-  comesAfter("g-west", ["g-fixed"]);
+  assertDependsOn("g-west", ["g-fixed"]);
   assert.deepEqual(await valueOf(pulumi.output(result.backups["west"])), {
     bucket: "orders-west",
     copy: "orders-west-copy",
@@ -109,38 +111,38 @@ test("derives buckets, replicas and records from the spec, without stack referen
 });
 
 test("creates no record for a witness, and gives a non-AWS region the nearest region's record and no bucket", async () => {
-  const witness = await make(argsOf([{}, {}, { role: "witness", backups: {} }]));
+  const witness = await deploy(createArgs([{}, {}, { role: "witness", backups: {} }]));
   assert.deepEqual(
     witness.list.filter((line) => line.startsWith("g-eu")),
     [],
   );
   const dns = { host: "orders.example.com", nearest: { eu: "eu-central-1" } };
-  const elsewhere = await make(argsOf([{}, {}, { provider: "gcp", machines: {} }], { dns }));
+  const elsewhere = await deploy(createArgs([{}, {}, { provider: "gcp", machines: {} }], { dns }));
   assert.deepEqual(
     elsewhere.list.filter((line) => line.startsWith("g-eu")),
     ["g-eu-check HealthCheck", "g-eu-record Record"],
   );
-  assert.deepEqual(elsewhere.of("g-eu-record").inputs["latencyRoutingPolicies"], [{ region: "eu-central-1" }]);
+  assert.deepEqual(elsewhere.getResource("g-eu-record").inputs["latencyRoutingPolicies"], [{ region: "eu-central-1" }]);
 });
 
 test("passes overrides to the component that owns the child", async () => {
   const tagged = { merge: { tags: { team: "shop" } } };
-  const { of } = await make({ ...argsOf(), overrides: { check: tagged, bucket: tagged } });
+  const { getResource } = await deploy({ ...createArgs(), overrides: { check: tagged, bucket: tagged } });
   for (const name of ["g-eu-check", "g-eu-bucket"]) {
-    assert.partialDeepStrictEqual(of(name).inputs["tags"], { team: "shop" });
+    assert.partialDeepStrictEqual(getResource(name).inputs["tags"], { team: "shop" });
   }
 });
 
 test("creates nothing and needs no account if no region is on AWS", async () => {
   const own = list.map(({ name }) => ({ provider: "on_premises", backups: { bucket: `orders-${name}` } }));
   const { list: made } = await run(() =>
-    joinRegions("g", argsOf(own, { dns: undefined }), { config: {}, env: {}, home }),
+    joinRegions("g", createArgs(own, { dns: undefined }), { config: {}, env: {}, home }),
   );
   assert.deepEqual(made, []);
 });
 
 test("reports an invalid configuration with the option's path", () => {
-  assert.deepEqual(problemsOf(argsOf()), []);
+  assert.deepEqual(getProblems(createArgs()), []);
   const cases: [changes: object[], problems: string[]][] = [
     [[{ machines: {} }], ["error regions.list[0].machines.region"]],
     [[{ backups: { copyTo: "east" } }], ["error regions.list[0].backups.bucket"]],
@@ -154,19 +156,19 @@ test("reports an invalid configuration with the option's path", () => {
       ["error regions.dns.nearest.eu", "warning regions.list[2].backups.copy_to"],
     ],
   ];
-  for (const [changes, problems] of cases) assert.deepEqual(problemsOf(argsOf(changes)), problems);
+  for (const [changes, problems] of cases) assert.deepEqual(getProblems(createArgs(changes)), problems);
 });
 
 test("rejects a secret value that would be published in a DNS record", async () => {
-  const args = argsOf([{ endpoint: pulumi.secret("https://west.example.com") }]);
+  const args = createArgs([{ endpoint: pulumi.secret("https://west.example.com") }]);
   assert.match(
-    (await refusalOf(() => joinRegions("g", args, account))).join(),
+    (await getRejection(() => joinRegions("g", args, account))).join(),
     /^regions.list.0.endpoint: .*plain value$/,
   );
 });
 
 test("lists the missing account settings before creating anything", async () => {
-  const [region, credentials] = await refusalOf(() => joinRegions("g", argsOf(), { config: {}, env: {}, home }));
+  const [region, credentials] = await getRejection(() => joinRegions("g", createArgs(), { config: {}, env: {}, home }));
   assert.match(region ?? "", /^aws:region: .*pulumi config set aws:region us-west-2$/);
   assert.match(credentials ?? "", /^aws:profile: there are no credentials for AWS.*AWS_ACCESS_KEY_ID/);
 });
@@ -175,7 +177,7 @@ test("finds credentials in environment variables, settings and files", () => {
   const other = join(home, "other");
   mkdirSync(join(other, ".aws"), { recursive: true });
   writeFileSync(join(other, ".aws", "config"), "");
-  const count = (changes: object) => accountProblems({ config, env: {}, home, ...changes }).length;
+  const count = (changes: object) => checkAwsAccount({ config, env: {}, home, ...changes }).length;
   assert.equal(count({ env: { AWS_ACCESS_KEY_ID: "", AWS_PROFILE: "in-no-file" } }), 1);
   assert.equal(count({ env: { AWS_WEB_IDENTITY_TOKEN_FILE: "/token" } }), 0);
   assert.equal(count({ config: { ...config, "aws:skipMetadataApiCheck": "false" } }), 0);

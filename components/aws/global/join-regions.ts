@@ -11,7 +11,7 @@ import { BackupBucket } from "../backups/backup-bucket.ts";
 import { childNames as bucketChildren } from "../backups/spec.ts";
 import { RegionRecords } from "../records/region-records.ts";
 import { childNames as recordChildren } from "../records/spec.ts";
-import { accountProblems, type Surroundings } from "./account.ts";
+import { checkAwsAccount, type ProgramContext } from "./account.ts";
 import { type GlobalPlan, planGlobal } from "./plan.ts";
 
 /** The outputs of the global stack. */
@@ -31,33 +31,33 @@ export interface GlobalOutputs {
 export async function joinRegions(
   name: string,
   args: StackArgs,
-  surroundings: Surroundings = { config: pulumi.runtime.allConfig(), env: process.env, home: homedir() },
+  surroundings: ProgramContext = { config: pulumi.runtime.allConfig(), env: process.env, home: homedir() },
 ): Promise<GlobalOutputs> {
   const subject = `the global stack ${pulumi.getStack()}`;
   requirePlain(subject, args, decidingArgs.global);
   const { overrides = {}, ...cluster } = args;
   requireOverrides(subject, overrides, [...bucketChildren, ...recordChildren]);
-  const { buckets, records, places } = await planOf(subject, cluster);
+  const { buckets, records, places } = await resolvePlan(subject, cluster);
   if (buckets.length === 0 && records === undefined) return { backups: {} };
-  refuse(subject, accountProblems(surroundings));
+  throwIfProblems(subject, checkAwsAccount(surroundings));
 
   const fixed = new FixedOptions(`${name}-fixed`, {
     values: { "aws:region": surroundings.config["aws:region"] ?? "", ...places },
     way: "To move, add a region under a new name with a stack of its own, switch over to it, and destroy the old one.",
   });
   const options = { dependsOn: [fixed] };
-  const overridesOf = (children: readonly string[]) =>
+  const pickOverrides = (children: readonly string[]) =>
     Object.fromEntries(Object.entries(overrides).filter(([child]) => children.includes(child)));
-  const made = buckets.map((planned) => {
-    const args = { ...planned.args, overrides: overridesOf(bucketChildren) };
+  const created = buckets.map((planned) => {
+    const args = { ...planned.args, overrides: pickOverrides(bucketChildren) };
     return { ...planned, component: new BackupBucket(`${name}-${planned.of}`, args, options) };
   });
-  for (const { copyTo, component } of made) {
-    const there = made.find(({ of }) => of === copyTo);
-    if (there !== undefined) component.letReadCopy(there.of, there.component.roleName);
+  for (const { copyTo, component } of created) {
+    const replicaRegion = created.find(({ of }) => of === copyTo);
+    if (replicaRegion !== undefined) component.letReadCopy(replicaRegion.of, replicaRegion.component.roleName);
   }
   const backups = Object.fromEntries(
-    made.map(({ of, args: { region, writer, copy }, component: { bucket, roleArn } }) => {
+    created.map(({ of, args: { region, writer, copy }, component: { bucket, roleArn } }) => {
       const podIdentity = pulumi.interpolate`aws eks create-pod-identity-association --region ${region} --namespace ${writer.namespace} --service-account ${writer.serviceAccount} --role-arn ${roleArn} --cluster-name "$CLUSTER"`;
       return [of, { bucket, ...(copy === undefined ? {} : { copy: copy.bucket }), roleArn, podIdentity }];
     }),
@@ -65,26 +65,26 @@ export async function joinRegions(
   if (records === undefined) return { backups };
   const { address, nameServers } = new RegionRecords(
     name,
-    { ...records, overrides: overridesOf(recordChildren) },
+    { ...records, overrides: pickOverrides(recordChildren) },
     options,
   );
   return { address, nameServers, backups };
 }
 
-async function planOf(subject: string, cluster: object): Promise<GlobalPlan> {
+async function resolvePlan(subject: string, cluster: object): Promise<GlobalPlan> {
   // Secrets in a stack file are Outputs that resolve immediately. They are validated but never reach the plan.
   const resolved = await new Promise((resolve) => pulumi.output(cluster).apply(resolve));
   const read = readClusterArgs(resolved);
   const { value, errors, warnings } = read.value === undefined ? { ...read, value: undefined } : planGlobal(read.value);
   for (const warning of warnings) void pulumi.log.warn(`${warning.path}: ${describeProblem(warning)}`);
-  if (value === undefined) throw errorOf(subject, errors);
+  if (value === undefined) throw toProblemsError(subject, errors);
   return value;
 }
 
-function refuse(subject: string, problems: readonly Problem[]): void {
-  if (problems.length > 0) throw errorOf(subject, problems);
+function throwIfProblems(subject: string, problems: readonly Problem[]): void {
+  if (problems.length > 0) throw toProblemsError(subject, problems);
 }
 
-function errorOf(subject: string, problems: readonly Problem[]): Error {
+function toProblemsError(subject: string, problems: readonly Problem[]): Error {
   return problemsError(subject, problems, ({ path }) => path);
 }

@@ -2,16 +2,16 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import * as pulumi from "@pulumi/pulumi";
 import { valueOf } from "../../../test/engine/mocks.ts";
-import { ours, refusalOf, run } from "../testing/pulumi-mocks.ts";
+import { expectedTags, getRejection, run } from "../testing/pulumi-mocks.ts";
 import { RegionRecords, type RegionRecordsArgs } from "./region-records.ts";
 
 const west = { name: "west", region: "us-west-2", endpoint: "https://west.example.com" };
 const east = { name: "east", region: "us-east-1", endpoint: "https://east.example.com" };
 const args: RegionRecordsArgs = { host: "orders.example.com", mode: "standby", regions: [west, east] };
-const make = (changes: Partial<RegionRecordsArgs>) => run(() => new RegionRecords("r", { ...args, ...changes }));
+const deploy = (changes: Partial<RegionRecordsArgs>) => run(() => new RegionRecords("r", { ...args, ...changes }));
 
 test("standby: gives each record a health check that tests whether its region is the primary", async () => {
-  const { list, of, result } = await make({ zoneId: pulumi.output("ZGIVEN") });
+  const { list, getResource, result } = await deploy({ zoneId: pulumi.output("ZGIVEN") });
   assert.deepEqual(list, [
     "r RegionRecords",
     "r-east-check HealthCheck",
@@ -20,7 +20,7 @@ test("standby: gives each record a health check that tests whether its region is
     "r-west-record Record",
   ]);
   for (const { name, region } of [west, east]) {
-    assert.deepEqual(of(`r-${name}-check`).inputs, {
+    assert.deepEqual(getResource(`r-${name}-check`).inputs, {
       type: "HTTPS",
       fqdn: `${name}.example.com`,
       port: 443,
@@ -28,9 +28,9 @@ test("standby: gives each record a health check that tests whether its region is
       resourcePath: "/api/v1/regions/primary",
       requestInterval: 10,
       failureThreshold: 3,
-      tags: { ...ours, Name: `orders.example.com in ${name}` },
+      tags: { ...expectedTags, Name: `orders.example.com in ${name}` },
     });
-    assert.deepEqual(of(`r-${name}-record`).inputs, {
+    assert.deepEqual(getResource(`r-${name}-record`).inputs, {
       zoneId: "ZGIVEN",
       name: "orders.example.com",
       type: "CNAME",
@@ -45,21 +45,23 @@ test("standby: gives each record a health check that tests whether its region is
 });
 
 test("the health check and the address keep the path of an endpoint", async () => {
-  const { of, result } = await make({ regions: [{ ...west, endpoint: "https://west.example.com/orders/" }] });
-  assert.equal(of("r-west-check").inputs["resourcePath"], "/orders/api/v1/regions/primary");
+  const { getResource, result } = await deploy({
+    regions: [{ ...west, endpoint: "https://west.example.com/orders/" }],
+  });
+  assert.equal(getResource("r-west-check").inputs["resourcePath"], "/orders/api/v1/regions/primary");
   assert.equal(await valueOf(result.address), "https://orders.example.com/orders");
 });
 
 test("stretched: checks whether a region can serve reads, at the configured endpoint and interval", async () => {
   const regions = [{ ...west, endpoint: "http://west.example.com:8080" }];
-  const { of, result } = await make({
+  const { getResource, result } = await deploy({
     mode: "stretched",
     regions,
     ttl: "1m",
     checkInterval: "30s",
     failureThreshold: 1,
   });
-  assert.partialDeepStrictEqual(of("r-west-check").inputs, {
+  assert.partialDeepStrictEqual(getResource("r-west-check").inputs, {
     type: "HTTP",
     port: 8080,
     enableSni: false,
@@ -67,25 +69,25 @@ test("stretched: checks whether a region can serve reads, at the configured endp
     requestInterval: 30,
     failureThreshold: 1,
   });
-  assert.equal(of("r-west-record").inputs["ttl"], 60);
+  assert.equal(getResource("r-west-record").inputs["ttl"], 60);
   assert.equal(await valueOf(result.address), "http://orders.example.com:8080");
 });
 
 test("protects a zone that it creates and enables accelerated recovery", async () => {
-  const { of, result } = await make({});
-  assert.partialDeepStrictEqual(of("r-zone"), {
+  const { getResource, result } = await deploy({});
+  assert.partialDeepStrictEqual(getResource("r-zone"), {
     protect: true,
-    inputs: { name: "example.com", enableAcceleratedRecovery: true, tags: ours },
+    inputs: { name: "example.com", enableAcceleratedRecovery: true, tags: expectedTags },
   });
-  assert.equal(of("r-west-record").inputs["zoneId"], "ZMADE");
+  assert.equal(getResource("r-west-record").inputs["zoneId"], "ZMADE");
   assert.deepEqual(await valueOf(result.nameServers), ["ns.example.net"]);
 });
 
 test("reports invalid args with a fix", async () => {
-  const refused = (changes: object) => refusalOf(() => new RegionRecords("r", { ...args, ...changes }));
-  const second = (changes: object) => refused({ regions: [west, { ...east, ...changes }] });
-  assert.deepEqual(await refused({ ttl: "5m" }), ["ttl: ttl must be between 1s and 1m0s, got 5m"]);
-  assert.deepEqual(await refused({ host: "example.com" }), [
+  const getErrors = (changes: object) => getRejection(() => new RegionRecords("r", { ...args, ...changes }));
+  const second = (changes: object) => getErrors({ regions: [west, { ...east, ...changes }] });
+  assert.deepEqual(await getErrors({ ttl: "5m" }), ["ttl: ttl must be between 1s and 1m0s, got 5m"]);
+  assert.deepEqual(await getErrors({ host: "example.com" }), [
     "host: example.com is the top of its zone, where no CNAME may be; want a name like api.example.com",
   ]);
   assert.deepEqual(await second({ name: "west", region: "us-west-2", endpoint: "https://orders.example.com" }), [

@@ -8,9 +8,9 @@ import { hideSecrets } from "../../plan/args/secrets.ts";
 import type { Parent } from "../../resources/children.ts";
 import { instancesOf } from "../../resources/host/resource-class.ts";
 import { requireComponentArgs } from "../args.ts";
-import { child, onceMade } from "../children.ts";
+import { createChild, afterCreated } from "../children.ts";
 import { tags } from "../tags.ts";
-import { type ChildName, childNames, model, type RegionRecordsArgs, timing } from "./spec.ts";
+import { type ChildName, childNames, model, type RegionRecordsArgs, timingSchema } from "./spec.ts";
 
 export type { RegionRecordsArgs };
 
@@ -49,27 +49,27 @@ export class RegionRecords extends pulumi.ComponentResource {
     super(type, name, given, opts);
     const parent = { component: this, name, overrides: hideSecrets(overrides) };
     const { host, mode, regions } = given;
-    const { ttl, checkInterval, failureThreshold } = timing.parse(given);
+    const { ttl, checkInterval, failureThreshold } = timingSchema.parse(given);
     const zone = given.zoneId === undefined ? createZone(parent, host) : { zoneId: given.zoneId, nameServers: [] };
 
     const records = regions.map(({ name: which, endpoint, region }) => {
       const { hostname, protocol, port } = new URL(endpoint);
       const secure = protocol === "https:";
-      const check = child(parent, HealthCheck, ["check", which], {
+      const check = createChild(parent, HealthCheck, ["check", which], {
         type: secure ? "HTTPS" : "HTTP",
         fqdn: hostname,
         port: port === "" ? (secure ? 443 : 80) : Number(port),
         enableSni: secure,
         resourcePath: pathPrefix(endpoint) + (mode === "standby" ? regionChecks.primary : regionChecks.readable),
-        requestInterval: secondsOf(checkInterval),
+        requestInterval: toSeconds(checkInterval),
         failureThreshold,
         tags: { ...tags, Name: `${host} in ${which}` },
       });
-      return child(parent, DnsRecord, ["record", which], {
+      return createChild(parent, DnsRecord, ["record", which], {
         zoneId: zone.zoneId,
         name: host,
         type: "CNAME",
-        ttl: secondsOf(ttl),
+        ttl: toSeconds(ttl),
         records: [hostname],
         setIdentifier: which,
         latencyRoutingPolicies: [{ region }],
@@ -79,7 +79,7 @@ export class RegionRecords extends pulumi.ComponentResource {
 
     const address = new URL(regions[0]?.endpoint ?? "");
     address.hostname = host;
-    this.address = onceMade(records, address.origin + pathPrefix(address.href));
+    this.address = afterCreated(records, address.origin + pathPrefix(address.href));
     this.zoneId = pulumi.output(zone.zoneId);
     this.nameServers = pulumi.output(zone.nameServers);
     this.registerOutputs({ address: this.address, zoneId: this.zoneId, nameServers: this.nameServers });
@@ -89,10 +89,10 @@ export class RegionRecords extends pulumi.ComponentResource {
 /** Protected, because a new zone gets different name servers from those set at the registrar. */
 function createZone(parent: Parent<ChildName>, host: string): Zone {
   const name = host.slice(host.indexOf(".") + 1);
-  return child(parent, Zone, ["zone"], { name, enableAcceleratedRecovery: true, tags }, { protect: true });
+  return createChild(parent, Zone, ["zone"], { name, enableAcceleratedRecovery: true, tags }, { protect: true });
 }
 
-function secondsOf(duration: string): number {
+function toSeconds(duration: string): number {
   return Math.floor(parseDuration(duration) / 1_000);
 }
 

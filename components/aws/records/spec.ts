@@ -4,7 +4,7 @@ import type * as pulumi from "@pulumi/pulumi";
 import { type ClusterSpec, clusterSpecSchema, type Problem } from "@quorumkit/schema";
 import { z } from "zod";
 import type { Override } from "../../plan/args/overrides.ts";
-import { type ArgsModel, awsRegion, problem } from "../args.ts";
+import { type ArgsModel, awsRegion, createProblem } from "../args.ts";
 
 export const childNames = ["zone", "check", "record"] as const;
 
@@ -42,7 +42,9 @@ const { dns, mode, list } = clusterSpecSchema.shape.regions.unwrap().shape;
 const listed = list.unwrap().element.shape;
 
 /** The timing options of `regions.dns`, with their defaults. */
-export const timing = z.object(dns.unwrap().shape).pick({ ttl: true, checkInterval: true, failureThreshold: true });
+export const timingSchema = z
+  .object(dns.unwrap().shape)
+  .pick({ ttl: true, checkInterval: true, failureThreshold: true });
 
 const schema = dns
   .unwrap()
@@ -57,40 +59,45 @@ const schema = dns
 export const model: ArgsModel<z.output<typeof schema>> = {
   schema,
   late: { zoneId: "Z0" },
-  between: (args) => recordProblems(args, "host", (index, key) => `regions[${index}].${key}`),
+  crossValidate: (args) => validateRecords(args, "host", (index, key) => `regions[${index}].${key}`),
 };
 
 /**
  * Finds input that Route 53 would reject, or accept and route incorrectly. The paths locate the host and each region's
  * values.
  */
-export function recordProblems(
+export function validateRecords(
   { host, regions }: Pick<RegionRecordsArgs, "host" | "regions">,
   hostPath: string,
-  pathOf: (index: number, key: keyof RecordedRegion) => string,
+  getPath: (index: number, key: keyof RecordedRegion) => string,
 ): Problem[] {
   const problems: Problem[] = [];
   if (host.split(".").length < 3) {
     problems.push(
-      problem(hostPath, `${host} is the top of its zone, where no CNAME may be`, `a name like api.${host}`),
+      createProblem(hostPath, `${host} is the top of its zone, where no CNAME may be`, `a name like api.${host}`),
     );
   }
   const urls = regions.map(({ endpoint }) => new URL(endpoint));
   for (const [index, { name, endpoint, region }] of regions.entries()) {
-    const say = (key: keyof RecordedRegion, message: string, want: string) =>
-      problems.push(problem(pathOf(index, key), message, want));
+    const report = (key: keyof RecordedRegion, message: string, want: string) =>
+      problems.push(createProblem(getPath(index, key), message, want));
     const { hostname, protocol, port } = new URL(endpoint);
     const before = regions.slice(0, index);
-    if (before.some((other) => other.name === name)) say("name", `two regions are called ${name}`, "a name of its own");
+    if (before.some((other) => other.name === name))
+      report("name", `two regions are called ${name}`, "a name of its own");
     if (before.some((other) => other.region === region)) {
-      say("region", `Route 53 takes one latency record for ${region}, and ${name} is the second`, "another region");
+      report("region", `Route 53 takes one latency record for ${region}, and ${name} is the second`, "another region");
     }
     if (hostname === host || urls.slice(0, index).some((other) => other.hostname === hostname)) {
-      say("endpoint", `a check of ${hostname} may be answered by another region`, `a name that leads to ${name} alone`);
+      report(
+        "endpoint",
+        `a check of ${hostname} may be answered by another region`,
+        `a name that leads to ${name} alone`,
+      );
     } else if (isIP(hostname) !== 0 || !hostname.includes(".") || /\.(?:internal|local|localhost)$/.test(hostname)) {
-      say("endpoint", `records and checks of Route 53 can't lead to ${hostname}`, "a public host name");
+      report("endpoint", `records and checks of Route 53 can't lead to ${hostname}`, "a public host name");
     } else if (protocol !== urls[0]?.protocol || port !== urls[0].port) {
-      say("endpoint", "clients use one address for all regions", "the scheme and port of the first region");
+      report("endpoint", "clients use one address for all regions", "the scheme and port of the first region");
     }
   }
   return problems;

@@ -4,7 +4,7 @@ import * as pulumi from "@pulumi/pulumi";
 import type { RegisterResourceRequest } from "@pulumi/pulumi/proto/resource_pb.js";
 import { recordResources, type Registered } from "../../../test/engine/mocks.ts";
 
-interface Options {
+interface RecordedOptions {
   protect: boolean;
   ignoreChanges: string[];
   /** The names of its dependencies, through inputs or `dependsOn`. */
@@ -12,19 +12,19 @@ interface Options {
 }
 
 /** The resources that a program registered. */
-export interface Made<Result> {
+export interface ProgramRun<Result> {
   result: Result;
   resources: Registered[];
   /** `name type` of each resource, sorted. */
   list: string[];
-  of: (name: string) => Registered & Options;
+  getResource: (name: string) => Registered & RecordedOptions;
   /** Returns the statements of a policy in a resource's inputs. */
   statements: (name: string, input?: string) => unknown[];
   /** Asserts that a resource is created after the others, and therefore deleted before them. */
-  comesAfter: (name: string, others: readonly string[]) => void;
+  assertDependsOn: (name: string, others: readonly string[]) => void;
 }
 
-function outputsOf(type: string, _inputs: unknown, name: string): Record<string, unknown> {
+function getMockOutputs(type: string, _inputs: unknown, name: string): Record<string, unknown> {
   const outputs: Record<string, Record<string, unknown>> = {
     "aws:iam/role:Role": { name, arn: `${name}-arn` },
     "aws:route53/zone:Zone": { zoneId: "ZMADE", nameServers: ["ns.example.net"] },
@@ -39,9 +39,9 @@ function outputsOf(type: string, _inputs: unknown, name: string): Record<string,
   return outputs[type] ?? {};
 }
 
-export async function run<Result>(program: () => Result): Promise<Made<Awaited<Result>>> {
-  const resources = await recordResources(false, outputsOf);
-  const options = new Map<string, Options>();
+export async function run<Result>(program: () => Result): Promise<ProgramRun<Awaited<Result>>> {
+  const resources = await recordResources(false, getMockOutputs);
+  const options = new Map<string, RecordedOptions>();
   const monitor = pulumi.runtime.getMonitor() as unknown as {
     registerResource: (request: RegisterResourceRequest, done: unknown) => void;
     invoke: () => void;
@@ -68,10 +68,10 @@ export async function run<Result>(program: () => Result): Promise<Made<Awaited<R
     result,
     resources,
     list: resources.map(({ name, type }) => `${name} ${type.split(":").at(-1) ?? ""}`).sort(),
-    of,
+    getResource: of,
     statements: (name, input = "policy") =>
       (JSON.parse(String(of(name).inputs[input])) as { Statement: unknown[] }).Statement,
-    comesAfter(name, others) {
+    assertDependsOn(name, others) {
       const before = new Set(of(name).needs);
       for (const one of before) for (const next of of(one).needs) before.add(next);
       assert.deepEqual(
@@ -84,7 +84,7 @@ export async function run<Result>(program: () => Result): Promise<Made<Awaited<R
 }
 
 /** Returns the lines of the single error that a program fails with. Asserts that it created no resources. */
-export async function refusalOf(program: () => unknown): Promise<string[]> {
+export async function getRejection(program: () => unknown): Promise<string[]> {
   const { result, list } = await run(() =>
     Promise.resolve()
       .then(program)
@@ -99,10 +99,10 @@ export async function refusalOf(program: () => unknown): Promise<string[]> {
 }
 
 /** Represents a user's resource that consumes an output. */
-export class Taker extends pulumi.CustomResource {
+export class OutputConsumer extends pulumi.CustomResource {
   constructor(value: pulumi.Input<string>) {
     super("test:index:Taker", "taker", { value });
   }
 }
 
-export const ours = { "quorumkit.io/managed-by": "quorumkit" };
+export const expectedTags = { "quorumkit.io/managed-by": "quorumkit" };
