@@ -13,7 +13,7 @@ import {
 } from "@quorumkit/components/internal/targets/compose/file/index.ts";
 import { planCompose, type ComposePlan } from "@quorumkit/components/internal/targets/compose/spec.ts";
 import { backupPassword } from "@quorumkit/components/internal/plan/backups.ts";
-import { openingsOfServices, reachedByOthers } from "@quorumkit/components/internal/plan/access.ts";
+import { getServiceListeners, describeExposure } from "@quorumkit/components/internal/plan/access.ts";
 import { adminToken, balancerSubject, clientNames } from "@quorumkit/components/internal/plan/credentials.ts";
 import { joinSecrets } from "@quorumkit/components/internal/plan/secrets.ts";
 import { balancerName, type ServicePlan } from "@quorumkit/components/internal/plan/service.ts";
@@ -65,7 +65,7 @@ async function write({ stack, output, swarm }: ComposeFileOptions, context: CliC
   const { kept } = directory;
   const { texts: generated, notes: renewals } = await ensureMaterials(kept, getRequiredMaterials(planned), context.now);
   const { spec } = planned;
-  const reached = reachedByOthers(spec, openingsOfServices(spec, services.services)) ?? [];
+  const reached = describeExposure(spec, getServiceListeners(spec, services.services)) ?? [];
   const notes = [...renewals, ...(await findUnreadableFiles(services)), ...reached];
   const texts = {
     ...renderNodeConfigs(planned),

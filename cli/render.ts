@@ -2,7 +2,7 @@
 import { existsSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { shellQuote, writeYaml } from "@quorumkit/schema";
-import { reachedByOthers } from "@quorumkit/components/internal/plan/access.ts";
+import { describeExposure } from "@quorumkit/components/internal/plan/access.ts";
 import { writtenFiles, type WrittenFile } from "@quorumkit/components/internal/targets/compose/file/written-files.ts";
 import { publicOpenings } from "@quorumkit/components/internal/targets/kubernetes/around/index.ts";
 import { discoverKubernetes } from "@quorumkit/components/internal/targets/kubernetes/discover.ts";
@@ -89,7 +89,7 @@ async function render({ stack, output, discover }: RenderOptions, context: CliCo
     ],
     notes: [
       ...notes,
-      ...(reachedByOthers(plan.spec, publicOpenings(plan)) ?? []),
+      ...(describeExposure(plan.spec, publicOpenings(plan)) ?? []),
       `${materialsDirectory} and secrets hold secrets, and git ignores them: encrypt what of secrets you commit, and keep ${materialsDirectory} as you keep the state of Pulumi`,
     ],
   };

@@ -14,23 +14,23 @@ import { readCluster } from "@quorumkit/components/internal/plan/stack-file/clus
 import {
   clusterKey,
   isEncrypted,
-  optionsOf,
+  createOptionLookup,
   overridesKey,
-  readStackText,
+  parseStackText,
   specKey,
-  type StackText,
+  type ParsedStack,
   mapConfigLeaves,
 } from "@quorumkit/components/internal/plan/stack-file/config.ts";
 import {
   listStacks,
-  projectNameAt,
+  findProjectName,
   readTextFile,
   stackFile,
 } from "@quorumkit/components/internal/plan/stack-file/project.ts";
 import {
-  byPlace,
-  openShared,
-  type PlacedProblem,
+  compareLocations,
+  readSharedSpec,
+  type StackFileProblem,
   type SharedFile,
   syntaxProblem,
 } from "@quorumkit/components/internal/plan/stack-file/shared-spec.ts";
@@ -50,8 +50,8 @@ export function openStack(stack: string, { directory }: Pick<CliContext, "direct
 
 /** Returns a stack file's text with the shared spec that it references. `path` is relative to `directory`. */
 export function loadStackSource(path: string, text: string, directory: string): StackSource {
-  const project = projectNameAt(directory);
-  return { text, project, shared: openShared(path, readStackText(text, project).config[specKey], directory) };
+  const project = findProjectName(directory);
+  return { text, project, shared: readSharedSpec(path, parseStackText(text, project).config[specKey], directory) };
 }
 
 function describeStacks(stacks: readonly string[]): string {
@@ -65,12 +65,14 @@ function describeStacks(stacks: readonly string[]): string {
  */
 export async function openPlainStack(stack: string, wanted: "compose" | "kubernetes", context: CliContext) {
   const plain = await import("@quorumkit/components/internal/plan/stack-file/plain-stack.ts");
-  const { placedError, placeOf } = await import("@quorumkit/components/internal/plan/stack-file/stack-file.ts");
+  const { stackFileError, formatProblemLocation } =
+    await import("@quorumkit/components/internal/plan/stack-file/stack-file.ts");
   const { path, text } = openStack(stack, context);
   const read = plain.readPlainStack(path, text, context.directory);
   const located = (problem: Problem) => ({ ...problem, ...read.locate(problem.path) });
   const warnOf = (warnings: readonly Problem[]) => {
-    for (const warning of warnings) context.warn(`${placeOf(path, located(warning))}: ${warning.message}`);
+    for (const warning of warnings)
+      context.warn(`${formatProblemLocation(path, located(warning))}: ${warning.message}`);
   };
   plain.requireTarget(path, read, wanted);
   warnOf(read.warnings);
@@ -81,14 +83,14 @@ export async function openPlainStack(stack: string, wanted: "compose" | "kuberne
     warnOf,
     /** Returns the value, or throws one error that lists all problems. */
     accept: <Value>({ value, errors }: Pick<Validation<Value>, "value" | "errors">): Value => {
-      if (value === undefined) throw placedError(path, errors.map(located));
+      if (value === undefined) throw stackFileError(path, errors.map(located));
       return value;
     },
   };
 }
 
 interface StackReadResult {
-  problems: PlacedProblem[];
+  problems: StackFileProblem[];
   hasCluster: boolean;
   /** Options with encrypted values. They count as set, but their values are unknown. */
   encrypted: string[];
@@ -106,7 +108,7 @@ export interface StackSource {
 
 /** Parses and plans a stack file. `directory` is where the cluster would store its files on this host. */
 export async function readStack({ text, project, shared }: StackSource, directory = "/"): Promise<StackReadResult> {
-  const file = readStackText(text, project);
+  const file = parseStackText(text, project);
   const empty = { hasCluster: false, encrypted: [], plan: undefined };
   if (file.syntaxErrors.length > 0) return { ...empty, problems: file.syntaxErrors.map(syntaxProblem) };
   const { wire, overrides, problems: readProblems, locate } = readCluster(file.config, file, shared);
@@ -122,7 +124,7 @@ export async function readStack({ text, project, shared }: StackSource, director
   const located = problems
     .filter(({ path }) => !isWithinPaths(path, [...encrypted, ...rejected]))
     .map((problem) => ({ ...problem, ...locate(problem.path) }));
-  const inOrder = [...fileProblems, ...located].sort(byPlace);
+  const inOrder = [...fileProblems, ...located].sort(compareLocations);
   return { problems: inOrder, hasCluster, encrypted, plan: rejected.length > 0 ? undefined : plan };
 }
 
@@ -155,7 +157,7 @@ export function isGlobal({ regions: { mode, here } }: ClusterSpec): boolean {
 }
 
 /** Detects a misspelled quorumkit key. Pulumi would silently accept it as program config. */
-function checkMisspelledKey(key: string, file: StackText): PlacedProblem[] {
+function checkMisspelledKey(key: string, file: ParsedStack): StackFileProblem[] {
   // Excludes quorumkit:spec, because any short user-defined key is similar to it.
   const known = [clusterKey, overridesKey];
   const near = [...known, specKey].includes(key) || !key.startsWith("quorumkit:") ? undefined : nearest(key, known);
@@ -235,7 +237,7 @@ export function describePlan({ system, spec, nodes }: TargetPlan): string {
 
 /** Replaces each encrypted value with a valid placeholder, and returns the replaced paths. */
 function withPlaceholders(cluster: unknown): { value: unknown; encrypted: string[] } {
-  const optionAt = optionsOf(cluster);
+  const optionAt = createOptionLookup(cluster);
   const encrypted: string[] = [];
   const value = mapConfigLeaves(cluster, (leaf, path) => {
     if (!isEncrypted(leaf)) return leaf;

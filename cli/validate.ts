@@ -10,8 +10,8 @@ import {
   whyUnreadable,
 } from "@quorumkit/components/internal/plan/stack-file/project.ts";
 import {
-  describePlace,
-  type PlacedProblem,
+  formatLocation,
+  type StackFileProblem,
   syntaxProblem,
 } from "@quorumkit/components/internal/plan/stack-file/shared-spec.ts";
 import { count, type CliContext } from "./options.ts";
@@ -24,7 +24,7 @@ export interface ValidateOptions {
 interface CheckedFile {
   file: string;
   kind: "stack" | "node" | "unreadable";
-  problems: PlacedProblem[];
+  problems: StackFileProblem[];
   /** Options that only Pulumi can read. */
   encrypted: string[];
   /** A short summary of the file's contents. Undefined if there are errors. */
@@ -54,7 +54,7 @@ export async function validateCommand(
 /** `explicit` means that the user named the file, in which case it must define a cluster. */
 async function checkFile(directory: string, file: string, explicit: boolean): Promise<CheckedFile> {
   const path = resolve(directory, file);
-  const fileError = (message: string, want: string): PlacedProblem[] => [
+  const fileError = (message: string, want: string): StackFileProblem[] => [
     { severity: "error", path: "", message, want, rule: "file", line: 1, column: 1 },
   ];
   let text: string;
@@ -85,7 +85,7 @@ function isStackFile(path: string, text: string): boolean {
 
 async function checkStack(file: string, texts: StackSource, explicit: boolean): Promise<CheckedFile> {
   const { problems, encrypted, hasCluster, plan } = await readStack(texts);
-  const missing: PlacedProblem = {
+  const missing: StackFileProblem = {
     severity: explicit ? "error" : "warning",
     path: "",
     message: `${clusterKey} is missing, so there is no cluster to check`,
@@ -152,7 +152,7 @@ function formatReport(checked: readonly CheckedFile[], { style }: CliContext): s
     return [
       ...problems.map((problem) => {
         const { severity, path } = problem;
-        const location = kind === "unreadable" ? file : describePlace(file, problem);
+        const location = kind === "unreadable" ? file : formatLocation(file, problem);
         const word = style(severity === "error" ? "red" : "yellow", severity);
         return `${location}: ${word}: ${path === "" ? "" : `${path}: `}${describeProblem(problem)}`;
       }),

@@ -6,7 +6,7 @@ import * as aws from "./aws/index.ts";
 import * as kit from "./index.ts";
 import { recordResources } from "../test/engine/mocks.ts";
 import { getRejection } from "./aws/testing/pulumi-mocks.ts";
-import { decidingArgs } from "./plan/args/plain.ts";
+import { structuralArgs } from "./plan/args/plain.ts";
 
 type Path = readonly string[];
 
@@ -34,31 +34,31 @@ const components: Record<string, { make: (args: never) => unknown; args: object;
     make: (args) => new kit.SingleNode("orders", args),
     args: cluster("single-node", 1),
     child: "process",
-    plain: [...everywhere, "target.singleNode.runOn", "target.singleNode.keepData", ...decidingArgs["single-node"]],
+    plain: [...everywhere, "target.singleNode.runOn", "target.singleNode.keepData", ...structuralArgs["single-node"]],
   },
   LocalCluster: {
     make: (args) => new kit.LocalCluster("orders", args),
     args: cluster("local-cluster"),
     child: "process",
-    plain: [...everywhere, ...decidingArgs["local-cluster"]],
+    plain: [...everywhere, ...structuralArgs["local-cluster"]],
   },
   ComposeCluster: {
     make: (args) => new kit.ComposeCluster("orders", args),
     args: cluster("compose"),
     child: "token",
-    plain: [...everywhere, ...decidingArgs.compose],
+    plain: [...everywhere, ...structuralArgs.compose],
   },
   KubernetesCluster: {
     make: (args) => new kit.KubernetesCluster("orders", args),
     args: cluster("kubernetes"),
     child: "nodes",
-    plain: [...everywhere, ...decidingArgs.kubernetes, "target.kubernetes.namespace", "discovered.operator"],
+    plain: [...everywhere, ...structuralArgs.kubernetes, "target.kubernetes.namespace", "discovered.operator"],
   },
   joinRegions: {
     make: (args) => aws.joinRegions("orders", args),
     args: { ...cluster("kubernetes"), regions: { list: [{ name: "west" }] } },
     child: "zone",
-    plain: [...decidingArgs.global, "regions.list.0.name"],
+    plain: [...structuralArgs.global, "regions.list.0.name"],
   },
   BackupBucket: {
     make: (args) => new aws.BackupBucket("orders", args),

@@ -1,7 +1,7 @@
 /** Uses the failure planner to check that production clusters tolerate the loss of a zone. Pure. */
 import { type ClusterSpec, clusterSpecSchema, isMap, readClusterArgs } from "@quorumkit/schema";
-import { planLosses, unborneZones } from "@quorumkit/components/internal/plan/planner/planner.ts";
-import { subjectOf } from "@quorumkit/components/internal/plan/planner/table.ts";
+import { planLosses, getIntolerableZoneLosses } from "@quorumkit/components/internal/plan/planner/planner.ts";
+import { describeLossSubject } from "@quorumkit/components/internal/plan/planner/table.ts";
 import type { Finding, Policy } from "./policy.ts";
 import { at, holdsUnknown, type Resource } from "./resource.ts";
 
@@ -33,12 +33,12 @@ function judgeZones({ type, urn, props }: Resource): Finding[] {
   const kind = targets[type];
   if (kind === undefined || props["preset"] !== "production") return [];
   const spec = specOf(props);
-  const unborne = spec === undefined ? [] : unborneZones(planLosses(spec, kind));
+  const unborne = spec === undefined ? [] : getIntolerableZoneLosses(planLosses(spec, kind));
   const [first] = unborne;
   if (first === undefined) return [];
   const where = spec?.regions.mode === undefined ? "placement.zones" : "regions.list[].zones of each region";
   const fix = `at least three members${kind === "kubernetes" ? "" : " on Kubernetes"}, and three zones in ${where}`;
-  const message = `preset production doesn't bear the loss of ${subjectOf(first.kind, unborne)} (writes: ${first.writes}; data: ${first.data}); want ${fix}`;
+  const message = `preset production doesn't bear the loss of ${describeLossSubject(first.kind, unborne)} (writes: ${first.writes}; data: ${first.data}); want ${fix}`;
   return [{ urn, message }];
 }
 

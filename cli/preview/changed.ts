@@ -2,9 +2,9 @@
 import { existsSync } from "node:fs";
 import { basename, dirname, join, matchesGlob, relative, resolve } from "node:path";
 import { isMap, readLocated } from "@quorumkit/schema";
-import { fromJson, readStackText, specKey } from "@quorumkit/components/internal/plan/stack-file/config.ts";
-import { projectNameAt } from "@quorumkit/components/internal/plan/stack-file/project.ts";
-import { sharedPathOf } from "@quorumkit/components/internal/plan/stack-file/shared-spec.ts";
+import { fromJson, parseStackText, specKey } from "@quorumkit/components/internal/plan/stack-file/config.ts";
+import { findProjectName } from "@quorumkit/components/internal/plan/stack-file/project.ts";
+import { resolveSharedPath } from "@quorumkit/components/internal/plan/stack-file/shared-spec.ts";
 import { capture } from "@quorumkit/toolchain/installer/scripts.ts";
 import type { StackSource } from "../stack.ts";
 
@@ -75,8 +75,8 @@ export interface StackFile extends StackSource {
 export async function readStackAtCommit(git: Git, commit: string, file: string): Promise<StackSource | undefined> {
   const text = await git.textAt(commit, file);
   if (text === undefined) return undefined;
-  const project = projectNameAt(dirname(file));
-  const path = sharedPathOf(file, readStackText(text, project).config[specKey]);
+  const project = findProjectName(dirname(file));
+  const path = resolveSharedPath(file, parseStackText(text, project).config[specKey]);
   if (path === undefined) return { text, project };
   const shared = await git.textAt(commit, path);
   return {
@@ -160,7 +160,7 @@ function getReferencedFiles({ path, text, shared }: StackFile, project: string):
     if (typeof inner === "string") texts.push(inner);
     else if (Array.isArray(inner) || isMap(inner)) Object.values(inner).forEach(collect);
   };
-  collect(readStackText(text).config);
+  collect(parseStackText(text).config);
   if (shared !== undefined && "text" in shared) collect(readLocated(shared.text).value);
   return new Set(texts.flatMap((name) => [resolve(project, name), resolve(dirname(path), name)]));
 }

@@ -1,6 +1,6 @@
 /** Evaluates the effect of a change on clusters. Pure, and independent of the source: Pulumi or stack files. */
 import type { Apply } from "@quorumkit/schema";
-import { quorumOf } from "@quorumkit/components/internal/plan/clustered.ts";
+import { quorumSize } from "@quorumkit/components/internal/plan/clustered.ts";
 import { unknownFindings, type Finding, type OptionChange } from "./report.ts";
 
 /** A changed option of one node. */
@@ -117,7 +117,7 @@ function evaluateRestarts(
       reason: `${formatIds(voting)} is the only member, and takes nothing while it restarts: ${cause}.`,
     };
   }
-  if (voting.length > 0 && members.length - 1 < quorumOf(members.length)) {
+  if (voting.length > 0 && members.length - 1 < quorumSize(members.length)) {
     return {
       verdict: "refused",
       reason: `None of ${members.length} members can be spared for a restart, and one would have to be: ${cause}.`,

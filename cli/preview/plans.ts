@@ -15,11 +15,11 @@ import { effectOf, refuseMigrations } from "@quorumkit/components/internal/provi
 import {
   clusterKey,
   isEncrypted,
-  leavesOf,
-  readStackText,
+  listLeaves,
+  parseStackText,
   specKey,
 } from "@quorumkit/components/internal/plan/stack-file/config.ts";
-import type { PlacedProblem } from "@quorumkit/components/internal/plan/stack-file/shared-spec.ts";
+import type { StackFileProblem } from "@quorumkit/components/internal/plan/stack-file/shared-spec.ts";
 import { readStack, type StackSource, type TargetPlan } from "../stack.ts";
 import { type ClusterEvaluation, evaluateClusters, formatList, type NodeChange, type NodeOption } from "./clusters.ts";
 import { compareNamed } from "./engine/watched.ts";
@@ -77,12 +77,12 @@ function unknownEffects(names: readonly string[]): Finding[] {
 /** The changed keys of a stack file that the plan does not reflect: encrypted values, overrides and other config. */
 function findOpaqueChanges(before: StackSource, after: StackSource): string[] {
   const getValues = ({ text, project }: StackSource): Map<string, string> => {
-    const { config } = readStackText(text, project);
+    const { config } = parseStackText(text, project);
     const sections = Object.entries(mapAt(readLocated(text).value)).filter(
       ([key]) => !["config", "encryptionsalt"].includes(key),
     );
     const keys = Object.entries(config).filter(([key]) => key !== clusterKey && key !== specKey);
-    const encrypted = leavesOf(config[clusterKey]).flatMap(({ path, leaf }) =>
+    const encrypted = listLeaves(config[clusterKey]).flatMap(({ path, leaf }) =>
       isEncrypted(leaf) ? [[formatPath(path), leaf] as const] : [],
     );
     return new Map([...sections, ...keys, ...encrypted].map(([key, value]) => [key, canonicalJson(value)]));
@@ -92,12 +92,12 @@ function findOpaqueChanges(before: StackSource, after: StackSource): string[] {
 }
 
 /** Formats the errors among the problems, with their locations. Empty if there are none. */
-export function describeErrors(problems: readonly PlacedProblem[]): string {
+export function describeErrors(problems: readonly StackFileProblem[]): string {
   const errors = problems.filter(({ severity }) => severity === "error");
   return errors.map(describeProblem).join("\n");
 }
 
-function describeProblem({ file, line, column, path, message }: PlacedProblem): string {
+function describeProblem({ file, line, column, path, message }: StackFileProblem): string {
   return `Line ${line}, column ${column}${file === undefined ? "" : ` of ${file}`}: ${path === "" ? "" : `${path}: `}${message}`;
 }
 

@@ -1,5 +1,5 @@
 /** Decides whether a recovery is safe, and which member it keeps. Pure. */
-import { quorumOf } from "@quorumkit/components/internal/plan/clustered.ts";
+import { quorumSize } from "@quorumkit/components/internal/plan/clustered.ts";
 import { docsPath } from "../docs.ts";
 import type { MemberData, MemberStatus } from "./members.ts";
 
@@ -52,7 +52,7 @@ export function planQuorumRecovery(members: readonly MemberData[], request: Quor
   }
   if (survivor.state !== "intact") return { survivor: survivor.id, forceSingle: false, newer: [] };
 
-  const majority = [...clusters.values()].find((group) => group.length >= quorumOf(members.length));
+  const majority = [...clusters.values()].find((group) => group.length >= quorumSize(members.length));
   if (majority !== undefined && request.force !== true) {
     throw new RefusalError(
       `A majority of the members (${listIds(majority)}) still has its data, so the quorum can return without data loss. ` +
@@ -86,7 +86,7 @@ export function checkReplacement(members: readonly MemberStatus[], replaced: rea
     );
   }
   const keptVoters = kept.filter(({ id }) => view.voters.includes(id));
-  if (keptVoters.length < quorumOf(view.voters.length)) {
+  if (keptVoters.length < quorumSize(view.voters.length)) {
     throw new RefusalError(`The cluster would lose its quorum: only ${listIds(kept)} would keep the data.`);
   }
   const otherSide = members.filter((member) => member.view !== undefined && member.view.clusterId !== view.clusterId);

@@ -2,14 +2,14 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { planCompose } from "../targets/compose/spec.ts";
 import { planSingleNode } from "../targets/single-node/spec.ts";
-import { describeOpenings, openingsOfNodes, openingsOfServices, reachedByOthers } from "./access.ts";
+import { describeListeners, getNodeListeners, getServiceListeners, describeExposure } from "./access.ts";
 
 function compose(more: Record<string, unknown>): { access: string[]; told: string[] | undefined } {
   const { value, errors } = planCompose({ name: "orders", system: "coordinator", members: 3, ...more });
   assert.deepEqual(errors, []);
   assert.ok(value);
-  const openings = openingsOfServices(value.spec, value.services.services);
-  return { access: describeOpenings(openings), told: reachedByOthers(value.spec, openings) };
+  const openings = getServiceListeners(value.spec, value.services.services);
+  return { access: describeListeners(openings), told: describeExposure(value.spec, openings) };
 }
 
 test("a Compose cluster is reachable only from this host", () => {
@@ -49,7 +49,7 @@ test("an exposed node keeps its metrics and etcd on loopback", () => {
     "/srv",
   );
   assert.ok(value);
-  assert.deepEqual(describeOpenings(openingsOfNodes([value.node])), [
+  assert.deepEqual(describeListeners(getNodeListeners([value.node])), [
     "redirect to HTTPS on 10.0.0.5:8080 for others: no credential",
     "API on 10.0.0.5:8443 for others: a credential, TLS",
     "metrics on 127.0.0.1:9090 for this machine: no credential",

@@ -7,7 +7,7 @@ export const backupPasswordFile = "backup-password";
 /** Key of the password in plans and materials. */
 export const backupPassword = "backup-password";
 
-export interface BackupPlace {
+export interface BackupPlacement {
   /** Password file as seen by the node. Used if the spec sets none. */
   passwordFile: string;
   /** Backup folder, used if the spec sets none. Default: `<data_dir>-backups`. */
@@ -15,7 +15,7 @@ export interface BackupPlace {
 }
 
 /** Whether backups are encrypted with a generated password. */
-export function drawsBackupPassword({ backup }: Pick<ClusterSpec, "backup">): boolean {
+export function generatesBackupPassword({ backup }: Pick<ClusterSpec, "backup">): boolean {
   return backup.enabled && backup.storage.encryption && backup.storage.passwordFile === undefined;
 }
 
@@ -34,17 +34,17 @@ export function defaultBackupFolder(dataDirectory: string): string {
 }
 
 /** Applies the target's backup settings to a config, if backups are enabled. */
-export function withBackups(config: NodeConfig, place: BackupPlace | undefined): NodeConfig {
+export function withBackups(config: NodeConfig, placement: BackupPlacement | undefined): NodeConfig {
   const { storage } = config.backup;
-  if (place === undefined || !config.backup.enabled) return config;
-  const path = storage.path ?? place.path;
+  if (placement === undefined || !config.backup.enabled) return config;
+  const path = storage.path ?? placement.path;
   return {
     ...config,
     backup: {
       ...config.backup,
       storage: {
         ...storage,
-        ...(drawsBackupPassword(config) ? { passwordFile: place.passwordFile } : {}),
+        ...(generatesBackupPassword(config) ? { passwordFile: placement.passwordFile } : {}),
         ...(backsUpToFolder(config) && path !== undefined ? { path } : {}),
       },
     },

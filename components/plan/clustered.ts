@@ -11,7 +11,7 @@ import {
   validate,
 } from "@quorumkit/schema";
 import { adminToken } from "./credentials.ts";
-import type { NodePlace } from "./derive.ts";
+import type { NodePlacement } from "./derive.ts";
 import type { Plan } from "./plan.ts";
 
 /** Names of the files next to a node's config. */
@@ -22,40 +22,44 @@ export const fileNames = {
   caFile: "ca.crt",
 } as const;
 
-export function quorumOf(members: number): number {
+export function quorumSize(members: number): number {
   return Math.floor(members / 2) + 1;
 }
 
 /** Whether the nodes run etcd, and therefore share a join token and certificates. */
 export function isClustered(spec: ClusterSpec): boolean {
-  return engineOf(spec.consensus, spec.members, mostGateways(spec)) === "etcd";
+  return engineOf(spec.consensus, spec.members, getMaxGateways(spec)) === "etcd";
 }
 
 /** Returns the maximum number of gateways. On Kubernetes, an autoscaler may set the actual number. */
-export function mostGateways(spec: ClusterSpec): number {
+export function getMaxGateways(spec: ClusterSpec): number {
   return scalesGateways(spec) ? spec.autoscaling.maxGateways : spec.gateways;
 }
 
 /** Whether the kit issues a certificate per node. `own` is true if the spec provides node-to-node certificates. */
-export function isIssued(spec: ClusterSpec, own: boolean): boolean {
+export function issuesNodeCertificates(spec: ClusterSpec, own: boolean): boolean {
   const { tls } = spec.api;
   return !own && (isClustered(spec) || (tls.enabled && tls.certFile === undefined));
 }
 
 /** Returns the paths of a node's generated credentials in `directory`, as seen by the node. */
-export function keyFiles(spec: ClusterSpec, directory: string, ownCertificates: boolean): NodePlace {
+export function getCredentialFiles(spec: ClusterSpec, directory: string, ownCertificates: boolean): NodePlacement {
   const file = (name: keyof typeof fileNames) => `${directory}/${fileNames[name]}`;
   const certificates = { certFile: file("certFile"), keyFile: file("keyFile"), caFile: file("caFile") };
   return {
     adminTokenFile: `${directory}/${adminToken}`,
-    ...(isIssued(spec, ownCertificates) ? { certificates } : {}),
+    ...(issuesNodeCertificates(spec, ownCertificates) ? { certificates } : {}),
   };
 }
 
 /** Like `getCredentialFiles`, plus the shared join token. */
-export function sharedFiles(spec: ClusterSpec, directory: string, ownCertificates: boolean): NodePlace {
+export function getClusterCredentialFiles(
+  spec: ClusterSpec,
+  directory: string,
+  ownCertificates: boolean,
+): NodePlacement {
   const joinTokenFile = `${directory}/${fileNames.joinToken}`;
-  return { ...keyFiles(spec, directory, ownCertificates), ...(isClustered(spec) ? { joinTokenFile } : {}) };
+  return { ...getCredentialFiles(spec, directory, ownCertificates), ...(isClustered(spec) ? { joinTokenFile } : {}) };
 }
 
 /** Rejects options that these targets do not support yet. */

@@ -1,13 +1,13 @@
 /** Credentials that the kit generates, so that users can secure a cluster without creating keys. Pure. */
 import { type ClusterSpec, clientTlsOf, hasCredential, isLoopback, type NodeConfig } from "@quorumkit/schema";
-import { tryItLine } from "./endpoints.ts";
+import { formatTryItCommand } from "./endpoints.ts";
 import type { PlannedNode } from "./plan.ts";
 import { balancerName } from "./service.ts";
 
 /** File name of the generated admin token next to a node's config, and its key in plans and materials. */
 export const adminToken = "admin-token";
 
-export function drawsAdminToken({ security }: Pick<NodeConfig, "security">): boolean {
+export function generatesAdminToken({ security }: Pick<NodeConfig, "security">): boolean {
   return security.adminToken === undefined && security.adminTokenFile === undefined;
 }
 
@@ -15,10 +15,10 @@ export function drawsAdminToken({ security }: Pick<NodeConfig, "security">): boo
  * Adds the generated admin token to a config. If no credential is configured and the node listens on loopback, local clients
  * still need no authentication.
  */
-export function withAdminToken(config: NodeConfig, file: string | undefined, listens: string): NodeConfig {
+export function withAdminToken(config: NodeConfig, file: string | undefined, listenAddress: string): NodeConfig {
   const { security } = config;
-  if (file === undefined || !drawsAdminToken(config)) return config;
-  const open = !hasCredential(security) && !security.auth.enabled && isLoopback(listens);
+  if (file === undefined || !generatesAdminToken(config)) return config;
+  const open = !hasCredential(security) && !security.auth.enabled && isLoopback(listenAddress);
   const localAdmin = security.localAdmin ?? (open ? true : undefined);
   return {
     ...config,
@@ -34,7 +34,7 @@ export interface CertificateSubject {
   use?: "server";
 }
 
-const ownNames = ["localhost", "127.0.0.1", "::1"];
+const loopbackNames = ["localhost", "127.0.0.1", "::1"];
 
 const wildcards = new Set(["0.0.0.0", "::", "[::]"]);
 
@@ -42,29 +42,29 @@ const wildcards = new Set(["0.0.0.0", "::", "[::]"]);
 export function clientNames({ loadBalancer, security }: ClusterSpec, published?: string): string[] {
   const named = [published, loadBalancer.serverName, ...security.tls.names];
   return [...new Set(named.filter((name) => name !== undefined))].filter(
-    (name) => !wildcards.has(name) && !ownNames.includes(name),
+    (name) => !wildcards.has(name) && !loopbackNames.includes(name),
   );
 }
 
 /** Returns the subject of the load balancer's server certificate. */
 export function balancerSubject(names: readonly string[]): CertificateSubject {
-  return { id: balancerName, hosts: [...ownNames, ...names], use: "server" };
+  return { id: balancerName, hosts: [...loopbackNames, ...names], use: "server" };
 }
 
-export function issuesForClients(spec: ClusterSpec): boolean {
+export function issuesClientFacingCertificate(spec: ClusterSpec): boolean {
   const { tls } = spec[clientTlsOf(spec)];
   return tls.enabled && tls.certFile === undefined && (clientTlsOf(spec) === "loadBalancer" || !spec.p2p.tls.enabled);
 }
 
 /** Returns a command for trying out the cluster. It trusts the kit's CA if the kit issues the certificates. */
-export function tryItOf(
+export function getTryItCommand(
   spec: ClusterSpec,
   node: PlannedNode | undefined,
   address: string,
-  options: Parameters<typeof tryItLine>[2] = {},
+  options: Parameters<typeof formatTryItCommand>[2] = {},
 ): string {
   if (node === undefined || address === "") return "";
   // Runs in the project directory. Needs --stack if the stack is not selected.
-  const authority = issuesForClients(spec) ? "pulumi stack output caCertificate" : undefined;
-  return tryItLine(node.config, address, { ...options, authority });
+  const authority = issuesClientFacingCertificate(spec) ? "pulumi stack output caCertificate" : undefined;
+  return formatTryItCommand(node.config, address, { ...options, authority });
 }

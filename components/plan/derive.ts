@@ -9,7 +9,7 @@ import {
 } from "@quorumkit/schema";
 import { engines } from "@quorumkit/schema/internal/workloads.ts";
 import { type ModelServerPlacement, toSidecarPlacement } from "../workloads/inference/placement.ts";
-import { withBackups, type BackupPlace } from "./backups.ts";
+import { withBackups, type BackupPlacement } from "./backups.ts";
 import { isClustered } from "./clustered.ts";
 import { withAdminToken } from "./credentials.ts";
 import { type SidecarPlacement, withEngine } from "./sidecar.ts";
@@ -20,7 +20,7 @@ export interface NodeIdentity {
 }
 
 /** Per-node settings that the target decides. */
-export interface NodePlace extends ModelServerPlacement {
+export interface NodePlacement extends ModelServerPlacement {
   /** Host name or address that peers connect to. Default: the node id. */
   address?: string;
   /** Offset added to every port if nodes share a host. Default: 0. */
@@ -38,13 +38,13 @@ export interface NodePlace extends ModelServerPlacement {
   certificates?: { certFile: string; keyFile: string; caFile: string };
   /** File with the generated admin token. Used if the spec sets none. */
   adminTokenFile?: string;
-  backups?: BackupPlace;
+  backups?: BackupPlacement;
   /** How its sidecar runs, if the workload has one. */
   sidecar?: SidecarPlacement;
 }
 
 /** Settings that the target decides. The rest of a node config is the same on every target. */
-export interface Place {
+export interface Placement {
   /** Bind address of all listeners. Containers listen on all interfaces and publish some ports. */
   listenAddress?: string;
   /** Host name of the load balancer, which the nodes trust to report the client address. */
@@ -57,7 +57,7 @@ export interface Place {
   /** Set if the nodes form one region: the cluster name, the nodes in other regions, and the multi-region config. */
   region?: { cluster: string; elsewhere: readonly NodeIdentity[]; multiRegion?: NodeConfig["multiRegion"] };
   /** Returns the per-node settings. `position` is zero-based, members first. */
-  of?: (identity: NodeIdentity, position: number) => NodePlace;
+  of?: (identity: NodeIdentity, position: number) => NodePlacement;
 }
 
 /** Options (snake_case) that may differ between targets for the same spec. */
@@ -88,18 +88,18 @@ export const targetOptions = [
 ] as const;
 
 /** Sections that are derived per node. All others are copied from the spec. */
-const ownSections = new Set(["system", "node", "cluster", "multiRegion"]);
+const nodeSpecificSections = new Set(["system", "node", "cluster", "multiRegion"]);
 
 /** Derives a node's config. Other nodes of the cluster become its peers. */
 export function deriveNodeConfig(
   spec: ClusterSpec,
   identity: NodeIdentity,
   all: readonly NodeIdentity[],
-  place: Place = {},
+  placement: Placement = {},
 ): NodeConfig {
   const position = all.findIndex(({ id }) => id === identity.id);
-  const own = placeOfNode(place, identity, position);
-  const names = Object.keys(nodeConfigSchema.shape).filter((name) => !ownSections.has(name));
+  const own = getNodePlacement(placement, identity, position);
+  const names = Object.keys(nodeConfigSchema.shape).filter((name) => !nodeSpecificSections.has(name));
   const shared = Object.fromEntries(Object.entries(spec).filter(([name]) => names.includes(name))) as unknown as Omit<
     NodeConfig,
     "system" | "node" | "cluster" | "multiRegion"
@@ -110,31 +110,33 @@ export function deriveNodeConfig(
       id: identity.id,
       role: identity.role,
       ...(own.address === undefined ? {} : { address: own.address }),
-      ...placementOf(spec, position),
+      ...getTopology(spec, position),
     },
     cluster: {
-      name: place.region?.cluster ?? spec.name,
-      peers: all.flatMap((other, index) => (other.id === identity.id ? [] : [peerOf(spec, other, index, place)])),
+      name: placement.region?.cluster ?? spec.name,
+      peers: all.flatMap((other, index) => (other.id === identity.id ? [] : [toPeer(spec, other, index, placement)])),
       ...(own.joinTokenFile === undefined ? {} : { joinTokenFile: own.joinTokenFile }),
     },
     ...structuredClone(shared),
-    ...(place.region?.multiRegion === undefined ? {} : { multiRegion: structuredClone(place.region.multiRegion) }),
+    ...(placement.region?.multiRegion === undefined
+      ? {}
+      : { multiRegion: structuredClone(placement.region.multiRegion) }),
   };
-  const closed = withAdminToken(
+  const secured = withAdminToken(
     withFiles(
       withEngine(spec, config, own.sidecar ?? toSidecarPlacement(own), own.portShift ?? 0),
       own,
       isClustered(spec),
     ),
     own.adminTokenFile,
-    place.listenAddress ?? config.api.host,
+    placement.listenAddress ?? config.api.host,
   );
-  const placed = shiftPorts(withBackups(closed, own.backups), own.portShift ?? 0, all.length > 1);
-  const reached = withNeighbours(placed, place);
-  return place.listenAddress === undefined ? reached : listenOn(reached, place.listenAddress);
+  const placed = shiftPorts(withBackups(secured, own.backups), own.portShift ?? 0, all.length > 1);
+  const reached = withProxiesAndHosts(placed, placement);
+  return placement.listenAddress === undefined ? reached : listenOn(reached, placement.listenAddress);
 }
 
-function withNeighbours(config: NodeConfig, { loadBalancer, names }: Place): NodeConfig {
+function withProxiesAndHosts(config: NodeConfig, { loadBalancer, names }: Placement): NodeConfig {
   const { api, security } = config;
   const trustedProxies = [...api.trustedProxies, ...(loadBalancer === undefined ? [] : [loadBalancer])];
   const allowedHosts =
@@ -142,17 +144,17 @@ function withNeighbours(config: NodeConfig, { loadBalancer, names }: Place): Nod
   return { ...config, api: { ...api, trustedProxies, allowedHosts } };
 }
 
-function placeOfNode(place: Place, identity: NodeIdentity, position: number): NodePlace {
-  return place.of?.(identity, position) ?? {};
+function getNodePlacement(placement: Placement, identity: NodeIdentity, position: number): NodePlacement {
+  return placement.of?.(identity, position) ?? {};
 }
 
-function peerOf(
+function toPeer(
   spec: ClusterSpec,
   identity: NodeIdentity,
   position: number,
-  place: Place,
+  placement: Placement,
 ): NodeConfig["cluster"]["peers"][number] {
-  const { address = identity.id, portShift = 0 } = placeOfNode(place, identity, position);
+  const { address = identity.id, portShift = 0 } = getNodePlacement(placement, identity, position);
   const { api, consensus, p2p } = spec;
   const port = (api.plainHttp === "serve" ? undefined : tlsPortOf(api)) ?? api.port;
   return {
@@ -167,19 +169,19 @@ function peerOf(
 }
 
 /** Assigns zones and racks round-robin, so that consecutive nodes are spread out. */
-function placementOf(
+function getTopology(
   { placement }: ClusterSpec,
   position: number,
 ): Pick<NodeConfig["node"], "region" | "zone" | "rack" | "labels"> {
-  const inTurn = (names: readonly string[]) => names[position % names.length];
-  const place = { region: placement.region, zone: inTurn(placement.zones), rack: inTurn(placement.racks) };
-  const known = Object.fromEntries(Object.entries(place).filter(([, name]) => name !== undefined));
+  const roundRobin = (names: readonly string[]) => names[position % names.length];
+  const topology = { region: placement.region, zone: roundRobin(placement.zones), rack: roundRobin(placement.racks) };
+  const known = Object.fromEntries(Object.entries(topology).filter(([, name]) => name !== undefined));
   return { ...known, labels: { ...placement.labels } };
 }
 
 function withFiles(
   config: NodeConfig,
-  { dataDirectory, recoveryDirectory, certificates }: NodePlace,
+  { dataDirectory, recoveryDirectory, certificates }: NodePlacement,
   clustered: boolean,
 ): NodeConfig {
   const between = clustered && certificates !== undefined;
@@ -189,11 +191,11 @@ function withFiles(
     ...(dataDirectory === undefined ? {} : { storage: { ...config.storage, dataDir: dataDirectory } }),
     ...(recoveryDirectory === undefined ? {} : { recovery: { ...config.recovery, dir: recoveryDirectory } }),
     p2p,
-    api: { ...config.api, tls: shownToClients(config.api.tls, p2p.tls.enabled ? p2p.tls : certificates) },
+    api: { ...config.api, tls: resolveApiTls(config.api.tls, p2p.tls.enabled ? p2p.tls : certificates) },
   };
 }
 
-function shownToClients(
+function resolveApiTls(
   tls: NodeConfig["api"]["tls"],
   certificate: { certFile?: string | undefined; keyFile?: string | undefined } | undefined,
 ): NodeConfig["api"]["tls"] {

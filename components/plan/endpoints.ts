@@ -66,36 +66,36 @@ export function listEndpoints(config: NodeConfig): Endpoint[] {
 }
 
 /** Whether two listeners on the same host conflict. */
-export function portsMeet(a: Pick<Endpoint, "host" | "port">, b: Pick<Endpoint, "host" | "port">): boolean {
+export function portsConflict(a: Pick<Endpoint, "host" | "port">, b: Pick<Endpoint, "host" | "port">): boolean {
   return a.port === b.port && (a.host === b.host || wildcardAddresses.has(a.host) || wildcardAddresses.has(b.host));
 }
 
 /** Returns the URL at `host` that serves the API, as opposed to redirecting to HTTPS. */
-export function apiAddress(config: NodeConfig, host = reachable(config.api.host)): string {
+export function apiAddress(config: NodeConfig, host = toConnectHost(config.api.host)): string {
   const { api } = config;
   const tlsPort = api.plainHttp === "serve" ? undefined : tlsPortOf(api);
-  return `${tlsPort === undefined ? "http" : "https"}://${bracketed(host)}:${tlsPort ?? api.port}`;
+  return `${tlsPort === undefined ? "http" : "https"}://${bracketIpv6(host)}:${tlsPort ?? api.port}`;
 }
 
 /** Returns the URL of a peer's API. All nodes have the same API options. */
-export function addressOfPeer({ api }: NodeConfig, { host, port }: NodeConfig["cluster"]["peers"][number]): string {
+export function peerApiAddress({ api }: NodeConfig, { host, port }: NodeConfig["cluster"]["peers"][number]): string {
   const secure = api.plainHttp !== "serve" && tlsPortOf(api) !== undefined;
-  return `${secure ? "https" : "http"}://${bracketed(host)}:${port}`;
+  return `${secure ? "https" : "http"}://${bracketIpv6(host)}:${port}`;
 }
 
 /** Returns the metrics URL, or undefined if metrics are disabled. */
 export function metricsAddress(config: NodeConfig, host?: string): string | undefined {
   if (!config.monitoring.enabled) return undefined;
-  const bound = host ?? reachable(config.monitoring.metricsHost ?? config.api.host);
-  return `http://${bracketed(bound)}:${config.monitoring.metricsPort}/metrics`;
+  const bound = host ?? toConnectHost(config.monitoring.metricsHost ?? config.api.host);
+  return `http://${bracketIpv6(bound)}:${config.monitoring.metricsPort}/metrics`;
 }
 
 /** Converts a bind address to an address that a local client can connect to. */
-export function reachable(host: string): string {
+export function toConnectHost(host: string): string {
   return wildcardAddresses.has(host) ? "127.0.0.1" : host;
 }
 
-export function bracketed(host: string): string {
+export function bracketIpv6(host: string): string {
   return host.includes(":") && !host.startsWith("[") ? `[${host}]` : host;
 }
 
@@ -120,7 +120,7 @@ export function healthCheckCommand(config: NodeConfig): string[] {
   return ["node", "-e", program];
 }
 
-interface TryIt {
+interface TryItOptions {
   /** An ssh command, if the node is reachable only from its own host. */
   login?: string | undefined;
   /** A command that prints the CA certificate. Default: trust the node's own certificate. */
@@ -130,23 +130,27 @@ interface TryIt {
 }
 
 /** Returns a ready-to-run shell command that requests the node's unauthenticated health endpoint. */
-export function tryItLine(config: NodeConfig, address: string, { login, authority, name }: TryIt = {}): string {
+export function formatTryItCommand(
+  config: NodeConfig,
+  address: string,
+  { login, authority, name }: TryItOptions = {},
+): string {
   const secure = address.startsWith("https:");
   const { host, port } = new URL(address);
-  const asked = secure && name !== undefined ? `https://${name}${port === "" ? "" : `:${port}`}` : address;
+  const url = secure && name !== undefined ? `https://${name}${port === "" ? "" : `:${port}`}` : address;
   const curl = (trusted: string | undefined) =>
     [
       "curl -sS",
       ...(secure && trusted !== undefined ? [`--cacert ${trusted}`] : []),
-      ...(asked === address ? [] : [`--connect-to ${shellQuote(`::${port === "" ? `${host}:443` : host}`)}`]),
-      shellQuote(`${asked}${systems[config.system].paths.health}`),
+      ...(url === address ? [] : [`--connect-to ${shellQuote(`::${port === "" ? `${host}:443` : host}`)}`]),
+      shellQuote(`${url}${systems[config.system].paths.health}`),
     ].join(" ");
   const { certFile } = config.api.tls;
   const own = certFile === undefined ? undefined : shellQuote(certFile);
   if (login === undefined) return curl(authority === undefined ? own : `<(${authority})`);
   // The CA certificate is local, so it has to be piped through ssh.
   const piped = secure && authority !== undefined;
-  const there = curl(piped ? "/dev/stdin" : own);
+  const remoteCommand = curl(piped ? "/dev/stdin" : own);
   // The remote shell parses the command a second time.
-  return `${piped ? `${authority} | ` : ""}${login} ${there.includes("'") ? shellQuote(there) : there}`;
+  return `${piped ? `${authority} | ` : ""}${login} ${remoteCommand.includes("'") ? shellQuote(remoteCommand) : remoteCommand}`;
 }

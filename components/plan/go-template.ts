@@ -1,4 +1,4 @@
 /** Escapes a string for a field that is evaluated as a Go template, as many are in Alertmanager and Swarm. */
-export function goTemplateText(text: string): string {
+export function escapeGoTemplate(text: string): string {
   return text.replaceAll("{{", '{{"{{"}}');
 }

@@ -5,7 +5,7 @@ import type { ClusterSpec } from "@quorumkit/schema";
 export type PodComponent = "node" | "gateway" | "load-balancer" | "prometheus" | "alertmanager" | "grafana" | "backup";
 
 /** Annotation on member pods that changes if they must be recreated. The provider reads it. */
-export const rollsAnnotation = "quorumkit.io/checksum";
+export const rolloutAnnotation = "quorumkit.io/checksum";
 
 /**
  * Annotation of a StatefulSet whose pods `pulumi up` replaces one at a time if its update strategy is OnDelete. The policy pack
@@ -15,7 +15,7 @@ export const managedRollout = { key: "quorumkit.io/rollout", value: "pulumi" } a
 
 type Named = Pick<ClusterSpec, "name" | "system" | "target">;
 
-export function namespaceOf({ name, target }: Named): string {
+export function getNamespace({ name, target }: Named): string {
   return target.kubernetes.namespace ?? name;
 }
 
@@ -26,7 +26,7 @@ export function objectName({ name }: Pick<ClusterSpec, "name">, purpose?: string
 
 /** The DNS name of a Service without the cluster domain: `orders-public.orders.svc`. */
 export function serviceHost(spec: Named, purpose?: string): string {
-  return `${objectName(spec, purpose)}.${namespaceOf(spec)}.svc`;
+  return `${objectName(spec, purpose)}.${getNamespace(spec)}.svc`;
 }
 
 export function serviceFqdn(spec: Named, purpose?: string): string {
@@ -49,7 +49,7 @@ export function selectorLabels({ name }: Pick<ClusterSpec, "name">, component?: 
   };
 }
 
-export function labelsOf(spec: Named, component?: PodComponent): Record<string, string> {
+export function commonLabels(spec: Named, component?: PodComponent): Record<string, string> {
   return {
     ...spec.target.kubernetes.labels,
     "app.kubernetes.io/name": spec.system,
@@ -60,4 +60,4 @@ export function labelsOf(spec: Named, component?: PodComponent): Record<string, 
 }
 
 /** Prefix of the message that a preview logs if it continues without access to the Kubernetes cluster. */
-export const unseenMark = "The Kubernetes cluster was not looked at:";
+export const offlinePreviewPrefix = "The Kubernetes cluster was not looked at:";

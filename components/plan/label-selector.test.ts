@@ -1,10 +1,13 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { selects } from "./label-selector.ts";
+import { matchesSelector } from "./label-selector.ts";
 
 test("evaluates selector expressions", () => {
   const meets = (operator: string, values?: string[], key = "app") =>
-    selects({ matchExpressions: [{ key, operator, ...(values === undefined ? {} : { values }) }] }, { app: "a" });
+    matchesSelector(
+      { matchExpressions: [{ key, operator, ...(values === undefined ? {} : { values }) }] },
+      { app: "a" },
+    );
   assert.deepEqual(
     [
       meets("In", ["a"]),

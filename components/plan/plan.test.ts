@@ -18,7 +18,7 @@ import { targetOptions } from "./derive.ts";
 import { planCluster } from "./plan.ts";
 import { joinSecrets, splitSecrets } from "./secrets.ts";
 
-function specOf(wire: Record<string, unknown>): ClusterSpec {
+function parseSpec(wire: Record<string, unknown>): ClusterSpec {
   const { value, errors } = readClusterSpec(wire);
   assert.deepEqual(errors, []);
   assert.ok(value);
@@ -46,7 +46,7 @@ const specs = fc
   .filter((spec) => spec !== undefined);
 
 test("plans a single-member cluster", () => {
-  const spec = specOf({ name: "orders", system: "coordinator", security: { admin_token: "t".repeat(40) } });
+  const spec = parseSpec({ name: "orders", system: "coordinator", security: { admin_token: "t".repeat(40) } });
   const plan = planCluster(spec);
   assert.equal(plan.name, "orders");
   assert.equal(plan.system, "coordinator");
@@ -70,7 +70,7 @@ test("plans a single-member cluster", () => {
 
 test("assigns zones and racks round-robin", () => {
   const placement = { region: "us-west-2", zones: ["a", "b"], racks: ["r1"], labels: { disk: "nvme" } };
-  const { nodes } = planCluster(specOf({ name: "orders", system: "coordinator", members: 3, placement }));
+  const { nodes } = planCluster(parseSpec({ name: "orders", system: "coordinator", members: 3, placement }));
   const common = { role: "member", region: "us-west-2", rack: "r1", labels: { disk: "nvme" } };
   assert.deepEqual(
     nodes.map(({ config }) => config.node),
@@ -83,7 +83,7 @@ test("assigns zones and racks round-robin", () => {
 });
 
 test("members and gateways list each other as peers", () => {
-  const spec: ClusterSpec = { ...specOf({ name: "orders", system: "coordinator" }), members: 3, gateways: 1 };
+  const spec: ClusterSpec = { ...parseSpec({ name: "orders", system: "coordinator" }), members: 3, gateways: 1 };
   const { nodes } = planCluster(spec);
   assert.deepEqual(
     nodes.map(({ id, role, config }) => [id, role, config.cluster.peers.map((peer) => peer.id)]),

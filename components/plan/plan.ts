@@ -11,7 +11,7 @@ import {
   type ClusterSpec,
   type NodeConfig,
 } from "@quorumkit/schema";
-import { deriveNodeConfig, type NodeIdentity, type Place } from "./derive.ts";
+import { deriveNodeConfig, type NodeIdentity, type Placement } from "./derive.ts";
 import { listEndpoints, type Endpoint } from "./endpoints.ts";
 import { splitSecrets, type ConfigParts } from "./secrets.ts";
 
@@ -51,29 +51,29 @@ export interface Plan {
 }
 
 /** Plans a cluster. `placement` contains the settings that the target decides; see {@link Placement}. */
-export function planCluster(spec: ClusterSpec, place: Place = {}): Plan {
-  const members = Array.from({ length: spec.members }, (_, index) => identityOf(spec.name, "member", index + 1));
-  const gateways = Array.from({ length: spec.gateways }, (_, index) => identityOf(spec.name, "gateway", index + 1));
+export function planCluster(spec: ClusterSpec, placement: Placement = {}): Plan {
+  const members = Array.from({ length: spec.members }, (_, index) => createIdentity(spec.name, "member", index + 1));
+  const gateways = Array.from({ length: spec.gateways }, (_, index) => createIdentity(spec.name, "gateway", index + 1));
   const own = [...members, ...gateways];
-  const all = [...own, ...(place.region?.elsewhere ?? [])];
-  const derive = (from: ClusterSpec) => own.map((identity) => deriveNodeConfig(from, identity, all, place));
-  const nodes = leanestConfigs(spec, derive).map(planNode);
-  return { name: place.region?.cluster ?? spec.name, system: spec.system, nodes };
+  const all = [...own, ...(placement.region?.elsewhere ?? [])];
+  const derive = (from: ClusterSpec) => own.map((identity) => deriveNodeConfig(from, identity, all, placement));
+  const nodes = deriveMinimalConfigs(spec, derive).map(planNode);
+  return { name: placement.region?.cluster ?? spec.name, system: spec.system, nodes };
 }
 
 /**
  * Derives the configs without options that are explicitly set to their derived value. Files and checksums then stay the
  * same, so no target replaces anything.
  */
-function leanestConfigs(given: ClusterSpec, derive: (spec: ClusterSpec) => NodeConfig[]): NodeConfig[] {
+function deriveMinimalConfigs(given: ClusterSpec, derive: (spec: ClusterSpec) => NodeConfig[]): NodeConfig[] {
   let [spec, configs] = [given, derive(given)];
   for (const option of Object.keys(chosenValues)) {
     const path = option.split(".");
     if (valueAt(spec, path) === undefined) continue;
     const leaner = without(spec, path) as ClusterSpec;
     const others = derive(leaner);
-    const alike = others.every((other, index) => listChanges(nodeConfigSchema, configs[index], other).length === 0);
-    if (alike) [spec, configs] = [leaner, others];
+    const unchanged = others.every((other, index) => listChanges(nodeConfigSchema, configs[index], other).length === 0);
+    if (unchanged) [spec, configs] = [leaner, others];
   }
   return configs;
 }
@@ -93,12 +93,12 @@ function planNode(config: NodeConfig): PlannedNode {
   };
 }
 
-function identityOf(cluster: string, role: NodeIdentity["role"], number: number): NodeIdentity {
-  return { id: nodeIdOf(cluster, role, number), role };
+function createIdentity(cluster: string, role: NodeIdentity["role"], number: number): NodeIdentity {
+  return { id: formatNodeId(cluster, role, number), role };
 }
 
 /** Numbers start at 1 for each role. An id is a DNS label, so a long cluster name is truncated to fit the number. */
-export function nodeIdOf(cluster: string, role: NodeIdentity["role"], number: number): string {
+export function formatNodeId(cluster: string, role: NodeIdentity["role"], number: number): string {
   const suffix = role === "member" ? `-${number}` : `-gateway-${number}`;
   return `${cluster.slice(0, 63 - suffix.length).replace(/-+$/, "")}${suffix}`;
 }

@@ -1,8 +1,8 @@
 /** Target settings for `restore`, and the data that a preview needs to read the backups. Pure. */
 import { type ClusterSpec, type NodeConfig, nodeConfigSchema, toWire, withPresets } from "@quorumkit/schema";
 import { optionAt } from "./args/wire.ts";
-import { backsUpToFolder, backupFolder, drawsBackupPassword } from "./backups.ts";
-import { isIn } from "./paths.ts";
+import { backsUpToFolder, backupFolder, generatesBackupPassword } from "./backups.ts";
+import { isWithin } from "./paths.ts";
 import { type ConfigParts, splitSecrets } from "./secrets.ts";
 
 type Backups = Pick<ClusterSpec, "backup" | "restore">;
@@ -27,7 +27,7 @@ export function restoreDirectory({ restore }: Backups): string | undefined {
 export function restoreMounts(spec: Backups, volume: string): { host: string; path: string }[] {
   const path = restoreDirectory(spec);
   const own = [volume, ...(backsUpToFolder(spec) ? [spec.backup.storage.path ?? volume] : [])];
-  if (path === undefined || own.some((directory) => isIn(path, directory))) return [];
+  if (path === undefined || own.some((directory) => isWithin(path, directory))) return [];
   // If both paths were identical, the mount would be treated as a file to copy.
   return [{ host: `${path}/`, path }];
 }
@@ -43,15 +43,15 @@ export function whyUnreachable(spec: Backups, config: NodeConfig, access: PathAc
     restore === undefined ? backupFolder(config) : restoreDirectory(config),
     needsFile && backup.storage.encryption ? spec.backup.storage.passwordFile : undefined,
   ];
-  const isRemote = (path: string): boolean => access === "none" || (access !== "all" && isIn(path, access.except));
+  const isRemote = (path: string): boolean => access === "none" || (access !== "all" && isWithin(path, access.except));
   const remote = paths.find((path) => path !== undefined && isRemote(path));
   return remote === undefined ? undefined : `${remote} is not on this host`;
 }
 
 /** Returns the minimal node config with the same backup settings. The generated password is passed separately. */
-export function backupConfigOf(spec: Backups, config: NodeConfig): ConfigParts {
+export function getBackupConfig(spec: Backups, config: NodeConfig): ConfigParts {
   const { passwordFile, ...storage } = config.backup.storage;
-  const own = drawsBackupPassword(spec) || passwordFile === undefined ? storage : { ...storage, passwordFile };
+  const own = generatesBackupPassword(spec) || passwordFile === undefined ? storage : { ...storage, passwordFile };
   const wire = toWire(nodeConfigSchema, {
     system: config.system,
     node: { id: config.node.id },

@@ -29,10 +29,10 @@ function split(map: Readonly<WireMap>, path: readonly string[]): { open?: WireMa
   const secret: WireMap = {};
   for (const [key, value] of Object.entries(map)) {
     if (value === undefined) continue;
-    const place = [...path, camelCase(key)];
-    if (!holdsSecret(place) || isEmpty(value)) open[key] = value;
+    const optionPath = [...path, camelCase(key)];
+    if (!containsSecret(optionPath) || isEmpty(value)) open[key] = value;
     else if (isMap(value)) {
-      const parts = split(value, place);
+      const parts = split(value, optionPath);
       if (parts.open !== undefined) open[key] = parts.open;
       if (parts.secret !== undefined) secret[key] = parts.secret;
     } else secret[key] = value;
@@ -46,7 +46,7 @@ function split(map: Readonly<WireMap>, path: readonly string[]): { open?: WireMa
 /** Cached, because planning checks every option of every node. */
 const secretSchemas = new WeakMap<object, boolean>();
 
-function holdsSecret(path: readonly string[]): boolean {
+function containsSecret(path: readonly string[]): boolean {
   const schema = schemaAt(nodeConfigSchema, path);
   if (schema === undefined) return false;
   const holds = secretSchemas.get(schema) ?? listOptions(schema).some((option) => option.details.secret === true);

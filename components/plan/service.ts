@@ -150,7 +150,11 @@ export interface ServicePlan {
  * reloadable files. It excludes secret content, because a short secret could be guessed from its checksum; the resource that
  * writes the files has a safer one.
  */
-export function fixedChecksum({ after: _order, files, ...made }: Omit<PlannedService, "checksum">): string {
+export function computeServiceChecksum({
+  after: _order,
+  files,
+  ...definition
+}: Omit<PlannedService, "checksum">): string {
   const fixed = files.map(({ directory, files: held, reload }) => {
     if (reload !== undefined) return { directory };
     const shown = held.map(({ name, content }) =>
@@ -158,5 +162,5 @@ export function fixedChecksum({ after: _order, files, ...made }: Omit<PlannedSer
     );
     return { directory, held: shown };
   });
-  return checksumOf({ ...made, files: fixed });
+  return checksumOf({ ...definition, files: fixed });
 }

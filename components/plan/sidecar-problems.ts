@@ -1,7 +1,7 @@
 /** Rejects a spec whose target cannot deploy the workload's engine or volumes. Pure. */
 import { type ClusterSpec, coresOf, parseSize, type Problem, snakeCase } from "@quorumkit/schema";
 import { type Engine, engineProblem, engineTitle, getWorkload } from "@quorumkit/schema/internal/workloads.ts";
-import { nodeIdOf } from "./plan.ts";
+import { formatNodeId } from "./plan.ts";
 import { findSidecar, planVolumes, type Sidecar, sidecarName } from "./sidecar.ts";
 
 export function sidecarProblems(spec: ClusterSpec): Problem[] {
@@ -54,7 +54,7 @@ function containerProblems({ name, members, target }: ClusterSpec, sidecar: Side
       reject("gpus.device_ids", gpus.deviceIds, "left out; use count", "Kubernetes chooses the devices");
     }
   }
-  const excess = sidecarName(engine, nodeIdOf(name, "member", members)).length - 63;
+  const excess = sidecarName(engine, formatNodeId(name, "member", members)).length - 63;
   if (target.kind === "compose" && excess > 0) {
     const reason = `${engineTitle(engine)}s are named after their nodes, in at most 63 characters`;
     problems.push(engineProblem(engine, "name", name, `at most ${name.length - excess} characters`, reason));

@@ -63,7 +63,7 @@ export function renderUnit(options: UnitOptions): string {
     "CapabilityBoundingSet=",
     "AmbientCapabilities=",
     "ProtectSystem=strict",
-    `ReadWritePaths=${writable.map(escaped).map(word).join(" ")}`,
+    `ReadWritePaths=${writable.map(escapeValue).map(quoteWord).join(" ")}`,
     "ProtectHome=yes",
     "PrivateTmp=yes",
     "PrivateDevices=yes",
@@ -93,7 +93,7 @@ export function renderUnit(options: UnitOptions): string {
 }
 
 /** systemd expands `%` everywhere. */
-function escaped(text: string): string {
+function escapeValue(text: string): string {
   if (/\p{Cc}/u.test(text)) {
     throw new Error(`systemd can't use the path ${JSON.stringify(text)}; rename it without line breaks and tabs`);
   }
@@ -101,17 +101,17 @@ function escaped(text: string): string {
 }
 
 /** systemd also expands `$`, but only in command arguments. */
-export function withinArgument(text: string): string {
-  return escaped(text).replaceAll("$", "$$$$");
+export function escapeArgument(text: string): string {
+  return escapeValue(text).replaceAll("$", "$$$$");
 }
 
 /** systemd splits at spaces. */
-function word(text: string): string {
+function quoteWord(text: string): string {
   return /[\s"'\\;]/.test(text) ? `"${text}"` : text;
 }
 
 function commandLine(program: string, args: readonly string[]): string {
   // systemd rejects executable paths that contain these characters.
   if (/["'\\]/.test(program)) return commandLine("/usr/bin/env", [program, ...args]);
-  return [escaped(program), ...args.map(withinArgument)].map(word).join(" ");
+  return [escapeValue(program), ...args.map(escapeArgument)].map(quoteWord).join(" ");
 }

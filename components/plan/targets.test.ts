@@ -48,14 +48,14 @@ const specs = anySpecs.map(({ modelServers, ...spec }) => ({
   ...(modelServers === undefined || spec.system !== "ollamamax" ? {} : { modelServers }),
 }));
 
-function valueOf<Plan>({ value, errors }: Validation<Plan>): Plan {
+function unwrap<Plan>({ value, errors }: Validation<Plan>): Plan {
   assert.deepEqual(errors, []);
   assert.ok(value);
   return value;
 }
 
 /** Returns the target-independent part of a config, serialized as for checksums. */
-function shared({ config }: PlannedNode): string {
+function serializeSharedConfig({ config }: PlannedNode): string {
   const wire = structuredClone(toWire(nodeConfigSchema, config)) as WireMap;
   for (const option of targetOptions) remove(wire, option.split("."));
   return canonicalJson(wire);
@@ -71,22 +71,26 @@ test("processes, Compose and Kubernetes give their nodes the same config", () =>
   fc.assert(
     fc.property(specs, (spec) => {
       const on = (kind: string) => ({ ...spec, target: { kind } });
-      const processes = valueOf(planLocalCluster(on("local-cluster"), "/state")).plan.nodes;
-      const compose = valueOf(planCompose(on("compose"))).plan.nodes;
-      const kubernetes = valueOf(planKubernetes(on("kubernetes"))).plan.nodes;
+      const processes = unwrap(planLocalCluster(on("local-cluster"), "/state")).plan.nodes;
+      const compose = unwrap(planCompose(on("compose"))).plan.nodes;
+      const kubernetes = unwrap(planKubernetes(on("kubernetes"))).plan.nodes;
       const ids = processes.map(({ id }) => id);
       for (const nodes of [compose, kubernetes]) {
         assert.deepEqual(
           nodes.map(({ id }) => id),
           ids,
         );
-        assert.deepEqual(nodes.map(shared), processes.map(shared));
+        assert.deepEqual(nodes.map(serializeSharedConfig), processes.map(serializeSharedConfig));
       }
     }),
   );
 });
 
-function fileIn(objects: readonly { key: string; manifest: KubernetesObject }[], key: string, file: string): WireMap {
+function readPodFile(
+  objects: readonly { key: string; manifest: KubernetesObject }[],
+  key: string,
+  file: string,
+): WireMap {
   const { manifest } = objects.find((object) => object.key === key) ?? {};
   const content = (manifest?.["data"] ?? manifest?.["stringData"]) as Record<string, string> | undefined;
   const text = content?.[file];
@@ -105,18 +109,18 @@ test("merging a pod's config files yields the planned config", () => {
   fc.assert(
     fc.property(specs, fc.boolean(), (spec, scaled) => {
       const autoscaling = { enabled: scaled && spec.members > 1, minGateways: 1, maxGateways: 3 };
-      const plan = valueOf(planKubernetes({ ...spec, autoscaling, target: { kind: "kubernetes" } }));
+      const plan = unwrap(planKubernetes({ ...spec, autoscaling, target: { kind: "kubernetes" } }));
       const objects = madeObjects(plan);
       for (const { id, config } of plan.plan.nodes) {
         const merged = [
-          fileIn(objects, "secret", "node.yaml"),
-          fileIn(objects, "config", `${id}.yaml`),
-          fileIn(objects, "credentials", "node.yaml"),
+          readPodFile(objects, "secret", "node.yaml"),
+          readPodFile(objects, "config", `${id}.yaml`),
+          readPodFile(objects, "credentials", "node.yaml"),
         ].reduce(
           (below, above) => joinSecrets({ config: below, secretConfig: above }),
-          fileIn(objects, "config-cold", "node.yaml"),
+          readPodFile(objects, "config-cold", "node.yaml"),
         );
-        const read = valueOf(readNodeConfig(merged));
+        const read = unwrap(readNodeConfig(merged));
         assert.equal(
           canonicalJson(toWire(nodeConfigSchema, read)),
           canonicalJson(toWire(nodeConfigSchema, config)),

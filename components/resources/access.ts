@@ -1,8 +1,8 @@
 /** Component outputs that describe access to the cluster. */
 import * as pulumi from "@pulumi/pulumi";
 import type { ClusterSpec } from "@quorumkit/schema";
-import { describeOpenings, type Opening, reachedByOthers } from "../plan/access.ts";
-import { drawsAdminToken, issuesForClients } from "../plan/credentials.ts";
+import { describeListeners, type Listener, describeExposure } from "../plan/access.ts";
+import { generatesAdminToken, issuesClientFacingCertificate } from "../plan/credentials.ts";
 import { drawnAdminToken, drawnBackupPassword } from "./children.ts";
 import type { ClusterCertificates, RandomToken } from "./host/keys.ts";
 
@@ -25,19 +25,19 @@ export function accessOutputs<Plan extends { spec: ClusterSpec }>(
   component: pulumi.ComponentResource,
   plan: pulumi.Output<Plan>,
   keys: { adminToken: RandomToken; backupPassword: RandomToken; certificates?: ClusterCertificates },
-  openingsOf: (plan: Plan) => Opening[],
+  openingsOf: (plan: Plan) => Listener[],
 ): AccessOutputs {
   return {
     adminToken: drawnAdminToken(plan, keys.adminToken),
     backupPassword: drawnBackupPassword(plan, keys.backupPassword),
     caCertificate: plan.apply(({ spec }) =>
-      pulumi.output(issuesForClients(spec) ? keys.certificates?.caCertificate : undefined),
+      pulumi.output(issuesClientFacingCertificate(spec) ? keys.certificates?.caCertificate : undefined),
     ),
     access: (plan as pulumi.Output<unknown>).apply((planned) => {
       const openings = openingsOf(planned as Plan);
-      const reached = reachedByOthers((planned as Plan).spec, openings);
+      const reached = describeExposure((planned as Plan).spec, openings);
       if (reached !== undefined) void pulumi.log.info(reached.join("\n"), component);
-      return [...describeOpenings(openings), ...(drawsAdminToken((planned as Plan).spec) ? [whereTokenIs] : [])];
+      return [...describeListeners(openings), ...(generatesAdminToken((planned as Plan).spec) ? [whereTokenIs] : [])];
     }),
   };
 }

@@ -2,7 +2,7 @@
 import * as pulumi from "@pulumi/pulumi";
 import type { ClusterSpec } from "@quorumkit/schema";
 import type { Plan } from "../plan/plan.ts";
-import { backupConfigOf, type PathAccess, whyUnreachable } from "../plan/restore.ts";
+import { getBackupConfig, type PathAccess, whyUnreachable } from "../plan/restore.ts";
 import { drawnBackupPassword, type Parent } from "./children.ts";
 import { BootstrapCheck, type MemberStorage } from "./host/backup.ts";
 import type { RandomToken } from "./host/keys.ts";
@@ -28,7 +28,7 @@ export function checkBootstrap(parent: BackupsParent, { members, paths, password
   const first = plan.apply(({ spec, plan: { nodes } }) => {
     const config = nodes[0]?.config;
     if (config === undefined) throw new Error("a plan without nodes");
-    return { ...backupConfigOf(spec, config), unreachable: whyUnreachable(spec, config, paths) };
+    return { ...getBackupConfig(spec, config), unreachable: whyUnreachable(spec, config, paths) };
   });
   const args = {
     config: first.config,

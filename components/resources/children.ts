@@ -3,8 +3,8 @@ import * as pulumi from "@pulumi/pulumi";
 import type { ClusterSpec } from "@quorumkit/schema";
 import { applyOverride, type Override } from "../plan/args/overrides.ts";
 import { problemsError } from "../plan/args/problems.ts";
-import { drawsBackupPassword } from "../plan/backups.ts";
-import { drawsAdminToken } from "../plan/credentials.ts";
+import { generatesBackupPassword } from "../plan/backups.ts";
+import { generatesAdminToken } from "../plan/credentials.ts";
 import type { PlannedNode } from "../plan/plan.ts";
 import { ClusterMembers, type ClusterMembersArgs } from "./host/cluster.ts";
 import { ClusterCertificates, type ClusterCertificatesArgs, RandomToken, type RandomTokenArgs } from "./host/keys.ts";
@@ -97,7 +97,7 @@ export function drawnAdminToken(
   plan: pulumi.Output<{ spec: Pick<ClusterSpec, "security"> }>,
   { token }: RandomToken,
 ): pulumi.Output<string | undefined> {
-  return plan.apply(({ spec }) => pulumi.output(drawsAdminToken(spec) ? token : undefined));
+  return plan.apply(({ spec }) => pulumi.output(generatesAdminToken(spec) ? token : undefined));
 }
 
 /** Returns the backup password if the kit generates it. Otherwise resolves to undefined even while the token is unknown. */
@@ -105,7 +105,7 @@ export function drawnBackupPassword(
   plan: pulumi.Output<{ spec: Pick<ClusterSpec, "backup"> }>,
   { token }: RandomToken,
 ): pulumi.Output<string | undefined> {
-  return plan.apply(({ spec }) => pulumi.output(drawsBackupPassword(spec) ? token : undefined));
+  return plan.apply(({ spec }) => pulumi.output(generatesBackupPassword(spec) ? token : undefined));
 }
 
 /** A resource whose creation waits until its target responds, and that then outputs the target's state. */

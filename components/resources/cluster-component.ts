@@ -6,7 +6,7 @@ import * as pulumi from "@pulumi/pulumi";
 import { clusterSpecSchema, findDetails, schemaAt, typeOf } from "@quorumkit/schema";
 import { findOutputs } from "../plan/args/problems.ts";
 import { mapLeaves } from "../plan/args/leaves.ts";
-import { holdsTrace, tracesOf } from "../plan/args/traces.ts";
+import { containsFragment, toFragments } from "../plan/args/traces.ts";
 import type { AccessOutputs } from "./access.ts";
 
 /** A cluster. Its outputs and its children's inputs are secret if they contain a fragment of such a secret. */
@@ -62,7 +62,7 @@ export function openPlan<Plan>(
       const schema = schemaAt(clusterSpecSchema, path);
       const isText = schema !== undefined && typeOf(schema) === "string";
       return pulumi.unsecret(output).apply((value) => {
-        const found = isText && typeof value === "string" ? tracesOf(value) : [];
+        const found = isText && typeof value === "string" ? toFragments(value) : [];
         traces?.push(...found);
         return traces !== undefined && found.length > 0;
       });
@@ -85,6 +85,6 @@ function ordinaryOutputs(args: object): ReturnType<typeof findOutputs> {
 /** Only Outputs can derive from the plan, and they resolve after the fragments are collected. */
 function guard(inputs: pulumi.Inputs, traces: readonly string[]): pulumi.Inputs {
   const guardValue = (value: unknown) =>
-    traces.length > 0 && holdsTrace(value, traces) ? pulumi.secret(value) : value;
+    traces.length > 0 && containsFragment(value, traces) ? pulumi.secret(value) : value;
   return mapLeaves(inputs, (leaf) => (pulumi.Output.isInstance(leaf) ? leaf.apply(guardValue) : leaf)) as pulumi.Inputs;
 }

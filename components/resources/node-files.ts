@@ -2,7 +2,7 @@
 import * as pulumi from "@pulumi/pulumi";
 import type { ClusterSpec } from "@quorumkit/schema";
 import { backupPasswordFile } from "../plan/backups.ts";
-import { fileNames, isClustered, isIssued } from "../plan/clustered.ts";
+import { fileNames, isClustered, issuesNodeCertificates } from "../plan/clustered.ts";
 import { adminToken } from "../plan/credentials.ts";
 import { drawnAdminToken, drawnBackupPassword } from "./children.ts";
 import type { ClusterCertificates, RandomToken } from "./host/keys.ts";
@@ -29,7 +29,7 @@ export function nodeFiles(
     pulumi.output(token !== undefined && isClustered(spec) ? token.token : undefined),
   );
   const ofIssued = <Value>(value: pulumi.Output<Value> | undefined) =>
-    plan.apply(({ spec }) => pulumi.output(isIssued(spec, spec.p2p.tls.enabled) ? value : undefined));
+    plan.apply(({ spec }) => pulumi.output(issuesNodeCertificates(spec, spec.p2p.tls.enabled) ? value : undefined));
   // Looked up individually, so that a new node's unknown certificate does not make the others unknown in a preview.
   const own = pulumi.output(id).apply((node) => pulumi.output(certificates?.certificates[node]));
   const drawn = {

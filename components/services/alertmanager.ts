@@ -1,7 +1,7 @@
 /** Plans a standalone Alertmanager: its routing and inhibition config, and the service. Pure. */
 import { inhibitions, promDuration } from "@quorumkit/alerts";
 import { type ClusterSpec, parseDuration, writeYaml } from "@quorumkit/schema";
-import { goTemplateText } from "../plan/go-template.ts";
+import { escapeGoTemplate } from "../plan/go-template.ts";
 import type { PlannedService } from "../plan/service.ts";
 import { metricsPorts, publishedAt, type WatcherPlace } from "./prometheus/service.ts";
 import { externalAddress, httpHealthCheck, type Published, publishedUrl, watcherService } from "./watcher.ts";
@@ -101,7 +101,7 @@ function receiverOf(receiver: Receiver): Record<string, unknown> {
         slack_configs: [
           {
             api_url: needed(url, receiver, "url"),
-            ...(channel === undefined ? {} : { channel: goTemplateText(channel) }),
+            ...(channel === undefined ? {} : { channel: escapeGoTemplate(channel) }),
             title,
             title_link: "{{ .CommonAnnotations.runbook_url }}",
             text: details,
@@ -114,7 +114,7 @@ function receiverOf(receiver: Receiver): Record<string, unknown> {
         name,
         pagerduty_configs: [
           {
-            routing_key: goTemplateText(needed(key, receiver, "key")),
+            routing_key: escapeGoTemplate(needed(key, receiver, "key")),
             description: title,
             severity: '{{ if eq .CommonLabels.severity "critical" }}critical{{ else }}warning{{ end }}',
             component: "{{ .CommonLabels.cluster }}",

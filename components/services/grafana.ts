@@ -2,7 +2,7 @@
 import { runbookBase } from "@quorumkit/alerts";
 import { type Dashboard, dashboardsFor, datasourceUid } from "@quorumkit/dashboards";
 import { type ClusterSpec, usesP2p, writeYaml } from "@quorumkit/schema";
-import { fixedChecksum, type PlannedService, type ServiceFile } from "../plan/service.ts";
+import { computeServiceChecksum, type PlannedService, type ServiceFile } from "../plan/service.ts";
 import { publishedAt, type WatcherPlace } from "./prometheus/service.ts";
 import { httpHealthCheck, type Published, publishedUrl } from "./watcher.ts";
 
@@ -187,7 +187,7 @@ export function grafanaService(options: GrafanaOptions): PlannedService {
     aliases: [],
     labels: {},
   };
-  return { ...service, checksum: fixedChecksum(service) };
+  return { ...service, checksum: computeServiceChecksum(service) };
 }
 
 /** Returns the password from the spec, or a reference to the one that the target generates. */

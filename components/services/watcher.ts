@@ -1,6 +1,6 @@
 /** Defaults shared by the monitoring services, and which of them a spec enables. Pure. */
 import type { ClusterSpec } from "@quorumkit/schema";
-import { fixedChecksum, type PlannedService, type ServicePort } from "../plan/service.ts";
+import { computeServiceChecksum, type PlannedService, type ServicePort } from "../plan/service.ts";
 
 /** The host address and port at which a service's web UI is published. */
 export type Published = NonNullable<ServicePort["publish"]>;
@@ -31,7 +31,7 @@ export function watcherService(parts: WatcherParts): PlannedService {
     labels: {},
     ...parts,
   };
-  return { ...service, checksum: fixedChecksum(service) };
+  return { ...service, checksum: computeServiceChecksum(service) };
 }
 
 /**

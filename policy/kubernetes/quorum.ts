@@ -1,7 +1,7 @@
 /** Policies for members: evictions, rolling updates and volume retention. Pure. */
 import { isMap, mapAt, show } from "@quorumkit/schema";
 import { managedRollout } from "@quorumkit/components/internal/plan/kubernetes-names.ts";
-import { selects } from "@quorumkit/components/internal/plan/label-selector.ts";
+import { matchesSelector } from "@quorumkit/components/internal/plan/label-selector.ts";
 import type { Finding, Policy, PolicyOptions } from "../policy.ts";
 import { at, holdsUnknown, listAt, textsAt, unknownValue } from "../resource.ts";
 import {
@@ -37,7 +37,7 @@ function budgetFindings(set: KubernetesObject, members: number, objects: readonl
     ({ kind, namespace, manifest }) =>
       kind === "PodDisruptionBudget" &&
       namespace === set.namespace &&
-      (holdsUnknown(at(manifest, "spec", "selector")) || selects(mapAt(manifest, "spec", "selector"), labels)),
+      (holdsUnknown(at(manifest, "spec", "selector")) || matchesSelector(mapAt(manifest, "spec", "selector"), labels)),
   );
   const fix = `minAvailable: ${quorum}, which is the quorum of ${members}`;
   if (budgets.length === 0) {

@@ -1,6 +1,6 @@
 /** Policies for a cluster's objects: restricted pod security, secrets only in Secrets, and a default-deny network. Pure. */
 import { isMap, listOptions, mapAt, nodeConfigSchema, snakeCase } from "@quorumkit/schema";
-import { selects } from "@quorumkit/components/internal/plan/label-selector.ts";
+import { matchesSelector } from "@quorumkit/components/internal/plan/label-selector.ts";
 import { contentOf, readConfigText } from "../configs/pods.ts";
 import type { Finding, Policy } from "../policy.ts";
 import { at, holdsUnknown, listAt, textsAt, unknownValue, type Values } from "../resource.ts";
@@ -230,6 +230,6 @@ function denies(policy: KubernetesObject, workload: KubernetesObject): boolean {
     types.includes("Egress") &&
     listAt(spec, "ingress").length === 0 &&
     listAt(spec, "egress").length === 0 &&
-    selects(mapAt(spec, "podSelector"), labels)
+    matchesSelector(mapAt(spec, "podSelector"), labels)
   );
 }

@@ -2,7 +2,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { environmentNames, sizeNames, type Validation } from "@quorumkit/schema";
-import { describeOpenings, type Opening, openingsOfNodes, openingsOfServices } from "../../components/plan/access.ts";
+import {
+  describeListeners,
+  type Listener,
+  getNodeListeners,
+  getServiceListeners,
+} from "../../components/plan/access.ts";
 import { planCompose } from "../../components/targets/compose/spec.ts";
 import { publicOpenings } from "../../components/targets/kubernetes/around/index.ts";
 import { planKubernetes } from "../../components/targets/kubernetes/plan.ts";
@@ -17,17 +22,17 @@ function valid<Value>({ value, errors }: Validation<Value>): Value {
 }
 
 const single = (args: Args) => openingsOf(valid(planSingleNode(args, "/srv")));
-const local = (args: Args) => openingsOfNodes(valid(planLocalCluster(args, "/srv")).plan.nodes);
+const local = (args: Args) => getNodeListeners(valid(planLocalCluster(args, "/srv")).plan.nodes);
 const kubernetes = (args: Args) => publicOpenings(valid(planKubernetes(args)));
-function compose(args: Args): Opening[] {
+function compose(args: Args): Listener[] {
   const { spec, services } = valid(planCompose(args));
-  return openingsOfServices(spec, services.services);
+  return getServiceListeners(spec, services.services);
 }
 
 const container = (more: Args = {}) => ({ target: { singleNode: { runOn: "container", container: more } } });
 const ingress = { kind: "ingress", host: "orders.example.com", tlsSecret: "orders" };
 
-const targets: { name: string; openings: (args: Args) => Opening[]; args: Args; opens: string[] }[] = [
+const targets: { name: string; openings: (args: Args) => Listener[]; args: Args; opens: string[] }[] = [
   {
     name: "process",
     openings: single,
@@ -149,7 +154,7 @@ const presets: Args[] = [{}, ...environmentNames.map((preset) => ({ preset })), 
 for (const { name, openings, args, opens } of targets) {
   test(`${name} exposes the same ports in every preset`, (t) => {
     const found = presets.map((preset) =>
-      describeOpenings(openings({ name: "orders", system: "coordinator", ...preset, ...args })),
+      describeListeners(openings({ name: "orders", system: "coordinator", ...preset, ...args })),
     );
     for (const line of found[0] ?? []) t.diagnostic(`${name}: ${line}`);
     for (const [index, lines] of found.entries()) assert.deepEqual(lines, opens, JSON.stringify(presets[index]));

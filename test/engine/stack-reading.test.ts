@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { readFile, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
-import { readStackText } from "../../components/plan/stack-file/config.ts";
+import { parseStackText } from "../../components/plan/stack-file/config.ts";
 import { freePorts } from "../support/ports.ts";
 import { makeProject, type Project } from "../support/pulumi-project.ts";
 
@@ -52,7 +52,7 @@ test("commands that run without Pulumi parse every scalar as Pulumi does", async
   await project.stack("words");
   await project.write("words", text);
   const known = JSON.parse(await succeeding("config", "get", "words", "--stack", "words")) as unknown;
-  assert.deepEqual(readStackText(text, "quorumkit").config["quorumkit:words"], known);
+  assert.deepEqual(parseStackText(text, "quorumkit").config["quorumkit:words"], known);
 });
 
 test("date-without-quotes: accepts an unquoted date as a timestamp and rejects it as a string", async () => {

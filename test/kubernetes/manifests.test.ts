@@ -1,7 +1,7 @@
 /** Validates every object that the kit creates against a real API server, and with kubeconform against that server's schemas. */
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
-import { namespaceOf } from "../../components/plan/kubernetes-names.ts";
+import { getNamespace } from "../../components/plan/kubernetes-names.ts";
 import type { KubernetesObject } from "../../components/targets/kubernetes/object.ts";
 import { attempt } from "../support/command.ts";
 import { startKubernetes, type Kubernetes } from "../support/kubernetes/cluster.ts";
@@ -13,7 +13,7 @@ import { manifestsOf, planOf, specs } from "./specs.ts";
 
 const planned = specs.map((spec) => {
   const plan = planOf(spec);
-  return { title: spec.title, namespace: namespaceOf(plan.spec), manifests: manifestsOf(plan) };
+  return { title: spec.title, namespace: getNamespace(plan.spec), manifests: manifestsOf(plan) };
 });
 const all = planned.flatMap(({ manifests }) => manifests);
 

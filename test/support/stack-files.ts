@@ -2,9 +2,9 @@
 import { join } from "node:path";
 import { mapAt } from "@quorumkit/schema";
 import { readCluster } from "../../components/plan/stack-file/cluster.ts";
-import { readStackText, specKey } from "../../components/plan/stack-file/config.ts";
+import { parseStackText, specKey } from "../../components/plan/stack-file/config.ts";
 import { readTextFile } from "../../components/plan/stack-file/project.ts";
-import { openShared } from "../../components/plan/stack-file/shared-spec.ts";
+import { readSharedSpec } from "../../components/plan/stack-file/shared-spec.ts";
 import { root } from "./toolchain.ts";
 
 /** Returns a stack's cluster merged over its shared spec, in file notation. Omits `regions` unless requested. */
@@ -13,7 +13,7 @@ export function clusterOfStack(
   { regions = false }: { regions?: boolean } = {},
 ): Record<string, unknown> {
   const path = join(root, "stacks", `Pulumi.${stack}.yaml`);
-  const file = readStackText(readTextFile(path));
-  const cluster = mapAt(readCluster(file.config, file, openShared(path, file.config[specKey])).wire);
+  const file = parseStackText(readTextFile(path));
+  const cluster = mapAt(readCluster(file.config, file, readSharedSpec(path, file.config[specKey])).wire);
   return Object.fromEntries(Object.entries(cluster).filter(([key]) => regions || key !== "regions"));
 }

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { EngineEvent } from "@pulumi/pulumi/automation/index.js";
-import { unseenMark } from "../../../components/plan/kubernetes-names.ts";
+import { offlinePreviewPrefix } from "../../../components/plan/kubernetes-names.ts";
 import type { Verdict } from "../report.ts";
 import { explainFailure } from "./explain.ts";
 import { diagnostic, buildUrn } from "./testing/events.ts";
@@ -26,7 +26,7 @@ const cases: [string, { events?: EngineEvent[]; complaint?: string }, Verdict, s
   ],
   [
     "a region that was previewed without its cluster",
-    { events: [diagnostic("warning", `${unseenMark} its version`)] },
+    { events: [diagnostic("warning", `${offlinePreviewPrefix} its version`)] },
     "unknown",
     "The Kubernetes cluster can't be reached from here.",
   ],

@@ -1,5 +1,5 @@
 /** Explains a failed preview in the kit's own words, because third-party messages may quote user values. Pure. */
-import { unseenMark } from "@quorumkit/components/internal/plan/kubernetes-names.ts";
+import { offlinePreviewPrefix } from "@quorumkit/components/internal/plan/kubernetes-names.ts";
 import { parseUrn } from "@quorumkit/toolchain/installer/deletion.mjs";
 import { formatList } from "../clusters.ts";
 import type { Verdict } from "../report.ts";
@@ -55,7 +55,7 @@ const unreachable: readonly [RegExp, string][] = [
 
 /** Whether the program continued without reaching Kubernetes. Its steps are then guesses that do not reflect what is running. */
 export function ranWithoutKubernetes({ events }: Pick<EngineRun, "events">): boolean {
-  return events.some(({ diagnosticEvent }) => diagnosticEvent?.message.includes(unseenMark) === true);
+  return events.some(({ diagnosticEvent }) => diagnosticEvent?.message.includes(offlinePreviewPrefix) === true);
 }
 
 /** Explains a run that is incomplete or could not reach Kubernetes. */

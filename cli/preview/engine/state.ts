@@ -3,7 +3,7 @@ import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { isMap } from "@quorumkit/schema";
-import { hasEncrypted, isEncrypted, readStackText } from "@quorumkit/components/internal/plan/stack-file/config.ts";
+import { hasEncrypted, isEncrypted, parseStackText } from "@quorumkit/components/internal/plan/stack-file/config.ts";
 import { secretSignature, signatureKey, textsIn } from "@quorumkit/components/internal/provider/core/values.ts";
 import { parseUrn, type StateResource } from "@quorumkit/toolchain/installer/deletion.mjs";
 import { kindOf } from "@quorumkit/toolchain/installer/stored-data.mjs";
@@ -24,7 +24,7 @@ export interface RecordedState {
 export async function readState(pulumi: Pulumi, stack: string, file: string, project?: string): Promise<RecordedState> {
   const exported = await queryPulumi(pulumi, ["stack", "export", "--stack", stack, "--show-secrets"]);
   const deployment = isMap(exported) && isMap(exported["deployment"]) ? exported["deployment"] : {};
-  const given = readStackText(file, project).config;
+  const given = parseStackText(file, project).config;
   const decrypted = hasEncrypted(given)
     ? await queryPulumi(pulumi, ["config", "--stack", stack, "--show-secrets", "--json"])
     : undefined;

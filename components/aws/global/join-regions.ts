@@ -2,7 +2,7 @@
 import { homedir } from "node:os";
 import * as pulumi from "@pulumi/pulumi";
 import { describeProblem, type Problem, readClusterArgs } from "@quorumkit/schema";
-import { decidingArgs, requirePlain } from "../../plan/args/plain.ts";
+import { structuralArgs, requirePlain } from "../../plan/args/plain.ts";
 import { problemsError } from "../../plan/args/problems.ts";
 import type { StackArgs } from "../../plan/stack-file/stack-file.ts";
 import { FixedOptions } from "../../resources/host/cloud.ts";
@@ -34,7 +34,7 @@ export async function joinRegions(
   surroundings: ProgramContext = { config: pulumi.runtime.allConfig(), env: process.env, home: homedir() },
 ): Promise<GlobalOutputs> {
   const subject = `the global stack ${pulumi.getStack()}`;
-  requirePlain(subject, args, decidingArgs.global);
+  requirePlain(subject, args, structuralArgs.global);
   const { overrides = {}, ...cluster } = args;
   requireOverrides(subject, overrides, [...bucketChildren, ...recordChildren]);
   const { buckets, records, places } = await resolvePlan(subject, cluster);

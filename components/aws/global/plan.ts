@@ -1,6 +1,6 @@
 /** Plans the global stack's AWS resources from the shared spec alone: no regional stack is read or required. Pure. */
 import { type ClusterSpec, type Problem, type Region, regionsWithData, type Validation } from "@quorumkit/schema";
-import { namespaceOf } from "../../plan/kubernetes-names.ts";
+import { getNamespace } from "../../plan/kubernetes-names.ts";
 import { accountName } from "../../targets/kubernetes/nodes/objects.ts";
 import { awsRegion, createProblem } from "../args.ts";
 import { type BackupBucketArgs, prefixSchema } from "../backups/spec.ts";
@@ -105,7 +105,7 @@ function planBucket(context: PlanContext, region: Region): GlobalPlan["buckets"]
     const message = `it or its copy has the name of the bucket of ${sharing.name}`;
     problems.push(createProblem(path("bucket"), message, "a name of its own"));
   }
-  const writer = { namespace: namespaceOf(spec), serviceAccount: accountName({ spec }) };
+  const writer = { namespace: getNamespace(spec), serviceAccount: accountName({ spec }) };
   const args = { bucket, region: awsRegionName, prefix, writer, ...(copy === undefined ? {} : { copy }) };
   return [{ of: region.name, copyTo: copies ? copyTo : undefined, args }];
 }

@@ -2,7 +2,7 @@
 
 import { nearest, type Problem } from "@quorumkit/schema";
 import { isPlainMap } from "./leaves.ts";
-import { reveal, showOpenly } from "./secrets.ts";
+import { reveal, stringifyRedacted } from "./secrets.ts";
 
 /** One operation of a JSON patch (RFC 6902). */
 export interface PatchOperation {
@@ -22,7 +22,7 @@ export interface Override {
   patch?: PatchOperation[];
 }
 
-export interface Overridden<Args> {
+export interface OverrideResult<Args> {
   args: Args;
   /** Keys that the kit manages but that were overridden anyway. */
   ownedKeys: string[];
@@ -41,7 +41,7 @@ export function checkOverrides(overrides: unknown, children: readonly string[]):
     }
     if (!isPlainMap(override)) return [{ path, message: "an override is a map with merge, patch or both" }];
     return Object.entries(override).flatMap(([key, value]) => {
-      const right =
+      const isValid =
         key === "merge" ? isPlainMap(value) : key === "patch" && Array.isArray(value) && value.every(isPlainMap);
       const want =
         key === "merge"
@@ -49,7 +49,7 @@ export function checkOverrides(overrides: unknown, children: readonly string[]):
           : key === "patch"
             ? "patch must be a list of operations"
             : `${key} is neither merge nor patch`;
-      return right || value === undefined ? [] : [{ path: `${path}.${key}`, message: want }];
+      return isValid || value === undefined ? [] : [{ path: `${path}.${key}`, message: want }];
     });
   });
 }
@@ -63,7 +63,7 @@ export function applyOverride<Args extends object>(
   args: Args,
   override: Override | undefined,
   owned: readonly (keyof Args & string)[],
-): Overridden<Args> {
+): OverrideResult<Args> {
   if (override === undefined) return { args, ownedKeys: [], problems: [] };
   let result = merge({ ...args } as Record<string, unknown>, override.merge ?? {});
   const problems: string[] = [];
@@ -99,18 +99,18 @@ function patch(document: unknown, operation: PatchOperation): unknown {
       return edit(document, path, operation, () => ({ value: operation.value, insert: true }));
     case "replace":
       return edit(document, path, operation, (before) => {
-        if (before === undefined) throw missing(operation);
+        if (before === undefined) throw missingPathError(operation);
         return { value: operation.value, insert: false };
       });
     case "remove":
       return edit(document, path, operation, (before) => {
-        if (before === undefined) throw missing(operation);
+        if (before === undefined) throw missingPathError(operation);
         return undefined;
       });
     case "copy":
     case "move": {
       const from = parsePointer(operation.from ?? "");
-      const value = from.reduce<unknown>((place, key) => child(place, key), document);
+      const value = from.reduce<unknown>((current, key) => child(current, key), document);
       if (value === undefined)
         throw new Error(`patch ${operation.op}: there is nothing at from ${JSON.stringify(operation.from)}`);
       const source = operation.op === "move" ? edit(document, from, operation, () => undefined) : document;
@@ -119,7 +119,7 @@ function patch(document: unknown, operation: PatchOperation): unknown {
     case "test":
       return edit(document, path, operation, (before) => {
         if (JSON.stringify(reveal(before)) !== JSON.stringify(reveal(operation.value))) {
-          throw new Error(`patch test: ${operation.path} is not ${showOpenly(operation.value)}`);
+          throw new Error(`patch test: ${operation.path} is not ${stringifyRedacted(operation.value)}`);
         }
         return { value: before, insert: false };
       });
@@ -141,14 +141,14 @@ function edit(node: unknown, path: readonly string[], operation: PatchOperation,
     rest.length === 0 ? change(before) : { value: edit(before, rest, operation, change), insert: false };
   if (Array.isArray(node)) {
     const position = key === "-" ? node.length : Number(key);
-    if (!Number.isInteger(position) || position < 0 || position > node.length) throw missing(operation);
+    if (!Number.isInteger(position) || position < 0 || position > node.length) throw missingPathError(operation);
     const next = inner(node[position]);
     // Programs may run on Node.js 18, which has no toSpliced.
     const items = [...(node as unknown[])];
     items.splice(position, next?.insert === true ? 0 : 1, ...(next === undefined ? [] : [next.value]));
     return items;
   }
-  if (!isPlainMap(node)) throw missing(operation);
+  if (!isPlainMap(node)) throw missingPathError(operation);
   const next = inner(node[key]);
   if (next !== undefined) return { ...node, [key]: next.value };
   return Object.fromEntries(Object.entries(node).filter(([name]) => name !== key));
@@ -159,7 +159,7 @@ function child(node: unknown, key: string): unknown {
   return isPlainMap(node) ? node[key] : undefined;
 }
 
-function missing({ op, path }: PatchOperation): Error {
+function missingPathError({ op, path }: PatchOperation): Error {
   return new Error(`patch ${op}: there is nothing at ${JSON.stringify(path)}`);
 }
 

@@ -13,17 +13,17 @@ export function problemsError(
   subject: string,
   problems: readonly Problem[],
   locate: Locate,
-  pathOf: Locate = locate,
+  getPath: Locate = locate,
 ): pulumi.InputPropertiesError {
   const count = problems.length === 1 ? "1 problem" : `${problems.length} problems`;
   const lines = problems.map((problem) => {
-    const place = locate(problem);
-    return place === "" ? describeProblem(problem) : `${place}: ${describeProblem(problem)}`;
+    const location = locate(problem);
+    return location === "" ? describeProblem(problem) : `${location}: ${describeProblem(problem)}`;
   });
   const error = new pulumi.InputPropertiesError({
     // Pulumi prints only the message, so the message includes the error type.
     message: [`pulumi.InputPropertiesError: ${subject} has ${count}:`, ...lines.map((line) => `  ${line}`)].join("\n"),
-    errors: problems.map((problem) => ({ propertyPath: pathOf(problem), reason: describeProblem(problem) })),
+    errors: problems.map((problem) => ({ propertyPath: getPath(problem), reason: describeProblem(problem) })),
   });
   // With an empty stack, Pulumi prints only the message. The RunError marker suppresses the preamble.
   error.stack = "";

@@ -59,14 +59,14 @@ test("a patch can test a secret without revealing it", () => {
 });
 
 /** Returns the args as they appear in the state. */
-async function shown(value: unknown): Promise<unknown> {
+async function toStateView(value: unknown): Promise<unknown> {
   if (pulumi.Output.isInstance(value)) {
     if (await pulumi.isSecret(value)) return "[secret]";
-    return shown(await new Promise((resolve) => value.apply(resolve)));
+    return toStateView(await new Promise((resolve) => value.apply(resolve)));
   }
-  if (Array.isArray(value)) return Promise.all(value.map(shown));
+  if (Array.isArray(value)) return Promise.all(value.map(toStateView));
   if (typeof value !== "object" || value === null) return value;
-  const entries = Object.entries(value).map(async ([key, item]) => [key, await shown(item)] as const);
+  const entries = Object.entries(value).map(async ([key, item]) => [key, await toStateView(item)] as const);
   return Object.fromEntries(await Promise.all(entries));
 }
 
@@ -79,7 +79,7 @@ test("marks secret options at any depth and leaves the rest readable", async () 
     observability: Promise.resolve({ grafana: { adminPassword: "p", port: 3000 } }),
     backup: pulumi.output({ storage: { secretKey: "k", bucket: "orders" } }),
   };
-  assert.deepEqual(await shown(recordedArgs(args, {}, { runtime: "/srv/runtime" })), {
+  assert.deepEqual(await toStateView(recordedArgs(args, {}, { runtime: "/srv/runtime" })), {
     name: "orders",
     monitoring: { logLevel: "debug" },
     security: { adminToken: "[secret]", users: [{ username: "ann", passwordHash: "[secret]" }] },
@@ -90,7 +90,7 @@ test("marks secret options at any depth and leaves the rest readable", async () 
 });
 
 test("marks unknown keys as secret", async () => {
-  assert.deepEqual(await shown(recordedArgs({ security: { adminTokn: "t" } }, {})), {
+  assert.deepEqual(await toStateView(recordedArgs({ security: { adminTokn: "t" } }, {})), {
     security: { adminTokn: "[secret]" },
   });
 });

@@ -18,7 +18,7 @@ export function reveal(value: unknown): unknown {
 }
 
 /** Whether any nested value was wrapped by {@link hide}. */
-export function holdsHidden(value: unknown): boolean {
+export function containsHidden(value: unknown): boolean {
   let found = false;
   mapLeaves(value, (leaf) => {
     found ||= isObject(leaf) && hidden.has(leaf);
@@ -26,7 +26,7 @@ export function holdsHidden(value: unknown): boolean {
   return found;
 }
 
-export function showOpenly(value: unknown): string {
+export function stringifyRedacted(value: unknown): string {
   return JSON.stringify(mapLeaves(value, (leaf) => (pulumi.Output.isInstance(leaf) ? "(hidden)" : leaf)));
 }
 
@@ -35,7 +35,7 @@ function isObject(value: unknown): value is object {
 }
 
 /** Child args in which any value may be secret: file contents, environment variables, driver options. */
-const secretBelow = new Set([
+const secretContainers = new Set([
   ...["files", "secretFiles", "secretConfig", "uploads"],
   ...["envs", "environment", "buildArgs", "driverOpts", "logOpts"],
   ...["data", "stringData", "binaryData", "secretData"],
@@ -46,12 +46,12 @@ const secretByName = /(password|passphrase|secret|token|credentials?|(access|api
 /** Marks every secret in overrides, even if the program passed a plain string. Malformed overrides are left unchanged. */
 export function hideSecrets<Overrides>(overrides: Overrides): Overrides {
   return mapOverrides(overrides, (value, { names }) => {
-    if (value === null || value === undefined || !isSecretPlace(names)) return value;
+    if (value === null || value === undefined || !isSecretPath(names)) return value;
     return pulumi.Output.isInstance(value) ? pulumi.secret(value) : hide(value);
   });
 }
 
-interface OverridePlace {
+interface OverrideLocation {
   /** The path within the overrides. */
   path: readonly string[];
   /** The path within the child's args. */
@@ -63,9 +63,9 @@ interface OverridePlace {
 /** Maps the values in overrides. A patch's `op`, `path` and `from` must be plain and are left unchanged. */
 export function mapOverrides<Overrides>(
   overrides: Overrides,
-  change: (value: unknown, place: OverridePlace) => unknown,
+  change: (value: unknown, location: OverrideLocation) => unknown,
 ): Overrides {
-  const below = (value: unknown, { path, names, compared }: OverridePlace) =>
+  const below = (value: unknown, { path, names, compared }: OverrideLocation) =>
     mapLeaves(value, (leaf, inner) =>
       change(leaf, { path: [...path, ...inner.map(String)], names: [...names, ...inner.map(String)], compared }),
     );
@@ -73,11 +73,11 @@ export function mapOverrides<Overrides>(
     operations.map((operation, index) => {
       if (!isPlainMap(operation) || operation["value"] === undefined) return operation;
       const names = typeof operation["path"] === "string" ? operation["path"].split("/").slice(1) : [];
-      const place = { path: [...path, String(index), "value"], names, compared: operation["op"] === "test" };
-      return { ...operation, value: below(operation["value"], place) };
+      const location = { path: [...path, String(index), "value"], names, compared: operation["op"] === "test" };
+      return { ...operation, value: below(operation["value"], location) };
     });
-  return mapMap(overrides, (override, child) =>
-    mapMap(override, (part, key) =>
+  return mapValues(overrides, (override, child) =>
+    mapValues(override, (part, key) =>
       key === "patch" && Array.isArray(part)
         ? patch(part, [child, key])
         : below(part, { path: [child, key], names: [], compared: false }),
@@ -85,8 +85,8 @@ export function mapOverrides<Overrides>(
   ) as Overrides;
 }
 
-function isSecretPlace(names: readonly string[]): boolean {
-  if (names.some((name) => secretBelow.has(name)) || secretByName.test(names.at(-1) ?? "")) return true;
+function isSecretPath(names: readonly string[]): boolean {
+  if (names.some((name) => secretContainers.has(name)) || secretByName.test(names.at(-1) ?? "")) return true;
   // The value of a pod's environment variable is secret, but its name is not.
   if (names.includes("env") && names.at(-1) === "value") return true;
   if (names[0] !== "config") return false;
@@ -94,7 +94,7 @@ function isSecretPlace(names: readonly string[]): boolean {
   return schema !== undefined && findDetails(schema)?.secret === true;
 }
 
-function mapMap(value: unknown, change: (item: unknown, key: string) => unknown): unknown {
+function mapValues(value: unknown, change: (item: unknown, key: string) => unknown): unknown {
   if (!isPlainMap(value)) return value;
   return Object.fromEntries(Object.entries(value).map(([key, item]) => [key, change(item, key)]));
 }
@@ -107,22 +107,22 @@ type Schema = typeof clusterSpecSchema | ReturnType<typeof schemaAt>;
  */
 export function recordedArgs(cluster: object, overrides: object, others: pulumi.Inputs = {}): pulumi.Inputs {
   return {
-    ...(mark({ ...cluster }, clusterSpecSchema) as pulumi.Inputs),
+    ...(markSecrets({ ...cluster }, clusterSpecSchema) as pulumi.Inputs),
     ...others,
     ...(Object.keys(overrides).length === 0 ? {} : { overrides }),
   };
 }
 
-function mark(value: unknown, schema: Schema): unknown {
+function markSecrets(value: unknown, schema: Schema): unknown {
   if (value === undefined || value === null) return value;
   // An unknown key is rejected later, but it may be a misspelled secret option.
   if (schema === undefined || findDetails(schema)?.secret === true) return pulumi.secret(value);
-  if (value instanceof Promise) return mark(pulumi.output(value as Promise<unknown>), schema);
-  if (pulumi.Output.isInstance(value)) return value.apply((known: unknown) => mark(known, schema));
-  if (Array.isArray(value)) return value.map((item, index) => mark(item, schemaAt(schema, [index], value)));
+  if (value instanceof Promise) return markSecrets(pulumi.output(value as Promise<unknown>), schema);
+  if (pulumi.Output.isInstance(value)) return value.apply((known: unknown) => markSecrets(known, schema));
+  if (Array.isArray(value)) return value.map((item, index) => markSecrets(item, schemaAt(schema, [index], value)));
   if (isPlainMap(value)) {
     return Object.fromEntries(
-      Object.entries(value).map(([key, item]) => [key, mark(item, schemaAt(schema, [key], value))]),
+      Object.entries(value).map(([key, item]) => [key, markSecrets(item, schemaAt(schema, [key], value))]),
     );
   }
   return listOptions(schema).some(({ details }) => details.secret === true) ? pulumi.secret(value) : value;

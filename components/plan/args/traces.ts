@@ -2,28 +2,28 @@
 import { mapLeaves } from "./leaves.ts";
 
 /** Shorter fragments would match almost anything. */
-const shortest = 4;
+const minFragmentLength = 4;
 
 /** Returns the parts of a string that survive any such change. Short parts are dropped. */
-export function tracesOf(text: string): string[] {
+export function toFragments(text: string): string[] {
   return text
     .replace(/^[a-z][a-z\d+]*:\/\//i, "")
     .split(/[^\w.-]+/)
-    .map(bare)
-    .filter((part) => part.length >= shortest);
+    .map(normalize)
+    .filter((part) => part.length >= minFragmentLength);
 }
 
 /** Whether any key or value in plain data contains one of the fragments. */
-export function holdsTrace(value: unknown, traces: readonly string[]): boolean {
-  let holds = false;
+export function containsFragment(value: unknown, fragments: readonly string[]): boolean {
+  let found = false;
   mapLeaves(value, (leaf, path) => {
-    if (holds) return;
-    const text = [...path, leaf].map(String).map(bare).join(" ");
-    holds = traces.some((trace) => text.includes(trace));
+    if (found) return;
+    const text = [...path, leaf].map(String).map(normalize).join(" ");
+    found = fragments.some((fragment) => text.includes(fragment));
   });
-  return holds;
+  return found;
 }
 
-function bare(text: string): string {
+function normalize(text: string): string {
   return text.toLowerCase().replace(/[^a-z\d]+/g, "");
 }

@@ -1,9 +1,9 @@
 /** Describes the impact of a failure, including the loss of members of a quorum. Pure. */
 import { type ClusterSpec, inSeconds } from "@quorumkit/schema";
-import { quorumOf } from "../clustered.ts";
+import { quorumSize } from "../clustered.ts";
 
 /** The impact of a failure, as short table cells. */
-export interface Outcome {
+export interface LossImpact {
   /** Whether writes continue or resume automatically, and no acknowledged write is lost. */
   borne: boolean;
   writes: string;
@@ -14,7 +14,7 @@ export interface Outcome {
 }
 
 /** One failure scenario. Nodes of the same kind in the same region share one entry. */
-export interface Loss extends Outcome {
+export interface Loss extends LossImpact {
   kind: "member" | "gateway" | "witness" | "machine" | "zone" | "region" | "other";
   /** Name of the zone or region, or of a node's region. Undefined if the spec names none. */
   name?: string | undefined;
@@ -23,22 +23,22 @@ export interface Loss extends Outcome {
 }
 
 /** A failure that does not affect clients. */
-export const unfelt = { borne: true, writes: "go on", reads: "go on", data: "kept", spare: "-" } as const;
+export const noImpact = { borne: true, writes: "go on", reads: "go on", data: "kept", spare: "-" } as const;
 
 export interface Quorum {
   members: number;
   /** Election timeout, in milliseconds. */
   election: number;
   /** Returns the impact of losing the quorum with `left` members remaining. */
-  broken: (left: number) => Outcome;
+  broken: (left: number) => LossImpact;
 }
 
 /** Returns the impact of losing `lost` members at once, including the leader. */
-export function losing(lost: number, { members, election, broken }: Quorum): Outcome {
-  const spare = members - lost - quorumOf(members);
+export function getMemberLossImpact(lost: number, { members, election, broken }: Quorum): LossImpact {
+  const spare = members - lost - quorumSize(members);
   if (spare < 0) return broken(members - lost);
   return {
-    ...unfelt,
+    ...noImpact,
     // etcd waits for up to twice its election timeout.
     writes: `pause, up to ${inSeconds(2 * election)}`,
     spare: spare === 0 ? "none" : `${spare} member${spare === 1 ? "" : "s"}`,
@@ -46,7 +46,7 @@ export function losing(lost: number, { members, election, broken }: Quorum): Out
 }
 
 /** Returns the impact of losing the quorum if there is no failover. */
-export function stopped({ backup }: ClusterSpec, left: number): Outcome {
+export function getOutageImpact({ backup }: ClusterSpec, left: number): LossImpact {
   const stop = { borne: false, writes: "stop", spare: "none" };
   // The remaining members may lack writes that a majority acknowledged.
   if (left > 0) return { ...stop, reads: "stale only", data: "latest writes at risk" };

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { readClusterSpec } from "@quorumkit/schema";
 import { threeRegions } from "../../../schema/rules/region-examples.ts";
-import { planLosses, unborneZones } from "./planner.ts";
+import { planLosses, getIntolerableZoneLosses } from "./planner.ts";
 import { describeLosses } from "./table.ts";
 
 type Values = Record<string, unknown>;
@@ -36,7 +36,7 @@ test("a single node tolerates no failure, and its backups determine the data los
 test("treats the zones of nodes on one host as labels", () => {
   const planned = plan({ members: 3, target: { kind: "compose" }, placement: zoned("west") });
   assert.deepEqual(
-    unborneZones(planned).map(({ kind }) => kind),
+    getIntolerableZoneLosses(planned).map(({ kind }) => kind),
     ["machine"],
   );
 });
@@ -53,7 +53,7 @@ test("five members in two zones tolerate losing only the smaller zone", () => {
 
 test("counts unnamed zones as one and adds a note", () => {
   const planned = plan({ ...kubernetes, members: 3 });
-  assert.equal(unborneZones(planned).length, 1);
+  assert.equal(getIntolerableZoneLosses(planned).length, 1);
   assert.deepEqual(planned.notes, ["Where placement.zones names no zones, members count as standing in one."]);
 });
 
@@ -108,5 +108,5 @@ test("standby: a zone failure that takes down its region causes a failover and i
         `${lost} | stop until fail-over | stale meanwhile | the lag | ${index === 2 ? "no witness" : "-"}`,
     ),
   );
-  assert.equal(unborneZones(plan(spec)).length, 1);
+  assert.equal(getIntolerableZoneLosses(plan(spec)).length, 1);
 });

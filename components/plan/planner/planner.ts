@@ -1,7 +1,7 @@
 /** The failure planner: derives the impact of losing each node, zone and region from the spec. Pure. */
 import { type ClusterSpec, parseDuration } from "@quorumkit/schema";
-import { mostGateways } from "../clustered.ts";
-import { type Loss, losing, membersByZone, type Quorum, stopped, unfelt } from "./loss.ts";
+import { getMaxGateways } from "../clustered.ts";
+import { type Loss, getMemberLossImpact, membersByZone, type Quorum, getOutageImpact, noImpact } from "./loss.ts";
 import { standbyLosses, standbyNotes, stretchedLosses, stretchedNotes } from "./regions.ts";
 
 export interface LossPlan {
@@ -12,11 +12,11 @@ export interface LossPlan {
 
 /** `spec` covers all regions. `kind` is the target, which a component's args may omit. */
 export function planLosses(spec: ClusterSpec, kind = spec.target.kind): LossPlan {
-  const gateways: Loss[] = mostGateways(spec) > 0 ? [{ kind: "gateway", ...unfelt }] : [];
+  const gateways: Loss[] = getMaxGateways(spec) > 0 ? [{ kind: "gateway", ...noImpact }] : [];
   const { mode } = spec.regions;
   const { losses, notes } =
     mode === undefined
-      ? inOnePlace(spec, kind)
+      ? planSingleRegionLosses(spec, kind)
       : mode === "standby"
         ? { losses: standbyLosses(spec), notes: standbyNotes(spec) }
         : { losses: stretchedLosses(spec), notes: stretchedNotes(spec) };
@@ -28,17 +28,17 @@ export function planLosses(spec: ClusterSpec, kind = spec.target.kind): LossPlan
   };
 }
 
-function inOnePlace(spec: ClusterSpec, kind: ClusterSpec["target"]["kind"]): LossPlan {
+function planSingleRegionLosses(spec: ClusterSpec, kind: ClusterSpec["target"]["kind"]): LossPlan {
   const { members, consensus, placement } = spec;
   const external = consensus.mode === "external";
   const quorum: Quorum = {
     members,
     election: parseDuration(consensus.electionTimeout),
-    broken: (left) => stopped(spec, left),
+    broken: (left) => getOutageImpact(spec, left),
   };
   const outcome = (lost: number) => {
-    if (!external) return losing(lost, quorum);
-    return { ...(lost < members ? unfelt : stopped(spec, 0)), data: "in the external etcd" };
+    if (!external) return getMemberLossImpact(lost, quorum);
+    return { ...(lost < members ? noImpact : getOutageImpact(spec, 0)), data: "in the external etcd" };
   };
   const notes = external ? ["What the external etcd bears is not known here."] : [];
   const member: Loss = { kind: "member", ...outcome(1) };
@@ -53,6 +53,6 @@ function inOnePlace(spec: ClusterSpec, kind: ClusterSpec["target"]["kind"]): Los
 }
 
 /** Returns the zone failures that the cluster does not tolerate. A host counts as a zone. */
-export function unborneZones({ losses }: LossPlan): Loss[] {
+export function getIntolerableZoneLosses({ losses }: LossPlan): Loss[] {
   return losses.filter(({ kind, borne }) => (kind === "zone" || kind === "machine") && !borne);
 }

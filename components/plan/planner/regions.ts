@@ -12,19 +12,27 @@ import {
   votersOf,
   witnessesOf,
 } from "@quorumkit/schema";
-import { quorumOf } from "../clustered.ts";
-import { type Loss, losing, membersByZone, type Outcome, type Quorum, stopped, unfelt } from "./loss.ts";
+import { quorumSize } from "../clustered.ts";
+import {
+  type Loss,
+  getMemberLossImpact,
+  membersByZone,
+  type LossImpact,
+  type Quorum,
+  getOutageImpact,
+  noImpact,
+} from "./loss.ts";
 
 /** Returns the member and zone failures in a region that has `members` members of a quorum. */
-function lossesInside(spec: ClusterSpec, region: Region, members: number, quorum: Quorum): Loss[] {
+function planLossesInRegion(spec: ClusterSpec, region: Region, members: number, quorum: Quorum): Loss[] {
   const zones = region.zones.length > 0 ? region.zones : spec.placement.zones;
   return [
-    { kind: "member", name: region.name, ...losing(1, quorum) },
+    { kind: "member", name: region.name, ...getMemberLossImpact(1, quorum) },
     ...membersByZone(members, zones).map(([name, lost]): Loss => ({
       kind: "zone",
       name,
       region: region.name,
-      ...losing(lost, quorum),
+      ...getMemberLossImpact(lost, quorum),
     })),
   ];
 }
@@ -33,35 +41,35 @@ function lossesInside(spec: ClusterSpec, region: Region, members: number, quorum
 export function stretchedLosses(spec: ClusterSpec): Loss[] {
   const { members, regions } = spec;
   const voters = votersOf(regions, members);
-  const quorum: Quorum = { members, election: timingOf(spec).election, broken: (left) => stopped(spec, left) };
+  const quorum: Quorum = { members, election: timingOf(spec).election, broken: (left) => getOutageImpact(spec, left) };
   return [
     ...regions.list.flatMap((region): Loss[] => {
       const own = voters.get(region.name) ?? 0;
       return [
-        ...lossesInside(spec, region, own, quorum),
-        { kind: "region", name: region.name, ...losing(own, quorum) },
+        ...planLossesInRegion(spec, region, own, quorum),
+        { kind: "region", name: region.name, ...getMemberLossImpact(own, quorum) },
       ];
     }),
-    { kind: "other", name: "two regions", ...stopped(spec, 1) },
+    { kind: "other", name: "two regions", ...getOutageImpact(spec, 1) },
   ];
 }
 
 export function stretchedNotes(spec: ClusterSpec): string[] {
   const { members, regions } = spec;
   const voters = [...votersOf(regions, members)].map(([name, count]) => `${name} ${count}`).join(", ");
-  const times = regions.list.map((region) => writeMilliseconds(spec, region));
+  const times = regions.list.map((region) => writeLatencyMs(spec, region));
   const from = regions.list.map(({ name }, index) => `${name} ${times[index] ?? 0} ms`).join(", ");
   return [
     `Stretched: one quorum (${voters}). A write is answered when two regions have it, so no region takes one along.`,
     times.includes(undefined)
       ? "The time of a write is not known: measure regions.list[].round_trips."
       : `A write spends on the way between regions, from: ${from}.`,
-    timeUntilWrites(spec, "the leader's region", "election"),
+    describeFailoverTime(spec, "the leader's region", "election"),
   ];
 }
 
 /** The round trip to the leader, plus the leader's round trip to its nearest majority. */
-function writeMilliseconds({ members, regions }: ClusterSpec, from: Region): number | undefined {
+function writeLatencyMs({ members, regions }: ClusterSpec, from: Region): number | undefined {
   const leader = firstPrimaryOf(regions) ?? from;
   const voters = votersOf(regions, members);
   const trips = regions.list.flatMap((region) =>
@@ -69,14 +77,14 @@ function writeMilliseconds({ members, regions }: ClusterSpec, from: Region): num
   );
   const known = trips.filter((trip) => trip !== undefined).sort((a, b) => a - b);
   if (known.length < trips.length) return undefined;
-  return (roundTripBetween(from, leader) ?? 0) + (known[quorumOf(members) - 1] ?? 0);
+  return (roundTripBetween(from, leader) ?? 0) + (known[quorumSize(members) - 1] ?? 0);
 }
 
 /** One cluster per region. Any region may become the primary, so failures within a region assume that it is. */
 export function standbyLosses(spec: ClusterSpec): Loss[] {
   const { regions, consensus } = spec;
   const { automatedFailover, rpoTarget } = regions.disasterRecovery;
-  const failover: Outcome = {
+  const failover: LossImpact = {
     borne: false,
     writes: automatedFailover ? `pause, up to ${inSeconds(failoverTimesOf(spec).total)}` : "stop until fail-over",
     reads: "stale meanwhile",
@@ -89,19 +97,19 @@ export function standbyLosses(spec: ClusterSpec): Loss[] {
   const spareWithout = (region: Region) => (witnessesOf(regions).includes(region) ? "no witness" : "1 witness");
   return [
     ...regionsWithData(regions).flatMap((region) =>
-      lossesInside(spec, region, region.members, { members: region.members, election, broken: () => failover }),
+      planLossesInRegion(spec, region, region.members, { members: region.members, election, broken: () => failover }),
     ),
-    { kind: "witness", ...unfelt, spare: "no witness" },
+    { kind: "witness", ...noImpact, spare: "no witness" },
     ...regions.list.map((region): Loss => ({
       kind: "region",
       name: region === first ? `${region.name} (primary)` : region.name,
-      ...(region === first ? failover : unfelt),
+      ...(region === first ? failover : noImpact),
       spare: spareWithout(region),
     })),
     {
       kind: "other",
       name: "two witnesses",
-      ...unfelt,
+      ...noImpact,
       borne: false,
       writes: "stop",
       reads: "stale only",
@@ -116,12 +124,12 @@ export function standbyNotes(spec: ClusterSpec): string[] {
     "Standby: the primary answers a write before others have it. With its region go the writes of the lag; they are listed when it is back.",
     `A primary that is cut off stops writes within ${lease}. Members and zones are told as those of the primary, which any region may become.`,
     automatedFailover
-      ? timeUntilWrites(spec, "the primary's region", "take-over")
+      ? describeFailoverTime(spec, "the primary's region", "take-over")
       : "regions.disaster_recovery.automated_failover is off: writes wait for `quorumkit regions fail-over`.",
   ];
 }
 
-function timeUntilWrites(spec: ClusterSpec, lost: string, step: string): string {
+function describeFailoverTime(spec: ClusterSpec, lost: string, step: string): string {
   const { takeOver, detection, ttl, total } = failoverTimesOf(spec);
   const { dns, disasterRecovery } = spec.regions;
   const rest =

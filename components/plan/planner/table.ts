@@ -8,24 +8,24 @@ const order: readonly Loss["kind"][] = ["member", "gateway", "witness", "machine
 export function describeLosses({ losses, notes }: LossPlan): string[] {
   const rows = order.flatMap((kind) => {
     const all = losses.filter((loss) => loss.kind === kind);
-    return [...new Set(all.map((loss) => cellsOf(loss).join("\n")))].map((cells) => {
-      const alike = all.filter((loss) => cellsOf(loss).join("\n") === cells);
-      return [subjectOf(kind, alike, alike.length === all.length), ...cells.split("\n")];
+    return [...new Set(all.map((loss) => getCells(loss).join("\n")))].map((cells) => {
+      const group = all.filter((loss) => getCells(loss).join("\n") === cells);
+      return [describeLossSubject(kind, group, group.length === all.length), ...cells.split("\n")];
     });
   });
   const table = [["If this is lost", "writes", "reads", "data", "spare"], ...rows];
-  const widthOf = (column: number) => Math.max(...table.map((row) => row[column]?.length ?? 0));
-  const lines = table.map((row) => row.map((cell, column) => cell.padEnd(widthOf(column))).join("  "));
+  const columnWidth = (column: number) => Math.max(...table.map((row) => row[column]?.length ?? 0));
+  const lines = table.map((row) => row.map((cell, column) => cell.padEnd(columnWidth(column))).join("  "));
   return [...lines.map((line) => line.trimEnd()), ...notes];
 }
 
-function cellsOf({ writes, reads, data, spare }: Loss): string[] {
+function getCells({ writes, reads, data, spare }: Loss): string[] {
   return [writes, reads, data, spare];
 }
 
 /** `a member`, `any zone`, `region us-east or eu-west`. */
-export function subjectOf(kind: Loss["kind"], losses: readonly Loss[], areAll = false): string {
-  const names = [...new Set(losses.map(nameOf))].filter((name) => name !== "").join(" or ");
+export function describeLossSubject(kind: Loss["kind"], losses: readonly Loss[], areAll = false): string {
+  const names = [...new Set(losses.map(formatLocation))].filter((name) => name !== "").join(" or ");
   if (kind === "other") return names;
   if (kind === "member" || kind === "gateway" || kind === "witness")
     return areAll ? `a ${kind}` : `a ${kind} of ${names}`;
@@ -35,7 +35,7 @@ export function subjectOf(kind: Loss["kind"], losses: readonly Loss[], areAll = 
 }
 
 /** Zones in different regions may have the same name. */
-function nameOf({ name, region }: Loss): string {
+function formatLocation({ name, region }: Loss): string {
   if (region === undefined || name?.startsWith(region) === true) return name ?? "";
   return name === undefined ? `of ${region}` : `${name} of ${region}`;
 }

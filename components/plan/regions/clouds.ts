@@ -2,22 +2,22 @@
 import type { Region } from "@quorumkit/schema";
 
 /** Settings that select the kind of load balancer for a Service of type LoadBalancer. */
-export interface Balancer {
+export interface BalancerSettings {
   /** `loadBalancerClass`, which is immutable. */
   className?: string;
   annotations: Readonly<Record<string, string>>;
 }
 
-interface Cloud {
+interface CloudSettings {
   /** A class of zonal disks, because members replicate their own data. If unset, the default class is used. */
   storageClass?: string;
   /** By `exposure`. */
-  balancers: Readonly<Record<Region["exposure"], Balancer>>;
+  balancers: Readonly<Record<Region["exposure"], BalancerSettings>>;
 }
 
 const aws = "service.beta.kubernetes.io/aws-load-balancer-";
 
-function networkLoadBalancer(scheme: "internal" | "internet-facing"): Balancer {
+function networkLoadBalancer(scheme: "internal" | "internet-facing"): BalancerSettings {
   return {
     className: "service.k8s.aws/nlb",
     annotations: {
@@ -29,9 +29,9 @@ function networkLoadBalancer(scheme: "internal" | "internet-facing"): Balancer {
   };
 }
 
-const plain: Balancer = { annotations: {} };
+const plain: BalancerSettings = { annotations: {} };
 
-const clouds: Readonly<Record<NonNullable<Region["provider"]>, Cloud>> = {
+const clouds: Readonly<Record<NonNullable<Region["provider"]>, CloudSettings>> = {
   aws: {
     // EKS has no default class since 1.30.
     storageClass: "gp3",
@@ -60,6 +60,6 @@ const clouds: Readonly<Record<NonNullable<Region["provider"]>, Cloud>> = {
 };
 
 /** A region without a provider counts as on-premises. */
-export function cloudOf({ provider = "on_premises" }: Pick<Region, "provider">): Cloud {
+export function getCloudSettings({ provider = "on_premises" }: Pick<Region, "provider">): CloudSettings {
   return clouds[provider];
 }

@@ -4,7 +4,7 @@ import type { ClusterSpec, Region } from "@quorumkit/schema";
 type Regions = ClusterSpec["regions"];
 
 /** Returns the region that this stack deploys. Undefined for single-region clusters and the global stack. */
-export function regionHere({ mode, here, list }: Regions): Region | undefined {
+export function getCurrentRegion({ mode, here, list }: Regions): Region | undefined {
   return mode === undefined ? undefined : list.find(({ name }) => name === here);
 }
 
@@ -15,6 +15,6 @@ export function endpointHost({ endpoint }: Region): string | undefined {
 
 /** Returns the current region's host name and the one that all regions share. */
 export function regionHosts(regions: Regions): string[] {
-  const region = regionHere(regions);
+  const region = getCurrentRegion(regions);
   return region === undefined ? [] : [endpointHost(region), regions.dns?.host].filter((host) => host !== undefined);
 }

@@ -15,17 +15,17 @@ function derive({ secret, name }: KeySource, purpose: string, length: number): B
 }
 
 /** 256 bits, in hexadecimal. */
-export function sharedToken(source: KeySource, purpose: SharedToken): string {
+export function deriveSharedToken(source: KeySource, purpose: SharedToken): string {
   return derive(source, purpose, 32).toString("hex");
 }
 
 /** The order of the P-256 group. */
-const order = 0xffffffff00000000ffffffffffffffffbce6faada7179e84f3b9cac2fc632551n;
+const curveOrder = 0xffffffff00000000ffffffffffffffffbce6faada7179e84f3b9cac2fc632551n;
 
 /** Derives the CA's private key (ECDSA P-256, PEM). */
-export function authorityKey(source: KeySource): string {
+export function deriveCaKey(source: KeySource): string {
   // Using 64 more bits than the order avoids modulo bias (FIPS 186-5, A.2.1).
-  const scalar = (BigInt(`0x${derive(source, "authority", 40).toString("hex")}`) % (order - 1n)) + 1n;
+  const scalar = (BigInt(`0x${derive(source, "authority", 40).toString("hex")}`) % (curveOrder - 1n)) + 1n;
   const d = Buffer.from(scalar.toString(16).padStart(64, "0"), "hex");
   const curve = createECDH("prime256v1");
   curve.setPrivateKey(d);

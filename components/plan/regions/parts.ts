@@ -13,10 +13,10 @@ import {
   votersOf,
   witnessesOf,
 } from "@quorumkit/schema";
-import { nodeIdOf } from "../plan.ts";
-import { cloudOf } from "./clouds.ts";
+import { formatNodeId } from "../plan.ts";
+import { getCloudSettings } from "./clouds.ts";
 import { regionHosts } from "./hosts.ts";
-import { type KeySource, type SharedToken, sharedToken } from "./keys.ts";
+import { type KeySource, type SharedToken, deriveSharedToken } from "./keys.ts";
 
 /** A voting member of a cross-region quorum. */
 export interface Voter {
@@ -27,7 +27,7 @@ export interface Voter {
 }
 
 /** The nodes of one cluster that run in one region. */
-export interface Part {
+export interface RegionPart {
   /** The spec of only these nodes: `members` counts the local ones, and `name` prefixes node ids and objects. */
   spec: ClusterSpec;
   region: Region;
@@ -45,7 +45,7 @@ export interface Part {
 }
 
 /** Returns a region's data part, then its witness part. The spec must have no `regionProblems`. */
-export function partsOf(spec: ClusterSpec, region: Region): Part[] {
+export function getRegionParts(spec: ClusterSpec, region: Region): RegionPart[] {
   if (spec.regions.mode === "stretched") return [stretchedPart(spec, region)];
   return [
     ...(region.role === "witness" ? [] : [standbyPart(spec, region)]),
@@ -53,14 +53,14 @@ export function partsOf(spec: ClusterSpec, region: Region): Part[] {
   ];
 }
 
-function standbyPart(spec: ClusterSpec, region: Region): Part {
+function standbyPart(spec: ClusterSpec, region: Region): RegionPart {
   const { regions } = spec;
   const data = dataPart(spec, region, "standby");
-  const places = witnessesOf(regions);
-  const distance = (place: Region) => roundTripBetween(region, place) ?? Number.MAX_SAFE_INTEGER;
+  const witnessRegions = witnessesOf(regions);
+  const distance = (other: Region) => roundTripBetween(region, other) ?? Number.MAX_SAFE_INTEGER;
   const { cluster, spec: witness } = witnessPart(spec, region);
   const port = tlsPortOf(witness.api) ?? witness.api.port;
-  const urlOf = (place: Region) => `https://${voterOf(cluster, place, 1).host}:${port}`;
+  const witnessUrl = (other: Region) => `https://${createVoter(cluster, other, 1).host}:${port}`;
   const consensus = data.spec.consensus;
   return {
     ...data,
@@ -72,18 +72,18 @@ function standbyPart(spec: ClusterSpec, region: Region): Part {
     multiRegion: {
       ...data.multiRegion,
       regions: regionsWithData(regions).map(({ name, endpoint = "" }) => ({ name, url: endpoint })),
-      witnesses: [...places].sort((a, b) => distance(a) - distance(b)).map(urlOf),
-      witnessToken: sharedToken(data.keys, "witness-token"),
+      witnesses: [...witnessRegions].sort((a, b) => distance(a) - distance(b)).map(witnessUrl),
+      witnessToken: deriveSharedToken(data.keys, "witness-token"),
     },
-    witnesses: { port, ...(places.includes(region) ? { name: witness.name } : {}) },
+    witnesses: { port, ...(witnessRegions.includes(region) ? { name: witness.name } : {}) },
   };
 }
 
-function stretchedPart(spec: ClusterSpec, region: Region): Part {
+function stretchedPart(spec: ClusterSpec, region: Region): RegionPart {
   const data = dataPart(spec, region, "stretched");
   const counts = votersOf(spec.regions, spec.members);
-  const voters = spec.regions.list.flatMap((place) =>
-    Array.from({ length: counts.get(place.name) ?? 0 }, (_, index) => voterOf(spec.name, place, index + 1)),
+  const voters = spec.regions.list.flatMap((other) =>
+    Array.from({ length: counts.get(other.name) ?? 0 }, (_, index) => createVoter(spec.name, other, index + 1)),
   );
   return {
     ...data,
@@ -91,14 +91,18 @@ function stretchedPart(spec: ClusterSpec, region: Region): Part {
       ...data.spec,
       name: partName(spec.name, region),
       members: counts.get(region.name) ?? 0,
-      consensus: { ...data.spec.consensus, ...limitsOf(spec) },
+      consensus: { ...data.spec.consensus, ...getRaftTiming(spec) },
     },
     voters,
   };
 }
 
 /** The settings of a data region that both modes share. */
-function dataPart(spec: ClusterSpec, region: Region, mode: "stretched" | "standby"): Required<Omit<Part, "witnesses">> {
+function dataPart(
+  spec: ClusterSpec,
+  region: Region,
+  mode: "stretched" | "standby",
+): Required<Omit<RegionPart, "witnesses">> {
   const { backup, consensus, placement, regions, security } = spec;
   const { bucket } = region.backups;
   // The rule region-buckets-override-backup-storage warns about the values that this replaces.
@@ -114,7 +118,7 @@ function dataPart(spec: ClusterSpec, region: Region, mode: "stretched" | "standb
         ...security,
         tls: { ...security.tls, names: [...new Set([...security.tls.names, ...regionHosts(regions)])] },
       },
-      target: { ...spec.target, kubernetes: kubernetesOf(spec, region) },
+      target: { ...spec.target, kubernetes: getKubernetesTarget(spec, region) },
     },
     region,
     cluster: spec.name,
@@ -127,7 +131,7 @@ function dataPart(spec: ClusterSpec, region: Region, mode: "stretched" | "standb
       witnesses: [],
       disasterRecovery: regions.disasterRecovery,
     },
-    keys: keysOf(spec),
+    keys: getKeySource(spec),
     tokens: { join: "join-token", admin: "admin-token" },
   };
 }
@@ -139,7 +143,7 @@ const witnessResources = {
 };
 
 /** A witness is a plain coordinator without add-ons, regardless of the system. */
-function witnessPart(spec: ClusterSpec, region: Region): Part {
+function witnessPart(spec: ClusterSpec, region: Region): RegionPart {
   const cluster = `${spec.name}-witness`;
   const { value: plain, errors } = readClusterArgs({
     name: "witness",
@@ -154,7 +158,7 @@ function witnessPart(spec: ClusterSpec, region: Region): Part {
     target: { kind: "kubernetes" },
   });
   if (plain === undefined) throw new Error(`the spec of a witness is refused: ${JSON.stringify(errors)}`);
-  const shared = kubernetesOf(spec, region);
+  const shared = getKubernetesTarget(spec, region);
   const own = plain.target.kubernetes;
   const kubernetes = {
     ...shared,
@@ -173,22 +177,22 @@ function witnessPart(spec: ClusterSpec, region: Region): Part {
     spec: {
       ...plain,
       name: partName(cluster, region),
-      consensus: { ...plain.consensus, ...limitsOf(spec) },
+      consensus: { ...plain.consensus, ...getRaftTiming(spec) },
       placement: { ...plain.placement, region: region.name },
       regions: { ...plain.regions, list: spec.regions.list },
       target: { ...plain.target, kubernetes },
     },
     region,
     cluster,
-    voters: witnessesOf(spec.regions).map((place) => voterOf(cluster, place, 1)),
-    keys: keysOf(spec),
+    voters: witnessesOf(spec.regions).map((other) => createVoter(cluster, other, 1)),
+    keys: getKeySource(spec),
     tokens: { join: "witness-join-token", admin: "witness-token" },
   };
 }
 
 /** The namespace defaults to the cluster's name, not the part's. */
-function kubernetesOf({ name, target: { kubernetes } }: ClusterSpec, region: Region) {
-  const storageClass = kubernetes.storageClass ?? cloudOf(region).storageClass;
+function getKubernetesTarget({ name, target: { kubernetes } }: ClusterSpec, region: Region) {
+  const storageClass = kubernetes.storageClass ?? getCloudSettings(region).storageClass;
   return {
     ...kubernetes,
     namespace: kubernetes.namespace ?? name,
@@ -197,12 +201,12 @@ function kubernetesOf({ name, target: { kubernetes } }: ClusterSpec, region: Reg
   };
 }
 
-function limitsOf(spec: ClusterSpec) {
+function getRaftTiming(spec: ClusterSpec) {
   const { heartbeat, election } = timingOf(spec);
   return { heartbeatInterval: formatDuration(heartbeat), electionTimeout: formatDuration(election) };
 }
 
-function keysOf({ name, regions: { secret } }: ClusterSpec): KeySource {
+function getKeySource({ name, regions: { secret } }: ClusterSpec): KeySource {
   if (secret === undefined) throw new Error("a region without regions.secret");
   return { name, secret };
 }
@@ -212,11 +216,11 @@ function partName(cluster: string, { name }: Region): string {
   return `${cluster}-${name}`;
 }
 
-function voterOf(cluster: string, region: Region, number: number): Voter {
-  const id = nodeIdOf(partName(cluster, region), "member", number);
+function createVoter(cluster: string, region: Region, number: number): Voter {
+  const id = formatNodeId(partName(cluster, region), "member", number);
   return { id, region: region.name, host: `${id}.${region.domain ?? ""}` };
 }
 
-export function votersElsewhere(part: Part | undefined): Voter[] {
+export function getRemoteVoters(part: RegionPart | undefined): Voter[] {
   return part?.voters.filter(({ region }) => region !== part.region.name) ?? [];
 }

@@ -1,8 +1,8 @@
 /** Validates that a region can be deployed on Kubernetes. Pure. */
 import { type ClusterSpec, type Problem, show } from "@quorumkit/schema";
 import { backsUpToFolder } from "../backups.ts";
-import { mostGateways } from "../clustered.ts";
-import { regionHere } from "./hosts.ts";
+import { getMaxGateways } from "../clustered.ts";
+import { getCurrentRegion } from "./hosts.ts";
 
 function problem(rule: string, path: string, got: unknown, want: string, because: string): Problem {
   const message = `${path} must be ${want}, got ${show(got)}: ${because}`;
@@ -13,22 +13,30 @@ function problem(rule: string, path: string, got: unknown, want: string, because
 export function regionProblems(spec: ClusterSpec): Problem[] {
   const { mode, here, list, secret } = spec.regions;
   if (mode === undefined) return [];
-  if (regionHere(spec.regions) === undefined) {
+  if (getCurrentRegion(spec.regions) === undefined) {
     const want = `one of ${list.map(({ name }) => name).join(", ")}`;
     return [problem("kubernetes-makes-one-region", "regions.here", here, want, "a KubernetesCluster is one region")];
   }
-  const drawn = "tokens and the authority are derived from it; draw it with openssl rand -hex 32";
+  const secretReason = "tokens and the authority are derived from it; draw it with openssl rand -hex 32";
   return [
     ...(secret === undefined
-      ? [problem("regions-share-a-secret", "regions.secret", secret, "the same in the stack of each region", drawn)]
+      ? [
+          problem(
+            "regions-share-a-secret",
+            "regions.secret",
+            secret,
+            "the same in the stack of each region",
+            secretReason,
+          ),
+        ]
       : []),
-    ...authorityProblems(spec),
+    ...caProblems(spec),
     ...networkProblems(spec),
     ...(mode === "stretched" ? stretchedProblems(spec) : standbyProblems(spec)),
   ];
 }
 
-function authorityProblems({ consensus, p2p, target }: ClusterSpec): Problem[] {
+function caProblems({ consensus, p2p, target }: ClusterSpec): Problem[] {
   const { from } = target.kubernetes.certificates;
   const rule = "regions-share-an-authority";
   const because = "regions trust each other by the authority that is derived from regions.secret";
@@ -62,7 +70,7 @@ function stretchedProblems(spec: ClusterSpec): Problem[] {
   const unknown = "members of other regions don't know the gateways of this one";
   const anywhere = "a member of any region may lead and make backups";
   return [
-    ...(mostGateways(spec) > 0
+    ...(getMaxGateways(spec) > 0
       ? [problem("stretched-has-members", path, got, `${want} in mode stretched`, unknown)]
       : []),
     ...(backsUpToFolder(spec)

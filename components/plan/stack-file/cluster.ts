@@ -5,42 +5,42 @@ import type { Path } from "../args/leaves.ts";
 import {
   clusterKey,
   fromJson,
-  leavesOf,
-  optionsOf,
+  listLeaves,
+  createOptionLookup,
   overridesKey,
   specKey,
-  type StackText,
+  type ParsedStack,
   mapConfigLeaves,
 } from "./config.ts";
-import { type FilePlace, layOverShared, type PlacedProblem, type SharedFile } from "./shared-spec.ts";
+import { type FileLocation, mergeWithShared, type StackFileProblem, type SharedFile } from "./shared-spec.ts";
 
 export interface StackCluster {
   /** Unvalidated, in file format. Undefined if the stack has no cluster or its shared spec is unusable. */
   wire: unknown;
   overrides: unknown;
   /** Problems with the files, as opposed to the cluster spec. */
-  problems: PlacedProblem[];
+  problems: StackFileProblem[];
   /** Returns the location of an option, or of a path that starts with `overrides`. */
-  locate: (path: string) => FilePlace;
+  locate: (path: string) => FileLocation;
 }
 
 /** Values come from `config`. `file` is the file that they came from, if any, and provides their locations. */
 export function readCluster(
   config: Readonly<Record<string, unknown>>,
-  file: StackText | undefined,
+  file: ParsedStack | undefined,
   shared: SharedFile | undefined,
 ): StackCluster {
   const inStack = file?.locate ?? (() => ({ line: 0, column: 0 }));
   const given = fromJson(config[clusterKey]);
   const own = withOptionTypes(given, file);
   const overrides = fromJson(config[overridesKey]);
-  const layered = layOverShared(inStack, own, config[specKey], shared);
+  const layered = mergeWithShared(inStack, own, config[specKey], shared);
   const locate = (path: string) =>
     /^overrides\b/.test(path) ? inStack(overridesKey, path.replace(/^overrides\.?/, "")) : layered.locate(path);
   const misread = [
-    ...changedTexts(own, []),
-    ...changedTexts(overrides, ["overrides"]),
-    ...(file?.octals ?? []).map(octal),
+    ...unquotedDateProblems(own, []),
+    ...unquotedDateProblems(overrides, ["overrides"]),
+    ...(file?.octals ?? []).map(octalProblem),
   ];
   return {
     wire: layered.problems.length > 0 ? undefined : layered.wire,
@@ -51,13 +51,13 @@ export function readCluster(
 }
 
 /** Pulumi chooses the type of a value without knowing the option, so this converts each value to the option's type. */
-function withOptionTypes(cluster: unknown, file: StackText | undefined): unknown {
-  const optionAt = optionsOf(cluster);
+function withOptionTypes(cluster: unknown, file: ParsedStack | undefined): unknown {
+  const optionAt = createOptionLookup(cluster);
   return mapConfigLeaves(cluster, (leaf, path) => {
     const option = optionAt(path);
     if (option === undefined) return leaf;
     const types = typeOf(option).split(" or ");
-    if (typeof leaf !== "string") return toStringOption(leaf, types, file?.sourceOf(path));
+    if (typeof leaf !== "string") return toStringOption(leaf, types, file?.getSource(path));
     return isTime(option) ? (fromPulumiTime(leaf) ?? leaf) : fromString(leaf, types);
   });
 }
@@ -84,8 +84,8 @@ function toStringOption(leaf: unknown, types: readonly string[], source: string 
 }
 
 /** The original spelling of such a string is lost, even in the file, because Pulumi rewrites it. */
-function changedTexts(value: unknown, start: Path): Problem[] {
-  return leavesOf(isMap(value) ? value : {}, start).flatMap(({ path, leaf }) => {
+function unquotedDateProblems(value: unknown, start: Path): Problem[] {
+  return listLeaves(isMap(value) ? value : {}, start).flatMap(({ path, leaf }) => {
     const got = [leaf, ...path].find((text) => typeof text === "string" && fromPulumiTime(text) !== undefined);
     if (typeof got !== "string") return [];
     const meant = (fromPulumiTime(got) ?? "").replace("T00:00:00Z", "");
@@ -96,7 +96,7 @@ function changedTexts(value: unknown, start: Path): Problem[] {
   });
 }
 
-function octal({ path, value }: StackText["octals"][number]): Problem {
+function octalProblem({ path, value }: ParsedStack["octals"][number]): Problem {
   const message = `Pulumi reads a number that begins with 0 as octal: this is ${value}`;
   return { severity: "warning", path, message, want: "no 0 before it, or quotes around a text", rule: "octal" };
 }

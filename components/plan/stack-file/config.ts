@@ -34,27 +34,27 @@ export function fromJson(value: unknown): unknown {
 }
 
 /** A stack file, parsed the way Pulumi parses it. */
-export interface StackText {
+export interface ParsedStack {
   /** Keyed by namespaced key. */
   config: Readonly<Record<string, unknown>>;
   syntaxErrors: readonly SyntaxProblem[];
   /** Numbers in the cluster that Pulumi reads as octal: `07001` is 3585. */
   octals: readonly { path: string; value: number }[];
   /** Returns a scalar of the cluster as it is spelled in the file, or undefined if it is not written at that path. */
-  sourceOf: (path: Path) => string | undefined;
+  getSource: (path: Path) => string | undefined;
   /** Returns the location of a path below a key. */
   locate: (key: string, path?: string) => Location;
 }
 
 /** Keys without a namespace get the project's namespace. */
-export function readStackText(text: string, project = ""): StackText {
+export function parseStackText(text: string, project = ""): ParsedStack {
   const { value, syntaxErrors, locate, tree } = readLocated(text, [], "pulumi");
   const written = mapAt(value, "config");
   const names = new Map(Object.keys(written).map((key) => [key.includes(":") ? key : `${project}:${key}`, key]));
-  const nameOf = (key: string) => names.get(key) ?? key;
-  const asItLooks = /\b0\d/.test(text) ? mapAt(readLocated(text).value, "config") : written;
-  const octals = leavesOf(written[nameOf(clusterKey)]).flatMap(({ path, leaf }) => {
-    const other = valueAt(asItLooks[nameOf(clusterKey)], path);
+  const getWrittenKey = (key: string) => names.get(key) ?? key;
+  const asDecimal = /\b0\d/.test(text) ? mapAt(readLocated(text).value, "config") : written;
+  const octals = listLeaves(written[getWrittenKey(clusterKey)]).flatMap(({ path, leaf }) => {
+    const other = valueAt(asDecimal[getWrittenKey(clusterKey)], path);
     return typeof leaf === "number" && typeof other === "number" && leaf !== other
       ? [{ path: formatPath(path), value: leaf }]
       : [];
@@ -63,9 +63,9 @@ export function readStackText(text: string, project = ""): StackText {
     config: Object.fromEntries([...names].map(([key, name]) => [key, written[name]])),
     syntaxErrors,
     octals,
-    sourceOf: (path) =>
-      (tree.getIn(["config", nameOf(clusterKey), ...path], true) as { source?: string } | undefined)?.source,
-    locate: (key, path = "") => locate(path, ["config", nameOf(key)]),
+    getSource: (path) =>
+      (tree.getIn(["config", getWrittenKey(clusterKey), ...path], true) as { source?: string } | undefined)?.source,
+    locate: (key, path = "") => locate(path, ["config", getWrittenKey(key)]),
   };
 }
 
@@ -75,18 +75,18 @@ export function mapConfigLeaves(value: unknown, change: (leaf: unknown, path: Pa
 }
 
 /** Lists all nested values that are neither lists nor maps. An encrypted value counts as one leaf. */
-export function leavesOf(value: unknown, start: Path = []): { path: Path; leaf: unknown }[] {
+export function listLeaves(value: unknown, start: Path = []): { path: Path; leaf: unknown }[] {
   const leaves: { path: Path; leaf: unknown }[] = [];
   mapConfigLeaves(value, (leaf, path) => leaves.push({ path: [...start, ...path], leaf }));
   return leaves;
 }
 
 export function hasEncrypted(value: unknown): boolean {
-  return leavesOf(value).some(({ leaf }) => isEncrypted(leaf));
+  return listLeaves(value).some(({ leaf }) => isEncrypted(leaf));
 }
 
 /** Returns a function that looks up an option's schema by its path in the file. */
-export function optionsOf(wire: unknown): (path: Path) => ReturnType<typeof schemaAt> {
+export function createOptionLookup(wire: unknown): (path: Path) => ReturnType<typeof schemaAt> {
   const named = fromWire(clusterSpecSchema, wire).value;
   return (path) =>
     schemaAt(

@@ -7,22 +7,22 @@ import {
   clusterKey,
   fromJson,
   isEncrypted,
-  leavesOf,
+  listLeaves,
   overridesKey,
-  readStackText,
+  parseStackText,
   specKey,
-  type StackText,
+  type ParsedStack,
 } from "./config.ts";
-import { projectNameAt } from "./project.ts";
-import { describePlace, type FilePlace, openShared, type PlacedProblem } from "./shared-spec.ts";
-import { placedError, requireCluster, type StackArgs } from "./stack-file.ts";
+import { findProjectName } from "./project.ts";
+import { formatLocation, type FileLocation, readSharedSpec, type StackFileProblem } from "./shared-spec.ts";
+import { stackFileError, requireCluster, type StackArgs } from "./stack-file.ts";
 
 interface PlainStack {
   cluster: Omit<StackArgs, "overrides">;
   overrides: Record<string, Override>;
   /** Warnings about the file. Warnings about the cluster are part of its plan. */
-  warnings: PlacedProblem[];
-  locate: (path: string) => FilePlace;
+  warnings: StackFileProblem[];
+  locate: (path: string) => FileLocation;
 }
 
 /**
@@ -30,10 +30,10 @@ interface PlainStack {
  * locations.
  */
 export function readPlainStack(path: string, text: string, directory = "."): PlainStack {
-  const file = readStackText(text, projectNameAt(directory));
+  const file = parseStackText(text, findProjectName(directory));
   requireSyntax(path, file);
   requirePlainValues(path, file);
-  const read = readCluster(file.config, file, openShared(path, file.config[specKey], directory));
+  const read = readCluster(file.config, file, readSharedSpec(path, file.config[specKey], directory));
   const warnings = requireCluster(path, read, file.config);
   const overrides = (read.overrides ?? {}) as PlainStack["overrides"];
   return { cluster: argsFromWire(read.wire) as StackArgs, overrides, warnings, locate: read.locate };
@@ -47,24 +47,24 @@ export function requireTarget(path: string, { cluster, locate }: PlainStack, wan
   const got = kind ?? "single-node";
   const message = `kind must be ${wanted} for this command, got ${got}`;
   const problem = { path: "target.kind", message, got, want: wanted, rule: `${wanted}-target` };
-  throw placedError(path, [{ severity: "error", ...problem, ...locate(problem.path) }]);
+  throw stackFileError(path, [{ severity: "error", ...problem, ...locate(problem.path) }]);
 }
 
-function requireSyntax(path: string, { syntaxErrors }: StackText): void {
+function requireSyntax(path: string, { syntaxErrors }: ParsedStack): void {
   if (syntaxErrors.length === 0) return;
-  const lines = syntaxErrors.map((error) => `  ${describePlace(path, error)} ${error.message}`);
+  const lines = syntaxErrors.map((error) => `  ${formatLocation(path, error)} ${error.message}`);
   throw new Error([`${path} is no YAML:`, ...lines].join("\n"));
 }
 
 /** Only Pulumi can decrypt values, using the stack's passphrase. */
-function requirePlainValues(path: string, { config, locate }: StackText): void {
+function requirePlainValues(path: string, { config, locate }: ParsedStack): void {
   const lines = [clusterKey, overridesKey].flatMap((key) =>
-    leavesOf(fromJson(config[key]))
+    listLeaves(fromJson(config[key]))
       .filter(({ leaf }) => isEncrypted(leaf))
       .map((found) => {
         const option = formatPath(found.path);
         const name = key === clusterKey && option !== "" ? option : `${key} ${option}`.trimEnd();
-        return `  ${describePlace(path, locate(key, option))} ${name} is encrypted (secure: …), and only Pulumi has its key`;
+        return `  ${formatLocation(path, locate(key, option))} ${name} is encrypted (secure: …), and only Pulumi has its key`;
       }),
   );
   if (lines.length === 0) return;

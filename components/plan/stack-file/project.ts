@@ -65,7 +65,7 @@ export function findProject(from: string): Project | undefined {
 }
 
 /** Returns the project name, which is the default namespace of config keys. Empty if there is no project. */
-export function projectNameAt(from: string): string {
+export function findProjectName(from: string): string {
   return findProject(from)?.name ?? "";
 }
 
@@ -88,7 +88,7 @@ export function stackFile(stack: string, from: string): string {
  * Yields candidates for `--config-file`, which Pulumi does not pass to programs: a directory's files, then its
  * subdirectories'.
  */
-export function* configFilesIn(directory: string, depth = 3): Generator<string> {
+export function* listConfigFiles(directory: string, depth = 3): Generator<string> {
   let entries: Dirent[];
   try {
     entries = readdirSync(directory, { withFileTypes: true }).filter(({ name }) => !/^(?:\.|node_modules$)/.test(name));
@@ -97,5 +97,5 @@ export function* configFilesIn(directory: string, depth = 3): Generator<string> 
   }
   yield* entries.filter(({ name }) => /\.(?:ya?ml|json)$/.test(name)).map(({ name }) => join(directory, name));
   if (depth === 0) return;
-  for (const entry of entries) if (entry.isDirectory()) yield* configFilesIn(join(directory, entry.name), depth - 1);
+  for (const entry of entries) if (entry.isDirectory()) yield* listConfigFiles(join(directory, entry.name), depth - 1);
 }

@@ -20,7 +20,7 @@ function read(shared: string | SharedFile, own?: unknown) {
 }
 
 /** File, line, column and option of each problem. */
-function places(...args: Parameters<typeof read>): string[] {
+function getProblemLocations(...args: Parameters<typeof read>): string[] {
   try {
     read(...args);
     return [];
@@ -42,7 +42,7 @@ test("a stack needs no cluster of its own", () => {
 });
 
 test("reports each problem in the file that contains it", () => {
-  assert.deepEqual(places(spec.replace("8000", "80800"), { api: { hots: "x" } }), [
+  assert.deepEqual(getProblemLocations(spec.replace("8000", "80800"), { api: { hots: "x" } }), [
     "stacks/Pulumi.eu.yaml:5:7 api.hots",
     "stacks/prod.yaml:4:3 api.port",
   ]);
@@ -50,7 +50,10 @@ test("reports each problem in the file that contains it", () => {
 
 test("rejects plain or encrypted secrets in a shared spec without revealing them", () => {
   const text = `${spec}regions:\n  secret: ${"s".repeat(40)}\nplacement:\n  region: { secure: v1:abc }\n`;
-  assert.deepEqual(places(text), ["stacks/prod.yaml:7:3 regions.secret", "stacks/prod.yaml:9:3 placement.region"]);
+  assert.deepEqual(getProblemLocations(text), [
+    "stacks/prod.yaml:7:3 regions.secret",
+    "stacks/prod.yaml:9:3 placement.region",
+  ]);
   assert.throws(
     () => read(text),
     /^(?!.*sss).*pulumi config set --secret --path 'quorumkit:cluster\.regions\.secret'/s,
@@ -63,7 +66,7 @@ test("rejects a shared file that is missing, empty, invalid YAML or a stack file
     () => read(missing),
     /Pulumi\.eu\.yaml:2:3 quorumkit:spec: stacks\/prod\.yaml can't be read: there is no/,
   );
-  assert.deepEqual(places(""), ["stacks/prod.yaml:1:1 quorumkit:spec"]);
-  assert.deepEqual(places("name: a\nname: b\n"), ["stacks/prod.yaml:2:1 quorumkit:spec"]);
+  assert.deepEqual(getProblemLocations(""), ["stacks/prod.yaml:1:1 quorumkit:spec"]);
+  assert.deepEqual(getProblemLocations("name: a\nname: b\n"), ["stacks/prod.yaml:2:1 quorumkit:spec"]);
   assert.throws(() => read("config: {}\n"), /holds the options of a cluster at its top/);
 });

@@ -8,10 +8,16 @@ import type { Override } from "../args/overrides.ts";
 import { problemsError } from "../args/problems.ts";
 import { argsFromWire } from "../args/wire.ts";
 import { missingCluster, readCluster, type StackCluster } from "./cluster.ts";
-import { clusterKey, overridesKey, readStackText, specKey, type StackText } from "./config.ts";
-import { type Given, hideInCluster, hideInOverrides, isSourceOf } from "./encrypted.ts";
-import { configFilesIn, findProject, readTextFile, stackFile } from "./project.ts";
-import { byPlace, describePlace, openShared, type PlacedProblem, type SharedFile } from "./shared-spec.ts";
+import { clusterKey, overridesKey, parseStackText, specKey, type ParsedStack } from "./config.ts";
+import { type RuntimeConfig, hideInCluster, hideInOverrides, isSourceOf } from "./encrypted.ts";
+import { listConfigFiles, findProject, readTextFile, stackFile } from "./project.ts";
+import {
+  compareLocations,
+  formatLocation,
+  readSharedSpec,
+  type StackFileProblem,
+  type SharedFile,
+} from "./shared-spec.ts";
 
 /** The args in a stack file. The component validates the child names in `overrides`. */
 export interface StackArgs extends ClusterArgs {
@@ -38,23 +44,23 @@ export interface StackFile {
  * locations.
  */
 export function readStackFile(stack: StackFile): { args: StackArgs } {
-  return readParsedStack(stack, readStackText(stack.text, stack.project));
+  return readParsedStack(stack, parseStackText(stack.text, stack.project));
 }
 
-function readParsedStack({ path, config, secretKeys = [], shared }: StackFile, file: StackText): { args: StackArgs } {
-  const given = { config, secretKeys };
-  const isSource = isSourceOf(file, given);
+function readParsedStack({ path, config, secretKeys = [], shared }: StackFile, file: ParsedStack): { args: StackArgs } {
+  const runtime = { config, secretKeys };
+  const isSource = isSourceOf(file, runtime);
   const shown = isSource ? path : "the config of the stack";
   const cluster = readCluster(config, isSource ? file : undefined, shared);
   for (const warning of requireCluster(shown, cluster, config)) {
-    void pulumi.log.warn(`${placeOf(shown, warning)}: ${warning.message}`);
+    void pulumi.log.warn(`${formatProblemLocation(shown, warning)}: ${warning.message}`);
   }
   const overrides = cluster.overrides as StackArgs["overrides"];
   return {
     args: {
       // The schema has just accepted the value, so it has the shape of the args.
-      ...(argsFromWire(hideInCluster(cluster.wire, file, given)) as StackArgs),
-      ...(overrides === undefined ? {} : { overrides: hideInOverrides(overrides, file, given) }),
+      ...(argsFromWire(hideInCluster(cluster.wire, file, runtime)) as StackArgs),
+      ...(overrides === undefined ? {} : { overrides: hideInOverrides(overrides, file, runtime) }),
     },
   };
 }
@@ -64,30 +70,30 @@ export function requireCluster(
   path: string,
   { wire, problems, locate }: StackCluster,
   config: Readonly<Record<string, unknown>>,
-): PlacedProblem[] {
+): StackFileProblem[] {
   const errors = problems.filter(({ severity }) => severity === "error");
-  const ofCluster: readonly Problem[] =
+  const specProblems: readonly Problem[] =
     wire !== undefined ? readClusterSpec(wire).errors : errors.length === 0 ? [missingCluster(config)] : [];
-  const others = ofCluster.filter((problem) => !errors.some((error) => error.path === problem.path));
+  const others = specProblems.filter((problem) => !errors.some((error) => error.path === problem.path));
   errors.push(...others.map((problem) => ({ ...problem, ...locate(problem.path) })));
-  if (errors.length > 0) throw placedError(path, errors.sort(byPlace));
+  if (errors.length > 0) throw stackFileError(path, errors.sort(compareLocations));
   return problems;
 }
 
-export function placedError(path: string, problems: readonly PlacedProblem[]): Error {
+export function stackFileError(path: string, problems: readonly StackFileProblem[]): Error {
   return problemsError(
     path,
     problems,
-    (problem) => placeOf(path, problem as PlacedProblem),
+    (problem) => formatProblemLocation(path, problem as StackFileProblem),
     (problem) => (problem.path === specKey ? specKey : [clusterKey, problem.path].filter(Boolean).join(".")),
   );
 }
 
 /** `stacks/Pulumi.dev.yaml:12:7 api.port`. */
-export function placeOf(path: string, problem: PlacedProblem): string {
-  const whole = problem.file === undefined ? clusterKey : specKey;
-  const option = problem.path === "" ? whole : problem.path;
-  return problem.line === 0 ? option : `${describePlace(path, problem)} ${option}`;
+export function formatProblemLocation(path: string, problem: StackFileProblem): string {
+  const rootKey = problem.file === undefined ? clusterKey : specKey;
+  const option = problem.path === "" ? rootKey : problem.path;
+  return problem.line === 0 ? option : `${formatLocation(path, problem)} ${option}`;
 }
 
 /**
@@ -99,16 +105,16 @@ export function loadStack(): StackArgs {
   const from = process.cwd();
   const project = pulumi.getProject();
   const directory = findProject(from)?.directory ?? from;
-  const given = { config: pulumi.runtime.allConfig(), secretKeys: [clusterKey, overridesKey].filter(holdsSecret) };
+  const runtime = { config: pulumi.runtime.allConfig(), secretKeys: [clusterKey, overridesKey].filter(isSecretKey) };
   const own = stackFile(pulumi.getStack(), from);
-  const { file, text, parsed } = findSource(own, directory, project, given);
+  const { file, text, parsed } = findSource(own, directory, project, runtime);
   const path = relative(directory, file);
-  const shared = openShared(path, given.config[specKey], directory);
-  return readParsedStack({ path, text, ...given, project, shared }, parsed ?? readStackText(text, project)).args;
+  const shared = readSharedSpec(path, runtime.config[specKey], directory);
+  return readParsedStack({ path, text, ...runtime, project, shared }, parsed ?? parseStackText(text, project)).args;
 }
 
 /** The SDK has this function but omits it from its types. If it is removed, every key counts as secret. */
-function holdsSecret(key: string): boolean {
+function isSecretKey(key: string): boolean {
   return (pulumi.runtime as { isConfigSecret?: (key: string) => boolean }).isConfigSecret?.(key) ?? true;
 }
 
@@ -117,22 +123,22 @@ function findSource(
   own: string,
   directory: string,
   project: string,
-  given: Given,
-): { file: string; text: string; parsed?: StackText } {
+  runtime: RuntimeConfig,
+): { file: string; text: string; parsed?: ParsedStack } {
   const read = (file: string) => {
     const text = readIfSmall(file);
     if (!text.includes("config")) return { file, text, isSource: false };
-    const parsed = readStackText(text, project);
+    const parsed = parseStackText(text, project);
     return {
       file,
       text,
       parsed,
-      isSource: isSourceOf(parsed, given) && parsed.config[specKey] === given.config[specKey],
+      isSource: isSourceOf(parsed, runtime) && parsed.config[specKey] === runtime.config[specKey],
     };
   };
   const first = read(own);
-  if (given.config[clusterKey] === undefined || first.isSource) return first;
-  for (const file of configFilesIn(directory)) {
+  if (runtime.config[clusterKey] === undefined || first.isSource) return first;
+  for (const file of listConfigFiles(directory)) {
     const other = read(file);
     if (other.isSource) return other;
   }

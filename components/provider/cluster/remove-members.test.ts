@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import fc from "fast-check";
-import { quorumOf } from "../../plan/clustered.ts";
+import { quorumSize } from "../../plan/clustered.ts";
 import { planRemovals, type Voter } from "./remove-members.ts";
 
 const voters = (text: string): Voter[] =>
@@ -60,7 +60,7 @@ test("any accepted plan keeps a ready quorum after each step and removes every r
       assert.deepEqual(result.order.toSorted(), dropped.toSorted());
       for (let step = 0; step < result.order.length; step += 1) {
         const left = all.filter(({ id }) => !result.order.slice(0, step + 1).includes(id));
-        assert.ok(left.filter(({ ready }) => ready).length >= quorumOf(left.length));
+        assert.ok(left.filter(({ ready }) => ready).length >= quorumSize(left.length));
       }
     }),
   );

@@ -1,5 +1,5 @@
 /** Removes members from their cluster before they are stopped. */
-import { quorumOf } from "../../plan/clustered.ts";
+import { quorumSize } from "../../plan/clustered.ts";
 import type { Context } from "../core/handler.ts";
 import { poll } from "../core/requests.ts";
 import { isReady, isView, type Sighting } from "./formation.ts";
@@ -26,10 +26,11 @@ export function planRemovals(voters: readonly Voter[], dropped: readonly string[
   if (order.length === voters.length) return { refusal: "no member would be left" };
   let left = [...voters];
   const ready = () => left.filter((voter) => voter.ready).length;
-  if (ready() < quorumOf(left.length)) return { refusal: describe("there is no quorum now", left) };
+  if (ready() < quorumSize(left.length)) return { refusal: describe("there is no quorum now", left) };
   for (const leaver of order) {
     left = left.filter((voter) => voter !== leaver);
-    if (ready() < quorumOf(left.length)) return { refusal: describe(`without ${leaver.id} there is no quorum`, left) };
+    if (ready() < quorumSize(left.length))
+      return { refusal: describe(`without ${leaver.id} there is no quorum`, left) };
   }
   return { order: order.map(({ id }) => id) };
 }
@@ -37,7 +38,7 @@ export function planRemovals(voters: readonly Voter[], dropped: readonly string[
 function describe(what: string, left: readonly Voter[]): string {
   const missing = left.filter(({ ready }) => !ready).map(({ id }) => id);
   const ready = left.length - missing.length;
-  return `${what}: ${ready} of ${left.length} members are ready, and ${quorumOf(left.length)} have to be; not ready: ${missing.join(", ")}`;
+  return `${what}: ${ready} of ${left.length} members are ready, and ${quorumSize(left.length)} have to be; not ready: ${missing.join(", ")}`;
 }
 
 /** The members to remove, in order. */

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
-import { quorumOf } from "../../plan/clustered.ts";
+import { quorumSize } from "../../plan/clustered.ts";
 import { describeRoll, planRoll, type RollingMember } from "./rolling.ts";
 
 /** One member per letter: `r` restarts, `-` does not; `R` and `_` are the unready forms; `x` is leaving. */
@@ -69,7 +69,7 @@ test("never loses the quorum, and never transfers leadership to a member that re
         all.forEach((each, index) => {
           if (!each.rolls) return;
           const others = up.filter((ready, other) => ready && other !== index).length;
-          assert.ok(up[index] === false || others >= quorumOf(all.length));
+          assert.ok(up[index] === false || others >= quorumSize(all.length));
           up[index] = true;
         });
       }

@@ -1,5 +1,5 @@
 /** The checks and the leadership transfer that precede a rolling restart. */
-import { quorumOf } from "../../plan/clustered.ts";
+import { quorumSize } from "../../plan/clustered.ts";
 import { type Context, refusalNote } from "../core/handler.ts";
 import { poll } from "../core/requests.ts";
 import { isReady, isView, leaderOf, lookAround, type Sighting } from "./formation.ts";
@@ -32,7 +32,7 @@ export function planRoll(members: readonly RollingMember[], leader: string | und
   if (rolling.length === 0 || members.length < 2) return { kind: "nothing" };
   const ready = members.filter((member) => member.ready).length;
   if (ready === 0) return { kind: "repair" };
-  const needed = quorumOf(members.length);
+  const needed = quorumSize(members.length);
   const left = fewestReady(members);
   if (left < needed) return { kind: "refuse", reason: describeLoss(members, left, needed) };
   // Without a quorum there is no leader.

@@ -1,6 +1,6 @@
 /** Members of a cluster that spans regions. An update neither creates nor waits for the members in other regions. Pure. */
 import { z } from "zod";
-import { quorumOf } from "../../plan/clustered.ts";
+import { quorumSize } from "../../plan/clustered.ts";
 import { isReady, isView, type Sighting } from "../cluster/formation.ts";
 
 /** The members in other regions. */
@@ -38,7 +38,7 @@ export function neededForQuorum(sighting: Sighting, repaired: readonly string[] 
   const away = voters
     .filter(({ id, unreachable }) => unreachable === true && id !== node.id && !repaired.includes(id))
     .map(({ id }) => id);
-  const [left, needed] = [voters.length - away.length - 1, quorumOf(voters.length)];
+  const [left, needed] = [voters.length - away.length - 1, quorumSize(voters.length)];
   if (left >= needed) return undefined;
   const missing = away.length === 0 ? "" : `; not reached: ${away.join(", ")}`;
   return `the regions can't do without ${node.id} now: ${left} of ${voters.length} would vote, and a quorum is ${needed}${missing}`;

@@ -4,7 +4,7 @@
  */
 import { parseDuration } from "@quorumkit/schema";
 import { z } from "zod";
-import { rollsAnnotation } from "../../plan/kubernetes-names.ts";
+import { rolloutAnnotation } from "../../plan/kubernetes-names.ts";
 import { isReady, isView, leaderOf, lookAround, type Sighting } from "../cluster/formation.ts";
 import {
   describePlan,
@@ -117,7 +117,7 @@ export function membersBefore({ connect, withNodes, api: apiOf, now }: MembersBe
     const pods = found.filter((pod) => pod !== undefined);
     const dropped = leaving.map(({ id }) => id);
     // Uses the live state, not the recorded state: an update may have been interrupted.
-    const isNew = ({ metadata: { annotations } }: Pod) => annotations[rollsAnnotation] === inputs.rolls;
+    const isNew = ({ metadata: { annotations } }: Pod) => annotations[rolloutAnnotation] === inputs.rolls;
     const rolling = pods
       .filter((pod) => !isNew(pod))
       .map(({ metadata: { name } }) => name)

@@ -1,5 +1,5 @@
 /** Diagnoses why a pod is not ready. Pure. */
-import { rollsAnnotation } from "../../plan/kubernetes-names.ts";
+import { rolloutAnnotation } from "../../plan/kubernetes-names.ts";
 import { isPodReady, revisionOf, type ContainerStatus, type Pod } from "./objects.ts";
 
 export interface Trouble {
@@ -42,7 +42,7 @@ export interface Wanted {
 }
 
 export function isNewest(pod: Pod, { revision, rolls }: Wanted): boolean {
-  return revisionOf(pod) === revision && (rolls === undefined || pod.metadata.annotations[rollsAnnotation] === rolls);
+  return revisionOf(pod) === revision && (rolls === undefined || pod.metadata.annotations[rolloutAnnotation] === rolls);
 }
 
 /**

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
-import { quorumOf } from "../../plan/clustered.ts";
+import { quorumSize } from "../../plan/clustered.ts";
 import { type MemberPod, nextReplaced } from "./replace.ts";
 
 /**
@@ -62,7 +62,7 @@ test("never stops a vote that the quorum needs, or a healthy member while anothe
       if (taken.some(({ ready }) => ready)) assert.ok(taken.length === 1 && all.every(({ ready }) => ready));
       else if (taken.some(({ up }) => up) && all.some(({ ready }) => ready)) {
         const left = all.filter(({ id, up }) => up && !going.includes(id)).length;
-        assert.ok(left >= quorumOf(all.length));
+        assert.ok(left >= quorumSize(all.length));
       }
     }),
   );

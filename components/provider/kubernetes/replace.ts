@@ -2,7 +2,7 @@
  * Selects the member pods to replace next. Kubernetes would use only their ordinals, and could stop a healthy member while
  * another is down. Pure.
  */
-import { quorumOf } from "../../plan/clustered.ts";
+import { quorumSize } from "../../plan/clustered.ts";
 
 /** The observed state of a member's pod. */
 export interface MemberPod {
@@ -30,7 +30,7 @@ export function nextReplaced(pods: readonly MemberPod[], leader: string | undefi
   if (down.length > 0) return down.map(({ id }) => id);
   const failing = broken.findLast((pod) => pod.failing);
   const voting = pods.filter((pod) => pod !== failing && (pod.ready || (pod.up && pod.failing))).length;
-  if (failing !== undefined && voting >= quorumOf(pods.length)) return [failing.id];
+  if (failing !== undefined && voting >= quorumSize(pods.length)) return [failing.id];
   if (!pods.every(({ ready }) => ready)) return [];
   return lastLeading(
     outdated.map(({ id }) => id),

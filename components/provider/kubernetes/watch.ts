@@ -1,6 +1,6 @@
 /** Monitors the members of a cluster on Kubernetes while they converge to the planned state. */
 import { restoreFailure } from "@quorumkit/schema";
-import { quorumOf } from "../../plan/clustered.ts";
+import { quorumSize } from "../../plan/clustered.ts";
 import { failedRestores, isReady, isView, leaderOf, lookAround, missing, type Sighting } from "../cluster/formation.ts";
 import type { ClusterNode, NodeApi } from "../cluster/node-api.ts";
 import { describeWaiting, type Elsewhere, neededForQuorum, waitsForOthers } from "./across-regions.ts";
@@ -304,7 +304,7 @@ function crowdedMachines(pods: readonly (Pod | undefined)[]): string[] {
   );
   return [...machines]
     .filter(([machine]) => machine !== undefined)
-    .filter(([, there]) => there.length > 1 && pods.length - there.length < quorumOf(pods.length))
+    .filter(([, there]) => there.length > 1 && pods.length - there.length < quorumSize(pods.length))
     .map(([machine, there]) => `${there.map(({ metadata }) => metadata.name).join(" and ")} are on machine ${machine}`);
 }
 

@@ -3,7 +3,7 @@ import { existsSync } from "node:fs";
 import { dirname } from "node:path";
 import { type NodeConfig, shellQuote } from "@quorumkit/schema";
 import { backupFolder } from "../../plan/backups.ts";
-import { listEndpoints, portsMeet, type Endpoint } from "../../plan/endpoints.ts";
+import { listEndpoints, portsConflict, type Endpoint } from "../../plan/endpoints.ts";
 import { readIfThere } from "../core/files.ts";
 import type { CheckFailure, Properties } from "../core/handler.ts";
 import { readOwner } from "../core/ownership.ts";
@@ -55,7 +55,7 @@ export function claimNode(
 function findShared(mine: Wanted, other: Wanted): string | undefined {
   if (mine.configFile === other.configFile) return `the config file ${mine.configFile}`;
   if (mine.dataDirectory === other.dataDirectory) return `storage.data_dir ${mine.dataDirectory}`;
-  const port = mine.endpoints.find((endpoint) => other.endpoints.some((theirs) => portsMeet(endpoint, theirs)));
+  const port = mine.endpoints.find((endpoint) => other.endpoints.some((theirs) => portsConflict(endpoint, theirs)));
   return port === undefined ? undefined : `${port.option} ${port.port}`;
 }
 
@@ -72,7 +72,7 @@ export async function refuseElsewhere(news: Properties, before: string | undefin
     if (file === configFile || file === before) continue;
     const config = parseConfig(await readIfThere(file).catch(() => undefined));
     if (config?.node.id !== wanted.node.id) continue;
-    if (!listEndpoints(config).some((theirs) => endpoints.some((mine) => portsMeet(theirs, mine)))) continue;
+    if (!listEndpoints(config).some((theirs) => endpoints.some((mine) => portsConflict(theirs, mine)))) continue;
     const pids = (await findNodes(file)).map(({ pid }) => pid);
     const holder = (await readOwner(dirname(file)))?.urn ?? "another resource";
     const reason =

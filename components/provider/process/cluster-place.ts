@@ -6,7 +6,7 @@ import { access, constants, mkdir, readdir, rm } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { mapAt, readLocated } from "@quorumkit/schema";
 import { z } from "zod";
-import { nodeIdOf } from "../../plan/plan.ts";
+import { formatNodeId } from "../../plan/plan.ts";
 import { refuseOtherName } from "../cluster/other-name.ts";
 import type { CheckFailure, Handler, Properties } from "../core/handler.ts";
 import { Claims } from "../core/ownership.ts";
@@ -84,7 +84,7 @@ const placesAlone = ["", "config"];
 
 /** Whether the first node's config exists. Releases before `place.json` left no other evidence. */
 async function hasNode(directory: string, cluster: string, alone = placesAlone): Promise<boolean> {
-  const first = nodeIdOf(cluster, "member", 1);
+  const first = formatNodeId(cluster, "member", 1);
   for (const folder of [...alone, first, join(first, "etc-quorumkit")]) {
     const text = await readIfThere(join(directory, folder, "node.yaml")).catch(() => undefined);
     if (text !== undefined && idIn(text) === first) return true;

@@ -7,7 +7,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, describe, test } from "node:test";
 import { type NodeConfig, readNodeConfig } from "@quorumkit/schema";
-import { quorumOf } from "../../plan/clustered.ts";
+import { quorumSize } from "../../plan/clustered.ts";
 import { putRemovalAside, requireQuorumWithout } from "./quorum.ts";
 
 const { signal } = new AbortController();
@@ -45,7 +45,7 @@ async function configOf(others: string): Promise<NodeConfig> {
 }
 
 test("computes the quorum size", () => {
-  assert.deepEqual([1, 2, 3, 4, 5, 6, 7].map(quorumOf), [1, 2, 2, 3, 3, 4, 4]);
+  assert.deepEqual([1, 2, 3, 4, 5, 6, 7].map(quorumSize), [1, 2, 2, 3, 3, 4, 4]);
 });
 
 describe("allows a restart if the other members form a quorum", () => {

@@ -2,8 +2,8 @@
 import { readFile, rename } from "node:fs/promises";
 import { join } from "node:path";
 import type { NodeConfig } from "@quorumkit/schema";
-import { quorumOf } from "../../plan/clustered.ts";
-import { addressOfPeer } from "../../plan/endpoints.ts";
+import { quorumSize } from "../../plan/clustered.ts";
+import { peerApiAddress } from "../../plan/endpoints.ts";
 import { poll } from "../core/requests.ts";
 import { askReady, type ReadyAnswer } from "../node/ready.ts";
 
@@ -20,12 +20,12 @@ export async function requireQuorumWithout(
 ): Promise<void> {
   const others = config.cluster.peers.filter(({ role }) => role === "member");
   if (config.node.role !== "member" || others.length === 0) return;
-  const needed = quorumOf(others.length + 1);
+  const needed = quorumSize(others.length + 1);
   const deadline = Date.now() + patience;
   const answers = await Promise.all(
     others.map(async (peer) => {
       const later = wanted.cluster.peers.find(({ id }) => id === peer.id);
-      const addresses = [addressOfPeer(config, peer), ...(later === undefined ? [] : [addressOfPeer(wanted, later)])];
+      const addresses = [peerApiAddress(config, peer), ...(later === undefined ? [] : [peerApiAddress(wanted, later)])];
       const ask = async () => {
         const answers = await Promise.all([...new Set(addresses)].map((address) => askReady(address, 2_000, signal)));
         return answers.find((answer) => answer?.nodeId === peer.id) ?? answers.find((answer) => answer !== undefined);

@@ -4,7 +4,7 @@ import type { AddressInfo } from "node:net";
 import { describe, test } from "node:test";
 import { connect, createServer, type TLSSocket } from "node:tls";
 import { X509Certificate } from "node:crypto";
-import { authorityKey } from "../../plan/regions/keys.ts";
+import { deriveCaKey } from "../../plan/regions/keys.ts";
 import { unknownValue } from "../core/values.ts";
 import type { Context, Properties } from "../core/handler.ts";
 import { clusterCertificates } from "./cluster-certificates.ts";
@@ -236,7 +236,7 @@ test("reports the path of an invalid input", async () => {
 test("CAs with the same key accept each other's certificates; a different key is a different CA", async () => {
   now = start;
   const keyed = (id: string, secret: string) =>
-    inputsFor([id], { authorityKey: authorityKey({ name: "orders", secret }) });
+    inputsFor([id], { authorityKey: deriveCaKey({ name: "orders", secret }) });
   const { state: west } = await handler.create(context, keyed("west", "shared"));
   const { state: east } = await handler.create(context, keyed("east", "shared"));
   const meet = (client: Properties) => {

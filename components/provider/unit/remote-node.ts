@@ -6,7 +6,7 @@ import { machine, type } from "node:os";
 import { type NodeConfig, shellQuote } from "@quorumkit/schema";
 import { backupFolder } from "../../plan/backups.ts";
 import { apiAddress } from "../../plan/endpoints.ts";
-import { withinArgument } from "../../plan/systemd-unit.ts";
+import { escapeArgument } from "../../plan/systemd-unit.ts";
 import { askThrough, type ReadyAnswer } from "../node/ready.ts";
 import type { Bundle } from "./bundle.ts";
 import { type NodeUnitInputs, type UnitPlaces, writtenPlaces } from "./inputs.ts";
@@ -128,7 +128,7 @@ export async function removeUnit(
       "systemctl daemon-reload",
       `systemctl reset-failed ${unit} 2>/dev/null || true`,
       data === undefined ? "" : `rm -rf --one-file-system -- ${shellQuote(data)}`,
-      `if ! grep -qsF ${shellQuote(withinArgument(`${inputs.installDirectory}/`))} /etc/systemd/system/quorumkit-*.service; then`,
+      `if ! grep -qsF ${shellQuote(escapeArgument(`${inputs.installDirectory}/`))} /etc/systemd/system/quorumkit-*.service; then`,
       `  rm -rf -- ${shellQuote(inputs.installDirectory)}/runtime-* ${shellQuote(`${inputs.installDirectory}/bin/node`)}`,
       `  rmdir ${shellQuote(`${inputs.installDirectory}/bin`)} ${shellQuote(inputs.installDirectory)} 2>/dev/null || true`,
       "fi",

@@ -3,7 +3,7 @@ import { availableParallelism } from "node:os";
 import type * as docker from "@pulumi/docker";
 import * as pulumi from "@pulumi/pulumi";
 import { checksumOf, coresOf, parseDuration, parseSize } from "@quorumkit/schema";
-import { holdsHidden, reveal } from "../../plan/args/secrets.ts";
+import { containsHidden, reveal } from "../../plan/args/secrets.ts";
 import { dnsOptions, dockerName } from "../../plan/docker-host.ts";
 import type { PlannedService, ServiceGpus } from "../../plan/service.ts";
 import { confinement, dockerWords } from "../containers.ts";
@@ -230,7 +230,7 @@ export function containerChecksum(
       ...(copies === undefined ? {} : { copies: Object.keys(copies).sort() }),
     });
     // An attacker with the other inputs could brute-force a weak secret from the checksum.
-    return holdsHidden(override) ? pulumi.secret(sum) : pulumi.output(sum);
+    return containsHidden(override) ? pulumi.secret(sum) : pulumi.output(sum);
   });
 }
 

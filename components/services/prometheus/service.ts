@@ -1,7 +1,7 @@
 /** Plans Prometheus as a service, for a cluster or anything else that exports metrics. Pure. */
 import { alertInputOf, alertRules, type AlertSpec, recordingRules, rulesYaml } from "@quorumkit/alerts";
 import { type ClusterSpec, jobs, nodeJobs, parseDuration } from "@quorumkit/schema";
-import { bracketed } from "../../plan/endpoints.ts";
+import { bracketIpv6 } from "../../plan/endpoints.ts";
 import type { PlannedNode } from "../../plan/plan.ts";
 import type { PlannedService, ServiceFile } from "../../plan/service.ts";
 import {
@@ -53,7 +53,7 @@ export function targetsByName(spec: ClusterSpec, nodes: readonly Pick<PlannedNod
       .filter(({ config }) => config.monitoring.enabled)
       .map(({ id, config }) => ({
         id,
-        address: `${bracketed(config.node.address ?? id)}:${config.monitoring.metricsPort}`,
+        address: `${bracketIpv6(config.node.address ?? id)}:${config.monitoring.metricsPort}`,
       })),
     around: Object.fromEntries(
       aroundNodes.filter((name) => runs[name]).map((name) => [name, `${instances[name]}:${metricsPorts[name]}`]),

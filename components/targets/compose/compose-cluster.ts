@@ -1,15 +1,15 @@
 /** A cluster and its supporting services as containers on one Docker host. */
 import * as pulumi from "@pulumi/pulumi";
 import { defaultsOf, mapAt } from "@quorumkit/schema";
-import { openingsOfServices } from "../../plan/access.ts";
+import { getServiceListeners } from "../../plan/access.ts";
 import { accessOutputs } from "../../resources/access.ts";
 import { ClusterComponent } from "../../resources/cluster-component.ts";
 import { tellLosses } from "../../resources/losses.ts";
-import { decidingArgs, requirePlain } from "../../plan/args/plain.ts";
-import { withoutWhatHolds } from "../../plan/args/recorded.ts";
+import { structuralArgs, requirePlain } from "../../plan/args/plain.ts";
+import { withoutDefaults } from "../../plan/args/recorded.ts";
 import { hideSecrets, recordedArgs } from "../../plan/args/secrets.ts";
 import { hasOwnCertificates, optionAt } from "../../plan/args/wire.ts";
-import { tryItOf } from "../../plan/credentials.ts";
+import { getTryItCommand } from "../../plan/credentials.ts";
 import { mayUseBackups } from "../../plan/restore.ts";
 import type { PlannedService } from "../../plan/service.ts";
 import { drawnGrafanaPassword, onceThere } from "../../resources/children.ts";
@@ -73,11 +73,11 @@ export class ComposeCluster extends ClusterComponent {
    */
   constructor(name: string, args: ComposeClusterArgs, opts?: pulumi.ComponentResourceOptions) {
     const subject = `${name} (${type})`;
-    requirePlain(subject, args, decidingArgs.compose);
+    requirePlain(subject, args, structuralArgs.compose);
     const { overrides: given = {}, ...cluster } = args;
     requireOverrides(subject, given, childNames);
     const overrides = hideSecrets(given);
-    super(type, name, { cluster, recorded: recordedArgs(withoutWhatHolds(cluster), overrides) }, opts);
+    super(type, name, { cluster, recorded: recordedArgs(withoutDefaults(cluster), overrides) }, opts);
     const { known, plan } = planArgs(this, subject, cluster, planCompose);
     const deciding = decide(cluster);
     if (deciding === undefined) {
@@ -120,14 +120,14 @@ export class ComposeCluster extends ClusterComponent {
     );
     this.tryIt = pulumi
       .all([plan, this.address])
-      .apply(([{ spec, plan: planned }, address]) => tryItOf(spec, planned.nodes[0], address));
+      .apply(([{ spec, plan: planned }, address]) => getTryItCommand(spec, planned.nodes[0], address));
     this.nodeIds = nodes.apply((list) => list.map(({ node }) => node.id));
     // ClusterMembers completes only after every member has reported the planned config.
     this.configChecksums = nodesOnceThere.apply((list) => list.map(({ node }) => node.checksum));
     this.clusterId = members.clusterId;
     this.grafanaPassword = drawnGrafanaPassword(plan, this.nodes.password);
     const access = accessOutputs(this, plan, this.nodes, ({ spec, services }) =>
-      openingsOfServices(spec, services.services),
+      getServiceListeners(spec, services.services),
     );
     tellLosses("compose", cluster, this);
     this.publishOutputs({
@@ -179,7 +179,7 @@ interface Deciding {
 /** Derives the services from the structural args. Returns undefined if those are invalid; full validation reports why. */
 export function decide(args: Readonly<Record<string, unknown>>): Deciding | undefined {
   const picked: Record<string, unknown> = {};
-  for (const path of decidingArgs.compose) {
+  for (const path of structuralArgs.compose) {
     const found = optionAt(args, path);
     if (found !== undefined) place(picked, path.split("."), found);
   }

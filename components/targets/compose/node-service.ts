@@ -5,11 +5,17 @@ import {
   backupPassword,
   backupPasswordFile,
   defaultBackupFolder,
-  drawsBackupPassword,
+  generatesBackupPassword,
 } from "../../plan/backups.ts";
-import { fileNames, isClustered, isIssued, sharedFiles, userFiles } from "../../plan/clustered.ts";
-import { adminToken, clientNames, drawsAdminToken } from "../../plan/credentials.ts";
-import type { Place } from "../../plan/derive.ts";
+import {
+  fileNames,
+  isClustered,
+  issuesNodeCertificates,
+  getClusterCredentialFiles,
+  userFiles,
+} from "../../plan/clustered.ts";
+import { adminToken, clientNames, generatesAdminToken } from "../../plan/credentials.ts";
+import type { Placement } from "../../plan/derive.ts";
 import { apiEndpoint } from "../../plan/endpoints.ts";
 import type { PlannedNode } from "../../plan/plan.ts";
 import { restoreMounts } from "../../plan/restore.ts";
@@ -31,7 +37,7 @@ import {
 import { nodeVolume } from "./sidecar.ts";
 
 /** Each node has its own address, so all nodes listen on the same ports. */
-export function composePlace(spec: ClusterSpec, ownCertificates: boolean): Place {
+export function composePlace(spec: ClusterSpec, ownCertificates: boolean): Placement {
   const engine = findSidecar(spec)?.engine;
   return {
     listenAddress: "0.0.0.0",
@@ -40,7 +46,7 @@ export function composePlace(spec: ClusterSpec, ownCertificates: boolean): Place
     of: ({ id }) => ({
       address: id,
       dataDirectory,
-      ...sharedFiles(spec, configDirectory, ownCertificates),
+      ...getClusterCredentialFiles(spec, configDirectory, ownCertificates),
       backups: { passwordFile: `${configDirectory}/${backupPasswordFile}` },
       ...(engine === undefined ? {} : { sidecar: { host: sidecarName(engine, id) } }),
     }),
@@ -116,10 +122,10 @@ function backupVolumes(spec: ClusterSpec, position: number): ServiceVolume[] {
 
 function nodeFiles(spec: ClusterSpec, id: string, ownCertificates: boolean): ServiceFile[] {
   const files: ServiceFile[] = [{ name: "node.yaml", content: { from: `node-config/${id}` } }];
-  if (drawsAdminToken(spec)) files.push({ name: adminToken, content: { from: adminToken } });
-  if (drawsBackupPassword(spec)) files.push({ name: backupPasswordFile, content: { from: backupPassword } });
+  if (generatesAdminToken(spec)) files.push({ name: adminToken, content: { from: adminToken } });
+  if (generatesBackupPassword(spec)) files.push({ name: backupPasswordFile, content: { from: backupPassword } });
   if (isClustered(spec)) files.push({ name: fileNames.joinToken, content: { from: "join-token" } });
-  if (!isIssued(spec, ownCertificates)) return files;
+  if (!issuesNodeCertificates(spec, ownCertificates)) return files;
   files.push(
     { name: fileNames.certFile, content: { from: `certificate/${id}` } },
     { name: fileNames.keyFile, content: { from: `certificate-key/${id}` } },

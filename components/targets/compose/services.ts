@@ -13,7 +13,7 @@ import { grafanaPassword, grafanaPort, planGrafana } from "../../services/grafan
 import { planLoadBalancer, weightOf } from "../../services/load-balancer/load-balancer.ts";
 import type { Page } from "../../services/load-balancer/pages.ts";
 import { clientNames } from "../../plan/credentials.ts";
-import { apiEndpoint, bracketed } from "../../plan/endpoints.ts";
+import { apiEndpoint, bracketIpv6 } from "../../plan/endpoints.ts";
 import { planCluster, type Plan } from "../../plan/plan.ts";
 import type { PlannedService, ServicePlan } from "../../plan/service.ts";
 import { presenceOf } from "../../services/watcher.ts";
@@ -86,7 +86,7 @@ function planWatchers(spec: ClusterSpec, { nodes }: Plan): PlannedService[] {
     if (isLoopback(address)) return { publishAddress: address, keepData };
     const own = name === "grafana" ? spec.observability.grafana.hostName : undefined;
     const host = own ?? clientNames(spec, address)[0] ?? "localhost";
-    return { externalUrl: `https://${bracketed(host)}:${spec.observability[name].port}/`, keepData };
+    return { externalUrl: `https://${bracketIpv6(host)}:${spec.observability[name].port}/`, keepData };
   };
   const targets = targetsByName(spec, nodes);
   const services: PlannedService[] = [];

@@ -13,7 +13,7 @@ import type { ClusterArgs } from "../../generated/args.ts";
 import type { Override } from "../../plan/args/overrides.ts";
 import { clusterProblems, configProblems } from "../../plan/clustered.ts";
 import { dockerHostProblems } from "../../plan/docker-host.ts";
-import { apiEndpoint, portsMeet } from "../../plan/endpoints.ts";
+import { apiEndpoint, portsConflict } from "../../plan/endpoints.ts";
 import { sidecarProblems } from "../../plan/sidecar-problems.ts";
 import type { PlannedNode } from "../../plan/plan.ts";
 import type { PlannedService } from "../../plan/service.ts";
@@ -113,7 +113,7 @@ export function listPublishedTwice(services: readonly PlannedService[]): Problem
     ports.flatMap(({ publish }) => (publish === undefined ? [] : [{ service, host: publish.address, ...publish }])),
   );
   return all.flatMap((later, index): Problem[] => {
-    const earlier = all.slice(0, index).find((other) => portsMeet(other, later));
+    const earlier = all.slice(0, index).find((other) => portsConflict(other, later));
     if (earlier === undefined) return [];
     const { option, service, port } = later;
     const message = `${option} gives ${service} port ${port} of the host, which ${earlier.option} gives to ${earlier.service}`;

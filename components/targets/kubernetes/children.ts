@@ -3,9 +3,9 @@ import { isDeepStrictEqual } from "node:util";
 import * as kubernetes from "@pulumi/kubernetes";
 import * as pulumi from "@pulumi/pulumi";
 import { mapAt } from "@quorumkit/schema";
-import { managedRollout, namespaceOf, objectName } from "../../plan/kubernetes-names.ts";
-import { authorityKey, type SharedToken, sharedToken } from "../../plan/regions/keys.ts";
-import type { Part } from "../../plan/regions/parts.ts";
+import { managedRollout, getNamespace, objectName } from "../../plan/kubernetes-names.ts";
+import { deriveCaKey, type SharedToken, deriveSharedToken } from "../../plan/regions/keys.ts";
+import type { RegionPart } from "../../plan/regions/parts.ts";
 import { type BackupsParent, checkBootstrap } from "../../resources/bootstrap-check.ts";
 import { drawToken, issueCertificates, override, type Parent } from "../../resources/children.ts";
 import type { ClusterCertificates, RandomToken } from "../../resources/host/keys.ts";
@@ -124,10 +124,10 @@ function createPart(job: Job, preflight: KubernetesPreflight, first: readonly pu
   const parent = { parent: component };
   const materials = materialsOf(shape);
   // Regions derive the secrets that a single-region cluster generates.
-  const derived = (derive: (part: Part) => string) =>
+  const derived = (derive: (part: RegionPart) => string) =>
     pulumi.secret(plan.apply(({ part }) => derive(present(part, "region"))));
   const given = (purpose: SharedToken | undefined) =>
-    purpose === undefined ? {} : { given: derived(({ keys }) => sharedToken(keys, purpose)) };
+    purpose === undefined ? {} : { given: derived(({ keys }) => deriveSharedToken(keys, purpose)) };
   const { part } = shape;
 
   const token = materials.drawn.includes("join-token")
@@ -142,7 +142,7 @@ function createPart(job: Job, preflight: KubernetesPreflight, first: readonly pu
         {
           clusterName: plan.apply((planned) => planned.part?.keys.name ?? planned.spec.name),
           nodes: plan.apply(certificateSubjects),
-          ...(part === undefined ? {} : { authorityKey: derived(({ keys }) => authorityKey(keys)) }),
+          ...(part === undefined ? {} : { authorityKey: derived(({ keys }) => deriveCaKey(keys)) }),
         },
         parent,
       )
@@ -159,7 +159,7 @@ function createPart(job: Job, preflight: KubernetesPreflight, first: readonly pu
   // The cluster's identity never depends on Outputs.
   const identity = {
     cluster: shape.plan.name,
-    namespace: namespaceOf(shape.spec),
+    namespace: getNamespace(shape.spec),
     statefulSet: objectName(shape.spec),
   };
   const elsewhere = elsewhereOf(shape) && { elsewhere: plan.apply((planned) => elsewhereOf(planned) ?? []) };
@@ -393,7 +393,7 @@ function manifestOf({ objects }: KubernetesPlan, key: string): PlannedObject["ma
 /** Reads the token from the Secret that the spec refers to, using the same provider as all other objects. */
 function adoptedToken({ component, name, plan }: Job, preflight: KubernetesPreflight): pulumi.Output<string> {
   const id = plan.apply(
-    ({ spec }) => `${namespaceOf(spec)}/${spec.target.kubernetes.joinTokenSecret ?? objectName(spec, "join-token")}`,
+    ({ spec }) => `${getNamespace(spec)}/${spec.target.kubernetes.joinTokenSecret ?? objectName(spec, "join-token")}`,
   );
   const secret = kubernetes.core.v1.Secret.get(`${name}-join-token`, id, { parent: component, dependsOn: [preflight] });
   return pulumi.secret(secret.data.apply((data) => Buffer.from(data["join-token"] ?? "", "base64").toString()));

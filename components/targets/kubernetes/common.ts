@@ -2,7 +2,7 @@
 import type { types } from "@pulumi/kubernetes";
 import { type ClusterSpec, parseDuration } from "@quorumkit/schema";
 import type { Endpoint } from "../../plan/endpoints.ts";
-import { labelsOf, namespaceOf, objectName, type PodComponent } from "../../plan/kubernetes-names.ts";
+import { commonLabels, getNamespace, objectName, type PodComponent } from "../../plan/kubernetes-names.ts";
 import type { PlannedNode } from "../../plan/plan.ts";
 import { confinement, nodeAccount } from "../../resources/containers.ts";
 import type { KubernetesObject, Layout, PlannedObject } from "./object.ts";
@@ -57,8 +57,8 @@ export function makeObject(
     kind,
     metadata: {
       name,
-      namespace: namespaceOf(spec),
-      labels: { ...labels, ...labelsOf(spec, component) },
+      namespace: getNamespace(spec),
+      labels: { ...labels, ...commonLabels(spec, component) },
       ...(Object.keys(annotations).length === 0 ? {} : { annotations: { ...annotations } }),
     },
     ...fields,
@@ -93,7 +93,7 @@ export function nodeComponents(layout: Layout): ("node" | "gateway")[] {
  */
 export function podLabels(spec: ClusterSpec, component: PodComponent): Record<string, string> {
   const kubernetes = { ...spec.target.kubernetes, labels: {} };
-  return labelsOf({ ...spec, target: { ...spec.target, kubernetes } }, component);
+  return commonLabels({ ...spec, target: { ...spec.target, kubernetes } }, component);
 }
 
 /** Pod settings for the restricted Pod Security Standard. Volume files belong to the user's group. */

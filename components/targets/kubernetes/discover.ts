@@ -2,7 +2,7 @@
 import * as zlib from "node:zlib";
 import * as pulumi from "@pulumi/pulumi";
 import { anyArg, requirePlain } from "../../plan/args/plain.ts";
-import { unseenMark } from "../../plan/kubernetes-names.ts";
+import { offlinePreviewPrefix } from "../../plan/kubernetes-names.ts";
 import { type KubernetesConnection, KubernetesPreflight } from "../../resources/host/kubernetes.ts";
 import { connectKubernetes } from "../../provider/kubernetes/connection.ts";
 import { discover } from "../../provider/kubernetes/discovery.ts";
@@ -51,7 +51,7 @@ export async function discoverOrPreviewUnseen(connection: KubernetesConnection):
     // After a timeout, the Kubernetes provider would hang too, and an update would be slow to report the cause.
     if (!pulumi.runtime.isDryRun() || error instanceof SilenceError) throw new pulumi.RunError(message);
     const what = "its version, storage classes, operators and what runs there";
-    void pulumi.log.warn(`${unseenMark} ${what}. An update needs it: ${message}`);
+    void pulumi.log.warn(`${offlinePreviewPrefix} ${what}. An update needs it: ${message}`);
     return { args: {}, options: { transformations: [askNothing] } };
   }
 }

@@ -3,7 +3,7 @@ import { afterEach, beforeEach, describe, test } from "node:test";
 import * as kubernetes from "@pulumi/kubernetes";
 import * as pulumi from "@pulumi/pulumi";
 import { recordResources, valueOf, type Registered } from "../../../test/engine/mocks.ts";
-import { authorityKey, sharedToken } from "../../plan/regions/keys.ts";
+import { deriveCaKey, deriveSharedToken } from "../../plan/regions/keys.ts";
 import { KubernetesCluster, type KubernetesClusterArgs } from "./kubernetes-cluster.ts";
 import { planKubernetes, resolveObjects } from "./plan.ts";
 
@@ -240,17 +240,17 @@ test("a region includes its witness, and values derived from the secret are secr
     "orders-witness-admin-token": "witness-token",
   } as const;
   for (const [name, purpose] of Object.entries(tokens)) {
-    assert.equal(shown(inputsOf(name)["given"]), sharedToken(source, purpose));
+    assert.equal(shown(inputsOf(name)["given"]), deriveSharedToken(source, purpose));
   }
   for (const name of ["orders-certificates", "orders-witness-certificates"]) {
     const { clusterName, authorityKey: key } = inputsOf(name);
-    assert.deepEqual(shown([clusterName, key]), ["orders", authorityKey(source)]);
+    assert.deepEqual(shown([clusterName, key]), ["orders", deriveCaKey(source)]);
   }
   const open = JSON.stringify(
     resources.map(({ inputs }) => inputs),
     (_key, value: unknown) => (typeof value === "object" && value !== null && secretMark in value ? "" : value),
   );
-  const hidden = [secret, "PRIVATE KEY", ...Object.values(tokens).map((purpose) => sharedToken(source, purpose))];
+  const hidden = [secret, "PRIVATE KEY", ...Object.values(tokens).map((purpose) => deriveSharedToken(source, purpose))];
   assert.deepEqual(
     hidden.filter((text) => open.includes(text)),
     [],

@@ -6,15 +6,15 @@ import { publicOpenings } from "./around/index.ts";
 import { accessOutputs } from "../../resources/access.ts";
 import { ClusterComponent } from "../../resources/cluster-component.ts";
 import { tellLosses } from "../../resources/losses.ts";
-import { decidingArgs, requirePlain } from "../../plan/args/plain.ts";
-import { withoutWhatHolds } from "../../plan/args/recorded.ts";
+import { structuralArgs, requirePlain } from "../../plan/args/plain.ts";
+import { withoutDefaults } from "../../plan/args/recorded.ts";
 import { hideSecrets, recordedArgs } from "../../plan/args/secrets.ts";
 import { planArgs } from "../../resources/planning.ts";
 import { withShortTraces } from "../../resources/short-traces.ts";
 import { problemsError } from "../../plan/args/problems.ts";
 import { argsPath } from "../../plan/args/wire.ts";
 import { instancesOf } from "../../resources/host/resource-class.ts";
-import { clientNames, tryItOf } from "../../plan/credentials.ts";
+import { clientNames, getTryItCommand } from "../../plan/credentials.ts";
 import { apiEndpoint } from "../../plan/endpoints.ts";
 import { mayUseBackups } from "../../plan/restore.ts";
 import type { ClusterArgs } from "../../generated/args.ts";
@@ -22,7 +22,7 @@ import type { Override } from "../../plan/args/overrides.ts";
 import { createChildren, type Children } from "./children.ts";
 import { connectionOf, publicName } from "./preflight.ts";
 import { outputPaths, planShape, sameShape, takeLateValues } from "./late-values.ts";
-import { namespaceOf, serviceFqdn } from "../../plan/kubernetes-names.ts";
+import { getNamespace, serviceFqdn } from "../../plan/kubernetes-names.ts";
 import { type Discovered, planKubernetes, type KubernetesPlan } from "./plan.ts";
 
 /** The spec of a cluster on Kubernetes, and overrides for its resources. */
@@ -87,7 +87,7 @@ export class KubernetesCluster extends ClusterComponent {
    */
   constructor(name: string, args: KubernetesClusterArgs, opts?: pulumi.ComponentResourceOptions) {
     const subject = `${name} (${type})`;
-    requirePlain(subject, args, [...decidingArgs.kubernetes, "discovered"]);
+    requirePlain(subject, args, [...structuralArgs.kubernetes, "discovered"]);
     const { overrides: given = {}, discovered, ...cluster } = args;
     const hidden = hideSecrets(given);
     const { overrides, values } = takeLateValues(hidden);
@@ -97,7 +97,7 @@ export class KubernetesCluster extends ClusterComponent {
     super(
       type,
       name,
-      { cluster, recorded: recordedArgs(withoutWhatHolds(cluster), hidden, { discovered }) },
+      { cluster, recorded: recordedArgs(withoutDefaults(cluster), hidden, { discovered }) },
       withProvider(name, connectionOf(shape), opts),
     );
     const outputs = outputPaths(cluster);
@@ -114,14 +114,14 @@ export class KubernetesCluster extends ClusterComponent {
       createChildren({ component: this, name, overrides: hidden, lateValues: values, shape, known, plan, usesBackups }),
     );
     const { objects, ready, password, address } = this.resources;
-    this.namespace = plan.apply(({ spec }) => namespaceOf(spec));
+    this.namespace = plan.apply(({ spec }) => getNamespace(spec));
     this.clusterAddress = onceThere(ready, plan.apply(addressInside));
     this.address =
       address === undefined
         ? this.clusterAddress
         : publicAddress(objects["public"] as kubernetes.core.v1.Service, address.host, this.clusterAddress);
     this.tryIt = pulumi.all([plan, this.address]).apply(([planned, url]) =>
-      tryItOf(planned.spec, planned.plan.nodes[0], url, {
+      getTryItCommand(planned.spec, planned.plan.nodes[0], url, {
         name: url.includes(".svc.") ? undefined : (clientNames(planned.spec)[0] ?? publicName(planned.spec)),
       }),
     );

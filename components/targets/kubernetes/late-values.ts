@@ -6,7 +6,7 @@ import * as pulumi from "@pulumi/pulumi";
 import { clusterSpecSchema, findDetails, type Problem, schemaAt, type Validation } from "@quorumkit/schema";
 import type { Override } from "../../plan/args/overrides.ts";
 import { findOutputs, isOutput, mustBePlain } from "../../plan/args/problems.ts";
-import { holdsHidden, mapOverrides, reveal } from "../../plan/args/secrets.ts";
+import { containsHidden, mapOverrides, reveal } from "../../plan/args/secrets.ts";
 import { argsPath } from "../../plan/args/wire.ts";
 import { deferred, type DeferredName, type PlannedObject, resolveDeferred } from "./object.ts";
 import { type Discovered, type KubernetesPlan, planKubernetes, witnessPrefix } from "./plan.ts";
@@ -93,7 +93,7 @@ export function outputPaths(args: object): string[] {
 
 /** A stack file's secrets are known. Using them keeps a conditionally required option from being reported as missing. */
 function knownValueOf(output: unknown): unknown {
-  return holdsHidden(output) ? reveal(output) : undefined;
+  return containsHidden(output) ? reveal(output) : undefined;
 }
 
 function replaced(value: unknown, path: readonly (string | number)[], examples: readonly string[]): unknown {

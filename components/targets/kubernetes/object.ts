@@ -1,7 +1,7 @@
 /** Kubernetes objects as plain data, shared by `pulumi up` and `quorumkit render`. Pure. */
 import type { ClusterSpec } from "@quorumkit/schema";
 import type { Plan } from "../../plan/plan.ts";
-import type { Part } from "../../plan/regions/parts.ts";
+import type { RegionPart } from "../../plan/regions/parts.ts";
 import type { CertificateSource } from "./place.ts";
 
 export interface KubernetesObject {
@@ -84,5 +84,5 @@ export interface Layout {
   certificates: CertificateSource;
   monitoring: "operator" | "bundled";
   /** Set if this is one region's part. `spec` is then the part's spec. */
-  part?: Part;
+  part?: RegionPart;
 }

@@ -11,14 +11,14 @@ import {
   withoutPlannedDefaults,
 } from "@quorumkit/schema";
 import { adminToken } from "../../plan/credentials.ts";
-import { fileNames, isClustered, isIssued } from "../../plan/clustered.ts";
+import { fileNames, isClustered, issuesNodeCertificates } from "../../plan/clustered.ts";
 import { backupPasswordFile, defaultBackupFolder } from "../../plan/backups.ts";
-import type { Place } from "../../plan/derive.ts";
+import type { Placement } from "../../plan/derive.ts";
 import type { PlannedNode } from "../../plan/plan.ts";
-import { type Part, votersElsewhere } from "../../plan/regions/parts.ts";
+import { type RegionPart, getRemoteVoters } from "../../plan/regions/parts.ts";
 import { joinSecrets, splitSecrets, type WireMap } from "../../plan/secrets.ts";
 import { balancerName } from "../../plan/service.ts";
-import { headlessName, namespaceOf, serviceFqdn, serviceHost } from "../../plan/kubernetes-names.ts";
+import { headlessName, getNamespace, serviceFqdn, serviceHost } from "../../plan/kubernetes-names.ts";
 
 import { dataDirectory } from "../../resources/containers.ts";
 
@@ -63,7 +63,7 @@ function balancerHost(spec: ClusterSpec): string {
 export function namesOfNode(spec: ClusterSpec, id: string): string[] {
   const host = hostOfNode(spec, id);
   const short = `${id}.${headlessName(spec)}`;
-  return [short, `${short}.${namespaceOf(spec)}.svc`, host, commonHostOf(host), ...serviceNames(spec)];
+  return [short, `${short}.${getNamespace(spec)}.svc`, host, commonHostOf(host), ...serviceNames(spec)];
 }
 
 /** Without a load balancer, clients reach the nodes through these Services and verify the nodes' certificates. */
@@ -76,23 +76,23 @@ function serviceNames(spec: ClusterSpec): string[] {
  * Returns the extra names of a cross-region voter. Callers arrive from load balancer addresses, so etcd cannot identify them
  * by address and requires the common name of its own domain. Each voter therefore has that name for every region.
  */
-export function namesOfVoter(part: Part | undefined, id: string): string[] {
+export function namesOfVoter(part: RegionPart | undefined, id: string): string[] {
   const { voters = [] } = part ?? {};
   const own = voters.find((voter) => voter.id === id);
   return own === undefined ? [] : [own.host, ...new Set(voters.map(({ host }) => commonHostOf(host)))];
 }
 
-function regionOf(part: Part): NonNullable<Place["region"]> {
+function regionOf(part: RegionPart): NonNullable<Placement["region"]> {
   const { cluster, multiRegion } = part;
   return {
     cluster,
-    elsewhere: votersElsewhere(part).map(({ id }) => ({ id, role: "member" })),
+    elsewhere: getRemoteVoters(part).map(({ id }) => ({ id, role: "member" })),
     multiRegion: multiRegion && { ...multiRegion, caFile: `${directories.tls}/${fileNames.caFile}` },
   };
 }
 
 /** Each pod has its own address, so all nodes listen on the same ports. */
-export function kubernetesPlace(spec: ClusterSpec, certificates: CertificateSource, part?: Part): Place {
+export function kubernetesPlace(spec: ClusterSpec, certificates: CertificateSource, part?: RegionPart): Placement {
   return {
     ...(part === undefined ? {} : { region: regionOf(part) }),
     listenAddress: "0.0.0.0",
@@ -108,7 +108,7 @@ export function kubernetesPlace(spec: ClusterSpec, certificates: CertificateSour
       };
       const joinTokenFile = `${directories.secret}/${fileNames.joinToken}`;
       const drawn = isClustered(spec) ? { ...own, joinTokenFile } : own;
-      if (certificates === "own" || !isIssued(spec, false)) return drawn;
+      if (certificates === "own" || !issuesNodeCertificates(spec, false)) return drawn;
       const { cert, key, ca } = certificateFiles(id, certificates);
       const file = (name: string) => `${directories.tls}/${name}`;
       return { ...drawn, certificates: { certFile: file(cert), keyFile: file(key), caFile: file(ca) } };

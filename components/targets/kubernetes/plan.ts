@@ -10,10 +10,10 @@ import {
   type Validation,
 } from "@quorumkit/schema";
 import { applyOverride, checkOverrides, type Override, overrideProblem } from "../../plan/args/overrides.ts";
-import { configProblems, mostGateways } from "../../plan/clustered.ts";
+import { configProblems, getMaxGateways } from "../../plan/clustered.ts";
 import { planCluster } from "../../plan/plan.ts";
-import { regionHere } from "../../plan/regions/hosts.ts";
-import { type Part, partsOf } from "../../plan/regions/parts.ts";
+import { getCurrentRegion } from "../../plan/regions/hosts.ts";
+import { type RegionPart, getRegionParts } from "../../plan/regions/parts.ts";
 import { regionProblems } from "../../plan/regions/problems.ts";
 import { aroundProblems, planAround, policyProblems } from "./around/index.ts";
 import {
@@ -24,7 +24,7 @@ import {
   type PlannedObject,
   resolveDeferred,
 } from "./object.ts";
-import { objectName, rollsAnnotation } from "../../plan/kubernetes-names.ts";
+import { objectName, rolloutAnnotation } from "../../plan/kubernetes-names.ts";
 import { nodeProblems, planAdmission, planNodes } from "./nodes/index.ts";
 import { certificateSubjects } from "./preflight.ts";
 import { kubernetesPlace, type CertificateSource } from "./place.ts";
@@ -58,8 +58,8 @@ export function planKubernetes(
   const refused = (problems: Problem[]) => ({ value: undefined, errors: problems, warnings });
   const ofRegions = regionProblems(spec);
   if (ofRegions.length > 0) return refused(ofRegions);
-  const region = regionHere(spec.regions);
-  const [part, beside] = region === undefined ? [] : partsOf(spec, region);
+  const region = getCurrentRegion(spec.regions);
+  const [part, beside] = region === undefined ? [] : getRegionParts(spec, region);
   const layout = layoutOf(part?.spec ?? spec, discovered, part);
   const witness = beside && layoutOf(beside.spec, discovered, beside);
   const problems = [layout, ...(witness === undefined ? [] : [witness])].flatMap((each) => [
@@ -84,12 +84,12 @@ function withObjects(layout: Layout): KubernetesPlan {
   return { ...layout, objects: [...planAdmission(layout), ...planNodes(layout), ...planAround(layout)].map(markRolls) };
 }
 
-function layoutOf(spec: ClusterSpec, discovered: Discovered, part: Part | undefined): Layout {
+function layoutOf(spec: ClusterSpec, discovered: Discovered, part: RegionPart | undefined): Layout {
   const { by } = spec.target.kubernetes.monitoring;
   const certificates = certificatesOf(spec, discovered);
   return {
     spec,
-    plan: planCluster({ ...spec, gateways: mostGateways(spec) }, kubernetesPlace(spec, certificates, part)),
+    plan: planCluster({ ...spec, gateways: getMaxGateways(spec) }, kubernetesPlace(spec, certificates, part)),
     ...(part === undefined ? {} : { part }),
     certificates,
     monitoring: by === "operator" || (by === "auto" && discovered.operator) ? "operator" : "bundled",
@@ -118,7 +118,7 @@ function markRolls(object: PlannedObject): PlannedObject {
   if (object.key !== "nodes") return object;
   const spec = object.manifest["spec"] as { template: KubernetesObject };
   const { metadata, ...rest } = spec.template;
-  const annotations = { ...metadata.annotations, [rollsAnnotation]: deferred("rolls") };
+  const annotations = { ...metadata.annotations, [rolloutAnnotation]: deferred("rolls") };
   const template = { ...rest, metadata: { ...metadata, annotations } };
   return { ...object, manifest: { ...object.manifest, spec: { ...spec, template } } };
 }

@@ -1,12 +1,17 @@
 /** Derives the inputs of the kit's own resources from a plan. Pure, apart from the use of Outputs. */
 import type * as pulumi from "@pulumi/pulumi";
 import { type ClusterSpec, clientTlsOf } from "@quorumkit/schema";
-import { isIssued } from "../../plan/clustered.ts";
-import { balancerSubject, type CertificateSubject, clientNames, issuesForClients } from "../../plan/credentials.ts";
+import { issuesNodeCertificates } from "../../plan/clustered.ts";
+import {
+  balancerSubject,
+  type CertificateSubject,
+  clientNames,
+  issuesClientFacingCertificate,
+} from "../../plan/credentials.ts";
 import { apiEndpoint } from "../../plan/endpoints.ts";
-import { namespaceOf, objectName, serviceFqdn, serviceHost } from "../../plan/kubernetes-names.ts";
+import { getNamespace, objectName, serviceFqdn, serviceHost } from "../../plan/kubernetes-names.ts";
 import { findSidecar, planVolumes } from "../../plan/sidecar.ts";
-import { votersElsewhere } from "../../plan/regions/parts.ts";
+import { getRemoteVoters } from "../../plan/regions/parts.ts";
 import type {
   KubernetesConnection,
   MemberElsewhere,
@@ -24,8 +29,8 @@ export function publicName(spec: ClusterSpec): string {
 
 /** Returns the subjects that the kit's CA issues certificates for: members, gateways and the load balancer. */
 export function certificateSubjects({ spec, plan, certificates, part }: KubernetesPlan): CertificateSubject[] {
-  const nodes = certificates === "kit" && isIssued(spec, false) ? plan.nodes : [];
-  const balanced = clientTlsOf(spec) === "loadBalancer" && issuesForClients(spec);
+  const nodes = certificates === "kit" && issuesNodeCertificates(spec, false) ? plan.nodes : [];
+  const balanced = clientTlsOf(spec) === "loadBalancer" && issuesClientFacingCertificate(spec);
   return [
     ...nodes.map(({ id }) => ({
       id,
@@ -52,7 +57,7 @@ export function membersOf(plan: pulumi.Output<KubernetesPlan>) {
   return {
     connection: plan.apply(connectionOf),
     cluster: plan.apply(({ plan: { name } }) => name),
-    namespace: plan.apply(({ spec }) => namespaceOf(spec)),
+    namespace: plan.apply(({ spec }) => getNamespace(spec)),
     statefulSet: plan.apply(({ spec }) => objectName(spec)),
     nodes: plan.apply(({ plan: { nodes } }) =>
       nodes
@@ -67,7 +72,7 @@ export function membersOf(plan: pulumi.Output<KubernetesPlan>) {
 
 /** Returns the members in other regions and their required ports, or undefined if there are none. */
 export function elsewhereOf({ plan: { nodes }, part }: KubernetesPlan): MemberElsewhere[] | undefined {
-  const others = votersElsewhere(part);
+  const others = getRemoteVoters(part);
   const peers = nodes[0]?.config.cluster.peers.filter((peer) => others.some(({ id }) => id === peer.id)) ?? [];
   if (peers.length === 0) return undefined;
   return peers.map(({ id, host, port, peerPort }) => ({
@@ -109,7 +114,7 @@ export function preflightOf(plan: KubernetesPlan): PreflightInputs {
   const pods = objects.flatMap(({ manifest }) => podOf(manifest));
   return {
     connection: connectionOf(plan),
-    namespace: namespaceOf(spec),
+    namespace: getNamespace(spec),
     statefulSet: objectName(spec),
     createNamespace: kubernetes.createNamespace,
     keepData: kubernetes.keepData,

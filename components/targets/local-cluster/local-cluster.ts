@@ -1,19 +1,19 @@
 /** Several nodes as local processes. */
 import * as pulumi from "@pulumi/pulumi";
 import { onceThere } from "../../resources/children.ts";
-import { openingsOfNodes } from "../../plan/access.ts";
+import { getNodeListeners } from "../../plan/access.ts";
 import { accessOutputs } from "../../resources/access.ts";
 import { ClusterComponent } from "../../resources/cluster-component.ts";
 import { tellLosses } from "../../resources/losses.ts";
-import { decidingArgs, requirePlain } from "../../plan/args/plain.ts";
-import { withoutWhatHolds } from "../../plan/args/recorded.ts";
+import { structuralArgs, requirePlain } from "../../plan/args/plain.ts";
+import { withoutDefaults } from "../../plan/args/recorded.ts";
 import { hideSecrets, recordedArgs } from "../../plan/args/secrets.ts";
 import { hasOwnCertificates } from "../../plan/args/wire.ts";
 import { planInPlace, requireOverrides } from "../../resources/planning.ts";
 import { instancesOf } from "../../resources/host/resource-class.ts";
-import { tryItOf } from "../../plan/credentials.ts";
+import { getTryItCommand } from "../../plan/credentials.ts";
 import { apiAddress, metricsAddress } from "../../plan/endpoints.ts";
-import { nodeIdOf, type PlannedNode } from "../../plan/plan.ts";
+import { formatNodeId, type PlannedNode } from "../../plan/plan.ts";
 import { mayUseBackups } from "../../plan/restore.ts";
 import { childNames, type LocalClusterArgs, planLocalCluster } from "./spec.ts";
 import { createChildren, type Children } from "./children.ts";
@@ -62,11 +62,11 @@ export class LocalCluster extends ClusterComponent {
    */
   constructor(name: string, args: LocalClusterArgs, opts?: pulumi.ComponentResourceOptions) {
     const subject = `${name} (${type})`;
-    requirePlain(subject, args, decidingArgs["local-cluster"]);
+    requirePlain(subject, args, structuralArgs["local-cluster"]);
     const { overrides: given = {}, runtime, ...cluster } = args;
     requireOverrides(subject, given, childNames);
     const overrides = hideSecrets(given);
-    super(type, name, { cluster, recorded: recordedArgs(withoutWhatHolds(cluster), overrides, { runtime }) }, opts);
+    super(type, name, { cluster, recorded: recordedArgs(withoutDefaults(cluster), overrides, { runtime }) }, opts);
     const { known, plan, place } = planInPlace({ component: this, name, subject }, cluster, planLocalCluster);
 
     this.nodes = createChildren({
@@ -75,7 +75,7 @@ export class LocalCluster extends ClusterComponent {
       place,
       known,
       plan,
-      ids: Array.from({ length: cluster.members ?? 1 }, (_, index) => nodeIdOf(cluster.name, "member", index + 1)),
+      ids: Array.from({ length: cluster.members ?? 1 }, (_, index) => formatNodeId(cluster.name, "member", index + 1)),
       usesBackups: mayUseBackups(cluster),
       ownCertificates: hasOwnCertificates(cluster),
       overrides,
@@ -92,12 +92,12 @@ export class LocalCluster extends ClusterComponent {
     this.statusPages = eachOnceThere(({ config }) => (config.api.statusPage ? `${apiAddress(config)}/` : undefined));
     this.tryIt = pulumi
       .all([plan, this.address])
-      .apply(([{ spec, plan: planned }, url]) => tryItOf(spec, planned.nodes[0], url));
+      .apply(([{ spec, plan: planned }, url]) => getTryItCommand(spec, planned.nodes[0], url));
     this.nodeIds = each(({ id }) => id);
     // ClusterMembers completes only after every member has reported the planned config.
     this.configChecksums = eachOnceThere(({ checksum }) => checksum);
     this.clusterId = members.clusterId;
-    const access = accessOutputs(this, plan, this.nodes, ({ plan: { nodes } }) => openingsOfNodes(nodes));
+    const access = accessOutputs(this, plan, this.nodes, ({ plan: { nodes } }) => getNodeListeners(nodes));
     tellLosses("local-cluster", cluster, this);
     this.publishOutputs({
       addresses: this.addresses,

@@ -12,9 +12,9 @@ import type { ClusterArgs } from "../../generated/args.ts";
 import type { Override } from "../../plan/args/overrides.ts";
 import { optionAt } from "../../plan/args/wire.ts";
 import { backupPasswordFile } from "../../plan/backups.ts";
-import { clusterProblems, configProblems, sharedFiles } from "../../plan/clustered.ts";
-import type { NodePlace, Place } from "../../plan/derive.ts";
-import { type Endpoint, portsMeet, reachable } from "../../plan/endpoints.ts";
+import { clusterProblems, configProblems, getClusterCredentialFiles } from "../../plan/clustered.ts";
+import type { NodePlacement, Placement } from "../../plan/derive.ts";
+import { type Endpoint, portsConflict, toConnectHost } from "../../plan/endpoints.ts";
 import { sidecarProblems } from "../../plan/sidecar-problems.ts";
 import { type Plan, planCluster } from "../../plan/plan.ts";
 
@@ -67,19 +67,19 @@ export function nodeDirectory(directory: string, id: string): string {
   return `${directory}/${id}`;
 }
 
-function placeOf(spec: ClusterSpec, args: Readonly<Record<string, unknown>>, directory: string): Place {
+function placeOf(spec: ClusterSpec, args: Readonly<Record<string, unknown>>, directory: string): Placement {
   const { portStep } = spec.target.localCluster;
   const chosen = optionAt(args, "storage.data_dir");
   const recovery = spec.members > 1 ? spec.recovery.dir : undefined;
   return {
-    of: ({ id }, position): NodePlace => {
+    of: ({ id }, position): NodePlacement => {
       const home = nodeDirectory(directory, id);
       return {
-        address: reachable(spec.api.host),
+        address: toConnectHost(spec.api.host),
         portShift: position * portStep,
         dataDirectory: typeof chosen === "string" ? `${chosen}/${id}` : `${home}/data`,
         ...(recovery === undefined ? {} : { recoveryDirectory: `${recovery}/${id}` }),
-        ...sharedFiles(spec, home, spec.p2p.tls.enabled),
+        ...getClusterCredentialFiles(spec, home, spec.p2p.tls.enabled),
         // All members share one folder, because any of them may lead and take backups.
         backups: { passwordFile: `${home}/${backupPasswordFile}`, path: `${directory}/backups` },
         sidecar: "process",
@@ -109,7 +109,7 @@ export function listCollisions({ nodes }: Plan, portStep: number): Problem[] {
   for (const [index, later] of listeners.entries()) {
     for (const earlier of listeners.slice(0, index)) {
       // The schema rules check conflicts within one node.
-      if (earlier.id === later.id || !portsMeet(earlier.endpoint, later.endpoint)) continue;
+      if (earlier.id === later.id || !portsConflict(earlier.endpoint, later.endpoint)) continue;
       const options = [earlier.endpoint.option, later.endpoint.option].sort().join(" ");
       if (!found.has(options)) found.set(options, describe(earlier, later, portStep));
     }

@@ -5,16 +5,16 @@ import { onceThere } from "../../resources/children.ts";
 import { accessOutputs } from "../../resources/access.ts";
 import { ClusterComponent } from "../../resources/cluster-component.ts";
 import { tellLosses } from "../../resources/losses.ts";
-import { decidingArgs, requirePlain } from "../../plan/args/plain.ts";
-import { withoutWhatHolds } from "../../plan/args/recorded.ts";
+import { structuralArgs, requirePlain } from "../../plan/args/plain.ts";
+import { withoutDefaults } from "../../plan/args/recorded.ts";
 import { hideSecrets, recordedArgs } from "../../plan/args/secrets.ts";
 import { optionAt } from "../../plan/args/wire.ts";
 import { planArgs, planInPlace, requireOverrides } from "../../resources/planning.ts";
 import type { NodeProcess, NodeReady, NodeUnit } from "../../resources/host/nodes.ts";
 import { instancesOf } from "../../resources/host/resource-class.ts";
-import { tryItOf } from "../../plan/credentials.ts";
+import { getTryItCommand } from "../../plan/credentials.ts";
 import { mayUseBackups } from "../../plan/restore.ts";
-import { apiAddress, metricsAddress, reachable } from "../../plan/endpoints.ts";
+import { apiAddress, metricsAddress, toConnectHost } from "../../plan/endpoints.ts";
 import {
   childNames,
   openingsOf,
@@ -65,11 +65,11 @@ export class SingleNode extends ClusterComponent {
    */
   constructor(name: string, args: SingleNodeArgs, opts?: pulumi.ComponentResourceOptions) {
     const subject = `${name} (${type})`;
-    requirePlain(subject, args, decidingArgs["single-node"]);
+    requirePlain(subject, args, structuralArgs["single-node"]);
     const { overrides: given = {}, runtime, ...cluster } = args;
     requireOverrides(subject, given, childNames);
     const overrides = hideSecrets(given);
-    super(type, name, { cluster, recorded: recordedArgs(withoutWhatHolds(cluster), overrides, { runtime }) }, opts);
+    super(type, name, { cluster, recorded: recordedArgs(withoutDefaults(cluster), overrides, { runtime }) }, opts);
     const runOn = optionAt(cluster, "target.single_node.run_on");
     const keepData = optionAt(cluster, "target.single_node.keep_data") !== false;
     // On a remote host, the spec determines the node's paths.
@@ -99,14 +99,14 @@ export class SingleNode extends ClusterComponent {
     this.address = onceThere(running, address);
     this.metricsAddress = onceThere(
       running,
-      plan.apply(({ spec, node: { config } }) => metricsAddress(config, reachable(publishedOn(spec, "metrics")))),
+      plan.apply(({ spec, node: { config } }) => metricsAddress(config, toConnectHost(publishedOn(spec, "metrics")))),
     );
     this.statusPage = pulumi
       .all([node, this.address])
       .apply(([{ config }, url]) => (config.api.statusPage ? `${url}/` : undefined));
     this.tryIt = pulumi
       .all([plan, this.address])
-      .apply(([planned, url]) => tryItOf(planned.spec, planned.node, url, { login: loginTo(planned) }));
+      .apply(([planned, url]) => getTryItCommand(planned.spec, planned.node, url, { login: loginTo(planned) }));
     this.nodeId = node.apply(({ id }) => id);
     this.dataDirectory = node.apply(({ dataDirectory }) => dataDirectory);
     // Overrides may have changed the planned config. Test mocks report no checksum.

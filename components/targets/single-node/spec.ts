@@ -12,14 +12,14 @@ import {
 import type { ClusterArgs } from "../../generated/args.ts";
 import type { Override } from "../../plan/args/overrides.ts";
 import { optionAt } from "../../plan/args/wire.ts";
-import { type Opening, openingsOfNodes } from "../../plan/access.ts";
+import { type Listener, getNodeListeners } from "../../plan/access.ts";
 import { backupPasswordFile } from "../../plan/backups.ts";
-import { keyFiles } from "../../plan/clustered.ts";
-import type { NodePlace, Place } from "../../plan/derive.ts";
+import { getCredentialFiles } from "../../plan/clustered.ts";
+import type { NodePlacement, Placement } from "../../plan/derive.ts";
 import type { Endpoint } from "../../plan/endpoints.ts";
 import { dockerHostProblems } from "../../plan/docker-host.ts";
 import { sidecarProblems } from "../../plan/sidecar-problems.ts";
-import { nodeIdOf, type Plan, planCluster, type PlannedNode } from "../../plan/plan.ts";
+import { formatNodeId, type Plan, planCluster, type PlannedNode } from "../../plan/plan.ts";
 import { unitConfigDirectory } from "../../plan/systemd-unit.ts";
 import { configDirectory, dataDirectory } from "../../resources/containers.ts";
 
@@ -72,16 +72,16 @@ export function planSingleNode(args: Readonly<Record<string, unknown>>, director
 }
 
 /** `directory` contains the node's local files. */
-function placeOf(spec: ClusterSpec, directory: string): Place {
-  const files = (beside: string): NodePlace => ({
-    ...keyFiles(spec, beside, spec.p2p.tls.enabled),
+function placeOf(spec: ClusterSpec, directory: string): Placement {
+  const files = (beside: string): NodePlacement => ({
+    ...getCredentialFiles(spec, beside, spec.p2p.tls.enabled),
     backups: { passwordFile: `${beside}/${backupPasswordFile}` },
   });
   switch (spec.target.singleNode.runOn) {
     case "container":
       return {
         listenAddress: "0.0.0.0",
-        names: reachOf(spec) === "machine" ? [nodeIdOf(spec.name, "member", 1)] : undefined,
+        names: reachOf(spec) === "machine" ? [formatNodeId(spec.name, "member", 1)] : undefined,
         of: () => ({ dataDirectory, ...files(configDirectory) }),
       };
     case "systemd":
@@ -131,7 +131,7 @@ export function publishedOn({ api, monitoring, target }: ClusterSpec, purpose: E
   return purpose === "metrics" ? (monitoring.metricsHost ?? publishAddress) : "127.0.0.1";
 }
 
-export function openingsOf({ spec, node }: SingleNodePlan): Opening[] {
+export function openingsOf({ spec, node }: SingleNodePlan): Listener[] {
   const isContainer = spec.target.singleNode.runOn === "container";
-  return openingsOfNodes([node], ({ purpose, host }) => (isContainer ? publishedOn(spec, purpose) : host));
+  return getNodeListeners([node], ({ purpose, host }) => (isContainer ? publishedOn(spec, purpose) : host));
 }

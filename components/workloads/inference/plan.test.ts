@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { readClusterSpec, type ClusterSpec, type NodeConfig } from "@quorumkit/schema";
-import type { Place } from "../../plan/derive.ts";
+import type { Placement } from "../../plan/derive.ts";
 import { sidecarProblems } from "../../plan/sidecar-problems.ts";
 import { planCluster } from "../../plan/plan.ts";
 
@@ -13,11 +13,11 @@ function specOf(more: Record<string, unknown> = {}): ClusterSpec {
   return value;
 }
 
-const beside: Place = {
+const beside: Placement = {
   of: ({ id }) => ({ sidecar: { host: `${id}-ollama` } }),
 };
 
-const configsOf = (spec: ClusterSpec, place: Place = beside): NodeConfig[] =>
+const configsOf = (spec: ClusterSpec, place: Placement = beside): NodeConfig[] =>
   planCluster(spec, place).nodes.map(({ config }) => config);
 
 describe("the backends of nodes", () => {
@@ -83,7 +83,7 @@ test("planCluster still accepts a placement as modelServer", () => {
 
 describe("a model server that its node manages", () => {
   const target = { kind: "local-cluster" };
-  const managed: Place = { of: (_identity, position) => ({ sidecar: "process", portShift: position * 10 }) };
+  const managed: Placement = { of: (_identity, position) => ({ sidecar: "process", portShift: position * 10 }) };
 
   test("has its own loopback port on a host with several nodes", () => {
     const plan = planCluster(specOf({ target, model_servers: { placement: "beside" } }), managed);

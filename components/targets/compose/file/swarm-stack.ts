@@ -2,7 +2,7 @@
 import { createHmac } from "node:crypto";
 import { formatDuration, parseDuration, parseSize, show, type Problem } from "@quorumkit/schema";
 import { engines } from "@quorumkit/schema/internal/workloads.ts";
-import { goTemplateText } from "../../../plan/go-template.ts";
+import { escapeGoTemplate } from "../../../plan/go-template.ts";
 import type { PlannedService, ServiceGpus, ServicePlan, ServicePort } from "../../../plan/service.ts";
 import {
   commonParts,
@@ -106,10 +106,14 @@ function untemplated(service: PlannedService): PlannedService {
   return {
     ...service,
     environment: Object.fromEntries(
-      Object.entries(environment).map(([name, value]) => [name, { ...value, text: goTemplateText(value.text) }]),
+      Object.entries(environment).map(([name, value]) => [name, { ...value, text: escapeGoTemplate(value.text) }]),
     ),
-    hostPaths: hostPaths.map((each) => ({ ...each, host: goTemplateText(each.host), path: goTemplateText(each.path) })),
-    writtenPaths: writtenPaths.map(goTemplateText),
+    hostPaths: hostPaths.map((each) => ({
+      ...each,
+      host: escapeGoTemplate(each.host),
+      path: escapeGoTemplate(each.path),
+    })),
+    writtenPaths: writtenPaths.map(escapeGoTemplate),
   };
 }
 

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Layout } from "../object.ts";
-import { labelsOf, type PodComponent } from "../../../plan/kubernetes-names.ts";
+import { commonLabels, type PodComponent } from "../../../plan/kubernetes-names.ts";
 import { planPolicies } from "./network-policies.ts";
 import { refusedSide, type Endpoint, type Policy } from "./policy-problems.ts";
 import { layoutOf, objectOf, onKubernetes } from "./testing/layouts.ts";
@@ -11,7 +11,7 @@ import { listFlows } from "./flows.ts";
 const ports = [53, 80, 443, 2379, 2380, 3000, 4001, 8080, 8088, 9090, 9093, 9101, 9113, 31_337];
 
 function partiesOf({ spec }: Layout): Record<string, Endpoint> {
-  const pod = (component: PodComponent): Endpoint => ({ namespace: "orders", labels: labelsOf(spec, component) });
+  const pod = (component: PodComponent): Endpoint => ({ namespace: "orders", labels: commonLabels(spec, component) });
   const other = (namespace: string, labels = {}): Endpoint => ({ namespace, labels });
   return {
     "orders-1": pod("node"),

@@ -4,7 +4,7 @@ import { jobs, nodeJobs } from "@quorumkit/schema";
 import { presenceOf } from "../../../services/watcher.ts";
 import { prometheusDuration } from "../../../services/prometheus/config.ts";
 import type { Layout, PlannedObject } from "../object.ts";
-import { namespaceOf, selectorLabels } from "../../../plan/kubernetes-names.ts";
+import { getNamespace, selectorLabels } from "../../../plan/kubernetes-names.ts";
 import { hostOfNode } from "../place.ts";
 import { metricsAuthority } from "../../../services/prometheus/service.ts";
 import { makeObject, nodeComponents } from "../common.ts";
@@ -17,7 +17,7 @@ export function planMonitors(layout: Layout): PlannedObject[] {
   if (layout.monitoring !== "operator" || presenceOf(spec).prometheus !== true) return [];
   const { labels } = spec.target.kubernetes.monitoring;
   const interval = prometheusDuration(spec.monitoring.scrapeInterval);
-  const namespaceSelector = { matchNames: [namespaceOf(spec)] };
+  const namespaceSelector = { matchNames: [getNamespace(spec)] };
   const input = alertInputOf(spec);
   const groups = spec.monitoring.alertingEnabled ? alertRules(input) : recordingRules(input);
   const objects = [

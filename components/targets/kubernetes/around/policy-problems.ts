@@ -2,8 +2,8 @@
 import { BlockList, isIP } from "node:net";
 import type { Problem } from "@quorumkit/schema";
 import { apiEndpoint, listEndpoints } from "../../../plan/endpoints.ts";
-import { labelsOf, namespaceOf, type PodComponent } from "../../../plan/kubernetes-names.ts";
-import { selects } from "../../../plan/label-selector.ts";
+import { commonLabels, getNamespace, type PodComponent } from "../../../plan/kubernetes-names.ts";
+import { matchesSelector } from "../../../plan/label-selector.ts";
 import type { PlannedNode } from "../../../plan/plan.ts";
 import { presenceOf } from "../../../services/watcher.ts";
 import type { Layout, PlannedObject } from "../object.ts";
@@ -63,7 +63,7 @@ function admits(policies: readonly Policy[], connection: Connection, side: "egre
   if ("address" in own) return true;
   const selecting = policies.filter(
     ({ metadata, spec = {} }) =>
-      metadata.namespace === own.namespace && typesOf(spec).has(side) && selects(spec.podSelector, own.labels),
+      metadata.namespace === own.namespace && typesOf(spec).has(side) && matchesSelector(spec.podSelector, own.labels),
   );
   if (selecting.length === 0) return true;
   return selecting.some(({ metadata, spec = {} }) => {
@@ -106,8 +106,8 @@ function isPeer({ podSelector, namespaceSelector, ipBlock }: Peer, other: Endpoi
   const inNamespace =
     namespaceSelector === undefined
       ? other.namespace === own
-      : selects(namespaceSelector, { "kubernetes.io/metadata.name": other.namespace });
-  return inNamespace && selects(podSelector, other.labels);
+      : matchesSelector(namespaceSelector, { "kubernetes.io/metadata.name": other.namespace });
+  return inNamespace && matchesSelector(podSelector, other.labels);
 }
 
 function within(cidr: string, address: string): boolean {
@@ -257,9 +257,9 @@ function podsOf({ spec, objects }: Layout & { objects: readonly PlannedObject[] 
     }
   }
   return (component, name) => ({
-    namespace: namespaceOf(spec),
+    namespace: getNamespace(spec),
     labels: {
-      ...(templates.get(component) ?? labelsOf(spec, component)),
+      ...(templates.get(component) ?? commonLabels(spec, component)),
       ...(component === "load-balancer" ? {} : { "statefulset.kubernetes.io/pod-name": name }),
     },
   });

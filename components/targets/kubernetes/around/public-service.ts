@@ -2,9 +2,9 @@
 import { isIP } from "node:net";
 import type { types } from "@pulumi/kubernetes";
 import { type ClusterSpec, type Problem, show } from "@quorumkit/schema";
-import { apiNeeds, type Opening, ofService } from "../../../plan/access.ts";
+import { describeApiAuth, type Listener, describeServicePort } from "../../../plan/access.ts";
 import { objectName, selectorLabels } from "../../../plan/kubernetes-names.ts";
-import { type Balancer, cloudOf } from "../../../plan/regions/clouds.ts";
+import { type BalancerSettings, getCloudSettings } from "../../../plan/regions/clouds.ts";
 import { endpointHost } from "../../../plan/regions/hosts.ts";
 import { hostnameAnnotation, nodeSelector } from "../nodes/index.ts";
 import type { Layout, PlannedObject } from "../object.ts";
@@ -74,9 +74,9 @@ export function planPublic(layout: Layout): PlannedObject {
 }
 
 /** Returns the settings for the region's cloud, plus the endpoint's host name unless an Ingress or route serves it. */
-function balancerOf({ spec, part }: Layout): Balancer {
+function balancerOf({ spec, part }: Layout): BalancerSettings {
   if (part === undefined || spec.loadBalancer.serviceType !== "LoadBalancer") return { annotations: {} };
-  const balancer = cloudOf(part.region).balancers[part.region.exposure];
+  const balancer = getCloudSettings(part.region).balancers[part.region.exposure];
   const host = endpointHost(part.region);
   if (host === undefined || isIP(host) !== 0 || host === spec.target.kubernetes.ingress.host) return balancer;
   return { ...balancer, annotations: { ...balancer.annotations, [hostnameAnnotation]: host } };
@@ -92,13 +92,13 @@ function trafficPolicy({ loadBalancer, target }: ClusterSpec): "Local" | "Cluste
 }
 
 /** Returns the listeners of the Service, and of the Ingress or HTTPRoute in front of it. */
-export function publicOpenings(layout: Layout): Opening[] {
+export function publicOpenings(layout: Layout): Listener[] {
   const { spec } = layout;
   const { serviceType, enabled } = spec.loadBalancer;
   const { kind, host = "", tlsSecret } = spec.target.kubernetes.ingress;
   const service = { name: "", kind: enabled ? "load-balancer" : "node" } as const;
-  const openings = publicPorts(layout).map(({ port, target }): Opening => {
-    const { what, needs } = ofService(spec, service, target);
+  const openings = publicPorts(layout).map(({ port, target }): Listener => {
+    const { what, needs } = describeServicePort(spec, service, target);
     return {
       what: what.startsWith("redirect") ? what : `${serviceType} Service`,
       host: objectName(spec, "public"),
@@ -107,7 +107,7 @@ export function publicOpenings(layout: Layout): Opening[] {
     };
   });
   // An HTTPRoute uses its Gateway's certificate, which the spec does not describe.
-  const needs = apiNeeds(spec, tlsSecret !== undefined);
+  const needs = describeApiAuth(spec, tlsSecret !== undefined);
   return kind === "none" ? openings : [...openings, { what: kind, host, port: 443, needs }];
 }
 

@@ -13,8 +13,8 @@ import {
   typeOf,
   wirePath,
 } from "@quorumkit/schema";
-import { labelsOf, namespaceOf, selectorLabels } from "../../../plan/kubernetes-names.ts";
-import { votersElsewhere } from "../../../plan/regions/parts.ts";
+import { commonLabels, getNamespace, selectorLabels } from "../../../plan/kubernetes-names.ts";
+import { getRemoteVoters } from "../../../plan/regions/parts.ts";
 import type { Layout, PlannedObject } from "../object.ts";
 import { mountedNames, ownSections, sharedHeading } from "./config.ts";
 
@@ -140,8 +140,8 @@ function bound(comparison: string, literal: string | undefined): string | undefi
 export function planAdmission(layout: Layout): PlannedObject[] {
   const { spec } = layout;
   if (!spec.target.kubernetes.admissionPolicy) return [];
-  const metadata = { name: `${spec.name}.${namespaceOf(spec)}.quorumkit.io`, labels: labelsOf(spec) };
-  const namespaceSelector = { matchLabels: { "kubernetes.io/metadata.name": namespaceOf(spec) } };
+  const metadata = { name: `${spec.name}.${getNamespace(spec)}.quorumkit.io`, labels: commonLabels(spec) };
+  const namespaceSelector = { matchLabels: { "kubernetes.io/metadata.name": getNamespace(spec) } };
   const policy = {
     apiVersion: "admissionregistration.k8s.io/v1",
     kind: "ValidatingAdmissionPolicy",
@@ -257,7 +257,7 @@ function validationOf(check: OptionCheck) {
 
 /** Peers in other regions have their keys in those regions. */
 function withoutOthers({ part }: Layout): string {
-  const ids = votersElsewhere(part).map(({ id }) => `'${id}'`);
+  const ids = getRemoteVoters(part).map(({ id }) => `'${id}'`);
   return ids.length === 0 ? "" : `.filter(f, !(f.substring(f.lastIndexOf(' ') + 1) in [${ids.join(", ")}]))`;
 }
 

@@ -4,7 +4,7 @@ import type { ClusterSpec } from "@quorumkit/schema";
 import { apiEndpoint } from "../../../plan/endpoints.ts";
 import type { PlannedNode } from "../../../plan/plan.ts";
 import type { Layout, PlannedObject } from "../object.ts";
-import { labelsOf, serviceHost } from "../../../plan/kubernetes-names.ts";
+import { commonLabels, serviceHost } from "../../../plan/kubernetes-names.ts";
 import { confinedPod, containerSecurity, makeObject, nodesOf, podLabels, pullSecrets } from "../common.ts";
 import { accountName } from "./objects.ts";
 import { configArguments } from "./container.ts";
@@ -30,7 +30,7 @@ export function planBackup(layout: Layout): PlannedObject[] {
     successfulJobsHistoryLimit: 3,
     failedJobsHistoryLimit: 3,
     jobTemplate: {
-      metadata: { labels: labelsOf(spec, "backup") },
+      metadata: { labels: commonLabels(spec, "backup") },
       spec: {
         backoffLimit: 2,
         // A hung job would block all later ones.

@@ -1,8 +1,8 @@
 /** The nodes' config and secrets, as the files that pods mount. Pure. */
 import { checksumOf, type ClusterSpec, writeYaml } from "@quorumkit/schema";
-import { backupPassword, backupPasswordFile, drawsBackupPassword } from "../../../plan/backups.ts";
-import { adminToken, drawsAdminToken } from "../../../plan/credentials.ts";
-import { fileNames, isClustered, isIssued } from "../../../plan/clustered.ts";
+import { backupPassword, backupPasswordFile, generatesBackupPassword } from "../../../plan/backups.ts";
+import { adminToken, generatesAdminToken } from "../../../plan/credentials.ts";
+import { fileNames, isClustered, issuesNodeCertificates } from "../../../plan/clustered.ts";
 import { deferred, type Layout, type PlannedObject } from "../object.ts";
 import { objectName } from "../../../plan/kubernetes-names.ts";
 import type { WireMap } from "../../../plan/secrets.ts";
@@ -70,10 +70,10 @@ export function planConfig(layout: Layout): PlannedObject[] {
     // Created even if empty, so that a credential that is added later reaches running pods.
     secret("credentials", mountedNames.credentials(layout), {
       [configFile]: yamlText(files.credentials),
-      ...(drawsAdminToken(spec) ? { [adminToken]: deferred(adminToken) } : {}),
-      ...(drawsBackupPassword(spec) ? { [backupPasswordFile]: deferred(backupPassword) } : {}),
+      ...(generatesAdminToken(spec) ? { [adminToken]: deferred(adminToken) } : {}),
+      ...(generatesBackupPassword(spec) ? { [backupPasswordFile]: deferred(backupPassword) } : {}),
     }),
-    ...(certificates === "kit" && isIssued(spec, false)
+    ...(certificates === "kit" && issuesNodeCertificates(spec, false)
       ? [secret("tls", mountedNames.tls(layout), certificateContents(layout))]
       : []),
   ];

@@ -1,6 +1,6 @@
 /** The members' StatefulSet, Services and disruption budget. Pure. */
 import type { types } from "@pulumi/kubernetes";
-import { isIssued, quorumOf } from "../../../plan/clustered.ts";
+import { issuesNodeCertificates, quorumSize } from "../../../plan/clustered.ts";
 import { headlessName, objectName, selectorLabels } from "../../../plan/kubernetes-names.ts";
 import type { Endpoint } from "../../../plan/endpoints.ts";
 import { planVolumes } from "../../../plan/sidecar.ts";
@@ -12,7 +12,9 @@ import { ownVoters } from "./voters.ts";
 
 /** Returns the keys of the objects that node pods need before they start. */
 export function afterFiles({ spec, certificates }: Layout): string[] {
-  const issued = isIssued(spec, certificates === "own") ? [certificates === "kit" ? "tls" : "certificate"] : [];
+  const issued = issuesNodeCertificates(spec, certificates === "own")
+    ? [certificates === "kit" ? "tls" : "certificate"]
+    : [];
   const account = spec.target.kubernetes.serviceAccount === undefined ? ["account"] : [];
   return [...account, "config-cold", "config", "secret", "credentials", ...issued];
 }
@@ -128,7 +130,7 @@ export function planMembers(layout: Layout): PlannedObject[] {
  */
 function leastMembers(layout: Layout): number {
   const { members } = layout.spec;
-  return ownVoters(layout).length > 0 ? members - 1 : quorumOf(members);
+  return ownVoters(layout).length > 0 ? members - 1 : quorumSize(members);
 }
 
 /** StatefulSet settings that members and gateways share. */

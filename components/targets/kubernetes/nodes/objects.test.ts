@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { labelsOf } from "../../../plan/kubernetes-names.ts";
+import { commonLabels } from "../../../plan/kubernetes-names.ts";
 import { planAdmission, planNodes } from "./index.ts";
 import { layoutOf, objectAt, ownLabels, specAt, specOf } from "./testing/layouts.ts";
 
@@ -48,7 +48,8 @@ test("objects have the spec's labels and namespace", () => {
   for (const { key, manifest } of [...planAdmission(layout), ...planNodes(layout)]) {
     const whole = ["namespace", "admission-policy", "admission-binding"].includes(key);
     assert.equal(manifest.metadata.namespace, whole ? undefined : "shop");
-    for (const [label, value] of Object.entries(labelsOf(spec))) assert.equal(manifest.metadata.labels[label], value);
+    for (const [label, value] of Object.entries(commonLabels(spec)))
+      assert.equal(manifest.metadata.labels[label], value);
   }
 });
 

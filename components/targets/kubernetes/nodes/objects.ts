@@ -1,9 +1,9 @@
 /** The nodes' supporting objects: namespace, service account, certificate and vertical autoscaler. Pure. */
 import type { types } from "@pulumi/kubernetes";
 import { clusterSpecSchema, formatDuration, parseDuration, rangeOf } from "@quorumkit/schema";
-import { isIssued } from "../../../plan/clustered.ts";
-import { labelsOf, namespaceOf, objectName } from "../../../plan/kubernetes-names.ts";
-import { nodeIdOf } from "../../../plan/plan.ts";
+import { issuesNodeCertificates } from "../../../plan/clustered.ts";
+import { commonLabels, getNamespace, objectName } from "../../../plan/kubernetes-names.ts";
+import { formatNodeId } from "../../../plan/plan.ts";
 import { findSidecar } from "../../../plan/sidecar.ts";
 import { makeObject, nodesOf, quantityOf } from "../common.ts";
 import type { Layout, PlannedObject } from "../object.ts";
@@ -19,11 +19,11 @@ export function planNamespace({ spec }: Layout): PlannedObject[] {
     [`pod-security.kubernetes.io/${check}`]: "restricted",
     [`pod-security.kubernetes.io/${check}-version`]: "latest",
   }));
-  const labels = Object.assign(labelsOf(spec), ...security) as Record<string, string>;
+  const labels = Object.assign(commonLabels(spec), ...security) as Record<string, string>;
   const manifest = {
     apiVersion: "v1",
     kind: "Namespace",
-    metadata: { name: namespaceOf(spec), labels },
+    metadata: { name: getNamespace(spec), labels },
   } satisfies types.input.core.v1.Namespace;
   return [{ key: "namespace", manifest, after: [], ...(keepData ? { keep: true } : {}) }];
 }
@@ -47,11 +47,11 @@ const mostMembers = Number(rangeOf(clusterSpecSchema.shape.members)?.max);
 /** One cert-manager certificate covers all current and future nodes, so adding a node needs no new one. */
 export function planCertificate(layout: Layout): PlannedObject[] {
   const { spec, certificates: source } = layout;
-  if (source !== "cert-manager" || !isIssued(spec, false)) return [];
+  if (source !== "cert-manager" || !issuesNodeCertificates(spec, false)) return [];
   const { certificates } = spec.target.kubernetes;
   const lifetime = parseDuration(certificates.duration);
   const secretName = mountedNames.tls(layout);
-  const members = Array.from({ length: mostMembers }, (_, index) => nodeIdOf(spec.name, "member", index + 1));
+  const members = Array.from({ length: mostMembers }, (_, index) => formatNodeId(spec.name, "member", index + 1));
   const ids = [...members, ...nodesOf(layout, "gateway").map(({ id }) => id)];
   return [
     makeObject(
@@ -60,7 +60,7 @@ export function planCertificate(layout: Layout): PlannedObject[] {
       {
         spec: {
           secretName,
-          secretTemplate: { labels: labelsOf(spec, "node") },
+          secretTemplate: { labels: commonLabels(spec, "node") },
           dnsNames: [...new Set(ids.flatMap((id) => namesOfNode(spec, id))), "localhost"],
           ipAddresses: ["127.0.0.1", "::1"],
           // Nodes act as both servers and clients.

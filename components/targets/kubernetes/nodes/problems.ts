@@ -1,10 +1,10 @@
 /** Finds settings that Kubernetes or a node would reject, before anything is created. Pure. */
 import { clusterSpecSchema, listPaths, show, toWire, type ClusterSpec, type Problem } from "@quorumkit/schema";
-import { clusterProblems, mostGateways, quorumOf, userFiles } from "../../../plan/clustered.ts";
+import { clusterProblems, getMaxGateways, quorumSize, userFiles } from "../../../plan/clustered.ts";
 import { sidecarProblems } from "../../../plan/sidecar-problems.ts";
 import { planCluster } from "../../../plan/plan.ts";
 import { backsUpToFolder } from "../../../plan/backups.ts";
-import { isIn } from "../../../plan/paths.ts";
+import { isWithin } from "../../../plan/paths.ts";
 import { restoreDirectory } from "../../../plan/restore.ts";
 import { objectName } from "../../../plan/kubernetes-names.ts";
 import { directories, kubernetesPlace, splitConfigs } from "../place.ts";
@@ -47,7 +47,7 @@ function lengthProblems(spec: ClusterSpec): Problem[] {
   // StatefulSet pods have a label with the set's name and a ten-character hash, limited to 63 characters.
   const names: { made: string; limit: number; why: string }[] = [
     { made: objectName(spec), limit: 52, why: "pods carry the name of their StatefulSet and a hash in a label" },
-    ...(mostGateways(spec) > 0
+    ...(getMaxGateways(spec) > 0
       ? [{ made: objectName(spec, "gateway"), limit: 52, why: "so do the pods of gateways" }]
       : []),
     ...(backup.enabled
@@ -117,7 +117,7 @@ function mountProblems({ target }: ClusterSpec): Problem[] {
 
 /** Whether one directory equals or contains the other. */
 function meet(a: string, b: string): boolean {
-  return isIn(a, b) || isIn(b, a);
+  return isWithin(a, b) || isWithin(b, a);
 }
 
 /** Files that options refer to must be in a mount, because a pod cannot see its host's files. */
@@ -129,7 +129,7 @@ function fileProblems(spec: ClusterSpec): Problem[] {
       userFiles(config, directories.cold),
     ),
   );
-  const missing = [...named].filter((path) => !mounts.some(({ directory }) => isIn(path, directory)));
+  const missing = [...named].filter((path) => !mounts.some(({ directory }) => isWithin(path, directory)));
   return missing.map((path) => {
     const option = optionWith(toWire(clusterSpecSchema, spec), path) ?? "a file";
     const want = "in a directory of target.kubernetes.mounts";
@@ -152,7 +152,7 @@ function optionWith(value: unknown, wanted: string, path: readonly string[] = []
 function writtenProblems(spec: ClusterSpec): Problem[] {
   const want = `a path below ${directories.data}, where a pod has its volume, or no value`;
   return listPaths(clusterSpecSchema, spec, "writes")
-    .filter(({ path }) => !isIn(path, directories.data))
+    .filter(({ path }) => !isWithin(path, directories.data))
     .map(({ option, path }) => problem("kubernetes-writes-to-its-volume", option, path, want));
 }
 
@@ -165,7 +165,7 @@ function backupProblems(spec: ClusterSpec): Problem[] {
     const want = "s3 on Kubernetes, with a bucket";
     return [problem("kubernetes-backups-go-to-a-bucket", "backup.storage.type", type, want, because)];
   }
-  if (path === undefined || isIn(path, directories.backups)) return [];
+  if (path === undefined || isWithin(path, directories.backups)) return [];
   const want = `${directories.backups} or below, where the pod has a volume for backups, or no value`;
   return [problem("kubernetes-backups-go-to-their-volume", "backup.storage.path", path, want)];
 }
@@ -173,7 +173,7 @@ function backupProblems(spec: ClusterSpec): Problem[] {
 /** A pod can restore from a directory only if that is on its own backup volume. */
 function restoreProblems(spec: ClusterSpec): Problem[] {
   const path = restoreDirectory(spec);
-  if (path === undefined || (hasBackupsVolume(spec) && isIn(path, directories.backups))) return [];
+  if (path === undefined || (hasBackupsVolume(spec) && isWithin(path, directories.backups))) return [];
   const want = `s3://bucket/prefix, or a directory below ${directories.backups} for a single member with filesystem backups`;
   return [problem("kubernetes-restores-from-a-bucket", "restore.from", path, want)];
 }
@@ -184,7 +184,7 @@ const mostBytes = 1_000_000;
 /** All nodes share one ConfigMap, and each entry lists all peers. Small clusters always fit. */
 function sizeProblems(spec: ClusterSpec): Problem[] {
   const { autoscaling, members } = spec;
-  const gateways = mostGateways(spec);
+  const gateways = getMaxGateways(spec);
   if (members + gateways <= 20) return [];
   const { nodes } = planCluster({ ...spec, gateways }, kubernetesPlace(spec, "kit"));
   // All files have the same length as the first, apart from the digits in numbers.
@@ -199,7 +199,7 @@ function sizeProblems(spec: ClusterSpec): Problem[] {
 /** Kubernetes cannot autoscale to 0, because there would be nothing left to measure. */
 function scalingProblems({ autoscaling, members }: ClusterSpec): Problem[] {
   if (!autoscaling.enabled || autoscaling.minGateways > 0) return [];
-  const quorum = quorumOf(members);
+  const quorum = quorumSize(members);
   const because = `a HorizontalPodAutoscaler keeps at least one. It scales gateways alone: the ${members} members, of which ${quorum} are the quorum, change by members`;
   const path = "autoscaling.min_gateways";
   return [problem("kubernetes-scales-from-one", path, autoscaling.minGateways, "at least 1", because)];

@@ -2,7 +2,7 @@
 import type { types } from "@pulumi/kubernetes";
 import type { ClusterSpec } from "@quorumkit/schema";
 import { backsUpToFolder } from "../../../plan/backups.ts";
-import { fileNames, isClustered, isIssued } from "../../../plan/clustered.ts";
+import { fileNames, isClustered, issuesNodeCertificates } from "../../../plan/clustered.ts";
 import { fileMode } from "../common.ts";
 import type { Layout } from "../object.ts";
 import { directories } from "../place.ts";
@@ -29,7 +29,7 @@ export function hasBackupsVolume(spec: ClusterSpec): boolean {
 export function volumesOf(layout: Layout): Mounted[] {
   const { spec, certificates } = layout;
   const { cold, hot, credentials, tls } = directories;
-  const issued = isIssued(spec, certificates === "own");
+  const issued = issuesNodeCertificates(spec, certificates === "own");
   return [
     readOnly(cold, { name: "cold", configMap: { name: mountedNames.cold(layout), defaultMode: fileMode } }),
     readOnly(directories.secret, secretVolume(spec)),

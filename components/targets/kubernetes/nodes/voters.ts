@@ -1,6 +1,6 @@
 /** Exposes cross-region voters to the other regions. Pure. */
 import type { types } from "@pulumi/kubernetes";
-import { cloudOf } from "../../../plan/regions/clouds.ts";
+import { getCloudSettings } from "../../../plan/regions/clouds.ts";
 import type { Voter } from "../../../plan/regions/parts.ts";
 import { selectorLabels } from "../../../plan/kubernetes-names.ts";
 import { betweenNodes, makeObject, nodesOf, portName } from "../common.ts";
@@ -17,7 +17,7 @@ export function ownVoters({ part }: Layout): Voter[] {
 export function planVoters(layout: Layout): PlannedObject[] {
   const { spec, part } = layout;
   if (part === undefined) return [];
-  const { className, annotations } = cloudOf(part.region).balancers.private;
+  const { className, annotations } = getCloudSettings(part.region).balancers.private;
   const endpoints = nodesOf(layout, "member")[0]?.endpoints.filter(({ purpose }) => betweenNodes.includes(purpose));
   return ownVoters(layout).map(({ id, host }, index) =>
     makeObject(

@@ -1,7 +1,7 @@
 /** Layouts for tests. */
 import assert from "node:assert/strict";
 import { readClusterSpec, type ClusterSpec } from "@quorumkit/schema";
-import { mostGateways } from "../../../../plan/clustered.ts";
+import { getMaxGateways } from "../../../../plan/clustered.ts";
 import { planCluster } from "../../../../plan/plan.ts";
 import type { KubernetesObject, Layout, PlannedObject } from "../../object.ts";
 import { kubernetesPlace, type CertificateSource } from "../../place.ts";
@@ -19,7 +19,7 @@ export function specOf(more: Readonly<Record<string, unknown>> = {}, kubernetes:
 export function layoutOf(spec: ClusterSpec, certificates: CertificateSource = "kit"): Layout {
   return {
     spec,
-    plan: planCluster({ ...spec, gateways: mostGateways(spec) }, kubernetesPlace(spec, certificates)),
+    plan: planCluster({ ...spec, gateways: getMaxGateways(spec) }, kubernetesPlace(spec, certificates)),
     certificates,
     monitoring: "bundled",
   };
