@@ -6,7 +6,7 @@ import { join } from "node:path";
 import type { Materials } from "@quorumkit/components/internal/targets/compose/file/index.ts";
 import type { CertificateSubject } from "@quorumkit/components/internal/plan/credentials.ts";
 import type { Context, Properties } from "@quorumkit/components/internal/provider/core/handler.ts";
-import { readIfThere, writePrivately } from "@quorumkit/components/internal/provider/core/files.ts";
+import { readIfExists, writeFileAtomically } from "@quorumkit/components/internal/provider/core/files.ts";
 import { clusterCertificates } from "@quorumkit/components/internal/provider/security/cluster-certificates.ts";
 import { randomToken } from "@quorumkit/components/internal/provider/security/random-token.ts";
 
@@ -59,14 +59,14 @@ export function ensureNameKey(directory: string): Promise<string> {
 }
 
 async function ensureToken(path: string, name: string, notes: string[]): Promise<string> {
-  const stored = await readIfThere(path);
+  const stored = await readIfExists(path);
   if (stored !== undefined) {
     if (stored.trim().length < 8) throw new Error(`${path} holds no secret: restore it, or remove it for a new one`);
     return stored.trim();
   }
   const { state } = await randomToken.create(context, { length: 48 });
   const token = state["token"] as string;
-  await writePrivately(path, `${token}\n`);
+  await writeFileAtomically(path, `${token}\n`);
   notes.push(`drew ${name}: it is in ${path}`);
   return token;
 }
@@ -80,7 +80,7 @@ async function ensureCertificates(
 ): Promise<CertificatesState> {
   const handler = clusterCertificates(now);
   const inputs: Properties = { ...wanted, validity: "365d" };
-  const before = parseState(path, await readIfThere(path));
+  const before = parseState(path, await readIfExists(path));
   if (before === undefined) {
     const { state } = await handler.create(context, inputs);
     await writeState(path, state);
@@ -96,7 +96,7 @@ async function ensureCertificates(
 }
 
 function writeState(path: string, state: Properties): Promise<void> {
-  return writePrivately(path, `${JSON.stringify(state, null, 2)}\n`);
+  return writeFileAtomically(path, `${JSON.stringify(state, null, 2)}\n`);
 }
 
 function parseState(path: string, text: string | undefined): Properties | undefined {

@@ -2,7 +2,7 @@
 import { chmod, mkdir, readdir, rm, rmdir } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import type { WrittenFile, WrittenFiles } from "@quorumkit/components/internal/targets/compose/file/index.ts";
-import { readIfThere, writePrivately } from "@quorumkit/components/internal/provider/core/files.ts";
+import { readIfExists, writeFileAtomically } from "@quorumkit/components/internal/provider/core/files.ts";
 import { z } from "zod";
 import { parseJson } from "@quorumkit/schema/internal/kit/json.ts";
 
@@ -57,7 +57,7 @@ async function inspectDirectory(path: string, purpose: DirectoryPurpose): Promis
   const names = await listNames(path);
   if (names.length === 0) return { path, purpose, before: [] };
   const name = names.includes(kubernetesMarkerName) ? kubernetesMarkerName : markerName;
-  const known = parseMarker(await readIfThere(join(path, name)));
+  const known = parseMarker(await readIfExists(join(path, name)));
   if (known === undefined) {
     throw new ForeignDirectory(
       `${path} has files that aren't written by this command: name an empty directory, or none`,
@@ -93,12 +93,12 @@ async function writeFile(root: string, { path, text, secret, reader }: WrittenFi
   await createMountableFolders(root, dirname(path));
   const destination = join(root, path);
   if (!secret) {
-    await writePrivately(destination, text);
+    await writeFileAtomically(destination, text);
     await chmod(destination, 0o644);
     return;
   }
   const processUid = process.getuid?.();
-  await writePrivately(destination, text, processUid === 0 ? reader : undefined);
+  await writeFileAtomically(destination, text, processUid === 0 ? reader : undefined);
   // Only root can chown the file to the container's user, so make it world-readable instead. Other users on this host still
   // cannot reach it, because the secrets directory is private.
   if (processUid !== 0 && reader !== undefined && reader.uid !== processUid) await chmod(destination, 0o644);
@@ -128,7 +128,7 @@ async function removeFile(root: string, path: string): Promise<void> {
 
 async function writeMarker(path: string, purpose: DirectoryPurpose, files: string[]): Promise<void> {
   const name = purpose.kind === "kubernetes" ? kubernetesMarkerName : markerName;
-  await writePrivately(join(path, name), `${JSON.stringify({ ...purpose, files }, null, 2)}\n`);
+  await writeFileAtomically(join(path, name), `${JSON.stringify({ ...purpose, files }, null, 2)}\n`);
   if (name !== markerName) await rm(join(path, markerName), { force: true });
 }
 

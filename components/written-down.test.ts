@@ -5,7 +5,7 @@ import * as pulumi from "@pulumi/pulumi";
 import { type ClusterSpec, layer, listChanges, nodeConfigSchema, readClusterArgs } from "@quorumkit/schema";
 import { recordResources } from "../test/engine/mocks.ts";
 import { ComposeCluster, KubernetesCluster, LocalCluster, planCluster, SingleNode } from "./index.ts";
-import { refuseMigrations } from "./provider/node/decide.ts";
+import { rejectMigrations } from "./provider/node/decide.ts";
 import { stateDirectory } from "./resources/state-directory.ts";
 import { planKubernetes } from "./targets/kubernetes/plan.ts";
 
@@ -96,7 +96,7 @@ const etcd = { consensus: { engine: "etcd" } };
 
 test("three-to-one: only the peers of the remaining member change if the engine is set explicitly", () => {
   const [before, after] = [planFirstNode({ members: 3 }), planFirstNode({ members: 1, ...etcd })];
-  assert.deepEqual(refuseMigrations(before.config, after.config), []);
+  assert.deepEqual(rejectMigrations(before.config, after.config), []);
   assert.deepEqual(
     listChanges(nodeConfigSchema, before.config, after.config).map(({ path }) => path),
     ["cluster.peers"],
@@ -111,7 +111,7 @@ test("three-to-one: only the peers of the remaining member change if the engine 
 
 test("three-to-one: an engine or port that differs from the derived one is still a migration", () => {
   const getRejectedPaths = (before: Args, after: Args) =>
-    refuseMigrations(planFirstNode(before).config, planFirstNode(after).config).map(({ path }) => path);
+    rejectMigrations(planFirstNode(before).config, planFirstNode(after).config).map(({ path }) => path);
   assert.deepEqual(getRejectedPaths({ members: 3, ...etcd }, { members: 1 }), ["consensus.engine"]);
   assert.deepEqual(getRejectedPaths({ members: 1 }, { members: 3, ...etcd }), ["consensus.engine"]);
   assert.deepEqual(getRejectedPaths({ members: 1 }, { members: 1, ...etcd }), ["consensus.engine"]);

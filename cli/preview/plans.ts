@@ -11,7 +11,7 @@ import {
 } from "@quorumkit/schema";
 import { formatPath } from "@quorumkit/schema/internal/kit/naming.ts";
 import type { PlannedNode } from "@quorumkit/components/internal/plan/plan.ts";
-import { effectOf, refuseMigrations } from "@quorumkit/components/internal/provider/node/decide.ts";
+import { describeChangeEffect, rejectMigrations } from "@quorumkit/components/internal/provider/node/decide.ts";
 import {
   clusterKey,
   isEncrypted,
@@ -116,7 +116,7 @@ function comparePlans(before: TargetPlan, after: TargetPlan): ClusterEvaluation 
   const evaluation = evaluateClusters([{ name: after.name, nodes, kubernetes: to === "kubernetes" }]);
   const rejections = after.nodes.flatMap((node, index) => {
     const old = before.nodes[index];
-    return old === undefined ? [] : refuseMigrations(old.config, node.config).map(({ path }) => path);
+    return old === undefined ? [] : rejectMigrations(old.config, node.config).map(({ path }) => path);
   });
   if (rejections.length > 0) {
     const reason = `${[...new Set(rejections)].join(", ")} can't change in place: the data of the nodes belongs to the old value.`;
@@ -163,7 +163,7 @@ function toNodeChange({ id, role, config }: PlannedNode, before: readonly Planne
 }
 
 function toNodeOptions({ path, apply, before, after }: Change, hot: boolean): NodeOption[] {
-  const effect = effectOf({ apply }, hot ? "reload" : "restart");
+  const effect = describeChangeEffect({ apply }, hot ? "reload" : "restart");
   return formatChange(path, before, after).map((texts) => ({ ...texts, apply, effect }));
 }
 

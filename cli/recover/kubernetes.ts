@@ -11,7 +11,7 @@ import {
   corePath,
   type Pod,
   readPod,
-  readWarning,
+  readLatestWarning,
 } from "@quorumkit/components/internal/provider/kubernetes/objects.ts";
 import { docsPath } from "../docs.ts";
 import { memberConfigOptions, nodeContainer, oneOffPod, type StatefulSet, statefulSetSchema } from "./one-off-pod.ts";
@@ -67,7 +67,7 @@ export async function kubernetesPlatform(cluster: KubernetesCluster, options: Wa
     const { seen } = await poll(() => getPod(name), hasLeftPending, timeout, signal);
     if (seen?.status.phase === "Running") return;
     const reason =
-      (await readWarning(api, namespace, { kind: "Pod", name }, signal)) ?? seen?.status.phase ?? "deleted";
+      (await readLatestWarning(api, namespace, { kind: "Pod", name }, signal)) ?? seen?.status.phase ?? "deleted";
     throw new Error(
       `the one-off pod for ${member} did not start (${reason}). If the volume is permanently lost, delete the claim ` +
         `data-${member} and the pod ${member}, then run this command again.`,

@@ -1,6 +1,11 @@
 /** Reads the status and the data of the members, and waits until the cluster is healthy. */
 import { z } from "zod";
-import { isReady, isView, lookAround, missing } from "@quorumkit/components/internal/provider/cluster/formation.ts";
+import {
+  isReady,
+  isView,
+  probeMembers,
+  listUnmetConditions,
+} from "@quorumkit/components/internal/provider/cluster/formation.ts";
 import { nodeApi } from "@quorumkit/components/internal/provider/cluster/node-api.ts";
 import { poll } from "@quorumkit/components/internal/provider/core/requests.ts";
 import type { Platform, WaitOptions } from "./platform.ts";
@@ -40,7 +45,7 @@ export type MemberData = { id: string } & z.output<typeof memberData>;
 /** Uses the same health check as `pulumi up`. */
 export function probeCluster({ deployed, platform, signal }: ClusterHandle): Promise<ClusterStatus> {
   return platform.withNodes(async (nodes) => {
-    const probes = await lookAround(nodeApi(deployed.cluster, deployed.joinToken), nodes, signal);
+    const probes = await probeMembers(nodeApi(deployed.cluster, deployed.joinToken), nodes, signal);
     const members = probes.map((probe): MemberStatus => {
       const { node, answer, view } = probe;
       const state = isReady(probe) ? "ready" : answer === undefined ? "down" : "not ready";
@@ -54,7 +59,7 @@ export function probeCluster({ deployed, platform, signal }: ClusterHandle): Pro
       ...probe,
       node: { ...probe.node, checksum: probe.answer?.checksum ?? "" },
     }));
-    return { members, problems: missing(anyConfig) };
+    return { members, problems: listUnmetConditions(anyConfig) };
   });
 }
 

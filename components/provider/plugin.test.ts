@@ -28,7 +28,7 @@ after(async () => {
 });
 
 /** Starts a plugin and stops it after its first output. */
-async function firstWords(
+async function runUntilFirstOutput(
   command: string,
   path: string,
 ): Promise<{ stdout: string; stderr: string; code: number | null }> {
@@ -58,7 +58,7 @@ async function fakeNode(name: string, version: number): Promise<string> {
 test("starts with the project's Node.js, through symlinks, and prints its port", async () => {
   const link = join(directory, "pulumi-resource-quorumkit");
   await symlink(script, link);
-  const { stdout } = await firstWords(link, "/usr/bin:/bin");
+  const { stdout } = await runUntilFirstOutput(link, "/usr/bin:/bin");
   assert.match(stdout, /^\d+\n$/);
 });
 
@@ -67,13 +67,13 @@ test("falls back to a recent Node.js on PATH if the project has none", async () 
   await mkdir(alone);
   await cp(script, join(alone, "pulumi-resource-quorumkit"));
   const path = await fakeNode("recent", 24);
-  const { stdout } = await firstWords(join(alone, "pulumi-resource-quorumkit"), `${path}:/usr/bin:/bin`);
+  const { stdout } = await runUntilFirstOutput(join(alone, "pulumi-resource-quorumkit"), `${path}:/usr/bin:/bin`);
   assert.equal(stdout, `fake ${alone}/main.mjs ${address}\n`);
 });
 
 test("rejects an old Node.js and explains the fix", async () => {
   const path = await fakeNode("old", 18);
-  const { code, stderr } = await firstWords(
+  const { code, stderr } = await runUntilFirstOutput(
     join(directory, "alone", "pulumi-resource-quorumkit"),
     `${path}:/usr/bin:/bin`,
   );

@@ -4,9 +4,9 @@ import { inspectMembers } from "./backup/member-storage.ts";
 import { readBackups } from "./backup/read-backups.ts";
 import { fixedOptions } from "./cloud/fixed-options.ts";
 import { clusterMembers } from "./cluster/cluster-members.ts";
-import { leaderApi, leaderLast, lookAtNode } from "./cluster/leader-last.ts";
+import { leaderApi, leaderLast, inspectNode } from "./cluster/leader-last.ts";
 import { nodeApi } from "./cluster/node-api.ts";
-import { nodeConfigFileOn } from "./container/config-file.ts";
+import { createNodeConfigFileHandler } from "./container/config-file.ts";
 import { nodeReady } from "./container/ready.ts";
 import type { Handler } from "./core/handler.ts";
 import { dockerHost } from "./docker/docker-host.ts";
@@ -27,12 +27,12 @@ import { randomToken } from "./security/random-token.ts";
 import { nodeUnit } from "./unit/handler.ts";
 
 /** How long to wait for members to be ready before others are stopped. */
-const patience = 10_000;
+const readyTimeoutMs = 10_000;
 
 export const handlers: ReadonlyMap<string, Handler> = new Map([
   ["quorumkit:host:ClusterPlace", clusterPlace()],
   ["quorumkit:host:NodeProcess", nodeProcess()],
-  ["quorumkit:host:NodeConfigFile", nodeConfigFileOn(engine)],
+  ["quorumkit:host:NodeConfigFile", createNodeConfigFileHandler(engine)],
   ["quorumkit:host:NodeReady", nodeReady],
   ["quorumkit:host:NodeUnit", nodeUnit()],
   ["quorumkit:docker:DockerHost", dockerHost(engine, process.env)],
@@ -43,7 +43,7 @@ export const handlers: ReadonlyMap<string, Handler> = new Map([
   ["quorumkit:backup:BootstrapCheck", bootstrapCheck({ inspectMembers, readBackups })],
   ["quorumkit:cloud:FixedOptions", fixedOptions],
   ["quorumkit:cluster:ClusterMembers", clusterMembers(nodeApi)],
-  ["quorumkit:cluster:LeaderLast", leaderLast({ connect: leaderApi, lookAt: lookAtNode, patience })],
+  ["quorumkit:cluster:LeaderLast", leaderLast({ connect: leaderApi, inspect: inspectNode, patience: readyTimeoutMs })],
   ["quorumkit:kubernetes:ClusterPreflight", preflight(connectKubernetes)],
   ["quorumkit:kubernetes:DriftRepair", driftRepair(connectKubernetes)],
   [

@@ -71,7 +71,7 @@ export class NodeAsker {
     return new NodeAsker([target], { peers: agent, self: agent }, signer, adminToken);
   }
 
-  /** Creates a client for the local node and its peers. @throws the same errors as {@link forNode} */
+  /** Creates a client for the local node and its peers. @throws the same errors as {@link ownerFlags} */
   static async ofConfig(config: NodeConfig): Promise<NodeAsker> {
     const own = await NodeAsker.ofNode(config);
     const { ca, cert, key, minVersion } = await readPeerTls(config);

@@ -1,10 +1,10 @@
 /** Creates certificates for a load balancer, and checks which it serves. */
 import { connect } from "node:tls";
-import { issueCertificate, makeAuthority } from "../../components/provider/security/authority.ts";
+import { issueCertificate, createCa } from "../../components/provider/security/authority.ts";
 
 const day = 86_400_000;
 
-const authority = makeAuthority("an authority", Date.now() - day, Date.now() + 90 * day);
+const authority = createCa("an authority", Date.now() - day, Date.now() + 90 * day);
 
 /** Issues a certificate for localhost and other hosts, with `name` as its subject. */
 export async function certificateOf(

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { after, before, test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 import type { Stack } from "@pulumi/pulumi/automation/index.js";
-import { findNodes, signalProcess, waitUntilGone } from "../../components/provider/process/process-table.ts";
+import { findNodes, signalProcess, waitForExit } from "../../components/provider/process/process-table.ts";
 import { freePortBlock } from "../support/ports.ts";
 import { makeProject, type Project } from "../support/pulumi-project.ts";
 import { SteadyClient, type Experience } from "../support/under-load.ts";
@@ -301,7 +301,7 @@ test("rejects a restart that would lose the quorum, and starts stopped members f
   const killed = third?.[0];
   assert.ok(killed);
   await signalProcess(killed, "SIGKILL");
-  assert.ok(await waitUntilGone(killed, 10_000));
+  assert.ok(await waitForExit(killed, 10_000));
   const before = await pids(2);
   await project.write(name, cluster(3, { consensus: { snapshot_threshold: 3_000 } }));
   assert.match(

@@ -8,7 +8,7 @@ import { homedir, tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import { parseDocument } from "yaml";
-import { findNodes, signalProcess, waitUntilGone } from "../../components/provider/process/process-table.ts";
+import { findNodes, signalProcess, waitForExit } from "../../components/provider/process/process-table.ts";
 import { freePorts } from "../support/ports.ts";
 import { run } from "../support/command.ts";
 import { copyCheckout } from "../support/packed-kit.ts";
@@ -35,7 +35,7 @@ const nodeFile = join(home, "state", "quorumkit", "dev", "cluster", "node.yaml")
 after(async () => {
   for (const identity of await findNodes(nodeFile)) {
     await signalProcess(identity, "SIGKILL");
-    await waitUntilGone(identity, 10_000);
+    await waitForExit(identity, 10_000);
   }
   await rm(home, { recursive: true, force: true });
 });
@@ -91,7 +91,7 @@ test("a new user starts a node, keeps a task through kill -9, and stops the node
   const [before] = await findNodes(nodeFile);
   assert.ok(before);
   await signalProcess(before, "SIGKILL");
-  await waitUntilGone(before, 10_000);
+  await waitForExit(before, 10_000);
   await npm("start");
   const kept = (await call(address, `/api/tasks/${submitted.id}`)) as Task;
   assert.deepEqual([kept.status, kept.result], ["completed", { pages: 3 }]);

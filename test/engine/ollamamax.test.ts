@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { after, before, test } from "node:test";
 import type { Stack } from "@pulumi/pulumi/automation/index.js";
 import { parse } from "yaml";
-import { findNodes, identify, signalProcess, waitUntilGone } from "../../components/provider/process/process-table.ts";
+import { findNodes, identify, signalProcess, waitForExit } from "../../components/provider/process/process-table.ts";
 import { chat, copiesOf, healthyBackends, provideModel, quickModels, withoutOne } from "../support/model-cluster.ts";
 import { type Changes, makeProject, type Project } from "../support/pulumi-project.ts";
 import { timed, until } from "../support/until.ts";
@@ -103,7 +103,7 @@ test("if an Ollama is killed, every chat succeeds and its node restarts it", asy
     const identity = await identify(await ollamaOf(id));
     assert.ok(identity);
     await signalProcess(identity, "SIGKILL");
-    assert.ok(await waitUntilGone(identity, 10_000));
+    assert.ok(await waitForExit(identity, 10_000));
   });
   await until(`the Ollama of ${lost} runs again`, 60_000, () => versionAt(ids.indexOf(lost)));
   await healthyBackends(address(), 3);

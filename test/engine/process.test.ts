@@ -8,7 +8,7 @@ import type { Stack } from "@pulumi/pulumi/automation/index.js";
 import {
   findNodes,
   signalProcess,
-  waitUntilGone,
+  waitForExit,
   type ProcessIdentity,
 } from "../../components/provider/process/process-table.ts";
 import { freePorts } from "../support/ports.ts";
@@ -272,7 +272,7 @@ test("a running node can be imported by the path of its config file", async () =
 test("destroy stops the node and keeps its data; up finds it again", async () => {
   const identity = await node();
   await stack.destroy({ color: "never" });
-  assert.ok(await waitUntilGone(identity, 0));
+  assert.ok(await waitForExit(identity, 0));
   assert.deepEqual((await readdir(project.nodeDirectory(name))).sort(), ["data", "node.log", "place.json"]);
   await up();
   assert.equal(await get("kept"), "since the first start");
@@ -299,7 +299,7 @@ test("a node that cannot start leaves only its log behind, and its error is show
 
 async function kill(identity: ProcessIdentity): Promise<void> {
   await signalProcess(identity, "SIGKILL");
-  assert.ok(await waitUntilGone(identity, 10_000));
+  assert.ok(await waitForExit(identity, 10_000));
 }
 
 async function urn(type: string): Promise<string> {

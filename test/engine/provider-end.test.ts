@@ -9,7 +9,7 @@ import {
   findNodes,
   identify,
   signalProcess,
-  waitUntilGone,
+  waitForExit,
   type ProcessIdentity,
 } from "../../components/provider/process/process-table.ts";
 import { freePorts } from "../support/ports.ts";
@@ -39,7 +39,7 @@ test("provider-left-behind: exits soon after Pulumi is killed during a preview",
   const { engine, provider } = await findProvider();
   await signalProcess(engine, "SIGKILL");
   assert.notEqual((await preview).code, 0);
-  assert.ok(await waitUntilGone(provider, 60_000));
+  assert.ok(await waitForExit(provider, 60_000));
 });
 
 test("provider-left-behind: exits if Pulumi's preview output has no reader", async () => {
@@ -50,7 +50,7 @@ test("provider-left-behind: exits if Pulumi's preview output has no reader", asy
   const { provider } = await findProvider();
   preview.stdout.destroy();
   assert.notEqual((await ended)[0], 0);
-  assert.ok(await waitUntilGone(provider, 60_000));
+  assert.ok(await waitForExit(provider, 60_000));
 });
 
 test("finishes restarting a node if Pulumi is killed during the restart", async () => {
@@ -59,10 +59,10 @@ test("finishes restarting a node if Pulumi is killed during the restart", async 
   await write("2Mi");
   const update = pulumi("up", "--yes", "--skip-preview");
   const { engine, provider } = await findProvider();
-  assert.ok(await waitUntilGone(before, 60_000));
+  assert.ok(await waitForExit(before, 60_000));
   await signalProcess(engine, "SIGKILL");
   assert.notEqual((await update).code, 0);
-  assert.ok(await waitUntilGone(provider, 60_000));
+  assert.ok(await waitForExit(provider, 60_000));
   const response = await fetch(`http://127.0.0.1:${ports[0]}/api/v1/ready`);
   assert.equal(((await response.json()) as { ready: boolean }).ready, true);
 });

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { after, before, test, type TestContext } from "node:test";
 import { connect } from "node:tls";
 import type { Stack } from "@pulumi/pulumi/automation/index.js";
-import { signedRequests } from "../../components/provider/cluster/node-api.ts";
+import { createSignedSender } from "../../components/provider/cluster/node-api.ts";
 import { findNodes } from "../../components/provider/process/process-table.ts";
 import { keysAmong } from "../../toolchain/installer/stack.mjs";
 import { freePortBlock } from "../support/ports.ts";
@@ -130,7 +130,7 @@ test("rotates the join token in the same way", async (t) => {
     const question = { method: "GET", path: "/api/v1/cluster/members" } as const;
     const ask = async (token: string) => {
       const asked = { id, address: address(index), limit: 10_000 };
-      return (await signedRequests(name, token)(asked, question, new AbortController().signal)).status;
+      return (await createSignedSender(name, token)(asked, question, new AbortController().signal)).status;
     };
     assert.equal(await ask(now), 200);
     assert.equal(await ask(old), 401);

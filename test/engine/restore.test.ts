@@ -5,7 +5,7 @@ import { readdir, readFile, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
-import { findNodes, signalProcess, waitUntilGone } from "../../components/provider/process/process-table.ts";
+import { findNodes, signalProcess, waitForExit } from "../../components/provider/process/process-table.ts";
 import { DisasterRecovery } from "../support/disaster-recovery.ts";
 import { freePortBlock } from "../support/ports.ts";
 import { until } from "../support/until.ts";
@@ -37,7 +37,7 @@ test("disaster recovery on processes", async (t) => {
         const children = await readFile(`/proc/${node.pid}/task/${node.pid}/children`, "utf8");
         await signalProcess(node, "SIGKILL");
         for (const child of children.split(" ").filter(Boolean)) process.kill(Number(child), "SIGKILL");
-        await waitUntilGone(node, 10_000);
+        await waitForExit(node, 10_000);
       }
     }
     await scenario.loseState();
@@ -115,7 +115,7 @@ test("disaster recovery on processes", async (t) => {
     await scenario.put(address, "newer-than-any-backup", 2);
     for (const node of await findNodes(join(home(1), "node.yaml"))) {
       await signalProcess(node, "SIGTERM");
-      await waitUntilGone(node, 30_000);
+      await waitForExit(node, 30_000);
     }
     await rm(join(home(1), "data"), { recursive: true });
     const { code, text } = await project.pulumi("up", "--stack", "prod", "--yes");

@@ -8,7 +8,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
 import type { Stack } from "@pulumi/pulumi/automation/index.js";
-import { findNodes, signalProcess, waitUntilGone } from "../../components/provider/process/process-table.ts";
+import { findNodes, signalProcess, waitForExit } from "../../components/provider/process/process-table.ts";
 import { attempt } from "../support/command.ts";
 import { freePorts } from "../support/ports.ts";
 import { consumerProgram } from "../support/pulumi-project.ts";
@@ -30,7 +30,7 @@ before(async () => {
 after(async () => {
   for (const identity of await nodes()) {
     await signalProcess(identity, "SIGKILL");
-    await waitUntilGone(identity, 10_000);
+    await waitForExit(identity, 10_000);
   }
   await rm(folder, { recursive: true, force: true });
 });

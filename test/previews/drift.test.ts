@@ -6,7 +6,7 @@ import { readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
 import type { Drift, StackDrift } from "../../cli/preview/report.ts";
-import { findNodes, signalProcess, waitUntilGone } from "../../components/provider/process/process-table.ts";
+import { findNodes, signalProcess, waitForExit } from "../../components/provider/process/process-table.ts";
 import { attempt } from "../support/command.ts";
 import { until } from "../support/until.ts";
 import { PreviewedCluster, stack } from "./running-cluster.ts";
@@ -54,7 +54,7 @@ test("an untouched cluster has no drift, even after a node restart", async () =>
   const command = (await readFile(`/proc/${identity.pid}/cmdline`, "utf8")).split("\0").slice(0, -1);
   const environment = (await readFile(`/proc/${identity.pid}/environ`, "utf8")).split("\0").slice(0, -1);
   await signalProcess(identity, "SIGTERM");
-  assert.ok(await waitUntilGone(identity, 20_000));
+  assert.ok(await waitForExit(identity, 20_000));
   const gone = await look();
   assert.equal(gone.code, 3);
   assert.deepEqual(

@@ -4,7 +4,7 @@ import { once } from "node:events";
 import { createServer } from "node:net";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
-import { findNodes, signalProcess, waitUntilGone } from "../../components/provider/process/process-table.ts";
+import { findNodes, signalProcess, waitForExit } from "../../components/provider/process/process-table.ts";
 import { PreviewedCluster, stack } from "./running-cluster.ts";
 
 let cluster: PreviewedCluster;
@@ -42,7 +42,7 @@ test("a restart while a member is down", async () => {
   const [third] = await findNodes(join(cluster.project.nodeDirectory(stack), `${stack}-3`, "node.yaml"));
   assert.ok(third);
   await signalProcess(third, "SIGKILL");
-  assert.ok(await waitUntilGone(third, 10_000));
+  assert.ok(await waitForExit(third, 10_000));
   await cluster.write({ consensus: { snapshot_threshold: 2_000 } });
   await agree(/1 of 3 would be ready, and a quorum is 2; not ready: shop-3/);
 });

@@ -1,11 +1,7 @@
 /** Certificates for a test cluster: its own CA, and one certificate per node. */
 import { mkdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import {
-  issueCertificate,
-  makeAuthority,
-  type KeyedCertificate,
-} from "../../components/provider/security/authority.ts";
+import { issueCertificate, createCa, type KeyedCertificate } from "../../components/provider/security/authority.ts";
 
 const day = 86_400_000;
 
@@ -18,7 +14,7 @@ export interface CertificateFiles {
 
 /** Creates a CA that is valid from yesterday until tomorrow, because some tests set clocks back. */
 export function testAuthority(): Promise<KeyedCertificate> {
-  return makeAuthority("quorumkit fault tests", Date.now() - day, Date.now() + day);
+  return createCa("quorumkit fault tests", Date.now() - day, Date.now() + day);
 }
 
 /** Issues a node's certificate and writes it to a folder. */

@@ -9,7 +9,7 @@ import {
   findNodes,
   type ProcessIdentity,
   signalProcess,
-  waitUntilGone,
+  waitForExit,
 } from "../../components/provider/process/process-table.ts";
 import type { Need } from "../../toolchain/installer/provide.mjs";
 import { runtimeDirectory } from "./runtime.ts";
@@ -130,9 +130,9 @@ export async function makeProject(): Promise<Project> {
 /** Tries SIGTERM first, because a killed node leaves its etcd running. */
 async function stop(identity: ProcessIdentity): Promise<void> {
   await signalProcess(identity, "SIGTERM");
-  if (await waitUntilGone(identity, 20_000)) return;
+  if (await waitForExit(identity, 20_000)) return;
   await signalProcess(identity, "SIGKILL");
-  await waitUntilGone(identity, 10_000);
+  await waitForExit(identity, 10_000);
 }
 
 function run(args: string[], cwd: string, env: NodeJS.ProcessEnv): Promise<{ code: number; text: string }> {

@@ -3,7 +3,7 @@ import { type Apply, applyOrder, hidden, isMap, mapAt } from "@quorumkit/schema"
 import { parseUrn } from "@quorumkit/toolchain/installer/deletion.mjs";
 import { type ClusterChange, formatList, type NodeChange, type NodeOption } from "../clusters.ts";
 import { unknownValue } from "@quorumkit/components/internal/provider/core/values.ts";
-import { changeNotes } from "@quorumkit/components/internal/provider/node/on-change.ts";
+import { onChangeProperty } from "@quorumkit/components/internal/provider/node/on-change.ts";
 import { describeChange } from "../values.ts";
 import { type Step } from "./steps.ts";
 
@@ -173,7 +173,7 @@ function getNodeIds({ nodes = [] }: Step["old"]): string[] | undefined {
 /** Returns the options that the provider reported as changed, which include secret options. */
 export function getChangedOptions({ old, new: now, becomes }: Step): NodeOption[] {
   if (becomes === "create" || becomes === "delete") return [];
-  return Object.entries(mapAt(now, changeNotes)).flatMap(([option, effect]) => {
+  return Object.entries(mapAt(now, onChangeProperty)).flatMap(([option, effect]) => {
     const sections = option.split(".");
     const name = sections.pop() ?? "";
     const [before, after] = [old, now].map(({ config }) => mapAt(config, ...sections)[name]);

@@ -4,7 +4,7 @@ import type { EngineEvent } from "@pulumi/pulumi/automation/index.js";
 import { kindOf } from "@quorumkit/toolchain/installer/stored-data.mjs";
 import { formatList } from "../clusters.ts";
 import type { Difference } from "../report.ts";
-import { changeNotes } from "@quorumkit/components/internal/provider/node/on-change.ts";
+import { onChangeProperty } from "@quorumkit/components/internal/provider/node/on-change.ts";
 import { getChangedOptions } from "./clusters-of.ts";
 import { collectNotes } from "./judge.ts";
 import { isCustomResource, type Step, toSteps } from "./steps.ts";
@@ -70,7 +70,7 @@ function findDriftedResources(events: readonly EngineEvent[]): ReadonlySet<strin
 /** A refresh adds defaults and removes the notes about the last update. */
 function sameInputs(before: unknown, after: unknown): boolean {
   if (!isMap(before) || !isMap(after)) return before === after;
-  const recorded = Object.keys(before).filter((name) => name !== changeNotes);
+  const recorded = Object.keys(before).filter((name) => name !== onChangeProperty);
   return recorded.every((name) => canonicalJson(before[name]) === canonicalJson(after[name]));
 }
 

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { EngineEvent } from "@pulumi/pulumi/automation/index.js";
-import { refusalNote } from "../../../components/provider/core/handler.ts";
+import { rejectionNotePrefix } from "../../../components/provider/core/handler.ts";
 import { unknownValue } from "../../../components/provider/core/values.ts";
 import type { Verdict } from "../report.ts";
 import { evaluateEvents } from "./judge.ts";
@@ -262,7 +262,7 @@ const cases: [string, EngineEvent[], Verdict, RegExp][] = [
   ],
   [
     "what an update would refuse",
-    [...nodes(9090), diagnostic("info", `${refusalNote}port 1 is taken.`, buildUrn(node, "d"))],
+    [...nodes(9090), diagnostic("info", `${rejectionNotePrefix}port 1 is taken.`, buildUrn(node, "d"))],
     "refused",
     /^As it is now: port 1 is taken\.$/,
   ],

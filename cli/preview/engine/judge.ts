@@ -1,8 +1,8 @@
 /** Evaluates the changes that the engine plans for a stack. Pure. */
 import { applyOrder, clusterSpecSchema, isMap, listOptions, schemaAt, wirePath } from "@quorumkit/schema";
 import type { EngineEvent } from "@pulumi/pulumi/automation/index.js";
-import { refusalNote } from "@quorumkit/components/internal/provider/core/handler.ts";
-import { pullNote } from "@quorumkit/components/internal/provider/docker/docker-host.ts";
+import { rejectionNotePrefix } from "@quorumkit/components/internal/provider/core/handler.ts";
+import { pullNoteSuffix } from "@quorumkit/components/internal/provider/docker/docker-host.ts";
 import { unknownValue } from "@quorumkit/components/internal/provider/core/values.ts";
 import { parseUrn, type StateResource } from "@quorumkit/toolchain/installer/deletion.mjs";
 import { evaluateClusters, formatList } from "../clusters.ts";
@@ -68,9 +68,11 @@ export function collectNotes(events: readonly EngineEvent[]) {
   return {
     infos,
     unchecked: infos.flatMap(({ text }) =>
-      text.endsWith(pullNote) ? [`Whether there is such an image: ${text}`] : [],
+      text.endsWith(pullNoteSuffix) ? [`Whether there is such an image: ${text}`] : [],
     ),
-    refusals: infos.flatMap(({ text }) => (text.startsWith(refusalNote) ? [text.slice(refusalNote.length)] : [])),
+    refusals: infos.flatMap(({ text }) =>
+      text.startsWith(rejectionNotePrefix) ? [text.slice(rejectionNotePrefix.length)] : [],
+    ),
     warnings: [
       ...new Set([
         ...own.filter(({ severity }) => severity === "warning").map(({ text }) => text),
@@ -91,7 +93,7 @@ function driftNotes(steps: readonly Step[], infos: readonly { urn: string; text:
   const drifted = steps.filter(({ changes }) => changes.length > 0 && changes.every(({ input }) => !input));
   return drifted.flatMap(({ urn, name }) =>
     infos
-      .filter((note) => note.urn === urn && !note.text.startsWith(refusalNote))
+      .filter((note) => note.urn === urn && !note.text.startsWith(rejectionNotePrefix))
       .map(({ text }) => `${name}: ${text}`),
   );
 }

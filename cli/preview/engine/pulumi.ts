@@ -4,7 +4,7 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { EngineEvent } from "@pulumi/pulumi/automation/index.js";
-import { byStateVariable } from "@quorumkit/components/internal/provider/core/by-state.ts";
+import { stateOnlyVariable } from "@quorumkit/components/internal/provider/core/by-state.ts";
 import { capture } from "@quorumkit/toolchain/installer/scripts.ts";
 import { parseJson } from "@quorumkit/schema/internal/kit/json.ts";
 
@@ -32,7 +32,7 @@ const flagVariable = /^PULUMI_OPTION_/;
 
 /** Returns the environment for all Pulumi calls. */
 export function quietEnvironment(env: NodeJS.ProcessEnv): NodeJS.ProcessEnv {
-  const kept = Object.entries(env).filter(([name]) => !flagVariable.test(name) && name !== byStateVariable);
+  const kept = Object.entries(env).filter(([name]) => !flagVariable.test(name) && name !== stateOnlyVariable);
   return { ...Object.fromEntries(kept), PULUMI_SKIP_UPDATE_CHECK: "true" };
 }
 
@@ -53,7 +53,7 @@ export async function previewStack(
     const { code, stderr } = await capture(cli, [...command, `--refresh=${refresh}`, ...policyArgs], {
       cwd: project,
       // Pulumi accepts `--event-log` only with PULUMI_DEBUG_COMMANDS.
-      env: { ...env, PULUMI_DEBUG_COMMANDS: "true", ...(look ? {} : { [byStateVariable]: "true" }) },
+      env: { ...env, PULUMI_DEBUG_COMMANDS: "true", ...(look ? {} : { [stateOnlyVariable]: "true" }) },
     });
     const { events, intact } = readEvents(existsSync(log) ? readFileSync(log, "utf8") : "");
     const complete = code === 0 && intact && events.some(({ summaryEvent }) => summaryEvent !== undefined);

@@ -4,7 +4,7 @@ import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { isMap } from "@quorumkit/schema";
 import { hasEncrypted, isEncrypted, parseStackText } from "@quorumkit/components/internal/plan/stack-file/config.ts";
-import { secretSignature, signatureKey, textsIn } from "@quorumkit/components/internal/provider/core/values.ts";
+import { secretSignature, signatureKey, collectStrings } from "@quorumkit/components/internal/provider/core/values.ts";
 import { parseUrn, type StateResource } from "@quorumkit/toolchain/installer/deletion.mjs";
 import { kindOf } from "@quorumkit/toolchain/installer/stored-data.mjs";
 import { queryPulumi, type Pulumi } from "./pulumi.ts";
@@ -75,13 +75,13 @@ function findSecrets(deployment: unknown): string[] {
     return undefined;
   });
   const isPublic = (text: string): boolean => plain.includes(JSON.stringify(text).slice(1, -1));
-  const nested = new Set(secrets.filter((secret) => typeof secret !== "string").flatMap(textsIn));
+  const nested = new Set(secrets.filter((secret) => typeof secret !== "string").flatMap(collectStrings));
   return [...secrets.filter((secret) => typeof secret === "string"), ...[...nested].filter((text) => !isPublic(text))];
 }
 
 /** Returns the plain-text values of config that is encrypted in the stack file. */
 function findDecryptedValues(given: unknown, decrypted: unknown): string[] {
-  if (isEncrypted(given)) return textsIn(decrypted);
+  if (isEncrypted(given)) return collectStrings(decrypted);
   if (typeof given !== "object" || given === null || typeof decrypted !== "object" || decrypted === null) return [];
   return Object.entries(given).flatMap(([key, value]) =>
     findDecryptedValues(value, (decrypted as Record<string, unknown>)[key]),

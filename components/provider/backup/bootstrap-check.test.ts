@@ -9,7 +9,7 @@ const plain = { config: { backup: { enabled: true } }, randomPassword: true, mem
 const restoring = { ...plain, config: { ...plain.config, restore: { from: "s3://backups/orders" } } };
 const empty: MembersState = { hasData: false, reasons: [] };
 const running: MembersState = { hasData: true, reasons: [] };
-const refused: BackupsFinding = { kind: "refused", code: "backup-wrong-key", message: "wrong password" };
+const rejected: BackupsFinding = { kind: "refused", code: "backup-wrong-key", message: "wrong password" };
 
 /** Returns the failures and log lines of a check. */
 async function check(members: MembersState, finding: BackupsFinding, news: object, olds?: object): Promise<string[]> {
@@ -29,21 +29,21 @@ test("reports the backup that a new cluster will restore, or fails with the caus
   assert.deepEqual(await check(empty, { kind: "ok", summary: "restores x", warnings: [] }, restoring), [
     "info: restores x",
   ]);
-  assert.deepEqual(await check(empty, refused, restoring), ["error: restore would fail: wrong password"]);
+  assert.deepEqual(await check(empty, rejected, restoring), ["error: restore would fail: wrong password"]);
 });
 
 test("only warns if the backups cannot be read from this host", async () => {
-  const [line = ""] = await check(empty, refused, { ...restoring, unreachable: "/mnt is not on this host" });
+  const [line = ""] = await check(empty, rejected, { ...restoring, unreachable: "/mnt is not on this host" });
   assert.match(line, /^warning: the backups could not be checked from here: \/mnt is not on this host/);
 });
 
 test("does not fail because of restore if the cluster has data", async () => {
-  assert.deepEqual(await check(running, refused, restoring, restoring), []);
-  assert.match((await check(running, refused, restoring, plain)).join(), /^warning: restore has no effect/);
+  assert.deepEqual(await check(running, rejected, restoring, restoring), []);
+  assert.match((await check(running, rejected, restoring, plain)).join(), /^warning: restore has no effect/);
 });
 
 test("warns about a running cluster's backup conflict, and rejects adding restore to it", async () => {
   const blocked = { hasData: true, reasons: [backupConflict] };
-  assert.match((await check(blocked, refused, plain, plain)).join(), /^warning: backups are stopped/);
-  assert.match((await check(blocked, refused, restoring, plain)).join(), /^error: restore cannot replace a cluster/);
+  assert.match((await check(blocked, rejected, plain, plain)).join(), /^warning: backups are stopped/);
+  assert.match((await check(blocked, rejected, restoring, plain)).join(), /^error: restore cannot replace a cluster/);
 });

@@ -3,14 +3,14 @@ import { randomUUID } from "node:crypto";
 import { backupConflict, canonicalJson, valueAt } from "@quorumkit/schema";
 import { z } from "zod";
 import { joinSecrets, type WireMap } from "../../plan/secrets.ts";
-import type { CheckFailure, Context, Difference, Handler, Properties } from "../core/handler.ts";
-import { checkInputs, kindOf } from "../core/inputs.ts";
+import type { CheckFailure, Context, DiffResult, Handler, Properties } from "../core/handler.ts";
+import { checkInputs, createHandlerBase } from "../core/inputs.ts";
 import { type MembersState, type MemberStorage, memberStorageInput } from "./member-storage.ts";
 import type { BackupsFinding, BackupsQuery } from "./read-backups.ts";
 
 const wireMap = z.record(z.string(), z.unknown());
 
-const shape = z.object({
+const inputSchema = z.object({
   config: wireMap,
   secretConfig: wireMap.optional(),
   password: z.string().optional(),
@@ -20,9 +20,9 @@ const shape = z.object({
   runtime: z.string().optional(),
 });
 
-type Inputs = z.output<typeof shape>;
+type Inputs = z.output<typeof inputSchema>;
 
-const { standard, byState, inputsOf } = kindOf(shape, []);
+const { standard, byState, parseInputs } = createHandlerBase(inputSchema, []);
 
 /** The handler's dependencies, which tests replace. */
 export interface BootstrapCheckDeps {
@@ -31,7 +31,7 @@ export interface BootstrapCheckDeps {
 }
 
 /** The resource only runs the check, so changed inputs produce no diff. */
-const unchanged = (): Promise<Difference> => Promise.resolve({ changes: [], notes: [] });
+const unchanged = (): Promise<DiffResult> => Promise.resolve({ changes: [], notes: [] });
 
 export function bootstrapCheck(deps: BootstrapCheckDeps): Handler {
   return {
@@ -39,10 +39,10 @@ export function bootstrapCheck(deps: BootstrapCheckDeps): Handler {
     byState: { ...byState, diff: unchanged },
     secrets: ["secretConfig", "password"],
     async check(context, olds, news) {
-      const failures = checkInputs(shape, news);
+      const failures = checkInputs(inputSchema, news);
       const unknowns = [...(context.unknowns ?? [])];
       if (failures.length > 0) return failures;
-      if (unknowns.every((name) => name === "password")) return check(deps, context, olds, inputsOf(news));
+      if (unknowns.every((name) => name === "password")) return check(deps, context, olds, parseInputs(news));
       await context.log("info", "the backups are checked during the update, when the cluster's options are known");
       return [];
     },
@@ -59,9 +59,9 @@ async function check(
   inputs: Inputs,
 ): Promise<CheckFailure[]> {
   const { log, signal } = context;
-  const config = configOf(inputs);
+  const config = getConfig(inputs);
   const restores = config["restore"] !== undefined;
-  const before = olds === undefined ? undefined : configOf(inputsOf(olds))["restore"];
+  const before = olds === undefined ? undefined : getConfig(parseInputs(olds))["restore"];
   // The target's own resources report a host or a cluster that cannot be reached.
   const members = await deps.inspectMembers(inputs.members, signal).catch(() => undefined);
   if (members?.reasons.includes(backupConflict) === true) {
@@ -72,12 +72,12 @@ async function check(
   const isNew = members?.hasData === false;
   if (!isNew && (!restores || canonicalJson(before ?? null) === canonicalJson(config["restore"]))) return [];
 
-  const finding = await find(deps, context, inputs);
+  const finding = await findBackups(deps, context, inputs);
   if (!isNew) {
-    const would = finding.kind === "ok" ? `it ${finding.summary}` : `it is not known to work: ${finding.message}`;
+    const outcome = finding.kind === "ok" ? `it ${finding.summary}` : `it is not known to work: ${finding.message}`;
     await log(
       "warning",
-      `restore has no effect if the members' existing volumes hold data. If they hold none, ${would}`,
+      `restore has no effect if the members' existing volumes hold data. If they hold none, ${outcome}`,
     );
   } else if (finding.kind === "ok") {
     if (restores) for (const line of [finding.summary, ...finding.warnings]) await log("info", line);
@@ -101,18 +101,22 @@ const alreadyRunning =
   "restore cannot replace a cluster that is running. If the cluster was started empty by mistake, run pulumi destroy and " +
   "then pulumi up with restore set; first save the output backupPassword, if the backups were written with it";
 
-async function find(deps: BootstrapCheckDeps, { signal, unknowns }: Context, inputs: Inputs): Promise<BackupsFinding> {
+async function findBackups(
+  deps: BootstrapCheckDeps,
+  { signal, unknowns }: Context,
+  inputs: Inputs,
+): Promise<BackupsFinding> {
   const { unreachable, password, randomPassword, runtime } = inputs;
   if (unreachable !== undefined) return { kind: "unknown", message: unreachable };
-  const config = configOf(inputs);
+  const config = getConfig(inputs);
   const finding = await deps.readBackups({ config, password, runtime }, signal);
   const hasSecret = ["password", "recovery_key"].some((name) => valueAt(config, ["restore", name]) !== undefined);
-  const mayFit = unknowns?.has("password") === true && !randomPassword && !hasSecret;
-  return mayFit && finding.kind === "refused" && finding.code === "backup-wrong-key"
+  const passwordMayMatch = unknowns?.has("password") === true && !randomPassword && !hasSecret;
+  return passwordMayMatch && finding.kind === "refused" && finding.code === "backup-wrong-key"
     ? { kind: "unknown", message: "the backup password is only known during the update" }
     : finding;
 }
 
-function configOf({ config, secretConfig }: Inputs): WireMap {
+function getConfig({ config, secretConfig }: Inputs): WireMap {
   return joinSecrets({ config, secretConfig });
 }

@@ -7,9 +7,9 @@ import { runDocker } from "../container/docker.ts";
 import { connectionInput, connectKubernetes } from "../kubernetes/connection.ts";
 import { memberInput, withForwards } from "../kubernetes/members.ts";
 import { corePath } from "../kubernetes/objects.ts";
-import { askReady, type ReadyAnswer } from "../node/ready.ts";
-import { askRemoteAt } from "../unit/remote-node.ts";
-import { mustRun } from "../unit/ssh.ts";
+import { fetchReadiness, type ReadyResponse } from "../node/ready.ts";
+import { fetchRemoteReadiness } from "../unit/remote-node.ts";
+import { runRemoteOrThrow } from "../unit/ssh.ts";
 
 export const memberStorageInput = z.object({
   directories: z.array(z.string()).default([]),
@@ -44,13 +44,16 @@ export interface MembersState {
 const stateFiles = ["store/store.sqlite", "formation.json", "member.json"];
 /** Left by a member that stopped without any data (node-runtime/backup/restore/empty-store.ts). */
 const emptyMarker = "empty.json";
-const askMilliseconds = 2_000;
+const probeTimeoutMs = 2_000;
 
 /** @throws Error if the host, Docker or Kubernetes cannot be queried */
 export async function inspectMembers(storage: MemberStorage, signal: AbortSignal): Promise<MembersState> {
   if (!(await hasData(storage, signal))) return { hasData: false, reasons: [] };
-  const answers = await readiness(storage, signal);
-  return { hasData: true, reasons: answers.flatMap((answer) => (answer?.ready === true ? answer.reasons : [])) };
+  const responses = await probeReadiness(storage, signal);
+  return {
+    hasData: true,
+    reasons: responses.flatMap((response) => (response?.ready === true ? response.reasons : [])),
+  };
 }
 
 async function hasData({ directories, ssh, docker, kubernetes }: MemberStorage, signal: AbortSignal): Promise<boolean> {
@@ -71,22 +74,23 @@ async function hasData({ directories, ssh, docker, kubernetes }: MemberStorage, 
   const found =
     ssh === undefined
       ? paths.filter((path) => existsSync(path))
-      : (await mustRun(ssh, "inspecting the data directory", script, undefined, signal)).split("\n");
+      : (await runRemoteOrThrow(ssh, "inspecting the data directory", script, undefined, signal)).split("\n");
   return directories.some((directory) => {
     const has = (name: string): boolean => found.includes(join(directory, name));
     return stateFiles.some(has) && !has(emptyMarker);
   });
 }
 
-async function readiness(
+async function probeReadiness(
   { ssh, kubernetes, addresses }: MemberStorage,
   signal: AbortSignal,
-): Promise<(ReadyAnswer | undefined)[]> {
-  const ask = (urls: readonly string[]) => Promise.all(urls.map((url) => askReady(url, askMilliseconds, signal)));
-  if (ssh !== undefined) return Promise.all(addresses.map((url) => askRemoteAt(ssh, ssh.node, url)));
-  if (kubernetes === undefined) return ask(addresses);
+): Promise<(ReadyResponse | undefined)[]> {
+  const probeAll = (urls: readonly string[]) =>
+    Promise.all(urls.map((url) => fetchReadiness(url, probeTimeoutMs, signal)));
+  if (ssh !== undefined) return Promise.all(addresses.map((url) => fetchRemoteReadiness(ssh, ssh.node, url)));
+  if (kubernetes === undefined) return probeAll(addresses);
   const { connection, namespace, members } = kubernetes;
   return withForwards(await connectKubernetes(connection), namespace, members, (nodes) =>
-    ask(nodes.map(({ address }) => address)),
+    probeAll(nodes.map(({ address }) => address)),
   );
 }

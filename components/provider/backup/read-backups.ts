@@ -22,7 +22,7 @@ export type BackupsFinding =
   /** The cause may be this host's network or credentials, which are not the node's. */
   | { kind: "unknown"; message: string };
 
-const outcome = z.union([
+const outputSchema = z.union([
   z.object({ ok: z.literal(true), summary: z.string(), warnings: z.array(z.string()) }),
   z.object({ error: z.string(), code: z.string() }),
 ]);
@@ -31,7 +31,7 @@ const outcome = z.union([
 const timeoutMilliseconds = 300_000;
 
 /** Other variables could override the config. */
-const passedOn = /^(?:PATH|HOME|TMPDIR|SSL_CERT_(?:FILE|DIR)|NODE_EXTRA_CA_CERTS)$/;
+const inheritedVariables = /^(?:PATH|HOME|TMPDIR|SSL_CERT_(?:FILE|DIR)|NODE_EXTRA_CA_CERTS)$/;
 
 export async function readBackups(
   { config, password, runtime }: BackupsQuery,
@@ -39,7 +39,9 @@ export async function readBackups(
 ): Promise<BackupsFinding> {
   const hasKeys = valueAt(config, ["backup", "storage", "access_key_id"]) !== undefined;
   const env = Object.fromEntries(
-    Object.entries(process.env).filter(([name]) => passedOn.test(name) || (!hasKeys && name.startsWith("AWS_"))),
+    Object.entries(process.env).filter(
+      ([name]) => inheritedVariables.test(name) || (!hasKeys && name.startsWith("AWS_")),
+    ),
   );
   const directory = await mkdtemp(join(tmpdir(), "quorumkit-check-"));
   try {
@@ -54,14 +56,14 @@ export async function readBackups(
         resolve({ stdout: out, failure: error?.killed === true ? "the check timed out" : errors.trim() });
       });
     });
-    return findingOf(stdout, failure, hasKeys);
+    return parseFinding(stdout, failure, hasKeys);
   } finally {
     await rm(directory, { recursive: true, force: true });
   }
 }
 
-function findingOf(stdout: string, failure: string, hasKeys: boolean): BackupsFinding {
-  const { data } = outcome.safeParse(parseJson(stdout));
+function parseFinding(stdout: string, failure: string, hasKeys: boolean): BackupsFinding {
+  const { data } = outputSchema.safeParse(parseJson(stdout));
   if (data === undefined) return { kind: "unknown", message: failure };
   if ("ok" in data) return { kind: "ok", summary: data.summary, warnings: data.warnings };
   const { code, error: message } = data;

@@ -2,20 +2,20 @@
 import { randomUUID } from "node:crypto";
 import { z } from "zod";
 import type { CheckFailure, Handler, Properties } from "../core/handler.ts";
-import { checkInputs, kindOf } from "../core/inputs.ts";
+import { checkInputs, createHandlerBase } from "../core/inputs.ts";
 
-const shape = z.object({
+const inputSchema = z.object({
   /** Keyed by option name. Adding or removing an option is allowed. */
   values: z.record(z.string(), z.string()),
   /** The alternative to suggest in the error message. */
   way: z.string(),
 });
 
-const { standard, inputsOf, changesOf } = kindOf(shape, []);
+const { standard, parseInputs, diffInputs } = createHandlerBase(inputSchema, []);
 
-function refusals(olds: Properties | undefined, news: Properties): CheckFailure[] {
-  const [before, now] = [olds, news].map((inputs) => shape.safeParse(inputs).data);
-  if (before === undefined || now === undefined) return checkInputs(shape, news);
+function rejectChangedValues(olds: Properties | undefined, news: Properties): CheckFailure[] {
+  const [before, now] = [olds, news].map((inputs) => inputSchema.safeParse(inputs).data);
+  if (before === undefined || now === undefined) return checkInputs(inputSchema, news);
   return Object.entries(now.values).flatMap(([option, value]) => {
     const was = before.values[option] ?? value;
     const reason = `${option} was ${was} and is now ${value}, but what exists can't follow. Set it back. ${now.way}`;
@@ -25,8 +25,8 @@ function refusals(olds: Properties | undefined, news: Properties): CheckFailure[
 
 export const fixedOptions: Handler = {
   ...standard,
-  check: (_context, olds, news) => Promise.resolve(refusals(olds, news)),
-  diff: (_context, _id, old, news) => Promise.resolve({ changes: changesOf(old, inputsOf(news)), notes: [] }),
-  create: (_context, news) => Promise.resolve({ id: randomUUID(), state: inputsOf(news) }),
-  update: (_context, _id, _old, news) => Promise.resolve(inputsOf(news)),
+  check: (_context, olds, news) => Promise.resolve(rejectChangedValues(olds, news)),
+  diff: (_context, _id, old, news) => Promise.resolve({ changes: diffInputs(old, parseInputs(news)), notes: [] }),
+  create: (_context, news) => Promise.resolve({ id: randomUUID(), state: parseInputs(news) }),
+  update: (_context, _id, _old, news) => Promise.resolve(parseInputs(news)),
 };

@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { beforeEach, describe, test } from "node:test";
 import type { Context, Properties } from "../core/handler.ts";
-import type { ReadyAnswer } from "../node/ready.ts";
+import type { ReadyResponse } from "../node/ready.ts";
 import { clusterMembers } from "./cluster-members.ts";
-import { readView, type NodeApi } from "./node-api.ts";
+import { parseClusterView, type NodeApi } from "./node-api.ts";
 
-interface Model {
+interface FakeCluster {
   /** IDs of the nodes that respond; the ready ones are also members or learners. */
   up: Set<string>;
   voters: string[];
@@ -17,7 +17,7 @@ interface Model {
   objection: string | undefined;
 }
 
-let model: Model;
+let model: FakeCluster;
 let lines: string[];
 
 const context: Context = {
@@ -33,7 +33,7 @@ const api: NodeApi = {
   ready: ({ id, checksum }) => {
     if (!model.up.has(id)) return Promise.resolve(undefined);
     const ready = [...model.voters, ...model.learners].includes(id);
-    const answer: ReadyAnswer = {
+    const answer: ReadyResponse = {
       ready,
       nodeId: id,
       reasons: ready ? [] : ["waits for other members"],
@@ -142,12 +142,12 @@ describe("scaling down", () => {
 
   test("removes members once a briefly unready member is ready", async () => {
     model.up = new Set(["n4", "n5"]);
-    let looks = 0;
+    let polls = 0;
     const late: NodeApi = {
       ...api,
       ready: (node, signal) => {
-        looks += 1;
-        if (looks > 5) model.up = new Set(ids(5));
+        polls += 1;
+        if (polls > 5) model.up = new Set(ids(5));
         return api.ready(node, signal);
       },
     };
@@ -205,7 +205,7 @@ describe("preview", () => {
   });
 
   test("keeps the cluster ID known", () => {
-    assert.deepEqual(handler.foresee?.(state(3), inputsFor(5)), { clusterId: "c1" });
+    assert.deepEqual(handler.predictOutputs?.(state(3), inputsFor(5)), { clusterId: "c1" });
   });
 });
 
@@ -225,7 +225,7 @@ test("parses a member list and rejects other responses", () => {
     { node_id: "n3", voter: false },
     { node_id: null, voter: false },
   ];
-  assert.deepEqual(readView({ cluster_id: "c1", leader: "n1", members }), {
+  assert.deepEqual(parseClusterView({ cluster_id: "c1", leader: "n1", members }), {
     clusterId: "c1",
     leader: "n1",
     members: [
@@ -234,5 +234,5 @@ test("parses a member list and rejects other responses", () => {
       { id: "n3", voter: false },
     ],
   });
-  assert.equal(readView({ error: "no" }), undefined);
+  assert.equal(parseClusterView({ error: "no" }), undefined);
 });

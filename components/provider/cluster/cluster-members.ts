@@ -5,13 +5,13 @@
  */
 import { parseDuration } from "@quorumkit/schema";
 import { z } from "zod";
-import type { Difference, Handler, Properties } from "../core/handler.ts";
-import { durationInput, kindOf } from "../core/inputs.ts";
-import { handingOver, isView, lookAround, waitForCluster } from "./formation.ts";
-import { type ClusterNode, type ConnectNodes, type NodeApi, recordedToken } from "./node-api.ts";
+import type { DiffResult, Handler, Properties } from "../core/handler.ts";
+import { durationInput, createHandlerBase } from "../core/inputs.ts";
+import { listPendingRotations, isView, probeMembers, waitForCluster } from "./formation.ts";
+import { type ClusterNode, type ConnectNodes, type NodeApi, getRecordedToken } from "./node-api.ts";
 import { prepareRemovals, removeMembers } from "./remove-members.ts";
 
-const shape = z.object({
+const inputSchema = z.object({
   cluster: z.string().min(1),
   nodes: z.array(z.object({ id: z.string().min(1), address: z.url(), checksum: z.string() })).min(1),
   /** Signs requests to the nodes; it is never sent. */
@@ -19,15 +19,15 @@ const shape = z.object({
   readyTimeout: durationInput.default("60s"),
 });
 
-type Inputs = z.output<typeof shape>;
+type Inputs = z.output<typeof inputSchema>;
 
-const { standard, byState, inputsOf, changesOf } = kindOf(shape, ["cluster"]);
+const { standard, byState, parseInputs, diffInputs } = createHandlerBase(inputSchema, ["cluster"]);
 
-const recordedNodes = shape.pick({ nodes: true });
+const recordedNodesSchema = inputSchema.pick({ nodes: true });
 
 /** Creates the handler. `timeoutMs` is how long a removal waits for members to be ready. */
-export function clusterMembers(connect: ConnectNodes<NodeApi>, patience = 10_000): Handler {
-  const settle = async (inputs: Inputs, signal: AbortSignal): Promise<Properties> => {
+export function clusterMembers(connect: ConnectNodes<NodeApi>, timeoutMs = 10_000): Handler {
+  const awaitFormation = async (inputs: Inputs, signal: AbortSignal): Promise<Properties> => {
     const api = connect(inputs.cluster, inputs.joinToken);
     const clusterId = await waitForCluster(api, inputs.nodes, parseDuration(inputs.readyTimeout), signal);
     return { ...inputs, clusterId };
@@ -39,47 +39,47 @@ export function clusterMembers(connect: ConnectNodes<NodeApi>, patience = 10_000
     secrets: ["joinToken"],
     outputs: ["clusterId"],
 
-    async diff({ signal }, _id, old, news): Promise<Difference> {
-      const inputs = inputsOf(news);
-      const changes = changesOf(old, inputs);
-      const before = nodesOf(old);
+    async diff({ signal }, _id, old, news): Promise<DiffResult> {
+      const inputs = parseInputs(news);
+      const changes = diffInputs(old, inputs);
+      const before = getRecordedNodes(old);
       const has = (nodes: readonly ClusterNode[], id: string) => nodes.some((node) => node.id === id);
       const removed = before.filter(({ id }) => !has(inputs.nodes, id)).map(({ id }) => `removes member ${id}`);
       const added = inputs.nodes.filter(({ id }) => !has(before, id)).map(({ id }) => `waits for ${id}`);
       if (changes.length > 0) return { changes, notes: [...removed, ...added] };
       // Killed members are restarted by their own resources, which do not wait for each other.
-      const sightings = await lookAround(connect(inputs.cluster, inputs.joinToken), inputs.nodes, signal);
-      const down = sightings.filter(({ answer }) => answer?.ready !== true).map(({ node }) => node.id);
-      const notes = [...down.map((id) => `waits for ${id}, which is not ready`), ...handingOver(sightings)];
+      const statuses = await probeMembers(connect(inputs.cluster, inputs.joinToken), inputs.nodes, signal);
+      const down = statuses.filter(({ answer }) => answer?.ready !== true).map(({ node }) => node.id);
+      const notes = [...down.map((id) => `waits for ${id}, which is not ready`), ...listPendingRotations(statuses)];
       // A restore or a quorum recovery gives the same nodes a new cluster ID.
-      const ids = sightings.flatMap(({ view }) => (isView(view) ? [view.clusterId] : []));
+      const ids = statuses.flatMap(({ view }) => (isView(view) ? [view.clusterId] : []));
       const newId = ids.find((id) => id !== old["clusterId"]);
       if (newId !== undefined) notes.push(`records the new cluster ID ${newId}`);
       return { changes: notes.length === 0 ? [] : [{ path: "clusterId", kind: "update", input: false }], notes };
     },
 
-    foresee: (old) => (typeof old["clusterId"] === "string" ? { clusterId: old["clusterId"] } : {}),
+    predictOutputs: (old) => (typeof old["clusterId"] === "string" ? { clusterId: old["clusterId"] } : {}),
 
     async create({ signal }, news) {
-      const inputs = inputsOf(news);
-      return { id: inputs.cluster, state: await settle(inputs, signal) };
+      const inputs = parseInputs(news);
+      return { id: inputs.cluster, state: await awaitFormation(inputs, signal) };
     },
 
     async update({ signal, log }, _id, old, news) {
-      const inputs = inputsOf(news);
-      const api = connect(inputs.cluster, inputs.joinToken, recordedToken(old));
-      const dropped = nodesOf(old).filter(({ id }) => !inputs.nodes.some((node) => node.id === id));
+      const inputs = parseInputs(news);
+      const api = connect(inputs.cluster, inputs.joinToken, getRecordedToken(old));
+      const dropped = getRecordedNodes(old).filter(({ id }) => !inputs.nodes.some((node) => node.id === id));
       if (dropped.length > 0) {
-        const see = () => lookAround(api, [...inputs.nodes, ...dropped], signal);
-        const { removals } = await prepareRemovals(see, dropped, { patience, signal });
+        const probe = () => probeMembers(api, [...inputs.nodes, ...dropped], signal);
+        const { removals } = await prepareRemovals(probe, dropped, { patience: timeoutMs, signal });
         await removeMembers(api, removals, { log, signal });
       }
-      return settle(inputs, signal);
+      return awaitFormation(inputs, signal);
     },
   };
 }
 
-function nodesOf(old: Properties): ClusterNode[] {
-  const parsed = recordedNodes.safeParse(old);
+function getRecordedNodes(old: Properties): ClusterNode[] {
+  const parsed = recordedNodesSchema.safeParse(old);
   return parsed.success ? parsed.data.nodes : [];
 }

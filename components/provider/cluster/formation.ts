@@ -1,61 +1,61 @@
 /** Waits until the nodes form one cluster. */
 import { setTimeout as delay } from "node:timers/promises";
 import { restoreFailure } from "@quorumkit/schema";
-import { type ReadyAnswer, refusalOf } from "../node/ready.ts";
+import { type ReadyResponse, getReloadError } from "../node/ready.ts";
 import type { ClusterNode, ClusterView, NodeApi } from "./node-api.ts";
 
 const restoreGraceMilliseconds = 2_000;
 
 /** The result of probing a node. */
-export interface Sighting {
+export interface MemberStatus {
   node: ClusterNode;
-  answer: ReadyAnswer | undefined;
+  answer: ReadyResponse | undefined;
   /** A string is the reason why the node has no view; undefined if the view was not requested. */
   view: ClusterView | string | undefined;
 }
 
 /** Probes every node once. Requests the cluster view only if `isMultiMember`, since a single node forms no cluster. */
-export function lookAround(
+export function probeMembers(
   api: NodeApi,
   nodes: readonly ClusterNode[],
   signal: AbortSignal,
-  several = nodes.length > 1,
-): Promise<Sighting[]> {
+  isMultiMember = nodes.length > 1,
+): Promise<MemberStatus[]> {
   return Promise.all(
     nodes.map(async (node) => {
-      const answer = await api.ready(node, signal);
-      const view = answer?.ready === true && several ? await api.view(node, signal) : undefined;
-      return { node, answer, view };
+      const response = await api.ready(node, signal);
+      const view = response?.ready === true && isMultiMember ? await api.view(node, signal) : undefined;
+      return { node, answer: response, view };
     }),
   );
 }
 
 /** Returns one line per unmet condition; empty if the nodes form one cluster that accepts only the current keys. Pure. */
-export function missing(sightings: readonly Sighting[]): string[] {
-  const lines = missingOfCluster(sightings);
-  return lines.length > 0 ? lines : handingOver(sightings);
+export function listUnmetConditions(statuses: readonly MemberStatus[]): string[] {
+  const lines = listClusterProblems(statuses);
+  return lines.length > 0 ? lines : listPendingRotations(statuses);
 }
 
 /** Lists the nodes that still accept the previous keys; the nodes complete the rotation themselves. Pure. */
-export function handingOver(sightings: readonly Sighting[]): string[] {
-  return sightings.flatMap(({ node, answer }) =>
-    (answer?.handingOver ?? []).map((line) => `${node.id} still accepts keys that were replaced; ${line}`),
+export function listPendingRotations(statuses: readonly MemberStatus[]): string[] {
+  return statuses.flatMap(({ node, answer: response }) =>
+    (response?.handingOver ?? []).map((line) => `${node.id} still accepts keys that were replaced; ${line}`),
   );
 }
 
 /** Lists the members whose restore has failed with the planned config, with the causes. Pure. */
-export function failedRestores(sightings: readonly Sighting[]): string[] {
-  return sightings.flatMap(({ node, answer }) =>
-    (answer?.checksum === node.checksum ? answer.reasons : [])
+export function listFailedRestores(statuses: readonly MemberStatus[]): string[] {
+  return statuses.flatMap(({ node, answer: response }) =>
+    (response?.checksum === node.checksum ? response.reasons : [])
       .filter((reason) => reason.startsWith(restoreFailure))
       .map((reason) => `${node.id}: ${reason}`),
   );
 }
 
-function missingOfCluster(sightings: readonly Sighting[]): string[] {
-  const alone = sightings.flatMap((sighting) => missingOf(sighting, sightings.length > 1));
-  if (alone.length > 0 || sightings.length < 2) return alone;
-  const views = sightings.flatMap(({ node, view }) => (isView(view) ? [{ id: node.id, view }] : []));
+function listClusterProblems(statuses: readonly MemberStatus[]): string[] {
+  const memberProblems = statuses.flatMap((status) => listMemberProblems(status, statuses.length > 1));
+  if (memberProblems.length > 0 || statuses.length < 2) return memberProblems;
+  const views = statuses.flatMap(({ node, view }) => (isView(view) ? [{ id: node.id, view }] : []));
   const lines: string[] = [];
   if (new Set(views.map(({ view }) => view.clusterId)).size > 1) {
     lines.push(`they are not one cluster: ${views.map(({ id, view }) => `${id} is in ${view.clusterId}`).join(", ")}`);
@@ -68,40 +68,40 @@ function missingOfCluster(sightings: readonly Sighting[]): string[] {
   for (const { id, view } of views) {
     if (view.leader === undefined) lines.push(`${id} sees no leader`);
     const voters = new Set(view.members.filter(({ voter }) => voter).map((member) => member.id));
-    const absent = sightings.map(({ node }) => node.id).filter((other) => !voters.has(other));
+    const absent = statuses.map(({ node }) => node.id).filter((other) => !voters.has(other));
     if (absent.length > 0) lines.push(`${id} does not see ${absent.join(" and ")} vote`);
   }
   return lines;
 }
 
-function missingOf({ node, answer, view }: Sighting, several: boolean): string[] {
-  if (answer === undefined) return [`${node.id} does not answer at ${node.address}`];
-  if (answer.nodeId !== node.id) return [`${node.address} is ${answer.nodeId}, not ${node.id}`];
-  if (!answer.ready) return [`${node.id} is not ready: ${answer.reasons.join("; ")}`];
-  if (answer.checksum !== node.checksum) {
-    const refusal =
-      answer.lastReload?.ok === false ? `, and refused the last one that it found: ${refusalOf(answer)}` : "";
-    return [`${node.id} runs another config than the planned one${refusal}`];
+function listMemberProblems({ node, answer: response, view }: MemberStatus, isMultiMember: boolean): string[] {
+  if (response === undefined) return [`${node.id} does not answer at ${node.address}`];
+  if (response.nodeId !== node.id) return [`${node.address} is ${response.nodeId}, not ${node.id}`];
+  if (!response.ready) return [`${node.id} is not ready: ${response.reasons.join("; ")}`];
+  if (response.checksum !== node.checksum) {
+    const rejection =
+      response.lastReload?.ok === false ? `, and refused the last one that it found: ${getReloadError(response)}` : "";
+    return [`${node.id} runs another config than the planned one${rejection}`];
   }
-  return several && !isView(view)
+  return isMultiMember && !isView(view)
     ? [`${node.id} does not say which cluster it is in: ${view ?? "it was not asked"}`]
     : [];
 }
 
 /** Returns true if the expected node responded and is ready. */
-export function isReady({ node, answer }: Sighting): boolean {
-  return answer?.ready === true && answer.nodeId === node.id;
+export function isReady({ node, answer: response }: MemberStatus): boolean {
+  return response?.ready === true && response.nodeId === node.id;
 }
 
 /** Returns the leader if all members that report a leader agree on it. */
-export function leaderOf(sightings: readonly Sighting[]): string | undefined {
+export function findAgreedLeader(statuses: readonly MemberStatus[]): string | undefined {
   const named = new Set(
-    sightings.flatMap(({ view }) => (isView(view) && view.leader !== undefined ? [view.leader] : [])),
+    statuses.flatMap(({ view }) => (isView(view) && view.leader !== undefined ? [view.leader] : [])),
   );
   return named.size === 1 ? [...named][0] : undefined;
 }
 
-export function isView(view: Sighting["view"]): view is ClusterView {
+export function isView(view: MemberStatus["view"]): view is ClusterView {
   return typeof view === "object";
 }
 
@@ -113,24 +113,24 @@ export async function waitForCluster(
   signal: AbortSignal,
 ): Promise<string> {
   let deadline = Date.now() + milliseconds;
-  let keys = "";
+  let rotationState = "";
   let failedSince: number | undefined;
   for (let pause = 50; ; pause = Math.min(pause * 1.5, 1_000)) {
     signal.throwIfAborted();
-    const sightings = await lookAround(api, nodes, signal);
-    const lines = missing(sightings);
-    const view = sightings[0]?.view;
+    const statuses = await probeMembers(api, nodes, signal);
+    const lines = listUnmetConditions(statuses);
+    const view = statuses[0]?.view;
     if (lines.length === 0) return isView(view) ? view.clusterId : "";
-    const failures = failedRestores(sightings);
+    const failures = listFailedRestores(statuses);
     // A member that has just been given a corrected config may still report the previous failure.
     failedSince = failures.length === 0 ? undefined : (failedSince ?? Date.now());
     if (failedSince !== undefined && Date.now() - failedSince >= restoreGraceMilliseconds) {
       throw new Error(`the cluster was not restored and serves nothing:\n${failures.join("\n")}`);
     }
-    const state = handingOver(sightings).join();
+    const state = listPendingRotations(statuses).join();
     // Members rotate keys one at a time, so the timeout applies to each step of the rotation.
-    if (state !== keys) deadline = Date.now() + milliseconds;
-    keys = state;
+    if (state !== rotationState) deadline = Date.now() + milliseconds;
+    rotationState = state;
     if (Date.now() + pause >= deadline) {
       throw new Error(
         `the nodes were not one cluster within ${milliseconds / 1_000} s (start_timeout of the target):\n${lines.join("\n")}`,

@@ -5,10 +5,10 @@ import type { AddressInfo } from "node:net";
 import { beforeEach, describe, test } from "node:test";
 import { jwtVerify } from "jose";
 import type { Context, Properties } from "../core/handler.ts";
-import type { ReadyAnswer } from "../node/ready.ts";
+import type { ReadyResponse } from "../node/ready.ts";
 import { leaderApi, type LeaderApi, leaderLast, type LeaderLastDeps } from "./leader-last.ts";
 
-interface Model {
+interface FakeCluster {
   ready: Set<string>;
   voters: string[];
   leader: string;
@@ -19,10 +19,10 @@ interface Model {
   objection: string | undefined;
 }
 
-let model: Model;
+let model: FakeCluster;
 let lines: string[];
 /** The address at which each member's readiness was probed. */
-let asked: Map<string, string>;
+let probedAddresses: Map<string, string>;
 
 const context: Context = {
   urn: "urn",
@@ -35,8 +35,8 @@ const context: Context = {
 
 const api: LeaderApi = {
   ready: ({ id, address }) => {
-    asked.set(id, address);
-    const answer: ReadyAnswer = {
+    probedAddresses.set(id, address);
+    const answer: ReadyResponse = {
       ...{ ready: model.ready.has(id), nodeId: id, reasons: [], waitingForMembers: false },
       ...{ checksum: "", generation: 1, lastReload: undefined, version: "" },
     };
@@ -59,7 +59,7 @@ const api: LeaderApi = {
 
 const deps: LeaderLastDeps = {
   connect: () => api,
-  lookAt: (_host, container) => {
+  inspect: (_host, container) => {
     const rolls = model.made.get(container);
     return Promise.resolve(rolls === undefined ? undefined : { rolls });
   },
@@ -84,7 +84,7 @@ function update(count = 3, old = inputs(count, "a")): Promise<Properties> {
 
 beforeEach(() => {
   lines = [];
-  asked = new Map();
+  probedAddresses = new Map();
   model = {
     ready: new Set(ids(3)),
     voters: ids(3),
@@ -102,7 +102,7 @@ test("probes a member that awaits a restart at its current address, and others a
     address: `${node.address}/before`,
   }));
   await update(3, inputs(3, "a", { nodes }));
-  assert.deepEqual(Object.fromEntries(asked), {
+  assert.deepEqual(Object.fromEntries(probedAddresses), {
     n1: "http://127.0.0.1:8080",
     n2: "http://127.0.0.1:8081/before",
     n3: "http://127.0.0.1:8082/before",
@@ -146,12 +146,12 @@ describe("update", () => {
   });
 
   test("waits for a member that has just been started", async () => {
-    let questions = 0;
+    let probes = 0;
     const starting: LeaderApi = {
       ...api,
       ready: (node, signal) => {
-        if (node.id === "n2") questions += 1;
-        if (questions === 2) model.ready.add("n2");
+        if (node.id === "n2") probes += 1;
+        if (probes === 2) model.ready.add("n2");
         return api.ready(node, signal);
       },
     };

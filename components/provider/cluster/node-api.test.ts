@@ -11,7 +11,7 @@ const token = "t".repeat(48);
 const { signal } = new AbortController();
 
 /** Runs `work` against a server that always sends the same response, and returns the requests. */
-async function against(
+async function withServer(
   status: number,
   answer: unknown,
   work: (node: ClusterNode) => Promise<unknown>,
@@ -36,7 +36,7 @@ async function against(
 }
 
 test("signs each removal request individually and does not send the join token", async () => {
-  const [request] = await against(200, {}, (node) => nodeApi("orders", token).remove(node, "orders-3", signal));
+  const [request] = await withServer(200, {}, (node) => nodeApi("orders", token).remove(node, "orders-3", signal));
   assert.ok(request);
   assert.deepEqual([request.method, request.url], ["POST", "/api/v1/cluster/remove-node"]);
   assert.deepEqual(JSON.parse(request.body), { node_id: "orders-3" });
@@ -52,13 +52,13 @@ test("signs each removal request individually and does not send the join token",
   assert.equal(payload["body"], createHash("sha256").update(request.body).digest("base64url"));
   assert.ok(Math.abs(Number(payload["time"]) - Date.now()) < 5_000);
   assert.equal((payload.exp ?? 0) - (payload.iat ?? 0), 30);
-  const [again] = await against(200, {}, (node) => nodeApi("orders", token).remove(node, "orders-3", signal));
+  const [again] = await withServer(200, {}, (node) => nodeApi("orders", token).remove(node, "orders-3", signal));
   assert.notEqual(again?.signature, request.signature);
 });
 
 test("reports a rejection with the node's message", async () => {
-  const refusal = { code: "quorum-would-be-lost", detail: "of the 2 voters that it leaves 1 would be healthy" };
-  await against(409, refusal, (node) =>
+  const rejection = { code: "quorum-would-be-lost", detail: "of the 2 voters that it leaves 1 would be healthy" };
+  await withServer(409, rejection, (node) =>
     assert.rejects(
       nodeApi("orders", token).remove(node, "orders-3", signal),
       /^Error: orders-1 refused to remove orders-3: of the 2 voters that it leaves 1 would be healthy$/,
@@ -67,15 +67,15 @@ test("reports a rejection with the node's message", async () => {
 });
 
 test("treats an already removed member as success", async () => {
-  await against(409, { code: "not-a-member" }, (node) => nodeApi("orders", token).remove(node, "orders-3", signal));
+  await withServer(409, { code: "not-a-member" }, (node) => nodeApi("orders", token).remove(node, "orders-3", signal));
 });
 
 test("returns no view if the response is missing or unexpected", async () => {
   const api = nodeApi("orders", token);
-  await against(503, { code: "not-ready", detail: "the store is not open" }, async (node) => {
+  await withServer(503, { code: "not-ready", detail: "the store is not open" }, async (node) => {
     assert.equal(await api.view(node, signal), "the store is not open");
   });
-  await against(200, { members: "no" }, async (node) => {
+  await withServer(200, { members: "no" }, async (node) => {
     assert.equal(await api.view(node, signal), "status 200");
   });
   const nowhere = { id: "orders-1", address: "http://127.0.0.1:1", checksum: "" };
@@ -87,7 +87,7 @@ test("returns no view if the response is missing or unexpected", async () => {
 
 test("retries with the previous join token if the node does not have the new one", async () => {
   const former = "f".repeat(48);
-  const requests = await against(401, { code: "join-token-wrong", detail: "another" }, async (node) => {
+  const requests = await withServer(401, { code: "join-token-wrong", detail: "another" }, async (node) => {
     assert.equal(await nodeApi("orders", token, former).view(node, signal), "another");
   });
   assert.equal(requests.length, 2);

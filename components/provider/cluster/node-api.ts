@@ -5,47 +5,47 @@ import { isMap } from "@quorumkit/schema";
 import { parseJson } from "@quorumkit/schema/internal/kit/json.ts";
 
 import type { Properties } from "../core/handler.ts";
-import { send, toNode } from "../core/requests.ts";
-import { askReady, type ReadyAnswer } from "../node/ready.ts";
+import { send, nodeRequestOptions } from "../core/requests.ts";
+import { fetchReadiness, type ReadyResponse } from "../node/ready.ts";
 
-interface Question {
+interface NodeRequest {
   method: "GET" | "POST";
   path: string;
   /** JSON. */
   body?: string;
 }
 
-interface Answer {
+interface NodeResponse {
   status: number;
   /** Undefined if the body is not JSON. */
   body: unknown;
 }
 
 /** The target node, which is also the request's issuer, and the timeout in milliseconds. */
-interface Asked {
+interface RequestTarget {
   id: string;
   address: string;
   limit: number;
 }
 
 /** Sends a request to a node. Throws if there is no response in time. */
-type Ask = (asked: Asked, question: Question, signal: AbortSignal) => Promise<Answer>;
+type SendRequest = (target: RequestTarget, request: NodeRequest, signal: AbortSignal) => Promise<NodeResponse>;
 
 /**
  * Returns a function that sends signed requests to a cluster's nodes.
- * @param former the previous join token, for nodes that do not have the new one yet
+ * @param previousToken the previous join token, for nodes that do not have the new one yet
  */
-export function signedRequests(cluster: string, joinToken: string, former?: string): Ask {
-  const ask = signedWith(cluster, joinToken);
-  if (former === undefined || former === joinToken) return ask;
-  return async (asked, question, signal) => {
-    const answer = await ask(asked, question, signal);
-    const isOther = isMap(answer.body) && answer.body["code"] === "join-token-wrong";
-    return isOther ? signedWith(cluster, former)(asked, question, signal) : answer;
+export function createSignedSender(cluster: string, joinToken: string, previousToken?: string): SendRequest {
+  const sendSigned = createSenderForToken(cluster, joinToken);
+  if (previousToken === undefined || previousToken === joinToken) return sendSigned;
+  return async (target, request, signal) => {
+    const response = await sendSigned(target, request, signal);
+    const isWrongToken = isMap(response.body) && response.body["code"] === "join-token-wrong";
+    return isWrongToken ? createSenderForToken(cluster, previousToken)(target, request, signal) : response;
   };
 }
 
-function signedWith(cluster: string, joinToken: string): Ask {
+function createSenderForToken(cluster: string, joinToken: string): SendRequest {
   return async ({ id, address, limit }, { method, path, body }, signal) => {
     const token = await signRequest({ cluster, issuer: id, method, path, body: body ?? "", joinToken });
     const headers = {
@@ -53,17 +53,21 @@ function signedWith(cluster: string, joinToken: string): Ask {
       ...(body === undefined ? {} : { "content-type": "application/json" }),
     };
     const bounded = AbortSignal.any([signal, AbortSignal.timeout(limit)]);
-    const { status, text } = await send(`${address}${path}`, { ...toNode, method, headers, signal: bounded }, body);
+    const { status, text } = await send(
+      `${address}${path}`,
+      { ...nodeRequestOptions, method, headers, signal: bounded },
+      body,
+    );
     return { status, body: parseJson(text) };
   };
 }
 
 /** Returns the detail of a node's error response, if it has one. */
-export function detailOf(body: unknown): string | undefined {
+export function getErrorDetail(body: unknown): string | undefined {
   return isMap(body) && typeof body["detail"] === "string" ? body["detail"] : undefined;
 }
 
-interface Signed {
+interface SigningInput {
   cluster: string;
   /** ID of the node on whose behalf the request is sent. */
   issuer: string;
@@ -77,7 +81,7 @@ interface Signed {
  * The join token is never sent. It signs a single request, valid for 30 seconds, as nodes do
  * (node-runtime/cluster/peer-auth).
  */
-function signRequest({ cluster, issuer, method, path, body, joinToken }: Signed): Promise<string> {
+function signRequest({ cluster, issuer, method, path, body, joinToken }: SigningInput): Promise<string> {
   const now = Date.now();
   const time = Math.floor(now / 1_000);
   return new SignJWT({ method, path, body: createHash("sha256").update(body).digest("base64url"), time: now })
@@ -114,50 +118,50 @@ export interface ClusterView {
 /** The requests that the provider sends to nodes. Tests replace it. */
 export interface NodeApi {
   /** Returns undefined if there is no response. */
-  ready: (node: ClusterNode, signal: AbortSignal) => Promise<ReadyAnswer | undefined>;
+  ready: (node: ClusterNode, signal: AbortSignal) => Promise<ReadyResponse | undefined>;
   /** Returns the reason as a string if the node has no view of a cluster (yet). */
   view: (node: ClusterNode, signal: AbortSignal) => Promise<ClusterView | string>;
   /** Removes a member via another member and returns when done. Throws with the node's error if it is rejected. */
-  remove: (through: ClusterNode, id: string, signal: AbortSignal) => Promise<void>;
+  remove: (via: ClusterNode, id: string, signal: AbortSignal) => Promise<void>;
 }
 
 /** A removal takes longer because it transfers leadership first. */
-const limits = { question: 3_000, removal: 30_000 };
+const timeoutsMs = { question: 3_000, removal: 30_000 };
 
 /** Connects to the nodes that share a join token. Nodes may still have `previousToken`. */
-export type ConnectNodes<Api> = (cluster: string, joinToken: string, former?: string) => Api;
+export type ConnectNodes<Api> = (cluster: string, joinToken: string, previousToken?: string) => Api;
 
 /** Creates the API client for nodes that share a join token. */
-export const nodeApi: ConnectNodes<NodeApi> = (cluster, joinToken, former) => {
-  const ask = signedRequests(cluster, joinToken, former);
+export const nodeApi: ConnectNodes<NodeApi> = (cluster, joinToken, previousToken) => {
+  const sendSigned = createSignedSender(cluster, joinToken, previousToken);
   return {
-    ready: (node, signal) => askReady(node.address, limits.question, signal),
+    ready: (node, signal) => fetchReadiness(node.address, timeoutsMs.question, signal),
     view: async (node, signal) => {
       try {
-        const question = { method: "GET", path: "/api/v1/cluster/members" } as const;
-        const { status, body } = await ask({ ...node, limit: limits.question }, question, signal);
-        return (status === 200 ? readView(body) : undefined) ?? detailOf(body) ?? `status ${status}`;
+        const request = { method: "GET", path: "/api/v1/cluster/members" } as const;
+        const { status, body } = await sendSigned({ ...node, limit: timeoutsMs.question }, request, signal);
+        return (status === 200 ? parseClusterView(body) : undefined) ?? getErrorDetail(body) ?? `status ${status}`;
       } catch (error) {
         signal.throwIfAborted();
         return error instanceof Error ? error.message : String(error);
       }
     },
-    remove: async (through, id, signal) => {
+    remove: async (via, id, signal) => {
       const request = {
         method: "POST",
         path: "/api/v1/cluster/remove-node",
         body: JSON.stringify({ node_id: id }),
       } as const;
-      const { status, body } = await ask({ ...through, limit: limits.removal }, request, signal);
+      const { status, body } = await sendSigned({ ...via, limit: timeoutsMs.removal }, request, signal);
       // A member that is already removed counts as success.
       if (status < 300 || (isMap(body) && body["code"] === "not-a-member")) return;
-      throw new Error(`${through.id} refused to remove ${id}: ${detailOf(body) ?? `status ${status}`}`);
+      throw new Error(`${via.id} refused to remove ${id}: ${getErrorDetail(body) ?? `status ${status}`}`);
     },
   };
 };
 
 /** Parses the response of `/api/v1/cluster/members`. */
-export function readView(body: unknown): ClusterView | undefined {
+export function parseClusterView(body: unknown): ClusterView | undefined {
   if (!isMap(body) || typeof body["cluster_id"] !== "string" || !Array.isArray(body["members"])) return undefined;
   return {
     clusterId: body["cluster_id"],
@@ -174,6 +178,6 @@ export function readView(body: unknown): ClusterView | undefined {
 }
 
 /** Returns the last update's join token, which nodes use until this update reaches them. */
-export function recordedToken({ joinToken }: Properties): string | undefined {
+export function getRecordedToken({ joinToken }: Properties): string | undefined {
   return typeof joinToken === "string" ? joinToken : undefined;
 }

@@ -2,7 +2,7 @@
 import { quorumSize } from "../../plan/clustered.ts";
 import type { Context } from "../core/handler.ts";
 import { poll } from "../core/requests.ts";
-import { isReady, isView, type Sighting } from "./formation.ts";
+import { isReady, isView, type MemberStatus } from "./formation.ts";
 import type { ClusterNode, NodeApi } from "./node-api.ts";
 
 /** A voting member and its observed readiness. */
@@ -12,33 +12,34 @@ export interface Voter {
 }
 
 /** The removal order, or the reason why no member can be removed. */
-type Removals = { order: string[] } | { refusal: string };
+type RemovalPlan = { order: string[] } | { refusal: string };
 
 /**
  * Orders the removals. Unready members go first, because removing one shrinks the quorum without losing a vote; the rest
  * follow the order of `dropped`. Non-voters are skipped. Rejects the whole plan if the remaining members would lack a ready
  * quorum after any step.
  */
-export function planRemovals(voters: readonly Voter[], dropped: readonly string[]): Removals {
+export function planRemovals(voters: readonly Voter[], dropped: readonly string[]): RemovalPlan {
   const leaving = dropped.flatMap((id) => voters.filter((voter) => voter.id === id));
   const order = [...leaving.filter(({ ready }) => !ready), ...leaving.filter(({ ready }) => ready)];
   if (order.length === 0) return { order: [] };
   if (order.length === voters.length) return { refusal: "no member would be left" };
-  let left = [...voters];
-  const ready = () => left.filter((voter) => voter.ready).length;
-  if (ready() < quorumSize(left.length)) return { refusal: describe("there is no quorum now", left) };
-  for (const leaver of order) {
-    left = left.filter((voter) => voter !== leaver);
-    if (ready() < quorumSize(left.length))
-      return { refusal: describe(`without ${leaver.id} there is no quorum`, left) };
+  let remaining = [...voters];
+  const ready = () => remaining.filter((voter) => voter.ready).length;
+  if (ready() < quorumSize(remaining.length))
+    return { refusal: describeQuorumLoss("there is no quorum now", remaining) };
+  for (const member of order) {
+    remaining = remaining.filter((voter) => voter !== member);
+    if (ready() < quorumSize(remaining.length))
+      return { refusal: describeQuorumLoss(`without ${member.id} there is no quorum`, remaining) };
   }
   return { order: order.map(({ id }) => id) };
 }
 
-function describe(what: string, left: readonly Voter[]): string {
-  const missing = left.filter(({ ready }) => !ready).map(({ id }) => id);
-  const ready = left.length - missing.length;
-  return `${what}: ${ready} of ${left.length} members are ready, and ${quorumSize(left.length)} have to be; not ready: ${missing.join(", ")}`;
+function describeQuorumLoss(prefix: string, remaining: readonly Voter[]): string {
+  const missing = remaining.filter(({ ready }) => !ready).map(({ id }) => id);
+  const ready = remaining.length - missing.length;
+  return `${prefix}: ${ready} of ${remaining.length} members are ready, and ${quorumSize(remaining.length)} have to be; not ready: ${missing.join(", ")}`;
 }
 
 /** The members to remove, in order. */
@@ -49,8 +50,8 @@ interface PreparedRemovals {
 }
 
 /** The removals, and the member statuses that they were planned from. */
-interface SightedRemovals {
-  sightings: readonly Sighting[];
+interface RemovalsWithStatuses {
+  sightings: readonly MemberStatus[];
   removals: PreparedRemovals;
 }
 
@@ -59,17 +60,17 @@ interface SightedRemovals {
  * then throws if no remaining member is ready or the quorum would be lost.
  */
 export async function prepareRemovals(
-  see: () => Promise<readonly Sighting[]>,
+  probe: () => Promise<readonly MemberStatus[]>,
   dropped: readonly ClusterNode[],
   { patience, signal }: { patience: number; signal: AbortSignal },
-): Promise<SightedRemovals> {
+): Promise<RemovalsWithStatuses> {
   const plan = async () => {
-    const sightings = await see();
-    return { sightings, removals: planMemberRemovals(sightings, dropped) };
+    const statuses = await probe();
+    return { sightings: statuses, removals: planMemberRemovals(statuses, dropped) };
   };
   const { seen } = await poll(plan, ({ removals }) => "ids" in removals, patience, signal);
-  const { sightings, removals } = seen;
-  if ("ids" in removals) return { sightings, removals };
+  const { sightings: statuses, removals } = seen;
+  if ("ids" in removals) return { sightings: statuses, removals };
   throw new Error(
     `${dropped.map(({ id }) => id).join(" and ")} can't be removed: ${removals.refusal}. ` +
       "Nothing was removed. Fix: set members back and run pulumi up, which starts what is down; then set it again.",
@@ -78,15 +79,15 @@ export async function prepareRemovals(
 
 /** Like `prepareRemovals`, but does not throw. Used for previews. */
 export function planMemberRemovals(
-  sightings: readonly Sighting[],
+  statuses: readonly MemberStatus[],
   dropped: readonly ClusterNode[],
 ): PreparedRemovals | { refusal: string } {
   const leaves = (id: string) => dropped.some((node) => node.id === id);
-  const staying = sightings.filter(({ node }) => !leaves(node.id));
-  const through = staying.find((sighting) => isReady(sighting) && isView(sighting.view));
-  if (through === undefined || !isView(through.view)) return { refusal: whyNone(staying) };
+  const staying = statuses.filter(({ node }) => !leaves(node.id));
+  const through = staying.find((status) => isReady(status) && isView(status.view));
+  if (through === undefined || !isView(through.view)) return { refusal: explainNoUsableMember(staying) };
   const { members } = through.view;
-  const ready = (id: string) => sightings.some((sighting) => sighting.node.id === id && isReady(sighting));
+  const ready = (id: string) => statuses.some((status) => status.node.id === id && isReady(status));
   const voters = members.filter(({ voter }) => voter).map(({ id }) => ({ id, ready: ready(id) }));
   // Newest first: the older members have a longer track record.
   const removals = planRemovals(voters, dropped.map(({ id }) => id).toReversed());
@@ -97,12 +98,12 @@ export function planMemberRemovals(
 }
 
 /** Explains why none of the remaining members can handle the request. */
-function whyNone(staying: readonly Sighting[]): string {
+function explainNoUsableMember(staying: readonly MemberStatus[]): string {
   const names = staying.map(({ node }) => node.id).join(", ");
   const ready = staying.find(isReady);
   if (ready === undefined) return `none of the members that stay (${names}) is ready`;
-  const said = typeof ready.view === "string" ? ready.view : "it was not asked";
-  return `none of the members that stay (${names}) says who is in the cluster; ${ready.node.id}: ${said}`;
+  const reason = typeof ready.view === "string" ? ready.view : "it was not asked";
+  return `none of the members that stay (${names}) says who is in the cluster; ${ready.node.id}: ${reason}`;
 }
 
 /** Removes the members and logs each removal. */

@@ -2,10 +2,10 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
 import { quorumSize } from "../../plan/clustered.ts";
-import { describeRoll, planRoll, type RollingMember } from "./rolling.ts";
+import { describeRollout, chooseRolloutAction, type RolloutMember } from "./rolling.ts";
 
 /** One member per letter: `r` restarts, `-` does not; `R` and `_` are the unready forms; `x` is leaving. */
-function members(text: string): RollingMember[] {
+function members(text: string): RolloutMember[] {
   return Array.from(text, (letter, index) => ({
     id: `n${index + 1}`,
     ready: letter === "r" || letter === "-" || letter === "x",
@@ -15,7 +15,7 @@ function members(text: string): RollingMember[] {
   }));
 }
 
-const cases: [string, string | undefined, ReturnType<typeof planRoll>][] = [
+const cases: [string, string | undefined, ReturnType<typeof chooseRolloutAction>][] = [
   ["---", "n1", { kind: "nothing" }],
   ["r", undefined, { kind: "nothing" }],
   ["rrr", "n3", { kind: "nothing" }],
@@ -40,17 +40,17 @@ const cases: [string, string | undefined, ReturnType<typeof planRoll>][] = [
 
 for (const [text, leader, expected] of cases) {
   test(`${text}, leader ${leader ?? "nobody"}: ${expected.kind}`, () => {
-    assert.deepEqual(planRoll(members(text), leader), expected);
+    assert.deepEqual(chooseRolloutAction(members(text), leader), expected);
   });
 }
 
 test("rejects a rollout if one restart would lose the quorum, and lists the unready members", () => {
-  assert.deepEqual(planRoll(members("rrR"), "n1"), {
+  assert.deepEqual(chooseRolloutAction(members("rrR"), "n1"), {
     kind: "refuse",
     reason:
       "the cluster can't do without any of its members now: 1 of 3 would be ready, and a quorum is 2; not ready: n3",
   });
-  assert.equal(planRoll(members("rr"), "n1").kind, "refuse");
+  assert.equal(chooseRolloutAction(members("rr"), "n1").kind, "refuse");
 });
 
 test("never loses the quorum, and never transfers leadership to a member that restarts before others", () => {
@@ -63,7 +63,7 @@ test("never loses the quorum, and never transfers leadership to a member that re
         voter: true,
         rolls: each.rolls && !each.leaving,
       }));
-      const plan = planRoll(all, all[number % all.length]?.id);
+      const plan = chooseRolloutAction(all, all[number % all.length]?.id);
       if (plan.kind === "nothing" || plan.kind === "transfer") {
         const up = all.map((each) => each.ready);
         all.forEach((each, index) => {
@@ -87,10 +87,10 @@ test("never loses the quorum, and never transfers leadership to a member that re
 
 test("the preview lists the members to restart and the leader during the rollout", () => {
   assert.equal(
-    describeRoll(["orders-1", "orders-2", "orders-3"], 3),
+    describeRollout(["orders-1", "orders-2", "orders-3"], 3),
     "rolls orders-1, orders-2, orders-3 one at a time; orders-3 (then the leader) last",
   );
-  assert.match(describeRoll(["orders-1", "orders-2"], 3), /a member that does not roll leads meanwhile$/);
-  assert.match(describeRoll(["orders-2"], 3), /^rolls orders-2; another member leads/);
-  assert.match(describeRoll(["orders-1"], 1), /the only member/);
+  assert.match(describeRollout(["orders-1", "orders-2"], 3), /a member that does not roll leads meanwhile$/);
+  assert.match(describeRollout(["orders-2"], 3), /^rolls orders-2; another member leads/);
+  assert.match(describeRollout(["orders-1"], 1), /the only member/);
 });

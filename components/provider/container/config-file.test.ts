@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { afterEach, beforeEach, describe, test } from "node:test";
 import type { Context, Properties } from "../core/handler.ts";
 import type { ExistingContainer } from "../docker/engine.ts";
-import { nodeConfigFile, nodeConfigFileOn } from "./config-file.ts";
+import { nodeConfigFile, createNodeConfigFileHandler } from "./config-file.ts";
 
 let home: string;
 let path: string;
@@ -35,13 +35,13 @@ function directory(): string {
   return join(home, "orders-1", "config");
 }
 
-async function make(): Promise<Properties> {
+async function create(): Promise<Properties> {
   return (await nodeConfigFile.create(context, inputs())).state;
 }
 
 test("writes a node's config, files and admission time", async () => {
   const from = Date.now();
-  const state = await make();
+  const state = await create();
   assert.deepEqual((await readdir(directory())).sort(), ["admission", "join-token", "node.key", "node.yaml"]);
   assert.equal(await readFile(join(directory(), "node.key"), "utf8"), "k");
   const { admitted_at: at } = JSON.parse(await readFile(join(directory(), "admission"), "utf8")) as Record<
@@ -55,7 +55,7 @@ test("writes a node's config, files and admission time", async () => {
 });
 
 test("keeps the admission time on update", async () => {
-  const state = await make();
+  const state = await create();
   const before = await readFile(join(directory(), "admission"), "utf8");
   await nodeConfigFile.update(context, path, state, inputs({ files: { "join-token": "T" } }));
   assert.equal(await readFile(join(directory(), "admission"), "utf8"), before);
@@ -67,18 +67,18 @@ describe("preview", () => {
   const diff = (old: Properties, more: Properties = {}) => nodeConfigFile.diff(context, path, old, inputs(more));
 
   test("reports no diff if nothing changed", async () => {
-    assert.deepEqual(await diff(await make()), { changes: [], notes: [] });
+    assert.deepEqual(await diff(await create()), { changes: [], notes: [] });
   });
 
   test("describes the effect of changed files", async () => {
-    const { changes, notes } = await diff(await make(), { files: { "join-token": "T", "node.key": "k" } });
+    const { changes, notes } = await diff(await create(), { files: { "join-token": "T", "node.key": "k" } });
     assert.deepEqual(changes, [{ path: 'files["join-token"]', kind: "update", input: true }]);
     assert.deepEqual(notes, ["join-token: written beside the config, reloaded without a restart"]);
   });
 
   test("describes the effect of changed options, including on files", async () => {
     const config = { system: "coordinator", node: { id: "orders-1" }, api: { port: 8090 } };
-    const { notes } = await diff(await make(), { config, files: { "join-token": "t" } });
+    const { notes } = await diff(await create(), { config, files: { "join-token": "t" } });
     assert.deepEqual(notes, [
       "api.port: rolling, replaces the container (8080 -> 8090)",
       "node.key: written beside the config, taken over by the new container",
@@ -86,7 +86,7 @@ describe("preview", () => {
   });
 
   test("detects manual changes", async () => {
-    const state = await make();
+    const state = await create();
     await writeFile(join(directory(), "node.key"), "by hand");
     assert.deepEqual((await diff(state)).changes, [{ path: "files", kind: "update", input: false }]);
     await rm(path);
@@ -120,13 +120,13 @@ test("rejects file names that are reserved or not plain", async () => {
 });
 
 test("delete removes everything, and file contents are secret", async () => {
-  await nodeConfigFile.delete(context, path, await make());
+  await nodeConfigFile.delete(context, path, await create());
   assert.deepEqual(await readdir(directory()), []);
   assert.deepEqual(nodeConfigFile.secrets, ["secretConfig", "files"]);
 });
 
 test("deletes the files of an earlier release even if their update failed", async () => {
-  const old = { ...(await make()), ownerToken: undefined };
+  const old = { ...(await create()), ownerToken: undefined };
   await rm(`${directory()}.owner`, { recursive: true });
   const cancelled = { ...context, signal: AbortSignal.abort(new Error("cancelled")) };
   await assert.rejects(nodeConfigFile.update(cancelled, path, old, inputs()), /cancelled/);
@@ -136,7 +136,7 @@ test("deletes the files of an earlier release even if their update failed", asyn
 
 describe("a new resource for an existing config", () => {
   test("keeps the config if the previous resource is deleted afterwards", async () => {
-    const [old, next] = [await make(), await make()];
+    const [old, next] = [await create(), await create()];
     const files = await readdir(directory());
     await nodeConfigFile.delete(context, path, old);
     assert.deepEqual(await readdir(directory()), files);
@@ -146,8 +146,8 @@ describe("a new resource for an existing config", () => {
   });
 
   test("lets the previous resource reclaim the config if the replacement never completed", async () => {
-    const old = await make();
-    await make();
+    const old = await create();
+    await create();
     const { changes } = await nodeConfigFile.diff(context, path, old, inputs());
     assert.deepEqual(changes, [{ path: "ownerToken", kind: "update", input: false }]);
     await nodeConfigFile.delete(context, path, await nodeConfigFile.update(context, path, old, inputs()));
@@ -156,16 +156,16 @@ describe("a new resource for an existing config", () => {
 });
 
 test("keeps the owner token on refresh", async () => {
-  const state = await make();
+  const state = await create();
   assert.equal((await nodeConfigFile.read(context, path, state))?.state["ownerToken"], state["ownerToken"]);
 });
 
 describe("a new resource whose container exists", () => {
   const urn = "urn:pulumi:prod::shop::quorumkit:single-node:SingleNode$quorumkit:host:NodeConfigFile::orders-config";
   const check = async (more: Partial<Context> = {}, news: Properties = {}) => {
-    const there: ExistingContainer = { name: "stack-orders-1", running: true, labels: {}, ports: [] };
-    const containers = () => Promise.resolve([{ ...there, hostPaths: { "/etc/quorumkit": directory() } }]);
-    const handler = nodeConfigFileOn({ containers });
+    const existing: ExistingContainer = { name: "stack-orders-1", running: true, labels: {}, ports: [] };
+    const containers = () => Promise.resolve([{ ...existing, hostPaths: { "/etc/quorumkit": directory() } }]);
+    const handler = createNodeConfigFileHandler({ containers });
     const failures = (await handler.check?.({ ...context, urn, ...more }, undefined, inputs(news))) ?? [];
     return failures.map(({ reason }) => reason).join();
   };

@@ -9,7 +9,7 @@ import { join } from "node:path";
 import { z } from "zod";
 import { copiesBeside } from "../../resources/containers.ts";
 import { absolutePathInput } from "../core/inputs.ts";
-import { type MountedDirectory, putFile } from "./mounted-files.ts";
+import { type MountedDirectory, writeMountedFile } from "./mounted-files.ts";
 
 const copyName = z.string().regex(/^\w[\w.-]*$/, "must be a plain file name");
 
@@ -17,20 +17,20 @@ const copyName = z.string().regex(/^\w[\w.-]*$/, "must be a plain file name");
 export const copiesInput = z.record(copyName, absolutePathInput).optional();
 
 /** A mounted directory; the copies are stored next to it. */
-interface Copies extends MountedDirectory {
+interface CopyLocation extends MountedDirectory {
   copies?: Readonly<Record<string, string>> | undefined;
 }
 
 /** A file that differs from its copy. */
-interface Renewed {
+interface ChangedFile {
   file: Buffer;
   /** Undefined if there is no copy yet. */
   copy: Buffer | undefined;
 }
 
 /** Returns the files that have changed since they were copied, keyed by the name of the copy. */
-export async function findRenewed({ directory, copies = {} }: Copies): Promise<Record<string, Renewed>> {
-  const found: Record<string, Renewed> = {};
+export async function findChangedFiles({ directory, copies = {} }: CopyLocation): Promise<Record<string, ChangedFile>> {
+  const found: Record<string, ChangedFile> = {};
   for (const [name, path] of Object.entries(copies)) {
     const file = await readFile(path);
     const copy = await readFile(join(copiesBeside(directory), name)).catch((error: unknown) => {
@@ -43,22 +43,22 @@ export async function findRenewed({ directory, copies = {} }: Copies): Promise<R
 }
 
 /** Returns whether a container may have read the old copies, and therefore needs a reload. */
-export function wereCopied(renewed: Readonly<Record<string, Renewed>>): boolean {
-  return Object.values(renewed).some(({ copy }) => copy !== undefined);
+export function hadPreviousCopy(changed: Readonly<Record<string, ChangedFile>>): boolean {
+  return Object.values(changed).some(({ copy }) => copy !== undefined);
 }
 
 /** Writes the files' contents to their copies, or restores the previous contents if `which` is `copy`. */
 export async function writeCopies(
-  { directory, owner }: Copies,
-  renewed: Readonly<Record<string, Renewed>>,
-  which: keyof Renewed = "file",
+  { directory, owner }: CopyLocation,
+  changed: Readonly<Record<string, ChangedFile>>,
+  which: keyof ChangedFile = "file",
 ): Promise<void> {
-  const place = { directory: copiesBeside(directory), owner };
-  for (const [name, contents] of Object.entries(renewed)) {
+  const target = { directory: copiesBeside(directory), owner };
+  for (const [name, contents] of Object.entries(changed)) {
     const content = contents[which];
     if (content === undefined) continue;
-    if (contents.copy === undefined) await putFile(place, name, "", 0o400);
-    const file = await open(join(place.directory, name), "r+");
+    if (contents.copy === undefined) await writeMountedFile(target, name, "", 0o400);
+    const file = await open(join(target.directory, name), "r+");
     try {
       await file.write(content, 0, content.length, 0);
       await file.truncate(content.length);
@@ -69,6 +69,6 @@ export async function writeCopies(
   }
 }
 
-export function dropCopies(directory: string): Promise<void> {
+export function removeCopies(directory: string): Promise<void> {
   return rm(copiesBeside(directory), { recursive: true, force: true });
 }

@@ -2,14 +2,14 @@
 import { execFile } from "node:child_process";
 
 /** A container on a Docker host. */
-export interface ContainerPlace {
+export interface ContainerRef {
   dockerHost: string;
   container: string;
 }
 
 /** Returns the formatted output of `docker inspect`, or undefined if the container does not exist. */
 export async function inspectContainer(
-  { dockerHost, container }: ContainerPlace,
+  { dockerHost, container }: ContainerRef,
   format: string,
 ): Promise<string | undefined> {
   const args = ["inspect", "--type", "container", "--format", format, container];
@@ -20,8 +20,8 @@ export async function inspectContainer(
 }
 
 /** Returns undefined if the container does not exist. */
-export async function containerState(place: ContainerPlace): Promise<"running" | "stopped" | undefined> {
-  const state = await inspectContainer(place, "{{.State.Running}} {{.State.Restarting}}");
+export async function containerState(ref: ContainerRef): Promise<"running" | "stopped" | undefined> {
+  const state = await inspectContainer(ref, "{{.State.Running}} {{.State.Restarting}}");
   return state === undefined ? undefined : state === "true false" ? "running" : "stopped";
 }
 
@@ -36,13 +36,13 @@ export interface ContainerHealth {
 }
 
 /** Returns undefined if the container does not exist. */
-export async function containerHealth(place: ContainerPlace): Promise<ContainerHealth | undefined> {
-  const state = await inspectContainer(place, "{{json .State}}");
-  return state === undefined ? undefined : readHealth(state);
+export async function containerHealth(ref: ContainerRef): Promise<ContainerHealth | undefined> {
+  const state = await inspectContainer(ref, "{{json .State}}");
+  return state === undefined ? undefined : parseHealth(state);
 }
 
 /** Parses a container's `.State` as returned by Docker. */
-export function readHealth(text: string): ContainerHealth {
+export function parseHealth(text: string): ContainerHealth {
   const {
     Status: status,
     ExitCode: exitCode,
@@ -56,7 +56,7 @@ export function readHealth(text: string): ContainerHealth {
 }
 
 /** Creates the error for a managed container that no longer exists. */
-export function removed({ dockerHost, container }: ContainerPlace): Error {
+export function createContainerRemovedError({ dockerHost, container }: ContainerRef): Error {
   return new Error(
     `container ${container} does not exist on ${dockerHost}: somebody removed it\nFix: pulumi up --refresh`,
   );
@@ -66,30 +66,30 @@ export function removed({ dockerHost, container }: ContainerPlace): Error {
  * Sends SIGHUP to PID 1 from inside the container. Docker treats a container that received any signal from `docker kill` as
  * manually stopped, and `unless-stopped` would never restart it.
  */
-export async function reloadContainer(place: ContainerPlace): Promise<void> {
-  await must(place, ["exec", place.container, "sh", "-c", "kill -HUP 1"]);
+export async function reloadContainer(ref: ContainerRef): Promise<void> {
+  await runDockerOrThrow(ref, ["exec", ref.container, "sh", "-c", "kill -HUP 1"]);
 }
 
 /** Starts an existing, stopped container. */
-export async function startContainer(place: ContainerPlace): Promise<void> {
-  await must(place, ["start", place.container]);
+export async function startContainer(ref: ContainerRef): Promise<void> {
+  await runDockerOrThrow(ref, ["start", ref.container]);
 }
 
 /** Returns the last lines of a container's log. */
-export async function containerLogs(place: ContainerPlace, lines: number): Promise<string> {
-  const { stdout, stderr } = await runDocker(place.dockerHost, ["logs", "--tail", String(lines), place.container]);
+export async function containerLogs(ref: ContainerRef, lines: number): Promise<string> {
+  const { stdout, stderr } = await runDocker(ref.dockerHost, ["logs", "--tail", String(lines), ref.container]);
   return [stdout, stderr]
     .filter((text) => text !== "")
     .join("\n")
     .trim();
 }
 
-async function must(place: ContainerPlace, args: string[]): Promise<void> {
-  const { code, stderr } = await runDocker(place.dockerHost, args);
-  if (code !== 0) throw new Error(`docker ${args.join(" ")} on ${place.dockerHost}: ${stderr.trim()}`);
+async function runDockerOrThrow(ref: ContainerRef, args: string[]): Promise<void> {
+  const { code, stderr } = await runDocker(ref.dockerHost, args);
+  if (code !== 0) throw new Error(`docker ${args.join(" ")} on ${ref.dockerHost}: ${stderr.trim()}`);
 }
 
-interface DockerAnswer {
+interface DockerResult {
   code: number;
   stdout: string;
   stderr: string;
@@ -102,8 +102,8 @@ interface DockerAnswer {
 export async function dockerEndpoint(context?: string): Promise<string | undefined> {
   const format = ["--format", "{{.Endpoints.docker.Host}}"];
   const args = ["context", "inspect", ...format, ...(context === undefined ? [] : [context])];
-  const answer = await runDocker(undefined, args).catch(() => undefined);
-  return answer?.code === 0 ? answer.stdout.trim() : undefined;
+  const result = await runDocker(undefined, args).catch(() => undefined);
+  return result?.code === 0 ? result.stdout.trim() : undefined;
 }
 
 /**
@@ -114,7 +114,7 @@ export function runDocker(
   dockerHost: string | undefined,
   args: readonly string[],
   timeout = 60_000,
-): Promise<DockerAnswer> {
+): Promise<DockerResult> {
   return new Promise((resolve, reject) => {
     execFile(
       "docker",

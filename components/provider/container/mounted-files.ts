@@ -2,7 +2,7 @@
 import { chmod, chown, mkdir, rm, rmdir } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { releaseDirectory } from "../core/ownership.ts";
-import { writePrivately, type Owner } from "../core/files.ts";
+import { writeFileAtomically, type Owner } from "../core/files.ts";
 
 /**
  * A directory whose files a container account can read. Root changes their owner to that account. Other users cannot, so
@@ -14,18 +14,18 @@ export interface MountedDirectory {
 }
 
 /** Returns the path that records a mounted directory's owner. It is outside the mount, since containers read every file there. */
-export function ownerPlace(directory: string): string {
+export function getOwnerDirectory(directory: string): string {
   return `${directory}.owner`;
 }
 
 /** Removes the ownership record of a mounted directory. */
-export async function releaseMounted(directory: string): Promise<void> {
-  await releaseDirectory(ownerPlace(directory));
-  await dropFolder(ownerPlace(directory));
+export async function releaseMountedDirectory(directory: string): Promise<void> {
+  await releaseDirectory(getOwnerDirectory(directory));
+  await removeFolderIfEmpty(getOwnerDirectory(directory));
 }
 
 /** Creates the directory and writes a file atomically. The name may include folders; `mode` applies only with an owner. */
-export async function putFile(
+export async function writeMountedFile(
   { directory, owner }: MountedDirectory,
   name: string,
   text: string,
@@ -42,25 +42,26 @@ export async function putFile(
     await chmod(folder, owner === undefined ? 0o755 : 0o700);
     if (owner !== undefined) await chown(folder, owner.uid, owner.gid);
   }
-  await writePrivately(join(directory, name), text, owner, owner === undefined ? 0o644 : mode);
+  await writeFileAtomically(join(directory, name), text, owner, owner === undefined ? 0o644 : mode);
 }
 
 /** Removes files and the folders left empty. Keeps the directory itself, since it may be mounted. */
-export async function dropFiles(directory: string, names: readonly string[]): Promise<void> {
+export async function removeMountedFiles(directory: string, names: readonly string[]): Promise<void> {
   for (const name of names) await rm(join(directory, name), { force: true });
-  const folders = new Set(names.flatMap((name) => foldersOf(name)));
+  const folders = new Set(names.flatMap((name) => listParentFolders(name)));
   // Innermost first.
-  for (const folder of [...folders].sort((a, b) => b.length - a.length)) await dropFolder(join(directory, folder));
+  for (const folder of [...folders].sort((a, b) => b.length - a.length))
+    await removeFolderIfEmpty(join(directory, folder));
 }
 
-async function dropFolder(path: string): Promise<void> {
+async function removeFolderIfEmpty(path: string): Promise<void> {
   await rmdir(path).catch((error: unknown) => {
     const { code } = error as NodeJS.ErrnoException;
     if (code !== "ENOTEMPTY" && code !== "ENOENT") throw error;
   });
 }
 
-function foldersOf(name: string): string[] {
+function listParentFolders(name: string): string[] {
   const parent = dirname(name);
-  return parent === "." ? [] : [parent, ...foldersOf(parent)];
+  return parent === "." ? [] : [parent, ...listParentFolders(parent)];
 }

@@ -1,37 +1,37 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { ReadyAnswer } from "../node/ready.ts";
-import { Standstill } from "./ready.ts";
+import type { ReadyResponse } from "../node/ready.ts";
+import { StallDetector } from "./ready.ts";
 
-function answer(ready: boolean, waitingForMembers = false): ReadyAnswer {
+function createResponse(ready: boolean, waitingForMembers = false): ReadyResponse {
   const rest = { nodeId: "n", reasons: [], checksum: "", generation: 1, lastReload: undefined, version: "" };
   return { ...rest, ready, waitingForMembers };
 }
 
-const ready = answer(true);
-const waiting = answer(false, true);
-const lost = answer(false);
+const ready = createResponse(true);
+const waiting = createResponse(false, true);
+const lost = createResponse(false);
 
 /** Returns the detector's result for responses at the given offsets in milliseconds. */
 function watch(
   members: number,
-  seen: readonly [number, readonly (ReadyAnswer | undefined)[] | undefined][],
+  seen: readonly [number, readonly (ReadyResponse | undefined)[] | undefined][],
 ): boolean[] {
   let time = 0;
-  const standstill = new Standstill(members, () => time);
+  const standstill = new StallDetector(members, () => time);
   return seen.map(([at, others]) => {
     time = at;
-    return standstill.isReached(others);
+    return standstill.isStalled(others);
   });
 }
 
 test("lets the first node of a new cluster count as started if no other member exists", () => {
-  const nobody = [undefined, undefined];
+  const noResponses = [undefined, undefined];
   assert.deepEqual(
     watch(2, [
-      [0, nobody],
-      [500, nobody],
-      [1_000, nobody],
+      [0, noResponses],
+      [500, noResponses],
+      [1_000, noResponses],
     ]),
     [false, false, true],
   );

@@ -1,24 +1,24 @@
 /** `quorumkit:host:NodeReady`: waits until a containerized node is ready, and detects when it no longer is. */
 import { parseDuration } from "@quorumkit/schema";
 import { z } from "zod";
-import type { Difference, Handler, Properties } from "../core/handler.ts";
-import { durationInput, kindOf } from "../core/inputs.ts";
+import type { DiffResult, Handler, Properties } from "../core/handler.ts";
+import { durationInput, createHandlerBase } from "../core/inputs.ts";
 import { poll } from "../core/requests.ts";
-import { askReady, type ReadyAnswer } from "../node/ready.ts";
-import { containerLogs, containerState, removed, startContainer } from "./docker.ts";
+import { fetchReadiness, type ReadyResponse } from "../node/ready.ts";
+import { containerLogs, containerState, createContainerRemovedError, startContainer } from "./docker.ts";
 
 /**
  * How long the other members must be stalled before the cluster counts as not serving: briefly if they are down or waiting
  * themselves, and longer than an election if they have served before.
  */
-const patience = { waiting: 1_000, serving: 6_000 };
+const stallTimeoutsMs = { waiting: 1_000, serving: 6_000 };
 
 /**
  * Watches the other members while a node waits for them. If any of them is ready, the cluster is serving, and the node must
  * become ready too because the next node is replaced after it. The node counts as started only if none is ready: either it
  * bootstraps the cluster with members created later, or the cluster is down and they will restore it.
  */
-export class Standstill {
+export class StallDetector {
   readonly #members: number;
   readonly #now: () => number;
   #since: number | undefined;
@@ -31,22 +31,22 @@ export class Standstill {
   }
 
   /** Takes the other members' responses (undefined for each that does not respond), or undefined if the node is not waiting. */
-  isReached(others: readonly (ReadyAnswer | undefined)[] | undefined): boolean {
-    if (others === undefined || this.#members === 0 || others.some((answer) => answer?.ready === true)) {
+  isStalled(others: readonly (ReadyResponse | undefined)[] | undefined): boolean {
+    if (others === undefined || this.#members === 0 || others.some((response) => response?.ready === true)) {
       this.#since = undefined;
       this.#servedBefore = false;
       return false;
     }
-    this.#servedBefore ||= others.some((answer) => answer !== undefined && !answer.waitingForMembers);
+    this.#servedBefore ||= others.some((response) => response !== undefined && !response.waitingForMembers);
     if (this.#since === undefined) {
       this.#since = this.#now();
       return false;
     }
-    return this.#now() - this.#since >= (this.#servedBefore ? patience.serving : patience.waiting);
+    return this.#now() - this.#since >= (this.#servedBefore ? stallTimeoutsMs.serving : stallTimeoutsMs.waiting);
   }
 }
 
-const shape = z.object({
+const inputSchema = z.object({
   /** The container name, which identifies the resource. */
   container: z.string(),
   /** The container ID. A new container must become ready again. */
@@ -61,24 +61,24 @@ const shape = z.object({
   startTimeout: durationInput.default("60s"),
 });
 
-type Inputs = z.output<typeof shape>;
+type Inputs = z.output<typeof inputSchema>;
 
 /** The addresses of the other members do not affect a node that is ready. */
-const compared = Object.keys(shape.shape).filter((name) => name !== "members");
+const comparedInputs = Object.keys(inputSchema.shape).filter((name) => name !== "members");
 
-const { standard, byState, inputsOf, changesOf } = kindOf(shape, ["container"], compared);
+const { standard, byState, parseInputs, diffInputs } = createHandlerBase(inputSchema, ["container"], comparedInputs);
 
 export const nodeReady: Handler = {
   ...standard,
   byState,
   outputs: ["status"],
 
-  async diff(_context, _id, old, news): Promise<Difference> {
-    const inputs = inputsOf(news);
-    const changes = changesOf(old, inputs);
-    const answer = await askReady(inputs.address, 2_000);
-    if (changes.length > 0 || isWanted(inputs, answer)) return { changes, notes: [] };
-    const reason = describeAnswer(inputs, answer);
+  async diff(_context, _id, old, news): Promise<DiffResult> {
+    const inputs = parseInputs(news);
+    const changes = diffInputs(old, inputs);
+    const response = await fetchReadiness(inputs.address, 2_000);
+    if (changes.length > 0 || isReadyAsPlanned(inputs, response)) return { changes, notes: [] };
+    const reason = describeResponse(inputs, response);
     return {
       changes: [{ path: "status", kind: "update", input: false }],
       notes: [`the node is not ready (${reason}): it will be started if it is stopped, and waited for`],
@@ -86,65 +86,65 @@ export const nodeReady: Handler = {
   },
 
   async create({ signal }, news) {
-    const inputs = inputsOf(news);
-    return { id: inputs.container, state: await waitFor(inputs, signal) };
+    const inputs = parseInputs(news);
+    return { id: inputs.container, state: await waitUntilReady(inputs, signal) };
   },
 
   async read(_context, _id, old) {
-    const parsed = shape.safeParse(old);
+    const parsed = inputSchema.safeParse(old);
     if (!parsed.success) return undefined;
     if ((await containerState(parsed.data)) === undefined) return undefined;
-    const answer = await askReady(parsed.data.address, 10_000);
+    const response = await fetchReadiness(parsed.data.address, 10_000);
     return {
       inputs: parsed.data,
-      state: { ...parsed.data, status: isWanted(parsed.data, answer) ? "ready" : "unready" },
+      state: { ...parsed.data, status: isReadyAsPlanned(parsed.data, response) ? "ready" : "unready" },
     };
   },
 
   update({ signal }, _id, _old, news) {
-    return waitFor(inputsOf(news), signal);
+    return waitUntilReady(parseInputs(news), signal);
   },
 };
 
-async function waitFor(inputs: Inputs, signal: AbortSignal): Promise<Properties> {
+async function waitUntilReady(inputs: Inputs, signal: AbortSignal): Promise<Properties> {
   const state = await containerState(inputs);
-  if (state === undefined) throw removed(inputs);
+  if (state === undefined) throw createContainerRemovedError(inputs);
   if (state === "stopped") await startContainer(inputs);
-  const limit = parseDuration(inputs.startTimeout);
-  const standstill = new Standstill(inputs.members.length, Date.now);
-  let waits = false;
-  const { done, seen: answer } = await poll(
+  const timeoutMs = parseDuration(inputs.startTimeout);
+  const stallDetector = new StallDetector(inputs.members.length, Date.now);
+  let isStalled = false;
+  const { done, seen: response } = await poll(
     async () => {
-      const own = await askReady(inputs.address, 2_000, signal);
-      const mayWait = isPlanned(inputs, own) && own.waitingForMembers;
+      const own = await fetchReadiness(inputs.address, 2_000, signal);
+      const mayWait = runsPlannedConfig(inputs, own) && own.waitingForMembers;
       const others = mayWait
-        ? await Promise.all(inputs.members.map((address) => askReady(address, 3_000, signal)))
+        ? await Promise.all(inputs.members.map((address) => fetchReadiness(address, 3_000, signal)))
         : undefined;
-      waits = standstill.isReached(others);
+      isStalled = stallDetector.isStalled(others);
       return own;
     },
-    (current) => waits || isWanted(inputs, current),
-    limit,
+    (current) => isStalled || isReadyAsPlanned(inputs, current),
+    timeoutMs,
     signal,
   );
-  if (done) return { ...inputs, status: answer?.ready === true ? "ready" : "waiting" };
+  if (done) return { ...inputs, status: response?.ready === true ? "ready" : "waiting" };
   throw new Error(
-    `node ${inputs.nodeId} in container ${inputs.container} was not ready within ${limit / 1000} s ` +
-      `(start_timeout of the target): ${describeAnswer(inputs, answer)}\nThe last it said:\n${await containerLogs(inputs, 20)}`,
+    `node ${inputs.nodeId} in container ${inputs.container} was not ready within ${timeoutMs / 1000} s ` +
+      `(start_timeout of the target): ${describeResponse(inputs, response)}\nThe last it said:\n${await containerLogs(inputs, 20)}`,
   );
 }
 
 /** Returns whether the response is from the expected node with the planned config. */
-function isPlanned(inputs: Inputs, answer: ReadyAnswer | undefined): answer is ReadyAnswer {
-  return answer?.nodeId === inputs.nodeId && answer.checksum === inputs.configChecksum;
+function runsPlannedConfig(inputs: Inputs, response: ReadyResponse | undefined): response is ReadyResponse {
+  return response?.nodeId === inputs.nodeId && response.checksum === inputs.configChecksum;
 }
 
-function isWanted(inputs: Inputs, answer: ReadyAnswer | undefined): boolean {
-  return isPlanned(inputs, answer) && answer.ready;
+function isReadyAsPlanned(inputs: Inputs, response: ReadyResponse | undefined): boolean {
+  return runsPlannedConfig(inputs, response) && response.ready;
 }
 
-function describeAnswer(inputs: Inputs, answer: ReadyAnswer | undefined): string {
-  if (answer === undefined) return `${inputs.address} does not answer`;
-  if (answer.nodeId !== inputs.nodeId) return `${inputs.address} is node ${answer.nodeId}`;
-  return answer.ready ? "it runs another config" : answer.reasons.join("; ");
+function describeResponse(inputs: Inputs, response: ReadyResponse | undefined): string {
+  if (response === undefined) return `${inputs.address} does not answer`;
+  if (response.nodeId !== inputs.nodeId) return `${inputs.address} is node ${response.nodeId}`;
+  return response.ready ? "it runs another config" : response.reasons.join("; ");
 }

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { locateRuntime } from "../process/programs.ts";
 import { nodeProcess } from "../process/handler.ts";
 import { nodeProcessInputs } from "../process/inputs.ts";
-import { byStateAlone } from "./by-state.ts";
+import { toStateOnlyHandlers } from "./by-state.ts";
 import type { Context, Properties } from "./handler.ts";
 
 const context: Context = {
@@ -13,7 +13,7 @@ const context: Context = {
   unknowns: new Set(),
 };
 
-const handler = byStateAlone(new Map([["node", nodeProcess()]])).get("node");
+const handler = toStateOnlyHandlers(new Map([["node", nodeProcess()]])).get("node");
 assert.ok(handler);
 
 /** Inputs of a node that is not running, which any live check would detect. */
@@ -27,7 +27,7 @@ const recorded = { ...inputs("info"), status: "running", runtimeVersion: locateR
 /** Returns a preview's changes for recorded properties and new inputs. */
 async function preview(old: Properties, news: Properties): Promise<[string, unknown][]> {
   assert.deepEqual(await handler?.check?.(context, old, news), []);
-  const completed = { ...news, ...(await handler?.complete?.(context, old, news)) };
+  const completed = { ...news, ...(await handler?.completeInputs?.(context, old, news)) };
   const { changes = [] } = (await handler?.diff(context, "id", old, completed)) ?? {};
   return changes.map(({ path }) => [
     path,
@@ -53,8 +53,8 @@ test("reports a changed runtime", async () => {
 });
 
 test("rejects every change", async () => {
-  const refused = /QUORUMKIT_PREVIEW_BY_STATE is set, which is for previews: nothing was changed\. Unset it/;
-  await assert.rejects(Promise.resolve(handler.create(context, inputs("info"))), refused);
-  await assert.rejects(Promise.resolve(handler.update(context, "id", recorded, inputs("info"))), refused);
-  await assert.rejects(Promise.resolve(handler.delete(context, "id", recorded)), refused);
+  const rejection = /QUORUMKIT_PREVIEW_BY_STATE is set, which is for previews: nothing was changed\. Unset it/;
+  await assert.rejects(Promise.resolve(handler.create(context, inputs("info"))), rejection);
+  await assert.rejects(Promise.resolve(handler.update(context, "id", recorded, inputs("info"))), rejection);
+  await assert.rejects(Promise.resolve(handler.delete(context, "id", recorded)), rejection);
 });

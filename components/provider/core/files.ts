@@ -9,7 +9,7 @@ export interface Owner {
 }
 
 /** Returns a file's contents, or undefined if it does not exist. */
-export async function readIfThere(path: string): Promise<string | undefined> {
+export async function readIfExists(path: string): Promise<string | undefined> {
   try {
     return await readFile(path, "utf8");
   } catch (error) {
@@ -19,21 +19,21 @@ export async function readIfThere(path: string): Promise<string | undefined> {
 }
 
 /** Writes a temporary file and renames it, so that a reader sees either the old or the new contents. */
-export async function writePrivately(path: string, text: string, owner?: Owner, mode = 0o600): Promise<void> {
+export async function writeFileAtomically(path: string, text: string, owner?: Owner, mode = 0o600): Promise<void> {
   await mkdir(dirname(path), { recursive: true, mode: 0o755 });
-  const draft = `${path}.${randomUUID()}.tmp`;
+  const tempPath = `${path}.${randomUUID()}.tmp`;
   try {
-    const file = await open(draft, "wx", mode);
+    const file = await open(tempPath, "wx", mode);
     try {
       await file.writeFile(text);
       await file.sync();
     } finally {
       await file.close();
     }
-    if (owner !== undefined) await chown(draft, owner.uid, owner.gid);
-    await rename(draft, path);
+    if (owner !== undefined) await chown(tempPath, owner.uid, owner.gid);
+    await rename(tempPath, path);
   } catch (error) {
-    await rm(draft, { force: true });
+    await rm(tempPath, { force: true });
     throw error;
   }
 }

@@ -1,7 +1,7 @@
 /** The interface that each resource type of the provider implements. The gRPC side is in server.ts. */
 
 /** The prefix of a preview line that announces that the update would be rejected. */
-export const refusalNote = "as it is now this will be refused: ";
+export const rejectionNotePrefix = "as it is now this will be refused: ";
 
 /** Property values from the engine, with secrets unwrapped. */
 export type Properties = Record<string, unknown>;
@@ -22,7 +22,7 @@ export interface PropertyChange {
 }
 
 /** The changes that an update would make. */
-export interface Difference {
+export interface DiffResult {
   changes: PropertyChange[];
   /** One line per planned action, shown under the resource in the preview. */
   notes: string[];
@@ -41,13 +41,13 @@ export interface Context {
   unknowns?: ReadonlySet<string>;
 }
 
-export interface Found {
+export interface ReadResult {
   state: Properties;
   inputs: Properties;
 }
 
 /** The handler methods that a preview calls. */
-export interface Previews extends Pick<Handler, "complete" | "diff"> {
+export interface PreviewHandler extends Pick<Handler, "completeInputs" | "diff"> {
   check: NonNullable<Handler["check"]>;
 }
 
@@ -65,21 +65,21 @@ export interface Handler {
    * Returns provider-computed inputs, which are added to the program's and recorded with them. Called only if `check`
    * passes. Like `check`, it receives the known inputs and the previous inputs.
    */
-  complete?: (context: Context, olds: Properties | undefined, news: Properties) => Promise<Properties>;
+  completeInputs?: (context: Context, olds: Properties | undefined, news: Properties) => Promise<Properties>;
   /** Compares the recorded state and the live resource with the new inputs. */
-  diff: (context: Context, id: string, old: Properties, news: Properties) => Promise<Difference>;
+  diff: (context: Context, id: string, old: Properties, news: Properties) => Promise<DiffResult>;
   /**
    * Returns the outputs that a preview can already know, so that dependent resources are previewed in full. Unknown parts
    * are `unknownValue`. Without this method all outputs are unknown.
    */
-  foresee?: (old: Properties, news: Properties) => Properties;
+  predictOutputs?: (old: Properties, news: Properties) => Properties;
   /** Lists what currently blocks creating the resource. Called in previews; a blocker may be gone by the update. */
-  hindrances?: (inputs: Properties) => Promise<string[]>;
+  findBlockers?: (inputs: Properties) => Promise<string[]>;
   create: (context: Context, inputs: Properties) => Promise<{ id: string; state: Properties }>;
   /** Reads the live resource, or returns undefined if it does not exist. `old` is empty on an import. */
-  read: (context: Context, id: string, old: Properties) => Promise<Found | undefined>;
+  read: (context: Context, id: string, old: Properties) => Promise<ReadResult | undefined>;
   update: (context: Context, id: string, old: Properties, news: Properties) => Promise<Properties>;
   delete: (context: Context, id: string, old: Properties) => Promise<void>;
   /** Replacements for a state-only preview. Omitted if the handler never reads more than the state. */
-  byState?: Previews;
+  byState?: PreviewHandler;
 }

@@ -1,15 +1,15 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { z } from "zod";
-import { kindOf } from "./inputs.ts";
+import { createHandlerBase } from "./inputs.ts";
 
 const shape = z.object({ config: z.unknown(), keepData: z.boolean(), path: z.string() });
-const { changesOf } = kindOf(shape, ["path"]);
+const { diffInputs } = createHandlerBase(shape, ["path"]);
 
 test("finds what was added, removed and changed, down to single keys", () => {
   const old = { config: { a: { b: 1, c: [1] }, labels: { "x/y": "1" } }, keepData: true, path: "/a", pid: 7 };
   const news = { config: { a: { b: 2, d: true }, labels: { "x/y": "2" } }, path: "/b" };
-  assert.deepEqual(changesOf(old, news as never), [
+  assert.deepEqual(diffInputs(old, news as never), [
     { path: "config.a.b", kind: "update", input: true },
     { path: "config.a.c", kind: "delete", input: true },
     { path: "config.a.d", kind: "add", input: true },
@@ -20,5 +20,5 @@ test("finds what was added, removed and changed, down to single keys", () => {
 });
 
 test("reports no changes for equal inputs, ignoring other recorded properties", () => {
-  assert.deepEqual(changesOf({ config: { a: [{ b: 1 }] }, pid: 1 }, { config: { a: [{ b: 1 }] } }), []);
+  assert.deepEqual(diffInputs({ config: { a: [{ b: 1 }] }, pid: 1 }, { config: { a: [{ b: 1 }] } }), []);
 });

@@ -3,30 +3,30 @@ import { canonicalJson, isMap } from "@quorumkit/schema";
 import { durationPattern } from "@quorumkit/schema/internal/kit/duration.ts";
 import { z } from "zod";
 
-import type { CheckFailure, Handler, Previews, Properties, PropertyChange } from "./handler.ts";
+import type { CheckFailure, Handler, PreviewHandler, Properties, PropertyChange } from "./handler.ts";
 
 /** The behaviour that handlers share, derived from their input schema. */
-interface Kind<Inputs> {
+interface HandlerBase<Inputs> {
   /** Handler defaults: delete is a no-op, and a resource that exists only in the state cannot be imported. */
   standard: Required<Pick<Handler, "secrets" | "outputs" | "replacing" | "check" | "read" | "delete">>;
   /** Compares only the inputs, for {@link Handler.byState}. */
-  byState: Previews;
+  byState: PreviewHandler;
   /** Extracts the inputs from properties. Throws with every problem. */
-  inputsOf: (properties: Properties) => Inputs;
+  parseInputs: (properties: Properties) => Inputs;
   /** Lists the differences from the recorded inputs, down to individual options. */
-  changesOf: (old: Properties, inputs: Properties) => PropertyChange[];
+  diffInputs: (old: Properties, inputs: Properties) => PropertyChange[];
 }
 
 /** `replacing` lists the inputs that cannot change in place; `compared` lists those to diff (default: all). */
-export function kindOf<Shape extends z.ZodObject>(
+export function createHandlerBase<Shape extends z.ZodObject>(
   shape: Shape,
   replacing: readonly string[],
   compared: readonly string[] = Object.keys(shape.shape),
-): Kind<z.output<Shape>> {
-  const inputsOf = (properties: Properties) => readInputs(shape, properties);
-  const changesOf = (old: Properties, inputs: Properties): PropertyChange[] =>
+): HandlerBase<z.output<Shape>> {
+  const parseInputs = (properties: Properties) => readInputs(shape, properties);
+  const diffInputs = (old: Properties, inputs: Properties): PropertyChange[] =>
     compared
-      .flatMap((name) => compare(name, old[name], inputs[name]))
+      .flatMap((name) => diffValues(name, old[name], inputs[name]))
       .map((change) => (replacing.includes(change.path) ? { ...change, kind: "replace" } : change));
   const check = (_context: unknown, _olds: unknown, news: Properties) => Promise.resolve(checkInputs(shape, news));
   return {
@@ -43,15 +43,15 @@ export function kindOf<Shape extends z.ZodObject>(
     },
     byState: {
       check,
-      diff: (_context, _id, old, news) => Promise.resolve({ changes: changesOf(old, inputsOf(news)), notes: [] }),
+      diff: (_context, _id, old, news) => Promise.resolve({ changes: diffInputs(old, parseInputs(news)), notes: [] }),
     },
-    inputsOf,
-    changesOf,
+    parseInputs,
+    diffInputs,
   };
 }
 
 /** Returns the inputs that {@link Handler.completeInputs} computed for the last update, for a state-only preview. */
-export function decidedBefore(olds: Properties | undefined, ...names: readonly string[]): Properties {
+export function pickPreviousInputs(olds: Properties | undefined, ...names: readonly string[]): Properties {
   return Object.fromEntries(names.filter((name) => olds?.[name] !== undefined).map((name) => [name, olds?.[name]]));
 }
 
@@ -72,13 +72,17 @@ export function checkInputs(shape: z.ZodObject, known: Properties): CheckFailure
 }
 
 /** Lists the changes between two values, down to map entries. */
-export function compare(path: string, before: unknown, after: unknown): PropertyChange[] {
+export function diffValues(path: string, before: unknown, after: unknown): PropertyChange[] {
   if (before === undefined && after === undefined) return [];
   if (before === undefined) return [{ path, kind: "add", input: true }];
   if (after === undefined) return [{ path, kind: "delete", input: true }];
   if (isMap(before) && isMap(after)) {
     return [...new Set([...Object.keys(before), ...Object.keys(after)])].flatMap((key) =>
-      compare(`${path}${/^[A-Za-z_]\w*$/.test(key) ? `.${key}` : `[${JSON.stringify(key)}]`}`, before[key], after[key]),
+      diffValues(
+        `${path}${/^[A-Za-z_]\w*$/.test(key) ? `.${key}` : `[${JSON.stringify(key)}]`}`,
+        before[key],
+        after[key],
+      ),
     );
   }
   return canonicalJson(before) === canonicalJson(after) ? [] : [{ path, kind: "update", input: true }];

@@ -12,14 +12,14 @@ import engineMessages from "@pulumi/pulumi/proto/engine_pb.js";
 type Method = handleUnaryCall<unknown, unknown>;
 
 /** Tracks the calls in flight. They continue even if the engine has exited. */
-export class OpenCalls {
+export class InFlightCalls {
   #open = 0;
   readonly #events = new EventEmitter();
 
   /** Wraps a service so that its calls are counted. All its methods must be unary. */
-  count(service: UntypedServiceImplementation): UntypedServiceImplementation {
+  track(service: UntypedServiceImplementation): UntypedServiceImplementation {
     const methods = Object.entries(service as Record<string, Method>);
-    return Object.fromEntries(methods.map(([name, method]) => [name, this.#counted(method)]));
+    return Object.fromEntries(methods.map(([name, method]) => [name, this.#tracked(method)]));
   }
 
   /** Resolves when no call is in flight. */
@@ -27,13 +27,13 @@ export class OpenCalls {
     while (this.#open > 0) await once(this.#events, "answered");
   }
 
-  #counted(method: Method): Method {
+  #tracked(method: Method): Method {
     return (call, callback) => {
       this.#open += 1;
-      method(call, (...answer) => {
+      method(call, (...response) => {
         this.#open -= 1;
         this.#events.emit("answered");
-        callback(...answer);
+        callback(...response);
       });
     };
   }
@@ -43,12 +43,12 @@ export class OpenCalls {
  * Resolves when nothing listens at the engine's address any more. Holds a connection open to detect this immediately.
  * Nothing else counts as an exit: a suspended engine does not respond, but resumes later.
  */
-export async function waitForEngineEnd(address: string): Promise<void> {
-  while (!(await endsRefused(address))) await delay(100);
+export async function waitForEngineExit(address: string): Promise<void> {
+  while (!(await isConnectionRefused(address))) await delay(100);
 }
 
 /** Connects and waits until the connection closes. Returns true if it was refused. */
-function endsRefused(address: string): Promise<boolean> {
+function isConnectionRefused(address: string): Promise<boolean> {
   return new Promise((resolve) => {
     let refused = false;
     connect(`http://${address}`)

@@ -7,7 +7,7 @@ import {
   claimDirectory,
   Claims,
   isClaimed,
-  keepClaim,
+  ensureClaim,
   ownerFile,
   ownsDirectory,
   readOwner,
@@ -65,12 +65,12 @@ test("the record is private, and is removed when the directory is released", asy
 
 test("an update keeps its own claim, and claims the directory if it has no owner or a different one", async () => {
   assert.equal(await isClaimed(directory, "urn", undefined), false);
-  const first = await keepClaim(directory, "urn", undefined);
+  const first = await ensureClaim(directory, "urn", undefined);
   assert.equal(await isClaimed(directory, "urn", first), true);
-  assert.equal(await keepClaim(directory, "urn", first), first);
+  assert.equal(await ensureClaim(directory, "urn", first), first);
   await claimDirectory(directory, "urn:other");
   assert.equal(await isClaimed(directory, "urn", first), false);
-  const second = await keepClaim(directory, "urn", first);
+  const second = await ensureClaim(directory, "urn", first);
   assert.notEqual(second, first);
   assert.equal((await readOwner(directory))?.urn, "urn");
   assert.equal(await isClaimed(directory, "urn:renamed", second), false);
@@ -82,5 +82,5 @@ test("the first resource to claim a key keeps it, and may claim it repeatedly", 
   assert.equal(claims.claim("a", "urn:one"), undefined);
   assert.equal(claims.claim("a", "urn:two"), "urn:one");
   assert.equal(claims.claim("b", "urn:two"), undefined);
-  assert.equal(claims.holder("b"), "urn:two");
+  assert.equal(claims.getHolder("b"), "urn:two");
 });

@@ -7,11 +7,11 @@ import { rm } from "node:fs/promises";
 import { join } from "node:path";
 import { z } from "zod";
 import { parseJson } from "@quorumkit/schema/internal/kit/json.ts";
-import { readIfThere, writePrivately } from "./files.ts";
+import { readIfExists, writeFileAtomically } from "./files.ts";
 
 export const ownerFile = "owner.json";
 
-const shape = z.object({
+const ownerSchema = z.object({
   urn: z.string(),
   /** Also stored in the resource's state, because the old and the new resource may share a URN. */
   token: z.string().min(1),
@@ -19,21 +19,21 @@ const shape = z.object({
   since: z.string(),
 });
 
-type Owner = z.output<typeof shape>;
+type OwnerRecord = z.output<typeof ownerSchema>;
 
 /**
  * Records a resource as the directory's owner, replacing any previous owner, and returns the token for its state. A new
  * resource must call this before it changes anything there, so that the previous owner can detect it.
  */
 export async function claimDirectory(directory: string, urn: string): Promise<string> {
-  const { text, token } = newOwner(urn);
-  await writePrivately(join(directory, ownerFile), text);
+  const { text, token } = createOwnerRecord(urn);
+  await writeFileAtomically(join(directory, ownerFile), text);
   return token;
 }
 
 /** Returns a new ownership record and the token for the resource's state. */
-export function newOwner(urn: string): { text: string; token: string } {
-  const owner: Owner = { urn, token: randomUUID(), since: new Date().toISOString() };
+export function createOwnerRecord(urn: string): { text: string; token: string } {
+  const owner: OwnerRecord = { urn, token: randomUUID(), since: new Date().toISOString() };
   return { text: `${JSON.stringify(owner)}\n`, token: owner.token };
 }
 
@@ -42,7 +42,7 @@ export function newOwner(urn: string): { text: string; token: string } {
  * tokens. If there is no record, no other resource has claimed the directory.
  */
 export async function ownsDirectory(directory: string, token: unknown): Promise<boolean> {
-  return isOwnedBy(await readIfThere(join(directory, ownerFile)), token);
+  return isOwnedBy(await readIfExists(join(directory, ownerFile)), token);
 }
 
 /** Like `ownsDirectory`, for the text of a record. */
@@ -63,7 +63,7 @@ export async function isClaimed(directory: string, urn: string, token: unknown):
  * Ensures during an update that the resource owns the directory, and returns the token for its state. Call it last: if the
  * update fails, the old state remains and must still own the directory.
  */
-export async function keepClaim(directory: string, urn: string, token: unknown): Promise<string> {
+export async function ensureClaim(directory: string, urn: string, token: unknown): Promise<string> {
   return typeof token === "string" && (await isClaimed(directory, urn, token)) ? token : claimDirectory(directory, urn);
 }
 
@@ -73,14 +73,14 @@ export async function releaseDirectory(directory: string): Promise<void> {
 }
 
 /** Returns undefined if there is no readable record. */
-export async function readOwner(directory: string): Promise<Owner | undefined> {
-  const text = await readIfThere(join(directory, ownerFile));
+export async function readOwner(directory: string): Promise<OwnerRecord | undefined> {
+  const text = await readIfExists(join(directory, ownerFile));
   return text === undefined ? undefined : parseOwner(text);
 }
 
 /** Returns undefined if the record is invalid. */
-export function parseOwner(text: string): Owner | undefined {
-  return shape.safeParse(parseJson(text)).data;
+export function parseOwner(text: string): OwnerRecord | undefined {
+  return ownerSchema.safeParse(parseJson(text)).data;
 }
 
 /**
@@ -91,21 +91,21 @@ export class Claims {
   readonly #holders = new Map<string, string>();
 
   /** Claims a key for the resource `urn`. If a different resource already holds it, returns that resource. */
-  claim(thing: string, urn: string): string | undefined {
-    const holder = this.holder(thing);
+  claim(key: string, urn: string): string | undefined {
+    const holder = this.getHolder(key);
     if (holder !== undefined && holder !== urn) return holder;
-    this.#holders.set(thing, urn);
+    this.#holders.set(key, urn);
     return undefined;
   }
 
   /** Like `claim`, but returns an error message on conflict. `name` is the key's display name. */
-  refuse(thing: string, urn: string, name = thing): string | undefined {
-    const holder = this.claim(thing, urn);
+  claimOrExplain(key: string, urn: string, name = key): string | undefined {
+    const holder = this.claim(key, urn);
     if (holder === undefined) return undefined;
     return `${name} is that of ${holder} too. If they are one cluster, remove one of the two components; else give one another name`;
   }
 
-  holder(thing: string): string | undefined {
-    return this.#holders.get(thing);
+  getHolder(key: string): string | undefined {
+    return this.#holders.get(key);
   }
 }

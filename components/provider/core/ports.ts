@@ -28,12 +28,12 @@ export async function findPortProblems(endpoints: readonly Endpoint[]): Promise<
   const problems: string[] = [];
   for (const endpoint of endpoints) {
     const code = await tryToBind(endpoint.host, endpoint.port);
-    if (code !== undefined) problems.push(describe(endpoint, code));
+    if (code !== undefined) problems.push(describeBindError(endpoint, code));
   }
   return problems;
 }
 
-function describe({ option, host, port }: Endpoint, code: string): string {
+function describeBindError({ option, host, port }: Endpoint, code: string): string {
   if (code === "EADDRINUSE") {
     return `${option}: port ${port} is already in use on ${host}. Stop what listens there, or set ${option} to another port.`;
   }

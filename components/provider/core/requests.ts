@@ -23,20 +23,20 @@ export function send(url: string, options: RequestOptions, body?: string): Promi
  * As with Kubernetes probes, the certificate is not verified: a request carries no secret, and what it sends is valid only
  * for that request.
  */
-export const toNode = { agent: false, rejectUnauthorized: false } as const;
+export const nodeRequestOptions = { agent: false, rejectUnauthorized: false } as const;
 
 /** Polls until `isDone` or the timeout, and returns the last result. */
-export async function poll<Seen>(
-  look: () => Promise<Seen>,
-  enough: (seen: Seen) => boolean,
+export async function poll<Result>(
+  check: () => Promise<Result>,
+  isDone: (seen: Result) => boolean,
   milliseconds: number,
   signal: AbortSignal,
-): Promise<{ done: boolean; seen: Seen }> {
+): Promise<{ done: boolean; seen: Result }> {
   const deadline = Date.now() + milliseconds;
   for (let pause = 25; ; pause = Math.min(pause * 1.5, 500)) {
     signal.throwIfAborted();
-    const seen = await look();
-    if (enough(seen)) return { done: true, seen };
+    const seen = await check();
+    if (isDone(seen)) return { done: true, seen };
     if (Date.now() + pause >= deadline) return { done: false, seen };
     await delay(pause, undefined, { signal });
   }

@@ -19,7 +19,7 @@ const thing: Handler = {
       ...(news["size"] === "bad" ? [{ property: "size", reason: "is bad" }] : []),
       ...("parts" in news ? [{ property: "parts[0]", reason: "the first part is missing" }] : []),
     ]),
-  complete: (_context, olds) => Promise.resolve({ place: olds?.["place"] ?? "here", token: "t0ken" }),
+  completeInputs: (_context, olds) => Promise.resolve({ place: olds?.["place"] ?? "here", token: "t0ken" }),
   diff: () => Promise.resolve({ changes: [], notes: [] }),
   create: () => Promise.reject(new Error("not asked for")),
   read: () => Promise.resolve(undefined),

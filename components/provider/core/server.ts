@@ -13,9 +13,9 @@ import providerGrpc from "@pulumi/pulumi/proto/provider_grpc_pb.js";
 import providerMessages from "@pulumi/pulumi/proto/provider_pb.js";
 import { canonicalJson } from "@quorumkit/schema";
 import { version } from "../../version.ts";
-import { connectEngine, type Log, OpenCalls, waitForEngineEnd } from "./lifetime.ts";
-import { type Context, type Difference, type Handler, type PropertyChange, refusalNote } from "./handler.ts";
-import { hidingChanges, unknownValue, unwrap, wrap, type Unwrapped } from "./values.ts";
+import { connectEngine, type Log, InFlightCalls, waitForEngineExit } from "./lifetime.ts";
+import { type Context, type DiffResult, type Handler, type PropertyChange, rejectionNotePrefix } from "./handler.ts";
+import { createSecretRedactor, unknownValue, unwrap, wrap, type Unwrapped } from "./values.ts";
 
 type Struct = InstanceType<typeof structMessages.Struct>;
 
@@ -29,20 +29,20 @@ export const schemaFile = join(import.meta.dirname, "..", "..", "generated", "pr
 export async function serve(handlers: ReadonlyMap<string, Handler>, args: readonly string[]): Promise<void> {
   const address = args.filter((arg, index) => !arg.startsWith("-") && args[index - 1] !== "--tracing")[0];
   const server = new grpc.Server({ "grpc.max_receive_message_length": 400 * 1024 * 1024 });
-  const calls = new OpenCalls();
-  server.addService(providerGrpc.ResourceProviderService, calls.count(createService(handlers, connectEngine(address))));
+  const calls = new InFlightCalls();
+  server.addService(providerGrpc.ResourceProviderService, calls.track(createService(handlers, connectEngine(address))));
   const port = await promisify(server.bindAsync.bind(server))("127.0.0.1:0", grpc.ServerCredentials.createInsecure());
   process.stdout.write(`${String(port)}\n`);
 
-  const end = () => {
+  const shutDown = () => {
     // Rejects new calls and lets in-flight calls respond.
     server.tryShutdown(() => {
       void calls.finished().then(() => process.exit());
     });
   };
   // The engine interrupts its plugins when it is done, and kills those still running after 5 seconds.
-  process.on("SIGINT", end).on("SIGTERM", end);
-  if (address !== undefined) void waitForEngineEnd(address).then(end);
+  process.on("SIGINT", shutDown).on("SIGTERM", shutDown);
+  if (address !== undefined) void waitForEngineExit(address).then(shutDown);
 }
 
 /** Creates the service implementation. Exported for tests. */
@@ -51,7 +51,7 @@ export function createService(handlers: ReadonlyMap<string, Handler>, log: Log):
   /** The resources for which the engine has passed old inputs. */
   const recorded = new Set<string>();
 
-  function resolve(urn: string, hide = (message: string) => message): { handler: Handler; context: Context } {
+  function resolve(urn: string, redact = (message: string) => message): { handler: Handler; context: Context } {
     const type = urn.split("::")[2]?.split("$").at(-1) ?? "";
     const handler = handlers.get(type);
     if (handler === undefined) throw new Error(`the quorumkit provider ${version} has no resource type ${type}`);
@@ -59,7 +59,7 @@ export function createService(handlers: ReadonlyMap<string, Handler>, log: Log):
       handler,
       context: {
         urn,
-        log: (severity, message) => log(urn, severity, hide(message)),
+        log: (severity, message) => log(urn, severity, redact(message)),
         signal: cancellation.signal,
         recorded: recorded.has(urn),
       },
@@ -104,48 +104,48 @@ export function createService(handlers: ReadonlyMap<string, Handler>, log: Log):
     check: unary(async (request: InstanceType<typeof providerMessages.CheckRequest>) => {
       const news = read(request.getNews());
       const old = read(request.getOlds());
-      const [before, known] = [nonEmpty(old), knownPart(news)];
-      const hide = before === undefined ? (message: string) => message : hidingChanges(old, news);
+      const [before, known] = [nonEmpty(old), getKnownProperties(news)];
+      const redact = before === undefined ? (message: string) => message : createSecretRedactor(old, news);
       if (before !== undefined) recorded.add(request.getUrn());
-      const { handler, context: common } = resolve(request.getUrn(), hide);
+      const { handler, context: common } = resolve(request.getUrn(), redact);
       const context = { ...common, unknowns: news.unknowns };
       const response = new providerMessages.CheckResponse();
       const failures = (await handler.check?.(context, before, known)) ?? [];
-      const decided = failures.length === 0 ? ((await handler.complete?.(context, before, known)) ?? {}) : {};
+      const computed = failures.length === 0 ? ((await handler.completeInputs?.(context, before, known)) ?? {}) : {};
       const secret = Object.fromEntries(Object.entries(known).filter(([name]) => handler.secrets.includes(name)));
       // The program's inputs pass through unchanged, with their secret and unknown markers. Code generated by `pulumi
       // import` has no secret markers.
-      const marked = wrap({ ...secret, ...decided }, handler.secrets);
+      const marked = wrap({ ...secret, ...computed }, handler.secrets);
       response.setInputs(toStruct({ ...request.getNews()?.toJavaScript(), ...marked }));
       for (const { property, reason } of failures) {
         const failure = new providerMessages.CheckFailure();
         // The engine prints the value of the property, which it finds only at the top level: otherwise it prints "{<nil>}".
         if (Object.hasOwn(news.properties, property)) failure.setProperty(property);
-        failure.setReason(hide(reason));
+        failure.setReason(redact(reason));
         response.addFailures(failure);
       }
       return response;
     }),
     diff: unary(async (request: InstanceType<typeof providerMessages.DiffRequest>) => {
       const [old, news] = [read(request.getOlds()), read(request.getNews())];
-      const { handler, context } = resolve(request.getUrn(), hidingChanges(old, news));
+      const { handler, context } = resolve(request.getUrn(), createSecretRedactor(old, news));
       if (![...news.unknowns].every((name) => handler.secrets.includes(name))) {
-        return differenceMessage(unknownDifference(handler, old, news));
+        return toDiffResponse(diffWithUnknowns(handler, old, news));
       }
       // An unknown secret (a key that is yet to be generated) must not hide other changes, so diff with its old value.
       const compared = { ...news.properties, ...pick(old.properties, news.unknowns) };
       const difference = await handler.diff(context, request.getId(), old.properties, compared);
       for (const note of difference.notes) await context.log("info", note);
-      return differenceMessage(withUnknown(difference, news.unknowns));
+      return toDiffResponse(addUnknownChanges(difference, news.unknowns));
     }),
     create: unary(async (request: InstanceType<typeof providerMessages.CreateRequest>) => {
       const { handler, context } = resolve(request.getUrn());
       const inputs = read(request.getProperties());
       if (request.getPreview()) {
-        const hindrances = (await handler.hindrances?.(knownPart(inputs))) ?? [];
-        for (const reason of hindrances) await context.log("info", `${refusalNote}${reason}`);
+        const blockers = (await handler.findBlockers?.(getKnownProperties(inputs))) ?? [];
+        for (const reason of blockers) await context.log("info", `${rejectionNotePrefix}${reason}`);
         const preview = new providerMessages.CreateResponse();
-        preview.setProperties(previewed(request.getProperties(), handler));
+        preview.setProperties(toPreviewProperties(request.getProperties(), handler));
         return preview;
       }
       const { id, state } = await handler.create(context, inputs.properties);
@@ -167,10 +167,10 @@ export function createService(handlers: ReadonlyMap<string, Handler>, log: Log):
     }),
     update: unary(async (request: InstanceType<typeof providerMessages.UpdateRequest>) => {
       const [old, news] = [read(request.getOlds()), read(request.getNews())];
-      const { handler, context } = resolve(request.getUrn(), hidingChanges(old, news));
+      const { handler, context } = resolve(request.getUrn(), createSecretRedactor(old, news));
       if (request.getPreview()) {
         const preview = new providerMessages.UpdateResponse();
-        preview.setProperties(previewed(request.getNews(), handler, foreseen(request, handler)));
+        preview.setProperties(toPreviewProperties(request.getNews(), handler, getPredictedOutputs(request, handler)));
         return preview;
       }
       const state = await handler.update(context, request.getId(), old.properties, news.properties);
@@ -187,11 +187,11 @@ export function createService(handlers: ReadonlyMap<string, Handler>, log: Log):
 }
 
 function unary<Request, Response>(
-  answer: (request: Request) => Response | Promise<Response>,
+  handle: (request: Request) => Response | Promise<Response>,
 ): grpc.handleUnaryCall<Request, Response> {
   return (call, callback) => {
     Promise.resolve()
-      .then(() => answer(call.request))
+      .then(() => handle(call.request))
       .then(
         (response) => {
           callback(null, response);
@@ -216,35 +216,39 @@ function toStruct(properties: Record<string, unknown>): Struct {
 }
 
 /** Returns a resource's preview properties: the inputs unchanged, the predicted outputs, and unknowns for the rest. */
-function previewed(inputs: Struct | undefined, handler: Handler, known: Record<string, unknown> = {}): Struct {
-  const later = Object.fromEntries(handler.outputs.map((name) => [name, unknownValue]));
-  return toStruct({ ...inputs?.toJavaScript(), ...later, ...wrap(known, handler.secrets) });
+function toPreviewProperties(
+  inputs: Struct | undefined,
+  handler: Handler,
+  known: Record<string, unknown> = {},
+): Struct {
+  const unknownOutputs = Object.fromEntries(handler.outputs.map((name) => [name, unknownValue]));
+  return toStruct({ ...inputs?.toJavaScript(), ...unknownOutputs, ...wrap(known, handler.secrets) });
 }
 
 /** Predicts nothing while any input is unknown. */
-function foreseen(
+function getPredictedOutputs(
   request: InstanceType<typeof providerMessages.UpdateRequest>,
   handler: Handler,
 ): Record<string, unknown> {
   const news = read(request.getNews());
-  if (handler.foresee === undefined || news.unknowns.size > 0) return {};
-  return handler.foresee(read(request.getOlds()).properties, news.properties);
+  if (handler.predictOutputs === undefined || news.unknowns.size > 0) return {};
+  return handler.predictOutputs(read(request.getOlds()).properties, news.properties);
 }
 
 function pick(properties: Readonly<Record<string, unknown>>, names: ReadonlySet<string>): Record<string, unknown> {
   return Object.fromEntries([...names].map((name) => [name, properties[name]]));
 }
 
-function withUnknown({ changes, notes }: Difference, unknowns: ReadonlySet<string>): Difference {
-  const further = [...unknowns].map((path): PropertyChange => ({ path, kind: "update", input: true }));
-  return { changes: [...changes, ...further], notes };
+function addUnknownChanges({ changes, notes }: DiffResult, unknowns: ReadonlySet<string>): DiffResult {
+  const unknownChanges = [...unknowns].map((path): PropertyChange => ({ path, kind: "update", input: true }));
+  return { changes: [...changes, ...unknownChanges], notes };
 }
 
 function nonEmpty({ properties }: Unwrapped): Record<string, unknown> | undefined {
   return Object.keys(properties).length === 0 ? undefined : properties;
 }
 
-function knownPart({ properties, unknowns }: Unwrapped): Record<string, unknown> {
+function getKnownProperties({ properties, unknowns }: Unwrapped): Record<string, unknown> {
   return Object.fromEntries(Object.entries(properties).filter(([name]) => !unknowns.has(name)));
 }
 
@@ -252,21 +256,21 @@ function knownPart({ properties, unknowns }: Unwrapped): Record<string, unknown>
  * Diffs while some inputs are unknown. An unknown input that cannot change in place counts as a replacement: this is how the
  * engine finds out, before it replaces a host, which resources must be removed from it first.
  */
-function unknownDifference({ replacing }: Handler, old: Unwrapped, { properties, unknowns }: Unwrapped): Difference {
-  const moved = replacing.filter(
+function diffWithUnknowns({ replacing }: Handler, old: Unwrapped, { properties, unknowns }: Unwrapped): DiffResult {
+  const changed = replacing.filter(
     // An omitted input has its default, as it had before.
     (name) =>
       properties[name] !== undefined &&
       !unknowns.has(name) &&
       canonicalJson(old.properties[name]) !== canonicalJson(properties[name]),
   );
-  const changes = [...unknowns, ...moved].map((path): PropertyChange => {
+  const changes = [...unknowns, ...changed].map((path): PropertyChange => {
     return { path, kind: replacing.includes(path) ? "replace" : "update", input: true };
   });
   return { changes, notes: [] };
 }
 
-function differenceMessage({ changes }: Difference): InstanceType<typeof providerMessages.DiffResponse> {
+function toDiffResponse({ changes }: DiffResult): InstanceType<typeof providerMessages.DiffResponse> {
   const response = new providerMessages.DiffResponse();
   const { DIFF_SOME, DIFF_NONE } = providerMessages.DiffResponse.DiffChanges;
   response.setChanges(changes.length > 0 ? DIFF_SOME : DIFF_NONE);
@@ -275,7 +279,7 @@ function differenceMessage({ changes }: Difference): InstanceType<typeof provide
   response.setDeletebeforereplace(true);
   for (const change of changes) {
     const property = new providerMessages.PropertyDiff();
-    property.setKind(kindOf(change));
+    property.setKind(toDiffKind(change));
     property.setInputdiff(change.input);
     response.getDetaileddiffMap().set(change.path, property);
     response.addDiffs(topLevelName(change.path));
@@ -288,7 +292,7 @@ function topLevelName(path: string): string {
   return /^[^.[]+/.exec(path)?.[0] ?? path;
 }
 
-function kindOf({ kind }: PropertyChange) {
+function toDiffKind({ kind }: PropertyChange) {
   const kinds = providerMessages.PropertyDiff.Kind;
   if (kind === "add") return kinds.ADD;
   if (kind === "delete") return kinds.DELETE;

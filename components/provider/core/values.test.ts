@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { hidingChanges, unknownValue, unwrap, wrap } from "./values.ts";
+import { createSecretRedactor, unknownValue, unwrap, wrap } from "./values.ts";
 
 test("unwraps wrapped values and lists the secret properties", () => {
   const values = wrap({ open: { a: 1 }, hidden: { token: "x" }, absent: undefined }, ["hidden"]);
@@ -28,12 +28,12 @@ test("treats null as absent", () => {
 test("redacts changed secrets from messages, including old, escaped and truncated values", () => {
   const secret = (bucket: string) =>
     unwrap(wrap({ config: { id: "node-1", bucket }, host: bucket.length }, ["config"]));
-  const hide = hidingChanges(secret("old-bucket"), secret('the "new" bucket'));
+  const redact = createSecretRedactor(secret("old-bucket"), secret('the "new" bucket'));
   assert.equal(
-    hide('node-1: bucket ("old-bucket" -> "the \\"new\\" bucket")'),
+    redact('node-1: bucket ("old-bucket" -> "the \\"new\\" bucket")'),
     "node-1: bucket ([secret] -> [secret])",
   );
-  assert.equal(hide('mv old-bucket away; "other…; "the \\"ne…'), 'mv [secret] away; "other…; [secret]');
+  assert.equal(redact('mv old-bucket away; "other…; "the \\"ne…'), 'mv [secret] away; "other…; [secret]');
   const open = (bucket: string) => unwrap({ config: { bucket } });
-  assert.equal(hidingChanges(secret("hidden"), open("shown"))('"hidden" -> "shown"'), '[secret] -> "shown"');
+  assert.equal(createSecretRedactor(secret("hidden"), open("shown"))('"hidden" -> "shown"'), '[secret] -> "shown"');
 });

@@ -20,20 +20,20 @@ export interface Unwrapped {
 export function unwrap(values: Readonly<Record<string, unknown>>): Unwrapped {
   const secrets = new Set<string>();
   const unknowns = new Set<string>();
-  const plain = (name: string, value: unknown): unknown => {
+  const unwrapValue = (name: string, value: unknown): unknown => {
     if (value === unknownValue) unknowns.add(name);
-    if (Array.isArray(value)) return value.map((item) => plain(name, item));
+    if (Array.isArray(value)) return value.map((item) => unwrapValue(name, item));
     if (typeof value !== "object" || value === null) return value;
     const map = value as Record<string, unknown>;
     if (map[signatureKey] === secretSignature) {
       secrets.add(name);
-      return plain(name, map["value"]);
+      return unwrapValue(name, map["value"]);
     }
-    return Object.fromEntries(Object.entries(map).map(([key, item]) => [key, plain(name, item)]));
+    return Object.fromEntries(Object.entries(map).map(([key, item]) => [key, unwrapValue(name, item)]));
   };
   const properties = Object.fromEntries(
     Object.entries(values)
-      .map(([name, value]) => [name, plain(name, value)] as const)
+      .map(([name, value]) => [name, unwrapValue(name, value)] as const)
       // An Output that resolved to undefined arrives as null.
       .filter(([, value]) => value !== null),
   );
@@ -48,45 +48,45 @@ export function wrap(properties: Properties, secrets: Iterable<string>): Record<
       .filter(([, value]) => value !== undefined)
       .map(([name, value]) => [
         name,
-        names.has(name) ? { [signatureKey]: secretSignature, value: clean(value) } : clean(value),
+        names.has(name) ? { [signatureKey]: secretSignature, value: omitUndefined(value) } : omitUndefined(value),
       ]),
   );
 }
 
 /** Returns every string nested in a value. */
-export function textsIn(value: unknown): string[] {
+export function collectStrings(value: unknown): string[] {
   if (typeof value === "string") return [value];
-  return typeof value === "object" && value !== null ? Object.values(value).flatMap(textsIn) : [];
+  return typeof value === "object" && value !== null ? Object.values(value).flatMap(collectStrings) : [];
 }
 
 /**
  * Returns a function that redacts changed secret values from messages. Pulumi only redacts exact matches of the secrets in
  * the current config, not previous, escaped or truncated values.
  */
-export function hidingChanges(old: Unwrapped, news: Unwrapped): (message: string) => string {
-  const of = ({ properties }: Unwrapped, names: Iterable<string>) =>
-    new Set([...names].flatMap((name) => textsIn(properties[name])));
+export function createSecretRedactor(old: Unwrapped, news: Unwrapped): (message: string) => string {
+  const getStrings = ({ properties }: Unwrapped, names: Iterable<string>) =>
+    new Set([...names].flatMap((name) => collectStrings(properties[name])));
   const names = [...old.secrets, ...news.secrets];
-  const [before, after] = [of(old, names), of(news, names)];
+  const [before, after] = [getStrings(old, names), getStrings(news, names)];
   const changed = [
-    ...[...of(old, old.secrets)].filter((text) => !after.has(text)),
-    ...[...of(news, news.secrets)].filter((text) => !before.has(text)),
+    ...[...getStrings(old, old.secrets)].filter((text) => !after.has(text)),
+    ...[...getStrings(news, news.secrets)].filter((text) => !before.has(text)),
   ].sort((a, b) => b.length - a.length);
   const quoted = changed.map((text) => JSON.stringify(text));
   return (message) =>
     [...quoted, ...changed.filter((text) => text.length >= 4)]
       .reduce((text, secret) => text.replaceAll(secret, "[secret]"), message)
-      .replace(/("(?:[^"…\\]|\\.)*?)\\?…/g, (cut, start: string) =>
-        quoted.some((text) => text.startsWith(start)) ? "[secret]" : cut,
+      .replace(/("(?:[^"…\\]|\\.)*?)\\?…/g, (truncated, start: string) =>
+        quoted.some((text) => text.startsWith(start)) ? "[secret]" : truncated,
       );
 }
 
-function clean(value: unknown): unknown {
-  if (Array.isArray(value)) return value.map(clean);
+function omitUndefined(value: unknown): unknown {
+  if (Array.isArray(value)) return value.map(omitUndefined);
   if (typeof value !== "object" || value === null) return value;
   return Object.fromEntries(
     Object.entries(value)
       .filter(([, item]) => item !== undefined)
-      .map(([key, item]) => [key, clean(item)]),
+      .map(([key, item]) => [key, omitUndefined(item)]),
   );
 }

@@ -10,10 +10,10 @@ import { freePorts } from "../../../test/support/ports.ts";
 import { temporaryFolder } from "../../../test/support/temporary.ts";
 import type { Context, Properties } from "../core/handler.ts";
 import { dockerHost } from "./docker-host.ts";
-import { readContainers, type Engine, type ExistingContainer } from "./engine.ts";
+import { parseContainers, type Engine, type ExistingContainer } from "./engine.ts";
 import { listeningSockets } from "./port-problem.ts";
 
-interface Model {
+interface FakeEngine {
   trouble: string | undefined;
   /** The endpoint of the user's docker command. */
   endpoint: string;
@@ -25,22 +25,22 @@ interface Model {
   registry: Set<string>;
 }
 
-let model: Model;
+let model: FakeEngine;
 let lines: string[];
-let asked: string[];
+let calls: string[];
 
 const engine: Engine = {
-  trouble: () => Promise.resolve(model.trouble),
-  oldestApi: () => Promise.resolve("1.24"),
+  checkConnection: () => Promise.resolve(model.trouble),
+  getMinApiVersion: () => Promise.resolve("1.24"),
   containers: () => {
-    asked.push("containers");
+    calls.push("containers");
     return Promise.resolve(model.containers);
   },
   subnets: (_host, network) => Promise.resolve(model.networks[network]),
   imageId: (_host, image) => Promise.resolve(model.images.has(image) ? `sha256:${image}` : undefined),
   endpoint: () => Promise.resolve(model.endpoint),
   pull: (_host, image) => {
-    asked.push(`pull ${image}`);
+    calls.push(`pull ${image}`);
     if (!model.registry.has(image)) return Promise.resolve("manifest unknown");
     model.images.add(image);
     return Promise.resolve(undefined);
@@ -59,7 +59,7 @@ const context: Context = {
   signal: new AbortController().signal,
 };
 
-const mine = { "quorumkit.stack": "project/stack" };
+const stackLabels = { "quorumkit.stack": "project/stack" };
 
 function inputs(more: Properties = {}): Properties {
   return {
@@ -87,13 +87,13 @@ async function takenPort(t: TestContext): Promise<number> {
   return (server.address() as { port: number }).port;
 }
 
-function wanted(port: number, container = "stack-prometheus", address = "127.0.0.1") {
+function requestPort(port: number, container = "stack-prometheus", address = "127.0.0.1") {
   return { address, port, option: "observability.prometheus.port", container };
 }
 
 beforeEach(() => {
   lines = [];
-  asked = [];
+  calls = [];
   const endpoint = "unix:///var/run/docker.sock";
   model = {
     trouble: undefined,
@@ -107,7 +107,7 @@ beforeEach(() => {
 
 test("reports no problems on a usable host", async () => {
   const [port = 0] = await freePorts(1);
-  assert.deepEqual(await reasons(inputs({ ports: [wanted(port)] })), []);
+  assert.deepEqual(await reasons(inputs({ ports: [requestPort(port)] })), []);
   assert.deepEqual(lines, []);
 });
 
@@ -120,7 +120,7 @@ describe("an unusable engine", () => {
       reason,
       /^dockerHost: target\.compose\.docker_host: no Docker engine answers at unix:\/\/\/run\/docker\.sock: Cannot connect.*systemctl start docker.*set target\.compose\.docker_host/,
     );
-    assert.deepEqual(asked, []);
+    assert.deepEqual(calls, []);
   });
 
   test("suggests the docker group if permission is denied", async () => {
@@ -130,68 +130,77 @@ describe("an unusable engine", () => {
 });
 
 describe("an engine that differs from the docker command's", () => {
-  const usual = inputs({ dockerHost: "unix:///var/run/docker.sock" });
+  const defaultInputs = inputs({ dockerHost: "unix:///var/run/docker.sock" });
 
   test("causes one warning if it was not chosen explicitly", async () => {
     model.endpoint = "unix:///run/user/1000/docker.sock";
-    assert.deepEqual(await reasons(usual, { recorded: false }), []);
+    assert.deepEqual(await reasons(defaultInputs, { recorded: false }), []);
     assert.match(
       lines.join(),
       /^warning: your docker command leads to unix:\/\/\/run\/user.*set target\.compose\.docker_host to/,
     );
     lines = [];
-    await reasons(usual);
+    await reasons(defaultInputs);
     await reasons(inputs(), { recorded: false });
     assert.deepEqual(lines, []);
   });
 
   test("suggests the other endpoint if it does not respond", async () => {
     Object.assign(model, { endpoint: "unix:///run/user/1000/docker.sock", trouble: "Cannot connect" });
-    assert.match((await reasons(usual)).join(), /or set target\.compose\.docker_host to unix:\/\/\/run\/user\/1000/);
+    assert.match(
+      (await reasons(defaultInputs)).join(),
+      /or set target\.compose\.docker_host to unix:\/\/\/run\/user\/1000/,
+    );
   });
 });
 
 describe("a port", () => {
   test("in use is reported with the option and the process", async (t) => {
     const port = await takenPort(t);
-    const [reason = ""] = await reasons(inputs({ ports: [wanted(port)] }));
+    const [reason = ""] = await reasons(inputs({ ports: [requestPort(port)] }));
     assert.match(
       reason,
       new RegExp(
         `^ports\\[0\\]: observability\\.prometheus\\.port: port ${port} of 127\\.0\\.0\\.1 is already in use by \\S.* \\(process ${process.pid}\\)\\. Stop what listens there, or set observability\\.prometheus\\.port to another port$`,
       ),
     );
-    assert.equal((await reasons(inputs({ ports: [wanted(port, "stack-prometheus", "0.0.0.0")] }))).length, 1);
+    assert.equal((await reasons(inputs({ ports: [requestPort(port, "stack-prometheus", "0.0.0.0")] }))).length, 1);
   });
 
   test("is available to the container that already has it", async (t) => {
     const port = await takenPort(t);
     const ports = [{ address: "127.0.0.1", port }];
-    model.containers = [{ name: "stack-prometheus", running: true, labels: mine, ports }];
-    assert.deepEqual(await reasons(inputs({ ports: [wanted(port)] })), []);
-    assert.deepEqual(await reasons(inputs({ ports: [wanted(port, "stack-prometheus", "0.0.0.0")] })), []);
+    model.containers = [{ name: "stack-prometheus", running: true, labels: stackLabels, ports }];
+    assert.deepEqual(await reasons(inputs({ ports: [requestPort(port)] })), []);
+    assert.deepEqual(await reasons(inputs({ ports: [requestPort(port, "stack-prometheus", "0.0.0.0")] })), []);
   });
 
   test("held by another container is reported with that container", async (t) => {
     const port = await takenPort(t);
     const ports = [{ address: "0.0.0.0", port }];
     model.containers = [{ name: "web", running: true, labels: {}, ports }];
-    assert.match((await reasons(inputs({ ports: [wanted(port)] }))).join(), /in use by the container web\. Stop it/);
-    model.containers = [{ name: "stack-grafana", running: true, labels: mine, ports }];
     assert.match(
-      (await reasons(inputs({ ports: [wanted(port)] }))).join(),
+      (await reasons(inputs({ ports: [requestPort(port)] }))).join(),
+      /in use by the container web\. Stop it/,
+    );
+    model.containers = [{ name: "stack-grafana", running: true, labels: stackLabels, ports }];
+    assert.match(
+      (await reasons(inputs({ ports: [requestPort(port)] }))).join(),
       /held by stack-grafana of this stack until/,
     );
   });
 
   test("on an address that the host does not have is reported", async () => {
-    const ports = [wanted(8080, "stack-prometheus", "203.0.113.7")];
+    const ports = [requestPort(8080, "stack-prometheus", "203.0.113.7")];
     assert.match((await reasons(inputs({ ports }))).join(), /this machine has no address 203\.0\.113\.7/);
   });
 
   test("requested by two containers is reported once", async () => {
     const [port = 0] = await freePorts(1);
-    const ports = [wanted(port), { ...wanted(port, "stack-grafana", "0.0.0.0"), option: "observability.grafana.port" }];
+    const ports = [
+      requestPort(port),
+      { ...requestPort(port, "stack-grafana", "0.0.0.0"), option: "observability.grafana.port" },
+    ];
     const [reason = "", ...others] = await reasons(inputs({ ports }));
     assert.deepEqual(others, []);
     assert.match(reason, /^ports\[1\]: observability\.grafana\.port: .* that of stack-prometheus too/);
@@ -211,12 +220,12 @@ describe("a container name", () => {
       (await reasons(inputs())).join(),
       /not made by quorumkit\. Remove it \(docker rm --force stack-orders-1\)/,
     );
-    model.containers = [{ ...other, labels: mine }];
+    model.containers = [{ ...other, labels: stackLabels }];
     assert.deepEqual(await reasons(inputs()), []);
   });
 
   test("is rejected if this stack's container has it but the component is not in the state", async () => {
-    model.containers = [{ name: "stack-orders-1", running: true, ports: [], labels: mine }];
+    model.containers = [{ name: "stack-orders-1", running: true, ports: [], labels: stackLabels }];
     const [reason = "", ...others] = await reasons(inputs(), { recorded: false });
     assert.deepEqual(others, []);
     assert.match(reason, /stack-orders-1 already exists.*aliases: \["urn:pulumi:stack::project::quorumkit:compose:/);
@@ -251,9 +260,9 @@ test("reports an unreadable key that must be copied, with the account", async ()
 });
 
 describe("while the containers exist", () => {
-  const labels = { ...mine, "quorumkit.cluster": "orders" };
+  const labels = { ...stackLabels, "quorumkit.cluster": "orders" };
   const container = { name: "stack-orders-1", running: true, labels, ports: [] };
-  const placed = (more: Properties = {}) => inputs({ cluster: "orders", ...more });
+  const clusterInputs = (more: Properties = {}) => inputs({ cluster: "orders", ...more });
 
   beforeEach(() => {
     model.containers = [container];
@@ -261,18 +270,18 @@ describe("while the containers exist", () => {
   });
 
   test("rejects a new cluster name, even if the state lacks the old one", async () => {
-    for (const olds of [placed(), inputs()]) {
-      const [reason = "", ...others] = await reasons(placed({ cluster: "shop", containers: [] }), {}, olds);
+    for (const olds of [clusterInputs(), inputs()]) {
+      const [reason = "", ...others] = await reasons(clusterInputs({ cluster: "shop", containers: [] }), {}, olds);
       assert.match(reason, /^cluster: name can't change from orders to shop in place \(migrate\): .* Set it back\./);
       assert.deepEqual(others, []);
-      assert.deepEqual(await reasons(placed(), {}, olds), []);
+      assert.deepEqual(await reasons(clusterInputs(), {}, olds), []);
     }
   });
 
   test("rejects a new subnet, but not a different notation of the same one", async () => {
     const subnet = "10.77.0.0/24";
     const change = (to: string | undefined, from?: string) =>
-      reasons(placed({ subnet: to }), {}, placed({ subnet: from }));
+      reasons(clusterInputs({ subnet: to }), {}, clusterInputs({ subnet: from }));
     assert.match(
       (await change("10.78.0.0/24", subnet)).join(),
       /^subnet: target\.compose\.subnet can't change from 10\.77\.0\.0\/24 to 10\.78\.0\.0\/24 in place .* 1\. pulumi destroy/,
@@ -287,11 +296,11 @@ describe("while the containers exist", () => {
   });
 
   test("rejects a new engine, but not a different endpoint of the same one", async () => {
-    const moved = placed({ dockerHost: "unix:///run/other.sock" });
-    assert.deepEqual(await reasons(moved, {}, placed()), []);
+    const moved = clusterInputs({ dockerHost: "unix:///run/other.sock" });
+    assert.deepEqual(await reasons(moved, {}, clusterInputs()), []);
     model.containers = [];
     assert.match(
-      (await reasons(moved, {}, placed())).join(),
+      (await reasons(moved, {}, clusterInputs())).join(),
       /^dockerHost: target\.compose\.docker_host can't change from unix:\/\/\/run\/docker\.sock to unix:\/\/\/run\/other\.sock/,
     );
   });
@@ -301,13 +310,13 @@ test("reports all problems at once", async (t) => {
   const port = await takenPort(t);
   model.containers = [{ name: "stack-orders-1", running: true, labels: {}, ports: [] }];
   const hostPaths = [{ path: "/nowhere", container: "stack-orders-1" }];
-  assert.equal((await reasons(inputs({ ports: [wanted(port)], hostPaths }))).length, 3);
+  assert.equal((await reasons(inputs({ ports: [requestPort(port)], hostPaths }))).length, 3);
 });
 
 test("does not query the engine while an input is unknown", async () => {
   const known = Object.entries(inputs()).filter(([name]) => name !== "images");
   assert.deepEqual(await reasons(Object.fromEntries(known)), []);
-  assert.deepEqual(asked, []);
+  assert.deepEqual(calls, []);
 });
 
 describe("a missing image", () => {
@@ -317,19 +326,19 @@ describe("a missing image", () => {
 
   test("is announced in the preview", async () => {
     assert.deepEqual(await reasons(inputs()), []);
-    assert.deepEqual(await handler.complete?.(context, undefined, inputs()), { imageIds: {} });
+    assert.deepEqual(await handler.completeInputs?.(context, undefined, inputs()), { imageIds: {} });
     assert.deepEqual(lines, [
       "info: target.compose.image: quorumkit/node:0.1.0 is not on the Docker host, it will be pulled",
     ]);
-    assert.deepEqual(asked, ["containers"]);
+    assert.deepEqual(calls, ["containers"]);
   });
 
   test("is pulled before anything else is created", async () => {
     model.registry.add("quorumkit/node:0.1.0");
     await handler.create(context, inputs());
-    assert.deepEqual(asked, ["pull quorumkit/node:0.1.0"]);
+    assert.deepEqual(calls, ["pull quorumkit/node:0.1.0"]);
     await handler.update(context, "id", inputs(), inputs());
-    assert.deepEqual(asked, ["pull quorumkit/node:0.1.0"]);
+    assert.deepEqual(calls, ["pull quorumkit/node:0.1.0"]);
   });
 
   test("is reported with its option if it cannot be pulled, for every such image", async () => {
@@ -360,7 +369,7 @@ test("reports no diff for a host that has everything", async () => {
 
 test("reports a rebuilt image as a changed ID", async () => {
   const { state } = await handler.create(context, inputs());
-  const next = { ...inputs(), ...(await handler.complete?.(context, undefined, inputs())) };
+  const next = { ...inputs(), ...(await handler.completeInputs?.(context, undefined, inputs())) };
   assert.deepEqual(await handler.diff(context, "id", state, next), { changes: [], notes: [] });
   const rebuilt = { ...next, imageIds: { "quorumkit/node:0.1.0": "sha256:other" } };
   assert.deepEqual(await handler.diff(context, "id", state, rebuilt), {
@@ -370,7 +379,7 @@ test("reports a rebuilt image as a changed ID", async () => {
 });
 
 test("parses an engine's containers", () => {
-  const answer = [
+  const output = [
     {
       Name: "/web",
       State: { Running: true },
@@ -381,9 +390,9 @@ test("parses an engine's containers", () => {
         { Type: "volume", Source: "/var/lib/docker/volumes/web/_data", Destination: "/data" },
       ],
     },
-    { Name: "/b", State: { Running: false }, Config: { Labels: mine }, HostConfig: { PortBindings: null } },
+    { Name: "/b", State: { Running: false }, Config: { Labels: stackLabels }, HostConfig: { PortBindings: null } },
   ];
-  assert.deepEqual(readContainers(JSON.stringify(answer)), [
+  assert.deepEqual(parseContainers(JSON.stringify(output)), [
     {
       name: "web",
       running: true,
@@ -391,7 +400,7 @@ test("parses an engine's containers", () => {
       ports: [{ address: "0.0.0.0", port: 8080 }],
       hostPaths: { "/etc/web": "/srv/web" },
     },
-    { name: "b", running: false, labels: mine, ports: [], hostPaths: {} },
+    { name: "b", running: false, labels: stackLabels, ports: [], hostPaths: {} },
   ]);
 });
 

@@ -6,18 +6,18 @@ import { accessSync, constants } from "node:fs";
 import { z } from "zod";
 import { shellQuote } from "@quorumkit/schema";
 import { Claims } from "../core/ownership.ts";
-import type { CheckFailure, Context, Difference, Handler, Properties } from "../core/handler.ts";
-import { checkInputs, decidedBefore, kindOf } from "../core/inputs.ts";
+import type { CheckFailure, Context, DiffResult, Handler, Properties } from "../core/handler.ts";
+import { checkInputs, pickPreviousInputs, createHandlerBase } from "../core/inputs.ts";
 import { type Engine, type ExistingContainer, stackLabel } from "./engine.ts";
-import { componentOf, describeMoved, makerOf } from "./moved-component.ts";
-import { refuseMigrations } from "./migrations.ts";
-import { clash, findPortProblem, type WantedPort } from "./port-problem.ts";
-import { findOldPlugin, findOtherEngine, isSame, usualEndpoint } from "./provider-endpoint.ts";
+import { getComponentUrn, describeMovedComponent, findCreatorComponent } from "./moved-component.ts";
+import { rejectMigrations } from "./migrations.ts";
+import { portsConflict, findPortProblem, type RequestedPort } from "./port-problem.ts";
+import { findOutdatedPlugin, findEndpointMismatch, isSameEndpoint, defaultEndpoint } from "./provider-endpoint.ts";
 
 /** The suffix of a preview line about an image that will only be pulled during the update. */
-export const pullNote = "is not on the Docker host, it will be pulled";
+export const pullNoteSuffix = "is not on the Docker host, it will be pulled";
 
-const shape = z.object({
+const inputSchema = z.object({
   /** In DOCKER_HOST format. It identifies the resource. */
   dockerHost: z.string().min(1),
   /** The option that sets it, by its config-file name. */
@@ -43,35 +43,42 @@ const shape = z.object({
   imageIds: z.record(z.string(), z.string()).optional(),
 });
 
-type Inputs = z.output<typeof shape>;
+type Inputs = z.output<typeof inputSchema>;
 
-const { standard, byState, inputsOf, changesOf } = kindOf(shape, ["dockerHost"]);
+const { standard, byState, parseInputs, diffInputs } = createHandlerBase(inputSchema, ["dockerHost"]);
 
 /** Creates the handler for one provider run. `env` is the environment that Pulumi's Docker provider also has. */
 export function dockerHost(engine: Engine, env: NodeJS.ProcessEnv): Handler {
   const claims = new Claims();
-  const find = async (context: Context, olds: Properties | undefined, inputs: Inputs): Promise<CheckFailure[]> => {
-    for (const name of namesOf(inputs)) {
-      const reason = claims.refuse(`${inputs.dockerHost} ${name}`, context.urn, `container ${name}`);
+  const runPreflightChecks = async (
+    context: Context,
+    olds: Properties | undefined,
+    inputs: Inputs,
+  ): Promise<CheckFailure[]> => {
+    for (const name of getContainerNames(inputs)) {
+      const reason = claims.claimOrExplain(`${inputs.dockerHost} ${name}`, context.urn, `container ${name}`);
       if (reason !== undefined) return [{ property: "", reason }];
     }
-    const other = await findOtherEngine(engine, inputs, env);
+    const other = await findEndpointMismatch(engine, inputs, env);
     if (other !== undefined) return [{ property: "", reason: other }];
-    const usual = inputs.dockerHost === usualEndpoint ? await engine.endpoint() : undefined;
-    const elsewhere = usual === undefined || isSame(usual, usualEndpoint) ? undefined : usual;
-    const trouble = await engine.trouble(inputs.dockerHost);
-    if (trouble !== undefined) return [{ property: "dockerHost", reason: describeTrouble(inputs, trouble, elsewhere) }];
-    const tooOld = await findOldPlugin(engine, inputs.dockerHost, env);
+    const cliEndpoint = inputs.dockerHost === defaultEndpoint ? await engine.endpoint() : undefined;
+    const otherEndpoint =
+      cliEndpoint === undefined || isSameEndpoint(cliEndpoint, defaultEndpoint) ? undefined : cliEndpoint;
+    const connectionError = await engine.checkConnection(inputs.dockerHost);
+    if (connectionError !== undefined)
+      return [{ property: "dockerHost", reason: describeConnectionError(inputs, connectionError, otherEndpoint) }];
+    const tooOld = await findOutdatedPlugin(engine, inputs.dockerHost, env);
     if (tooOld !== undefined) await context.log("warning", tooOld);
-    if (context.recorded !== true && elsewhere !== undefined) {
-      const fix = `set ${inputs.option} to ${elsewhere} to have the containers there`;
-      await context.log("warning", `your docker command leads to ${elsewhere}, this to ${usualEndpoint}: ${fix}`);
+    if (context.recorded !== true && otherEndpoint !== undefined) {
+      const fix = `set ${inputs.option} to ${otherEndpoint} to have the containers there`;
+      await context.log("warning", `your docker command leads to ${otherEndpoint}, this to ${defaultEndpoint}: ${fix}`);
     }
     const existing = await engine.containers(inputs.dockerHost);
-    const recorded = shape.partial().safeParse(olds);
-    const fixed = recorded.success ? await refuseMigrations(engine, recorded.data, inputs, existing) : [];
-    if (fixed.length > 0) return fixed;
-    const moved = context.recorded === true ? undefined : await findMoved(componentOf(context.urn), existing, inputs);
+    const recorded = inputSchema.partial().safeParse(olds);
+    const migrationFailures = recorded.success ? await rejectMigrations(engine, recorded.data, inputs, existing) : [];
+    if (migrationFailures.length > 0) return migrationFailures;
+    const moved =
+      context.recorded === true ? undefined : await findMovedComponent(getComponentUrn(context.urn), existing, inputs);
     if (moved !== undefined) return [{ property: "", reason: moved }];
     const names = inputs.containers.flatMap(({ name }, index): CheckFailure[] => {
       const other = existing.find((container) => container.name === name);
@@ -90,58 +97,58 @@ export function dockerHost(engine: Engine, env: NodeJS.ProcessEnv): Handler {
       const reason = await findPortProblem(wanted, existing, inputs);
       if (reason !== undefined) ports.push({ property: `ports[${index}]`, reason });
     }
-    return [...names, ...ports, ...twins(inputs.ports), ...paths];
+    return [...names, ...ports, ...findDuplicatePorts(inputs.ports), ...paths];
   };
 
-  const idsOf = async ({ dockerHost: host, images }: Inputs): Promise<Record<string, string>> => {
+  const getImageIds = async ({ dockerHost: host, images }: Inputs): Promise<Record<string, string>> => {
     const found = images.map(async ({ name }) => [name, await engine.imageId(host, name)] as const);
     return Object.fromEntries(
       (await Promise.all(found)).filter((entry): entry is [string, string] => entry[1] !== undefined),
     );
   };
 
-  const provide = async (context: Context, inputs: Inputs): Promise<Properties> => {
-    const there = await idsOf(inputs);
-    const missing = inputs.images.filter(({ name }) => there[name] === undefined);
+  const pullMissingImages = async (context: Context, inputs: Inputs): Promise<Properties> => {
+    const present = await getImageIds(inputs);
+    const missing = inputs.images.filter(({ name }) => present[name] === undefined);
     const failures = await Promise.all(
       missing.map(async ({ name, option }) => {
         const reason = await engine.pull(inputs.dockerHost, name);
         if (reason === undefined) await context.log("info", `pulled ${name}`);
-        return reason === undefined ? undefined : describeMissing(inputs.dockerHost, name, option, reason);
+        return reason === undefined ? undefined : describeMissingImage(inputs.dockerHost, name, option, reason);
       }),
     );
     const problems = failures.filter((failure) => failure !== undefined);
     if (problems.length > 0) throw new Error(problems.join("\n"));
-    return { ...inputs, imageIds: missing.length === 0 ? there : await idsOf(inputs) };
+    return { ...inputs, imageIds: missing.length === 0 ? present : await getImageIds(inputs) };
   };
 
   return {
     ...standard,
-    byState: { ...byState, complete: (_context, olds) => Promise.resolve(decidedBefore(olds, "imageIds")) },
+    byState: { ...byState, completeInputs: (_context, olds) => Promise.resolve(pickPreviousInputs(olds, "imageIds")) },
 
     async check(context, olds, news) {
-      const failures = checkInputs(shape, news);
-      const parsed = shape.safeParse(news);
+      const failures = checkInputs(inputSchema, news);
+      const parsed = inputSchema.safeParse(news);
       // Nothing can be checked while some inputs are unknown; the update checks again.
       if (failures.length > 0 || !parsed.success) return failures;
-      return find(context, olds, parsed.data);
+      return runPreflightChecks(context, olds, parsed.data);
     },
 
-    async complete({ log }, _olds, news) {
-      const parsed = shape.safeParse(news);
+    async completeInputs({ log }, _olds, news) {
+      const parsed = inputSchema.safeParse(news);
       if (!parsed.success) return {};
-      const imageIds = await idsOf(parsed.data);
+      const imageIds = await getImageIds(parsed.data);
       for (const { name, option } of parsed.data.images) {
         if (imageIds[name] !== undefined) continue;
-        await log("info", `${option}: ${name} ${pullNote}`);
+        await log("info", `${option}: ${name} ${pullNoteSuffix}`);
       }
       return { imageIds };
     },
 
-    diff(_context, _id, old, news): Promise<Difference> {
-      const inputs = inputsOf(news);
-      const changes = changesOf(old, inputs);
-      const { imageIds: before = {} } = shape.partial().parse(old);
+    diff(_context, _id, old, news): Promise<DiffResult> {
+      const inputs = parseInputs(news);
+      const changes = diffInputs(old, inputs);
+      const { imageIds: before = {} } = inputSchema.partial().parse(old);
       const notes = Object.entries(inputs.imageIds ?? {})
         .filter(([name, id]) => before[name] !== undefined && before[name] !== id)
         .map(([name]) => `${name} was built or pulled anew: containers of the old one are replaced`);
@@ -149,12 +156,12 @@ export function dockerHost(engine: Engine, env: NodeJS.ProcessEnv): Handler {
     },
 
     async create(context, news) {
-      const inputs = inputsOf(news);
-      return { id: inputs.dockerHost, state: await provide(context, inputs) };
+      const inputs = parseInputs(news);
+      return { id: inputs.dockerHost, state: await pullMissingImages(context, inputs) };
     },
 
     update(context, _id, _old, news) {
-      return provide(context, inputsOf(news));
+      return pullMissingImages(context, parseInputs(news));
     },
   };
 }
@@ -163,7 +170,7 @@ export function dockerHost(engine: Engine, env: NodeJS.ProcessEnv): Handler {
  * Explains why a component that is new to the state cannot be created: its containers belong to another component or to a
  * lost state.
  */
-async function findMoved(
+async function findMovedComponent(
   component: string,
   existing: readonly ExistingContainer[],
   { stack, containers, loneNode }: Inputs,
@@ -171,29 +178,35 @@ async function findMoved(
   const own = existing.filter(
     ({ name, labels }) => labels[stackLabel] === stack && containers.some((container) => container.name === name),
   );
-  const lone = existing.filter(({ name, labels }) => name === loneNode && labels["quorumkit.node"] !== undefined);
-  const [first] = [...own, ...lone];
+  const singleNodeContainers = existing.filter(
+    ({ name, labels }) => name === loneNode && labels["quorumkit.node"] !== undefined,
+  );
+  const [first] = [...own, ...singleNodeContainers];
   if (first === undefined) return undefined;
-  const maker = await makerOf(first);
-  if (maker === component || (maker === undefined && own.length === 0)) return undefined;
-  return describeMoved(
-    [...own, ...lone].map(({ name }) => name),
+  const creator = await findCreatorComponent(first);
+  if (creator === component || (creator === undefined && own.length === 0)) return undefined;
+  return describeMovedComponent(
+    [...own, ...singleNodeContainers].map(({ name }) => name),
     component,
-    maker,
+    creator,
   );
 }
 
-function namesOf({ containers, loneNode }: Inputs): string[] {
+function getContainerNames({ containers, loneNode }: Inputs): string[] {
   const names = containers.map(({ name }) => name);
   return [...names, ...(loneNode === undefined ? [] : [loneNode])];
 }
 
 /** `otherEndpoint` is the endpoint of this user's docker command, if it differs. */
-function describeTrouble({ dockerHost: host, option }: Inputs, trouble: string, elsewhere: string | undefined): string {
-  const remedy = /permission denied/i.test(trouble)
+function describeConnectionError(
+  { dockerHost: host, option }: Inputs,
+  connectionError: string,
+  otherEndpoint: string | undefined,
+): string {
+  const remedy = /permission denied/i.test(connectionError)
     ? "This account may not use it: run as root, or add the account to the group docker and log in again"
-    : `Start Docker (systemctl start docker), or set ${option} to ${elsewhere ?? "the endpoint of the engine that runs (docker context ls)"}`;
-  return `${option}: no Docker engine answers at ${host}: ${trouble.replace(/[^.?!]$/, "$&.")} ${remedy}`;
+    : `Start Docker (systemctl start docker), or set ${option} to ${otherEndpoint ?? "the endpoint of the engine that runs (docker context ls)"}`;
+  return `${option}: no Docker engine answers at ${host}: ${connectionError.replace(/[^.?!]$/, "$&.")} ${remedy}`;
 }
 
 /** Explains why a host file or directory is not available to a container. */
@@ -214,8 +227,8 @@ function describeOwner(stack: string | undefined): string {
   return stack === undefined ? "it was not made by quorumkit" : `it is of the stack ${stack}`;
 }
 
-function describeMissing(host: string, name: string, option: string, reason: string): string {
-  const engine = host === usualEndpoint ? "" : `DOCKER_HOST=${shellQuote(host)} `;
+function describeMissingImage(host: string, name: string, option: string, reason: string): string {
+  const engine = host === defaultEndpoint ? "" : `DOCKER_HOST=${shellQuote(host)} `;
   const remedy = /^quorumkit\/(node|load-balancer):/.test(name)
     ? `Build it there: ${engine}npx quorumkit images`
     : "Build or load it there (docker build, docker load)";
@@ -226,9 +239,9 @@ function describeMissing(host: string, name: string, option: string, reason: str
 }
 
 /** Finds containers that publish the same host port. */
-function twins(ports: readonly WantedPort[]): CheckFailure[] {
+function findDuplicatePorts(ports: readonly RequestedPort[]): CheckFailure[] {
   return ports.flatMap((later, index): CheckFailure[] => {
-    const earlier = ports.slice(0, index).find((other) => clash(other, later));
+    const earlier = ports.slice(0, index).find((other) => portsConflict(other, later));
     if (earlier === undefined) return [];
     const reason = `${later.option}: port ${later.port} of ${later.address} is that of ${earlier.container} too (${earlier.option}). Set one of the two to another port`;
     return [{ property: `ports[${index}]`, reason }];

@@ -14,9 +14,9 @@ export interface ExistingContainer {
 /** The Docker engine operations. Tests replace them. */
 export interface Engine {
   /** Returns the engine's error message if it cannot be used, otherwise undefined. */
-  trouble: (dockerHost: string) => Promise<string | undefined>;
+  checkConnection: (dockerHost: string) => Promise<string | undefined>;
   /** Returns the oldest API version that the engine accepts, for example `1.44`. */
-  oldestApi: (dockerHost: string) => Promise<string>;
+  getMinApiVersion: (dockerHost: string) => Promise<string>;
   containers: (dockerHost: string) => Promise<ExistingContainer[]>;
   /** Returns a network's subnets, or undefined if it does not exist. */
   subnets: (dockerHost: string, network: string) => Promise<string[] | undefined>;
@@ -33,7 +33,7 @@ const pullTimeout = 20 * 60_000;
 
 /** The implementation that uses the docker command. */
 export const engine: Engine = {
-  async trouble(dockerHost) {
+  async checkConnection(dockerHost) {
     try {
       const { code, stderr } = await runDocker(dockerHost, ["version", "--format", "{{.Server.Version}}"], 15_000);
       return code === 0 ? undefined : lastLine(stderr);
@@ -42,16 +42,16 @@ export const engine: Engine = {
     }
   },
 
-  oldestApi: async (dockerHost) =>
-    (await must(dockerHost, ["version", "--format", "{{.Server.MinAPIVersion}}"])).trim(),
+  getMinApiVersion: async (dockerHost) =>
+    (await runDockerOrThrow(dockerHost, ["version", "--format", "{{.Server.MinAPIVersion}}"])).trim(),
 
   async containers(dockerHost) {
-    const listed = await must(dockerHost, ["ps", "--all", "--quiet", "--no-trunc"]);
+    const listed = await runDockerOrThrow(dockerHost, ["ps", "--all", "--quiet", "--no-trunc"]);
     const ids = listed.split("\n").filter((id) => id !== "");
     if (ids.length === 0) return [];
     // A container removed in the meantime is omitted from the output and causes exit code 1.
     const { stdout } = await runDocker(dockerHost, ["inspect", "--type", "container", ...ids]);
-    return readContainers(stdout);
+    return parseContainers(stdout);
   },
 
   async subnets(dockerHost, network) {
@@ -82,8 +82,8 @@ export const engine: Engine = {
 };
 
 /** Parses the output of `docker inspect`. */
-export function readContainers(text: string): ExistingContainer[] {
-  return (JSON.parse(text) as Inspected[]).map(
+export function parseContainers(text: string): ExistingContainer[] {
+  return (JSON.parse(text) as InspectOutput[]).map(
     ({ Name: name, State: state, Config: config, HostConfig: host, Mounts: mounts }) => ({
       name: name.replace(/^\//, ""),
       running: state.Running,
@@ -104,7 +104,7 @@ export function readContainers(text: string): ExistingContainer[] {
 }
 
 /** The fields of the output that are used. */
-interface Inspected {
+interface InspectOutput {
   Name: string;
   State: { Running: boolean };
   Config: { Labels: Record<string, string> | null };
@@ -112,7 +112,7 @@ interface Inspected {
   Mounts?: { Type: string; Source: string; Destination: string }[] | null;
 }
 
-async function must(dockerHost: string, args: string[]): Promise<string> {
+async function runDockerOrThrow(dockerHost: string, args: string[]): Promise<string> {
   const { code, stdout, stderr } = await runDocker(dockerHost, args);
   if (code !== 0) throw new Error(`docker ${args.join(" ")} on ${dockerHost}: ${lastLine(stderr)}`);
   return stdout;

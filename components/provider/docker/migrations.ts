@@ -4,13 +4,13 @@
  */
 import { BlockList, isIPv6 } from "node:net";
 import { dockerName } from "../../plan/docker-host.ts";
-import { makeAnother } from "../cluster/other-name.ts";
+import { migrationHint } from "../cluster/other-name.ts";
 import type { CheckFailure } from "../core/handler.ts";
 import type { Engine, ExistingContainer } from "./engine.ts";
-import { isSame } from "./provider-endpoint.ts";
+import { isSameEndpoint } from "./provider-endpoint.ts";
 
 /** The Docker host inputs that carry these options. */
-interface Placed {
+interface FixedInputs {
   dockerHost: string;
   /** The option that sets it, by its config-file name. */
   option: string;
@@ -22,36 +22,42 @@ interface Placed {
 }
 
 /** Compares with both the last update and the live containers, since a state from an earlier release is incomplete. */
-export async function refuseMigrations(
+export async function rejectMigrations(
   { subnets }: Pick<Engine, "subnets">,
-  olds: { [Name in keyof Placed]?: Placed[Name] | undefined },
-  news: Placed,
+  olds: { [Name in keyof FixedInputs]?: FixedInputs[Name] | undefined },
+  news: FixedInputs,
   existing: readonly ExistingContainer[],
 ): Promise<CheckFailure[]> {
   const names = [olds.loneNode, ...(olds.containers ?? []).map(({ name }) => name)];
   const own = existing.filter(({ name }) => names.includes(name));
-  if (olds.dockerHost !== undefined && !isSame(olds.dockerHost, news.dockerHost) && own.length === 0) {
+  if (olds.dockerHost !== undefined && !isSameEndpoint(olds.dockerHost, news.dockerHost) && own.length === 0) {
     const why = "containers and volumes stay on the engine that they are on";
-    return [refuse("dockerHost", news.option, [olds.dockerHost, news.dockerHost], `${why}. ${makeAnother}`)];
+    return [createFailure("dockerHost", news.option, [olds.dockerHost, news.dockerHost], `${why}. ${migrationHint}`)];
   }
   if (news.cluster === undefined) return [];
   const cluster = olds.cluster ?? own.map(({ labels }) => labels["quorumkit.cluster"]).find((name) => name);
   if (cluster === undefined) return [];
   if (cluster !== news.cluster) {
     const why = "ids, certificates and volumes of the nodes have it";
-    return [refuse("cluster", "name", [cluster, news.cluster], `${why}. ${makeAnother}`)];
+    return [createFailure("cluster", "name", [cluster, news.cluster], `${why}. ${migrationHint}`)];
   }
   if (olds.subnet === news.subnet) return [];
-  const there = await subnets(news.dockerHost, dockerName(news.stack, cluster));
+  const currentSubnets = await subnets(news.dockerHost, dockerName(news.stack, cluster));
   const { subnet } = news;
-  if (there === undefined || (subnet !== undefined && there.some((other) => isSameNetwork(other, subnet)))) return [];
+  if (
+    currentSubnets === undefined ||
+    (subnet !== undefined && currentSubnets.some((other) => isSameNetwork(other, subnet)))
+  )
+    return [];
   const why =
     "the network is in use by all containers. Set it back, or: 1. pulumi destroy (keeps the data unless keep_data is false); " +
     "2. set the new one; 3. pulumi up";
-  return [refuse("subnet", "target.compose.subnet", [there.join(), subnet ?? "one that Docker chooses"], why)];
+  return [
+    createFailure("subnet", "target.compose.subnet", [currentSubnets.join(), subnet ?? "one that Docker chooses"], why),
+  ];
 }
 
-function refuse(property: string, option: string, [before, after]: [string, string], why: string): CheckFailure {
+function createFailure(property: string, option: string, [before, after]: [string, string], why: string): CheckFailure {
   return { property, reason: `${option} can't change from ${before} to ${after} in place (migrate): ${why}` };
 }
 

@@ -2,15 +2,15 @@
  * Detects containers whose resources are missing from the state: their component was renamed, moved or wrapped without an
  * alias, or the state was lost. New resources would collide with their names and take away their files.
  */
-import { ownerPlace } from "../container/mounted-files.ts";
+import { getOwnerDirectory } from "../container/mounted-files.ts";
 import { readOwner } from "../core/ownership.ts";
 import type { ExistingContainer } from "./engine.ts";
 
 /** Returns the component that a container was created for, or undefined if its files have no ownership record. */
-export async function makerOf({ hostPaths = {}, labels }: ExistingContainer): Promise<string | undefined> {
+export async function findCreatorComponent({ hostPaths = {}, labels }: ExistingContainer): Promise<string | undefined> {
   for (const directory of Object.values(hostPaths)) {
-    const owner = await readOwner(ownerPlace(directory));
-    if (owner !== undefined) return componentOf(owner.urn, labels["quorumkit.service"]);
+    const owner = await readOwner(getOwnerDirectory(directory));
+    if (owner !== undefined) return getComponentUrn(owner.urn, labels["quorumkit.service"]);
   }
   return undefined;
 }
@@ -19,35 +19,39 @@ export async function makerOf({ hostPaths = {}, labels }: ExistingContainer): Pr
  * Returns the URN of a resource's parent component. Children are named `<component>-<suffix>`, or
  * `<component>-<service>-<suffix>` for a service.
  */
-export function componentOf(urn: string, service?: string): string {
+export function getComponentUrn(urn: string, service?: string): string {
   const end = urn.lastIndexOf("::");
-  const what = service === undefined ? /-(?:host|config)$/ : new RegExp(`-${service}-(?:config|files-.*)$`);
-  return `${urn.slice(0, urn.lastIndexOf("$", end))}::${urn.slice(end + 2).replace(what, "")}`;
+  const suffix = service === undefined ? /-(?:host|config)$/ : new RegExp(`-${service}-(?:config|files-.*)$`);
+  return `${urn.slice(0, urn.lastIndexOf("$", end))}::${urn.slice(end + 2).replace(suffix, "")}`;
 }
 
 /**
  * Explains why a component cannot use these container names, and the fix. `component` is its current URN; `creator` is the
  * URN that the containers were created for, if known.
  */
-export function describeMoved(names: readonly string[], component: string, maker: string | undefined): string {
+export function describeMovedComponent(
+  names: readonly string[],
+  component: string,
+  creator: string | undefined,
+): string {
   const list = names.toSorted();
   const lost =
     `If the state of this stack was lost, remove the containers (docker rm --force ${list.join(" ")}) and run pulumi up ` +
     "again: the volumes keep the data.";
-  const there = `${list.join(", ")} already exist${list.length === 1 ? "s" : ""}, made for`;
-  if (maker === component) return `${there} this component, which the state of this stack does not have. ${lost}`;
+  const prefix = `${list.join(", ")} already exist${list.length === 1 ? "s" : ""}, made for`;
+  if (creator === component) return `${prefix} this component, which the state of this stack does not have. ${lost}`;
   const [stack = "", project = "", types = ""] = component.split("::");
   const type = types.split("$").at(-1) ?? "";
-  const [whose, old, where] =
-    maker === undefined
+  const [owner, old, hint] =
+    creator === undefined
       ? [
           `a ${type} that the state does not have under this URN`,
           `${stack}::${project}::${type}::<old name>`,
           " (pulumi stack --show-urns)",
         ]
-      : [maker, maker, ""];
+      : [creator, creator, ""];
   return (
-    `${there} ${whose}. If this is the same component, renamed, moved to another parent or wrapped, add its old ` +
-    `URN${where} to its options: aliases: ["${old}"]. ${lost}`
+    `${prefix} ${owner}. If this is the same component, renamed, moved to another parent or wrapped, add its old ` +
+    `URN${hint} to its options: aliases: ["${old}"]. ${lost}`
   );
 }

@@ -8,8 +8,8 @@ export async function findListener(port: number): Promise<string | undefined> {
   const tables = await Promise.all(["/proc/net/tcp", "/proc/net/tcp6"].map((path) => readIfAllowed(path)));
   const sockets = new Set(tables.flatMap((table) => listeningSockets(table, port)));
   if (sockets.size === 0) return undefined;
-  for (const pid of (await namesIn("/proc")).filter((name) => /^\d+$/.test(name))) {
-    for (const descriptor of await namesIn(`/proc/${pid}/fd`)) {
+  for (const pid of (await listDirectory("/proc")).filter((name) => /^\d+$/.test(name))) {
+    for (const descriptor of await listDirectory(`/proc/${pid}/fd`)) {
       const target = await readlink(`/proc/${pid}/fd/${descriptor}`).catch(() => "");
       if (sockets.has(target)) return `${(await readIfAllowed(`/proc/${pid}/comm`)).trim()} (process ${pid})`;
     }
@@ -28,7 +28,7 @@ export function listeningSockets(table: string, port: number): string[] {
     .map((columns) => `socket:[${columns[9] ?? ""}]`);
 }
 
-function namesIn(directory: string): Promise<string[]> {
+function listDirectory(directory: string): Promise<string[]> {
   return readdir(directory).catch(() => []);
 }
 
@@ -37,7 +37,7 @@ function readIfAllowed(path: string): Promise<string> {
 }
 
 /** A host port to publish for a container. */
-export interface WantedPort {
+export interface RequestedPort {
   address: string;
   port: number;
   /** The option that sets it, by its config-file name. */
@@ -45,36 +45,36 @@ export interface WantedPort {
   container: string;
 }
 
-interface Around {
+interface HostAndStack {
   dockerHost: string;
   stack: string;
 }
 
 /** Explains why a port is unavailable, with the fix. Returns undefined if it is free or the container already has it. */
 export async function findPortProblem(
-  wanted: WantedPort,
+  requested: RequestedPort,
   existing: readonly ExistingContainer[],
-  { dockerHost, stack }: Around,
+  { dockerHost, stack }: HostAndStack,
 ): Promise<string | undefined> {
-  const { address, port, option } = wanted;
+  const { address, port, option } = requested;
   const holder = existing.find(
-    (container) => container.running && container.ports.some((given) => clash(given, wanted)),
+    (container) => container.running && container.ports.some((given) => portsConflict(given, requested)),
   );
-  if (holder?.name === wanted.container && holder.labels[stackLabel] === stack) return undefined;
-  const another = `set ${option} to another port`;
+  if (holder?.name === requested.container && holder.labels[stackLabel] === stack) return undefined;
+  const fix = `set ${option} to another port`;
   if (holder?.labels[stackLabel] === stack) {
     // Containers are recreated one at a time, so a port cannot move from one to another.
-    return `${option}: port ${port} of ${address} is held by ${holder.name} of this stack until that is changed too. Choose ports that don't overlap with those of now, or ${another} first`;
+    return `${option}: port ${port} of ${address} is held by ${holder.name} of this stack until that is changed too. Choose ports that don't overlap with those of now, or ${fix} first`;
   }
   if (holder !== undefined) {
-    return `${option}: port ${port} of ${address} is already in use by the container ${holder.name}. Stop it (docker stop ${holder.name}), or ${another}`;
+    return `${option}: port ${port} of ${address} is already in use by the container ${holder.name}. Stop it (docker stop ${holder.name}), or ${fix}`;
   }
   // The ports of a remote host are only visible to its engine.
   if (!dockerHost.startsWith("unix://")) return undefined;
   const code = await tryToBind(address, port);
   if (code === "EADDRINUSE") {
     const process = await findListener(port);
-    return `${option}: port ${port} of ${address} is already in use${process === undefined ? "" : ` by ${process}`}. Stop what listens there, or ${another}`;
+    return `${option}: port ${port} of ${address} is already in use${process === undefined ? "" : ` by ${process}`}. Stop what listens there, or ${fix}`;
   }
   if (code === "EADDRNOTAVAIL" || code === "ENOTFOUND") {
     return `${option}: this machine has no address ${address} to publish port ${port} on. Publish it on one that it has, for example 127.0.0.1`;
@@ -83,6 +83,9 @@ export async function findPortProblem(
   return undefined;
 }
 
-export function clash(a: Pick<WantedPort, "address" | "port">, b: Pick<WantedPort, "address" | "port">): boolean {
+export function portsConflict(
+  a: Pick<RequestedPort, "address" | "port">,
+  b: Pick<RequestedPort, "address" | "port">,
+): boolean {
   return a.port === b.port && (a.address === b.address || [a.address, b.address].includes("0.0.0.0"));
 }

@@ -3,14 +3,14 @@ import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { test } from "node:test";
 import { temporaryFolder } from "../../../test/support/temporary.ts";
-import { findOldPlugin, findOtherEngine, isSame, type Wanted } from "./provider-endpoint.ts";
+import { findOutdatedPlugin, findEndpointMismatch, isSameEndpoint, type EndpointInputs } from "./provider-endpoint.ts";
 
 const dockerHost = "unix:///srv/docker.sock";
 const contexts: Record<string, string> = { same: dockerHost, other: "unix:///srv/other.sock" };
 const engine = { endpoint: (context = "") => Promise.resolve(contexts[context]) };
 
-function find(more: Partial<Wanted> = {}, env: NodeJS.ProcessEnv = {}): Promise<string | undefined> {
-  return findOtherEngine(engine, { dockerHost, option: "target.compose.docker_host", ...more }, env);
+function find(more: Partial<EndpointInputs> = {}, env: NodeJS.ProcessEnv = {}): Promise<string | undefined> {
+  return findEndpointMismatch(engine, { dockerHost, option: "target.compose.docker_host", ...more }, env);
 }
 
 test("the kit's own provider uses the spec's engine, regardless of DOCKER_HOST", async () => {
@@ -41,7 +41,7 @@ test("requires a supplied provider to point to the same engine", async () => {
 test("warns if the engine is too new for a locally built provider", async () => {
   using folder = temporaryFolder();
   const warn = (oldest: string, path = folder.path) =>
-    findOldPlugin({ oldestApi: () => Promise.resolve(oldest) }, dockerHost, { PATH: `/nowhere:${path}` });
+    findOutdatedPlugin({ getMinApiVersion: () => Promise.resolve(oldest) }, dockerHost, { PATH: `/nowhere:${path}` });
   assert.equal(await warn("1.44"), undefined);
   await writeFile(join(folder.path, "pulumi-resource-docker"), "");
   assert.match((await warn("1.44")) ?? "", /^the Docker engine takes no API before 1\.44, and \S+, .* speaks 1\.41/);
@@ -49,7 +49,7 @@ test("warns if the engine is too new for a locally built provider", async () => 
 });
 
 test("treats two paths to one socket as the same endpoint", () => {
-  assert.equal(isSame("unix:///proc/self/../version", "unix:///proc/version"), true);
-  assert.equal(isSame("unix:///nowhere/a.sock", "unix:///nowhere/b.sock"), false);
-  assert.equal(isSame("tcp://a:1", "tcp://a:1"), true);
+  assert.equal(isSameEndpoint("unix:///proc/self/../version", "unix:///proc/version"), true);
+  assert.equal(isSameEndpoint("unix:///nowhere/a.sock", "unix:///nowhere/b.sock"), false);
+  assert.equal(isSameEndpoint("tcp://a:1", "tcp://a:1"), true);
 });

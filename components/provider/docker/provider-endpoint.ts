@@ -6,9 +6,9 @@ import { existsSync, realpathSync } from "node:fs";
 import { delimiter, join } from "node:path";
 import type { Engine } from "./engine.ts";
 
-export const usualEndpoint = "unix:///var/run/docker.sock";
+export const defaultEndpoint = "unix:///var/run/docker.sock";
 
-export interface Wanted {
+export interface EndpointInputs {
   dockerHost: string;
   /** The option that sets it, by its config-file name. */
   option: string;
@@ -19,38 +19,38 @@ export interface Wanted {
 }
 
 /** Explains why the provider would use a different engine, with the fix. Returns undefined if it uses the same one. */
-export async function findOtherEngine(
+export async function findEndpointMismatch(
   { endpoint }: Pick<Engine, "endpoint">,
-  { dockerHost, option, provider, providerContext }: Wanted,
+  { dockerHost, option, provider, providerContext }: EndpointInputs,
   env: NodeJS.ProcessEnv,
 ): Promise<string | undefined> {
-  const given = "the Docker provider that the component is given";
+  const subject = "the Docker provider that the component is given";
   const { DOCKER_CONTEXT: inherited = "", DOCKER_HOST: host = "" } = env;
   const context = providerContext ?? inherited;
   if (context !== "") {
-    const leads = await endpoint(context);
-    if (leads !== undefined && isSame(leads, dockerHost)) return undefined;
-    const where = leads === undefined ? "does not exist" : `leads to ${leads}`;
-    const fix = leads === undefined ? "" : `, or set ${option} to ${leads}`;
+    const actual = await endpoint(context);
+    if (actual !== undefined && isSameEndpoint(actual, dockerHost)) return undefined;
+    const where = actual === undefined ? "does not exist" : `leads to ${actual}`;
+    const fix = actual === undefined ? "" : `, or set ${option} to ${actual}`;
     return providerContext === undefined
       ? `the context ${context} of DOCKER_CONTEXT ${where}, and Pulumi's Docker provider follows it, while ${option} is ${dockerHost}. Run pulumi without DOCKER_CONTEXT${fix}`
-      : `the context ${context} of ${given} ${where}, while ${option} is ${dockerHost}. Give it a host instead${fix}`;
+      : `the context ${context} of ${subject} ${where}, while ${option} is ${dockerHost}. Give it a host instead${fix}`;
   }
   if (provider === undefined) return undefined;
-  const leads = provider.host ?? (host === "" ? usualEndpoint : host);
-  if (isSame(leads, dockerHost)) return undefined;
-  return `${given} leads to ${leads}, while ${option} is ${dockerHost}. Set both to the same engine`;
+  const actual = provider.host ?? (host === "" ? defaultEndpoint : host);
+  if (isSameEndpoint(actual, dockerHost)) return undefined;
+  return `${subject} leads to ${actual}, while ${option} is ${dockerHost}. Set both to the same engine`;
 }
 
 /** What the Docker provider speaks at most that is built where none can be downloaded (toolchain/installer/go/provider-docker). */
-const builtApi = 41;
+const builtPluginApiMinor = 41;
 
 /**
  * Explains why an engine may reject Pulumi's Docker provider, whose own error shows only two numbers. Returns undefined if
  * it will not.
  */
-export async function findOldPlugin(
-  { oldestApi }: Pick<Engine, "oldestApi">,
+export async function findOutdatedPlugin(
+  { getMinApiVersion }: Pick<Engine, "getMinApiVersion">,
   dockerHost: string,
   { PATH: path = "" }: NodeJS.ProcessEnv,
 ): Promise<string | undefined> {
@@ -58,20 +58,20 @@ export async function findOldPlugin(
   const plugin = path.split(delimiter).map((folder) => join(folder, "pulumi-resource-docker"));
   const built = plugin.find((file) => existsSync(file));
   if (built === undefined) return undefined;
-  const oldest = await oldestApi(dockerHost);
-  if (Number(oldest.split(".")[1]) <= builtApi) return undefined;
+  const oldest = await getMinApiVersion(dockerHost);
+  if (Number(oldest.split(".")[1]) <= builtPluginApiMinor) return undefined;
   return (
-    `the Docker engine takes no API before ${oldest}, and ${built}, if quorumkit built it, speaks 1.${builtApi}. Where the update fails: ` +
+    `the Docker engine takes no API before ${oldest}, and ${built}, if quorumkit built it, speaks 1.${builtPluginApiMinor}. Where the update fails: ` +
     "use an engine up to version 28, or take it from PATH and run pulumi plugin install resource docker"
   );
 }
 
 /** Returns whether two endpoints are the same socket. /var/run is a symlink to /run. */
-export function isSame(one: string, other: string): boolean {
-  return one === other || socketOf(one) === socketOf(other);
+export function isSameEndpoint(one: string, other: string): boolean {
+  return one === other || resolveSocketPath(one) === resolveSocketPath(other);
 }
 
-function socketOf(endpoint: string): string {
+function resolveSocketPath(endpoint: string): string {
   if (!endpoint.startsWith("unix://")) return endpoint;
   const path = endpoint.slice("unix://".length);
   try {

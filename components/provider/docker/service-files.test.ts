@@ -9,13 +9,13 @@ import { serviceFiles } from "./service-files.ts";
 let home: string;
 let directory: string;
 /** The reloads that the container received. */
-let told: string[];
+let reloads: string[];
 let state: "running" | "stopped" | undefined;
 
 const handler = serviceFiles({
   state: () => Promise.resolve(state),
   reload: ({ container }) => {
-    told.push(container);
+    reloads.push(container);
     return Promise.resolve();
   },
 });
@@ -26,7 +26,7 @@ const isRoot = process.getuid?.() === 0;
 beforeEach(async () => {
   home = await mkdtemp(join(tmpdir(), "quorumkit-files-"));
   directory = join(home, "prometheus", "etc-prometheus");
-  told = [];
+  reloads = [];
   state = "running";
 });
 
@@ -44,10 +44,10 @@ function inputs(more: Properties = {}): Properties {
   };
 }
 
-async function make(more: Properties = {}): Promise<Properties> {
-  const { id, state: made } = await handler.create(context, inputs(more));
+async function create(more: Properties = {}): Promise<Properties> {
+  const { id, state: created } = await handler.create(context, inputs(more));
   assert.equal(id, directory);
-  return made;
+  return created;
 }
 
 async function contents(): Promise<Record<string, string>> {
@@ -57,73 +57,73 @@ async function contents(): Promise<Record<string, string>> {
   return Object.fromEntries((await Promise.all(texts)).toSorted());
 }
 
-async function modeOf(path: string): Promise<string> {
+async function getMode(path: string): Promise<string> {
   return ((await stat(path)).mode & 0o777).toString(8);
 }
 
 test("writes files and folders that only the container can read", async () => {
-  await make();
+  await create();
   assert.deepEqual(await contents(), { "prometheus.yml": "a", "rules/cluster.yaml": "b", token: "hidden" });
-  assert.deepEqual(told, []);
-  assert.equal(await modeOf(dirname(directory)), "700");
-  for (const folder of ["", "rules"]) assert.equal(await modeOf(join(directory, folder)), "755");
-  assert.equal(await modeOf(join(directory, "token")), "644");
+  assert.deepEqual(reloads, []);
+  assert.equal(await getMode(dirname(directory)), "700");
+  for (const folder of ["", "rules"]) assert.equal(await getMode(join(directory, folder)), "755");
+  assert.equal(await getMode(join(directory, "token")), "644");
 });
 
 test("as root, changes their owner to the container's account", { skip: isRoot ? false : "not root" }, async () => {
-  await make({ owner: { uid: 65534, gid: 65533 } });
+  await create({ owner: { uid: 65534, gid: 65533 } });
   for (const name of ["", "rules", "rules/cluster.yaml", "token"]) {
     const { uid, gid } = await stat(join(directory, name));
     assert.deepEqual([uid, gid], [65534, 65533], name);
   }
   for (const name of ["prometheus.yml", "rules/cluster.yaml", "token"]) {
-    assert.equal(await modeOf(join(directory, name)), "400", name);
+    assert.equal(await getMode(join(directory, name)), "400", name);
   }
-  for (const folder of ["", "rules"]) assert.equal(await modeOf(join(directory, folder)), "700");
+  for (const folder of ["", "rules"]) assert.equal(await getMode(join(directory, folder)), "700");
 });
 
 describe("update", () => {
   test("writes changed files, removes obsolete ones, and reloads the container once", async () => {
-    const old = await make();
+    const old = await create();
     const before = await stat(join(directory, "token"));
     await handler.update(context, directory, old, inputs({ files: { "prometheus.yml": "A", new: "n" } }));
     assert.deepEqual(await contents(), { new: "n", "prometheus.yml": "A", token: "hidden" });
     assert.deepEqual(await readdir(directory), ["new", "prometheus.yml", "token"]);
     assert.equal((await stat(join(directory, "token"))).ino, before.ino);
-    assert.deepEqual(told, ["stack-prometheus"]);
+    assert.deepEqual(reloads, ["stack-prometheus"]);
   });
 
   test("replaces a file atomically", async () => {
-    const old = await make();
+    const old = await create();
     const before = await stat(join(directory, "prometheus.yml"));
     await handler.update(context, directory, old, inputs({ files: { "prometheus.yml": "A" } }));
     assert.notEqual((await stat(join(directory, "prometheus.yml"))).ino, before.ino);
   });
 
   test("does not reload if nothing changed", async () => {
-    const old = await make();
+    const old = await create();
     await handler.update(context, directory, old, inputs());
-    assert.deepEqual(told, []);
+    assert.deepEqual(reloads, []);
   });
 
   test("does not signal a container that watches its files, is replaced or is not running", async () => {
     const files = { "prometheus.yml": "A" };
     for (const reload of [undefined, { kind: "watches" }]) {
-      await handler.update(context, directory, await make({ reload }), inputs({ reload, files }));
+      await handler.update(context, directory, await create({ reload }), inputs({ reload, files }));
     }
     state = "stopped";
-    await handler.update(context, directory, await make(), inputs({ files }));
-    assert.deepEqual(told, []);
+    await handler.update(context, directory, await create(), inputs({ files }));
+    assert.deepEqual(reloads, []);
   });
 
   test("reverts manual changes", async () => {
-    const old = await make();
+    const old = await create();
     await chmod(join(directory, "prometheus.yml"), 0o600);
     await writeFile(join(directory, "prometheus.yml"), "by hand");
     await rm(join(directory, "rules"), { recursive: true });
     await handler.update(context, directory, old, inputs());
     assert.deepEqual(await contents(), { "prometheus.yml": "a", "rules/cluster.yaml": "b", token: "hidden" });
-    assert.deepEqual(told, ["stack-prometheus"]);
+    assert.deepEqual(reloads, ["stack-prometheus"]);
   });
 });
 
@@ -140,15 +140,15 @@ describe("a file that the spec references through a certbot-style symlink", () =
   beforeEach(() => renew("first"));
 
   test("is copied for the container's account, outside the mounted directory", async () => {
-    await make({ copies: named()["copies"], ...(isRoot ? { owner: { uid: 65534, gid: 65533 } } : {}) });
+    await create({ copies: named()["copies"], ...(isRoot ? { owner: { uid: 65534, gid: 65533 } } : {}) });
     assert.equal(await readFile(copy(), "utf8"), "first");
-    assert.equal(await modeOf(copy()), isRoot ? "400" : "644");
+    assert.equal(await getMode(copy()), isRoot ? "400" : "644");
     if (isRoot) assert.equal((await stat(copy())).uid, 65534);
     assert.deepEqual(await readdir(directory), ["prometheus.yml", "rules", "token"]);
   });
 
   test("is copied in place after renewal, since the container mounts that inode", async () => {
-    const old = await make(named());
+    const old = await create(named());
     const { ino } = await stat(copy());
     assert.deepEqual(await handler.diff(context, directory, old, named()), { changes: [], notes: [] });
     for (const text of ["the second", "3rd"]) {
@@ -162,24 +162,24 @@ describe("a file that the spec references through a certbot-style symlink", () =
       assert.ok(!JSON.stringify(state).includes(text));
     }
     assert.equal((await stat(copy())).ino, ino);
-    assert.deepEqual(told, ["stack-prometheus", "stack-prometheus"]);
+    assert.deepEqual(reloads, ["stack-prometheus", "stack-prometheus"]);
   });
 
   test("triggers no reload when first added, since the container is replaced", async () => {
-    await handler.update(context, directory, await make(), named());
+    await handler.update(context, directory, await create(), named());
     assert.equal(await readFile(copy(), "utf8"), "first");
-    assert.deepEqual(told, []);
+    assert.deepEqual(reloads, []);
   });
 
   test("leaves no copy after delete", async () => {
-    await handler.delete(context, directory, await make(named()));
+    await handler.delete(context, directory, await create(named()));
     assert.deepEqual(await readdir(dirname(directory)), ["etc-prometheus"]);
     assert.equal(await readFile(join(home, "live.pem"), "utf8"), "first");
   });
 });
 
 test("deletes the files of an earlier release even if their update failed", async () => {
-  const old = { ...(await make()), ownerToken: undefined };
+  const old = { ...(await create()), ownerToken: undefined };
   await rm(`${directory}.owner`, { recursive: true });
   const failing = serviceFiles({
     state: () => Promise.resolve("running"),
@@ -194,7 +194,7 @@ describe("preview", () => {
   const notes = async (old: Properties, news: Properties) => (await handler.diff(context, directory, old, news)).notes;
 
   test("lists the changed files and their effect", async () => {
-    const old = await make();
+    const old = await create();
     const files = { "prometheus.yml": "A", new: "n" };
     assert.deepEqual(await notes(old, inputs({ files, secretFiles: { token: "other" } })), [
       "new: added, reloaded without a restart (SIGHUP)",
@@ -214,12 +214,12 @@ describe("preview", () => {
   });
 
   test("reports no diff if nothing changed", async () => {
-    const { changes, notes: said } = await handler.diff(context, directory, await make(), inputs());
-    assert.deepEqual([changes, said], [[], []]);
+    const { changes, notes: actualNotes } = await handler.diff(context, directory, await create(), inputs());
+    assert.deepEqual([changes, actualNotes], [[], []]);
   });
 
   test("detects manually changed or removed files", async () => {
-    const old = await make();
+    const old = await create();
     await rm(join(directory, "token"));
     await writeFile(join(directory, "prometheus.yml"), "by hand");
     assert.deepEqual(await handler.diff(context, directory, old, inputs()), {
@@ -232,23 +232,23 @@ describe("preview", () => {
   });
 
   test("replaces the resource if the directory changes", async () => {
-    const { changes } = await handler.diff(context, directory, await make(), inputs({ directory: join(home, "b") }));
+    const { changes } = await handler.diff(context, directory, await create(), inputs({ directory: join(home, "b") }));
     assert.deepEqual(changes, [{ path: "directory", kind: "replace", input: true }]);
   });
 });
 
 describe("the checksum", () => {
   test("covers all contents, including secret ones, and is predicted in previews", async () => {
-    const old = await make();
-    assert.deepEqual(handler.foresee?.(old, inputs()), { salt: old["salt"], checksum: old["checksum"] });
+    const old = await create();
+    assert.deepEqual(handler.predictOutputs?.(old, inputs()), { salt: old["salt"], checksum: old["checksum"] });
     const news = inputs({ secretFiles: { token: "other" } });
-    const made = await handler.update(context, directory, old, news);
-    assert.notEqual(made["checksum"], old["checksum"]);
-    assert.deepEqual(handler.foresee(old, news), { salt: old["salt"], checksum: made["checksum"] });
+    const created = await handler.update(context, directory, old, news);
+    assert.notEqual(created["checksum"], old["checksum"]);
+    assert.deepEqual(handler.predictOutputs(old, news), { salt: old["salt"], checksum: created["checksum"] });
   });
 
   test("is salted, so that secrets cannot be guessed from it", async () => {
-    assert.notEqual((await make())["checksum"], (await make())["checksum"]);
+    assert.notEqual((await create())["checksum"], (await create())["checksum"]);
     assert.deepEqual(handler.secrets, ["secretFiles", "salt"]);
   });
 });
@@ -266,7 +266,7 @@ test("rejects names that escape the directory, and duplicate files", async () =>
 });
 
 test("a refresh keeps the resource unless all its files are gone", async () => {
-  const old = await make();
+  const old = await create();
   await rm(join(directory, "token"));
   assert.deepEqual((await handler.read(context, directory, old))?.state, old);
   await rm(directory, { recursive: true });
@@ -274,7 +274,7 @@ test("a refresh keeps the resource unless all its files are gone", async () => {
 });
 
 test("delete removes only its own files", async () => {
-  const old = await make();
+  const old = await create();
   await writeFile(join(directory, "rules", "mine"), "");
   await handler.delete(context, directory, old);
   assert.deepEqual(await contents(), { "rules/mine": "" });
@@ -284,29 +284,29 @@ test("delete removes only its own files", async () => {
 
 describe("a new resource for existing files", () => {
   test("keeps them if the previous resource is deleted afterwards", async () => {
-    const [old, next] = [await make(), await make()];
-    const there = await contents();
+    const [old, next] = [await create(), await create()];
+    const before = await contents();
     await handler.delete(context, directory, old);
-    assert.deepEqual(await contents(), there);
+    assert.deepEqual(await contents(), before);
     assert.deepEqual((await handler.diff(context, directory, next, inputs())).changes, []);
     await handler.delete(context, directory, next);
     assert.deepEqual(await readdir(dirname(directory)), ["etc-prometheus"]);
   });
 
   test("lets the previous resource reclaim them if the replacement never completed", async () => {
-    const old = await make();
-    await make();
+    const old = await create();
+    await create();
     const { changes } = await handler.diff(context, directory, old, inputs());
     assert.deepEqual(changes, [{ path: "ownerToken", kind: "update", input: false }]);
     const again = await handler.update(context, directory, old, inputs());
-    assert.deepEqual(told, []);
+    assert.deepEqual(reloads, []);
     await handler.delete(context, directory, again);
     assert.deepEqual(await contents(), {});
   });
 });
 
 test("a state that predates owner tokens is deleted as before, and gets a token on update", async () => {
-  const { ownerToken: token, ...old } = await make();
+  const { ownerToken: token, ...old } = await create();
   assert.equal(typeof token, "string");
   await rm(`${directory}.owner`, { recursive: true });
   const updated = await handler.update(context, directory, old, inputs());

@@ -1,14 +1,14 @@
 import assert from "node:assert/strict";
 import { beforeEach, describe, test } from "node:test";
-import { readHealth, type ContainerHealth } from "../container/docker.ts";
+import { parseHealth, type ContainerHealth } from "../container/docker.ts";
 import type { Context, Properties } from "../core/handler.ts";
 import { serviceReady } from "./service-ready.ts";
 
 let healths: (ContainerHealth | undefined)[];
 let started: number;
 
-const well: ContainerHealth = { status: "running", exitCode: 0, health: "healthy", said: "" };
-const starting: ContainerHealth = { ...well, health: "starting" };
+const healthy: ContainerHealth = { status: "running", exitCode: 0, health: "healthy", said: "" };
+const starting: ContainerHealth = { ...healthy, health: "starting" };
 const stopped: ContainerHealth = { status: "exited", exitCode: 2, health: "unhealthy", said: "connection refused" };
 
 const handler = serviceReady({
@@ -24,17 +24,17 @@ const handler = serviceReady({
 const context: Context = { urn: "urn", log: () => Promise.resolve(), signal: new AbortController().signal };
 
 function inputs(more: Properties = {}): Properties {
-  const place = { container: "stack-prometheus", containerId: "c1", dockerHost: "unix:///run/docker.sock" };
-  return { ...place, startTimeout: "300ms", ...more };
+  const ref = { container: "stack-prometheus", containerId: "c1", dockerHost: "unix:///run/docker.sock" };
+  return { ...ref, startTimeout: "300ms", ...more };
 }
 
 beforeEach(() => {
-  healths = [well];
+  healths = [healthy];
   started = 0;
 });
 
 test("waits until the container is healthy", async () => {
-  healths = [starting, starting, well];
+  healths = [starting, starting, healthy];
   const { id, state } = await handler.create(context, inputs({ startTimeout: "60s" }));
   assert.equal(id, "stack-prometheus");
   assert.equal(state["status"], "healthy");
@@ -42,12 +42,12 @@ test("waits until the container is healthy", async () => {
 });
 
 test("a container without a health check is healthy when it runs", async () => {
-  healths = [{ ...well, health: "none" }];
+  healths = [{ ...healthy, health: "none" }];
   await handler.create(context, inputs());
 });
 
 test("starts a stopped container once", async () => {
-  healths = [stopped, stopped, starting, well];
+  healths = [stopped, stopped, starting, healthy];
   await handler.update(context, "id", {}, inputs({ startTimeout: "60s" }));
   assert.equal(started, 1);
 });
@@ -94,10 +94,10 @@ test("a refresh records the health, and drops a container that no longer exists"
 
 test("parses a container's state", () => {
   const health = { Status: "unhealthy", Log: [{ Output: "first" }, { Output: " last\n" }] };
-  assert.deepEqual(readHealth(JSON.stringify({ Status: "running", ExitCode: 0, Health: health })), {
+  assert.deepEqual(parseHealth(JSON.stringify({ Status: "running", ExitCode: 0, Health: health })), {
     ...{ status: "running", exitCode: 0, health: "unhealthy", said: "last" },
   });
-  assert.deepEqual(readHealth(JSON.stringify({ Status: "exited", ExitCode: 1 })), {
+  assert.deepEqual(parseHealth(JSON.stringify({ Status: "exited", ExitCode: 1 })), {
     ...{ status: "exited", exitCode: 1, health: "none", said: "" },
   });
 });

@@ -4,16 +4,16 @@ import { z } from "zod";
 import {
   containerHealth,
   containerLogs,
-  removed,
+  createContainerRemovedError,
   startContainer,
   type ContainerHealth,
-  type ContainerPlace,
+  type ContainerRef,
 } from "../container/docker.ts";
-import type { Difference, Handler, Properties } from "../core/handler.ts";
-import { durationInput, kindOf } from "../core/inputs.ts";
+import type { DiffResult, Handler, Properties } from "../core/handler.ts";
+import { durationInput, createHandlerBase } from "../core/inputs.ts";
 import { poll } from "../core/requests.ts";
 
-const shape = z.object({
+const inputSchema = z.object({
   /** The container name, which identifies the resource. */
   container: z.string().min(1),
   /** The container ID. A new container must become healthy again. */
@@ -22,41 +22,41 @@ const shape = z.object({
   startTimeout: durationInput.default("90s"),
 });
 
-type Inputs = z.output<typeof shape>;
+type Inputs = z.output<typeof inputSchema>;
 
 /** Tests replace these operations. */
-interface Containers {
-  health: (place: ContainerPlace) => Promise<ContainerHealth | undefined>;
-  start: (place: ContainerPlace) => Promise<void>;
-  logs: (place: ContainerPlace, lines: number) => Promise<string>;
+interface ContainerOperations {
+  health: (ref: ContainerRef) => Promise<ContainerHealth | undefined>;
+  start: (ref: ContainerRef) => Promise<void>;
+  logs: (ref: ContainerRef, lines: number) => Promise<string>;
 }
 
 /** The implementation that uses the docker command. */
-export const containers: Containers = { health: containerHealth, start: startContainer, logs: containerLogs };
+export const containers: ContainerOperations = { health: containerHealth, start: startContainer, logs: containerLogs };
 
-const { standard, byState, inputsOf, changesOf } = kindOf(
-  shape,
+const { standard, byState, parseInputs, diffInputs } = createHandlerBase(
+  inputSchema,
   ["container"],
   ["container", "containerId", "dockerHost"],
 );
 
-export function serviceReady({ health, start, logs }: Containers): Handler {
-  const waitFor = async (inputs: Inputs, signal: AbortSignal): Promise<Properties> => {
-    const limit = parseDuration(inputs.startTimeout);
+export function serviceReady({ health, start, logs }: ContainerOperations): Handler {
+  const waitUntilHealthy = async (inputs: Inputs, signal: AbortSignal): Promise<Properties> => {
+    const timeoutMs = parseDuration(inputs.startTimeout);
     let started = false;
-    const look = async (): Promise<ContainerHealth> => {
+    const checkHealth = async (): Promise<ContainerHealth> => {
       const found = await health(inputs);
-      if (found === undefined) throw removed(inputs);
+      if (found === undefined) throw createContainerRemovedError(inputs);
       if (!started && isStopped(found)) {
         started = true;
         await start(inputs);
       }
       return found;
     };
-    const { done, seen } = await poll(look, isWell, limit, signal);
+    const { done, seen } = await poll(checkHealth, isHealthy, timeoutMs, signal);
     if (done) return { ...inputs, status: "healthy" };
     const lines = [
-      `container ${inputs.container} was not healthy within ${limit / 1000} s (start_timeout of the target): ${describe(seen)}`,
+      `container ${inputs.container} was not healthy within ${timeoutMs / 1000} s (start_timeout of the target): ${describeHealth(seen)}`,
       ...(seen.said === "" ? [] : [`Its health check said: ${seen.said}`]),
       `The last that it wrote:\n${await logs(inputs, 20)}`,
     ];
@@ -68,13 +68,13 @@ export function serviceReady({ health, start, logs }: Containers): Handler {
     byState,
     outputs: ["status"],
 
-    async diff(_context, _id, old, news): Promise<Difference> {
-      const inputs = inputsOf(news);
-      const changes = changesOf(old, inputs);
+    async diff(_context, _id, old, news): Promise<DiffResult> {
+      const inputs = parseInputs(news);
+      const changes = diffInputs(old, inputs);
       if (changes.length > 0) return { changes, notes: [] };
       const found = await health(inputs);
-      if (found !== undefined && isWell(found)) return { changes, notes: [] };
-      const reason = found === undefined ? "it does not exist" : describe(found);
+      if (found !== undefined && isHealthy(found)) return { changes, notes: [] };
+      const reason = found === undefined ? "it does not exist" : describeHealth(found);
       return {
         changes: [{ path: "status", kind: "update", input: false }],
         notes: [`the container is not healthy (${reason}): it will be started if it is stopped, and waited for`],
@@ -82,26 +82,26 @@ export function serviceReady({ health, start, logs }: Containers): Handler {
     },
 
     async create({ signal }, news) {
-      const inputs = inputsOf(news);
-      return { id: inputs.container, state: await waitFor(inputs, signal) };
+      const inputs = parseInputs(news);
+      return { id: inputs.container, state: await waitUntilHealthy(inputs, signal) };
     },
 
     async read(_context, _id, old) {
-      const parsed = shape.safeParse(old);
+      const parsed = inputSchema.safeParse(old);
       if (!parsed.success) return undefined;
       const found = await health(parsed.data);
       if (found === undefined) return undefined;
-      const status = isWell(found) ? "healthy" : "unhealthy";
+      const status = isHealthy(found) ? "healthy" : "unhealthy";
       return { inputs: parsed.data, state: { ...parsed.data, status } };
     },
 
     update({ signal }, _id, _old, news) {
-      return waitFor(inputsOf(news), signal);
+      return waitUntilHealthy(parseInputs(news), signal);
     },
   };
 }
 
-function isWell({ status, health }: ContainerHealth): boolean {
+function isHealthy({ status, health }: ContainerHealth): boolean {
   return status === "running" && (health === "healthy" || health === "none");
 }
 
@@ -109,7 +109,7 @@ function isStopped({ status }: ContainerHealth): boolean {
   return status === "exited" || status === "created";
 }
 
-function describe({ status, exitCode, health }: ContainerHealth): string {
+function describeHealth({ status, exitCode, health }: ContainerHealth): string {
   if (status !== "running") return `it is ${status} (exit code ${exitCode})`;
   return health === "starting" ? "its health check has not passed yet" : `its health check calls it ${health}`;
 }

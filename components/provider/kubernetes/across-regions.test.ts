@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { beforeEach, test } from "node:test";
 import type { NodeApi } from "../cluster/node-api.ts";
-import type { ReadyAnswer } from "../node/ready.ts";
+import type { ReadyResponse } from "../node/ready.ts";
 import { membersBefore } from "./members-before.ts";
 import { membersReady } from "./members-ready.ts";
 import type { WithNodes } from "./members.ts";
-import { FakeKubernetes, podObject, testContext, type PodParts } from "./testing/fake-kubernetes.ts";
+import { FakeKubernetes, podObject, testContext, type PodOptions } from "./testing/fake-kubernetes.ts";
 
 const [own, podPath] = ["orders-west-1", "/api/v1/namespaces/default/pods/orders-west-1"];
 const elsewhere = ["east", "eu"].map((name) => ({
@@ -19,19 +19,19 @@ const inputs = {
 };
 
 let kubernetes: FakeKubernetes;
-let answer: Partial<ReadyAnswer>;
-let away: string[];
+let response: Partial<ReadyResponse>;
+let unreachableIds: string[];
 let { context, lines } = testContext();
 
 const api: NodeApi = {
   ready: () => {
     const usual = { ready: true, nodeId: own, reasons: [], waitingForMembers: false, checksum: "x" };
-    return Promise.resolve({ ...usual, generation: 1, lastReload: undefined, version: "", ...answer });
+    return Promise.resolve({ ...usual, generation: 1, lastReload: undefined, version: "", ...response });
   },
   view: () => {
     const members = [own, ...elsewhere.map(({ id }) => id)].map((id) => ({
       ...{ id, voter: true },
-      ...(away.includes(id) ? { unreachable: true as const } : {}),
+      ...(unreachableIds.includes(id) ? { unreachable: true as const } : {}),
     }));
     return Promise.resolve({ clusterId: "c1", leader: own, members });
   },
@@ -43,14 +43,14 @@ const deps = { connect: () => Promise.resolve(kubernetes), withNodes, api: () =>
 const ready = membersReady({ ...deps, pace: { look: 5, report: 20, stuck: 60_000, nudge: 60_000, failing: 30 } });
 const before = membersBefore({ ...deps, now: () => 0 });
 
-function pod(parts: PodParts = {}): void {
+function pod(parts: PodOptions = {}): void {
   const status = { containerStatuses: [{ name: "node", restartCount: 0, state: { running: {} } }] };
   kubernetes.objects.set(podPath, podObject(own, { status, ...parts }));
 }
 
 beforeEach(() => {
   kubernetes = new FakeKubernetes();
-  [answer, away] = [{}, []];
+  [response, unreachableIds] = [{}, []];
   ({ context, lines } = testContext());
   kubernetes.objects.set("/apis/apps/v1/namespaces/default/statefulsets/orders-west", {
     metadata: { name: "orders-west", uid: "s1", generation: 1 },
@@ -64,7 +64,7 @@ beforeEach(() => {
 });
 
 test("completes the update if a member waits for other regions, and reports both endpoints and the ports", async () => {
-  answer = { ready: false, waitingForMembers: true, reasons: ["waits for orders-eu-1: the connection was refused"] };
+  response = { ready: false, waitingForMembers: true, reasons: ["waits for orders-eu-1: the connection was refused"] };
   pod({ ready: false });
   assert.equal((await ready.create(context, inputs)).state["clusterId"], "");
   assert.deepEqual(
@@ -76,7 +76,7 @@ test("completes the update if a member waits for other regions, and reports both
 });
 
 test("fails the update if a member is unready for a local reason", async () => {
-  answer = { ready: false, reasons: ["the store takes no writes: the disk is full"] };
+  response = { ready: false, reasons: ["the store takes no writes: the disk is full"] };
   pod({ ready: false });
   await assert.rejects(ready.create(context, { ...inputs, readyTimeout: "100ms" }), /the disk is full/);
 });
@@ -99,7 +99,7 @@ test("restarts a member if the other regions form a quorum", async () => {
 
 test("neither starts nor continues a rollout if the other regions lack a quorum without the member", async () => {
   pod({ revision: "r0", rolls: "old" });
-  away = ["orders-eu-1"];
+  unreachableIds = ["orders-eu-1"];
   const reason = /can't do without orders-west-1 now: 1 of 3 would vote, and a quorum is 2; not reached: orders-eu-1/;
   await assert.rejects(before.create(context, { ...inputs, patience: "10ms" }), reason);
   await assert.rejects(ready.create(context, { ...inputs, readyTimeout: "100ms" }), reason);
@@ -108,8 +108,8 @@ test("neither starts nor continues a rollout if the other regions lack a quorum 
 
 test("restarts a member anyway if the quorum is already lost", async () => {
   pod({ revision: "r0", rolls: "old" });
-  away = elsewhere.map(({ id }) => id);
-  answer = { ready: false, reasons: ["the store takes no writes: this node's etcd member knows of no leader"] };
+  unreachableIds = elsewhere.map(({ id }) => id);
+  response = { ready: false, reasons: ["the store takes no writes: this node's etcd member knows of no leader"] };
   await before.create(context, inputs);
   await ready.create(context, inputs);
   assert.equal(kubernetes.removed.length, 1);

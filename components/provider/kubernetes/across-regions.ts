@@ -1,45 +1,47 @@
 /** Members of a cluster that spans regions. An update neither creates nor waits for the members in other regions. Pure. */
 import { z } from "zod";
 import { quorumSize } from "../../plan/clustered.ts";
-import { isReady, isView, type Sighting } from "../cluster/formation.ts";
+import { isReady, isView, type MemberStatus } from "../cluster/formation.ts";
 
 /** The members in other regions. */
-export const elsewhereInput = z
+export const remoteMembersInput = z
   .array(z.object({ id: z.string().min(1), host: z.string().min(1), ports: z.array(z.int()) }))
   .min(1)
   .optional();
 
-export type Elsewhere = NonNullable<z.output<typeof elsewhereInput>>;
+export type RemoteMembers = NonNullable<z.output<typeof remoteMembersInput>>;
 
 /** Returns whether a node is only waiting for other members, at startup or after losing the quorum. */
-export function waitsForOthers({ node, answer }: Sighting): boolean {
+export function isWaitingForMembers({ node, answer }: MemberStatus): boolean {
   if (answer?.nodeId !== node.id) return false;
   return answer.waitingForMembers || answer.reasons.some((reason) => reason.includes("knows of no leader"));
 }
 
 /** Returns a line with both endpoints and the ports: for the members that the node names, otherwise for all. */
-export function describeWaiting({ node, answer }: Sighting, elsewhere: Elsewhere): string {
+export function describeWaiting({ node, answer }: MemberStatus, remoteMembers: RemoteMembers): string {
   const reasons = answer?.reasons ?? [];
-  const named = elsewhere.filter(({ id }) => reasons.some((reason) => reason.startsWith(`waits for ${id}:`)));
-  const ends = (named.length > 0 ? named : elsewhere).map(({ host, ports }) => `${host} (TCP ${ports.join(", ")})`);
-  const said = reasons.map((reason) => reason.replace(/^waits for /, "")).join("; ");
-  return `${node.id} waits for ${ends.join(" and ")}, and goes on by itself when they answer: ${said}`;
+  const named = remoteMembers.filter(({ id }) => reasons.some((reason) => reason.startsWith(`waits for ${id}:`)));
+  const endpoints = (named.length > 0 ? named : remoteMembers).map(
+    ({ host, ports }) => `${host} (TCP ${ports.join(", ")})`,
+  );
+  const details = reasons.map((reason) => reason.replace(/^waits for /, "")).join("; ");
+  return `${node.id} waits for ${endpoints.join(" and ")}, and goes on by itself when they answer: ${details}`;
 }
 
 /**
  * Explains why the quorum needs this member now. Returns undefined if it does not, or if the member is not part of a quorum.
  * @param repaired IDs of members that are brought back before it stops
  */
-export function neededForQuorum(sighting: Sighting, repaired: readonly string[] = []): string | undefined {
-  const { node, view } = sighting;
-  if (!isReady(sighting) || waitsForOthers(sighting)) return undefined;
+export function findQuorumBlocker(status: MemberStatus, repaired: readonly string[] = []): string | undefined {
+  const { node, view } = status;
+  if (!isReady(status) || isWaitingForMembers(status)) return undefined;
   if (!isView(view)) return `${node.id} does not say who votes: ${view ?? "it was not asked"}`;
   const voters = view.members.filter(({ voter }) => voter);
-  const away = voters
+  const unreachableIds = voters
     .filter(({ id, unreachable }) => unreachable === true && id !== node.id && !repaired.includes(id))
     .map(({ id }) => id);
-  const [left, needed] = [voters.length - away.length - 1, quorumSize(voters.length)];
-  if (left >= needed) return undefined;
-  const missing = away.length === 0 ? "" : `; not reached: ${away.join(", ")}`;
-  return `the regions can't do without ${node.id} now: ${left} of ${voters.length} would vote, and a quorum is ${needed}${missing}`;
+  const [remaining, needed] = [voters.length - unreachableIds.length - 1, quorumSize(voters.length)];
+  if (remaining >= needed) return undefined;
+  const missing = unreachableIds.length === 0 ? "" : `; not reached: ${unreachableIds.join(", ")}`;
+  return `the regions can't do without ${node.id} now: ${remaining} of ${voters.length} would vote, and a quorum is ${needed}${missing}`;
 }

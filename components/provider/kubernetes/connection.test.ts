@@ -43,11 +43,11 @@ async function file(name: string, text: string): Promise<string> {
 }
 
 /** Starts a fake API server. */
-async function api(t: TestContext, answers: Record<string, unknown>, status = 200) {
+async function api(t: TestContext, responses: Record<string, unknown>, status = 200) {
   const requests: Pick<IncomingMessage, "method" | "url" | "headers">[] = [];
   const server = createServer(({ method, url = "", headers }, response) => {
     requests.push({ method, url, headers });
-    const answer = answers[url];
+    const answer = responses[url];
     response.writeHead(answer === undefined ? 404 : status).end(JSON.stringify(answer ?? { message: "not found" }));
   }).listen(0, "127.0.0.1");
   t.after(() => server.close());

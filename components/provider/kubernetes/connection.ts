@@ -7,7 +7,7 @@ import { delimiter, join } from "node:path";
 import { type Duplex, PassThrough, Writable } from "node:stream";
 import type { KubeConfig } from "@kubernetes/client-node";
 import { z } from "zod";
-import { type Requests, requestsOf } from "./requests.ts";
+import { type KubernetesRequests, createRequests } from "./requests.ts";
 
 // Streams use the Kubernetes API's port-forward, which network policies do not block.
 
@@ -17,7 +17,7 @@ export interface PodSocket {
   once: (event: "close", listener: () => void) => unknown;
 }
 
-function dialerOf(config: KubeConfig): (target: PodPort, stream: Duplex) => Promise<void> {
+function createDialer(config: KubeConfig): (target: PodPort, stream: Duplex) => Promise<void> {
   return async ({ namespace, pod, port }, stream) => {
     const { PortForward } = await import("@kubernetes/client-node");
     // The library only reads its input once it is connected, and may write to a stream that has ended.
@@ -29,7 +29,7 @@ function dialerOf(config: KubeConfig): (target: PodPort, stream: Duplex) => Prom
         done();
       },
     });
-    const complaint = new Writable({
+    const errorOutput = new Writable({
       write: (chunk: Buffer, _encoding, done) => {
         // The first message contains only the port.
         if (chunk.length > 0) stream.destroy();
@@ -39,9 +39,9 @@ function dialerOf(config: KubeConfig): (target: PodPort, stream: Duplex) => Prom
     const forward = new PortForward(config, true);
     let opened: unknown;
     try {
-      opened = await forward.portForward(namespace, pod, [port], output, complaint, input);
+      opened = await forward.portForward(namespace, pod, [port], output, errorOutput, input);
     } catch (error) {
-      throw new Error(`no way to port ${port} of ${namespace}/${pod}: ${describe(error)}`, { cause: error });
+      throw new Error(`no way to port ${port} of ${namespace}/${pod}: ${getErrorMessage(error)}`, { cause: error });
     }
     const socket = opened as PodSocket;
     socket.once("close", () => stream.end());
@@ -53,7 +53,7 @@ function dialerOf(config: KubeConfig): (target: PodPort, stream: Duplex) => Prom
 }
 
 /** Extracts the message from a WebSocket error event. */
-function describe(error: unknown): string {
+function getErrorMessage(error: unknown): string {
   const { message } = error as { message?: unknown };
   return typeof message === "string" && message !== "" ? message : "the API refused it";
 }
@@ -74,7 +74,7 @@ export interface PodPort {
 }
 
 /** A client for a Kubernetes cluster. Tests replace it. */
-export interface Kubernetes extends Requests {
+export interface KubernetesClient extends KubernetesRequests {
   /** The kubeconfig context in use. */
   context: string;
   /**
@@ -85,10 +85,10 @@ export interface Kubernetes extends Requests {
 }
 
 /** Creates a client without contacting the cluster. Errors name the option and the fix. */
-export type Connect = (connection: Connection) => Promise<Kubernetes>;
+export type ConnectKubernetes = (connection: Connection) => Promise<KubernetesClient>;
 
 /** Reads the kubeconfig. */
-export const connectKubernetes: Connect = async ({ kubeconfig, context }) => {
+export const connectKubernetes: ConnectKubernetes = async ({ kubeconfig, context }) => {
   const config = await loadConfig(kubeconfig);
   const chosen = chooseContext(config, context);
   const cluster = config.getCurrentCluster();
@@ -100,8 +100,8 @@ export const connectKubernetes: Connect = async ({ kubeconfig, context }) => {
   }
   return {
     context: chosen,
-    ...requestsOf(config, { server: cluster.server, context: chosen }),
-    dial: dialerOf(config),
+    ...createRequests(config, { server: cluster.server, context: chosen }),
+    dial: createDialer(config),
   };
 };
 
@@ -116,7 +116,7 @@ async function loadConfig(kubeconfig: string | undefined): Promise<KubeConfig> {
   // Loaded lazily because it takes half a second, which the provider's other resources should not pay.
   const { KubeConfig: Config } = await import("@kubernetes/client-node");
   const config = new Config();
-  if (kubeconfig !== undefined && isContent(kubeconfig)) {
+  if (kubeconfig !== undefined && isInlineKubeconfig(kubeconfig)) {
     try {
       config.loadFromString(kubeconfig);
     } catch {
@@ -125,7 +125,7 @@ async function loadConfig(kubeconfig: string | undefined): Promise<KubeConfig> {
     }
     return config;
   }
-  const { files, origin } = findFiles(kubeconfig);
+  const { files, origin } = findKubeconfigFiles(kubeconfig);
   for (const [index, file] of files.entries()) {
     const next = index === 0 ? config : new Config();
     try {
@@ -138,43 +138,43 @@ async function loadConfig(kubeconfig: string | undefined): Promise<KubeConfig> {
         { cause: error },
       );
     }
-    if (next !== config) merge(config, next);
+    if (next !== config) mergeKubeConfig(config, next);
   }
   return config;
 }
 
 /** Merges as kubectl does: the first file that defines a name wins. */
-function merge(config: KubeConfig, next: KubeConfig): void {
+function mergeKubeConfig(config: KubeConfig, next: KubeConfig): void {
   const isNew = (known: readonly { name: string }[]) => (item: { name: string }) =>
     !known.some(({ name }) => name === item.name);
   config.clusters = [...config.clusters, ...next.clusters.filter(isNew(config.clusters))];
   config.users = [...config.users, ...next.users.filter(isNew(config.users))];
   config.contexts = [...config.contexts, ...next.contexts.filter(isNew(config.contexts))];
-  config.currentContext = currentOf(config) ?? next.currentContext;
+  config.currentContext = getCurrentContext(config) ?? next.currentContext;
 }
 
-function findFiles(kubeconfig: string | undefined): { files: string[]; origin: string } {
+function findKubeconfigFiles(kubeconfig: string | undefined): { files: string[]; origin: string } {
   const variable = process.env["KUBECONFIG"] ?? "";
-  const [wanted, origin] =
+  const [requested, origin] =
     kubeconfig !== undefined
       ? [[kubeconfig], "the option"]
       : variable !== ""
         ? [variable.split(delimiter).filter((file) => file !== ""), "KUBECONFIG"]
         : [[join(homedir(), ".kube", "config")], "the default"];
-  const files = wanted.filter((file) => existsSync(file));
+  const files = requested.filter((file) => existsSync(file));
   if (files.length > 0) return { files, origin };
   throw new Error(
-    `target.kubernetes.kubeconfig: there is no kubeconfig: ${wanted.join(", ")} (${origin}) does not exist. ` +
+    `target.kubernetes.kubeconfig: there is no kubeconfig: ${requested.join(", ")} (${origin}) does not exist. ` +
       "Fix: set target.kubernetes.kubeconfig to the file, or KUBECONFIG",
   );
 }
 
-function isContent(kubeconfig: string): boolean {
+function isInlineKubeconfig(kubeconfig: string): boolean {
   return kubeconfig.includes("\n") || kubeconfig.trimStart().startsWith("{");
 }
 
-function chooseContext(config: KubeConfig, wanted: string | undefined): string {
-  const context = wanted ?? currentOf(config);
+function chooseContext(config: KubeConfig, requested: string | undefined): string {
+  const context = requested ?? getCurrentContext(config);
   if (context === undefined || context === "") {
     throw new Error(
       `target.kubernetes.context: the kubeconfig has no current context. ${describeContexts(config)} ` +
@@ -183,7 +183,7 @@ function chooseContext(config: KubeConfig, wanted: string | undefined): string {
   }
   if (config.getContextObject(context) === null) {
     throw new Error(
-      `target.kubernetes.context: the kubeconfig has no context ${context}${wanted === undefined ? ", which is its current one" : ""}. ` +
+      `target.kubernetes.context: the kubeconfig has no context ${context}${requested === undefined ? ", which is its current one" : ""}. ` +
         `${describeContexts(config)} Fix: set target.kubernetes.context to one of them, or target.kubernetes.kubeconfig to another file`,
     );
   }
@@ -192,7 +192,7 @@ function chooseContext(config: KubeConfig, wanted: string | undefined): string {
 }
 
 /** Undefined if the file has none, despite the library's type. */
-function currentOf({ currentContext }: { currentContext?: string }): string | undefined {
+function getCurrentContext({ currentContext }: { currentContext?: string }): string | undefined {
   return currentContext;
 }
 
@@ -202,7 +202,7 @@ function describeContexts(config: KubeConfig): string {
 }
 
 /** A local port that is forwarded to a pod until it is closed. */
-interface Forward {
+interface LocalForward {
   /** `127.0.0.1:<port>`. */
   address: string;
   close: () => Promise<void>;
@@ -212,7 +212,7 @@ interface Forward {
  * Listens on 127.0.0.1 and forwards each connection to the current pod, so that a replaced pod is found again. A connection
  * that cannot be forwarded is closed, as if nothing were listening.
  */
-export async function openForward({ dial }: Pick<Kubernetes, "dial">, target: PodPort): Promise<Forward> {
+export async function openForward({ dial }: Pick<KubernetesClient, "dial">, target: PodPort): Promise<LocalForward> {
   const sockets = new Set<Socket>();
   const server = createServer({ allowHalfOpen: false }, (socket) => {
     sockets.add(socket);

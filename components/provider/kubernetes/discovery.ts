@@ -1,8 +1,8 @@
 /** Discovers a Kubernetes cluster's version, capabilities and objects. */
 import { z } from "zod";
-import { KubernetesError, type Requests } from "./requests.ts";
+import { KubernetesError, type KubernetesRequests } from "./requests.ts";
 
-interface Discovered {
+interface ClusterCapabilities {
   /** The Kubernetes version, for example `1.33.3`. */
   version: string;
   /** Whether the Prometheus operator's CRDs are installed. */
@@ -11,8 +11,8 @@ interface Discovered {
   certManager: boolean;
 }
 
-const versionShape = z.object({ gitVersion: z.string() });
-const resourcesShape = z.object({ resources: z.array(z.object({ name: z.string() })) });
+const versionSchema = z.object({ gitVersion: z.string() });
+const resourcesSchema = z.object({ resources: z.array(z.object({ name: z.string() })) });
 
 /** The CRDs that the kit uses if they are installed, named as in `kubectl get crd`. */
 const knownDefinitions = {
@@ -25,7 +25,7 @@ const knownDefinitions = {
 } as const;
 
 /** Queries API discovery, which every user may do. */
-export async function discover(kubernetes: Requests, signal?: AbortSignal): Promise<Discovered> {
+export async function discover(kubernetes: KubernetesRequests, signal?: AbortSignal): Promise<ClusterCapabilities> {
   const all = (definitions: readonly { name: string; version: string }[]) =>
     Promise.all(definitions.map((definition) => isServed(kubernetes, definition, signal)));
   const [version, operator, certManager] = await Promise.all([
@@ -38,13 +38,13 @@ export async function discover(kubernetes: Requests, signal?: AbortSignal): Prom
 
 /** Returns whether the API serves a resource, such as `certificates.cert-manager.io`, in a version. */
 export async function isServed(
-  { get }: Requests,
+  { get }: KubernetesRequests,
   { name, version }: { name: string; version: string },
   signal?: AbortSignal,
 ): Promise<boolean> {
   const [plural = "", ...group] = name.split(".");
   try {
-    const found = resourcesShape.safeParse(await get(`/apis/${group.join(".")}/${version}`, signal));
+    const found = resourcesSchema.safeParse(await get(`/apis/${group.join(".")}/${version}`, signal));
     return found.success && found.data.resources.some((resource) => resource.name === plural);
   } catch (error) {
     // The metrics API is served by an in-cluster service, which may be down.
@@ -54,8 +54,8 @@ export async function isServed(
 }
 
 /** Returns the version without the distribution's suffix, for example `1.33.3`. */
-async function readVersion({ get }: Requests, signal: AbortSignal | undefined): Promise<string> {
-  const found = versionShape.safeParse(await get("/version", signal));
+async function readVersion({ get }: KubernetesRequests, signal: AbortSignal | undefined): Promise<string> {
+  const found = versionSchema.safeParse(await get("/version", signal));
   if (!found.success) {
     throw new Error(
       "target.kubernetes.context: what answers there is no Kubernetes. Fix: set target.kubernetes.context to a cluster, or mend its address in the kubeconfig",
@@ -81,22 +81,22 @@ const kinds = {
 } as const;
 
 /** The kinds that can be looked up. */
-export const wantedKinds = Object.keys(kinds) as [keyof typeof kinds, ...(keyof typeof kinds)[]];
+export const lookupKinds = Object.keys(kinds) as [keyof typeof kinds, ...(keyof typeof kinds)[]];
 
-export interface WantedObject {
+export interface ObjectLookup {
   kind: keyof typeof kinds;
   name: string;
   /** Default: the cluster's namespace. */
   namespace?: string | undefined;
 }
 
-const keyed = z.record(z.string(), z.unknown()).nullish();
-const texts = z.record(z.string(), z.string()).default({});
+const dataMap = z.record(z.string(), z.unknown()).nullish();
+const stringMap = z.record(z.string(), z.string()).default({});
 const object = z
   .object({
-    metadata: z.object({ name: z.string(), uid: z.string().default(""), labels: texts, annotations: texts }),
-    data: keyed,
-    binaryData: keyed,
+    metadata: z.object({ name: z.string(), uid: z.string().default(""), labels: stringMap, annotations: stringMap }),
+    data: dataMap,
+    binaryData: dataMap,
     volumeBindingMode: z.string().optional(),
   })
   .transform(({ metadata, data, binaryData, volumeBindingMode }) => ({
@@ -113,96 +113,97 @@ export type FoundObject = z.output<typeof object>;
 
 /** Returns undefined if the object does not exist. */
 export async function findObject(
-  { get }: Requests,
-  wanted: WantedObject,
+  { get }: KubernetesRequests,
+  lookup: ObjectLookup,
   namespace: string,
 ): Promise<FoundObject | undefined> {
-  return object.safeParse(await get(`${folder(wanted, namespace)}/${encodeURIComponent(wanted.name)}`)).data;
+  return object.safeParse(await get(`${getLookupCollectionPath(lookup, namespace)}/${encodeURIComponent(lookup.name)}`))
+    .data;
 }
 
 /** Lists the names of existing objects of that kind. Skips Secrets, which many users may not list. */
 export async function listNames(
-  { names }: Requests,
-  wanted: WantedObject,
+  { names }: KubernetesRequests,
+  lookup: ObjectLookup,
   namespace: string,
 ): Promise<string[] | undefined> {
-  if (wanted.kind === "Secret") return undefined;
-  return (await names(`${folder(wanted, namespace)}?limit=50`)).toSorted();
+  if (lookup.kind === "Secret") return undefined;
+  return (await names(`${getLookupCollectionPath(lookup, namespace)}?limit=50`)).toSorted();
 }
 
 /** Returns the default storage class, if any, and the names of all storage classes. */
 export async function findDefaultClass({
   get,
-}: Requests): Promise<{ storageClass: FoundObject | undefined; names: string[] }> {
+}: KubernetesRequests): Promise<{ storageClass: FoundObject | undefined; names: string[] }> {
   const { items } = list.parse(await get("/apis/storage.k8s.io/v1/storageclasses"));
-  const mark = "storageclass.kubernetes.io/is-default-class";
+  const annotation = "storageclass.kubernetes.io/is-default-class";
   return {
-    storageClass: items.find(({ annotations }) => annotations[mark] === "true"),
+    storageClass: items.find(({ annotations }) => annotations[annotation] === "true"),
     names: items.map(({ name }) => name).toSorted(),
   };
 }
 
 /** Returns up to two zones that have Kubernetes nodes. Avoids listing all nodes, which may be many. */
-export async function findZones({ get }: Requests): Promise<string[]> {
+export async function findZones({ get }: KubernetesRequests): Promise<string[]> {
   const label = "topology.kubernetes.io/zone";
-  const zoneOf = async (selector: string) => {
+  const findZone = async (selector: string) => {
     const found = list.parse(await get(`/api/v1/nodes?limit=1&labelSelector=${encodeURIComponent(selector)}`));
     return found.items.flatMap(({ labels }) => labels[label] ?? []);
   };
-  const [first] = await zoneOf(label);
-  return first === undefined ? [] : [first, ...(await zoneOf(`${label},${label}!=${first}`))];
+  const [first] = await findZone(label);
+  return first === undefined ? [] : [first, ...(await findZone(`${label},${label}!=${first}`))];
 }
 
 /** Identifies a Kubernetes cluster by the UID of kube-system, which is created with it and cannot be deleted. */
-export async function findClusterUid(kubernetes: Requests): Promise<string | undefined> {
+export async function findClusterUid(kubernetes: KubernetesRequests): Promise<string | undefined> {
   return (await findObject(kubernetes, { kind: "Namespace", name: "kube-system" }, ""))?.uid;
 }
 
 /** A namespaced object that the kit creates for a cluster. */
-export interface MadeObject {
+export interface ManagedObject {
   apiVersion: string;
   kind: string;
   name: string;
 }
 
 /** Returns the existing object with that name, regardless of what created it. */
-export async function findNamesake(
-  { get }: Requests,
-  made: MadeObject,
+export async function findExistingObject(
+  { get }: KubernetesRequests,
+  managed: ManagedObject,
   namespace: string,
 ): Promise<FoundObject | undefined> {
-  return object.safeParse(await get(objectPath(made, namespace))).data;
+  return object.safeParse(await get(objectPath(managed, namespace))).data;
 }
 
 /** The API path of an object. A cluster-scoped one has no namespace. */
-export function objectPath({ apiVersion, kind, name }: MadeObject, namespace: string | undefined): string {
-  return `${pathOf(apiVersion, kind, namespace)}/${encodeURIComponent(name)}`;
+export function objectPath({ apiVersion, kind, name }: ManagedObject, namespace: string | undefined): string {
+  return `${getCollectionPath(apiVersion, kind, namespace)}/${encodeURIComponent(name)}`;
 }
 
-function folder({ kind, namespace }: WantedObject, own: string): string {
+function getLookupCollectionPath({ kind, namespace }: ObjectLookup, defaultNamespace: string): string {
   const { apiVersion, namespaced } = kinds[kind];
-  return pathOf(apiVersion, kind, namespaced ? (namespace ?? own) : undefined);
+  return getCollectionPath(apiVersion, kind, namespaced ? (namespace ?? defaultNamespace) : undefined);
 }
 
-function pathOf(apiVersion: string, kind: string, namespace: string | undefined): string {
+function getCollectionPath(apiVersion: string, kind: string, namespace: string | undefined): string {
   const singular = kind.toLowerCase();
   const plural = `${singular.replace(/s$/, "se").replace(/([^aeiou])y$/, "$1ie")}s`;
-  const place = namespace === undefined ? "" : `namespaces/${encodeURIComponent(namespace)}/`;
-  return `/${apiVersion.includes("/") ? "apis" : "api"}/${apiVersion}/${place}${plural}`;
+  const scope = namespace === undefined ? "" : `namespaces/${encodeURIComponent(namespace)}/`;
+  return `/${apiVersion.includes("/") ? "apis" : "api"}/${apiVersion}/${scope}${plural}`;
 }
 
 /** Why a pod was rejected. `unasked` means that this user may not create pods at all. */
-interface Refusal {
+interface PodRejection {
   kind: "refused" | "unasked";
   reason: string;
 }
 
 /** Creates a pod as a dry run. Returns undefined if it would be admitted. */
-export async function tryPod(
-  { post }: Requests,
+export async function dryRunPod(
+  { post }: KubernetesRequests,
   namespace: string,
   { metadata, spec }: Record<string, unknown>,
-): Promise<Refusal | undefined> {
+): Promise<PodRejection | undefined> {
   // The pod's service account is created later; every namespace has `default`.
   const pod = {
     apiVersion: "v1",

@@ -10,26 +10,26 @@
 import { canonicalJson, mapAt, without } from "@quorumkit/schema";
 import { z } from "zod";
 import type { Context, Handler, Properties } from "../core/handler.ts";
-import { checkInputs, compare, kindOf } from "../core/inputs.ts";
-import { connectionInput, type Connect, type Kubernetes } from "./connection.ts";
+import { checkInputs, diffValues, createHandlerBase } from "../core/inputs.ts";
+import { connectionInput, type ConnectKubernetes, type KubernetesClient } from "./connection.ts";
 import { objectPath } from "./discovery.ts";
 import { apiObject, type ApiObject, findPulumiEntry, isAutoscaled, selectFields } from "./managed-fields.ts";
 import { refreshCommand } from "./refresh-command.ts";
 import { isForbidden } from "./requests.ts";
 
-const shape = z.object({
+const inputSchema = z.object({
   connection: connectionInput,
   /** The outputs of each object, as JSON. */
   objects: z.array(z.string()),
 });
 
-const { standard, byState, inputsOf, changesOf } = kindOf(shape, [], ["connection"]);
+const { standard, byState, parseInputs, diffInputs } = createHandlerBase(inputSchema, [], ["connection"]);
 
 /** `baselines` has the objects whose reference differs from `objects`: those that were repaired or refreshed since. */
-const stateShape = z.object({ objects: z.array(z.string()).default([]), baselines: z.array(z.string()).default([]) });
+const stateSchema = z.object({ objects: z.array(z.string()).default([]), baselines: z.array(z.string()).default([]) });
 
 /** An object that Pulumi manages. */
-interface Tracked {
+interface TrackedObject {
   /** The object according to Pulumi in this run. */
   output: ApiObject;
   /** The object as it was last applied. */
@@ -38,9 +38,9 @@ interface Tracked {
   applied: boolean;
 }
 
-export function driftRepair(connect: Connect): Handler {
+export function driftRepair(connect: ConnectKubernetes): Handler {
   const repair = async (context: Context, old: Properties, news: Properties): Promise<Properties> => {
-    const inputs = inputsOf(news);
+    const inputs = parseInputs(news);
     const kubernetes = await connect(inputs.connection);
     const baselines = await Promise.all(
       track(old, inputs.objects).map(async ({ output, baseline }) => {
@@ -61,9 +61,9 @@ export function driftRepair(connect: Connect): Handler {
     outputs: ["baselines"],
 
     async check(context, _olds, news) {
-      const failures = checkInputs(shape, news);
+      const failures = checkInputs(inputSchema, news);
       // `objects` is unknown in a preview that creates one of them. The update checks again.
-      const { data: inputs } = shape.safeParse(news);
+      const { data: inputs } = inputSchema.safeParse(news);
       if (inputs === undefined) return failures;
       const kubernetes = await connect(inputs.connection);
       const found = await Promise.all(inputs.objects.map((text) => describeLoss(kubernetes, parse(text), context)));
@@ -73,7 +73,7 @@ export function driftRepair(connect: Connect): Handler {
     },
 
     async diff({ signal }, _id, old, news) {
-      const inputs = inputsOf(news);
+      const inputs = parseInputs(news);
       const kubernetes = await connect(inputs.connection);
       const unchanged = track(old, inputs.objects).filter(({ applied }) => !applied);
       const drifts = await Promise.all(unchanged.map(({ baseline }) => findDrift(kubernetes, baseline, signal)));
@@ -87,19 +87,19 @@ export function driftRepair(connect: Connect): Handler {
   };
 }
 
-function inputChanges(old: Properties, news: Properties): ReturnType<typeof changesOf> {
-  const inputs = inputsOf(news);
-  const sameCount = stateShape.parse(old).objects.length === inputs.objects.length;
+function inputChanges(old: Properties, news: Properties): ReturnType<typeof diffInputs> {
+  const inputs = parseInputs(news);
+  const sameCount = stateSchema.parse(old).objects.length === inputs.objects.length;
   const same = sameCount && !track(old, inputs.objects).some(({ applied }) => applied);
-  return [...changesOf(old, inputs), ...(same ? [] : [{ path: "objects", kind: "update" as const, input: true }])];
+  return [...diffInputs(old, inputs), ...(same ? [] : [{ path: "objects", kind: "update" as const, input: true }])];
 }
 
 /** A refresh copies drift into the outputs, so they replace the baseline only if Pulumi has applied the object since. */
-function track(old: Properties, outputs: readonly string[]): Tracked[] {
-  const { objects, baselines } = stateShape.parse(old);
-  const recorded = new Map([...objects, ...baselines].map(parse).map((object) => [pathOf(object), object]));
+function track(old: Properties, outputs: readonly string[]): TrackedObject[] {
+  const { objects, baselines } = stateSchema.parse(old);
+  const recorded = new Map([...objects, ...baselines].map(parse).map((object) => [getObjectPath(object), object]));
   return outputs.map(parse).map((output) => {
-    const baseline = recorded.get(pathOf(output));
+    const baseline = recorded.get(getObjectPath(output));
     const applied = baseline === undefined || appliedAt(output) > appliedAt(baseline);
     return { output, baseline: applied ? output : baseline, applied };
   });
@@ -107,12 +107,12 @@ function track(old: Properties, outputs: readonly string[]): Tracked[] {
 
 /** Returns undefined if the object in Pulumi's state still exists. */
 async function describeLoss(
-  kubernetes: Kubernetes,
+  kubernetes: KubernetesClient,
   output: ApiObject,
   { log, signal }: Context,
 ): Promise<string | undefined> {
   const live = await readLive(kubernetes, output, signal);
-  const title = titleOf(output);
+  const title = describeObject(output);
   if (live === "forbidden") {
     await log("warning", `${title} was not checked for drift: the user of context ${kubernetes.context} cannot get it`);
     return undefined;
@@ -129,41 +129,53 @@ interface Drift {
   manifest: Record<string, unknown>;
 }
 
-async function findDrift(kubernetes: Kubernetes, baseline: ApiObject, signal: AbortSignal): Promise<Drift | undefined> {
+async function findDrift(
+  kubernetes: KubernetesClient,
+  baseline: ApiObject,
+  signal: AbortSignal,
+): Promise<Drift | undefined> {
   const entry = findPulumiEntry(baseline);
   const live = await readLive(kubernetes, baseline, signal);
   // `check` reports what cannot be read.
   if (entry === undefined || live === undefined || live === "forbidden") return undefined;
   const fields = isAutoscaled(live) ? without(entry.fieldsV1, ["f:spec", "f:replicas"]) : entry.fieldsV1;
-  const [wanted, found] = [mapAt(selectFields(baseline, fields)), mapAt(selectFields(live, fields))];
-  const paths = Object.keys(wanted).flatMap((name) => compare(name, found[name], wanted[name]).map(({ path }) => path));
+  const [desired, found] = [mapAt(selectFields(baseline, fields)), mapAt(selectFields(live, fields))];
+  const paths = Object.keys(desired).flatMap((name) =>
+    diffValues(name, found[name], desired[name]).map(({ path }) => path),
+  );
   if (paths.length === 0) return undefined;
   const { apiVersion, kind, metadata } = baseline;
   // With the UID, the apply cannot create an object that was deleted in the meantime.
   const identity = { name: metadata.name, namespace: metadata.namespace, uid: live.metadata.uid };
   return {
-    description: `${titleOf(baseline)}, which was changed outside Pulumi: ${paths.join(", ")}`,
+    description: `${describeObject(baseline)}, which was changed outside Pulumi: ${paths.join(", ")}`,
     manager: entry.manager,
-    manifest: { ...wanted, apiVersion, kind, metadata: { ...mapAt(wanted, "metadata"), ...identity } },
+    manifest: { ...desired, apiVersion, kind, metadata: { ...mapAt(desired, "metadata"), ...identity } },
   };
 }
 
 /** Returns the new baseline. */
-async function reapply(kubernetes: Kubernetes, baseline: ApiObject, { log, signal }: Context): Promise<ApiObject> {
+async function reapply(
+  kubernetes: KubernetesClient,
+  baseline: ApiObject,
+  { log, signal }: Context,
+): Promise<ApiObject> {
   const drift = await findDrift(kubernetes, baseline, signal);
   if (drift === undefined) return baseline;
-  const repaired = apiObject.parse(await kubernetes.apply(pathOf(baseline), drift.manifest, drift.manager, signal));
+  const repaired = apiObject.parse(
+    await kubernetes.apply(getObjectPath(baseline), drift.manifest, drift.manager, signal),
+  );
   await log("info", `repaired ${drift.description}`);
   return repaired;
 }
 
 async function readLive(
-  kubernetes: Kubernetes,
+  kubernetes: KubernetesClient,
   object: ApiObject,
   signal: AbortSignal,
 ): Promise<ApiObject | "forbidden" | undefined> {
   try {
-    return apiObject.optional().parse(await kubernetes.get(pathOf(object), signal));
+    return apiObject.optional().parse(await kubernetes.get(getObjectPath(object), signal));
   } catch (error) {
     if (isForbidden(error)) return "forbidden";
     throw error;
@@ -184,10 +196,10 @@ function parse(text: string): ApiObject {
   return apiObject.parse(JSON.parse(text));
 }
 
-function pathOf({ apiVersion, kind, metadata: { name, namespace } }: ApiObject): string {
+function getObjectPath({ apiVersion, kind, metadata: { name, namespace } }: ApiObject): string {
   return objectPath({ apiVersion, kind, name }, namespace);
 }
 
-function titleOf({ kind, metadata }: ApiObject): string {
+function describeObject({ kind, metadata }: ApiObject): string {
   return `${kind} ${metadata.name}`;
 }

@@ -7,7 +7,7 @@ import { withForwards } from "./members.ts";
 import { FakeKubernetes } from "./testing/fake-kubernetes.ts";
 
 /** Starts a server that echoes its input twice. */
-async function doubling(t: TestContext): Promise<number> {
+async function startDoublingServer(t: TestContext): Promise<number> {
   const server = createServer((socket) =>
     socket.on("data", (chunk: Buffer) => socket.write(`${chunk.toString()}${chunk.toString()}`)),
   );
@@ -17,19 +17,19 @@ async function doubling(t: TestContext): Promise<number> {
   return (server.address() as AddressInfo).port;
 }
 
-function dialled(address: string): Socket {
+function connectTo(address: string): Socket {
   const [host, port] = address.split(":");
   return connect(Number(port), host);
 }
 
-async function say(socket: Socket, text: string): Promise<string> {
+async function exchange(socket: Socket, text: string): Promise<string> {
   socket.write(text);
   const [chunk] = (await once(socket, "data")) as [Buffer];
   return chunk.toString();
 }
 
 test("dials the pod for each connection, and closes all connections with the forward", async (t) => {
-  const port = await doubling(t);
+  const port = await startDoublingServer(t);
   const targets: PodPort[] = [];
   const { dial } = new FakeKubernetes();
   const counting = (target: PodPort, stream: Socket) => {
@@ -37,35 +37,35 @@ test("dials the pod for each connection, and closes all connections with the for
     return dial(target, stream);
   };
   const forward = await openForward({ dial: counting as typeof dial }, { namespace: "default", pod: "orders-1", port });
-  const [first, second] = [dialled(forward.address), dialled(forward.address)];
-  assert.equal(await say(first, "ab"), "abab");
-  assert.equal(await say(second, "c"), "cc");
+  const [first, second] = [connectTo(forward.address), connectTo(forward.address)];
+  assert.equal(await exchange(first, "ab"), "abab");
+  assert.equal(await exchange(second, "c"), "cc");
   assert.equal(targets.length, 2);
   assert.deepEqual(targets[0], { namespace: "default", pod: "orders-1", port });
   await Promise.all([forward.close(), once(first, "close"), once(second, "close")]);
-  await assert.rejects(once(dialled(forward.address), "connect"), /ECONNREFUSED/);
+  await assert.rejects(once(connectTo(forward.address), "connect"), /ECONNREFUSED/);
 });
 
 test("closes the connection if the pod is missing, and dials again for the next one", async (t) => {
-  const port = await doubling(t);
+  const port = await startDoublingServer(t);
   const { dial } = new FakeKubernetes();
-  let there = false;
+  let podExists = false;
   const forward = await openForward(
-    { dial: (target, stream) => (there ? dial(target, stream) : Promise.reject(new Error("pod not found"))) },
+    { dial: (target, stream) => (podExists ? dial(target, stream) : Promise.reject(new Error("pod not found"))) },
     { namespace: "default", pod: "orders-1", port },
   );
   t.after(forward.close);
-  const lost = dialled(forward.address);
+  const lost = connectTo(forward.address);
   lost.on("error", () => undefined);
   await once(lost, "close");
-  there = true;
-  const found = dialled(forward.address);
-  assert.equal(await say(found, "x"), "xx");
+  podExists = true;
+  const found = connectTo(forward.address);
+  assert.equal(await exchange(found, "x"), "xx");
   found.destroy();
 });
 
 test("closes the members' forwards when the work completes or fails", async (t) => {
-  const port = await doubling(t);
+  const port = await startDoublingServer(t);
   const kubernetes = new FakeKubernetes();
   const members = [
     { id: "orders-1", port, secure: false, checksum: "a" },
@@ -86,6 +86,6 @@ test("closes the members' forwards when the work completes or fails", async (t) 
   await assert.rejects(work, /it failed/);
   assert.match(seen.join(" "), /^http:\/\/127\.0\.0\.1:\d+ https:\/\/127\.0\.0\.1:\d+$/);
   for (const address of seen) {
-    await assert.rejects(once(dialled(address.replace(/^https?:\/\//, "")), "connect"), /ECONNREFUSED/);
+    await assert.rejects(once(connectTo(address.replace(/^https?:\/\//, "")), "connect"), /ECONNREFUSED/);
   }
 });

@@ -3,7 +3,7 @@ import { beforeEach, describe, test } from "node:test";
 import type { NodeApi } from "../cluster/node-api.ts";
 import type { Properties } from "../core/handler.ts";
 import { unknownValue } from "../core/values.ts";
-import type { ReadyAnswer } from "../node/ready.ts";
+import type { ReadyResponse } from "../node/ready.ts";
 import { membersBefore } from "./members-before.ts";
 import type { WithNodes } from "./members.ts";
 import { FakeKubernetes, podObject, testContext } from "./testing/fake-kubernetes.ts";
@@ -12,12 +12,12 @@ let kubernetes: FakeKubernetes;
 /** A fake cluster. */
 let model: { ready: Set<string>; voters: string[]; leader: string };
 /** The actions taken, in order. */
-let done: string[];
+let actions: string[];
 let { context, lines } = testContext();
 
 const api: NodeApi = {
   ready: ({ id }) => {
-    const answer: ReadyAnswer = {
+    const answer: ReadyResponse = {
       ...{ ready: model.ready.has(id), nodeId: id, reasons: [], waitingForMembers: false },
       ...{ checksum: "", generation: 1, lastReload: undefined, version: "" },
     };
@@ -30,7 +30,7 @@ const api: NodeApi = {
       members: model.voters.map((id) => ({ id, voter: true })),
     }),
   remove: (through, id) => {
-    done.push(`${through.id} removes ${id}`);
+    actions.push(`${through.id} removes ${id}`);
     model.voters = model.voters.filter((voter) => voter !== id);
     if (model.leader === id) model.leader = model.voters.at(-1) ?? "";
     return Promise.resolve();
@@ -66,7 +66,7 @@ async function recorded(count: number, rolls = "a", admissions = {}): Promise<Pr
   return { ...(await other.create(context, inputs(count, rolls))).state, admissions };
 }
 
-function stand(count: number, rolls = "a"): void {
+function createPods(count: number, rolls = "a"): void {
   for (const id of ids(count)) {
     kubernetes.objects.set(`/api/v1/namespaces/default/pods/${id}`, podObject(id, { rolls }));
   }
@@ -91,9 +91,9 @@ test("rejects changes that would leave the data behind: a new name, namespace or
 
 beforeEach(() => {
   kubernetes = new FakeKubernetes();
-  done = [];
+  actions = [];
   ({ context, lines } = testContext());
-  stand(3);
+  createPods(3);
 });
 
 describe("initial creation", () => {
@@ -103,14 +103,14 @@ describe("initial creation", () => {
     const { id, state } = await handler.create(context, inputs(3));
     assert.equal(id, "default/orders");
     assert.deepEqual(state["admissions"], {});
-    assert.deepEqual(done, []);
+    assert.deepEqual(actions, []);
   });
 });
 
 describe("a rollout", () => {
   test("changes nothing yet if it is safe, since the pods are replaced later", async () => {
     await handler.update(context, "id", await recorded(3), inputs(3, "b"));
-    assert.deepEqual([done, lines], [[], []]);
+    assert.deepEqual([actions, lines], [[], []]);
   });
 
   test("is rejected if the cluster cannot tolerate a restart", async () => {
@@ -121,7 +121,7 @@ describe("a rollout", () => {
       update,
       /orders-2, orders-3 can't be restarted: .*not ready: orders-1\. Nothing was changed\. Fix: /,
     );
-    assert.deepEqual(done, []);
+    assert.deepEqual(actions, []);
   });
 
   test("continues once begun, leaving it to MembersReady to report blocked pods", async () => {
@@ -159,25 +159,25 @@ describe("a rollout", () => {
 
 describe("scaling down", () => {
   test("removes members, newest first, before others restart", async () => {
-    stand(5);
+    createPods(5);
     model.leader = "orders-5";
     const state = await handler.update(context, "id", await recorded(5, "a", { "orders-5": "t" }), inputs(3, "b"));
-    assert.deepEqual(done, ["orders-1 removes orders-5", "orders-1 removes orders-4"]);
+    assert.deepEqual(actions, ["orders-1 removes orders-5", "orders-1 removes orders-4"]);
     assert.deepEqual(state["admissions"], {});
   });
 
   test("removes no member if the quorum would be lost or the rollout is rejected", async () => {
-    stand(5);
+    createPods(5);
     model.ready = new Set(["orders-1", "orders-4", "orders-5"]);
     await assert.rejects(
       handler.update(context, "id", await recorded(5), inputs(3)),
       /can't be removed: .*Nothing was removed/,
     );
-    stand(5);
+    createPods(5);
     kubernetes.objects.delete("/api/v1/namespaces/default/pods/orders-1");
     model.ready.delete("orders-1");
     await assert.rejects(handler.update(context, "id", await recorded(5), inputs(3, "b")), /can't be restarted/);
-    assert.deepEqual(done, []);
+    assert.deepEqual(actions, []);
   });
 });
 
@@ -191,7 +191,7 @@ describe("scaling up", () => {
       "orders-4": now,
       "orders-5": now,
     });
-    const foreseen = (news: Properties) => handler.foresee?.(old, news);
+    const foreseen = (news: Properties) => handler.predictOutputs?.(old, news);
     assert.deepEqual(foreseen(inputs(4)), {
       admissions: { "orders-2": "2026-01-01T00:00:00.000Z", "orders-4": unknownValue },
     });
@@ -220,15 +220,15 @@ describe("preview", () => {
     assert.deepEqual(await notes(await recorded(3), inputs(5, "b")), [
       "rolls orders-2, orders-1, orders-3 one at a time; orders-3 (then the leader) last",
     ]);
-    assert.deepEqual(done, []);
+    assert.deepEqual(actions, []);
   });
 
   test("lists the members to remove, and what would be rejected", async () => {
-    stand(5);
+    createPods(5);
     assert.deepEqual(await notes(await recorded(5), inputs(3)), ["removes member orders-5", "removes member orders-4"]);
     model.ready = new Set(["orders-5"]);
-    const said = await notes(await recorded(5), inputs(3));
-    assert.match(said.join(), /^as it is now this will be refused: none of the members that stay/);
+    const actualNotes = await notes(await recorded(5), inputs(3));
+    assert.match(actualNotes.join(), /^as it is now this will be refused: none of the members that stay/);
   });
 
   test("detects the pending restarts of an interrupted update", async () => {
@@ -260,18 +260,18 @@ describe("delete", () => {
     metadata: { name: "orders", uid: "u", deletionTimestamp: "2026-11-21T08:00:00Z" },
     spec: { template: { spec: { terminationGracePeriodSeconds } } },
   });
-  let looks: number;
+  let polls: number;
   beforeEach(() => {
-    looks = 0;
+    polls = 0;
     kubernetes.onGet = (asked) => {
-      if (asked === path && ++looks === 3) kubernetes.objects.delete(path);
+      if (asked === path && ++polls === 3) kubernetes.objects.delete(path);
     };
   });
 
   test("waits for the pods while their StatefulSet is being deleted", async () => {
     kubernetes.objects.set(path, statefulSet(60));
     await handler.delete(context, "id", inputs(3));
-    assert.equal(looks, 3);
+    assert.equal(polls, 3);
     assert.deepEqual(lines, []);
   });
 
@@ -284,6 +284,6 @@ describe("delete", () => {
   test("does not wait if the StatefulSet is not being deleted", async () => {
     kubernetes.objects.set(path, { metadata: { name: "orders", uid: "u" }, spec: {} });
     await handler.delete(context, "id", inputs(3));
-    assert.equal(looks, 1);
+    assert.equal(polls, 1);
   });
 });

@@ -2,21 +2,21 @@ import assert from "node:assert/strict";
 import { beforeEach, describe, test } from "node:test";
 import type { NodeApi } from "../cluster/node-api.ts";
 import type { Properties } from "../core/handler.ts";
-import type { ReadyAnswer } from "../node/ready.ts";
+import type { ReadyResponse } from "../node/ready.ts";
 import { membersReady, type MembersReadyDeps } from "./members-ready.ts";
 import type { WithNodes } from "./members.ts";
-import { FakeKubernetes, podObject, testContext, type PodParts } from "./testing/fake-kubernetes.ts";
+import { FakeKubernetes, podObject, testContext, type PodOptions } from "./testing/fake-kubernetes.ts";
 
 const ids = ["orders-1", "orders-2", "orders-3"];
 const setPath = "/apis/apps/v1/namespaces/default/statefulsets/orders";
 
 let kubernetes: FakeKubernetes;
-let answers: Map<string, Partial<ReadyAnswer>>;
+let responses: Map<string, Partial<ReadyResponse>>;
 let { context, lines } = testContext();
 
 const api: NodeApi = {
   ready: ({ id }) => {
-    const own = answers.get(id);
+    const own = responses.get(id);
     const usual = { ready: true, nodeId: id, reasons: [], waitingForMembers: false, checksum: "x" };
     const rest = { generation: 1, lastReload: undefined, version: "" };
     return Promise.resolve(own === undefined ? undefined : { ...usual, ...rest, ...own });
@@ -36,7 +36,7 @@ const deps: MembersReadyDeps = {
 };
 const handler = membersReady(deps);
 /** Does not give up early. */
-const patient = membersReady({ ...deps, pace: { ...deps.pace, stuck: 60_000 } });
+const patientHandler = membersReady({ ...deps, pace: { ...deps.pace, stuck: 60_000 } });
 
 function inputs(more: Properties = {}): Properties {
   return {
@@ -46,7 +46,7 @@ function inputs(more: Properties = {}): Properties {
   };
 }
 
-function pod(id: string, parts: PodParts = {}): void {
+function pod(id: string, parts: PodOptions = {}): void {
   kubernetes.objects.set(`/api/v1/namespaces/default/pods/${id}`, podObject(id, parts));
 }
 
@@ -61,7 +61,7 @@ function statefulSet(status: object = {}, generation = 2, type = "RollingUpdate"
 
 const runningNode = { containerStatuses: [{ name: "node", restartCount: 0, state: { running: {} } }] };
 
-const noImage: PodParts = {
+const noImage: PodOptions = {
   ready: false,
   status: {
     phase: "Pending",
@@ -71,7 +71,7 @@ const noImage: PodParts = {
   },
 };
 
-function crashed(restartCount: number, exitCode = 78, message = "quorumkit-node: api.port: no"): PodParts {
+function crashed(restartCount: number, exitCode = 78, message = "quorumkit-node: api.port: no"): PodOptions {
   const lastState = { terminated: { exitCode, message, reason: "Error" } };
   const state = { waiting: { reason: "CrashLoopBackOff" } };
   return { ready: false, status: { containerStatuses: [{ name: "node", restartCount, state, lastState }] } };
@@ -79,7 +79,7 @@ function crashed(restartCount: number, exitCode = 78, message = "quorumkit-node:
 
 beforeEach(() => {
   kubernetes = new FakeKubernetes();
-  answers = new Map(ids.map((id) => [id, {}]));
+  responses = new Map(ids.map((id) => [id, {}]));
   ({ context, lines } = testContext());
   statefulSet();
   for (const id of ids) pod(id);
@@ -92,36 +92,36 @@ describe("waits", () => {
   });
 
   test("until Kubernetes has observed the change and the rollout is complete", async () => {
-    let looks = 0;
+    let polls = 0;
     statefulSet({}, 3);
     kubernetes.onGet = (path) => {
       if (path !== setPath) return;
-      looks += 1;
-      if (looks === 2) statefulSet({ observedGeneration: 3, updateRevision: "r2" }, 3);
-      if (looks === 4) for (const id of ids) pod(id, { revision: "r2" });
+      polls += 1;
+      if (polls === 2) statefulSet({ observedGeneration: 3, updateRevision: "r2" }, 3);
+      if (polls === 4) for (const id of ids) pod(id, { revision: "r2" });
     };
     await handler.update(context, "id", {}, inputs());
-    assert.equal(looks, 4);
+    assert.equal(polls, 4);
   });
 
   test("and logs what it is waiting for", async () => {
-    let looks = 0;
+    let polls = 0;
     pod("orders-2", { revision: "r0" });
     pod("orders-3", noImage);
     kubernetes.onGet = (path) => {
-      looks += path === setPath ? 1 : 0;
+      polls += path === setPath ? 1 : 0;
       if (lines.length > 0) for (const id of ids) pod(id);
     };
-    await patient.update(context, "id", {}, inputs());
+    await patientHandler.update(context, "id", {}, inputs());
     assert.deepEqual(lines, [
       "info: waits: orders-3: ImagePullBackOff: Back-off (image quorumkit/node:9); orders-2: its pod is still the old one",
     ]);
-    assert.ok(looks > 1);
+    assert.ok(polls > 1);
   });
 
   test("and reports the node's own reasons", async () => {
     pod("orders-2", { ready: false });
-    answers.set("orders-2", { ready: false, reasons: ["the store is not open"] });
+    responses.set("orders-2", { ready: false, reasons: ["the store is not open"] });
     const wait = handler.update(context, "id", {}, inputs({ readyTimeout: "50ms" }));
     await assert.rejects(
       wait,
@@ -130,7 +130,7 @@ describe("waits", () => {
   });
 
   test("for a config, after triggering the kubelet to sync it", async () => {
-    answers.set("orders-2", { checksum: "old" });
+    responses.set("orders-2", { checksum: "old" });
     const wait = handler.update(context, "id", {}, inputs({ readyTimeout: "40ms" }));
     await assert.rejects(wait, /orders-2 runs another config than the planned one/);
     const [[path, part] = ["", {}], ...others] = kubernetes.patches;
@@ -154,7 +154,7 @@ describe("waits", () => {
 
 describe("with the OnDelete strategy", () => {
   /** Recreates deleted pods at the newest revision. `started` determines whether they become ready. */
-  function replacing(started: (id: string) => boolean = () => true): void {
+  function simulateReplacement(started: (id: string) => boolean = () => true): void {
     statefulSet({ updateRevision: "r2", availableReplicas: 3 }, 2, "OnDelete");
     kubernetes.onRemove = (path) => {
       const id = path.split("/").at(-1) ?? "";
@@ -164,7 +164,7 @@ describe("with the OnDelete strategy", () => {
   const removed = () => kubernetes.removed.map((path) => path.replace(/.*\//, ""));
 
   test("replaces pods one at a time, the leader last", async () => {
-    replacing();
+    simulateReplacement();
     await handler.update(context, "id", {}, inputs());
     assert.deepEqual(removed(), ["orders-3 uid-orders-3", "orders-2 uid-orders-2", "orders-1 uid-orders-1"]);
     const replaced = lines.filter((line) => line.startsWith("info: replaces"));
@@ -172,7 +172,7 @@ describe("with the OnDelete strategy", () => {
   });
 
   test("stops if a replaced pod does not come back", async () => {
-    replacing((id) => id !== "orders-3");
+    simulateReplacement((id) => id !== "orders-3");
     await assert.rejects(
       handler.update(context, "id", {}, inputs()),
       /orders-3: ImagePullBackOff.*still serve: orders-1, orders-2/s,
@@ -181,32 +181,32 @@ describe("with the OnDelete strategy", () => {
   });
 
   test("stops if a pod has not been ready for long enough", async () => {
-    replacing();
+    simulateReplacement();
     statefulSet({ updateRevision: "r2", availableReplicas: 2 }, 2, "OnDelete");
     await assert.rejects(handler.update(context, "id", {}, inputs({ readyTimeout: "40ms" })));
     assert.deepEqual(removed(), []);
   });
 
   test("applies the timeout to each pod", async () => {
-    replacing();
-    let looks = 0;
+    simulateReplacement();
+    let polls = 0;
     kubernetes.onGet = (path) => {
-      if (path === setPath) looks += 1;
+      if (path === setPath) polls += 1;
       // Each pod uses most of the timeout.
-      statefulSet({ updateRevision: "r2", availableReplicas: looks % 6 === 0 ? 3 : 2 }, 2, "OnDelete");
+      statefulSet({ updateRevision: "r2", availableReplicas: polls % 6 === 0 ? 3 : 2 }, 2, "OnDelete");
     };
     await handler.update(context, "id", {}, inputs({ readyTimeout: "150ms" }));
     assert.equal(removed().length, 3);
   });
 
   test("replaces all pods if none has been ready for a long time", async () => {
-    replacing();
+    simulateReplacement();
     for (const id of ids) pod(id, { ready: false, status: runningNode });
-    answers.clear();
+    responses.clear();
     kubernetes.onRemove = (path) => {
       const id = path.split("/").at(-1) ?? "";
       pod(id, { revision: "r2" });
-      answers.set(id, {});
+      responses.set(id, {});
     };
     await handler.update(context, "id", {}, inputs());
     assert.deepEqual(removed().length, 3);
@@ -266,10 +266,10 @@ describe("fails early", () => {
 
   test("if a node created during the wait cannot use its config", async () => {
     kubernetes.objects.delete("/api/v1/namespaces/default/pods/orders-3");
-    let looks = 0;
+    let polls = 0;
     kubernetes.onGet = (path) => {
-      looks += path === setPath ? 1 : 0;
-      if (looks === 2) pod("orders-3", crashed(1));
+      polls += path === setPath ? 1 : 0;
+      if (polls === 2) pod("orders-3", crashed(1));
     };
     await assert.rejects(
       handler.create(context, inputs()),
@@ -279,13 +279,13 @@ describe("fails early", () => {
 
   test("but not because of earlier failures", async () => {
     pod("orders-3", crashed(4));
-    let looks = 0;
+    let polls = 0;
     kubernetes.onGet = (path) => {
-      looks += path === setPath ? 1 : 0;
-      if (looks === 4) pod("orders-3");
+      polls += path === setPath ? 1 : 0;
+      if (polls === 4) pod("orders-3");
     };
-    await patient.update(context, "id", {}, inputs());
-    assert.ok(looks >= 4);
+    await patientHandler.update(context, "id", {}, inputs());
+    assert.ok(polls >= 4);
   });
 
   test("with the log of a node that left no termination message", async () => {
@@ -328,7 +328,7 @@ describe("preview", () => {
   test("waits for pods that will be recreated", async () => {
     const { changes } = await handler.diff(context, "id", state(), inputs({ rolls: "b" }));
     assert.deepEqual(changes, [{ path: "rolls", kind: "update", input: true }]);
-    assert.deepEqual(handler.foresee?.(state(), inputs({ rolls: "b" })), { clusterId: "c1" });
+    assert.deepEqual(handler.predictOutputs?.(state(), inputs({ rolls: "b" })), { clusterId: "c1" });
   });
 
   test("detects an unhealthy pod and a missing StatefulSet", async () => {

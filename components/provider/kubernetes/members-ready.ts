@@ -7,18 +7,18 @@ import { setTimeout as delay } from "node:timers/promises";
 import { parseDuration } from "@quorumkit/schema";
 import { z } from "zod";
 import type { NodeApi } from "../cluster/node-api.ts";
-import type { Context, Difference, Handler, Properties } from "../core/handler.ts";
-import { checkInputs, durationInput, kindOf } from "../core/inputs.ts";
-import { elsewhereInput } from "./across-regions.ts";
-import { connectionInput, type Connect, type Kubernetes } from "./connection.ts";
+import type { Context, DiffResult, Handler, Properties } from "../core/handler.ts";
+import { checkInputs, durationInput, createHandlerBase } from "../core/inputs.ts";
+import { remoteMembersInput } from "./across-regions.ts";
+import { connectionInput, type ConnectKubernetes, type KubernetesClient } from "./connection.ts";
 import { memberInput, type WithNodes } from "./members.ts";
 import { corePath } from "./objects.ts";
 import { deleteOldFiles } from "./old-files.ts";
 import { KubernetesError } from "./requests.ts";
-import { describeVolumes, growVolumes, volumeInput, volumeProblems } from "./volumes.ts";
-import { ForeignClusterError, MembersWatch, type Look, type Pace } from "./watch.ts";
+import { describeVolumes, expandVolumes, volumeInput, checkVolumes } from "./volumes.ts";
+import { ForeignClusterError, MembersMonitor, type MembersReport, type MonitorTimings } from "./watch.ts";
 
-const shape = z.object({
+const inputSchema = z.object({
   connection: connectionInput,
   namespace: z.string().min(1),
   /** The StatefulSet's name. Together with the namespace and the cluster name, it identifies the resource. */
@@ -27,7 +27,7 @@ const shape = z.object({
   statefulSetUid: z.string().optional(),
   cluster: z.string().min(1),
   nodes: z.array(memberInput.required({ checksum: true })).min(1),
-  elsewhere: elsewhereInput,
+  elsewhere: remoteMembersInput,
   /** The required value of the pods' `quorumkit.io/checksum` annotation. */
   rolls: z.string().optional(),
   /** The volumes of each member. */
@@ -38,33 +38,37 @@ const shape = z.object({
   readyTimeout: durationInput.default("5m"),
 });
 
-type Inputs = z.output<typeof shape>;
+type Inputs = z.output<typeof inputSchema>;
 
 /** The timeout does not affect a healthy cluster. */
-const compared = Object.keys(shape.shape).filter((name) => name !== "readyTimeout");
+const comparedInputs = Object.keys(inputSchema.shape).filter((name) => name !== "readyTimeout");
 
-const { standard, byState, inputsOf, changesOf } = kindOf(shape, ["namespace", "statefulSet", "cluster"], compared);
+const { standard, byState, parseInputs, diffInputs } = createHandlerBase(
+  inputSchema,
+  ["namespace", "statefulSet", "cluster"],
+  comparedInputs,
+);
 
 /** The handler's dependencies, which tests replace. */
 export interface MembersReadyDeps {
-  connect: Connect;
+  connect: ConnectKubernetes;
   withNodes: WithNodes;
   api: (cluster: string, joinToken: string) => NodeApi;
-  pace: Pace;
+  pace: MonitorTimings;
 }
 
 /** The timings that the plugin uses. */
-export const pace: Pace = { look: 1_000, report: 10_000, stuck: 60_000, nudge: 5_000, failing: 60_000 };
+export const pace: MonitorTimings = { look: 1_000, report: 10_000, stuck: 60_000, nudge: 5_000, failing: 60_000 };
 
 export function membersReady({ connect, withNodes, api, pace }: MembersReadyDeps): Handler {
-  const withWatch = async <Result>(
+  const withMonitor = async <Result>(
     inputs: Inputs,
-    work: (watch: MembersWatch, kubernetes: Kubernetes) => Promise<Result>,
+    work: (monitor: MembersMonitor, kubernetes: KubernetesClient) => Promise<Result>,
   ): Promise<Result> => {
     const kubernetes = await connect(inputs.connection);
     return withNodes(kubernetes, inputs.namespace, inputs.nodes, (nodes) =>
       work(
-        new MembersWatch({
+        new MembersMonitor({
           kubernetes,
           api: api(inputs.cluster, inputs.joinToken),
           namespace: inputs.namespace,
@@ -80,36 +84,36 @@ export function membersReady({ connect, withNodes, api, pace }: MembersReadyDeps
     );
   };
 
-  const waitFor = (inputs: Inputs, context: Context): Promise<Properties> =>
-    withWatch(inputs, async (watch, kubernetes) => {
+  const waitUntilReady = (inputs: Inputs, context: Context): Promise<Properties> =>
+    withMonitor(inputs, async (monitor, kubernetes) => {
       const { log, signal } = context;
       // A full disk may be the reason why a node is not ready.
-      await growVolumes(kubernetes, inputs, signal);
-      const patience = parseDuration(inputs.readyTimeout);
-      let deadline = Date.now() + patience;
+      await expandVolumes(kubernetes, inputs, signal);
+      const timeoutMs = parseDuration(inputs.readyTimeout);
+      let deadline = Date.now() + timeoutMs;
       let reported = Date.now();
       let done = 0;
       let lastBusy = Date.now();
       for (;;) {
         signal.throwIfAborted();
-        const seen = await watch.look(signal, { nudge: true });
-        const lines = seen.clusterId === undefined ? seen.lines : await growVolumes(kubernetes, inputs, signal);
-        if (seen.clusterId !== undefined && lines.length === 0) {
-          await finish(kubernetes, inputs, seen, context);
-          return { ...inputs, clusterId: seen.clusterId };
+        const report = await monitor.poll(signal, { nudge: true });
+        const lines = report.clusterId === undefined ? report.lines : await expandVolumes(kubernetes, inputs, signal);
+        if (report.clusterId !== undefined && lines.length === 0) {
+          await finish(kubernetes, inputs, report, context);
+          return { ...inputs, clusterId: report.clusterId };
         }
         // If the other regions are up, members find them within moments.
-        if (seen.waiting.length === 0) lastBusy = Date.now();
+        if (report.waiting.length === 0) lastBusy = Date.now();
         else if (Date.now() - lastBusy >= pace.report) {
-          for (const line of seen.waiting) await log("warning", line);
-          await finish(kubernetes, inputs, seen, context);
+          for (const line of report.waiting) await log("warning", line);
+          await finish(kubernetes, inputs, report, context);
           return { ...inputs, clusterId: "" };
         }
-        if (seen.done > done) deadline = Date.now() + patience;
-        ({ done } = seen);
-        if (seen.hopeless.length > 0 || Date.now() + pace.look >= deadline)
-          throw new Error(describeFailure(inputs, { ...seen, lines }));
-        for (const { metadata } of seen.outdated) {
+        if (report.done > done) deadline = Date.now() + timeoutMs;
+        ({ done } = report);
+        if (report.hopeless.length > 0 || Date.now() + pace.look >= deadline)
+          throw new Error(describeFailure(inputs, { ...report, lines }));
+        for (const { metadata } of report.outdated) {
           await kubernetes.remove(corePath(inputs.namespace, "pods", metadata.name), metadata.uid, signal);
           await log("info", `replaces ${metadata.name}`);
           reported = Date.now();
@@ -130,23 +134,25 @@ export function membersReady({ connect, withNodes, api, pace }: MembersReadyDeps
     outputs: ["clusterId"],
 
     async check({ signal }, _olds, news) {
-      const failures = checkInputs(shape, news);
-      const parsed = shape.pick({ connection: true, namespace: true, nodes: true, volumes: true }).safeParse(news);
+      const failures = checkInputs(inputSchema, news);
+      const parsed = inputSchema
+        .pick({ connection: true, namespace: true, nodes: true, volumes: true })
+        .safeParse(news);
       if (failures.length > 0 || !parsed.success) return failures;
       // The preflight reports an unreachable Kubernetes API.
       return connect(parsed.data.connection)
-        .then((kubernetes) => volumeProblems(kubernetes, parsed.data, signal))
+        .then((kubernetes) => checkVolumes(kubernetes, parsed.data, signal))
         .catch(() => []);
     },
 
-    async diff({ signal }, _id, old, news): Promise<Difference> {
-      const inputs = inputsOf(news);
-      const changes = changesOf(old, inputs);
+    async diff({ signal }, _id, old, news): Promise<DiffResult> {
+      const inputs = parseInputs(news);
+      const changes = diffInputs(old, inputs);
       if (changes.length > 0) {
         return { changes, notes: await describeVolumes(await connect(inputs.connection), inputs, signal) };
       }
-      const lines = await withWatch(inputs, async (watch) => {
-        const { clusterId, lines } = await watch.look(signal, { nudge: false });
+      const lines = await withMonitor(inputs, async (monitor) => {
+        const { clusterId, lines } = await monitor.poll(signal, { nudge: false });
         if (clusterId === undefined) return lines;
         // The ID changes with a restore, and when the other regions of a stretched cluster have joined.
         return old["clusterId"] === clusterId ? undefined : [];
@@ -161,25 +167,25 @@ export function membersReady({ connect, withNodes, api, pace }: MembersReadyDeps
       };
     },
 
-    foresee: ({ clusterId, elsewhere }) =>
+    predictOutputs: ({ clusterId, elsewhere }) =>
       typeof clusterId === "string" && (clusterId !== "" || elsewhere === undefined) ? { clusterId } : {},
 
     async create(context, news) {
-      const inputs = inputsOf(news);
-      return { id: `${inputs.namespace}/${inputs.statefulSet}`, state: await waitFor(inputs, context) };
+      const inputs = parseInputs(news);
+      return { id: `${inputs.namespace}/${inputs.statefulSet}`, state: await waitUntilReady(inputs, context) };
     },
 
     update(context, _id, _old, news) {
-      return waitFor(inputsOf(news), context);
+      return waitUntilReady(parseInputs(news), context);
     },
   };
 }
 
 /** Runs the final steps once the members are healthy. */
 async function finish(
-  kubernetes: Kubernetes,
+  kubernetes: KubernetesClient,
   { namespace, statefulSet }: Inputs,
-  { crowded }: Look,
+  { crowded }: MembersReport,
   { log, signal }: Context,
 ): Promise<void> {
   if (crowded.length > 0) {
@@ -196,9 +202,12 @@ async function finish(
   }
 }
 
-function describeFailure({ cluster, namespace, readyTimeout }: Inputs, { lines, hopeless, serving }: Look): string {
-  const given = hopeless.length > 0;
-  const head = given
+function describeFailure(
+  { cluster, namespace, readyTimeout }: Inputs,
+  { lines, hopeless, serving }: MembersReport,
+): string {
+  const isUnrecoverable = hopeless.length > 0;
+  const head = isUnrecoverable
     ? `the members of ${cluster} can't become ready as they are:`
     : `the members of ${cluster} were not one healthy cluster within ${readyTimeout} (target.kubernetes.start_timeout):`;
   const rest = lines.filter((line) => !hopeless.includes(line));

@@ -1,7 +1,7 @@
 /** Reaches the members of a cluster in their pods. */
 import { z } from "zod";
 import type { ClusterNode } from "../cluster/node-api.ts";
-import { type Kubernetes, openForward } from "./connection.ts";
+import { type KubernetesClient, openForward } from "./connection.ts";
 
 /** A member as an input. Its ID is also the name of its pod. */
 export const memberInput = z.object({
@@ -18,7 +18,7 @@ export type Member = z.output<typeof memberInput>;
 
 /** Runs `work` with a local address for each node, and always releases the addresses afterwards. */
 export type WithNodes = <Result>(
-  kubernetes: Pick<Kubernetes, "dial">,
+  kubernetes: Pick<KubernetesClient, "dial">,
   namespace: string,
   members: readonly Member[],
   work: (nodes: ClusterNode[]) => Promise<Result>,

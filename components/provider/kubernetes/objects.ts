@@ -1,6 +1,6 @@
 /** The parts of Kubernetes objects that the provider reads. */
 import { z } from "zod";
-import { KubernetesError, type Requests } from "./requests.ts";
+import { KubernetesError, type KubernetesRequests } from "./requests.ts";
 
 const terminated = z.object({
   exitCode: z.number(),
@@ -91,7 +91,7 @@ const statefulSet = z.object({
 
 export type StatefulSet = z.output<typeof statefulSet>;
 
-const machine = z.object({
+const kubernetesNode = z.object({
   status: z.object({
     conditions: z
       .array(z.object({ type: z.string(), status: z.string(), lastTransitionTime: z.string().default("") }))
@@ -124,7 +124,7 @@ export function corePath(namespace: string, kind: string, name: string): string 
 
 /** Returns undefined if the pod does not exist. */
 export async function readPod(
-  { get }: Requests,
+  { get }: KubernetesRequests,
   namespace: string,
   name: string,
   signal: AbortSignal,
@@ -135,7 +135,7 @@ export async function readPod(
 
 /** Returns undefined if the StatefulSet does not exist. */
 export async function readStatefulSet(
-  { get }: Requests,
+  { get }: KubernetesRequests,
   namespace: string,
   name: string,
   signal: AbortSignal,
@@ -146,19 +146,23 @@ export async function readStatefulSet(
 }
 
 /** Returns when a Kubernetes node stopped being Ready. Undefined if it is ready or this user may not read it. */
-export async function silentSince({ get }: Requests, name: string, signal: AbortSignal): Promise<string | undefined> {
+export async function readNotReadySince(
+  { get }: KubernetesRequests,
+  name: string,
+  signal: AbortSignal,
+): Promise<string | undefined> {
   const found = await get(`/api/v1/nodes/${encodeURIComponent(name)}`, signal).catch((error: unknown) => {
     if (error instanceof KubernetesError) return undefined;
     throw error;
   });
   if (found === undefined) return undefined;
-  const ready = machine.parse(found).status.conditions.find(({ type }) => type === "Ready");
+  const ready = kubernetesNode.parse(found).status.conditions.find(({ type }) => type === "Ready");
   return ready === undefined || ready.status === "True" ? undefined : ready.lastTransitionTime;
 }
 
 /** Returns the latest warning event for an object, if any. */
-export async function readWarning(
-  { get }: Requests,
+export async function readLatestWarning(
+  { get }: KubernetesRequests,
   namespace: string,
   { kind, name }: { kind: string; name: string },
   signal: AbortSignal,
@@ -178,6 +182,6 @@ export function isPodReady({ metadata, status }: Pod): boolean {
   );
 }
 
-export function revisionOf({ metadata: { labels } }: Pod): string {
+export function getPodRevision({ metadata: { labels } }: Pod): string {
   return labels[revisionLabel] ?? "";
 }

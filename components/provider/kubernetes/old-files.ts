@@ -4,19 +4,19 @@
  */
 import { instanceLabel } from "../../plan/kubernetes-names.ts";
 import { corePath } from "./objects.ts";
-import type { Requests } from "./requests.ts";
+import type { KubernetesRequests } from "./requests.ts";
 
 const kinds = ["configmaps", "secrets"] as const;
 
 /** Deletes the cluster's files that no pod references. `all` includes cert-manager's Secret, which nothing else deletes. */
 export async function deleteOldFiles(
-  kubernetes: Requests,
+  kubernetes: KubernetesRequests,
   { namespace, cluster, all = false }: { namespace: string; cluster: string; all?: boolean },
   signal: AbortSignal,
 ): Promise<void> {
-  const folder = `/api/v1/namespaces/${encodeURIComponent(namespace)}`;
+  const namespacePath = `/api/v1/namespaces/${encodeURIComponent(namespace)}`;
   const selector = encodeURIComponent(`${instanceLabel}=${cluster}`);
-  const path = (kind: string) => `${folder}/${kind}?labelSelector=${selector}`;
+  const path = (kind: string) => `${namespacePath}/${kind}?labelSelector=${selector}`;
   // Volumes reference them in several ways, so search the JSON; a name with a checksum is unambiguous.
   const pods = all ? "" : JSON.stringify(await kubernetes.get(path("pods"), signal));
   const pattern = new RegExp(`^${cluster}-(?:(?:config|secret)-[0-9a-f]{10}${all ? "|certificate" : ""})$`);

@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { readPod, type Pod } from "./objects.ts";
-import { errorLines, restartsOf, troubleOf } from "./pod-trouble.ts";
-import { FakeKubernetes, podObject, type PodParts } from "./testing/fake-kubernetes.ts";
+import { extractErrorLines, countRestarts, diagnosePod } from "./pod-trouble.ts";
+import { FakeKubernetes, podObject, type PodOptions } from "./testing/fake-kubernetes.ts";
 
-const wanted = { revision: "r1", rolls: "a" };
+const desired = { revision: "r1", rolls: "a" };
 
-async function pod(parts: PodParts): Promise<Pod> {
+async function pod(parts: PodOptions): Promise<Pod> {
   const kubernetes = new FakeKubernetes();
   kubernetes.objects.set("/api/v1/namespaces/default/pods/orders-2", podObject("orders-2", parts));
   const found = await readPod(kubernetes, "default", "orders-2", new AbortController().signal);
@@ -14,7 +14,7 @@ async function pod(parts: PodParts): Promise<Pod> {
   return found;
 }
 
-function container(state: object, more: object = {}): PodParts {
+function container(state: object, more: object = {}): PodOptions {
   return {
     ready: false,
     status: { containerStatuses: [{ name: "node", image: "sha256:1", restartCount: 0, state, ...more }] },
@@ -41,7 +41,7 @@ const unschedulable = {
 };
 
 describe("diagnoses why a pod is not ready", () => {
-  const cases: [string, PodParts, string | undefined, string | undefined][] = [
+  const cases: [string, PodOptions, string | undefined, string | undefined][] = [
     ["nothing", {}, undefined, undefined],
     ["that it is an old one", { revision: "r0" }, "its pod is still the old one", "passing"],
     ["that it is made from something else", { rolls: "b", ready: false }, "its pod is still the old one", "passing"],
@@ -83,7 +83,7 @@ describe("diagnoses why a pod is not ready", () => {
   ];
   for (const [name, parts, text, hope] of cases) {
     test(name, async () => {
-      const trouble = troubleOf(await pod(parts), wanted, 0);
+      const trouble = diagnosePod(await pod(parts), desired, 0);
       assert.deepEqual([trouble?.text, trouble?.hope], [text, hope]);
     });
   }
@@ -93,23 +93,23 @@ test("attributes exits before the first poll to a possibly different config", as
   const found = await pod(
     container(waiting("CrashLoopBackOff"), { restartCount: 5, lastState: terminated(78, "bad") }),
   );
-  assert.equal(restartsOf(found), 5);
-  assert.equal(troubleOf(found, wanted, 5)?.hope, "waits");
-  assert.equal(troubleOf(found, wanted, 4)?.hope, "never");
+  assert.equal(countRestarts(found), 5);
+  assert.equal(diagnosePod(found, desired, 5)?.hope, "waits");
+  assert.equal(diagnosePod(found, desired, 4)?.hope, "never");
 });
 
 test("falls back to the log if a container left no message, and to the node if it is running", async () => {
   const ended = await pod(container(waiting("CrashLoopBackOff"), { restartCount: 1, lastState: terminated(1) }));
-  assert.deepEqual(troubleOf(ended, wanted, 0)?.log, { container: "node", previous: true });
-  const running = troubleOf(await pod(container({ running: {} })), wanted, 0);
+  assert.deepEqual(diagnosePod(ended, desired, 0)?.log, { container: "node", previous: true });
+  const running = diagnosePod(await pod(container({ running: {} })), desired, 0);
   assert.deepEqual([running?.runs, running?.log], [true, { container: "node", previous: false }]);
 });
 
 test("waits for a missing or terminating pod", async () => {
-  assert.equal(troubleOf(undefined, wanted, 0)?.hope, "waits");
+  assert.equal(diagnosePod(undefined, desired, 0)?.hope, "waits");
   const object = await pod({});
   const stopping = { ...object, metadata: { ...object.metadata, deletionTimestamp: "2026-11-21T08:00:00Z" } };
-  assert.deepEqual(troubleOf(stopping, wanted, 0), { text: "its pod is stopping", hope: "passing" });
+  assert.deepEqual(diagnosePod(stopping, desired, 0), { text: "its pod is stopping", hope: "passing" });
 });
 
 test("shows only the errors from a running node's log", () => {
@@ -118,6 +118,6 @@ test("shows only the errors from a running node's log", () => {
     '{"level":"error","msg":"the disk is full","node_id":"orders-1"}',
     "quorumkit-node: a line that is no record",
   ].join("\n");
-  assert.equal(errorLines(log), "the disk is full\nquorumkit-node: a line that is no record");
-  assert.equal(errorLines('{"level":"warn","msg":"slow"}'), "");
+  assert.equal(extractErrorLines(log), "the disk is full\nquorumkit-node: a line that is no record");
+  assert.equal(extractErrorLines('{"level":"warn","msg":"slow"}'), "");
 });

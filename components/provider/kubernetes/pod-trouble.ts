@@ -1,8 +1,8 @@
 /** Diagnoses why a pod is not ready. Pure. */
 import { rolloutAnnotation } from "../../plan/kubernetes-names.ts";
-import { isPodReady, revisionOf, type ContainerStatus, type Pod } from "./objects.ts";
+import { isPodReady, getPodRevision, type ContainerStatus, type Pod } from "./objects.ts";
 
-export interface Trouble {
+export interface PodProblem {
   /** The message from Kubernetes or the node, shown after the pod's name. */
   text: string;
   /**
@@ -16,13 +16,13 @@ export interface Trouble {
   runs?: boolean;
 }
 
-const mostRestarts = 3;
+const maxRestarts = 3;
 
 /** The exit code of a node with an unusable config. */
-const badConfig = 78;
+const badConfigExitCode = 78;
 
 /** The reasons why a container is not created, each with its chance of recovery. */
-const waitingReasons: Readonly<Record<string, Trouble["hope"]>> = {
+const waitingReasons: Readonly<Record<string, PodProblem["hope"]>> = {
   ErrImagePull: "stuck",
   ImagePullBackOff: "stuck",
   ImageInspectError: "stuck",
@@ -34,62 +34,64 @@ const waitingReasons: Readonly<Record<string, Trouble["hope"]>> = {
   RunContainerError: "stuck",
 };
 
-export interface Wanted {
+export interface DesiredPod {
   /** The newest revision of the StatefulSet. */
   revision: string;
   /** The restart checksum; undefined if it is not checked. */
   rolls: string | undefined;
 }
 
-export function isNewest(pod: Pod, { revision, rolls }: Wanted): boolean {
-  return revisionOf(pod) === revision && (rolls === undefined || pod.metadata.annotations[rolloutAnnotation] === rolls);
+export function isUpToDate(pod: Pod, { revision, rolls }: DesiredPod): boolean {
+  return (
+    getPodRevision(pod) === revision && (rolls === undefined || pod.metadata.annotations[rolloutAnnotation] === rolls)
+  );
 }
 
 /**
  * Returns why `pod` is not ready, or undefined if it is up to date and ready. `restarts` is its restart count when it was
  * first observed: earlier exits may have been caused by a different config.
  */
-export function troubleOf(pod: Pod | undefined, wanted: Wanted, restarts: number): Trouble | undefined {
+export function diagnosePod(pod: Pod | undefined, desired: DesiredPod, restarts: number): PodProblem | undefined {
   if (pod === undefined) return { text: "its pod is not there yet", hope: "waits" };
   if (pod.metadata.deletionTimestamp !== undefined) return { text: "its pod is stopping", hope: "passing" };
   // Kubernetes replaces an outdated pod regardless of its health.
-  if (!isNewest(pod, wanted)) return { text: "its pod is still the old one", hope: "passing" };
+  if (!isUpToDate(pod, desired)) return { text: "its pod is still the old one", hope: "passing" };
   if (isPodReady(pod)) return undefined;
-  return scheduling(pod) ?? containers(pod, restarts) ?? generally(pod);
+  return diagnoseScheduling(pod) ?? diagnoseContainers(pod, restarts) ?? diagnosePhase(pod);
 }
 
 /** Returns whether the pod's first container, the node, is running. */
-export function runs({ metadata, spec, status }: Pod): boolean {
+export function isNodeRunning({ metadata, spec, status }: Pod): boolean {
   const node = status.containerStatuses.find(({ name }) => name === spec.containers[0]?.name);
   return metadata.deletionTimestamp === undefined && node?.state.running !== undefined;
 }
 
-export function restartsOf(pod: Pod | undefined): number {
+export function countRestarts(pod: Pod | undefined): number {
   return (pod?.status.containerStatuses ?? []).reduce((sum, { restartCount }) => sum + restartCount, 0);
 }
 
-function scheduling({ status: { conditions } }: Pod): Trouble | undefined {
+function diagnoseScheduling({ status: { conditions } }: Pod): PodProblem | undefined {
   const scheduled = conditions.find(({ type }) => type === "PodScheduled");
   if (scheduled?.status !== "False") return undefined;
   const text = `Pending: ${scheduled.message === "" ? scheduled.reason : scheduled.message}`;
   return { text, hope: scheduled.reason === "Unschedulable" ? "stuck" : "waits" };
 }
 
-function containers(pod: Pod, restarts: number): Trouble | undefined {
+function diagnoseContainers(pod: Pod, restarts: number): PodProblem | undefined {
   const { initContainerStatuses, containerStatuses } = pod.status;
   for (const status of [...initContainerStatuses, ...containerStatuses]) {
-    const trouble = containerTrouble(status, imageOf(pod, status), restarts);
-    if (trouble !== undefined) return trouble;
+    const problem = diagnoseContainer(status, getImage(pod, status), restarts);
+    if (problem !== undefined) return problem;
   }
   return undefined;
 }
 
-function containerTrouble(
+function diagnoseContainer(
   { name, state, lastState, restartCount }: ContainerStatus,
   image: string,
   restarts: number,
-): Trouble | undefined {
-  const ended = state.terminated ?? lastState.terminated;
+): PodProblem | undefined {
+  const termination = state.terminated ?? lastState.terminated;
   const { waiting } = state;
   const hope = waiting === undefined ? undefined : waitingReasons[waiting.reason];
   if (waiting !== undefined && hope !== undefined) {
@@ -97,23 +99,27 @@ function containerTrouble(
     return { text: `${waiting.reason}${message} (image ${image})`, hope };
   }
   // An init container that exited successfully has done its work.
-  if (ended === undefined || state.running !== undefined || (ended.exitCode === 0 && waiting === undefined)) {
+  if (
+    termination === undefined ||
+    state.running !== undefined ||
+    (termination.exitCode === 0 && waiting === undefined)
+  ) {
     return undefined;
   }
-  const said = lastLines(ended.message, 10);
-  const what = waiting === undefined || waiting.reason === "" ? "" : `${waiting.reason}: `;
-  const reason = ["", "Error", "Completed"].includes(ended.reason) ? "" : ` (${ended.reason})`;
-  const text = `${what}${name} ended with exit code ${ended.exitCode}${reason}, ${restartCount} restarts${said === "" ? "" : `: ${said}`}`;
-  const again = restartCount > restarts;
-  const beyond = waiting?.reason === "CrashLoopBackOff" && restartCount >= mostRestarts;
+  const output = lastLines(termination.message, 10);
+  const prefix = waiting === undefined || waiting.reason === "" ? "" : `${waiting.reason}: `;
+  const reason = ["", "Error", "Completed"].includes(termination.reason) ? "" : ` (${termination.reason})`;
+  const text = `${prefix}${name} ended with exit code ${termination.exitCode}${reason}, ${restartCount} restarts${output === "" ? "" : `: ${output}`}`;
+  const hasRestarted = restartCount > restarts;
+  const isCrashLooping = waiting?.reason === "CrashLoopBackOff" && restartCount >= maxRestarts;
   return {
     text,
-    hope: again && (beyond || ended.exitCode === badConfig) ? "never" : "waits",
-    ...(said === "" ? { log: { container: name, previous: state.terminated === undefined } } : {}),
+    hope: hasRestarted && (isCrashLooping || termination.exitCode === badConfigExitCode) ? "never" : "waits",
+    ...(output === "" ? { log: { container: name, previous: state.terminated === undefined } } : {}),
   };
 }
 
-function generally({ spec, status: { phase, reason, message } }: Pod): Trouble {
+function diagnosePhase({ spec, status: { phase, reason, message } }: Pod): PodProblem {
   const why = [reason, message].filter((part) => part !== "").join(": ");
   if (phase !== "Running") return { text: `${phase}${why === "" ? "" : `: ${why}`}`, hope: "waits" };
   const [container] = spec.containers;
@@ -130,7 +136,7 @@ export function lastLines(text: string, count: number): string {
 }
 
 /** Returns only the error messages from a node's log, since a running node logs many other records. */
-export function errorLines(log: string): string {
+export function extractErrorLines(log: string): string {
   return log
     .split("\n")
     .flatMap((line) => {
@@ -152,7 +158,7 @@ function parseRecord(line: string): { level?: string; msg?: string } {
   }
 }
 
-function imageOf({ spec }: Pod, { name, image }: ContainerStatus): string {
+function getImage({ spec }: Pod, { name, image }: ContainerStatus): string {
   const planned = spec.containers.find((container) => container.name === name)?.image;
   return planned === undefined || planned === "" ? image : planned;
 }

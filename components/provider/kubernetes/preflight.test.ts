@@ -6,10 +6,12 @@ import { KubernetesError, UnreachableError } from "./requests.ts";
 import { FakeKubernetes, testContext } from "./testing/fake-kubernetes.ts";
 
 let kubernetes: FakeKubernetes;
-let trouble: Error | undefined;
+let connectError: Error | undefined;
 let { context, lines } = testContext();
 
-const handler = preflight(() => (trouble === undefined ? Promise.resolve(kubernetes) : Promise.reject(trouble)));
+const handler = preflight(() =>
+  connectError === undefined ? Promise.resolve(kubernetes) : Promise.reject(connectError),
+);
 
 function named(name: string, more: object = {}) {
   return { metadata: { name }, ...more };
@@ -33,7 +35,7 @@ beforeEach(() => {
   kubernetes.objects.set("/version", { gitVersion: "v1.33.3" });
   kubernetes.objects.set("/apis/storage.k8s.io/v1/storageclasses", { items: [standard] });
   kubernetes.objects.set("/apis/storage.k8s.io/v1/storageclasses/standard", standard);
-  trouble = undefined;
+  connectError = undefined;
   ({ context, lines } = testContext());
 });
 
@@ -45,7 +47,7 @@ test("reports no problems for a Kubernetes cluster that has everything", async (
 });
 
 test("reports an unreachable cluster once", async () => {
-  trouble = new UnreachableError("target.kubernetes.context: no answer");
+  connectError = new UnreachableError("target.kubernetes.context: no answer");
   assert.deepEqual(await reasons(), ["connection: target.kubernetes.context: no answer"]);
 });
 
@@ -162,20 +164,20 @@ describe("an adopted namespace", () => {
 
   test("logs once if it enforces weaker pod security than the cluster's pods meet", async () => {
     const adopting = { createNamespace: false };
-    const said = async (labels: Record<string, string>, olds?: Properties) => {
+    const getLogLines = async (labels: Record<string, string>, olds?: Properties) => {
       lines.length = 0;
       kubernetes.objects.set("/api/v1/namespaces/orders", { metadata: { name: "orders", labels } });
       assert.deepEqual(await reasons(adopting, olds), []);
       return lines.join();
     };
     const enforce = "pod-security.kubernetes.io/enforce";
-    assert.match(await said({}), /^info: namespace orders enforces no pod security of its own: /);
+    assert.match(await getLogLines({}), /^info: namespace orders enforces no pod security of its own: /);
     assert.match(
-      await said({ [enforce]: "baseline" }),
+      await getLogLines({ [enforce]: "baseline" }),
       /^info: namespace orders enforces pod security baseline only: /,
     );
-    assert.equal(await said({ [enforce]: "restricted" }), "");
-    assert.equal(await said({}, inputs(adopting)), "");
+    assert.equal(await getLogLines({ [enforce]: "restricted" }), "");
+    assert.equal(await getLogLines({}, inputs(adopting)), "");
   });
 });
 
@@ -189,9 +191,9 @@ describe("a created namespace", () => {
   test("is rejected if it belongs to others, since it would be deleted with the cluster", async () => {
     for (const labels of [{}, made("stock")]) {
       kubernetes.objects.set("/api/v1/namespaces/orders", { metadata: { name: "orders", labels } });
-      const refusal = /^namespace: namespace orders is there already, .*Fix: set create_namespace to false/;
-      assert.match((await reasons(orders)).join(), refusal);
-      assert.match((await reasons(orders, inputs({ ...orders, createNamespace: false }))).join(), refusal);
+      const rejection = /^namespace: namespace orders is there already, .*Fix: set create_namespace to false/;
+      assert.match((await reasons(orders)).join(), rejection);
+      assert.match((await reasons(orders, inputs({ ...orders, createNamespace: false }))).join(), rejection);
       assert.deepEqual(await reasons(orders, inputs(orders)), []);
     }
   });
@@ -204,18 +206,18 @@ describe("a created namespace", () => {
 
 describe("the Kubernetes cluster's UID", () => {
   const path = "/api/v1/namespaces/kube-system";
-  const lead = (uid: string) => kubernetes.objects.set(path, { metadata: { name: "kube-system", uid } });
-  const completed = (olds?: Properties) => handler.complete?.(context, olds, inputs());
+  const setClusterUid = (uid: string) => kubernetes.objects.set(path, { metadata: { name: "kube-system", uid } });
+  const completed = (olds?: Properties) => handler.completeInputs?.(context, olds, inputs());
 
   test("is recorded, including for an older state", async () => {
-    lead("one");
+    setClusterUid("one");
     assert.deepEqual(await completed(), { clusterUid: "one" });
     assert.deepEqual(await completed(inputs()), { clusterUid: "one" });
     assert.deepEqual(await reasons({}, inputs()), []);
   });
 
   test("must match the last update's", async () => {
-    lead("two");
+    setClusterUid("two");
     const [reason = "", ...others] = await reasons({ createNamespace: false }, inputs({ clusterUid: "one" }));
     assert.match(
       reason,
@@ -326,7 +328,7 @@ describe("a storage class with Immediate binding", () => {
 });
 
 test("sends no requests while an input is unknown", async () => {
-  trouble = new Error("asked");
+  connectError = new Error("asked");
   assert.deepEqual(await handler.check?.(context, undefined, { connection: {}, createNamespace: true }), []);
 });
 

@@ -6,27 +6,27 @@ import { canonicalJson, shellQuote } from "@quorumkit/schema";
 import { z } from "zod";
 import { instanceLabel } from "../../plan/kubernetes-names.ts";
 import { Claims } from "../core/ownership.ts";
-import type { CheckFailure, Context, Difference, Handler, Properties } from "../core/handler.ts";
-import { checkInputs, decidedBefore, kindOf } from "../core/inputs.ts";
-import { connectionInput, type Connect, type Kubernetes } from "./connection.ts";
+import type { CheckFailure, Context, DiffResult, Handler, Properties } from "../core/handler.ts";
+import { checkInputs, pickPreviousInputs, createHandlerBase } from "../core/inputs.ts";
+import { connectionInput, type ConnectKubernetes, type KubernetesClient } from "./connection.ts";
 import {
   discover,
   findClusterUid,
   findDefaultClass,
-  findNamesake,
+  findExistingObject,
   findObject,
   findZones,
   type FoundObject,
   isServed,
   listNames,
-  tryPod,
-  wantedKinds,
+  dryRunPod,
+  lookupKinds,
 } from "./discovery.ts";
 import { readStatefulSet } from "./objects.ts";
 import { refreshCommand } from "./refresh-command.ts";
 import { isForbidden, KubernetesError } from "./requests.ts";
 
-const shape = z.object({
+const inputSchema = z.object({
   connection: connectionInput,
   /** The cluster's namespace, which identifies the resource. */
   namespace: z.string().min(1),
@@ -41,7 +41,7 @@ const shape = z.object({
   objects: z
     .array(
       z.object({
-        kind: z.enum(wantedKinds),
+        kind: z.enum(lookupKinds),
         name: z.string().min(1),
         namespace: z.string().optional(),
         keys: z.array(z.string()).default([]),
@@ -68,23 +68,27 @@ const shape = z.object({
   clusterUid: z.string().optional(),
 });
 
-type Inputs = z.output<typeof shape>;
+type Inputs = z.output<typeof inputSchema>;
 
 // Every check looks up the required objects again, and they do not affect the outputs, so they are not diffed.
-const { standard, byState, inputsOf, changesOf } = kindOf(shape, ["namespace"], ["connection", "namespace"]);
+const { standard, byState, parseInputs, diffInputs } = createHandlerBase(
+  inputSchema,
+  ["namespace"],
+  ["connection", "namespace"],
+);
 
 /** The oldest supported Kubernetes version. */
-const oldest = [1, 31] as const;
+const minVersion = [1, 31] as const;
 
-interface Search extends Pick<Context, "urn" | "log" | "signal"> {
-  kubernetes: Kubernetes;
+interface CheckContext extends Pick<Context, "urn" | "log" | "signal"> {
+  kubernetes: KubernetesClient;
   inputs: Inputs;
   /** The previous inputs; undefined for a new component. */
   olds: Partial<Inputs> | undefined;
 }
 
 /** Creates the handler for one provider run. */
-export function preflight(connect: Connect): Handler {
+export function preflight(connect: ConnectKubernetes): Handler {
   const claims = new Claims();
   const observe = async (inputs: Inputs): Promise<Properties> => {
     const { version, operator, certManager } = await discover(await connect(inputs.connection));
@@ -93,37 +97,40 @@ export function preflight(connect: Connect): Handler {
 
   return {
     ...standard,
-    byState: { ...byState, complete: (_context, olds) => Promise.resolve(decidedBefore(olds, "clusterUid")) },
+    byState: {
+      ...byState,
+      completeInputs: (_context, olds) => Promise.resolve(pickPreviousInputs(olds, "clusterUid")),
+    },
     outputs: ["kubernetesVersion", "operator", "certManager"],
 
     async check({ urn, log, signal }, olds, news) {
-      const failures = checkInputs(shape, news);
-      const parsed = shape.safeParse(news);
+      const failures = checkInputs(inputSchema, news);
+      const parsed = inputSchema.safeParse(news);
       // Nothing can be checked while some inputs are unknown; the update checks again.
       if (failures.length > 0 || !parsed.success) return failures;
       const { connection, namespace, statefulSet } = parsed.data;
       if (statefulSet !== undefined) {
         const cluster = canonicalJson([connection, namespace, statefulSet]);
-        const reason = claims.refuse(cluster, urn, `cluster ${statefulSet} in namespace ${namespace}`);
+        const reason = claims.claimOrExplain(cluster, urn, `cluster ${statefulSet} in namespace ${namespace}`);
         if (reason !== undefined) return [{ property: "statefulSet", reason }];
       }
       try {
         const kubernetes = await connect(connection);
-        const search = { urn, log, signal, kubernetes, inputs: parsed.data, olds };
+        const checkContext = { urn, log, signal, kubernetes, inputs: parsed.data, olds };
         // If this is the wrong Kubernetes cluster, other problems in it are irrelevant.
-        const elsewhere = await refuseElsewhere(search);
-        if (elsewhere.length > 0) return elsewhere;
-        const problems = await findProblems(search);
+        const clusterFailures = await rejectDifferentCluster(checkContext);
+        if (clusterFailures.length > 0) return clusterFailures;
+        const problems = await findProblems(checkContext);
         if (problems.length > 0 || olds !== undefined) return problems;
-        return (await ifAllowed(log, "the cluster", () => refuseMoved(search))) ?? [];
+        return (await logIfForbidden(log, "the cluster", () => rejectMovedComponent(checkContext))) ?? [];
       } catch (error) {
         if (error instanceof KubernetesError) throw error;
         return [{ property: "connection", reason: (error as Error).message }];
       }
     },
 
-    async complete(_context, olds, news) {
-      const parsed = shape.safeParse(news);
+    async completeInputs(_context, olds, news) {
+      const parsed = inputSchema.safeParse(news);
       if (!parsed.success) return {};
       const kubernetes = await connect(parsed.data.connection);
       // Keep the recorded UID if the user may no longer read it.
@@ -131,9 +138,9 @@ export function preflight(connect: Connect): Handler {
       return clusterUid === undefined ? {} : { clusterUid };
     },
 
-    async diff(_context, _id, old, news): Promise<Difference> {
-      const inputs = inputsOf(news);
-      const changes = changesOf(old, inputs);
+    async diff(_context, _id, old, news): Promise<DiffResult> {
+      const inputs = parseInputs(news);
+      const changes = diffInputs(old, inputs);
       if (changes.length > 0) return { changes, notes: [] };
       const found = await observe(inputs);
       // A Kubernetes upgrade is not a diff.
@@ -142,12 +149,12 @@ export function preflight(connect: Connect): Handler {
     },
 
     async create(_context, news) {
-      const inputs = inputsOf(news);
+      const inputs = parseInputs(news);
       return { id: inputs.namespace, state: { ...inputs, ...(await observe(inputs)) } };
     },
 
     async update(_context, _id, _old, news) {
-      const inputs = inputsOf(news);
+      const inputs = parseInputs(news);
       return { ...inputs, ...(await observe(inputs)) };
     },
   };
@@ -157,7 +164,7 @@ export function preflight(connect: Connect): Handler {
  * Pulumi assumes that recorded objects exist. In a different Kubernetes cluster an update would change objects that do not
  * exist, and the data would be left behind.
  */
-async function refuseElsewhere({ urn, kubernetes, olds }: Search): Promise<CheckFailure[]> {
+async function rejectDifferentCluster({ urn, kubernetes, olds }: CheckContext): Promise<CheckFailure[]> {
   if (olds?.clusterUid === undefined) return [];
   const uid = await unlessForbidden(() => findClusterUid(kubernetes));
   if (uid === undefined || uid === olds.clusterUid) return [];
@@ -168,22 +175,22 @@ async function refuseElsewhere({ urn, kubernetes, olds }: Search): Promise<Check
   return [{ property: "connection", reason }];
 }
 
-async function findProblems(search: Search): Promise<CheckFailure[]> {
-  const { kubernetes, inputs } = search;
+async function findProblems(checkContext: CheckContext): Promise<CheckFailure[]> {
+  const { kubernetes, inputs } = checkContext;
   const { version } = await discover(kubernetes);
   if (!isSupported(version)) {
     const reason =
-      `target.kubernetes.context: the Kubernetes cluster of the context ${kubernetes.context} is version ${version}, and has to be at least ${oldest.join(".")}. ` +
+      `target.kubernetes.context: the Kubernetes cluster of the context ${kubernetes.context} is version ${version}, and has to be at least ${minVersion.join(".")}. ` +
       "Fix: upgrade it, or set target.kubernetes.context to another";
     return [{ property: "connection", reason }];
   }
-  await warnOfLoss(search);
-  await reportMissing(search);
+  await warnAboutDataLoss(checkContext);
+  await reportMissing(checkContext);
   const groups = await Promise.all([
-    ...inputs.definitions.map((definition, index) => definitionProblem(search, definition, index)),
-    storageProblem(search),
-    ...inputs.objects.map((object, index) => objectProblem(search, object, index)),
-    namespaceProblems(search),
+    ...inputs.definitions.map((definition, index) => checkCrd(checkContext, definition, index)),
+    checkDefaultStorageClass(checkContext),
+    ...inputs.objects.map((object, index) => checkObject(checkContext, object, index)),
+    checkNamespace(checkContext),
   ]);
   return groups.flat();
 }
@@ -192,12 +199,12 @@ async function findProblems(search: Search): Promise<CheckFailure[]> {
  * If an update changes a deleted object, the Kubernetes provider fails with "not found" before DriftRepair can name the fix. This
  * is only a hint: the preflight cannot tell a deleted object from one that a failed update never created.
  */
-async function reportMissing({ urn, log, kubernetes, inputs, olds }: Search): Promise<void> {
+async function reportMissing({ urn, log, kubernetes, inputs, olds }: CheckContext): Promise<void> {
   const former = new Set(olds?.made?.map((object) => canonicalJson(object)));
   const expected = inputs.made.filter((object) => former.has(canonicalJson(object)));
   const exists = await Promise.all(
     expected.map((object) =>
-      unlessForbidden(async () => (await findNamesake(kubernetes, object, inputs.namespace)) !== undefined),
+      unlessForbidden(async () => (await findExistingObject(kubernetes, object, inputs.namespace)) !== undefined),
     ),
   );
   const missing = expected.filter((_, index) => exists[index] === false).map(({ kind, name }) => `${kind} ${name}`);
@@ -210,7 +217,7 @@ async function reportMissing({ urn, log, kubernetes, inputs, olds }: Search): Pr
 }
 
 /** Warns when the option changes, because the preview of `pulumi destroy` does not call providers. */
-async function warnOfLoss({ log, inputs, olds }: Search): Promise<void> {
+async function warnAboutDataLoss({ log, inputs, olds }: CheckContext): Promise<void> {
   const { keepData, createNamespace, namespace, statefulSet } = inputs;
   if (keepData || olds?.keepData === false) return;
   const volumes = `the volumes of cluster ${statefulSet ?? namespace} with all data`;
@@ -222,7 +229,7 @@ async function warnOfLoss({ log, inputs, olds }: Search): Promise<void> {
 }
 
 /** The objects of a moved component cannot be created a second time. */
-async function refuseMoved({ kubernetes, inputs, signal }: Search): Promise<CheckFailure[]> {
+async function rejectMovedComponent({ kubernetes, inputs, signal }: CheckContext): Promise<CheckFailure[]> {
   const { namespace, statefulSet } = inputs;
   if (statefulSet === undefined) return [];
   const found = await readStatefulSet(kubernetes, namespace, statefulSet, signal);
@@ -236,13 +243,13 @@ async function refuseMoved({ kubernetes, inputs, signal }: Search): Promise<Chec
 
 function isSupported(version: string): boolean {
   const [major = 0, minor = 0] = version.split(".").map(Number);
-  return major > oldest[0] || (major === oldest[0] && minor >= oldest[1]);
+  return major > minVersion[0] || (major === minVersion[0] && minor >= minVersion[1]);
 }
 
-async function namespaceProblems(search: Search): Promise<CheckFailure[]> {
-  const { kubernetes, inputs, olds, log } = search;
+async function checkNamespace(checkContext: CheckContext): Promise<CheckFailure[]> {
+  const { kubernetes, inputs, olds, log } = checkContext;
   const { namespace, createNamespace, statefulSet, pods } = inputs;
-  const found = await ifAllowed(log, `Namespace ${namespace}`, async () => ({
+  const found = await logIfForbidden(log, `Namespace ${namespace}`, async () => ({
     value: await findObject(kubernetes, { kind: "Namespace", name: namespace }, namespace),
   }));
   if (found === undefined) return [];
@@ -250,7 +257,7 @@ async function namespaceProblems(search: Search): Promise<CheckFailure[]> {
   const isKnown = olds?.namespace === namespace && olds.createNamespace === createNamespace;
   if (createNamespace) {
     // Adopt a namespace that the cluster left behind with its volumes. Any other would be deleted with the cluster.
-    if (isKnown || labels === undefined || isOwn(inputs, labels)) return [];
+    if (isKnown || labels === undefined || belongsToCluster(inputs, labels)) return [];
     const reason =
       `namespace ${namespace} is there already, and wasn't made for cluster ${statefulSet} (target.kubernetes.create_namespace is true). ` +
       "Fix: set create_namespace to false to use it as it is, or target.kubernetes.namespace to another";
@@ -272,35 +279,35 @@ async function namespaceProblems(search: Search): Promise<CheckFailure[]> {
     );
   }
   const groups = await Promise.all([
-    ...pods.map((pod, index) => podProblem(search, pod, index)),
-    ...(isKnown ? [] : inputs.made.map((object, index) => namesakeProblem(search, object, index))),
+    ...pods.map((pod, index) => checkPodAdmission(checkContext, pod, index)),
+    ...(isKnown ? [] : inputs.made.map((object, index) => checkNameCollision(checkContext, object, index))),
   ]);
   return groups.flat();
 }
 
 /** Returns whether an object was created for this cluster, and retained when it was destroyed. */
-function isOwn({ statefulSet }: Inputs, labels: Readonly<Record<string, string>>): boolean {
+function belongsToCluster({ statefulSet }: Inputs, labels: Readonly<Record<string, string>>): boolean {
   if (statefulSet === undefined) return true;
   return labels["app.kubernetes.io/part-of"] === "quorumkit" && labels[instanceLabel] === statefulSet;
 }
 
 /** An unrelated object with the same name would be changed and deleted with the cluster. */
-async function namesakeProblem(
-  { kubernetes, inputs }: Search,
+async function checkNameCollision(
+  { kubernetes, inputs }: CheckContext,
   object: Inputs["made"][number],
   index: number,
 ): Promise<CheckFailure[]> {
   const { namespace, statefulSet } = inputs;
-  const found = await unlessForbidden(() => findNamesake(kubernetes, object, namespace));
-  if (found === undefined || isOwn(inputs, found.labels)) return [];
+  const found = await unlessForbidden(() => findExistingObject(kubernetes, object, namespace));
+  if (found === undefined || belongsToCluster(inputs, found.labels)) return [];
   const reason =
-    `${wordsOf(object.kind)} ${object.name} is in namespace ${namespace} already, and wasn't made for cluster ${statefulSet}. ` +
+    `${kindToWords(object.kind)} ${object.name} is in namespace ${namespace} already, and wasn't made for cluster ${statefulSet}. ` +
     "Fix: give the cluster another name, set target.kubernetes.namespace to another, or delete what is there";
   return [{ property: `made[${index}]`, reason }];
 }
 
-async function definitionProblem(
-  { kubernetes, log }: Search,
+async function checkCrd(
+  { kubernetes, log }: CheckContext,
   definition: Inputs["definitions"][number],
   index: number,
 ): Promise<CheckFailure[]> {
@@ -314,26 +321,26 @@ async function definitionProblem(
   return [{ property: `definitions[${index}]`, reason }];
 }
 
-async function storageProblem(search: Search): Promise<CheckFailure[]> {
-  const { kubernetes, inputs, log } = search;
+async function checkDefaultStorageClass(checkContext: CheckContext): Promise<CheckFailure[]> {
+  const { kubernetes, inputs, log } = checkContext;
   if (!inputs.defaultStorageClass) return [];
-  const found = await ifAllowed(log, "StorageClass", () => findDefaultClass(kubernetes));
+  const found = await logIfForbidden(log, "StorageClass", () => findDefaultClass(kubernetes));
   if (found === undefined) return [];
   if (found.storageClass !== undefined) {
-    await warnOfZones(search, found.storageClass);
+    await warnAboutZones(checkContext, found.storageClass);
     return [];
   }
   const reason =
-    `there is no default storage class (target.kubernetes.storage_class is not set). ${listed(found.names)} ` +
+    `there is no default storage class (target.kubernetes.storage_class is not set). ${describeAvailable(found.names)} ` +
     "Fix: set target.kubernetes.storage_class to one of them, or annotate one with storageclass.kubernetes.io/is-default-class=true";
   return [{ property: "defaultStorageClass", reason }];
 }
 
 /** A volume that is provisioned before its pod is scheduled may be in a zone where the pod cannot run. */
-async function warnOfZones(search: Search, { name, volumeBindingMode }: FoundObject): Promise<void> {
-  const { kubernetes, inputs, signal, log } = search;
+async function warnAboutZones(checkContext: CheckContext, { name, volumeBindingMode }: FoundObject): Promise<void> {
+  const { kubernetes, inputs, signal, log } = checkContext;
   if (volumeBindingMode !== "Immediate") return;
-  const zones = await ifAllowed(log, "a second zone", () => findZones(kubernetes));
+  const zones = await logIfForbidden(log, "a second zone", () => findZones(kubernetes));
   if (zones === undefined || zones.length < 2) return;
   const { namespace, statefulSet } = inputs;
   // The storage class cannot change, so there is nothing to fix once all members run.
@@ -346,56 +353,59 @@ async function warnOfZones(search: Search, { name, volumeBindingMode }: FoundObj
   );
 }
 
-async function objectProblem(
-  search: Search,
+async function checkObject(
+  checkContext: CheckContext,
   object: Inputs["objects"][number],
   index: number,
 ): Promise<CheckFailure[]> {
-  const { kubernetes, inputs, log } = search;
+  const { kubernetes, inputs, log } = checkContext;
   const { name, option, keys } = object;
   const property = `objects[${index}]`;
-  const found = await ifAllowed(log, `${object.kind} ${name}`, async () => ({
+  const found = await logIfForbidden(log, `${object.kind} ${name}`, async () => ({
     value: await findObject(kubernetes, object, inputs.namespace),
   }));
   if (found === undefined) return [];
-  const what = `${wordsOf(object.kind)} ${name}`;
+  const subject = `${kindToWords(object.kind)} ${name}`;
   if (found.value === undefined) {
     const names = await listNames(kubernetes, object, inputs.namespace).catch(() => undefined);
     const remedy = object.remedy ?? `make it, or set ${option} to one that is there`;
-    const others = names === undefined ? "" : ` ${listed(names)}`;
-    return [{ property, reason: `${what} isn't there (${option}).${others} Fix: ${remedy}` }];
+    const others = names === undefined ? "" : ` ${describeAvailable(names)}`;
+    return [{ property, reason: `${subject} isn't there (${option}).${others} Fix: ${remedy}` }];
   }
-  if (object.kind === "StorageClass") await warnOfZones(search, found.value);
-  const { keys: has } = found.value;
-  const absent = keys.filter((key) => !has.includes(key));
+  if (object.kind === "StorageClass") await warnAboutZones(checkContext, found.value);
+  const { keys: presentKeys } = found.value;
+  const absent = keys.filter((key) => !presentKeys.includes(key));
   if (absent.length === 0) return [];
   const reason =
-    `${what} has no key ${absent.join(", ")} (${option}). It has: ${has.length === 0 ? "none" : has.join(", ")}. ` +
+    `${subject} has no key ${absent.join(", ")} (${option}). It has: ${presentKeys.length === 0 ? "none" : presentKeys.join(", ")}. ` +
     `Fix: add ${absent.length === 1 ? "it" : "them"}, or set ${option} to another`;
   return [{ property, reason }];
 }
 
-async function podProblem(
-  { kubernetes, inputs, log }: Search,
+async function checkPodAdmission(
+  { kubernetes, inputs, log }: CheckContext,
   pod: Record<string, unknown>,
   index: number,
 ): Promise<CheckFailure[]> {
-  const refusal = await tryPod(kubernetes, inputs.namespace, pod);
-  if (refusal === undefined) return [];
-  if (refusal.kind === "unasked") {
-    await log("info", `it could not be asked whether namespace ${inputs.namespace} takes the pods: ${refusal.reason}`);
+  const rejection = await dryRunPod(kubernetes, inputs.namespace, pod);
+  if (rejection === undefined) return [];
+  if (rejection.kind === "unasked") {
+    await log(
+      "info",
+      `it could not be asked whether namespace ${inputs.namespace} takes the pods: ${rejection.reason}`,
+    );
     return [];
   }
   const reason =
-    `namespace ${inputs.namespace} doesn't take the pods (target.kubernetes.namespace): ${refusal.reason}. ` +
+    `namespace ${inputs.namespace} doesn't take the pods (target.kubernetes.namespace): ${rejection.reason}. ` +
     "Fix: change what it enforces (labels pod-security.kubernetes.io/*, quotas, limits), the options or overrides that are named, or target.kubernetes.namespace";
   return [{ property: `pods[${index}]`, reason }];
 }
 
 /** Returns undefined if RBAC denies the read. */
-async function unlessForbidden<Found>(look: () => Promise<Found>): Promise<Found | undefined> {
+async function unlessForbidden<Result>(read: () => Promise<Result>): Promise<Result | undefined> {
   try {
-    return await look();
+    return await read();
   } catch (error) {
     if (!isForbidden(error)) throw error;
     return undefined;
@@ -403,26 +413,26 @@ async function unlessForbidden<Found>(look: () => Promise<Found>): Promise<Found
 }
 
 /** Logs and skips a check that RBAC denies. Creating the object would report the same problem later. */
-async function ifAllowed<Found>(
-  log: Search["log"],
-  what: string,
-  look: () => Promise<Found>,
-): Promise<Found | undefined> {
+async function logIfForbidden<Result>(
+  log: CheckContext["log"],
+  subject: string,
+  read: () => Promise<Result>,
+): Promise<Result | undefined> {
   try {
-    return await look();
+    return await read();
   } catch (error) {
     if (!isForbidden(error)) throw error;
-    await log("info", `it could not be looked whether ${what} is there: ${error.message}`);
+    await log("info", `it could not be looked whether ${subject} is there: ${error.message}`);
     return undefined;
   }
 }
 
 /** Converts a kind such as `StorageClass` to `storage class`. */
-function wordsOf(kind: string): string {
+function kindToWords(kind: string): string {
   if (kind === "ConfigMap") return "config map";
   return kind.replaceAll(/([a-z])([A-Z])/g, "$1 $2").toLowerCase();
 }
 
-function listed(names: readonly string[]): string {
+function describeAvailable(names: readonly string[]): string {
   return names.length === 0 ? "There are none." : `There are: ${names.join(", ")}.`;
 }

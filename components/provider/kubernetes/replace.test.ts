@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
 import { quorumSize } from "../../plan/clustered.ts";
-import { type MemberPod, nextReplaced } from "./replace.ts";
+import { type MemberPod, selectPodsToReplace } from "./replace.ts";
 
 /**
  * One pod per letter, as outdated or up to date: `o` and `-` are ready, `O` and `_` are failing, `a` and `.` are starting,
@@ -47,7 +47,7 @@ const cases: [string, string | undefined, string[]][] = [
 
 for (const [text, leader, expected] of cases) {
   test(`${text}, leader ${leader ?? "nobody"}: ${expected.join(", ") || "none"}`, () => {
-    assert.deepEqual(nextReplaced(pods(text), leader), expected);
+    assert.deepEqual(selectPodsToReplace(pods(text), leader), expected);
   });
 }
 
@@ -56,7 +56,7 @@ test("never stops a vote that the quorum needs, or a healthy member while anothe
   fc.assert(
     fc.property(fc.array(letter, { minLength: 1, maxLength: 7 }), fc.nat(6), (letters, number) => {
       const all = pods(letters.join(""));
-      const going = nextReplaced(all, all[number]?.id);
+      const going = selectPodsToReplace(all, all[number]?.id);
       const taken = all.filter(({ id }) => going.includes(id));
       assert.ok(taken.every(({ outdated }) => outdated));
       if (taken.some(({ ready }) => ready)) assert.ok(taken.length === 1 && all.every(({ ready }) => ready));

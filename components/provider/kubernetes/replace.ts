@@ -21,25 +21,25 @@ export interface MemberPod {
  * them. Failing pods are next, if the others form a quorum. Then come followers in descending ordinal order and the leader
  * last, each once all others are ready again.
  */
-export function nextReplaced(pods: readonly MemberPod[], leader: string | undefined): string[] {
+export function selectPodsToReplace(pods: readonly MemberPod[], leader: string | undefined): string[] {
   const outdated = pods.filter((pod) => pod.outdated);
-  const broken = outdated.filter(({ ready }) => !ready);
+  const unready = outdated.filter(({ ready }) => !ready);
   // The cluster has been unavailable for a while, so there is nothing left to lose.
-  const lost = pods.every(({ ready, up, failing }) => !ready && (failing || !up));
-  const down = broken.filter(({ up }) => lost || !up);
+  const isClusterDown = pods.every(({ ready, up, failing }) => !ready && (failing || !up));
+  const down = unready.filter(({ up }) => isClusterDown || !up);
   if (down.length > 0) return down.map(({ id }) => id);
-  const failing = broken.findLast((pod) => pod.failing);
+  const failing = unready.findLast((pod) => pod.failing);
   const voting = pods.filter((pod) => pod !== failing && (pod.ready || (pod.up && pod.failing))).length;
   if (failing !== undefined && voting >= quorumSize(pods.length)) return [failing.id];
   if (!pods.every(({ ready }) => ready)) return [];
-  return lastLeading(
+  return orderLeaderLast(
     outdated.map(({ id }) => id),
     leader,
   ).slice(0, 1);
 }
 
 /** Returns the replacement order for healthy members: descending ordinals, the leader last. */
-export function lastLeading(ids: readonly string[], leader: string | undefined): string[] {
+export function orderLeaderLast(ids: readonly string[], leader: string | undefined): string[] {
   const followers = ids.filter((id) => id !== leader).toReversed();
   return leader !== undefined && ids.includes(leader) ? [...followers, leader] : followers;
 }

@@ -7,7 +7,7 @@ import { parseJson } from "@quorumkit/schema/internal/kit/json.ts";
 import { send } from "../core/requests.ts";
 
 /** Requests by API path. objects.ts parses the objects. */
-export interface Requests {
+export interface KubernetesRequests {
   /** Returns undefined if the object does not exist. */
   get: (path: string, signal?: AbortSignal) => Promise<unknown>;
   /** Returns only the names of the objects in a list; empty if the list does not exist. */
@@ -15,7 +15,7 @@ export interface Requests {
   /** Returns the text of a log, or undefined if it does not exist. */
   text: (path: string, signal?: AbortSignal) => Promise<string | undefined>;
   /** Applies a JSON merge patch (RFC 7386). */
-  patch: (path: string, part: unknown, signal?: AbortSignal) => Promise<void>;
+  patch: (path: string, mergePatch: unknown, signal?: AbortSignal) => Promise<void>;
   /** Server-side apply that forces conflicts. Returns the resulting object. */
   apply: (path: string, manifest: unknown, fieldManager: string, signal?: AbortSignal) => Promise<unknown>;
   post: (path: string, body: unknown, signal?: AbortSignal) => Promise<void>;
@@ -46,11 +46,13 @@ export class UnreachableError extends Error {
 }
 
 /** An empty PartialObjectMetadataList has `items: null`. */
-const listed = z.object({ items: z.array(z.object({ metadata: z.object({ name: z.string() }) })).nullable() });
+const metadataListSchema = z.object({
+  items: z.array(z.object({ metadata: z.object({ name: z.string() }) })).nullable(),
+});
 
-const limit = 10_000;
+const timeoutMs = 10_000;
 
-interface Question {
+interface ApiRequest {
   method: string;
   path: string;
   body?: string;
@@ -59,26 +61,29 @@ interface Question {
   accept?: string;
 }
 
-interface Answer {
+interface ApiResponse {
   status: number;
   text: string;
 }
 
-export function requestsOf(config: KubeConfig, { server, context }: { server: string; context: string }): Requests {
-  const ask = async (question: Question, signal: AbortSignal | undefined): Promise<Answer> => {
-    let answer: Answer;
+export function createRequests(
+  config: KubeConfig,
+  { server, context }: { server: string; context: string },
+): KubernetesRequests {
+  const sendRequest = async (request: ApiRequest, signal: AbortSignal | undefined): Promise<ApiResponse> => {
+    let response: ApiResponse;
     try {
       const options: RequestOptions = {};
       await config.applyToHTTPSOptions(options);
-      const timeout = AbortSignal.timeout(limit);
+      const timeout = AbortSignal.timeout(timeoutMs);
       const bounded = signal === undefined ? timeout : AbortSignal.any([signal, timeout]);
-      const { method, path, body, type, accept = "application/json, */*" } = question;
+      const { method, path, body, type, accept = "application/json, */*" } = request;
       const headers = {
         ...(options.headers as Record<string, string> | undefined),
         accept,
         ...(type === undefined ? {} : { "content-type": type }),
       };
-      answer = await send(
+      response = await send(
         `${server.replace(/\/$/, "")}${path}`,
         { ...options, method, headers, signal: bounded },
         body,
@@ -86,77 +91,77 @@ export function requestsOf(config: KubeConfig, { server, context }: { server: st
     } catch (error) {
       signal?.throwIfAborted();
       throw new UnreachableError(
-        `target.kubernetes.context: the Kubernetes cluster of the context ${context} (${server}) does not answer: ${describe(error)}. ` +
+        `target.kubernetes.context: the Kubernetes cluster of the context ${context} (${server}) does not answer: ${describeError(error)}. ` +
           `Fix: start it, or set target.kubernetes.context to another; kubectl --context ${shellQuote(context)} version says whether it answers`,
         { cause: error },
       );
     }
-    if (answer.status !== 401) return answer;
+    if (response.status !== 401) return response;
     throw new UnreachableError(
       `target.kubernetes.context: the Kubernetes cluster of the context ${context} (${server}) does not know its user ` +
-        `(${messageOf(answer)}). Fix: log in again, or renew the credentials in the kubeconfig`,
+        `(${getApiMessage(response)}). Fix: log in again, or renew the credentials in the kubeconfig`,
     );
   };
-  const must = (answer: Answer, { method, path }: Question): Answer => {
-    if (answer.status < 300) return answer;
-    throw new KubernetesError(answer.status, `${method} ${path}: ${messageOf(answer)}`);
+  const requireSuccess = (response: ApiResponse, { method, path }: ApiRequest): ApiResponse => {
+    if (response.status < 300) return response;
+    throw new KubernetesError(response.status, `${method} ${path}: ${getApiMessage(response)}`);
   };
-  const look = async (path: string, signal: AbortSignal | undefined): Promise<string | undefined> => {
-    const question = { method: "GET", path };
-    const answer = await ask(question, signal);
-    return answer.status === 404 ? undefined : must(answer, question).text;
+  const getText = async (path: string, signal: AbortSignal | undefined): Promise<string | undefined> => {
+    const request = { method: "GET", path };
+    const response = await sendRequest(request, signal);
+    return response.status === 404 ? undefined : requireSuccess(response, request).text;
   };
   return {
     get: async (path, signal) => {
-      const text = await look(path, signal);
+      const text = await getText(path, signal);
       return text === undefined ? undefined : (JSON.parse(text) as unknown);
     },
     names: async (path, signal) => {
       const accept = "application/json;as=PartialObjectMetadataList;g=meta.k8s.io;v=v1";
-      const question = { method: "GET", path, accept };
-      const answer = await ask(question, signal);
-      if (answer.status === 404) return [];
-      const { items } = listed.parse(JSON.parse(must(answer, question).text));
+      const request = { method: "GET", path, accept };
+      const response = await sendRequest(request, signal);
+      if (response.status === 404) return [];
+      const { items } = metadataListSchema.parse(JSON.parse(requireSuccess(response, request).text));
       return items?.map(({ metadata }) => metadata.name) ?? [];
     },
-    text: look,
-    patch: async (path, part, signal) => {
+    text: getText,
+    patch: async (path, mergePatch, signal) => {
       const type = "application/merge-patch+json";
-      const question = { method: "PATCH", path, body: JSON.stringify(part), type };
-      must(await ask(question, signal), question);
+      const request = { method: "PATCH", path, body: JSON.stringify(mergePatch), type };
+      requireSuccess(await sendRequest(request, signal), request);
     },
     apply: async (path, manifest, fieldManager, signal) => {
-      const question = {
+      const request = {
         method: "PATCH",
         path: `${path}?force=true&fieldManager=${encodeURIComponent(fieldManager)}`,
         body: JSON.stringify(manifest),
         type: "application/apply-patch+yaml",
       };
-      return JSON.parse(must(await ask(question, signal), question).text) as unknown;
+      return JSON.parse(requireSuccess(await sendRequest(request, signal), request).text) as unknown;
     },
     post: async (path, body, signal) => {
-      const question = { method: "POST", path, body: JSON.stringify(body), type: "application/json" };
-      must(await ask(question, signal), question);
+      const request = { method: "POST", path, body: JSON.stringify(body), type: "application/json" };
+      requireSuccess(await sendRequest(request, signal), request);
     },
     remove: async (path, uid, signal) => {
       const body = JSON.stringify(uid === undefined ? {} : { preconditions: { uid } });
-      const question = { method: "DELETE", path, body, type: "application/json" };
-      const answer = await ask(question, signal);
+      const request = { method: "DELETE", path, body, type: "application/json" };
+      const response = await sendRequest(request, signal);
       // 409: a different object has that name by now.
-      if (answer.status !== 404 && answer.status !== 409) must(answer, question);
+      if (response.status !== 404 && response.status !== 409) requireSuccess(response, request);
     },
   };
 }
 
 /** Returns the human-readable message of an API response. */
-function messageOf({ status, text }: Answer): string {
+function getApiMessage({ status, text }: ApiResponse): string {
   // A proxy may respond with an HTML page.
   const { message } = mapAt(parseJson(text));
   return typeof message === "string" && message !== "" ? message : `status ${status}`;
 }
 
-function describe(error: unknown): string {
+function describeError(error: unknown): string {
   if (!(error instanceof Error)) return String(error);
-  if (error.name === "TimeoutError" || error.name === "AbortError") return `no answer within ${limit / 1_000} s`;
+  if (error.name === "TimeoutError" || error.name === "AbortError") return `no answer within ${timeoutMs / 1_000} s`;
   return error.message === "" && error instanceof AggregateError ? error.errors.map(String).join("; ") : error.message;
 }

@@ -21,10 +21,10 @@ beforeEach(() => {
 });
 
 test("waits for the address", async () => {
-  let looks = 0;
+  let polls = 0;
   kubernetes.onGet = () => {
-    looks += 1;
-    if (looks === 2) service({ ip: "192.0.2.7" });
+    polls += 1;
+    if (polls === 2) service({ ip: "192.0.2.7" });
   };
   // On a busy host the short timeout can expire before the second poll.
   const { id, state } = await handler.create(context, { ...inputs, patience: "1m" });

@@ -2,24 +2,28 @@
 import { parseDuration } from "@quorumkit/schema";
 import { z } from "zod";
 import type { Context, Handler } from "../core/handler.ts";
-import { durationInput, kindOf } from "../core/inputs.ts";
+import { durationInput, createHandlerBase } from "../core/inputs.ts";
 import { poll } from "../core/requests.ts";
-import { connectionInput, type Connect } from "./connection.ts";
+import { connectionInput, type ConnectKubernetes } from "./connection.ts";
 import { corePath } from "./objects.ts";
 import { refreshCommand } from "./refresh-command.ts";
 
-const shape = z.object({
+const inputSchema = z.object({
   connection: connectionInput,
   namespace: z.string().min(1),
   service: z.string().min(1),
   patience: durationInput.default("2m"),
 });
 
-type Inputs = z.output<typeof shape>;
+type Inputs = z.output<typeof inputSchema>;
 
-const { standard, byState, inputsOf, changesOf } = kindOf(shape, ["namespace", "service"], ["namespace", "service"]);
+const { standard, byState, parseInputs, diffInputs } = createHandlerBase(
+  inputSchema,
+  ["namespace", "service"],
+  ["namespace", "service"],
+);
 
-const serviceShape = z.object({
+const serviceSchema = z.object({
   status: z.object({
     loadBalancer: z
       .object({
@@ -29,20 +33,23 @@ const serviceShape = z.object({
   }),
 });
 
-export function serviceAddress(connect: Connect): Handler {
+export function serviceAddress(connect: ConnectKubernetes): Handler {
   /** Empty if the Service has no address, undefined if it does not exist. */
-  const look = async ({ connection, namespace, service }: Inputs, signal: AbortSignal): Promise<string | undefined> => {
+  const readAddress = async (
+    { connection, namespace, service }: Inputs,
+    signal: AbortSignal,
+  ): Promise<string | undefined> => {
     const kubernetes = await connect(connection);
     const live = await kubernetes.get(corePath(namespace, "services", service), signal);
     if (live === undefined) return undefined;
-    const found = serviceShape.safeParse(live);
+    const found = serviceSchema.safeParse(live);
     const [first] = found.data?.status.loadBalancer.ingress ?? [];
     return first?.hostname ?? first?.ip ?? "";
   };
 
-  const wait = async (inputs: Inputs, { urn, log, signal }: Context) => {
+  const waitForAddress = async (inputs: Inputs, { urn, log, signal }: Context) => {
     const { seen: host } = await poll(
-      () => look(inputs, signal),
+      () => readAddress(inputs, signal),
       (address) => address !== "",
       parseDuration(inputs.patience),
       signal,
@@ -66,21 +73,21 @@ export function serviceAddress(connect: Connect): Handler {
     outputs: ["host"],
 
     async diff({ signal }, _id, old, news) {
-      const inputs = inputsOf(news);
-      const changes = changesOf(old, inputs);
-      if (changes.length === 0 && (await look(inputs, signal)) !== old["host"]) {
+      const inputs = parseInputs(news);
+      const changes = diffInputs(old, inputs);
+      if (changes.length === 0 && (await readAddress(inputs, signal)) !== old["host"]) {
         changes.push({ path: "host", kind: "update", input: false });
       }
       return { changes, notes: [] };
     },
 
     async create(context, news) {
-      const inputs = inputsOf(news);
-      return { id: `${inputs.namespace}/${inputs.service}`, state: await wait(inputs, context) };
+      const inputs = parseInputs(news);
+      return { id: `${inputs.namespace}/${inputs.service}`, state: await waitForAddress(inputs, context) };
     },
 
     update(context, _id, _old, news) {
-      return wait(inputsOf(news), context);
+      return waitForAddress(parseInputs(news), context);
     },
   };
 }

@@ -1,21 +1,24 @@
 import assert from "node:assert/strict";
 import { beforeEach, describe, test } from "node:test";
 import { FakeKubernetes } from "./testing/fake-kubernetes.ts";
-import { bytesOf, describeVolumes, growVolumes, volumeProblems } from "./volumes.ts";
+import { parseQuantity, describeVolumes, expandVolumes, checkVolumes } from "./volumes.ts";
 
 const { signal } = new AbortController();
 const folder = "/api/v1/namespaces/default/persistentvolumeclaims";
 
 let kubernetes: FakeKubernetes;
 
-function claim(id: string, size: string, capacity = size, said: string[] = []): void {
+function claim(id: string, size: string, capacity = size, conditions: string[] = []): void {
   kubernetes.objects.set(`${folder}/data-${id}`, {
     spec: { storageClassName: "standard", resources: { requests: { storage: size } } },
-    status: { capacity: { storage: capacity }, conditions: said.map((message) => ({ type: "Resizing", message })) },
+    status: {
+      capacity: { storage: capacity },
+      conditions: conditions.map((message) => ({ type: "Resizing", message })),
+    },
   });
 }
 
-function of(size: string, storageClass?: string) {
+function withSize(size: string, storageClass?: string) {
   const volume = { name: "data", size, option: "resources.requests.storage" };
   return {
     namespace: "default",
@@ -32,7 +35,7 @@ beforeEach(() => {
 
 describe("larger volumes", () => {
   test("expands each existing smaller claim and waits for it", async () => {
-    const waiting = await growVolumes(kubernetes, of("20Gi"), signal);
+    const waiting = await expandVolumes(kubernetes, withSize("20Gi"), signal);
     const requests = { storage: "20Gi" };
     assert.deepEqual(kubernetes.patches, [[`${folder}/data-orders-1`, { spec: { resources: { requests } } }]]);
     assert.deepEqual(waiting, [
@@ -42,7 +45,7 @@ describe("larger volumes", () => {
   });
 
   test("are listed in the preview", async () => {
-    assert.deepEqual(await describeVolumes(kubernetes, of("20Gi"), signal), [
+    assert.deepEqual(await describeVolumes(kubernetes, withSize("20Gi"), signal), [
       "grows volume data-orders-1 from 10Gi to 20Gi",
     ]);
   });
@@ -50,9 +53,9 @@ describe("larger volumes", () => {
   test("are rejected if the storage class does not allow expansion", async () => {
     const path = "/apis/storage.k8s.io/v1/storageclasses/standard";
     kubernetes.objects.set(path, { allowVolumeExpansion: true });
-    assert.deepEqual(await volumeProblems(kubernetes, of("20Gi"), signal), []);
+    assert.deepEqual(await checkVolumes(kubernetes, withSize("20Gi"), signal), []);
     kubernetes.objects.set(path, {});
-    const [problem, ...others] = await volumeProblems(kubernetes, of("20Gi"), signal);
+    const [problem, ...others] = await checkVolumes(kubernetes, withSize("20Gi"), signal);
     assert.match(
       problem?.reason ?? "",
       /^resources\.requests\.storage: .* standard can't grow from 10Gi to 20Gi .*Fix: set it back to 10Gi/,
@@ -62,20 +65,20 @@ describe("larger volumes", () => {
 });
 
 test("smaller volumes change nothing", async () => {
-  assert.deepEqual(await growVolumes(kubernetes, of("5Gi"), signal), []);
-  assert.deepEqual(await volumeProblems(kubernetes, of("5Gi"), signal), []);
+  assert.deepEqual(await expandVolumes(kubernetes, withSize("5Gi"), signal), []);
+  assert.deepEqual(await checkVolumes(kubernetes, withSize("5Gi"), signal), []);
   assert.deepEqual(kubernetes.patches, []);
 });
 
 test("rejects a different storage class once for all volumes", async () => {
-  const problems = await volumeProblems(kubernetes, of("10Gi", "fast"), signal);
+  const problems = await checkVolumes(kubernetes, withSize("10Gi", "fast"), signal);
   assert.deepEqual(
     problems.map(({ reason }) => reason),
     [
       "target.kubernetes.storage_class: the volumes of the members are of class standard, which can't become fast. Fix: set it back to standard",
     ],
   );
-  assert.deepEqual(await volumeProblems(kubernetes, of("10Gi", "standard"), signal), []);
+  assert.deepEqual(await checkVolumes(kubernetes, withSize("10Gi", "standard"), signal), []);
 });
 
 test("parses Kubernetes quantities", () => {
@@ -87,5 +90,5 @@ test("parses Kubernetes quantities", () => {
     ["1e3", 1_000],
     ["10737418240", 10_737_418_240],
   ];
-  for (const [text, bytes] of quantities) assert.equal(bytesOf(text), bytes, text);
+  for (const [text, bytes] of quantities) assert.equal(parseQuantity(text), bytes, text);
 });

@@ -2,7 +2,7 @@
 import { z } from "zod";
 import type { CheckFailure } from "../core/handler.ts";
 import { corePath } from "./objects.ts";
-import type { Requests } from "./requests.ts";
+import type { KubernetesRequests } from "./requests.ts";
 
 /** A volume that every member has. */
 export const volumeInput = z.object({
@@ -18,7 +18,7 @@ export const volumeInput = z.object({
 
 type Volume = z.output<typeof volumeInput>;
 
-const claimShape = z.object({
+const claimSchema = z.object({
   spec: z.object({
     storageClassName: z.string().optional(),
     resources: z.object({ requests: z.object({ storage: z.string() }) }),
@@ -31,7 +31,7 @@ const claimShape = z.object({
     .prefault({}),
 });
 
-const classShape = z.object({ allowVolumeExpansion: z.boolean().default(false) });
+const storageClassSchema = z.object({ allowVolumeExpansion: z.boolean().default(false) });
 
 /** An existing claim and its desired spec. */
 interface Claim {
@@ -47,20 +47,24 @@ interface Claim {
   said: string;
 }
 
-export interface VolumesOf {
+export interface MemberVolumes {
   namespace: string;
   nodes: readonly { id: string }[];
   volumes: readonly Volume[];
 }
 
-async function findClaims({ get }: Requests, { namespace, nodes, volumes }: VolumesOf, signal: AbortSignal) {
+async function findClaims(
+  { get }: KubernetesRequests,
+  { namespace, nodes, volumes }: MemberVolumes,
+  signal: AbortSignal,
+) {
   const names = volumes.flatMap((wanted) => nodes.map(({ id }) => ({ wanted, name: `${wanted.name}-${id}` })));
   const claims = await Promise.all(
     names.map(async ({ name, wanted }): Promise<Claim[]> => {
       const path = corePath(namespace, "persistentvolumeclaims", name);
       const found = await get(path, signal);
       if (found === undefined) return [];
-      const { spec, status } = claimShape.parse(found);
+      const { spec, status } = claimSchema.parse(found);
       const said = status.conditions.map(({ type, message }) => (message === "" ? type : message)).join("; ");
       const { storageClassName: storageClass, resources } = spec;
       const sizes = { size: resources.requests.storage, capacity: status.capacity.storage };
@@ -70,31 +74,31 @@ async function findClaims({ get }: Requests, { namespace, nodes, volumes }: Volu
   return claims.flat();
 }
 
-const grows = ({ size, wanted }: Claim) => bytesOf(wanted.size) > bytesOf(size);
+const needsExpansion = ({ size, wanted }: Claim) => parseQuantity(wanted.size) > parseQuantity(size);
 
 /** Finds changes that existing claims do not support. */
-export async function volumeProblems(
-  kubernetes: Requests,
-  of: VolumesOf,
+export async function checkVolumes(
+  kubernetes: KubernetesRequests,
+  memberVolumes: MemberVolumes,
   signal: AbortSignal,
 ): Promise<CheckFailure[]> {
-  const claims = await findClaims(kubernetes, of, signal);
+  const claims = await findClaims(kubernetes, memberVolumes, signal);
   const reasons = claims
-    .filter(isOfOtherClass)
+    .filter(hasDifferentClass)
     .map(
       ({ wanted, storageClass = "" }) =>
         `target.kubernetes.storage_class: the volumes of the members are of class ${storageClass}, which can't become ${wanted.storageClass ?? ""}. ` +
         `Fix: set it back to ${storageClass}`,
     );
-  const growing = Map.groupBy(
-    claims.filter((claim) => !isOfOtherClass(claim) && grows(claim)),
+  const expanding = Map.groupBy(
+    claims.filter((claim) => !hasDifferentClass(claim) && needsExpansion(claim)),
     ({ storageClass = "" }) => storageClass,
   );
-  for (const [storageClass, those] of growing) {
+  for (const [storageClass, classClaims] of expanding) {
     const found = await kubernetes.get(`/apis/storage.k8s.io/v1/storageclasses/${encodeURIComponent(storageClass)}`);
-    if (found !== undefined && classShape.parse(found).allowVolumeExpansion) continue;
+    if (found !== undefined && storageClassSchema.parse(found).allowVolumeExpansion) continue;
     reasons.push(
-      ...those.map(
+      ...classClaims.map(
         ({ wanted, size }) =>
           `${wanted.option}: volumes of storage class ${storageClass} can't grow from ${size} to ${wanted.size} (allowVolumeExpansion is off). ` +
           `Fix: set it back to ${size}, or turn allowVolumeExpansion on in the class where its driver can do it`,
@@ -104,24 +108,34 @@ export async function volumeProblems(
   return [...new Set(reasons)].map((reason) => ({ property: "volumes", reason }));
 }
 
-function isOfOtherClass({ wanted, storageClass }: Claim): boolean {
+function hasDifferentClass({ wanted, storageClass }: Claim): boolean {
   return wanted.storageClass !== undefined && wanted.storageClass !== storageClass;
 }
 
 /** Returns a preview line for each volume that will be expanded. */
-export async function describeVolumes(kubernetes: Requests, of: VolumesOf, signal: AbortSignal): Promise<string[]> {
-  const claims = await findClaims(kubernetes, of, signal);
-  return claims.filter(grows).map(({ name, size, wanted }) => `grows volume ${name} from ${size} to ${wanted.size}`);
+export async function describeVolumes(
+  kubernetes: KubernetesRequests,
+  memberVolumes: MemberVolumes,
+  signal: AbortSignal,
+): Promise<string[]> {
+  const claims = await findClaims(kubernetes, memberVolumes, signal);
+  return claims
+    .filter(needsExpansion)
+    .map(({ name, size, wanted }) => `grows volume ${name} from ${size} to ${wanted.size}`);
 }
 
 /** Expands the claims that are smaller than planned. Returns a line for each volume that has not reached its size yet. */
-export async function growVolumes(kubernetes: Requests, of: VolumesOf, signal: AbortSignal): Promise<string[]> {
-  const claims = await findClaims(kubernetes, of, signal);
-  for (const { path, wanted } of claims.filter(grows)) {
+export async function expandVolumes(
+  kubernetes: KubernetesRequests,
+  memberVolumes: MemberVolumes,
+  signal: AbortSignal,
+): Promise<string[]> {
+  const claims = await findClaims(kubernetes, memberVolumes, signal);
+  for (const { path, wanted } of claims.filter(needsExpansion)) {
     await kubernetes.patch(path, { spec: { resources: { requests: { storage: wanted.size } } } }, signal);
   }
   return claims
-    .filter(({ capacity, wanted }) => capacity !== undefined && bytesOf(capacity) < bytesOf(wanted.size))
+    .filter(({ capacity, wanted }) => capacity !== undefined && parseQuantity(capacity) < parseQuantity(wanted.size))
     .map(
       ({ name, capacity = "", wanted, said }) =>
         `volume ${name} grows from ${capacity} to ${wanted.size}${said === "" ? "" : `: ${said}`}`,
@@ -136,7 +150,7 @@ const unitBytes: Readonly<Record<string, number>> = Object.fromEntries(
 );
 
 /** Converts a Kubernetes quantity to bytes. */
-export function bytesOf(quantity: string): number {
+export function parseQuantity(quantity: string): number {
   const [, amount = "", unit = ""] = /^([\d.]+(?:e\d+)?)(\w*)$/.exec(quantity) ?? [];
   return Number(amount) * (unit === "" ? 1 : (unitBytes[unit] ?? Number.NaN));
 }

@@ -1,35 +1,43 @@
 /** Monitors the members of a cluster on Kubernetes while they converge to the planned state. */
 import { restoreFailure } from "@quorumkit/schema";
 import { quorumSize } from "../../plan/clustered.ts";
-import { failedRestores, isReady, isView, leaderOf, lookAround, missing, type Sighting } from "../cluster/formation.ts";
+import {
+  listFailedRestores,
+  isReady,
+  isView,
+  findAgreedLeader,
+  probeMembers,
+  listUnmetConditions,
+  type MemberStatus,
+} from "../cluster/formation.ts";
 import type { ClusterNode, NodeApi } from "../cluster/node-api.ts";
-import { describeWaiting, type Elsewhere, neededForQuorum, waitsForOthers } from "./across-regions.ts";
-import type { Kubernetes } from "./connection.ts";
+import { describeWaiting, type RemoteMembers, findQuorumBlocker, isWaitingForMembers } from "./across-regions.ts";
+import type { KubernetesClient } from "./connection.ts";
 import {
   corePath,
   isPodReady,
   nudgeAnnotation,
   readPod,
   readStatefulSet,
-  readWarning,
-  silentSince,
+  readLatestWarning,
+  readNotReadySince,
   type Pod,
   type StatefulSet,
 } from "./objects.ts";
 import {
-  errorLines,
-  isNewest,
+  extractErrorLines,
+  isUpToDate,
   lastLines,
-  restartsOf,
-  runs,
-  troubleOf,
-  type Trouble,
-  type Wanted,
+  countRestarts,
+  isNodeRunning,
+  diagnosePod,
+  type PodProblem,
+  type DesiredPod,
 } from "./pod-trouble.ts";
-import { nextReplaced } from "./replace.ts";
+import { selectPodsToReplace } from "./replace.ts";
 
-interface Watched {
-  kubernetes: Kubernetes;
+interface MonitorOptions {
+  kubernetes: KubernetesClient;
   api: NodeApi;
   namespace: string;
   statefulSet: string;
@@ -38,13 +46,13 @@ interface Watched {
   /** Node IDs are also the pod names. */
   nodes: readonly ClusterNode[];
   /** Members in other regions. */
-  elsewhere?: Elsewhere | undefined;
+  elsewhere?: RemoteMembers | undefined;
   rolls: string | undefined;
-  pace: Pace;
+  pace: MonitorTimings;
 }
 
 /** In milliseconds. */
-export interface Pace {
+export interface MonitorTimings {
   /** The poll interval. */
   look: number;
   /** The interval between progress lines. */
@@ -58,7 +66,7 @@ export interface Pace {
 }
 
 /** The result of one poll. */
-export interface Look {
+export interface MembersReport {
   /** The cluster ID, empty for a single node; undefined while any condition is unmet. */
   clusterId: string | undefined;
   /** One line per unmet condition, most serious first. */
@@ -83,7 +91,7 @@ export class ForeignClusterError extends Error {
 }
 
 /** A pod's state from earlier polls. */
-interface Memory {
+interface PodHistory {
   uid: string;
   restarts: number;
   /** When the pod was last ready, or first observed. */
@@ -93,92 +101,98 @@ interface Memory {
 }
 
 /** Keeps a history across polls to distinguish a stuck pod from one that has just started. */
-export class MembersWatch {
-  readonly #watched: Watched;
-  readonly #memories = new Map<string, Memory>();
+export class MembersMonitor {
+  readonly #options: MonitorOptions;
+  readonly #histories = new Map<string, PodHistory>();
 
-  constructor(watched: Watched) {
-    this.#watched = watched;
+  constructor(options: MonitorOptions) {
+    this.#options = options;
   }
 
   /** Polls once. With `nudge`, triggers kubelets to sync changed ConfigMaps into pods immediately. */
-  async look(signal: AbortSignal, { nudge }: { nudge: boolean }): Promise<Look> {
-    const { kubernetes, namespace, nodes, api, rolls, elsewhere } = this.#watched;
-    const set = await this.#statefulSet(signal);
+  async poll(signal: AbortSignal, { nudge }: { nudge: boolean }): Promise<MembersReport> {
+    const { kubernetes, namespace, nodes, api, rolls, elsewhere } = this.#options;
+    const set = await this.#requireStatefulSet(signal);
     const { metadata, status } = set;
-    const [pods, sightings] = await Promise.all([
+    const [pods, statuses] = await Promise.all([
       Promise.all(nodes.map(({ id }) => readPod(kubernetes, namespace, id, signal))),
-      lookAround(api, nodes, signal, nodes.length > 1 || elsewhere !== undefined),
+      probeMembers(api, nodes, signal, nodes.length > 1 || elsewhere !== undefined),
     ]);
-    const wanted = { revision: status.updateRevision, rolls };
+    const desired = { revision: status.updateRevision, rolls };
     const parts = await Promise.all(
-      sightings.map(async (sighting, index) => {
+      statuses.map(async (memberStatus, index) => {
         const pod = pods[index];
-        const memory = this.#remember(sighting, pod);
-        const trouble = (await this.#machineTrouble(pod, signal)) ?? troubleOf(pod, wanted, memory.restarts);
-        if (trouble !== undefined && failedRestores([sighting]).length > 0) trouble.hope = "stuck";
-        const text = trouble === undefined ? undefined : await this.#explain(sighting, trouble, signal);
-        if (nudge && pod !== undefined && isNewest(pod, wanted)) await this.#nudge(sighting, memory, signal);
-        return { id: sighting.node.id, trouble, text, hopeless: this.#isHopeless(memory, trouble) };
+        const history = this.#updateHistory(memberStatus, pod);
+        const trouble =
+          (await this.#diagnoseKubernetesNode(pod, signal)) ?? diagnosePod(pod, desired, history.restarts);
+        if (trouble !== undefined && listFailedRestores([memberStatus]).length > 0) trouble.hope = "stuck";
+        const text = trouble === undefined ? undefined : await this.#explain(memberStatus, trouble, signal);
+        if (nudge && pod !== undefined && isUpToDate(pod, desired))
+          await this.#triggerConfigSync(memberStatus, history, signal);
+        return { id: memberStatus.node.id, trouble, text, hopeless: this.#isUnrecoverable(history, trouble) };
       }),
     );
-    const troubled = parts.filter(({ text }) => text !== undefined);
+    const unhealthy = parts.filter(({ text }) => text !== undefined);
     const line = ({ id, text }: (typeof parts)[number]) => `${id}: ${text ?? ""}`;
-    const grave = troubled.filter(({ trouble }) => trouble?.hope !== "passing");
+    const serious = unhealthy.filter(({ trouble }) => trouble?.hope !== "passing");
     const lines = [
       ...(status.observedGeneration < metadata.generation ? ["Kubernetes has not taken the change up yet"] : []),
-      ...[...grave, ...troubled.filter((part) => !grave.includes(part))].map(line),
+      ...[...serious, ...unhealthy.filter((part) => !serious.includes(part))].map(line),
     ];
-    const well = lines.length === 0;
-    const gaps = well ? missing(sightings) : [];
-    const view = sightings[0]?.view;
+    const podsHealthy = lines.length === 0;
+    const unmetConditions = podsHealthy ? listUnmetConditions(statuses) : [];
+    const view = statuses[0]?.view;
     const current = status.observedGeneration >= metadata.generation;
-    const running = current && pods.every((pod) => pod !== undefined && isNewest(pod, wanted) && runs(pod));
+    const running = current && pods.every((pod) => pod !== undefined && isUpToDate(pod, desired) && isNodeRunning(pod));
     const waiting =
-      elsewhere !== undefined && running && sightings.every(waitsForOthers)
-        ? sightings.map((sighting) => describeWaiting(sighting, elsewhere))
+      elsewhere !== undefined && running && statuses.every(isWaitingForMembers)
+        ? statuses.map((memberStatus) => describeWaiting(memberStatus, elsewhere))
         : [];
-    const next = this.#replaceable(set, { pods, sightings, wanted });
-    const held = sightings
+    const next = this.#findReplaceablePods(set, { pods, sightings: statuses, wanted: desired });
+    const quorumBlockers = statuses
       .filter(({ node }) => elsewhere !== undefined && next.some((pod) => pod.metadata.name === node.id))
-      .flatMap((sighting) => neededForQuorum(sighting) ?? []);
-    const whole = well && gaps.length === 0 && waiting.length === 0;
+      .flatMap((memberStatus) => findQuorumBlocker(memberStatus) ?? []);
+    const isHealthy = podsHealthy && unmetConditions.length === 0 && waiting.length === 0;
     return {
-      clusterId: whole ? (isView(view) ? view.clusterId : "") : undefined,
-      lines: waiting.length > 0 ? waiting : [...held, ...lines, ...gaps.map(withoutAddress)],
+      clusterId: isHealthy ? (isView(view) ? view.clusterId : "") : undefined,
+      lines: waiting.length > 0 ? waiting : [...quorumBlockers, ...lines, ...unmetConditions.map(stripForwardAddress)],
       waiting,
       hopeless: parts.filter(({ hopeless }) => hopeless).map(line),
       serving: pods.flatMap((pod) =>
-        pod !== undefined && isPodReady(pod) && !isNewest(pod, wanted) ? [pod.metadata.name] : [],
+        pod !== undefined && isPodReady(pod) && !isUpToDate(pod, desired) ? [pod.metadata.name] : [],
       ),
-      outdated: held.length > 0 ? [] : next,
-      done: pods.filter((pod) => pod !== undefined && isPodReady(pod) && isNewest(pod, wanted)).length,
+      outdated: quorumBlockers.length > 0 ? [] : next,
+      done: pods.filter((pod) => pod !== undefined && isPodReady(pod) && isUpToDate(pod, desired)).length,
       // A cross-region quorum tolerates the loss of an entire region.
-      crowded: elsewhere === undefined ? crowdedMachines(pods) : [],
+      crowded: elsewhere === undefined ? findQuorumColocations(pods) : [],
     };
   }
 
   /** Returns the pods that can be deleted now, if the StatefulSet uses the OnDelete strategy. */
-  #replaceable(
+  #findReplaceablePods(
     { metadata, spec, status }: StatefulSet,
-    { pods, sightings, wanted }: { pods: readonly (Pod | undefined)[]; sightings: readonly Sighting[]; wanted: Wanted },
+    {
+      pods,
+      sightings: statuses,
+      wanted: desired,
+    }: { pods: readonly (Pod | undefined)[]; sightings: readonly MemberStatus[]; wanted: DesiredPod },
   ): Pod[] {
     if (spec.updateStrategy.type !== "OnDelete" || status.observedGeneration < metadata.generation) return [];
-    const views = sightings.flatMap(({ view }) => (isView(view) ? view.members : []));
-    const members = sightings.map((sighting, index) => {
-      const { id } = sighting.node;
+    const views = statuses.flatMap(({ view }) => (isView(view) ? view.members : []));
+    const members = statuses.map((memberStatus, index) => {
+      const { id } = memberStatus.node;
       const pod = pods[index];
-      const ready = this.#serves(sighting, pod);
+      const ready = this.#isServing(memberStatus, pod);
       const unreachable = views.some((seen) => seen.id === id && seen.unreachable === true);
       return {
         id,
-        outdated: pod !== undefined && pod.metadata.deletionTimestamp === undefined && !isNewest(pod, wanted),
+        outdated: pod !== undefined && pod.metadata.deletionTimestamp === undefined && !isUpToDate(pod, desired),
         ready,
-        up: ready || (pod !== undefined && runs(pod) && !unreachable),
-        failing: Date.now() - (this.#memories.get(id)?.lastReady ?? 0) >= this.#watched.pace.failing,
+        up: ready || (pod !== undefined && isNodeRunning(pod) && !unreachable),
+        failing: Date.now() - (this.#histories.get(id)?.lastReady ?? 0) >= this.#options.pace.failing,
       };
     });
-    const next = nextReplaced(members, leaderOf(sightings));
+    const next = selectPodsToReplace(members, findAgreedLeader(statuses));
     // A new pod must stay ready for minReadySeconds, so that one that crashes right after startup blocks the rollout.
     const settled = status.availableReplicas >= spec.replicas;
     const serving = members.filter(({ ready }) => ready).map(({ id }) => id);
@@ -188,25 +202,25 @@ export class MembersWatch {
   }
 
   /** Kubernetes still reports a pod as ready for a few probes after the other regions are lost. */
-  #serves(sighting: Sighting, pod: Pod | undefined): boolean {
-    const alone = this.#watched.elsewhere !== undefined && waitsForOthers(sighting);
-    return pod !== undefined && isPodReady(pod) && !alone;
+  #isServing(memberStatus: MemberStatus, pod: Pod | undefined): boolean {
+    const isIsolated = this.#options.elsewhere !== undefined && isWaitingForMembers(memberStatus);
+    return pod !== undefined && isPodReady(pod) && !isIsolated;
   }
 
   /** Kubernetes does not replace the pods of an unreachable node, because they might still be running. */
-  async #machineTrouble(pod: Pod | undefined, signal: AbortSignal): Promise<Trouble | undefined> {
-    const machine = pod?.spec.nodeName;
-    if (pod === undefined || machine === undefined || isPodReady(pod)) return undefined;
-    const since = await silentSince(this.#watched.kubernetes, machine, signal);
+  async #diagnoseKubernetesNode(pod: Pod | undefined, signal: AbortSignal): Promise<PodProblem | undefined> {
+    const nodeName = pod?.spec.nodeName;
+    if (pod === undefined || nodeName === undefined || isPodReady(pod)) return undefined;
+    const since = await readNotReadySince(this.#options.kubernetes, nodeName, signal);
     if (since === undefined) return undefined;
     const text =
-      `its machine ${machine} has not answered since ${since}, and Kubernetes makes no other pod as long as this one may still run. ` +
-      `If the machine is off for good: kubectl taint nodes ${machine} node.kubernetes.io/out-of-service=nodeshutdown:NoExecute`;
+      `its machine ${nodeName} has not answered since ${since}, and Kubernetes makes no other pod as long as this one may still run. ` +
+      `If the machine is off for good: kubectl taint nodes ${nodeName} node.kubernetes.io/out-of-service=nodeshutdown:NoExecute`;
     return { text, hope: "stuck" };
   }
 
-  async #statefulSet(signal: AbortSignal) {
-    const { kubernetes, namespace, statefulSet, uid } = this.#watched;
+  async #requireStatefulSet(signal: AbortSignal) {
+    const { kubernetes, namespace, statefulSet, uid } = this.#options;
     const found = await readStatefulSet(kubernetes, namespace, statefulSet, signal);
     if (found !== undefined && (uid === undefined || uid === found.metadata.uid)) return found;
     const other =
@@ -217,64 +231,69 @@ export class MembersWatch {
     );
   }
 
-  #remember(sighting: Sighting, pod: Pod | undefined): Memory {
-    const { id } = sighting.node;
+  #updateHistory(memberStatus: MemberStatus, pod: Pod | undefined): PodHistory {
+    const { id } = memberStatus.node;
     const uid = pod?.metadata.uid ?? "";
-    const known = this.#memories.get(id);
+    const known = this.#histories.get(id);
     if (known?.uid === uid) {
-      if (this.#serves(sighting, pod)) known.lastReady = Date.now();
+      if (this.#isServing(memberStatus, pod)) known.lastReady = Date.now();
       return known;
     }
     // All restarts of a pod created during monitoring are due to the current config; for older pods the cause is unknown.
-    const restarts = known === undefined ? restartsOf(pod) : 0;
-    const memory: Memory = {
+    const restarts = known === undefined ? countRestarts(pod) : 0;
+    const history: PodHistory = {
       uid,
       restarts,
       lastReady: Date.now(),
       stuckSince: undefined,
       nudgedAt: Number.NEGATIVE_INFINITY,
     };
-    this.#memories.set(id, memory);
-    return memory;
+    this.#histories.set(id, history);
+    return history;
   }
 
-  #isHopeless(memory: Memory, trouble: Trouble | undefined): boolean {
-    memory.stuckSince = trouble?.hope === "stuck" ? (memory.stuckSince ?? Date.now()) : undefined;
+  #isUnrecoverable(history: PodHistory, trouble: PodProblem | undefined): boolean {
+    history.stuckSince = trouble?.hope === "stuck" ? (history.stuckSince ?? Date.now()) : undefined;
     if (trouble?.hope === "never") return true;
-    return memory.stuckSince !== undefined && Date.now() - memory.stuckSince >= this.#watched.pace.stuck;
+    return history.stuckSince !== undefined && Date.now() - history.stuckSince >= this.#options.pace.stuck;
   }
 
   /** Combines the information from Kubernetes with what the node itself reports. */
-  async #explain({ node, answer }: Sighting, trouble: Trouble, signal: AbortSignal): Promise<string> {
-    const { kubernetes, namespace, statefulSet } = this.#watched;
+  async #explain({ node, answer: response }: MemberStatus, trouble: PodProblem, signal: AbortSignal): Promise<string> {
+    const { kubernetes, namespace, statefulSet } = this.#options;
     const { text, hope, log, runs = false } = trouble;
-    if (runs && answer !== undefined && answer.reasons.length > 0) return `${text}: ${answer.reasons.join("; ")}`;
+    if (runs && response !== undefined && response.reasons.length > 0) return `${text}: ${response.reasons.join("; ")}`;
     if (text.startsWith("its pod is not there")) {
-      const warning = await readWarning(kubernetes, namespace, { kind: "StatefulSet", name: statefulSet }, signal);
+      const warning = await readLatestWarning(
+        kubernetes,
+        namespace,
+        { kind: "StatefulSet", name: statefulSet },
+        signal,
+      );
       return warning === undefined ? text : `${text}: ${warning}`;
     }
     if (hope === "stuck" && /persistentvolumeclaim/i.test(text)) {
-      const claims = await this.#claimWarnings(node.id, signal);
+      const claims = await this.#readClaimWarnings(node.id, signal);
       return [text, ...claims].join("; ");
     }
     if (log === undefined) return text;
     const query = `container=${encodeURIComponent(log.container)}&tailLines=10${log.previous ? "&previous=true" : ""}`;
-    const said = await kubernetes
+    const logText = await kubernetes
       .text(`${corePath(namespace, "pods", node.id)}/log?${query}`, signal)
       // The log is optional detail.
       .catch(() => undefined);
     signal.throwIfAborted();
-    const end = lastLines(runs ? errorLines(said ?? "") : (said ?? ""), runs ? 3 : 10);
+    const end = lastLines(runs ? extractErrorLines(logText ?? "") : (logText ?? ""), runs ? 3 : 10);
     return end === "" ? text : `${text}: ${end}`;
   }
 
-  async #claimWarnings(id: string, signal: AbortSignal): Promise<string[]> {
-    const { kubernetes, namespace } = this.#watched;
+  async #readClaimWarnings(id: string, signal: AbortSignal): Promise<string[]> {
+    const { kubernetes, namespace } = this.#options;
     const pod = await readPod(kubernetes, namespace, id, signal);
     const claims = (pod?.spec.volumes ?? []).flatMap(({ persistentVolumeClaim: claim }) => claim?.claimName ?? []);
     const warnings = await Promise.all(
       claims.map(async (name) => {
-        const warning = await readWarning(kubernetes, namespace, { kind: "PersistentVolumeClaim", name }, signal);
+        const warning = await readLatestWarning(kubernetes, namespace, { kind: "PersistentVolumeClaim", name }, signal);
         return warning === undefined ? [] : [`${name}: ${warning}`];
       }),
     );
@@ -282,13 +301,14 @@ export class MembersWatch {
   }
 
   /** A kubelet syncs a changed ConfigMap into a pod within a minute, or immediately if the pod changes. */
-  async #nudge(sighting: Sighting, memory: Memory, signal: AbortSignal): Promise<void> {
-    const { kubernetes, namespace, pace } = this.#watched;
-    const { node, answer } = sighting;
+  async #triggerConfigSync(memberStatus: MemberStatus, history: PodHistory, signal: AbortSignal): Promise<void> {
+    const { kubernetes, namespace, pace } = this.#options;
+    const { node, answer: response } = memberStatus;
     // A member whose restore has failed waits for a corrected config.
-    const reloads = isReady(sighting) || answer?.reasons.some((reason) => reason.startsWith(restoreFailure)) === true;
-    if (!reloads || answer?.checksum === node.checksum || Date.now() - memory.nudgedAt < pace.nudge) return;
-    memory.nudgedAt = Date.now();
+    const reloads =
+      isReady(memberStatus) || response?.reasons.some((reason) => reason.startsWith(restoreFailure)) === true;
+    if (!reloads || response?.checksum === node.checksum || Date.now() - history.nudgedAt < pace.nudge) return;
+    history.nudgedAt = Date.now();
     const annotations = { [nudgeAnnotation]: new Date().toISOString() };
     await kubernetes
       .patch(corePath(namespace, "pods", node.id), { metadata: { annotations } }, signal)
@@ -297,18 +317,21 @@ export class MembersWatch {
   }
 }
 
-function crowdedMachines(pods: readonly (Pod | undefined)[]): string[] {
-  const machines = Map.groupBy(
+function findQuorumColocations(pods: readonly (Pod | undefined)[]): string[] {
+  const podsByNode = Map.groupBy(
     pods.filter((pod) => pod !== undefined),
     ({ spec }) => spec.nodeName,
   );
-  return [...machines]
-    .filter(([machine]) => machine !== undefined)
-    .filter(([, there]) => there.length > 1 && pods.length - there.length < quorumSize(pods.length))
-    .map(([machine, there]) => `${there.map(({ metadata }) => metadata.name).join(" and ")} are on machine ${machine}`);
+  return [...podsByNode]
+    .filter(([nodeName]) => nodeName !== undefined)
+    .filter(([, colocated]) => colocated.length > 1 && pods.length - colocated.length < quorumSize(pods.length))
+    .map(
+      ([nodeName, colocated]) =>
+        `${colocated.map(({ metadata }) => metadata.name).join(" and ")} are on machine ${nodeName}`,
+    );
 }
 
 /** The local address of a port-forward is meaningless to users. */
-function withoutAddress(line: string): string {
+function stripForwardAddress(line: string): string {
   return line.replace(/ at https?:\/\/127\.0\.0\.1:\d+/, "");
 }

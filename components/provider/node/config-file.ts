@@ -4,7 +4,7 @@ import { dirname, join } from "node:path";
 import { nodeConfigSchema, readNodeConfig, toWire, type NodeConfig, writeYaml, readLocated } from "@quorumkit/schema";
 import { z } from "zod";
 import { splitSecrets, type ConfigParts } from "../../plan/secrets.ts";
-import { readIfThere, writePrivately } from "../core/files.ts";
+import { readIfExists, writeFileAtomically } from "../core/files.ts";
 import type { Properties } from "../core/handler.ts";
 
 const notice = [
@@ -13,7 +13,7 @@ const notice = [
   "",
 ].join("\n");
 
-export function configText(config: NodeConfig): string {
+export function formatConfigFile(config: NodeConfig): string {
   return `${notice}${writeYaml(toWire(nodeConfigSchema, config), { lineWidth: 120 })}`;
 }
 
@@ -23,34 +23,34 @@ export function parseConfig(content: string | undefined): NodeConfig | undefined
 }
 
 /** Splits a config into the plain and secret parts that resources carry. */
-export function partsOf(config: NodeConfig): ConfigParts {
+export function toConfigParts(config: NodeConfig): ConfigParts {
   return splitSecrets(toWire(nodeConfigSchema, config) as Record<string, unknown>);
 }
 
 /** The schema for the files next to the config, by name. `reservedNames` are written by the node or its resource. */
-export function filesInput(own: readonly string[]) {
+export function filesInput(reservedNames: readonly string[]) {
   const name = z
     .string()
     .regex(/^[A-Za-z0-9][A-Za-z0-9._-]{0,99}$/, "must be a plain file name: letters, digits, dots, hyphens, no slash")
-    .refine((text) => !own.includes(text), "must not be one of the node's own files");
+    .refine((text) => !reservedNames.includes(text), "must not be one of the node's own files");
   return z.record(name, z.string()).optional();
 }
 
 /** Returns the names of the sibling files at the last update. */
-export function recordedFiles({ files }: Properties): string[] {
+export function getRecordedFileNames({ files }: Properties): string[] {
   return typeof files === "object" && files !== null ? Object.keys(files) : [];
 }
 
 /** Returns the current contents of the files that differ, by name; undefined for a missing file. */
 export async function compareFiles(
   configFile: string,
-  wanted: Readonly<Record<string, string>>,
+  desired: Readonly<Record<string, string>>,
   before: readonly string[],
 ): Promise<Record<string, string | undefined>> {
   const found: Record<string, string | undefined> = {};
-  for (const name of new Set([...Object.keys(wanted), ...before])) {
-    const text = await readIfThere(join(dirname(configFile), name));
-    if (text !== wanted[name]) found[name] = text;
+  for (const name of new Set([...Object.keys(desired), ...before])) {
+    const text = await readIfExists(join(dirname(configFile), name));
+    if (text !== desired[name]) found[name] = text;
   }
   return found;
 }
@@ -60,7 +60,7 @@ export async function writeFiles(
   configFile: string,
   names: readonly string[],
   contents: Readonly<Record<string, string | undefined>>,
-  write = (name: string, text: string) => writePrivately(join(dirname(configFile), name), text),
+  write = (name: string, text: string) => writeFileAtomically(join(dirname(configFile), name), text),
 ): Promise<void> {
   for (const name of names) {
     const text = contents[name];

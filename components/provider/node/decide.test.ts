@@ -1,39 +1,39 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { configChecksum, type NodeConfig, readNodeConfig } from "@quorumkit/schema";
-import { decide, describeChange, explain, type Observation, refuseMigrations } from "./decide.ts";
+import { planReconcile, describeChange, describeReconcilePlan, type ObservedNode, rejectMigrations } from "./decide.ts";
 
-function configOf(wire: Record<string, unknown> = {}): NodeConfig {
+function createConfig(wire: Record<string, unknown> = {}): NodeConfig {
   const { value, errors } = readNodeConfig({ system: "coordinator", node: { id: "a" }, ...wire });
   assert.deepEqual(errors, []);
   assert.ok(value);
   return value;
 }
 
-const config = configOf();
-const hot = configOf({ monitoring: { log_level: "debug" } });
-const cold = configOf({ api: { port: 8090 } });
-const both = configOf({ api: { port: 8090 }, monitoring: { log_level: "debug" } });
+const config = createConfig();
+const hot = createConfig({ monitoring: { log_level: "debug" } });
+const cold = createConfig({ api: { port: 8090 } });
+const both = createConfig({ api: { port: 8090 }, monitoring: { log_level: "debug" } });
 
 /** A node that runs `running` and whose config file contains `onDisk`. */
-function observed(running: NodeConfig | undefined, filed: NodeConfig | undefined = running): Observation {
+function observed(running: NodeConfig | undefined, onDisk: NodeConfig | undefined = running): ObservedNode {
   return {
     process: "running",
-    filed,
+    filed: onDisk,
     answer: running === undefined ? undefined : { checksum: configChecksum(running), ready: true, reasons: [] },
     runtime: "current",
   };
 }
 
 /** The same node, with sibling files that differ from the desired contents. */
-function withFiles(observation: Observation): Observation {
+function withFiles(observation: ObservedNode): ObservedNode {
   return { ...observation, changedFiles: ["node.crt", "node.key"] };
 }
 
-const gone: Observation = { process: "gone", filed: config, answer: undefined, runtime: "current" };
+const gone: ObservedNode = { process: "gone", filed: config, answer: undefined, runtime: "current" };
 
 describe("planReconcile", () => {
-  const cases: [string, NodeConfig | undefined, Observation, NodeConfig, string[], string | undefined][] = [
+  const cases: [string, NodeConfig | undefined, ObservedNode, NodeConfig, string[], string | undefined][] = [
     [
       "a new node",
       undefined,
@@ -134,9 +134,9 @@ describe("planReconcile", () => {
       undefined,
     ],
   ];
-  for (const [name, recorded, found, wanted, steps, drift] of cases) {
+  for (const [name, recorded, found, desired, steps, drift] of cases) {
     test(name, () => {
-      const decision = decide(recorded, found, wanted);
+      const decision = planReconcile(recorded, found, desired);
       assert.deepEqual(decision.steps, steps);
       assert.equal(decision.drift, drift);
     });
@@ -144,8 +144,8 @@ describe("planReconcile", () => {
 });
 
 describe("describeReconcilePlan", () => {
-  const lines = (recorded: NodeConfig, found: Observation, wanted: NodeConfig) =>
-    explain(decide(recorded, found, wanted), found);
+  const lines = (recorded: NodeConfig, found: ObservedNode, desired: NodeConfig) =>
+    describeReconcilePlan(planReconcile(recorded, found, desired), found);
 
   test("describes the effect of each option", () => {
     assert.deepEqual(lines(config, observed(config), hot), [
@@ -172,8 +172,8 @@ describe("describeReconcilePlan", () => {
   });
 
   test("never shows a secret", () => {
-    const secret = configOf({ security: { admin_token: "x".repeat(40) } });
-    const other = configOf({ security: { admin_token: "y".repeat(40) } });
+    const secret = createConfig({ security: { admin_token: "x".repeat(40) } });
+    const other = createConfig({ security: { admin_token: "y".repeat(40) } });
     assert.deepEqual(lines(secret, observed(secret), other), [
       "security.admin_token: hot, reloaded without a restart ((hidden) -> (hidden))",
     ]);
@@ -192,14 +192,14 @@ describe("describeReconcilePlan", () => {
 
 describe("rejectMigrations", () => {
   test("path-in-try-it: quotes the paths in the command that moves the data", () => {
-    const [before, after] = ["/my data", "/d'été"].map((path) => configOf({ storage: { data_dir: path } }));
+    const [before, after] = ["/my data", "/d'été"].map((path) => createConfig({ storage: { data_dir: path } }));
     assert.ok(before && after);
-    assert.ok(refuseMigrations(before, after)[0]?.reason.includes(`mv '/my data' '/d'\\''été';`));
+    assert.ok(rejectMigrations(before, after)[0]?.reason.includes(`mv '/my data' '/d'\\''été';`));
   });
 
   test("names the procedure", () => {
-    const moved = configOf({ storage: { data_dir: "/data" } });
-    assert.deepEqual(refuseMigrations(config, moved), [
+    const moved = createConfig({ storage: { data_dir: "/data" } });
+    assert.deepEqual(rejectMigrations(config, moved), [
       {
         path: "storage.data_dir",
         reason:
@@ -211,21 +211,21 @@ describe("rejectMigrations", () => {
 
   test("names an engine that would change with the number of nodes", () => {
     const peers = [2, 3].map((number) => ({ id: `n${number}`, host: "127.0.0.1", port: 8080 + number }));
-    const several = (engine: Record<string, string> = {}) =>
-      configOf({ cluster: { peers, join_token: "t".repeat(40) }, consensus: engine });
-    const alone = (engine: Record<string, string> = {}) =>
-      configOf({ cluster: { join_token: "t".repeat(40) }, consensus: engine });
-    const [grown] = refuseMigrations(alone(), several());
+    const multiNode = (engine: Record<string, string> = {}) =>
+      createConfig({ cluster: { peers, join_token: "t".repeat(40) }, consensus: engine });
+    const singleNode = (engine: Record<string, string> = {}) =>
+      createConfig({ cluster: { join_token: "t".repeat(40) }, consensus: engine });
+    const [grown] = rejectMigrations(singleNode(), multiNode());
     assert.equal(grown?.path, "consensus.engine");
     assert.match(grown.reason, /from embedded to etcd with the number of nodes.*starts with consensus\.engine: etcd/);
-    assert.match(refuseMigrations(several(), alone())[0]?.reason ?? "", /Set consensus\.engine to etcd/);
-    assert.deepEqual(refuseMigrations(alone({ engine: "etcd" }), several({ engine: "etcd" })), []);
-    assert.deepEqual(refuseMigrations(several(), alone({ engine: "etcd" })), []);
-    assert.equal(refuseMigrations(alone(), alone({ engine: "etcd" }))[0]?.path, "consensus.engine");
+    assert.match(rejectMigrations(multiNode(), singleNode())[0]?.reason ?? "", /Set consensus\.engine to etcd/);
+    assert.deepEqual(rejectMigrations(singleNode({ engine: "etcd" }), multiNode({ engine: "etcd" })), []);
+    assert.deepEqual(rejectMigrations(multiNode(), singleNode({ engine: "etcd" })), []);
+    assert.equal(rejectMigrations(singleNode(), singleNode({ engine: "etcd" }))[0]?.path, "consensus.engine");
   });
 
   test("accepts all other changes", () => {
-    assert.deepEqual(refuseMigrations(config, both), []);
+    assert.deepEqual(rejectMigrations(config, both), []);
   });
 });
 

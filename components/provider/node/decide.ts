@@ -12,7 +12,7 @@ import { diffIds, indexById } from "../../plan/list-items.ts";
 import { fromJson } from "../../plan/stack-file/config.ts";
 
 /** Longer values are truncated, because a preview has one line per option. */
-const longest = 120;
+const maxValueLength = 120;
 
 /**
  * Formats a change as `"info" -> "debug"`. For lists of items with IDs, names the added, dropped and changed ones: `adds
@@ -21,7 +21,7 @@ const longest = 120;
 export function describeChange({ before, after }: Pick<Change, "before" | "after">): string {
   const [old, now] = [before, after].map((text) => indexById(fromJson(text)));
   if (old === undefined || now === undefined || (old.size === 0 && now.size === 0))
-    return `${cut(before)} -> ${cut(after)}`;
+    return `${truncate(before)} -> ${truncate(after)}`;
   const ids = (verb: string, chosen: readonly string[]) =>
     chosen.length === 0 ? [] : [`${verb} ${chosen.join(", ")}`];
   const { added, dropped } = diffIds(old, now);
@@ -32,11 +32,11 @@ export function describeChange({ before, after }: Pick<Change, "before" | "after
   return parts.length === 0 ? "in another order" : parts.join("; ");
 }
 
-function cut(text: string): string {
-  return text.length <= longest ? text : `${text.slice(0, longest - 1)}…`;
+function truncate(text: string): string {
+  return text.length <= maxValueLength ? text : `${text.slice(0, maxValueLength - 1)}…`;
 }
 
-export interface Observation {
+export interface ObservedNode {
   /** Whether its process (or container, or unit) is running. */
   process: "running" | "gone";
   /** The config in its file; undefined if the file is missing or invalid. */
@@ -50,11 +50,11 @@ export interface Observation {
 }
 
 /** Steps run in order. */
-export type Step = "write-files" | "write-config" | "start" | "reload" | "restart";
+export type ReconcileStep = "write-files" | "write-config" | "start" | "reload" | "restart";
 
 /** The steps to take, and why. */
-export interface Decision {
-  steps: Step[];
+export interface ReconcilePlan {
+  steps: ReconcileStep[];
   /** Options that differ from the running (or recorded) config, with secrets hidden. */
   changes: Change[];
   /** A sentence that describes the drift from the recorded state, if any. */
@@ -65,17 +65,21 @@ export interface Decision {
  * `recorded` is the config of the last update. The running config is only known by its checksum: it is the recorded one, the
  * one in the file, or a third one, in which case the node must restart.
  */
-export function decide(recorded: NodeConfig | undefined, observed: Observation, wanted: NodeConfig): Decision {
-  const wantedChecksum = configChecksum(wanted);
+export function planReconcile(
+  recorded: NodeConfig | undefined,
+  observed: ObservedNode,
+  desired: NodeConfig,
+): ReconcilePlan {
+  const desiredChecksum = configChecksum(desired);
   const running = observed.answer?.checksum;
   const known = [recorded, observed.filed].find((config) => config !== undefined && configChecksum(config) === running);
   const base = known ?? recorded ?? observed.filed;
-  const changes = base === undefined ? [] : listChanges(nodeConfigSchema, base, wanted);
-  const filedRight = observed.filed !== undefined && configChecksum(observed.filed) === wantedChecksum;
-  const filesRight = (observed.changedFiles ?? []).length === 0;
-  const write: Step[] = [
-    ...(filesRight ? [] : ["write-files" as const]),
-    ...(filedRight ? [] : ["write-config" as const]),
+  const changes = base === undefined ? [] : listChanges(nodeConfigSchema, base, desired);
+  const isConfigFileCurrent = observed.filed !== undefined && configChecksum(observed.filed) === desiredChecksum;
+  const areFilesCurrent = (observed.changedFiles ?? []).length === 0;
+  const write: ReconcileStep[] = [
+    ...(areFilesCurrent ? [] : ["write-files" as const]),
+    ...(isConfigFileCurrent ? [] : ["write-config" as const]),
   ];
 
   if (observed.process === "gone") {
@@ -84,11 +88,11 @@ export function decide(recorded: NodeConfig | undefined, observed: Observation, 
   if (observed.answer === undefined) {
     return { steps: [...write, "restart"], changes, drift: "the node runs but does not answer" };
   }
-  if (running === wantedChecksum && observed.runtime === "current") {
+  if (running === desiredChecksum && observed.runtime === "current") {
     return {
-      steps: filesRight ? write : [...write, "reload"],
+      steps: areFilesCurrent ? write : [...write, "reload"],
       changes: [],
-      drift: filedRight ? undefined : "the config file was changed",
+      drift: isConfigFileCurrent ? undefined : "the config file was changed",
     };
   }
   if (known === undefined) {
@@ -100,11 +104,13 @@ export function decide(recorded: NodeConfig | undefined, observed: Observation, 
 }
 
 /** Describes the steps, with one line per changed option. */
-export function explain(decision: Decision, observed: Observation): string[] {
-  const { steps, changes, drift } = decision;
+export function describeReconcilePlan(plan: ReconcilePlan, observed: ObservedNode): string[] {
+  const { steps, changes, drift } = plan;
   const last = steps.at(-1);
-  const lines = changes.map((change) => `${change.path}: ${effectOf(change, last)} (${describeChange(change)})`);
-  if (drift !== undefined) lines.push(`${drift}: ${remedy(last)}`);
+  const lines = changes.map(
+    (change) => `${change.path}: ${describeChangeEffect(change, last)} (${describeChange(change)})`,
+  );
+  if (drift !== undefined) lines.push(`${drift}: ${describeRemedy(last)}`);
   if (steps.includes("write-files")) {
     const effects = { reload: ", reloaded without a restart", restart: ", taken over by the restart" };
     const how = last === "reload" || last === "restart" ? effects[last] : "";
@@ -117,7 +123,7 @@ export function explain(decision: Decision, observed: Observation): string[] {
 }
 
 /** Describes how a changed option is applied. `last` is the plan's final step. */
-export function effectOf({ apply }: Pick<Change, "apply">, last: Step | undefined): string {
+export function describeChangeEffect({ apply }: Pick<Change, "apply">, last: ReconcileStep | undefined): string {
   if (last === "start") return `${apply}, taken over when the node starts`;
   if (apply === "hot") return last === "restart" ? "hot, taken over by the restart" : "hot, reloaded without a restart";
   if (apply === "restart") return "restart, stops every node and starts it again";
@@ -125,11 +131,11 @@ export function effectOf({ apply }: Pick<Change, "apply">, last: Step | undefine
 }
 
 /** Returns the recorded output that is out of date for a node that needs these steps. */
-export function outdatedOutput({ steps }: Pick<Decision, "steps">): "status" | "configChecksum" {
+export function getOutdatedOutput({ steps }: Pick<ReconcilePlan, "steps">): "status" | "configChecksum" {
   return steps.includes("start") || steps.includes("restart") ? "status" : "configChecksum";
 }
 
-function remedy(last: Step | undefined): string {
+function describeRemedy(last: ReconcileStep | undefined): string {
   if (last === "start") return "it will be started";
   if (last === "restart") return "it will be restarted";
   if (last === "reload") return "it will be reloaded";
@@ -137,23 +143,23 @@ function remedy(last: Step | undefined): string {
 }
 
 /** Lists the changes that require moving data, which no update does automatically. Each reason includes the manual procedure. */
-export function refuseMigrations(recorded: NodeConfig, wanted: NodeConfig): { path: string; reason: string }[] {
-  const engines = [engineOfNode(recorded), engineOfNode(wanted)] as const;
-  const changes = listChanges(nodeConfigSchema, recorded, wanted).filter(({ apply }) => apply === "migrate");
+export function rejectMigrations(recorded: NodeConfig, desired: NodeConfig): { path: string; reason: string }[] {
+  const engines = [engineOfNode(recorded), engineOfNode(desired)] as const;
+  const changes = listChanges(nodeConfigSchema, recorded, desired).filter(({ apply }) => apply === "migrate");
   // If the config does not set the engine, the number of nodes determines it.
-  const silently = engines[0] !== engines[1] && changes.every(({ path }) => path !== "consensus.engine");
+  const isImplicitEngineChange = engines[0] !== engines[1] && changes.every(({ path }) => path !== "consensus.engine");
   return [
-    ...(silently ? [refuseEngine(...engines)] : []),
+    ...(isImplicitEngineChange ? [rejectEngineChange(...engines)] : []),
     ...changes.map(({ path, before, after }) => ({
       path,
       reason:
         `${path} can't change from ${before} to ${after} in place (migrate): the data belongs to the old value. ` +
-        `Set it back, or: 1. pulumi destroy (keeps the data unless keep_data is false); 2. ${migration(path, recorded, after)}; 3. pulumi up.`,
+        `Set it back, or: 1. pulumi destroy (keeps the data unless keep_data is false); 2. ${describeMigrationStep(path, recorded, after)}; 3. pulumi up.`,
     })),
   ];
 }
 
-function refuseEngine(before: string, after: string): { path: string; reason: string } {
+function rejectEngineChange(before: string, after: string): { path: string; reason: string } {
   return {
     path: "consensus.engine",
     reason:
@@ -164,7 +170,7 @@ function refuseEngine(before: string, after: string): { path: string; reason: st
   };
 }
 
-function migration(path: string, recorded: NodeConfig, after: string): string {
+function describeMigrationStep(path: string, recorded: NodeConfig, after: string): string {
   if (path === "storage.data_dir")
     return `mv ${shellQuote(recorded.storage.dataDir)} ${shellQuote(JSON.parse(after) as string)}`;
   return `give the new node a data directory of its own, or move ${recorded.storage.dataDir} away`;

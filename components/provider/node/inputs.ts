@@ -4,26 +4,26 @@ import { z } from "zod";
 import { joinSecrets } from "../../plan/secrets.ts";
 import type { CheckFailure, Properties } from "../core/handler.ts";
 import { checkInputs } from "../core/inputs.ts";
-import { refuseMigrations } from "./decide.ts";
+import { rejectMigrations } from "./decide.ts";
 
 const wireMap = z.record(z.string(), z.unknown());
 
 /** A node config in two parts; see plan/secrets.ts. */
 export const configInputs = { config: wireMap, secretConfig: wireMap.optional() };
 
-interface CarriesConfig {
+interface ConfigProperties {
   config: Record<string, unknown>;
   secretConfig?: Record<string, unknown> | undefined;
 }
 
-const carrier = z.object(configInputs);
+const configPropertiesSchema = z.object(configInputs);
 
-export function hasConfig(properties: Properties): properties is Properties & CarriesConfig {
-  return carrier.safeParse(properties).success;
+export function hasConfig(properties: Properties): properties is Properties & ConfigProperties {
+  return configPropertiesSchema.safeParse(properties).success;
 }
 
 /** Returns the node config in the inputs. They were already validated, so a problem here is thrown as an error. */
-export function configOf(inputs: CarriesConfig): NodeConfig {
+export function getNodeConfig(inputs: ConfigProperties): NodeConfig {
   const { value, errors } = readConfig(inputs);
   if (value === undefined) throw new Error(errors.map(({ path, message }) => `${path}: ${message}`).join("\n"));
   return value;
@@ -38,12 +38,12 @@ function checkConfig(known: Properties): CheckFailure[] {
   }));
 }
 
-function readConfig({ config, secretConfig }: CarriesConfig): ReturnType<typeof readNodeConfig> {
+function readConfig({ config, secretConfig }: ConfigProperties): ReturnType<typeof readNodeConfig> {
   return readNodeConfig(joinSecrets({ config, secretConfig }));
 }
 
 /** A resource's input schema, and the name of the input that identifies the node. */
-interface NodeInputs {
+interface NodeResourceSchema {
   shape: z.ZodObject;
   identity: string;
 }
@@ -53,37 +53,37 @@ interface NodeInputs {
  * data that is not kept may then be deleted, and kept data must be where the new resource expects it.
  */
 export function checkNode(
-  { shape, identity }: NodeInputs,
+  { shape, identity }: NodeResourceSchema,
   olds: Properties | undefined,
   news: Properties,
 ): CheckFailure[] {
   const failures = [...checkInputs(shape, news), ...checkConfig(news)];
-  const recorded = recordedConfig(olds);
+  const recorded = getRecordedConfig(olds);
   if (failures.length > 0 || recorded === undefined || !hasConfig(news)) return failures;
-  const wanted = configOf(news);
+  const desired = getNodeConfig(news);
   if (olds?.[identity] !== news[identity] && olds?.["keepData"] === false) {
-    if (recorded.storage.dataDir !== wanted.storage.dataDir) return [];
+    if (recorded.storage.dataDir !== desired.storage.dataDir) return [];
     const reason =
       `${identity} can't change while keep_data of the target is false: the old node would take the data along that the new one needs. ` +
       "Set keep_data to true for this update";
     return [{ property: identity, reason }];
   }
-  return refuseMigrations(recorded, wanted).map(({ path, reason }) => ({ property: `config.${path}`, reason }));
+  return rejectMigrations(recorded, desired).map(({ path, reason }) => ({ property: `config.${path}`, reason }));
 }
 
 /** Returns the last update's config. Undefined if none is recorded or this release cannot read it. */
-export function recordedConfig(old: Properties | undefined): NodeConfig | undefined {
+export function getRecordedConfig(old: Properties | undefined): NodeConfig | undefined {
   if (old === undefined || !hasConfig(old)) return undefined;
   try {
-    return configOf(old);
+    return getNodeConfig(old);
   } catch {
     return undefined;
   }
 }
 
 /** Rejects the adoption of a running node if the new resource's config would leave the node's data behind. */
-export function refuseTakeover(running: NodeConfig, wanted: NodeConfig): CheckFailure[] {
-  return refuseMigrations(running, wanted).map(({ path }) => {
+export function rejectUnsafeAdoption(running: NodeConfig, desired: NodeConfig): CheckFailure[] {
+  return rejectMigrations(running, desired).map(({ path }) => {
     const reason =
       `node ${running.node.id} runs already, and would start empty with another ${path}. ` +
       `Set ${path} back: then this resource takes the node over, with its data`;

@@ -13,12 +13,12 @@ function onChange(olds: Properties | undefined, news: Properties, unknowns: stri
 
 test("lists each changed option with its effect, and adds it to the diff", () => {
   const news = node({ api: { port: 8090 }, monitoring: { log_level: "debug" } });
-  const decided = onChange(node(), news);
-  assert.deepEqual(decided, {
+  const computed = onChange(node(), news);
+  assert.deepEqual(computed, {
     onChange: { "api.port": "rolling, hot: false", "monitoring.log_level": "hot, hot: false" },
   });
   assert.deepEqual(
-    listOnChange({ ...news, ...decided }).map(({ path, kind }) => `${kind} ${path}`),
+    listOnChange({ ...news, ...computed }).map(({ path, kind }) => `${kind} ${path}`),
     ['add onChange["api.port"]', 'add onChange["monitoring.log_level"]'],
   );
 });

@@ -1,11 +1,11 @@
 /** Exposes the effect of changed options as a resource property, so that it appears in every preview format. */
 import { type Change, listChanges, nodeConfigSchema, strongestApply } from "@quorumkit/schema";
 import type { Context, Handler, Properties, PropertyChange } from "../core/handler.ts";
-import { effectOf } from "./decide.ts";
-import { configOf, hasConfig, recordedConfig } from "./inputs.ts";
+import { describeChangeEffect } from "./decide.ts";
+import { getNodeConfig, hasConfig, getRecordedConfig } from "./inputs.ts";
 
 /** The property exists only in the update that changes something, and is removed in the next. */
-export const changeNotes = "onChange";
+export const onChangeProperty = "onChange";
 
 /** Returns the effect of each changed option, by its config-file name. `effect` receives whether all changes are hot. */
 export function completeOnChange(
@@ -16,32 +16,34 @@ export function completeOnChange(
 ): Properties {
   // Without its secrets, the config would appear to have lost options.
   if (unknowns?.has("secretConfig") === true) return {};
-  const recorded = recordedConfig(olds);
+  const recorded = getRecordedConfig(olds);
   if (recorded === undefined || !hasConfig(news)) return {};
-  const changes = listChanges(nodeConfigSchema, recorded, configOf(news));
+  const changes = listChanges(nodeConfigSchema, recorded, getNodeConfig(news));
   if (changes.length === 0) return {};
   const hot = strongestApply(changes) === "hot";
-  return { [changeNotes]: Object.fromEntries(changes.map((change) => [change.path, effect(change, hot)])) };
+  return { [onChangeProperty]: Object.fromEntries(changes.map((change) => [change.path, effect(change, hot)])) };
 }
 
 /** `completeOnChange` for a node that its own resource reloads or restarts. */
-export const completeNode: NonNullable<Handler["complete"]> = (context, olds, news) =>
-  Promise.resolve(completeOnChange(context, olds, news, (change, hot) => effectOf(change, hot ? "reload" : "restart")));
+export const completeNodeInputs: NonNullable<Handler["completeInputs"]> = (context, olds, news) =>
+  Promise.resolve(
+    completeOnChange(context, olds, news, (change, hot) => describeChangeEffect(change, hot ? "reload" : "restart")),
+  );
 
 /**
  * Like `withOnChange`, for a node that its own resource starts, which a new runtime restarts. `getRuntimeOutputs` returns
  * the outputs that identify the runtime.
  */
-export function withRuntime(
+export function withRuntimeDiff(
   diff: Handler["diff"],
-  runtimeOf: (news: Properties) => Promise<Properties>,
+  getRuntimeOutputs: (news: Properties) => Promise<Properties>,
 ): Handler["diff"] {
   const compare = withOnChange(diff);
   return async (context, id, old, news) => {
     const { changes, notes } = await compare(context, id, old, news);
-    const other = Object.entries(await runtimeOf(news)).filter(([name, value]) => old[name] !== value);
-    const further = other.map(([path]): PropertyChange => ({ path, kind: "update", input: false }));
-    return { changes: [...changes, ...further], notes };
+    const differing = Object.entries(await getRuntimeOutputs(news)).filter(([name, value]) => old[name] !== value);
+    const runtimeChanges = differing.map(([path]): PropertyChange => ({ path, kind: "update", input: false }));
+    return { changes: [...changes, ...runtimeChanges], notes };
   };
 }
 
@@ -55,7 +57,7 @@ export function withOnChange(diff: Handler["diff"]): Handler["diff"] {
 
 /** Returns the diff entries for `onChange`. */
 export function listOnChange(news: Properties): PropertyChange[] {
-  return Object.keys(news[changeNotes] ?? {}).map((option) => {
-    return { path: `${changeNotes}[${JSON.stringify(option)}]`, kind: "add", input: true };
+  return Object.keys(news[onChangeProperty] ?? {}).map((option) => {
+    return { path: `${onChangeProperty}[${JSON.stringify(option)}]`, kind: "add", input: true };
   });
 }

@@ -2,16 +2,16 @@
 import { rm } from "node:fs/promises";
 import { parseDuration, type NodeConfig } from "@quorumkit/schema";
 import { apiAddress } from "../../plan/endpoints.ts";
-import { writePrivately } from "../core/files.ts";
-import { configText, writeFiles } from "../node/config-file.ts";
-import type { Step } from "../node/decide.ts";
-import { askReady, reloadAndWait } from "../node/ready.ts";
-import { filesOf, type NodeProcessInputs } from "./inputs.ts";
+import { writeFileAtomically } from "../core/files.ts";
+import { formatConfigFile, writeFiles } from "../node/config-file.ts";
+import type { ReconcileStep } from "../node/decide.ts";
+import { fetchReadiness, reloadAndWait } from "../node/ready.ts";
+import { getProcessFiles, type NodeProcessInputs } from "./inputs.ts";
 import { type ProcessIdentity, type ProcessObservation, signalProcess } from "./process-table.ts";
 import type { Runtime } from "./programs.ts";
-import { Interrupted, startNode, stopNode } from "./start.ts";
+import { InterruptedError, startNode, stopNode } from "./start.ts";
 
-interface Job {
+interface ApplyContext {
   inputs: NodeProcessInputs;
   wanted: NodeConfig;
   runtime: Runtime;
@@ -22,13 +22,13 @@ interface Job {
 }
 
 /** Applies the steps and returns the resulting process. */
-export async function applySteps(job: Job, steps: readonly Step[]): Promise<ProcessIdentity> {
+export async function applySteps(job: ApplyContext, steps: readonly ReconcileStep[]): Promise<ProcessIdentity> {
   const { inputs, wanted, observed } = job;
   const [current] = observed.processes;
   let result = current;
   if (steps.includes("write-files")) await putFiles(job, inputs.files ?? {});
   if (steps.includes("write-config")) {
-    await writePrivately(inputs.configFile, configText(wanted));
+    await writeFileAtomically(inputs.configFile, formatConfigFile(wanted));
   }
   try {
     if (steps.includes("reload") && current !== undefined) await reload(job, current);
@@ -37,7 +37,7 @@ export async function applySteps(job: Job, steps: readonly Step[]): Promise<Proc
     }
     if (steps.includes("start") || steps.includes("restart")) result = await start(job, wanted);
   } catch (error) {
-    if (error instanceof Interrupted) throw error;
+    if (error instanceof InterruptedError) throw error;
     throw new Error(`${(error as Error).message}\n${await restore(job, steps)}`, { cause: error });
   }
   if (result === undefined) throw new Error(`no process of ${inputs.configFile} was found`);
@@ -45,10 +45,13 @@ export async function applySteps(job: Job, steps: readonly Step[]): Promise<Proc
 }
 
 /** A node that was ready must be ready again after a restart. Others may start before the other members do. */
-function start({ inputs, runtime, observed, programs, signal }: Job, config: NodeConfig): Promise<ProcessIdentity> {
+function start(
+  { inputs, runtime, observed, programs, signal }: ApplyContext,
+  config: NodeConfig,
+): Promise<ProcessIdentity> {
   return startNode({
     runtime,
-    files: filesOf(inputs.configFile),
+    files: getProcessFiles(inputs.configFile),
     config,
     programs,
     timeout: parseDuration(inputs.startTimeout),
@@ -59,34 +62,39 @@ function start({ inputs, runtime, observed, programs, signal }: Job, config: Nod
 }
 
 /** Writes the files that differ from the desired state. A file without content is removed. */
-function putFiles({ inputs, observed }: Job, contents: Readonly<Record<string, string | undefined>>): Promise<void> {
+function putFiles(
+  { inputs, observed }: ApplyContext,
+  contents: Readonly<Record<string, string | undefined>>,
+): Promise<void> {
   return writeFiles(inputs.configFile, Object.keys(observed.filesFound), contents);
 }
 
-async function reload({ wanted, observed, signal }: Job, identity: ProcessIdentity): Promise<void> {
+async function reload({ wanted, observed, signal }: ApplyContext, identity: ProcessIdentity): Promise<void> {
   const waiting = reloadAndWait({
-    tell: () => signalProcess(identity, "SIGHUP"),
-    ask: () => askReady(apiAddress(wanted), 2_000),
+    sendReload: () => signalProcess(identity, "SIGHUP"),
+    probe: () => fetchReadiness(apiAddress(wanted), 2_000),
     before: observed.full,
     wanted,
     signal,
   });
-  const refusal = await waiting.catch((error: unknown) => {
+  const rejection = await waiting.catch((error: unknown) => {
     if (!signal.aborted) throw error;
-    throw new Interrupted(`cancelled while node ${wanted.node.id} reloaded its config; pulumi up looks whether it did`);
+    throw new InterruptedError(
+      `cancelled while node ${wanted.node.id} reloaded its config; pulumi up looks whether it did`,
+    );
   });
-  if (refusal !== undefined) throw new Error(refusal);
+  if (rejection !== undefined) throw new Error(rejection);
 }
 
 /** Restores the old config file, and restarts the old node if it was stopped. Returns a message about the result. */
-async function restore(job: Job, steps: readonly Step[]): Promise<string> {
+async function restore(job: ApplyContext, steps: readonly ReconcileStep[]): Promise<string> {
   const { inputs, observed } = job;
   await putFiles(job, observed.filesFound);
   if (observed.fileText === undefined) {
     await rm(inputs.configFile, { force: true });
     return "Nothing was left behind but the logs and the data directory.";
   }
-  await writePrivately(inputs.configFile, observed.fileText);
+  await writeFileAtomically(inputs.configFile, observed.fileText);
   if (!steps.includes("restart") || observed.filed === undefined) return "The old config file was put back.";
   try {
     await start(job, observed.filed);

@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { afterEach, beforeEach, describe, test } from "node:test";
 import { promisify } from "node:util";
 import type { Properties } from "../core/handler.ts";
-import { claimNode, refuseElsewhere, refuseOtherData, type WantedNodes } from "./claims.ts";
+import { claimNode, rejectNodeRunningElsewhere, rejectDifferentData, type NodeClaims } from "./claims.ts";
 import { spawnLookalike } from "./testing/lookalike-process.ts";
 
 function node(name: string, port: number, more: Properties = {}): Properties {
@@ -23,7 +23,7 @@ function node(name: string, port: number, more: Properties = {}): Properties {
 
 describe("two resources of one program", () => {
   const reasons = (...nodes: Properties[]) => {
-    const wanted: WantedNodes = new Map();
+    const wanted: NodeClaims = new Map();
     return nodes
       .flatMap((news, index) => claimNode(wanted, `urn:${index}`, undefined, news))
       .map(({ reason }) => reason);
@@ -45,7 +45,7 @@ describe("two resources of one program", () => {
   }
 
   test("are identified by URN, because a resource is checked several times", () => {
-    const wanted: WantedNodes = new Map();
+    const wanted: NodeClaims = new Map();
     for (const port of [9000, 9000, 9010]) assert.deepEqual(claimNode(wanted, "urn", undefined, node("a", port)), []);
   });
 });
@@ -79,15 +79,15 @@ describe("a new resource whose node is already running", () => {
 
   test("suggests commands that move the data if the files are elsewhere, even into a subdirectory", async () => {
     const inner = join(home, "a-1");
-    const [failure] = await refuseElsewhere(nodeIn(inner), undefined);
+    const [failure] = await rejectNodeRunningElsewhere(nodeIn(inner), undefined);
     const commands = /pulumi up: (.*)$/.exec(failure?.reason ?? "")?.[1] ?? "false";
     await promisify(execFile)("sh", ["-c", commands]);
     assert.ok(existsSync(join(inner, "data", "kept")));
   });
 
   test("adopts the node only together with its data", async () => {
-    assert.deepEqual(await refuseOtherData(nodeIn(home)), []);
-    const [failure, ...more] = await refuseOtherData(nodeIn(home, "/srv/empty"));
+    assert.deepEqual(await rejectDifferentData(nodeIn(home)), []);
+    const [failure, ...more] = await rejectDifferentData(nodeIn(home, "/srv/empty"));
     assert.equal(failure?.property, "config.storage.data_dir");
     assert.match(failure.reason, /node a-1 runs already.* Set storage.data_dir back/);
     assert.deepEqual(more, []);

@@ -4,14 +4,14 @@ import { dirname } from "node:path";
 import { type NodeConfig, shellQuote } from "@quorumkit/schema";
 import { backupFolder } from "../../plan/backups.ts";
 import { listEndpoints, portsConflict, type Endpoint } from "../../plan/endpoints.ts";
-import { readIfThere } from "../core/files.ts";
+import { readIfExists } from "../core/files.ts";
 import type { CheckFailure, Properties } from "../core/handler.ts";
 import { readOwner } from "../core/ownership.ts";
-import { configOf, hasConfig, refuseTakeover } from "../node/inputs.ts";
+import { getNodeConfig, hasConfig, rejectUnsafeAdoption } from "../node/inputs.ts";
 import { parseConfig } from "../node/config-file.ts";
 import { findNodes, listConfigFiles } from "./process-table.ts";
 
-interface Wanted {
+interface NodeClaim {
   configFile: string;
   id: string;
   dataDirectory: string;
@@ -21,29 +21,29 @@ interface Wanted {
 }
 
 /** The claims of one program's resources, by URN. The engine restarts the provider for each preview and update. */
-export type WantedNodes = Map<string, Wanted>;
+export type NodeClaims = Map<string, NodeClaim>;
 
 /** Claims a node. Fails if another resource of the program claims its config file, data directory or a port. */
 export function claimNode(
-  wanted: WantedNodes,
+  claims: NodeClaims,
   urn: string,
   olds: Properties | undefined,
   news: Properties,
 ): CheckFailure[] {
   const { configFile } = news;
   if (typeof configFile !== "string" || !hasConfig(news)) return [];
-  const config = configOf(news);
+  const config = getNodeConfig(news);
   const recorded = olds?.["configFile"];
-  const mine: Wanted = {
+  const mine: NodeClaim = {
     configFile,
     id: config.node.id,
     dataDirectory: config.storage.dataDir,
     endpoints: listEndpoints(config),
-    before: typeof recorded === "string" ? recorded : wanted.get(urn)?.before,
+    before: typeof recorded === "string" ? recorded : claims.get(urn)?.before,
   };
-  wanted.set(urn, mine);
-  return [...wanted].flatMap(([holder, other]): CheckFailure[] => {
-    const shared = holder === urn ? undefined : findShared(mine, other);
+  claims.set(urn, mine);
+  return [...claims].flatMap(([holder, other]): CheckFailure[] => {
+    const shared = holder === urn ? undefined : findConflict(mine, other);
     if (shared === undefined) return [];
     const reason =
       `node ${mine.id} would share ${shared} with node ${other.id} of ${holder}. ` +
@@ -52,7 +52,7 @@ export function claimNode(
   });
 }
 
-function findShared(mine: Wanted, other: Wanted): string | undefined {
+function findConflict(mine: NodeClaim, other: NodeClaim): string | undefined {
   if (mine.configFile === other.configFile) return `the config file ${mine.configFile}`;
   if (mine.dataDirectory === other.dataDirectory) return `storage.data_dir ${mine.dataDirectory}`;
   const port = mine.endpoints.find((endpoint) => other.endpoints.some((theirs) => portsConflict(endpoint, theirs)));
@@ -63,14 +63,17 @@ function findShared(mine: Wanted, other: Wanted): string | undefined {
  * A new resource adopts a running node with its data. It cannot if the node's files are elsewhere: the new node would be
  * empty and its ports taken. `before` is the config file of the resource that it replaces.
  */
-export async function refuseElsewhere(news: Properties, before: string | undefined): Promise<CheckFailure[]> {
+export async function rejectNodeRunningElsewhere(
+  news: Properties,
+  before: string | undefined,
+): Promise<CheckFailure[]> {
   const { configFile } = news;
   if (typeof configFile !== "string" || !hasConfig(news)) return [];
-  const wanted = configOf(news);
+  const wanted = getNodeConfig(news);
   const endpoints = listEndpoints(wanted);
   for (const file of await listConfigFiles()) {
     if (file === configFile || file === before) continue;
-    const config = parseConfig(await readIfThere(file).catch(() => undefined));
+    const config = parseConfig(await readIfExists(file).catch(() => undefined));
     if (config?.node.id !== wanted.node.id) continue;
     if (!listEndpoints(config).some((theirs) => endpoints.some((mine) => portsConflict(theirs, mine)))) continue;
     const pids = (await findNodes(file)).map(({ pid }) => pid);
@@ -78,36 +81,36 @@ export async function refuseElsewhere(news: Properties, before: string | undefin
     const reason =
       `node ${wanted.node.id} runs already for ${holder}, with ${file}. If the program has that resource too, remove one of the ` +
       "two components, or give one of the clusters another name and other ports. Else bring its data along before pulumi up: " +
-      [`kill ${pids.join(" ")}`, ...moves(config, wanted)].join(" && ");
+      [`kill ${pids.join(" ")}`, ...moveCommands(config, wanted)].join(" && ");
     return [{ property: "configFile", reason }];
   }
   return [];
 }
 
 /** Rejects adopting a node that runs with the same config file but different data. */
-export async function refuseOtherData(news: Properties): Promise<CheckFailure[]> {
+export async function rejectDifferentData(news: Properties): Promise<CheckFailure[]> {
   const { configFile } = news;
   if (typeof configFile !== "string" || !hasConfig(news) || (await findNodes(configFile)).length === 0) return [];
-  const running = parseConfig(await readIfThere(configFile));
-  return running === undefined ? [] : refuseTakeover(running, configOf(news));
+  const running = parseConfig(await readIfExists(configFile));
+  return running === undefined ? [] : rejectUnsafeAdoption(running, getNodeConfig(news));
 }
 
 /** Returns shell commands that move a node's data and backups to the paths in the new config. */
-function moves(before: NodeConfig, after: NodeConfig): string[] {
-  const places = [
+function moveCommands(before: NodeConfig, after: NodeConfig): string[] {
+  const directories = [
     [before.storage.dataDir, after.storage.dataDir],
     [backupFolder(before), backupFolder(after)],
   ];
-  return places.flatMap(([from, to]) => {
+  return directories.flatMap(([from, to]) => {
     if (from === undefined || to === undefined || from === to || !existsSync(from)) return [];
     return [`mkdir -p ${shellQuote(dirname(to))}`, `mv ${shellQuote(from)} ${shellQuote(to)}`];
   });
 }
 
 /** Returns the config file of another running node that uses a data directory, if any. */
-export async function findUser(dataDirectory: string, configFile: string): Promise<string | undefined> {
+export async function findDataDirectoryUser(dataDirectory: string, configFile: string): Promise<string | undefined> {
   for (const file of await listConfigFiles()) {
-    const config: NodeConfig | undefined = parseConfig(await readIfThere(file).catch(() => undefined));
+    const config: NodeConfig | undefined = parseConfig(await readIfExists(file).catch(() => undefined));
     if (file !== configFile && config?.storage.dataDir === dataDirectory) return file;
   }
   return undefined;

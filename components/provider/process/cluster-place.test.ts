@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { afterEach, beforeEach, test } from "node:test";
 import { promisify } from "node:util";
 import type { Context, Handler, Properties } from "../core/handler.ts";
-import { clusterPlace, placeFile } from "./cluster-place.ts";
+import { clusterPlace, placementFile } from "./cluster-place.ts";
 
 let base: string;
 let handler: Handler;
@@ -32,13 +32,13 @@ function inputs(component: string, stack = "dev", more: Properties = {}): Proper
 /** Calls the handler as the engine does: check, then create if there is no state. */
 async function settle(component: string, news: Properties, olds?: Properties): Promise<Properties> {
   assert.deepEqual(await handler.check?.(context(component), olds, news), []);
-  const settled = { ...news, ...(await handler.complete?.(context(component), olds, news)) };
+  const settled = { ...news, ...(await handler.completeInputs?.(context(component), olds, news)) };
   if (olds === undefined) await handler.create(context(component), settled);
   else await handler.update(context(component), "id", olds, settled);
   return settled;
 }
 
-async function nodeIn(...folders: string[]): Promise<void> {
+async function writeNodeConfig(...folders: string[]): Promise<void> {
   await mkdir(join(base, ...folders), { recursive: true });
   await writeFile(join(base, ...folders, "node.yaml"), "node: { id: orders-1 }\n");
 }
@@ -54,7 +54,7 @@ test("rejects a cluster rename up front, and allows reverting a partially applie
   const first = await settle("orders", inputs("orders"));
   const other = inputs("orders", "dev", { cluster: "shop" });
   const half = await settle("orders", other, first);
-  await nodeIn("dev", "orders", "orders-1");
+  await writeNodeConfig("dev", "orders", "orders-1");
   assert.match(
     (await handler.check?.(context("orders"), first, other))?.[0]?.reason ?? "",
     /cluster\.name can't change/,
@@ -100,16 +100,16 @@ test("follows a symlink to a directory that was moved to another disk", async ()
 
 for (const folders of [[], ["config"], ["orders-1"], ["orders-1", "etc-quorumkit"]]) {
   test(`finds a legacy directory without a record by its node in ./${folders.join("/")}`, async () => {
-    await nodeIn("dev", "old-name", ...folders);
-    await nodeIn("test", "orders", ...folders);
+    await writeNodeConfig("dev", "old-name", ...folders);
+    await writeNodeConfig("test", "orders", ...folders);
     assert.equal((await settle("new-name", inputs("new-name")))["directory"], join(base, "dev", "old-name"));
   });
 }
 
 test("fails and lists both if two directories match", async () => {
-  await nodeIn("dev", "a");
-  await nodeIn("dev", "b");
-  const asked = handler.complete?.(context("c"), undefined, inputs("c"));
+  await writeNodeConfig("dev", "a");
+  await writeNodeConfig("dev", "b");
+  const asked = handler.completeInputs?.(context("c"), undefined, inputs("c"));
   await assert.rejects(
     asked ?? Promise.resolve(),
     /cluster orders has files in \S+ and in \S+, and nothing says which/,
@@ -121,7 +121,7 @@ test("deletes the directory with its cluster unless it contains data", async () 
   const directory = String(place["directory"]);
   await writeFile(join(directory, "data"), "");
   await handler.delete(context("orders"), "id", place);
-  assert.match(await readFile(join(directory, placeFile), "utf8"), /"cluster":"orders"/);
+  assert.match(await readFile(join(directory, placementFile), "utf8"), /"cluster":"orders"/);
   await rm(join(directory, "data"));
   await handler.delete(context("orders"), "id", place);
   assert.ok(!existsSync(directory));

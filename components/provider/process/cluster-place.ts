@@ -7,21 +7,21 @@ import { dirname, join } from "node:path";
 import { mapAt, readLocated } from "@quorumkit/schema";
 import { z } from "zod";
 import { formatNodeId } from "../../plan/plan.ts";
-import { refuseOtherName } from "../cluster/other-name.ts";
+import { rejectClusterRename } from "../cluster/other-name.ts";
 import type { CheckFailure, Handler, Properties } from "../core/handler.ts";
 import { Claims } from "../core/ownership.ts";
-import { readIfThere, writePrivately } from "../core/files.ts";
-import { absolutePathInput, checkInputs, decidedBefore, kindOf } from "../core/inputs.ts";
+import { readIfExists, writeFileAtomically } from "../core/files.ts";
+import { absolutePathInput, checkInputs, pickPreviousInputs, createHandlerBase } from "../core/inputs.ts";
 
 /** Records which cluster owns a directory. It remains if the cluster is destroyed but its data is kept. */
-export const placeFile = "place.json";
+export const placementFile = "place.json";
 
-const recordShape = z.object({ cluster: z.string(), stack: z.string(), origin: z.string() });
+const recordSchema = z.object({ cluster: z.string(), stack: z.string(), origin: z.string() });
 
 /** A cluster, its current stack (`<project>/<stack>`), and the stack in which it was created. */
-type PlaceRecord = z.output<typeof recordShape>;
+type PlacementRecord = z.output<typeof recordSchema>;
 
-interface FoundPlace {
+interface FoundPlacement {
   directory: string;
   origin: string;
 }
@@ -31,31 +31,36 @@ interface FoundPlace {
  * project's other directories are around it, grouped by stack. `isTaken` is true for those of the program's other
  * components.
  */
-async function findPlace(
+async function findPlacement(
   wanted: string,
-  { cluster, stack, origin }: PlaceRecord,
-  taken: (directory: string) => boolean,
-): Promise<FoundPlace> {
-  const ofStack = dirname(wanted);
-  const directories = [wanted, ...(await listDirectories(ofStack)), ...(await listOthers(ofStack))];
-  const found: FoundPlace[] = [];
-  const records = new Map<string, PlaceRecord>();
+  { cluster, stack, origin }: PlacementRecord,
+  isTaken: (directory: string) => boolean,
+): Promise<FoundPlacement> {
+  const stackDirectory = dirname(wanted);
+  const directories = [
+    wanted,
+    ...(await listDirectories(stackDirectory)),
+    ...(await listOtherStackDirectories(stackDirectory)),
+  ];
+  const found: FoundPlacement[] = [];
+  const records = new Map<string, PlacementRecord>();
   for (const directory of new Set(directories)) {
-    const record = await readPlace(directory);
+    const record = await readPlacement(directory);
     if (record !== undefined) records.set(directory, record);
-    const its = record === undefined && dirname(directory) === ofStack && (await hasNode(directory, cluster));
-    if (its || (record?.cluster === cluster && record.stack === stack)) {
+    const isLegacyMatch =
+      record === undefined && dirname(directory) === stackDirectory && (await hasNode(directory, cluster));
+    if (isLegacyMatch || (record?.cluster === cluster && record.stack === stack)) {
       found.push({ directory, origin: record?.origin ?? origin });
     }
   }
-  const free = found.filter(({ directory }) => !taken(directory));
+  const free = found.filter(({ directory }) => !isTaken(directory));
   const [first, second] = free;
   if (first?.directory === wanted || (first !== undefined && second === undefined)) return first;
   if (first === undefined) {
     // A renamed component or stack keeps its directory and its container and volume names.
     const kept = [...records.values()].filter((record) => record.cluster === cluster && record.stack !== stack);
     return {
-      directory: firstFree(wanted, (directory) => !taken(directory) && !records.has(directory)),
+      directory: firstFree(wanted, (directory) => !isTaken(directory) && !records.has(directory)),
       origin: firstFree(origin, (name) => !kept.some((record) => record.origin === name)),
     };
   }
@@ -71,34 +76,34 @@ function firstFree(name: string, isFree: (name: string) => boolean): string {
 }
 
 /** Returns undefined if the directory has no valid record. */
-async function readPlace(directory: string): Promise<PlaceRecord | undefined> {
+async function readPlacement(directory: string): Promise<PlacementRecord | undefined> {
   try {
-    return recordShape.parse(JSON.parse((await readIfThere(join(directory, placeFile))) ?? ""));
+    return recordSchema.parse(JSON.parse((await readIfExists(join(directory, placementFile))) ?? ""));
   } catch {
     return undefined;
   }
 }
 
 /** A single node's config is in one of these folders, depending on how the node runs. */
-const placesAlone = ["", "config"];
+const singleNodeFolders = ["", "config"];
 
 /** Whether the first node's config exists. Releases before `place.json` left no other evidence. */
-async function hasNode(directory: string, cluster: string, alone = placesAlone): Promise<boolean> {
+async function hasNode(directory: string, cluster: string, folders = singleNodeFolders): Promise<boolean> {
   const first = formatNodeId(cluster, "member", 1);
-  for (const folder of [...alone, first, join(first, "etc-quorumkit")]) {
-    const text = await readIfThere(join(directory, folder, "node.yaml")).catch(() => undefined);
-    if (text !== undefined && idIn(text) === first) return true;
+  for (const folder of [...folders, first, join(first, "etc-quorumkit")]) {
+    const text = await readIfExists(join(directory, folder, "node.yaml")).catch(() => undefined);
+    if (text !== undefined && parseNodeId(text) === first) return true;
   }
   return false;
 }
 
-function idIn(config: string): unknown {
+function parseNodeId(config: string): unknown {
   return mapAt(readLocated(config).value, "node")["id"];
 }
 
-async function listOthers(ofStack: string): Promise<string[]> {
-  const stacks = await listDirectories(dirname(ofStack));
-  return (await Promise.all(stacks.filter((other) => other !== ofStack).map(listDirectories))).flat();
+async function listOtherStackDirectories(stackDirectory: string): Promise<string[]> {
+  const stacks = await listDirectories(dirname(stackDirectory));
+  return (await Promise.all(stacks.filter((other) => other !== stackDirectory).map(listDirectories))).flat();
 }
 
 async function listDirectories(directory: string): Promise<string[]> {
@@ -109,7 +114,7 @@ async function listDirectories(directory: string): Promise<string[]> {
     .map(({ name }) => join(directory, name));
 }
 
-const shape = z.object({
+const inputSchema = z.object({
   cluster: z.string().min(1),
   /** The directory to use if the cluster has none yet. */
   directory: absolutePathInput,
@@ -119,46 +124,49 @@ const shape = z.object({
   origin: z.string().min(1),
 });
 
-const { standard, byState, inputsOf, changesOf } = kindOf(shape, []);
+const { standard, byState, parseInputs, diffInputs } = createHandlerBase(inputSchema, []);
 
 /** Creates the handler for one provider run. */
 export function clusterPlace(claims = new Claims()): Handler {
-  const bring = async (news: Properties): Promise<Properties> => {
-    const inputs = inputsOf(news);
+  const writePlacement = async (news: Properties): Promise<Properties> => {
+    const inputs = parseInputs(news);
     await mkdir(inputs.directory, { recursive: true });
     const { cluster, stack, origin } = inputs;
-    const record: PlaceRecord = { cluster, stack, origin };
-    await writePrivately(join(inputs.directory, placeFile), `${JSON.stringify(record)}\n`);
+    const record: PlacementRecord = { cluster, stack, origin };
+    await writeFileAtomically(join(inputs.directory, placementFile), `${JSON.stringify(record)}\n`);
     return inputs;
   };
 
   return {
     ...standard,
-    byState: { ...byState, complete: (_context, olds) => Promise.resolve(decidedBefore(olds, "directory", "origin")) },
+    byState: {
+      ...byState,
+      completeInputs: (_context, olds) => Promise.resolve(pickPreviousInputs(olds, "directory", "origin")),
+    },
 
     async check(_context, olds, news): Promise<CheckFailure[]> {
-      const failures = checkInputs(shape, news);
+      const failures = checkInputs(inputSchema, news);
       const directory = olds?.["directory"];
       if (failures.length > 0 || typeof directory !== "string") return failures;
       // Rejects a rename before members get certificates for the new name. A single node reports its own, more detailed
       // errors. A rename that an update recorded but did not apply to the nodes can be reverted.
-      const renamed = (await hasNode(directory, String(olds?.["cluster"]), [])) ? refuseOtherName(olds, news) : [];
+      const renamed = (await hasNode(directory, String(olds?.["cluster"]), [])) ? rejectClusterRename(olds, news) : [];
       return renamed.length > 0 ? renamed : checkAccess(directory);
     },
 
-    async complete({ urn }, olds, news) {
-      const parsed = shape.safeParse(news);
+    async completeInputs({ urn }, olds, news) {
+      const parsed = inputSchema.safeParse(news);
       // Local names and directories are never unknown.
       if (!parsed.success) return {};
-      const recorded = shape.safeParse(olds);
-      const taken = (place: string) => ![undefined, urn].includes(claims.holder(place));
-      const place = recorded.success ? recorded.data : await findPlace(parsed.data.directory, parsed.data, taken);
+      const recorded = inputSchema.safeParse(olds);
+      const isTaken = (place: string) => ![undefined, urn].includes(claims.getHolder(place));
+      const place = recorded.success ? recorded.data : await findPlacement(parsed.data.directory, parsed.data, isTaken);
       claims.claim(place.directory, urn);
       return { directory: place.directory, origin: place.origin };
     },
 
     diff(_context, _id, old, news) {
-      const changes = changesOf(old, inputsOf(news));
+      const changes = diffInputs(old, parseInputs(news));
       const notes = changes.some(({ path }) => path === "stack")
         ? ["its files and containers stay where they are"]
         : [];
@@ -166,17 +174,17 @@ export function clusterPlace(claims = new Claims()): Handler {
     },
 
     async create(_context, news) {
-      const state = await bring(news);
+      const state = await writePlacement(news);
       return { id: String(state["directory"]), state };
     },
 
-    update: (_context, _id, _old, news) => bring(news),
+    update: (_context, _id, _old, news) => writePlacement(news),
 
     async delete(_context, _id, old) {
-      const { directory } = inputsOf(old);
-      const left = await readdir(directory).catch(() => []);
+      const { directory } = parseInputs(old);
+      const entries = await readdir(directory).catch(() => []);
       // If data remains, keep the record so that the directory is found again by cluster name.
-      if (left.some((name) => name !== placeFile)) return;
+      if (entries.some((name) => name !== placementFile)) return;
       await rm(directory, { recursive: true, force: true });
     },
   };

@@ -4,93 +4,105 @@ import { homedir } from "node:os";
 import { dirname, isAbsolute, join, relative } from "node:path";
 import { configChecksum, parseDuration, type NodeConfig } from "@quorumkit/schema";
 import { apiAddress } from "../../plan/endpoints.ts";
-import type { Context, Difference, Found, Handler, Previews, Properties } from "../core/handler.ts";
+import type { Context, DiffResult, ReadResult, Handler, PreviewHandler, Properties } from "../core/handler.ts";
 import { claimDirectory, ownerFile, ownsDirectory, readOwner, releaseDirectory } from "../core/ownership.ts";
-import { readIfThere, writePrivately } from "../core/files.ts";
-import { kindOf } from "../core/inputs.ts";
+import { readIfExists, writeFileAtomically } from "../core/files.ts";
+import { createHandlerBase } from "../core/inputs.ts";
 import { findPortProblems } from "../core/ports.ts";
-import { checkNode, configOf, recordedConfig } from "../node/inputs.ts";
-import { partsOf, recordedFiles, writeFiles } from "../node/config-file.ts";
-import { decide, explain, outdatedOutput } from "../node/decide.ts";
-import { completeNode, listOnChange, withRuntime } from "../node/on-change.ts";
+import { checkNode, getNodeConfig, getRecordedConfig } from "../node/inputs.ts";
+import { toConfigParts, getRecordedFileNames, writeFiles } from "../node/config-file.ts";
+import { planReconcile, describeReconcilePlan, getOutdatedOutput } from "../node/decide.ts";
+import { completeNodeInputs, listOnChange, withRuntimeDiff } from "../node/on-change.ts";
 import { applySteps } from "./apply.ts";
-import { claimNode, findUser, refuseElsewhere, refuseOtherData, type WantedNodes } from "./claims.ts";
-import { filesOf, nodeProcessInputs, type NodeProcessInputs, nodeProcessOutputs } from "./inputs.ts";
+import {
+  claimNode,
+  findDataDirectoryUser,
+  rejectNodeRunningElsewhere,
+  rejectDifferentData,
+  type NodeClaims,
+} from "./claims.ts";
+import { getProcessFiles, nodeProcessInputs, type NodeProcessInputs, nodeProcessOutputs } from "./inputs.ts";
 import { findNodes, observeProcess, type ProcessIdentity, type ProcessObservation } from "./process-table.ts";
-import { putRemovalAside, requireQuorumWithout } from "./quorum.ts";
+import { archiveRemovalRecord, requireQuorumWithout } from "./quorum.ts";
 import { locateRuntime, providePrograms, type Runtime } from "./programs.ts";
 import { portsToCheck, stopNode } from "./start.ts";
 
 /** How long to wait for a node's response, in milliseconds. Shorter in previews. */
-const patience = { preview: 2_000, update: 10_000 };
+const probeTimeouts = { preview: 2_000, update: 10_000 };
 
-const { standard, byState, inputsOf, changesOf } = kindOf(nodeProcessInputs, ["configFile"]);
+const { standard, byState, parseInputs, diffInputs } = createHandlerBase(nodeProcessInputs, ["configFile"]);
 
 /** Creates the handler for one provider run. */
 export function nodeProcess(): Handler {
-  const wanted: WantedNodes = new Map();
-  const check: Previews["check"] = ({ urn }, olds, news) => {
+  const wanted: NodeClaims = new Map();
+  const check: PreviewHandler["check"] = ({ urn }, olds, news) => {
     const failures = checkNode({ shape: nodeProcessInputs, identity: "configFile" }, olds, news);
     return Promise.resolve(failures.length > 0 ? failures : claimNode(wanted, urn, olds, news));
   };
   return {
     ...standard,
-    byState: { check, complete: completeNode, diff: withRuntime(byState.diff, runtimeOf) },
+    byState: { check, completeInputs: completeNodeInputs, diff: withRuntimeDiff(byState.diff, getRuntimeVersion) },
     secrets: ["secretConfig", "files"],
     outputs: nodeProcessOutputs,
 
     async check(context, olds, news) {
       const problems = await check(context, olds, news);
       if (problems.length > 0 || olds !== undefined) return problems;
-      const elsewhere = await refuseElsewhere(news, wanted.get(context.urn)?.before);
-      return elsewhere.length > 0 ? elsewhere : refuseOtherData(news);
+      const conflicts = await rejectNodeRunningElsewhere(news, wanted.get(context.urn)?.before);
+      return conflicts.length > 0 ? conflicts : rejectDifferentData(news);
     },
 
-    complete: completeNode,
+    completeInputs: completeNodeInputs,
 
-    async diff(_context, id, old, news): Promise<Difference> {
-      const inputs = inputsOf(news);
-      const changes = changesOf(old, inputs);
+    async diff(_context, id, old, news): Promise<DiffResult> {
+      const inputs = parseInputs(news);
+      const changes = diffInputs(old, inputs);
       if (inputs.configFile !== id) {
         return { changes, notes: [`config file: moves from ${id} to ${inputs.configFile}, the node is replaced`] };
       }
       changes.push(...listOnChange(news));
-      const observed = await observe(inputs, old, patience.preview);
-      const decision = decide(recordedConfig(old), observed, configOf(inputs));
-      const notes = explain(decision, observed);
+      const observed = await observe(inputs, old, probeTimeouts.preview);
+      const decision = planReconcile(getRecordedConfig(old), observed, getNodeConfig(inputs));
+      const notes = describeReconcilePlan(decision, observed);
       const drift = decision.steps.length > 0 ? undefined : await findDrift(id, old, observed);
       if (drift !== undefined) notes.push(drift.note);
       if (changes.length === 0 && (decision.steps.length > 0 || drift !== undefined)) {
-        changes.push({ path: drift?.path ?? outdatedOutput(decision), kind: "update", input: false });
+        changes.push({ path: drift?.path ?? getOutdatedOutput(decision), kind: "update", input: false });
       }
       return { changes, notes };
     },
 
-    foresee(old, news) {
-      const inputs = inputsOf(news);
-      const { nodeId, address, dataDirectory, configChecksum: checksum, logFile } = outputsOf(inputs, configOf(inputs));
+    predictOutputs(old, news) {
+      const inputs = parseInputs(news);
+      const {
+        nodeId,
+        address,
+        dataDirectory,
+        configChecksum: checksum,
+        logFile,
+      } = deriveOutputs(inputs, getNodeConfig(inputs));
       return { nodeId, address, dataDirectory, configChecksum: checksum, logFile, owner: old["owner"] };
     },
 
-    async hindrances(news) {
+    async findBlockers(news) {
       // A running node is adopted, so its ports need not be free.
-      const config = (await findNodes(String(news["configFile"]))).length > 0 ? undefined : recordedConfig(news);
+      const config = (await findNodes(String(news["configFile"]))).length > 0 ? undefined : getRecordedConfig(news);
       return config === undefined ? [] : findPortProblems(portsToCheck(config));
     },
 
     async create(context, news) {
       const { urn } = context;
-      const inputs = inputsOf(news);
+      const inputs = parseInputs(news);
       const directory = dirname(inputs.configFile);
-      const before = await readIfThere(join(directory, ownerFile));
-      await putRemovalAside(configOf(inputs).storage.dataDir);
+      const before = await readIfExists(join(directory, ownerFile));
+      await archiveRemovalRecord(getNodeConfig(inputs).storage.dataDir);
       const owner = await claimDirectory(directory, urn);
       try {
-        return { id: inputs.configFile, state: { ...(await bringUp(context, inputs, {})), owner } };
+        return { id: inputs.configFile, state: { ...(await reconcile(context, inputs, {})), owner } };
       } catch (error) {
         // The previous owner keeps the node.
         if (before === undefined) await releaseDirectory(directory);
-        else await writePrivately(join(directory, ownerFile), before);
+        else await writeFileAtomically(join(directory, ownerFile), before);
         throw error;
       }
     },
@@ -99,7 +111,7 @@ export function nodeProcess(): Handler {
 
     async update(context, id, old, news) {
       const { urn } = context;
-      const state = await bringUp(context, inputsOf(news), old);
+      const state = await reconcile(context, parseInputs(news), old);
       const owned = old["owner"] !== undefined && (await ownsDirectory(dirname(id), old["owner"]));
       return { ...state, owner: owned ? old["owner"] : await claimDirectory(dirname(id), urn) };
     },
@@ -113,21 +125,21 @@ export function nodeProcess(): Handler {
         );
         return;
       }
-      const inputs = inputsOf(old);
+      const inputs = parseInputs(old);
       const { processes } = await observeProcess({ configFile: id, patience: 0 });
       for (const identity of processes) await stopNode(identity, parseDuration(inputs.stopTimeout));
-      if (!inputs.keepData) await removeData(configOf(inputs).storage.dataDir, id);
+      if (!inputs.keepData) await removeData(getNodeConfig(inputs).storage.dataDir, id);
       await rm(id, { force: true });
-      await rm(filesOf(id).errorFile, { force: true });
-      await writeFiles(id, recordedFiles(old), {});
+      await rm(getProcessFiles(id).errorFile, { force: true });
+      await writeFiles(id, getRecordedFileNames(old), {});
       await releaseDirectory(dirname(id));
     },
   };
 }
 
 /** Returns the version of the runtime that the node would start from. */
-function runtimeOf(news: Properties) {
-  return Promise.resolve({ runtimeVersion: locateRuntime(inputsOf(news).runtime).version });
+function getRuntimeVersion(news: Properties) {
+  return Promise.resolve({ runtimeVersion: locateRuntime(parseInputs(news).runtime).version });
 }
 
 /** Detects that the node runs as desired but its pid or owner differs from the state. */
@@ -144,17 +156,17 @@ async function findDrift(
   return { path: "owner", note: `the node was taken over by ${holder}: it will be taken back` };
 }
 
-async function read({ log }: Context, id: string, old: Properties): Promise<Found | undefined> {
-  const recorded = recordedConfig(old);
-  const observed = await observeProcess({ configFile: id, recorded, patience: patience.update });
+async function read({ log }: Context, id: string, old: Properties): Promise<ReadResult | undefined> {
+  const recorded = getRecordedConfig(old);
+  const observed = await observeProcess({ configFile: id, recorded, patience: probeTimeouts.update });
   const config = observed.filed ?? recorded;
   if (config === undefined || (observed.process === "gone" && observed.fileText === undefined)) return undefined;
   if (observed.filed === undefined) {
     await log("warning", `${id} holds no valid config; the recorded one is kept until the next update writes it again`);
   }
-  const inputs = inputsOf({ ...old, configFile: id, ...partsOf(config) });
+  const inputs = parseInputs({ ...old, configFile: id, ...toConfigParts(config) });
   const version = old["runtimeVersion"];
-  const state = describe(
+  const state = toState(
     inputs,
     config,
     observed.processes[0],
@@ -165,13 +177,13 @@ async function read({ log }: Context, id: string, old: Properties): Promise<Foun
   return { inputs, state: { ...state, owner } };
 }
 
-async function bringUp(context: Context, inputs: NodeProcessInputs, old: Properties): Promise<Properties> {
+async function reconcile(context: Context, inputs: NodeProcessInputs, old: Properties): Promise<Properties> {
   const { signal } = context;
-  const wanted = configOf(inputs);
+  const wanted = getNodeConfig(inputs);
   const runtime = locateRuntime(inputs.runtime);
-  const observed = await observe(inputs, old, patience.update, runtime);
-  const { steps } = decide(recordedConfig(old), observed, wanted);
-  const running = recordedConfig(old) ?? observed.filed;
+  const observed = await observe(inputs, old, probeTimeouts.update, runtime);
+  const { steps } = planReconcile(getRecordedConfig(old), observed, wanted);
+  const running = getRecordedConfig(old) ?? observed.filed;
   // Fetch programs before stopping the node, because this may take minutes. Include the old config for a rollback.
   const startsWith = steps.includes("restart") ? [observed.filed, wanted] : steps.includes("start") ? [wanted] : [];
   const programs = await providePrograms(
@@ -179,10 +191,10 @@ async function bringUp(context: Context, inputs: NodeProcessInputs, old: Propert
     startsWith.filter((config) => config !== undefined),
   );
   if (steps.includes("restart") && observed.full?.ready === true && running !== undefined) {
-    await requireQuorumWithout(running, wanted, patience.update, signal);
+    await requireQuorumWithout(running, wanted, probeTimeouts.update, signal);
   }
   const identity = await applySteps({ inputs, wanted, runtime, observed, programs, signal }, steps);
-  return describe(inputs, wanted, identity, runtime.version);
+  return toState(inputs, wanted, identity, runtime.version);
 }
 
 function observe(
@@ -195,14 +207,14 @@ function observe(
   const outdated = typeof started === "string" && started !== runtime.version;
   return observeProcess({
     configFile: inputs.configFile,
-    recorded: recordedConfig(old),
+    recorded: getRecordedConfig(old),
     runtime: outdated ? "outdated" : "current",
-    files: { wanted: inputs.files ?? {}, before: recordedFiles(old) },
+    files: { wanted: inputs.files ?? {}, before: getRecordedFileNames(old) },
     patience: limit,
   });
 }
 
-function describe(
+function toState(
   inputs: NodeProcessInputs,
   config: NodeConfig,
   identity: ProcessIdentity | undefined,
@@ -214,27 +226,27 @@ function describe(
     processStartTime: identity?.startedAt ?? "",
     runtimeVersion,
   } as const;
-  return { ...inputs, ...outputsOf(inputs, config), ...process };
+  return { ...inputs, ...deriveOutputs(inputs, config), ...process };
 }
 
-function outputsOf({ configFile }: NodeProcessInputs, config: NodeConfig) {
+function deriveOutputs({ configFile }: NodeProcessInputs, config: NodeConfig) {
   return {
     nodeId: config.node.id,
     address: apiAddress(config),
     dataDirectory: config.storage.dataDir,
     configChecksum: configChecksum(config),
-    logFile: filesOf(configFile).logFile,
+    logFile: getProcessFiles(configFile).logFile,
   };
 }
 
 /** Removes a data directory, unless another node uses it or it may contain more than a node's data. */
 async function removeData(directory: string, configFile: string): Promise<void> {
-  if ((await findUser(directory, configFile)) !== undefined) return;
-  const holds = (place: string) => {
-    const way = relative(directory, place);
-    return way === "" || (!way.startsWith("..") && !isAbsolute(way));
+  if ((await findDataDirectoryUser(directory, configFile)) !== undefined) return;
+  const contains = (path: string) => {
+    const relativePath = relative(directory, path);
+    return relativePath === "" || (!relativePath.startsWith("..") && !isAbsolute(relativePath));
   };
-  if (directory.split("/").filter((part) => part !== "").length < 2 || holds(homedir()) || holds(process.cwd())) {
+  if (directory.split("/").filter((part) => part !== "").length < 2 || contains(homedir()) || contains(process.cwd())) {
     throw new Error(
       `storage.data_dir: ${directory} is not removed, it holds more than the data of a node. ` +
         "Remove the data yourself and set keep_data of the target to true.",

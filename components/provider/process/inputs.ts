@@ -36,7 +36,7 @@ export const nodeProcessOutputs = [
   "owner",
 ];
 
-export function filesOf(configFile: string): ProcessFiles {
+export function getProcessFiles(configFile: string): ProcessFiles {
   const directory = dirname(configFile);
   return { configFile, logFile: join(directory, "node.log"), errorFile: join(directory, "node.stderr") };
 }

@@ -7,29 +7,29 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import {
-  configFileIn,
+  parseConfigFileArg,
   findNodes,
   identify,
   isRunning,
   listConfigFiles,
   observeProcess,
-  readPs,
+  parsePs,
   signalProcess,
-  waitUntilGone,
+  waitForExit,
 } from "./process-table.ts";
 import { spawnLookalike } from "./testing/lookalike-process.ts";
 
 test("identifies a node only by its config file", () => {
   const program = ["/usr/bin/node", "/x/quorumkit-node.ts"];
   for (const option of ["--config", "-c"]) {
-    assert.equal(configFileIn([...program, "start", option, "/a/node.yaml"]), "/a/node.yaml");
+    assert.equal(parseConfigFileArg([...program, "start", option, "/a/node.yaml"]), "/a/node.yaml");
   }
   for (const other of [
     ["vi", "/a/node.yaml"],
     [...program, "start"],
     ["start", "--config", "/a/node.yaml"],
   ]) {
-    assert.equal(configFileIn(other), undefined);
+    assert.equal(parseConfigFileArg(other), undefined);
   }
 });
 
@@ -41,7 +41,7 @@ test("finds, signals and waits for a process", async () => {
   assert.equal(found?.pid, child.pid);
   assert.ok(found !== undefined && (await isRunning(found)));
   assert.ok(await signalProcess(found, "SIGTERM"));
-  assert.ok(await waitUntilGone(found, 60_000));
+  assert.ok(await waitForExit(found, 60_000));
   assert.deepEqual(await findNodes(file), []);
   assert.equal(await signalProcess(found, "SIGTERM"), false);
 });
@@ -90,7 +90,7 @@ test("parses the output of ps on systems without /proc", () => {
     "  502 Z    Sat Nov  7 03:51:46 2026 (node)",
     "",
   ].join("\n");
-  assert.deepEqual(readPs(output), [
+  assert.deepEqual(parsePs(output), [
     {
       pid: 501,
       startedAt: "Sat Nov 21 03:51:46 2026",

@@ -6,10 +6,10 @@ import { setTimeout as delay } from "node:timers/promises";
 import { promisify } from "node:util";
 import type { NodeConfig } from "@quorumkit/schema";
 import { apiAddress } from "../../plan/endpoints.ts";
-import { readIfThere } from "../core/files.ts";
+import { readIfExists } from "../core/files.ts";
 import { compareFiles, parseConfig } from "../node/config-file.ts";
-import type { Observation } from "../node/decide.ts";
-import { askReady, type ReadyAnswer } from "../node/ready.ts";
+import type { ObservedNode } from "../node/decide.ts";
+import { fetchReadiness, type ReadyResponse } from "../node/ready.ts";
 
 /** Identifies a process even if its pid is reused. */
 export interface ProcessIdentity {
@@ -24,18 +24,18 @@ interface ProcessEntry extends ProcessIdentity {
 
 /** Finds the nodes that were started with this config file (`… start --config FILE`). */
 export async function findNodes(configFile: string): Promise<ProcessEntry[]> {
-  const names = [configFile, behindLinks(configFile)];
-  return (await listProcesses()).filter((entry) => names.includes(configFileOf(entry) ?? ""));
+  const names = [configFile, resolveParentLinks(configFile)];
+  return (await listProcesses()).filter((entry) => names.includes(resolveConfigFile(entry) ?? ""));
 }
 
 /** Lists the config files of all running nodes. */
 export async function listConfigFiles(): Promise<string[]> {
-  return [...new Set((await listProcesses()).flatMap((entry) => configFileOf(entry) ?? []))];
+  return [...new Set((await listProcesses()).flatMap((entry) => resolveConfigFile(entry) ?? []))];
 }
 
 /** Returns the absolute path of a process's config file, or undefined if it is not a node. */
-function configFileOf({ pid, command }: ProcessEntry): string | undefined {
-  const file = configFileIn(command);
+function resolveConfigFile({ pid, command }: ProcessEntry): string | undefined {
+  const file = parseConfigFileArg(command);
   if (file === undefined || isAbsolute(file)) return file;
   // The node was started by hand. Only Linux exposes its working directory, and only for this user's processes.
   const directory = readLink(`/proc/${pid}/cwd`);
@@ -43,13 +43,13 @@ function configFileOf({ pid, command }: ProcessEntry): string | undefined {
 }
 
 /** Returns the config file argument as written, or undefined if the command does not start a node. */
-export function configFileIn(command: readonly string[]): string | undefined {
+export function parseConfigFileArg(command: readonly string[]): string | undefined {
   const start = command.indexOf("start");
   return start > 0 && ["--config", "-c"].includes(command[start + 1] ?? "") ? command[start + 2] : undefined;
 }
 
 /** Resolves symlinks in a file's directory, because the OS reports working directories as real paths. */
-function behindLinks(file: string): string {
+function resolveParentLinks(file: string): string {
   try {
     return join(realpathSync(dirname(file)), basename(file));
   } catch {
@@ -74,7 +74,7 @@ export async function signalProcess(identity: ProcessIdentity, signal: NodeJS.Si
 }
 
 /** Returns false on timeout. */
-export async function waitUntilGone(identity: ProcessIdentity, milliseconds: number): Promise<boolean> {
+export async function waitForExit(identity: ProcessIdentity, milliseconds: number): Promise<boolean> {
   const deadline = Date.now() + milliseconds;
   while (await isRunning(identity)) {
     if (Date.now() >= deadline) return false;
@@ -139,11 +139,11 @@ async function listPosix(): Promise<ProcessEntry[]> {
     maxBuffer: 64 * 1024 * 1024,
     env: { ...process.env, LC_ALL: "C" },
   });
-  return readPs(stdout);
+  return parsePs(stdout);
 }
 
 /** Parses the output of `ps -axww -o pid=,stat=,lstart=,command=`. */
-export function readPs(output: string): ProcessEntry[] {
+export function parsePs(output: string): ProcessEntry[] {
   return output.split("\n").flatMap((line) => {
     const match = /^\s*(\d+)\s+(\S+)\s+(\w{3}\s+\w{3}\s+\d+\s+[\d:]+\s+\d{4})\s+(.*)$/.exec(line);
     const [, pid, state = "", startedAt = "", command = ""] = match ?? [];
@@ -153,20 +153,20 @@ export function readPs(output: string): ProcessEntry[] {
 }
 
 /** An observation with the details that are needed to act on it. */
-export interface ProcessObservation extends Observation {
+export interface ProcessObservation extends ObservedNode {
   /** Processes that use the config file. There are several only if a second one was started by hand. */
   processes: ProcessIdentity[];
   fileText: string | undefined;
-  full: ReadyAnswer | undefined;
+  full: ReadyResponse | undefined;
   /** Current contents of the files that differ from the desired state. Undefined for a missing file. */
   filesFound: Readonly<Record<string, string | undefined>>;
 }
 
-interface Search {
+interface ObserveOptions {
   configFile: string;
   /** The config of the last update. */
   recorded?: NodeConfig | undefined;
-  runtime?: Observation["runtime"];
+  runtime?: ObservedNode["runtime"];
   /** Desired contents of the files next to the config, and the file names of the last update. */
   files?: { wanted: Readonly<Record<string, string>>; before: readonly string[] };
   /** How long to wait for the node's response, in milliseconds. */
@@ -179,11 +179,11 @@ export async function observeProcess({
   runtime = "current",
   files = { wanted: {}, before: [] },
   patience,
-}: Search): Promise<ProcessObservation> {
+}: ObserveOptions): Promise<ProcessObservation> {
   const processes = await findNodes(configFile);
-  const fileText = await readIfThere(configFile);
+  const fileText = await readIfExists(configFile);
   const filed = parseConfig(fileText);
-  const full = processes.length === 0 ? undefined : await askEither([recorded, filed], patience);
+  const full = processes.length === 0 ? undefined : await fetchReadinessFromAny([recorded, filed], patience);
   const found = await compareFiles(configFile, files.wanted, files.before);
   return {
     changedFiles: Object.keys(found),
@@ -194,27 +194,27 @@ export async function observeProcess({
     filed,
     full,
     answer: full,
-    runtime: processes.some(hasLostProgram) ? "outdated" : runtime,
+    runtime: processes.some(isProgramMissing) ? "outdated" : runtime,
   };
 }
 
 /** If the package was replaced by one at a different path, the node can no longer load further modules. */
-function hasLostProgram({ command }: ProcessEntry): boolean {
+function isProgramMissing({ command }: ProcessEntry): boolean {
   const program = command[command.indexOf("start") - 1];
   return program !== undefined && isAbsolute(program) && !existsSync(program);
 }
 
 /** The node runs either the recorded config or the one in the file, so it listens at one of their addresses. */
-async function askEither(
+async function fetchReadinessFromAny(
   configs: readonly (NodeConfig | undefined)[],
-  patience: number,
-): Promise<ReadyAnswer | undefined> {
-  const asked = new Set<string>();
+  timeout: number,
+): Promise<ReadyResponse | undefined> {
+  const tried = new Set<string>();
   for (const config of configs) {
-    if (config === undefined || asked.has(apiAddress(config))) continue;
-    asked.add(apiAddress(config));
-    const answer = await askReady(apiAddress(config), patience);
-    if (answer?.nodeId === config.node.id) return answer;
+    if (config === undefined || tried.has(apiAddress(config))) continue;
+    tried.add(apiAddress(config));
+    const response = await fetchReadiness(apiAddress(config), timeout);
+    if (response?.nodeId === config.node.id) return response;
   }
   return undefined;
 }

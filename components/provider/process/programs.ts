@@ -8,7 +8,7 @@ import { engineVariable } from "@quorumkit/schema/internal/workloads.ts";
 import { listEndpoints } from "../../plan/endpoints.ts";
 import { findManagedEngine } from "../../plan/sidecar.ts";
 import type { Context } from "../core/handler.ts";
-import { readIfThere } from "../core/files.ts";
+import { readIfExists } from "../core/files.ts";
 
 /** Imported lazily, because most provider runs start no node. */
 type Scripts = typeof import("@quorumkit/toolchain/installer/scripts.ts");
@@ -24,7 +24,7 @@ interface Providers {
 const recordName = "etcd-program";
 
 /** Serializes nodes, so that later ones reuse the first download and progress goes to the right log. */
-let turn: Promise<unknown> = Promise.resolve();
+let queue: Promise<unknown> = Promise.resolve();
 
 /** Returns the environment variables with the program paths for all the configs. Installed programs are found silently. */
 export function providePrograms(
@@ -33,12 +33,12 @@ export function providePrograms(
   providers?: Providers,
   env: NodeJS.ProcessEnv = process.env,
 ): Promise<Record<string, string>> {
-  const result = turn.then(async () => {
+  const result = queue.then(async () => {
     context.signal.throwIfAborted();
     if (configs.length === 0) return {};
     const { engineTools, explain, provideEngine, provideEtcd, sendProgressTo } =
       await import("@quorumkit/toolchain/installer/scripts.ts");
-    const ways: Providers = providers ?? {
+    const resolved: Providers = providers ?? {
       etcd: provideEtcd,
       engine: (binary) => {
         const tool = engineTools.find(({ name }) => name === binary);
@@ -48,13 +48,13 @@ export function providePrograms(
     sendProgressTo({ write: (text) => void context.log("info", text.trim()), interval: 60_000 });
     const found: Record<string, string> = {};
     try {
-      for (const config of configs) Object.assign(found, await provide(config, ways, env));
+      for (const config of configs) Object.assign(found, await provide(config, resolved, env));
     } catch (error) {
       throw explain(error);
     }
     return found;
   });
-  turn = result.catch(() => undefined);
+  queue = result.catch(() => undefined);
   return Promise.race([result, cancelled(context.signal)]);
 }
 
@@ -68,7 +68,7 @@ async function provide(
   const programs: Record<string, string> = {};
   // The node itself validates a binary that the user specifies.
   if (needs.has("consensus-client") && !binary && !env["QUORUMKIT_ETCD"]) {
-    programs["QUORUMKIT_ETCD"] = await etcdFor(config.storage.dataDir, providers);
+    programs["QUORUMKIT_ETCD"] = await resolveEtcd(config.storage.dataDir, providers);
   }
   const engine = findManagedEngine(config);
   if (engine !== undefined && !engine.settings(config).binary && !env[engineVariable(engine)]) {
@@ -79,9 +79,9 @@ async function provide(
 }
 
 /** If the current PATH has no etcd, reuses the binary that last used the data. */
-async function etcdFor(dataDirectory: string, { etcd }: Providers): Promise<string> {
+async function resolveEtcd(dataDirectory: string, { etcd }: Providers): Promise<string> {
   const record = join(dataDirectory, recordName);
-  const program = await etcd({ tools: [], before: (await readIfThere(record))?.trim() });
+  const program = await etcd({ tools: [], before: (await readIfExists(record))?.trim() });
   await mkdir(dataDirectory, { recursive: true, mode: 0o700 });
   await writeFile(record, `${program}\n`, { mode: 0o600 });
   return program;
@@ -114,13 +114,13 @@ const packaged = join(import.meta.dirname, "..", "..", "..", "runtime", "package
 export function locateRuntime(given: string | undefined): Runtime {
   const directory = given ?? (process.env["QUORUMKIT_RUNTIME"] || undefined);
   if (directory === undefined && existsSync(packaged)) return readRuntime(packaged);
-  const places = directory === undefined ? [process.cwd(), import.meta.dirname] : [directory];
-  for (const place of places) {
-    const manifest = directory === undefined ? findManifest(place) : join(resolve(place), "package.json");
+  const searchRoots = directory === undefined ? [process.cwd(), import.meta.dirname] : [directory];
+  for (const root of searchRoots) {
+    const manifest = directory === undefined ? findManifest(root) : join(resolve(root), "package.json");
     if (manifest !== undefined) return readRuntime(manifest);
   }
   throw new Error(
-    `the node program is missing: ${packageName} was not found from ${places.join(" or ")}. ` +
+    `the node program is missing: ${packageName} was not found from ${searchRoots.join(" or ")}. ` +
       `Fix: npm install ${packageName}, or set \`runtime\` to the directory of the package.`,
   );
 }
@@ -130,10 +130,10 @@ function findManifest(from: string): string | undefined {
     return createRequire(join(from, "resolve.js")).resolve(`${packageName}/package.json`);
   } catch {
     // If a package does not export its manifest, search the node_modules directories.
-    for (let place = from; ; place = dirname(place)) {
-      const manifest = join(place, "node_modules", packageName, "package.json");
+    for (let root = from; ; root = dirname(root)) {
+      const manifest = join(root, "node_modules", packageName, "package.json");
       if (existsSync(manifest)) return manifest;
-      if (place === dirname(place)) return undefined;
+      if (root === dirname(root)) return undefined;
     }
   }
 }

@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { after, describe, test } from "node:test";
 import { type NodeConfig, readNodeConfig } from "@quorumkit/schema";
 import { quorumSize } from "../../plan/clustered.ts";
-import { putRemovalAside, requireQuorumWithout } from "./quorum.ts";
+import { archiveRemovalRecord, requireQuorumWithout } from "./quorum.ts";
 
 const { signal } = new AbortController();
 const servers: Server[] = [];
@@ -18,7 +18,7 @@ after(() => {
 });
 
 /** Starts a fake readiness endpoint and returns its port. */
-async function answering(id: string, ready: boolean): Promise<number> {
+async function startReadinessServer(id: string, ready: boolean): Promise<number> {
   const body = JSON.stringify({ ready, node_id: id, reasons: ready ? [] : ["starting: store"], config: {} });
   const server = createServer((_request, response) => response.writeHead(ready ? 200 : 503).end(body));
   servers.push(server.listen(0, "127.0.0.1"));
@@ -27,11 +27,11 @@ async function answering(id: string, ready: boolean): Promise<number> {
 }
 
 /** Creates the first member's config. Peers: + is ready, - is not ready, . does not respond, ? is a different node. */
-async function configOf(others: string): Promise<NodeConfig> {
+async function createMemberConfig(others: string): Promise<NodeConfig> {
   const peers = [];
   for (const [index, mark] of others.split("").entries()) {
     const id = `n${index + 2}`;
-    const port = mark === "." ? 1 : await answering(mark === "?" ? "stranger" : id, mark !== "-");
+    const port = mark === "." ? 1 : await startReadinessServer(mark === "?" ? "stranger" : id, mark !== "-");
     peers.push({ id, host: "127.0.0.1", port });
   }
   const { value, errors } = readNodeConfig({
@@ -51,13 +51,13 @@ test("computes the quorum size", () => {
 describe("allows a restart if the other members form a quorum", () => {
   for (const others of ["++", "++++", "+++-", "++.+", ""]) {
     test(`others: ${others || "none"}`, async () => {
-      const config = await configOf(others);
+      const config = await createMemberConfig(others);
       await requireQuorumWithout(config, config, 100, signal);
     });
   }
 
   test("finds members that already restarted at their new address", async () => {
-    await requireQuorumWithout(await configOf(".+"), await configOf("+."), 100, signal);
+    await requireQuorumWithout(await createMemberConfig(".+"), await createMemberConfig("+."), 100, signal);
   });
 });
 
@@ -76,7 +76,7 @@ describe("otherwise rejects the restart with a reason", () => {
   ];
   for (const [others, reason] of cases) {
     test(`others: ${others}`, async () => {
-      const config = await configOf(others);
+      const config = await createMemberConfig(others);
       await assert.rejects(requireQuorumWithout(config, config, 100, signal), reason);
     });
   }
@@ -95,13 +95,13 @@ test("a removed member's data directory can be reused", async (t) => {
   const directory = await directoryWith({ "member.json": removed, "formation.json": "{}", "p2p.key": "k" }, (work) => {
     t.after(work);
   });
-  assert.equal(await putRemovalAside(directory), true);
+  assert.equal(await archiveRemovalRecord(directory), true);
   assert.deepEqual((await readdir(directory)).sort(), [
     "formation-removed-17.json",
     "member-removed-17.json",
     "p2p.key",
   ]);
-  assert.equal(await putRemovalAside(directory), false);
+  assert.equal(await archiveRemovalRecord(directory), false);
 });
 
 test("leaves the directory unchanged if its record is active, corrupted or missing", async (t) => {
@@ -110,7 +110,7 @@ test("leaves the directory unchanged if its record is active, corrupted or missi
     const directory = await directoryWith(files, (work) => {
       t.after(work);
     });
-    assert.equal(await putRemovalAside(directory), false);
+    assert.equal(await archiveRemovalRecord(directory), false);
     assert.deepEqual((await readdir(directory)).sort(), Object.keys(files).sort());
   }
 });

@@ -5,7 +5,7 @@ import type { NodeConfig } from "@quorumkit/schema";
 import { quorumSize } from "../../plan/clustered.ts";
 import { peerApiAddress } from "../../plan/endpoints.ts";
 import { poll } from "../core/requests.ts";
-import { askReady, type ReadyAnswer } from "../node/ready.ts";
+import { fetchReadiness, type ReadyResponse } from "../node/ready.ts";
 
 /**
  * Waits until enough other members are ready to form a quorum without this one. Otherwise throws before changing anything,
@@ -15,30 +15,34 @@ import { askReady, type ReadyAnswer } from "../node/ready.ts";
 export async function requireQuorumWithout(
   config: NodeConfig,
   wanted: NodeConfig,
-  patience: number,
+  timeout: number,
   signal: AbortSignal,
 ): Promise<void> {
   const others = config.cluster.peers.filter(({ role }) => role === "member");
   if (config.node.role !== "member" || others.length === 0) return;
   const needed = quorumSize(others.length + 1);
-  const deadline = Date.now() + patience;
-  const answers = await Promise.all(
+  const deadline = Date.now() + timeout;
+  const responses = await Promise.all(
     others.map(async (peer) => {
       const later = wanted.cluster.peers.find(({ id }) => id === peer.id);
       const addresses = [peerApiAddress(config, peer), ...(later === undefined ? [] : [peerApiAddress(wanted, later)])];
-      const ask = async () => {
-        const answers = await Promise.all([...new Set(addresses)].map((address) => askReady(address, 2_000, signal)));
-        return answers.find((answer) => answer?.nodeId === peer.id) ?? answers.find((answer) => answer !== undefined);
+      const probe = async () => {
+        const responses = await Promise.all(
+          [...new Set(addresses)].map((address) => fetchReadiness(address, 2_000, signal)),
+        );
+        return (
+          responses.find((answer) => answer?.nodeId === peer.id) ?? responses.find((answer) => answer !== undefined)
+        );
       };
-      const { seen: answer } = await poll(ask, (now) => now?.ready === true, deadline - Date.now(), signal);
+      const { seen: answer } = await poll(probe, (now) => now?.ready === true, deadline - Date.now(), signal);
       return { id: peer.id, answer: answer?.nodeId === peer.id ? answer : undefined };
     }),
   );
-  const ready = answers.filter(({ answer }) => answer?.ready === true).length;
+  const ready = responses.filter(({ answer }) => answer?.ready === true).length;
   if (ready >= needed) return;
-  const missing = answers
+  const missing = responses
     .filter(({ answer }) => answer?.ready !== true)
-    .map(({ id, answer }) => `${id} ${why(answer)}`);
+    .map(({ id, answer }) => `${id} ${describeNotReady(answer)}`);
   throw new Error(
     `${config.node.id} is not restarted: without it ${ready} of ${others.length + 1} members would be left, and a quorum is ${needed}. ` +
       `Not ready: ${missing.join("; ")}. Nothing was changed. ` +
@@ -46,8 +50,8 @@ export async function requireQuorumWithout(
   );
 }
 
-function why(answer: ReadyAnswer | undefined): string {
-  return answer === undefined ? "(does not answer)" : `(${answer.reasons.join("; ")})`;
+function describeNotReady(response: ReadyResponse | undefined): string {
+  return response === undefined ? "(does not answer)" : `(${response.reasons.join("; ")})`;
 }
 
 /**
@@ -55,7 +59,7 @@ function why(answer: ReadyAnswer | undefined): string {
  * readmits it, so this renames the record. The node moved its old data when it was removed.
  * @returns whether there was a removal record
  */
-export async function putRemovalAside(dataDirectory: string): Promise<boolean> {
+export async function archiveRemovalRecord(dataDirectory: string): Promise<boolean> {
   const file = join(dataDirectory, "member.json");
   let record: unknown;
   try {

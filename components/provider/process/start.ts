@@ -6,11 +6,11 @@ import { dirname, join } from "node:path";
 import { configChecksum, type NodeConfig } from "@quorumkit/schema";
 import { engines, engineVariable } from "@quorumkit/schema/internal/workloads.ts";
 import { apiAddress, listEndpoints, type Endpoint } from "../../plan/endpoints.ts";
-import { readIfThere } from "../core/files.ts";
-import { askReady, type ReadyAnswer } from "../node/ready.ts";
+import { readIfExists } from "../core/files.ts";
+import { fetchReadiness, type ReadyResponse } from "../node/ready.ts";
 import { requireFreePorts } from "../core/ports.ts";
 import { poll } from "../core/requests.ts";
-import { identify, isRunning, signalProcess, waitUntilGone, type ProcessIdentity } from "./process-table.ts";
+import { identify, isRunning, signalProcess, waitForExit, type ProcessIdentity } from "./process-table.ts";
 import type { Runtime } from "./programs.ts";
 
 export interface ProcessFiles {
@@ -22,7 +22,7 @@ export interface ProcessFiles {
 }
 
 /** Variables that a node inherits. Others could silently change its config. */
-const passedOn = [
+const inheritedVariables = [
   "PATH",
   "HOME",
   "LANG",
@@ -37,7 +37,7 @@ const passedOn = [
   ...engines.map(engineVariable),
 ];
 
-interface Start {
+interface StartRequest {
   runtime: Runtime;
   files: ProcessFiles;
   /** The config, which is already written to its file. */
@@ -54,13 +54,13 @@ interface Start {
 }
 
 /** The user cancelled the wait, but the node continues in the background. */
-export class Interrupted extends Error {}
+export class InterruptedError extends Error {}
 
 /**
  * Starts a node, and stops it again if it does not reach the required state. A node that succeeds an earlier process
  * (`goesOn`) survives cancellation of the update.
  */
-export async function startNode(start: Start): Promise<ProcessIdentity> {
+export async function startNode(start: StartRequest): Promise<ProcessIdentity> {
   const { files, config, timeout, enough, goesOn, signal } = start;
   await requireFreePorts(portsToCheck(config));
   await mkdir(config.storage.dataDir, { recursive: true, mode: 0o700 });
@@ -79,7 +79,7 @@ export async function startNode(start: Start): Promise<ProcessIdentity> {
   );
   if (signal.aborted && goesOn && identity !== undefined && (await isRunning(identity))) {
     child.unref();
-    throw new Interrupted(
+    throw new InterruptedError(
       `cancelled while node ${config.node.id} was starting: it goes on as process ${identity.pid}, and pulumi up waits for it. Its log: ${files.logFile}`,
     );
   }
@@ -88,9 +88,9 @@ export async function startNode(start: Start): Promise<ProcessIdentity> {
     return identity;
   }
   if (identity !== undefined) await stopNode(identity, 5_000);
-  const said = (await readIfThere(files.errorFile))?.trim();
+  const stderr = (await readIfExists(files.errorFile))?.trim();
   throw new Error(
-    [`node ${config.node.id} ${problem ?? "ended at once"}.`, said, `Its log: ${files.logFile}`]
+    [`node ${config.node.id} ${problem ?? "ended at once"}.`, stderr, `Its log: ${files.logFile}`]
       .filter((line) => line !== undefined && line !== "")
       .join("\n"),
   );
@@ -99,15 +99,15 @@ export async function startNode(start: Start): Promise<ProcessIdentity> {
 /** Sends SIGTERM, then SIGKILL after the timeout. Returns how the process ended. */
 export async function stopNode(identity: ProcessIdentity, timeout: number): Promise<"gone" | "stopped" | "killed"> {
   if (!(await signalProcess(identity, "SIGTERM"))) return "gone";
-  if (await waitUntilGone(identity, timeout)) return "stopped";
+  if (await waitForExit(identity, timeout)) return "stopped";
   await signalProcess(identity, "SIGKILL");
-  if (!(await waitUntilGone(identity, 10_000))) {
+  if (!(await waitForExit(identity, 10_000))) {
     throw new Error(`process ${identity.pid} did not end after SIGKILL; is its disk stuck?`);
   }
   return "killed";
 }
 
-async function spawnDetached({ runtime, files, config, programs }: Start): Promise<ChildProcess> {
+async function spawnDetached({ runtime, files, config, programs }: StartRequest): Promise<ChildProcess> {
   await mkdir(dirname(files.logFile), { recursive: true });
   const log = await open(files.logFile, "a", 0o600);
   const errors = await open(files.errorFile, "w", 0o600);
@@ -117,7 +117,7 @@ async function spawnDetached({ runtime, files, config, programs }: Start): Promi
       detached: true,
       stdio: ["ignore", log.fd, errors.fd],
       env: {
-        ...Object.fromEntries(passedOn.map((name) => [name, process.env[name]])),
+        ...Object.fromEntries(inheritedVariables.map((name) => [name, process.env[name]])),
         ...programs,
       },
     });
@@ -133,44 +133,44 @@ async function spawnDetached({ runtime, files, config, programs }: Start): Promi
  */
 export function portsToCheck(config: NodeConfig): Endpoint[] {
   const startedBefore = (directory: string) => existsSync(join(config.storage.dataDir, directory));
-  const left = [
+  const adoptable = [
     ...(startedBefore("etcd") ? ["consensus-client", "consensus-peer"] : []),
     // An engine's home directory is named after its kind.
     ...engines.map(({ kind }) => kind).filter(startedBefore),
   ];
-  return listEndpoints(config).filter(({ purpose }) => !left.includes(purpose));
+  return listEndpoints(config).filter(({ purpose }) => !adoptable.includes(purpose));
 }
 
 /** Resolves to undefined once the node runs this config in the required state, or else to an error message. */
 async function waitForStart(
   ended: Promise<string>,
-  { config, timeout, enough, signal }: Omit<Start, "runtime" | "files" | "programs" | "goesOn">,
+  { config, timeout, enough, signal }: Omit<StartRequest, "runtime" | "files" | "programs" | "goesOn">,
 ): Promise<string | undefined> {
   const checksum = configChecksum(config);
   const address = apiAddress(config);
-  const over = new AbortController();
+  const finished = new AbortController();
   const waiting = poll(
-    () => askReady(address, 2_000),
-    (answer) =>
-      answer?.nodeId === config.node.id &&
-      answer.checksum === checksum &&
-      (answer.ready || (enough === "waiting-for-members" && answer.waitingForMembers)),
+    () => fetchReadiness(address, 2_000),
+    (response) =>
+      response?.nodeId === config.node.id &&
+      response.checksum === checksum &&
+      (response.ready || (enough === "waiting-for-members" && response.waitingForMembers)),
     timeout,
-    AbortSignal.any([signal, over.signal]),
+    AbortSignal.any([signal, finished.signal]),
   );
   const outcome = await Promise.race([
     ended.then((reason) => `ended before it was ready (${reason})`),
     waiting.then(({ done, seen }) => (done ? undefined : describeWait(seen, config, timeout))),
   ]);
-  over.abort();
+  finished.abort();
   await waiting.catch(() => undefined);
   return outcome;
 }
 
-function describeWait(answer: ReadyAnswer | undefined, config: NodeConfig, timeout: number): string {
+function describeWait(response: ReadyResponse | undefined, config: NodeConfig, timeout: number): string {
   const limit = `was not ready within ${timeout / 1000} s (start_timeout of the target)`;
-  if (answer === undefined) return `${limit}: ${apiAddress(config)} does not answer`;
-  if (answer.nodeId !== config.node.id) return `${limit}: ${apiAddress(config)} is node ${answer.nodeId}`;
-  if (!answer.ready) return `${limit}: ${answer.reasons.join("; ")}`;
+  if (response === undefined) return `${limit}: ${apiAddress(config)} does not answer`;
+  if (response.nodeId !== config.node.id) return `${limit}: ${apiAddress(config)} is node ${response.nodeId}`;
+  if (!response.ready) return `${limit}: ${response.reasons.join("; ")}`;
   return `${limit}: it runs another config than the one in its file; does an environment variable override it?`;
 }

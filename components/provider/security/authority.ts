@@ -11,7 +11,7 @@ export interface KeyedCertificate {
   key: string;
 }
 
-interface Subject {
+interface CertificateSubject {
   /** The common name. Tools display it, but it has no effect. */
   name: string;
   /** The host names and IP addresses that the certificate is valid for. */
@@ -23,13 +23,13 @@ interface Subject {
 const algorithm = { name: "ECDSA", namedCurve: "P-256", hash: "SHA-256" } as const;
 
 /** Node clocks may lag behind the issuing host's. */
-const leeway = 5 * 60_000;
+const clockSkewMs = 5 * 60_000;
 
 /** Creates a CA. With `key`, renews the same CA with a new expiry, so that its earlier certificates stay valid. */
-export async function makeAuthority(name: string, now: number, ends: number, key?: string): Promise<KeyedCertificate> {
-  const keys = key === undefined ? await makeKeys() : await readKeys(key);
+export async function createCa(name: string, now: number, expiresAt: number, key?: string): Promise<KeyedCertificate> {
+  const keys = key === undefined ? await generateKeys() : await readKeys(key);
   const certificate = await x509.X509CertificateGenerator.createSelfSigned({
-    ...validity(now, ends),
+    ...validity(now, expiresAt),
     name: [{ CN: [name] }],
     keys,
     signingAlgorithm: algorithm,
@@ -39,21 +39,21 @@ export async function makeAuthority(name: string, now: number, ends: number, key
       await x509.SubjectKeyIdentifierExtension.create(keys.publicKey),
     ],
   });
-  return { certificate: certificate.toString("pem"), key: await keyText(keys.privateKey) };
+  return { certificate: certificate.toString("pem"), key: await exportKeyPem(keys.privateKey) };
 }
 
 /** Issues a certificate for server authentication and, unless `use` is `server`, client authentication. */
 export async function issueCertificate(
-  authority: KeyedCertificate,
-  { name, hosts, use }: Subject,
+  ca: KeyedCertificate,
+  { name, hosts, use }: CertificateSubject,
   now: number,
-  ends: number,
+  expiresAt: number,
 ): Promise<KeyedCertificate> {
-  const issuer = new x509.X509Certificate(authority.certificate);
-  const issuerKeys = await readKeys(authority.key);
-  const keys = await makeKeys();
+  const issuer = new x509.X509Certificate(ca.certificate);
+  const issuerKeys = await readKeys(ca.key);
+  const keys = await generateKeys();
   const certificate = await x509.X509CertificateGenerator.create({
-    ...validity(now, Math.min(ends, issuer.notAfter.getTime())),
+    ...validity(now, Math.min(expiresAt, issuer.notAfter.getTime())),
     subject: [{ CN: [name] }],
     issuer: issuer.subjectName,
     publicKey: keys.publicKey,
@@ -71,7 +71,7 @@ export async function issueCertificate(
       await x509.AuthorityKeyIdentifierExtension.create(issuerKeys.publicKey),
     ],
   });
-  return { certificate: certificate.toString("pem"), key: await keyText(keys.privateKey) };
+  return { certificate: certificate.toString("pem"), key: await exportKeyPem(keys.privateKey) };
 }
 
 function alternativeName(host: string): { type: "ip" | "dns"; value: string } {
@@ -79,17 +79,21 @@ function alternativeName(host: string): { type: "ip" | "dns"; value: string } {
 }
 
 /** Certificate times have a resolution of one second. A serial number must be positive, so its first bit is 0. */
-function validity(now: number, ends: number) {
+function validity(now: number, expiresAt: number) {
   const serial = randomBytes(16);
   serial[0] = (serial.readUInt8(0) & 0x7f) | 0x01;
-  return { serialNumber: serial.toString("hex"), notBefore: new Date(now - leeway), notAfter: new Date(ends) };
+  return {
+    serialNumber: serial.toString("hex"),
+    notBefore: new Date(now - clockSkewMs),
+    notAfter: new Date(expiresAt),
+  };
 }
 
-function makeKeys(): Promise<webcrypto.CryptoKeyPair> {
+function generateKeys(): Promise<webcrypto.CryptoKeyPair> {
   return webcrypto.subtle.generateKey(algorithm, true, ["sign", "verify"]);
 }
 
-async function keyText(key: webcrypto.CryptoKey): Promise<string> {
+async function exportKeyPem(key: webcrypto.CryptoKey): Promise<string> {
   return x509.PemConverter.encode(await webcrypto.subtle.exportKey("pkcs8", key), "PRIVATE KEY");
 }
 

@@ -27,23 +27,23 @@ async function create(ids: readonly string[]): Promise<Properties> {
   return (await handler.create(context, inputsFor(ids))).state;
 }
 
-function certificateOf(state: Properties, id: string): KeyedCertificate {
+function getCertificate(state: Properties, id: string): KeyedCertificate {
   const found = (state["certificates"] as Record<string, KeyedCertificate>)[id];
   assert.ok(found, id);
   return found;
 }
 
 /** Runs a mutual TLS handshake, and throws if it fails. */
-async function shakeHands(
+async function handshake(
   server: KeyedCertificate,
   client: KeyedCertificate,
-  authorities: { server: string; client: string },
+  cas: { server: string; client: string },
   servername: string,
 ): Promise<void> {
   const listener = createServer({
     cert: server.certificate,
     key: server.key,
-    ca: authorities.server,
+    ca: cas.server,
     requestCert: true,
     rejectUnauthorized: true,
     minVersion: "TLSv1.3",
@@ -56,24 +56,24 @@ async function shakeHands(
       host: "127.0.0.1",
       cert: client.certificate,
       key: client.key,
-      ca: authorities.client,
+      ca: cas.client,
       ...(servername === "127.0.0.1" ? {} : { servername }),
     });
     // With TLS 1.3 the client finishes before the server has verified its certificate.
     const accepted = once(listener, "secureConnection") as Promise<[TLSSocket]>;
-    const refused = once(listener, "tlsClientError").then(([error]) => {
+    const rejected = once(listener, "tlsClientError").then(([error]) => {
       throw error as Error;
     });
     const connected = once(socket, "secureConnect");
     try {
       await connected;
-      const [peer] = await Promise.race([accepted, refused]);
+      const [peer] = await Promise.race([accepted, rejected]);
       assert.equal(peer.authorized, true);
       peer.destroy();
     } finally {
       socket.destroy();
       accepted.catch(() => undefined);
-      refused.catch(() => undefined);
+      rejected.catch(() => undefined);
     }
   } finally {
     listener.close();
@@ -85,10 +85,10 @@ describe("certificates", () => {
     const state = await create(["node-1", "node-2"]);
     const ca = state["caCertificate"] as string;
     for (const name of ["127.0.0.1", "localhost", "node-1"]) {
-      const [server, client] = [certificateOf(state, "node-1"), certificateOf(state, "node-2")];
-      await shakeHands(server, client, { server: ca, client: ca }, name);
+      const [server, client] = [getCertificate(state, "node-1"), getCertificate(state, "node-2")];
+      await handshake(server, client, { server: ca, client: ca }, name);
     }
-    const certificate = new X509Certificate(certificateOf(state, "node-1").certificate);
+    const certificate = new X509Certificate(getCertificate(state, "node-1").certificate);
     assert.equal(certificate.checkIP("::1"), "::1");
     assert.equal(certificate.publicKey.asymmetricKeyDetails?.namedCurve, "prime256v1");
     assert.equal(certificate.ca, false);
@@ -97,13 +97,13 @@ describe("certificates", () => {
   test("are rejected if issued for another cluster or another name", async () => {
     const [ours, theirs] = [await create(["node-1"]), await create(["node-1"])];
     const ca = ours["caCertificate"] as string;
-    const own = certificateOf(ours, "node-1");
-    await assert.rejects(shakeHands(own, certificateOf(theirs, "node-1"), { server: ca, client: ca }, "localhost"));
+    const own = getCertificate(ours, "node-1");
+    await assert.rejects(handshake(own, getCertificate(theirs, "node-1"), { server: ca, client: ca }, "localhost"));
     await assert.rejects(
-      shakeHands(certificateOf(theirs, "node-1"), own, { server: ca, client: ca }, "localhost"),
+      handshake(getCertificate(theirs, "node-1"), own, { server: ca, client: ca }, "localhost"),
       /certificate/,
     );
-    await assert.rejects(shakeHands(own, own, { server: ca, client: ca }, "node-9"), /altnames/i);
+    await assert.rejects(handshake(own, own, { server: ca, client: ca }, "node-9"), /altnames/i);
   });
 });
 
@@ -123,10 +123,10 @@ describe("update", () => {
     const { notes, state } = await change(before, inputsFor(["node-1", "node-2", "node-3"]));
     assert.deepEqual(notes, ["issues a certificate for node-3"]);
     assert.equal(state["caCertificate"], before["caCertificate"]);
-    for (const id of ["node-1", "node-2"]) assert.deepEqual(certificateOf(state, id), certificateOf(before, id));
+    for (const id of ["node-1", "node-2"]) assert.deepEqual(getCertificate(state, id), getCertificate(before, id));
     const ca = state["caCertificate"] as string;
-    const [server, client] = [certificateOf(state, "node-3"), certificateOf(state, "node-1")];
-    await shakeHands(server, client, { server: ca, client: ca }, "node-3");
+    const [server, client] = [getCertificate(state, "node-3"), getCertificate(state, "node-1")];
+    await handshake(server, client, { server: ca, client: ca }, "node-3");
   });
 
   test("drops the certificate of a removed node", async () => {
@@ -134,7 +134,7 @@ describe("update", () => {
     const { notes, state } = await change(before, inputsFor(["node-1", "node-2"]));
     assert.deepEqual(notes, ["drops the certificate of node-3"]);
     assert.deepEqual(Object.keys(state["certificates"] as object), ["node-1", "node-2"]);
-    assert.deepEqual(certificateOf(state, "node-1"), certificateOf(before, "node-1"));
+    assert.deepEqual(getCertificate(state, "node-1"), getCertificate(before, "node-1"));
   });
 
   test("reissues only the certificate of a node whose addresses changed", async () => {
@@ -145,8 +145,8 @@ describe("update", () => {
     ];
     const { notes, state } = await change(before, inputsFor([], { nodes }));
     assert.deepEqual(notes, ["issues a certificate for node-2, whose addresses have changed"]);
-    assert.deepEqual(certificateOf(state, "node-1"), certificateOf(before, "node-1"));
-    assert.equal(new X509Certificate(certificateOf(state, "node-2").certificate).checkIP("10.0.0.2"), "10.0.0.2");
+    assert.deepEqual(getCertificate(state, "node-1"), getCertificate(before, "node-1"));
+    assert.equal(new X509Certificate(getCertificate(state, "node-2").certificate).checkIP("10.0.0.2"), "10.0.0.2");
   });
 
   test("renews a certificate within 30 days of its expiry, and not earlier", async () => {
@@ -157,7 +157,7 @@ describe("update", () => {
     const { changes, notes, state } = await change(before, inputsFor(["node-1"]));
     assert.deepEqual(changes, [{ path: 'issued["node-1"].ends', kind: "update", input: false }]);
     assert.match(notes[0] ?? "", /^issues a certificate for node-1: the one it has ends on \d{4}-\d\d-\d\d$/);
-    const renewed = new X509Certificate(certificateOf(state, "node-1").certificate);
+    const renewed = new X509Certificate(getCertificate(state, "node-1").certificate);
     assert.equal(Math.round((Date.parse(renewed.validTo) - now) / day), 365);
     assert.deepEqual((await handler.diff(context, "id", state, inputsFor(["node-1"]))).changes, []);
   });
@@ -169,7 +169,7 @@ describe("update", () => {
     assert.match(notes[0] ?? "", /^renews the authority/);
     assert.notEqual(state["caCertificate"], before["caCertificate"]);
     const [old, renewed] = [before["caCertificate"] as string, state["caCertificate"] as string];
-    const signed = new X509Certificate(certificateOf(state, "node-1").certificate);
+    const signed = new X509Certificate(getCertificate(state, "node-1").certificate);
     for (const ca of [old, renewed]) assert.ok(signed.verify(new X509Certificate(ca).publicKey));
     now = start;
   });
@@ -184,9 +184,9 @@ describe("update", () => {
 
   test("predicts the outputs of nodes that keep their certificate", async () => {
     const state = await create(["node-1", "node-2"]);
-    const seen = handler.foresee?.(state, inputsFor(["node-1", "node-3"])) ?? {};
-    assert.deepEqual(seen["certificates"], { "node-1": certificateOf(state, "node-1"), "node-3": unknownValue });
-    assert.equal(seen["caCertificate"], state["caCertificate"]);
+    const predicted = handler.predictOutputs?.(state, inputsFor(["node-1", "node-3"])) ?? {};
+    assert.deepEqual(predicted["certificates"], { "node-1": getCertificate(state, "node-1"), "node-3": unknownValue });
+    assert.equal(predicted["caCertificate"], state["caCertificate"]);
   });
 });
 
@@ -199,8 +199,8 @@ test("host-with-underscore: issues a certificate for such a host, and TLS accept
   const inputs = inputsFor([], { nodes: [{ id: "a", hosts: ["shop_node_1"] }] });
   assert.deepEqual(await handler.check?.(context, undefined, inputs), []);
   const { state } = await handler.create(context, inputs);
-  const [own, authority] = [certificateOf(state, "a"), String(state["caCertificate"])];
-  await shakeHands(own, own, { server: authority, client: authority }, "shop_node_1");
+  const [own, authority] = [getCertificate(state, "a"), String(state["caCertificate"])];
+  await handshake(own, own, { server: authority, client: authority }, "shop_node_1");
 });
 
 test("reports the path of an invalid input", async () => {
@@ -225,10 +225,10 @@ test("reports the path of an invalid input", async () => {
     const { changes, notes } = await handler.diff(context, "id", state, news);
     assert.deepEqual(changes, [{ path: "generation", kind: "add", input: true }]);
     assert.match(notes.join(), /drop the old one last/);
-    assert.deepEqual(handler.foresee?.(state, news), {});
+    assert.deepEqual(handler.predictOutputs?.(state, news), {});
     const next = await handler.update(context, "id", state, news);
     assert.notEqual(next["caCertificate"], state["caCertificate"]);
-    assert.notEqual(certificateOf(next, "n1").certificate, certificateOf(state, "n1").certificate);
+    assert.notEqual(getCertificate(next, "n1").certificate, getCertificate(state, "n1").certificate);
     assert.deepEqual(await handler.update(context, "id", next, news), next);
   });
 });
@@ -239,10 +239,10 @@ test("CAs with the same key accept each other's certificates; a different key is
     inputsFor([id], { authorityKey: deriveCaKey({ name: "orders", secret }) });
   const { state: west } = await handler.create(context, keyed("west", "shared"));
   const { state: east } = await handler.create(context, keyed("east", "shared"));
-  const meet = (client: Properties) => {
-    const authorities = { server: String(west["caCertificate"]), client: String(client["caCertificate"]) };
-    return shakeHands(certificateOf(west, "west"), certificateOf(client, "east"), authorities, "west");
+  const handshakeWith = (client: Properties) => {
+    const cas = { server: String(west["caCertificate"]), client: String(client["caCertificate"]) };
+    return handshake(getCertificate(west, "west"), getCertificate(client, "east"), cas, "west");
   };
-  await meet(east);
-  await assert.rejects(meet(await handler.update(context, "id", east, keyed("east", "another"))));
+  await handshakeWith(east);
+  await assert.rejects(handshakeWith(await handler.update(context, "id", east, keyed("east", "another"))));
 });

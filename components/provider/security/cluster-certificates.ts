@@ -3,8 +3,8 @@ import { createHash, randomUUID, X509Certificate } from "node:crypto";
 import { canonicalJson, hostPattern, parseDuration } from "@quorumkit/schema";
 import { z } from "zod";
 import { unknownValue } from "../core/values.ts";
-import type { Difference, Handler, Properties, PropertyChange } from "../core/handler.ts";
-import { durationInput, kindOf, readInputs } from "../core/inputs.ts";
+import type { DiffResult, Handler, Properties, PropertyChange } from "../core/handler.ts";
+import { durationInput, createHandlerBase, readInputs } from "../core/inputs.ts";
 import { generationInput, isNextGeneration } from "./random-token.ts";
 import type { KeyedCertificate } from "./authority.ts";
 
@@ -14,11 +14,11 @@ const day = 86_400_000;
 const renewalWindow = 30 * day;
 
 /** The CA is renewed with the same key, so that all its certificates stay valid. */
-const authorityValidity = 3_650 * day;
+const caValidity = 3_650 * day;
 
 const host = z.string().regex(hostPattern, "must be a host name or an IP address");
 
-const shape = z.object({
+const inputSchema = z.object({
   /** Used in the certificates' names. */
   clusterName: z.string().min(1).max(63),
   nodes: z
@@ -31,7 +31,7 @@ const shape = z.object({
   validity: durationInput
     .refine((text) => {
       const length = parseDuration(text);
-      return length >= day && length <= authorityValidity / 2;
+      return length >= day && length <= caValidity / 2;
     }, "must be between 1d and 1825d")
     .default("365d"),
   generation: generationInput,
@@ -39,25 +39,25 @@ const shape = z.object({
   authorityKey: z.string().includes("PRIVATE KEY").optional(),
 });
 
-type Inputs = z.output<typeof shape>;
+type Inputs = z.output<typeof inputSchema>;
 
-const { standard, inputsOf, changesOf } = kindOf(shape, ["clusterName"]);
+const { standard, parseInputs, diffInputs } = createHandlerBase(inputSchema, ["clusterName"]);
 
-const keyed = z.object({ certificate: z.string(), key: z.string() });
+const keyedCertificateSchema = z.object({ certificate: z.string(), key: z.string() });
 
-const outputShape = z.object({
+const outputSchema = z.object({
   caCertificate: z.string(),
   caKey: z.string(),
   /** Keyed by node ID. */
-  certificates: z.record(z.string(), keyed),
+  certificates: z.record(z.string(), keyedCertificateSchema),
   /** The non-secret details of each certificate, keyed by node ID. */
   issued: z.record(z.string(), z.object({ hosts: z.array(z.string()), ends: z.string(), fingerprint: z.string() })),
 });
 
-type Outputs = z.output<typeof outputShape>;
+type Outputs = z.output<typeof outputSchema>;
 
 /** The actions needed so that every node has a valid certificate. */
-interface Work {
+interface IssuancePlan {
   renewAuthority: boolean;
   /** Nodes that get a certificate, and why. */
   issue: { node: Inputs["nodes"][number]; cause: "new" | "hosts" | "renewal" }[];
@@ -70,67 +70,69 @@ export function clusterCertificates(now: () => number): Handler {
   return {
     ...standard,
     secrets: ["caKey", "certificates", "authorityKey"],
-    outputs: Object.keys(outputShape.shape),
+    outputs: Object.keys(outputSchema.shape),
 
-    diff(_context, _id, old, news): Promise<Difference> {
-      const inputs = inputsOf(news);
-      const changes = changesOf(old, inputs);
+    diff(_context, _id, old, news): Promise<DiffResult> {
+      const inputs = parseInputs(news);
+      const changes = diffInputs(old, inputs);
       if (changes.some(({ kind }) => kind === "replace")) {
         return Promise.resolve({ changes, notes: ["makes another authority: every node needs its new certificate"] });
       }
-      if (isOtherAuthority(old, inputs)) {
+      if (needsNewCa(old, inputs)) {
         const note = "makes another authority: nodes take it over while they serve, and drop the old one last";
         return Promise.resolve({ changes, notes: [note] });
       }
       const outputs = readOutputs(old);
-      const work = compare(outputs, inputs, now());
-      if (changes.length === 0) changes.push(...driftOf(work));
-      return Promise.resolve({ changes, notes: explain(work, outputs) });
+      const plan = planIssuance(outputs, inputs, now());
+      if (changes.length === 0) changes.push(...listRenewalChanges(plan));
+      return Promise.resolve({ changes, notes: describePlan(plan, outputs) });
     },
 
-    foresee(old, news) {
-      if (isOtherAuthority(old, inputsOf(news))) return {};
+    predictOutputs(old, news) {
+      if (needsNewCa(old, parseInputs(news))) return {};
       const outputs = readOutputs(old);
-      const { renewAuthority, issue, drop } = compare(outputs, inputsOf(news), now());
-      const later = Object.fromEntries(issue.map(({ node }) => [node.id, unknownValue]));
+      const { renewAuthority, issue, drop } = planIssuance(outputs, parseInputs(news), now());
+      const unknownEntries = Object.fromEntries(issue.map(({ node }) => [node.id, unknownValue]));
       return {
         ...(renewAuthority ? {} : { caCertificate: outputs.caCertificate }),
         caKey: outputs.caKey,
-        certificates: { ...without(outputs.certificates, drop), ...later },
-        issued: { ...without(outputs.issued, drop), ...later },
+        certificates: { ...without(outputs.certificates, drop), ...unknownEntries },
+        issued: { ...without(outputs.issued, drop), ...unknownEntries },
       };
     },
 
     async create(_context, news) {
-      const inputs = inputsOf(news);
-      return { id: randomUUID(), state: { ...inputs, ...(await begin(inputs, now())) } };
+      const inputs = parseInputs(news);
+      return { id: randomUUID(), state: { ...inputs, ...(await createCaAndCertificates(inputs, now())) } };
     },
 
     async update(_context, _id, old, news) {
-      const inputs = inputsOf(news);
-      const next = isOtherAuthority(old, inputs) ? begin(inputs, now()) : settle(readOutputs(old), inputs, now());
+      const inputs = parseInputs(news);
+      const next = needsNewCa(old, inputs)
+        ? createCaAndCertificates(inputs, now())
+        : reconcileCertificates(readOutputs(old), inputs, now());
       return { ...inputs, ...(await next) };
     },
   };
 }
 
-function isOtherAuthority(old: Properties, inputs: Inputs): boolean {
+function needsNewCa(old: Properties, inputs: Inputs): boolean {
   const { authorityKey } = inputs;
   return isNextGeneration(old, inputs) || (authorityKey !== undefined && authorityKey !== old["authorityKey"]);
 }
 
 function readOutputs(old: Properties): Outputs {
-  return readInputs(outputShape, old);
+  return readInputs(outputSchema, old);
 }
 
-function compare({ caCertificate, issued }: Outputs, { nodes, validity }: Inputs, now: number): Work {
+function planIssuance({ caCertificate, issued }: Outputs, { nodes, validity }: Inputs, now: number): IssuancePlan {
   const window = Math.min(renewalWindow, parseDuration(validity) / 3);
   const ids = new Set(nodes.map(({ id }) => id));
-  const authorityLeft = endOf(caCertificate) - now;
+  const caTimeLeft = getExpiry(caCertificate) - now;
   return {
     // Certificates cannot outlive their CA, so it must remain valid for a full certificate lifetime.
-    renewAuthority: authorityLeft <= Math.max(renewalWindow, parseDuration(validity)),
-    issue: nodes.flatMap((node): Work["issue"] => {
+    renewAuthority: caTimeLeft <= Math.max(renewalWindow, parseDuration(validity)),
+    issue: nodes.flatMap((node): IssuancePlan["issue"] => {
       const before = issued[node.id];
       if (before === undefined) return [{ node, cause: "new" }];
       if (canonicalJson(before.hosts) !== canonicalJson(node.hosts)) return [{ node, cause: "hosts" }];
@@ -141,20 +143,20 @@ function compare({ caCertificate, issued }: Outputs, { nodes, validity }: Inputs
 }
 
 /** Returns the changes that are due only to approaching expiry. */
-function driftOf({ renewAuthority, issue }: Work): PropertyChange[] {
+function listRenewalChanges({ renewAuthority, issue }: IssuancePlan): PropertyChange[] {
   const renewed = issue.map(({ node }): PropertyChange => {
     return { path: `issued[${JSON.stringify(node.id)}].ends`, kind: "update", input: false };
   });
   return renewAuthority ? [{ path: "caCertificate", kind: "update", input: false }, ...renewed] : renewed;
 }
 
-function explain({ renewAuthority, issue, drop }: Work, { caCertificate, issued }: Outputs): string[] {
+function describePlan({ renewAuthority, issue, drop }: IssuancePlan, { caCertificate, issued }: Outputs): string[] {
   const why = {
     new: () => "",
     hosts: () => ", whose addresses have changed",
     renewal: (id: string) => `: the one it has ends on ${issued[id]?.ends.slice(0, 10) ?? "an unknown day"}`,
   };
-  const end = new Date(endOf(caCertificate)).toISOString().slice(0, 10);
+  const end = new Date(getExpiry(caCertificate)).toISOString().slice(0, 10);
   return [
     ...(renewAuthority
       ? [`renews the authority, which ends on ${end}: it keeps its key, all certificates stay good`]
@@ -164,32 +166,32 @@ function explain({ renewAuthority, issue, drop }: Work, { caCertificate, issued 
   ];
 }
 
-async function begin(inputs: Inputs, now: number): Promise<Outputs> {
-  const { certificate, key } = await newAuthority(inputs, now, inputs.authorityKey);
-  return settle({ caCertificate: certificate, caKey: key, certificates: {}, issued: {} }, inputs, now);
+async function createCaAndCertificates(inputs: Inputs, now: number): Promise<Outputs> {
+  const { certificate, key } = await createClusterCa(inputs, now, inputs.authorityKey);
+  return reconcileCertificates({ caCertificate: certificate, caKey: key, certificates: {}, issued: {} }, inputs, now);
 }
 
-async function settle(outputs: Outputs, inputs: Inputs, now: number): Promise<Outputs> {
-  const { renewAuthority, issue, drop } = compare(outputs, inputs, now);
-  const authority = renewAuthority
-    ? await newAuthority(inputs, now, outputs.caKey)
+async function reconcileCertificates(outputs: Outputs, inputs: Inputs, now: number): Promise<Outputs> {
+  const { renewAuthority, issue, drop } = planIssuance(outputs, inputs, now);
+  const ca = renewAuthority
+    ? await createClusterCa(inputs, now, outputs.caKey)
     : { certificate: outputs.caCertificate, key: outputs.caKey };
   const certificates = without(outputs.certificates, drop);
   const issued = without(outputs.issued, drop);
   for (const { node } of issue) {
     const subject = { name: `${node.id}.${inputs.clusterName}`.slice(0, 64), hosts: node.hosts, use: node.use };
-    const { issueCertificate } = await loadAuthority();
-    const made = await issueCertificate(authority, subject, now, now + parseDuration(inputs.validity));
-    certificates[node.id] = made;
-    const ends = new Date(endOf(made.certificate)).toISOString();
-    issued[node.id] = { hosts: node.hosts, ends, fingerprint: fingerprint(made.certificate) };
+    const { issueCertificate } = await loadCaModule();
+    const certificatePair = await issueCertificate(ca, subject, now, now + parseDuration(inputs.validity));
+    certificates[node.id] = certificatePair;
+    const ends = new Date(getExpiry(certificatePair.certificate)).toISOString();
+    issued[node.id] = { hosts: node.hosts, ends, fingerprint: fingerprint(certificatePair.certificate) };
   }
-  return { caCertificate: authority.certificate, caKey: authority.key, certificates, issued };
+  return { caCertificate: ca.certificate, caKey: ca.key, certificates, issued };
 }
 
-async function newAuthority({ clusterName }: Inputs, now: number, key?: string): Promise<KeyedCertificate> {
-  const { makeAuthority } = await loadAuthority();
-  return makeAuthority(`${clusterName} authority`.slice(0, 64), now, now + authorityValidity, key);
+async function createClusterCa({ clusterName }: Inputs, now: number, key?: string): Promise<KeyedCertificate> {
+  const { createCa } = await loadCaModule();
+  return createCa(`${clusterName} authority`.slice(0, 64), now, now + caValidity, key);
 }
 
 function without<Value>(map: Readonly<Record<string, Value>>, keys: readonly string[]): Record<string, Value> {
@@ -197,12 +199,12 @@ function without<Value>(map: Readonly<Record<string, Value>>, keys: readonly str
 }
 
 /** Loaded lazily: the library takes 0.1 s to load, which runs that issue nothing should not pay. */
-function loadAuthority() {
+function loadCaModule() {
   return import("./authority.ts");
 }
 
 /** Returns a certificate's expiry in milliseconds since the epoch. */
-function endOf(certificate: string): number {
+function getExpiry(certificate: string): number {
   return new X509Certificate(certificate).validToDate.getTime();
 }
 

@@ -5,20 +5,20 @@ import type { Context } from "../core/handler.ts";
 import { randomToken } from "./random-token.ts";
 
 const context: Context = { urn: "urn", log: () => Promise.resolve(), signal: new AbortController().signal };
-const draw = async (length: number) => (await randomToken.create(context, { length })).state;
+const generate = async (length: number) => (await randomToken.create(context, { length })).state;
 
 test("generates a fresh token of the requested length that is a valid join token", async () => {
   await fc.assert(
     fc.asyncProperty(fc.integer({ min: 32, max: 512 }), async (length) => {
-      const { token } = await draw(length);
+      const { token } = await generate(length);
       assert.match(String(token), new RegExp(`^[A-Za-z0-9]{${length}}$`));
-      assert.notEqual(token, (await draw(length))["token"]);
+      assert.notEqual(token, (await generate(length))["token"]);
     }),
   );
 });
 
 test("keeps the token unless its length changes", async () => {
-  const state = await draw(48);
+  const state = await generate(48);
   assert.deepEqual(await randomToken.diff(context, "id", state, {}), { changes: [], notes: [] });
   assert.deepEqual(await randomToken.update(context, "id", state, {}), state);
   assert.deepEqual(await randomToken.read(context, "id", state), { state, inputs: { length: 48 } });
@@ -33,7 +33,7 @@ test("marks the token as secret and rejects a short length", async () => {
 });
 
 test("generates a new token for a new generation, but not if the input is removed", async () => {
-  const state = await draw(48);
+  const state = await generate(48);
   const difference = await randomToken.diff(context, "id", state, { generation: 2 });
   assert.deepEqual(difference.changes, [{ path: "generation", kind: "add", input: true }]);
   assert.match(difference.notes.join(), /draws another token/);

@@ -2,7 +2,7 @@
 import { randomInt, randomUUID } from "node:crypto";
 import { z } from "zod";
 import type { Handler, Properties } from "../core/handler.ts";
-import { kindOf } from "../core/inputs.ts";
+import { createHandlerBase } from "../core/inputs.ts";
 
 /** Changing the number requests new keys; omitting it keeps the current ones. */
 export const generationInput = z.int().min(1).optional();
@@ -15,7 +15,7 @@ export function isNextGeneration(old: Properties, { generation }: { generation?:
 /** Each of 62 characters carries 5.95 bits, so the shortest token has 190 bits. */
 const characters = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789";
 
-const shape = z.object({
+const inputSchema = z.object({
   /** In characters. Changing it generates a new token. */
   length: z.int().min(32).max(512).default(48),
   generation: generationInput,
@@ -23,7 +23,7 @@ const shape = z.object({
   given: z.string().min(32).optional(),
 });
 
-const { standard, inputsOf, changesOf } = kindOf(shape, ["length"]);
+const { standard, parseInputs, diffInputs } = createHandlerBase(inputSchema, ["length"]);
 
 export const randomToken: Handler = {
   ...standard,
@@ -31,11 +31,11 @@ export const randomToken: Handler = {
   outputs: ["token"],
 
   diff(_context, _id, old, news) {
-    const inputs = inputsOf(news);
-    const changes = changesOf(old, inputs);
+    const inputs = parseInputs(news);
+    const changes = diffInputs(old, inputs);
     return Promise.resolve({
       changes,
-      notes: notesOf(
+      notes: describeTokenChange(
         old,
         inputs,
         changes.some(({ kind }) => kind === "replace"),
@@ -44,30 +44,33 @@ export const randomToken: Handler = {
   },
 
   create(_context, news) {
-    const inputs = inputsOf(news);
-    return Promise.resolve({ id: randomUUID(), state: { ...inputs, token: inputs.given ?? drawToken(inputs.length) } });
+    const inputs = parseInputs(news);
+    return Promise.resolve({
+      id: randomUUID(),
+      state: { ...inputs, token: inputs.given ?? generateToken(inputs.length) },
+    });
   },
 
   read(_context, _id, old) {
     // All inputs are optional, so only the missing token identifies an import.
     if (typeof old["token"] !== "string") return Promise.resolve(undefined);
-    return Promise.resolve({ state: old, inputs: inputsOf(old) });
+    return Promise.resolve({ state: old, inputs: parseInputs(old) });
   },
 
   update(_context, _id, old, news) {
-    const inputs = inputsOf(news);
-    const token = inputs.given ?? (isNextGeneration(old, inputs) ? drawToken(inputs.length) : old["token"]);
+    const inputs = parseInputs(news);
+    const token = inputs.given ?? (isNextGeneration(old, inputs) ? generateToken(inputs.length) : old["token"]);
     return Promise.resolve({ ...inputs, token });
   },
 };
 
-function notesOf(old: Properties, inputs: z.output<typeof shape>, replaced: boolean): string[] {
-  const told = "another token: everything that shares it has to be told";
-  if (inputs.given !== undefined) return inputs.given === old["token"] ? [] : [`takes ${told}`];
-  return replaced || isNextGeneration(old, inputs) ? [`draws ${told}`] : [];
+function describeTokenChange(old: Properties, inputs: z.output<typeof inputSchema>, replaced: boolean): string[] {
+  const suffix = "another token: everything that shares it has to be told";
+  if (inputs.given !== undefined) return inputs.given === old["token"] ? [] : [`takes ${suffix}`];
+  return replaced || isNextGeneration(old, inputs) ? [`draws ${suffix}`] : [];
 }
 
 /** Generates letters and digits without bias. */
-function drawToken(length: number): string {
+function generateToken(length: number): string {
   return Array.from({ length }, () => characters[randomInt(characters.length)]).join("");
 }

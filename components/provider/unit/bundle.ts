@@ -17,20 +17,20 @@ export interface Bundle {
   remove: () => Promise<void>;
 }
 
-interface Manifest {
+interface PackageManifest {
   name: string;
   dependencies?: Record<string, string>;
 }
 
 /** Files that a node never runs. */
-const leftOut =
+const excludedPaths =
   /(?:^|\/)(?:node_modules|test|tests|docs|examples|benchmarks?|\.github)(?:\/|$)|\.test\.[cm]?[jt]s$|\.d\.[cm]?ts$|\.map$|\.md$/;
 
 /**
  * Copies the runtime and its production dependencies. The kit's packages go to `packages/` and are linked from
  * `node_modules/`, because in a checkout they are TypeScript, which Node.js does not run under `node_modules/`.
  */
-export async function makeBundle(runtime: Runtime): Promise<Bundle> {
+export async function createBundle(runtime: Runtime): Promise<Bundle> {
   const directory = await mkdtemp(join(tmpdir(), "quorumkit-bundle-"));
   const remove = () => rm(directory, { recursive: true, force: true });
   try {
@@ -47,27 +47,32 @@ export async function makeBundle(runtime: Runtime): Promise<Bundle> {
 }
 
 /** Copies a package and its dependencies. A second version of a package is nested under its dependent. */
-async function copyTree(source: string, directory: string, copied: Map<string, string>, own: boolean): Promise<void> {
-  const manifest = JSON.parse(await readFile(join(source, "package.json"), "utf8")) as Manifest;
-  const place = own
+async function copyTree(
+  source: string,
+  directory: string,
+  copied: Map<string, string>,
+  isKitPackage: boolean,
+): Promise<void> {
+  const manifest = JSON.parse(await readFile(join(source, "package.json"), "utf8")) as PackageManifest;
+  const destination = isKitPackage
     ? join(directory, "packages", unscoped(manifest.name))
     : join(directory, "node_modules", manifest.name);
   copied.set(manifest.name, source);
-  await copyPackage(source, place);
-  if (own)
+  await copyPackage(source, destination);
+  if (isKitPackage)
     await symlink(
       join("..", "..", "packages", unscoped(manifest.name)),
       join(directory, "node_modules", manifest.name),
     );
-  await copyDependencies(source, manifest, directory, copied, place);
+  await copyDependencies(source, manifest, directory, copied, destination);
 }
 
 async function copyDependencies(
   source: string,
-  manifest: Manifest,
+  manifest: PackageManifest,
   directory: string,
   copied: Map<string, string>,
-  place: string,
+  destination: string,
 ): Promise<void> {
   for (const name of Object.keys(manifest.dependencies ?? {})) {
     const dependency = locatePackage(source, name);
@@ -75,19 +80,19 @@ async function copyDependencies(
     if (known === dependency) continue;
     if (known === undefined) await copyTree(dependency, directory, copied, name.startsWith("@quorumkit/"));
     else {
-      const inner = JSON.parse(await readFile(join(dependency, "package.json"), "utf8")) as Manifest;
-      const innerPlace = join(place, "node_modules", name);
-      await copyPackage(dependency, innerPlace);
-      await copyDependencies(dependency, inner, directory, copied, innerPlace);
+      const inner = JSON.parse(await readFile(join(dependency, "package.json"), "utf8")) as PackageManifest;
+      const innerDestination = join(destination, "node_modules", name);
+      await copyPackage(dependency, innerDestination);
+      await copyDependencies(dependency, inner, directory, copied, innerDestination);
     }
   }
 }
 
-async function copyPackage(source: string, place: string): Promise<void> {
-  await cp(source, place, {
+async function copyPackage(source: string, destination: string): Promise<void> {
+  await cp(source, destination, {
     recursive: true,
     dereference: true,
-    filter: (path) => path === source || !leftOut.test(relative(source, path).split(sep).join("/")),
+    filter: (path) => path === source || !excludedPaths.test(relative(source, path).split(sep).join("/")),
   });
 }
 

@@ -56,7 +56,7 @@ function inputs(more: Properties = {}): Properties {
 }
 
 /** Creates the files that an earlier release left on the host. */
-async function unitOfBefore(): Promise<void> {
+async function createExistingUnit(): Promise<void> {
   const files = { "etc/systemd/system/quorumkit-orders-1.service": "[Unit]", "etc/quorumkit/orders-1/node.yaml": "{}" };
   for (const [name, text] of Object.entries(files)) {
     await mkdir(join(root, name, ".."), { recursive: true });
@@ -70,7 +70,7 @@ test("after a failed update or adoption, the resource in the state still stops t
     () => handler.update(context(), "id", inputs(), inputs({ memoryMax: "1G" })),
     () => handler.create(context("urn:renamed"), inputs()),
   ]) {
-    await unitOfBefore();
+    await createExistingUnit();
     await assert.rejects(fail(), /has failed\nThe last it said:\na bad config\nThe old config and unit were put back/);
     assert.equal(await readFile(join(root, "etc/systemd/system/quorumkit-orders-1.service"), "utf8"), "[Unit]");
     await handler.delete(context(), "id", inputs());
@@ -79,7 +79,7 @@ test("after a failed update or adoption, the resource in the state still stops t
 });
 
 test("adopts a running unit only together with its data", async () => {
-  await unitOfBefore();
+  await createExistingUnit();
   const { config } = inputs();
   await writeFile(join(root, "etc/quorumkit/orders-1/node.yaml"), JSON.stringify(config));
   const other = { ...(config as Properties), storage: { data_dir: "/var/lib/empty" } };
@@ -88,7 +88,7 @@ test("adopts a running unit only together with its data", async () => {
 });
 
 test("leaves a starting unit running with the new config if the user cancels", async () => {
-  await unitOfBefore();
+  await createExistingUnit();
   const cancelled = { ...context(), signal: AbortSignal.abort(new Error("cancelled")) };
   await assert.rejects(handler.update(cancelled, "id", inputs(), inputs()), /orders-1 .* it goes on/);
   assert.match(await readFile(join(root, "etc/quorumkit/orders-1/node.yaml"), "utf8"), /id: orders-1/);
@@ -104,9 +104,9 @@ test("rejects two components that claim the same node on a host", async () => {
 });
 
 test("reports a Node.js binary that does not run on the host, and the option that selects another", async (t) => {
-  const own = process.execPath;
+  const originalExecPath = process.execPath;
   t.after(() => {
-    process.execPath = own;
+    process.execPath = originalExecPath;
   });
   process.execPath = join(root, "foreign");
   await writeFile(process.execPath, "of another machine");

@@ -1,70 +1,70 @@
 /** `quorumkit:host:NodeUnit`: a node that runs as a systemd unit on a host reached over SSH. Its ID is `host/unit`. */
 import { basename } from "node:path";
 import { checksumOf, configChecksum, parseDuration, type NodeConfig, shellQuote } from "@quorumkit/schema";
-import { Claims, isOwnedBy, newOwner, parseOwner } from "../core/ownership.ts";
-import type { CheckFailure, Context, Difference, Handler, Previews, Properties } from "../core/handler.ts";
-import { kindOf, readInputs } from "../core/inputs.ts";
+import { Claims, isOwnedBy, createOwnerRecord, parseOwner } from "../core/ownership.ts";
+import type { CheckFailure, Context, DiffResult, Handler, PreviewHandler, Properties } from "../core/handler.ts";
+import { createHandlerBase, readInputs } from "../core/inputs.ts";
 import { poll } from "../core/requests.ts";
-import { checkNode, configOf, hasConfig, recordedConfig, refuseTakeover } from "../node/inputs.ts";
-import { configText, parseConfig, partsOf } from "../node/config-file.ts";
-import { completeNode, listOnChange, withRuntime } from "../node/on-change.ts";
-import { decide, explain, type Observation, outdatedOutput } from "../node/decide.ts";
-import { type ReadyAnswer, reloadAndWait } from "../node/ready.ts";
+import { checkNode, getNodeConfig, hasConfig, getRecordedConfig, rejectUnsafeAdoption } from "../node/inputs.ts";
+import { formatConfigFile, parseConfig, toConfigParts } from "../node/config-file.ts";
+import { completeNodeInputs, listOnChange, withRuntimeDiff } from "../node/on-change.ts";
+import { planReconcile, describeReconcilePlan, type ObservedNode, getOutdatedOutput } from "../node/decide.ts";
+import { type ReadyResponse, reloadAndWait } from "../node/ready.ts";
 import { locateRuntime } from "../process/programs.ts";
-import { makeBundle, type Bundle } from "./bundle.ts";
+import { createBundle, type Bundle } from "./bundle.ts";
 import {
   nodeUnitInputs,
   nodeUnitOutputs,
-  placesOf,
-  targetOf,
-  unitText,
+  getUnitPaths,
+  getSshTarget,
+  renderUnitFile,
   type NodeUnitInputs,
-  type UnitPlaces,
+  type UnitPaths,
 } from "./inputs.ts";
 import {
-  askRemote,
-  besides,
+  fetchUnitReadiness,
+  listSiblingFilePaths,
   hasFailed,
-  install,
-  journal,
-  lookAt,
+  installNode,
+  readJournal,
+  inspectUnit,
   removeUnit,
-  writeRemote,
+  writeRemoteFile,
   type RemoteState,
 } from "./remote-node.ts";
-import { mustRun } from "./ssh.ts";
+import { runRemoteOrThrow } from "./ssh.ts";
 
-const { standard, byState, inputsOf, changesOf } = kindOf(nodeUnitInputs, ["host"]);
+const { standard, byState, parseInputs, diffInputs } = createHandlerBase(nodeUnitInputs, ["host"]);
 
 /** Creates the handler for one provider run. */
 export function nodeUnit(): Handler {
   const claims = new Claims();
-  const check: Previews["check"] = ({ urn }, olds, news) => {
+  const check: PreviewHandler["check"] = ({ urn }, olds, news) => {
     const failures = checkNode({ shape: nodeUnitInputs, identity: "host" }, olds, news);
     if (failures.length > 0) return Promise.resolve(failures);
-    return Promise.resolve([...refuseTwin(claims, urn, news), ...refuseOtherHost(urn, olds, news)]);
+    return Promise.resolve([...rejectDuplicateNode(claims, urn, news), ...rejectHostChange(urn, olds, news)]);
   };
   return {
     ...standard,
-    byState: { check, complete: completeNode, diff: withRuntime(byState.diff, runtimeOf) },
+    byState: { check, completeInputs: completeNodeInputs, diff: withRuntimeDiff(byState.diff, getRuntimeOutputs) },
     secrets: ["secretConfig", "files"],
     outputs: nodeUnitOutputs,
     check,
-    complete: completeNode,
+    completeInputs: completeNodeInputs,
 
-    async diff(_context, _id, old, news): Promise<Difference> {
-      const inputs = inputsOf(news);
-      const changes = changesOf(old, inputs);
+    async diff(_context, _id, old, news): Promise<DiffResult> {
+      const inputs = parseInputs(news);
+      const changes = diffInputs(old, inputs);
       if (changes.some(({ kind }) => kind === "replace")) return { changes, notes: [] };
       changes.push(...listOnChange(news));
-      const bundle = await makeBundle(locateRuntime(inputs.runtime));
+      const bundle = await createBundle(locateRuntime(inputs.runtime));
       try {
-        const { decision, observed, remote } = await compare(inputs, old, bundle);
-        const notes = explain(decision, observed);
+        const { decision, observed, remote } = await observeAndPlan(inputs, old, bundle);
+        const notes = describeReconcilePlan(decision, observed);
         const owned = isOwnedBy(remote.ownerText, old["owner"]);
-        if (!owned) notes.push(`the node was taken over by ${holderOf(remote)}: it will be taken back`);
+        if (!owned) notes.push(`the node was taken over by ${getOwnerUrn(remote)}: it will be taken back`);
         if (changes.length === 0 && (decision.steps.length > 0 || !owned)) {
-          changes.push({ path: owned ? outdatedOutput(decision) : "owner", kind: "update", input: false });
+          changes.push({ path: owned ? getOutdatedOutput(decision) : "owner", kind: "update", input: false });
         }
         return { changes, notes };
       } finally {
@@ -72,30 +72,30 @@ export function nodeUnit(): Handler {
       }
     },
 
-    foresee(_old, news) {
-      const config = configOf(inputsOf(news));
+    predictOutputs(_old, news) {
+      const config = getNodeConfig(parseInputs(news));
       return { nodeId: config.node.id, configChecksum: configChecksum(config) };
     },
 
     async create(context, news) {
-      const inputs = inputsOf(news);
-      const state = await bringUp(context, inputs, {});
+      const inputs = parseInputs(news);
+      const state = await reconcileUnit(context, inputs, {});
       return { id: `${inputs.host}/${String(state["unit"])}`, state };
     },
 
     async read(_context, id, old) {
-      const recorded = recordedConfig(old);
+      const recorded = getRecordedConfig(old);
       const [host = "", unit = ""] = id.split("/");
       const nodeId = /^quorumkit-(.*)\.service$/.exec(unit)?.[1];
       if (nodeId === undefined)
         throw new Error(`import id must be HOST/quorumkit-NODE.service, got ${JSON.stringify(id)}`);
       const base = readInputs(nodeUnitInputs.omit({ config: true, secretConfig: true }), { ...old, host });
-      const places = placesOf(base, nodeId, text(old["runtimeChecksum"]));
-      const remote = await lookAt(targetOf(base), places);
+      const places = getUnitPaths(base, nodeId, toText(old["runtimeChecksum"]));
+      const remote = await inspectUnit(getSshTarget(base), places);
       const config = parseConfig(remote.configText) ?? recorded;
       if (remote.unitText === undefined || config === undefined) return undefined;
-      const inputs = inputsOf({ ...base, ...partsOf(config) });
-      const state = describe(inputs, config, places, text(old["runtimeChecksum"]), remote.unitText);
+      const inputs = parseInputs({ ...base, ...toConfigParts(config) });
+      const state = toState(inputs, config, places, toText(old["runtimeChecksum"]), remote.unitText);
       // An import shares the unit with its current owner, as the import of a process does.
       const found = remote.ownerText === undefined ? undefined : parseOwner(remote.ownerText);
       const owner = recorded === undefined ? found?.token : old["owner"];
@@ -103,46 +103,46 @@ export function nodeUnit(): Handler {
     },
 
     update(context, _id, old, news) {
-      return bringUp(context, inputsOf(news), old);
+      return reconcileUnit(context, parseInputs(news), old);
     },
 
     async delete({ log }, _id, old) {
-      const inputs = inputsOf(old);
-      const config = configOf(inputs);
-      const places = placesOf(inputs, config.node.id, text(old["runtimeChecksum"]));
-      const remote = await lookAt(targetOf(inputs), places);
+      const inputs = parseInputs(old);
+      const config = getNodeConfig(inputs);
+      const places = getUnitPaths(inputs, config.node.id, toText(old["runtimeChecksum"]));
+      const remote = await inspectUnit(getSshTarget(inputs), places);
       if (!isOwnedBy(remote.ownerText, old["owner"])) {
-        await log("info", `the node is left alone: it belongs to ${holderOf(remote)} now`);
+        await log("info", `the node is left alone: it belongs to ${getOwnerUrn(remote)} now`);
         return;
       }
-      await removeUnit(inputs, places, targetOf(inputs), inputs.keepData ? undefined : config.storage.dataDir);
+      await removeUnit(inputs, places, getSshTarget(inputs), inputs.keepData ? undefined : config.storage.dataDir);
     },
   };
 }
 
 /** Returns the checksum of the runtime that the node would be started from. */
-async function runtimeOf(news: Properties) {
-  const { checksum, remove } = await makeBundle(locateRuntime(inputsOf(news).runtime));
+async function getRuntimeOutputs(news: Properties) {
+  const { checksum, remove } = await createBundle(locateRuntime(parseInputs(news).runtime));
   await remove();
   return { runtimeChecksum: checksum };
 }
 
-function holderOf({ ownerText }: RemoteState): string {
+function getOwnerUrn({ ownerText }: RemoteState): string {
   return (ownerText === undefined ? undefined : parseOwner(ownerText)?.urn) ?? "another resource";
 }
 
 /** Rejects a node that another component of the program has claimed. */
-function refuseTwin(claims: Claims, urn: string, news: Properties): CheckFailure[] {
+function rejectDuplicateNode(claims: Claims, urn: string, news: Properties): CheckFailure[] {
   const { host } = news;
   if (typeof host !== "string" || !hasConfig(news)) return [];
-  const reason = claims.refuse(`node ${configOf(news).node.id} of ${host}`, urn);
+  const reason = claims.claimOrExplain(`node ${getNodeConfig(news).node.id} of ${host}`, urn);
   return reason === undefined ? [] : [{ property: "host", reason }];
 }
 
 /** On a different host the node would start empty. */
-function refuseOtherHost(urn: string, olds: Properties | undefined, news: Properties): CheckFailure[] {
+function rejectHostChange(urn: string, olds: Properties | undefined, news: Properties): CheckFailure[] {
   const [before, after] = [olds?.["host"], news["host"]];
-  const recorded = recordedConfig(olds);
+  const recorded = getRecordedConfig(olds);
   if (typeof before !== "string" || typeof after !== "string" || recorded === undefined) return [];
   if (before === after || olds?.["keepData"] === false) return [];
   const { dataDir } = recorded.storage;
@@ -153,68 +153,69 @@ function refuseOtherHost(urn: string, olds: Properties | undefined, news: Proper
   return [{ property: "host", reason }];
 }
 
-async function compare(inputs: NodeUnitInputs, old: Properties, bundle: Bundle) {
-  const wanted = configOf(inputs);
-  const places = placesOf(inputs, wanted.node.id, bundle.checksum);
-  const target = targetOf(inputs);
-  const remote = await lookAt(target, places);
-  const wantedUnit = unitText(inputs, wanted, places, bundle.entry);
-  const recorded = recordedConfig(old);
+async function observeAndPlan(inputs: NodeUnitInputs, old: Properties, bundle: Bundle) {
+  const wanted = getNodeConfig(inputs);
+  const places = getUnitPaths(inputs, wanted.node.id, bundle.checksum);
+  const target = getSshTarget(inputs);
+  const remote = await inspectUnit(target, places);
+  const wantedUnit = renderUnitFile(inputs, wanted, places, bundle.entry);
+  const recorded = getRecordedConfig(old);
   const filed = parseConfig(remote.configText);
   const running = recorded ?? filed;
-  const answer = remote.active && running !== undefined ? await askRemote(target, places, running) : undefined;
-  const observed: Observation = {
+  const answer = remote.active && running !== undefined ? await fetchUnitReadiness(target, places, running) : undefined;
+  const observed: ObservedNode = {
     process: remote.active ? "running" : "gone",
     filed,
     answer: answer?.nodeId === wanted.node.id ? answer : undefined,
     // The unit names the runtime by its checksum, so a different unit file means a different runtime or different limits.
     runtime: remote.unitText === wantedUnit ? "current" : "outdated",
   };
-  return { decision: decide(recorded, observed, wanted), observed, places, remote, wantedUnit, answer };
+  return { decision: planReconcile(recorded, observed, wanted), observed, places, remote, wantedUnit, answer };
 }
 
-async function bringUp({ urn, signal }: Context, inputs: NodeUnitInputs, old: Properties): Promise<Properties> {
-  const bundle = await makeBundle(locateRuntime(inputs.runtime));
+async function reconcileUnit({ urn, signal }: Context, inputs: NodeUnitInputs, old: Properties): Promise<Properties> {
+  const bundle = await createBundle(locateRuntime(inputs.runtime));
   try {
-    const wanted = configOf(inputs);
-    const target = targetOf(inputs);
-    const { decision, places, remote, wantedUnit, answer } = await compare(inputs, old, bundle);
-    const taken = remote.active && recordedConfig(old) === undefined ? parseConfig(remote.configText) : undefined;
-    const failures = taken === undefined ? [] : refuseTakeover(taken, wanted);
+    const wanted = getNodeConfig(inputs);
+    const target = getSshTarget(inputs);
+    const { decision, places, remote, wantedUnit, answer } = await observeAndPlan(inputs, old, bundle);
+    const adopted = remote.active && getRecordedConfig(old) === undefined ? parseConfig(remote.configText) : undefined;
+    const failures = adopted === undefined ? [] : rejectUnsafeAdoption(adopted, wanted);
     if (failures.length > 0) throw new Error(failures.map(({ reason }) => reason).join("\n"));
-    await install(inputs, target, places, wanted, bundle);
+    await installNode(inputs, target, places, wanted, bundle);
     const write = (content: string) =>
-      writeRemote(target, places.configFile, content, "0600", `${inputs.serviceUser}:${inputs.serviceUser}`);
-    for (const path of besides(inputs, places)) {
+      writeRemoteFile(target, places.configFile, content, "0600", `${inputs.serviceUser}:${inputs.serviceUser}`);
+    for (const path of listSiblingFilePaths(inputs, places)) {
       const content = inputs.files?.[basename(path)] ?? "";
-      await writeRemote(target, path, content, "0400", `${inputs.serviceUser}:${inputs.serviceUser}`);
+      await writeRemoteFile(target, path, content, "0400", `${inputs.serviceUser}:${inputs.serviceUser}`);
     }
     if (decision.steps.includes("write-config")) {
-      await write(configText(wanted));
+      await write(formatConfigFile(wanted));
     }
     try {
       if (decision.steps.includes("reload")) {
-        const refusal = await reloadAndWait({
-          tell: () => mustRun(target, `reloading ${places.unit}`, `systemctl reload ${shellQuote(places.unit)}`),
-          ask: () => askRemote(target, places, wanted),
+        const rejection = await reloadAndWait({
+          sendReload: () =>
+            runRemoteOrThrow(target, `reloading ${places.unit}`, `systemctl reload ${shellQuote(places.unit)}`),
+          probe: () => fetchUnitReadiness(target, places, wanted),
           before: answer,
           wanted,
           signal,
         });
-        if (refusal !== undefined) throw new Error(refusal);
+        if (rejection !== undefined) throw new Error(rejection);
       } else if (decision.steps.some((step) => step === "start" || step === "restart")) {
-        await writeRemote(target, places.unitFile, wantedUnit, "0644", "root:root");
+        await writeRemoteFile(target, places.unitFile, wantedUnit, "0644", "root:root");
         await startUnit(inputs, places, wanted, signal);
       }
     } catch (error) {
       if (signal.aborted && remote.active) {
-        const what = `cancelled while node ${wanted.node.id} on ${inputs.host} took its new config over`;
-        throw new Error(`${what}: it goes on, and pulumi up waits for it`, { cause: error });
+        const reason = `cancelled while node ${wanted.node.id} on ${inputs.host} took its new config over`;
+        throw new Error(`${reason}: it goes on, and pulumi up waits for it`, { cause: error });
       }
       if (remote.configText !== undefined && remote.unitText !== undefined) {
         await write(remote.configText);
-        await writeRemote(target, places.unitFile, remote.unitText, "0644", "root:root");
-        await mustRun(
+        await writeRemoteFile(target, places.unitFile, remote.unitText, "0644", "root:root");
+        await runRemoteOrThrow(
           target,
           `restoring ${places.unit}`,
           `systemctl daemon-reload\nsystemctl restart ${shellQuote(places.unit)}`,
@@ -226,12 +227,12 @@ async function bringUp({ urn, signal }: Context, inputs: NodeUnitInputs, old: Pr
       await removeUnit(inputs, places, target, undefined);
       throw error;
     }
-    const state = describe(inputs, wanted, places, bundle.checksum, wantedUnit);
-    const owner = text(old["owner"]);
+    const state = toState(inputs, wanted, places, bundle.checksum, wantedUnit);
+    const owner = toText(old["owner"]);
     if (owner !== "" && isOwnedBy(remote.ownerText, owner)) return { ...state, owner };
     // Claim last, so that the previous owner keeps the node if anything fails.
-    const claim = newOwner(urn);
-    await writeRemote(target, places.ownerFile, claim.text, "0600", "root:root");
+    const claim = createOwnerRecord(urn);
+    await writeRemoteFile(target, places.ownerFile, claim.text, "0600", "root:root");
     return { ...state, owner: claim.token };
   } finally {
     await bundle.remove();
@@ -240,13 +241,13 @@ async function bringUp({ urn, signal }: Context, inputs: NodeUnitInputs, old: Pr
 
 async function startUnit(
   inputs: NodeUnitInputs,
-  places: UnitPlaces,
+  places: UnitPaths,
   wanted: NodeConfig,
   signal: AbortSignal,
 ): Promise<void> {
-  const target = targetOf(inputs);
+  const target = getSshTarget(inputs);
   const unit = shellQuote(places.unit);
-  await mustRun(
+  await runRemoteOrThrow(
     target,
     `starting ${places.unit}`,
     // Reset the failed state so that earlier starts do not count.
@@ -257,7 +258,7 @@ async function startUnit(
   const { seen: answer } = await poll(
     async () => {
       unitState.failed = await hasFailed(target, places.unit);
-      return askRemote(target, places, wanted);
+      return fetchUnitReadiness(target, places, wanted);
     },
     (current) => unitState.failed || isReady(current, wanted),
     limit,
@@ -265,22 +266,23 @@ async function startUnit(
   );
   if (isReady(answer, wanted)) return;
   const reasons = answer === undefined ? "it does not answer" : answer.reasons.join("; ");
-  const what = unitState.failed
+  const reason = unitState.failed
     ? "has failed"
     : `was not ready within ${limit / 1000} s (target.single_node.start_timeout): ${reasons}`;
   throw new Error(
-    `node ${wanted.node.id} on ${inputs.host} ${what}\n` + `The last it said:\n${await journal(target, places.unit)}`,
+    `node ${wanted.node.id} on ${inputs.host} ${reason}\n` +
+      `The last it said:\n${await readJournal(target, places.unit)}`,
   );
 }
 
-function isReady(answer: ReadyAnswer | undefined, wanted: NodeConfig): boolean {
+function isReady(answer: ReadyResponse | undefined, wanted: NodeConfig): boolean {
   return answer?.ready === true && answer.nodeId === wanted.node.id && answer.checksum === configChecksum(wanted);
 }
 
-function describe(
+function toState(
   inputs: NodeUnitInputs,
   config: NodeConfig,
-  places: UnitPlaces,
+  places: UnitPaths,
   runtimeChecksum: string,
   unit: string,
 ): Properties {
@@ -296,6 +298,6 @@ function describe(
   };
 }
 
-function text(value: unknown): string {
+function toText(value: unknown): string {
   return typeof value === "string" ? value : "";
 }

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { readNodeConfig } from "@quorumkit/schema";
-import { writableDirectories } from "./inputs.ts";
+import { listWritableDirectories } from "./inputs.ts";
 
 test("lets a unit write to its log and audit log directories, but not to those of keys or planned options", () => {
   const { value: config } = readNodeConfig({
@@ -13,5 +13,5 @@ test("lets a unit write to its log and audit log directories, but not to those o
     monitoring: { log_file: "/var/log/orders/node.log" },
   });
   assert.ok(config);
-  assert.deepEqual(writableDirectories(config), ["/srv/data", "/var/log/audit-of-orders", "/var/log/orders"]);
+  assert.deepEqual(listWritableDirectories(config), ["/srv/data", "/var/log/audit-of-orders", "/var/log/orders"]);
 });

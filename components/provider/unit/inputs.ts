@@ -48,7 +48,7 @@ export const nodeUnitOutputs = [
 ] as const;
 
 /** Paths on the host. */
-export interface UnitPlaces {
+export interface UnitPaths {
   unit: string;
   unitFile: string;
   configFile: string;
@@ -58,11 +58,11 @@ export interface UnitPlaces {
   runtimeDirectory: string;
 }
 
-export function placesOf(
+export function getUnitPaths(
   inputs: Pick<NodeUnitInputs, "nodeBinary" | "installDirectory">,
   nodeId: string,
   runtimeChecksum: string,
-): UnitPlaces {
+): UnitPaths {
   const unit = unitName(nodeId);
   return {
     unit,
@@ -74,40 +74,45 @@ export function placesOf(
   };
 }
 
-export function unitText(inputs: NodeUnitInputs, config: NodeConfig, places: UnitPlaces, entry: string): string {
+export function renderUnitFile(
+  inputs: NodeUnitInputs,
+  config: NodeConfig,
+  unitPaths: UnitPaths,
+  entry: string,
+): string {
   return renderUnit({
     nodeId: config.node.id,
     system: config.system,
-    nodeBinary: places.nodeBinary,
-    entry: join(places.runtimeDirectory, entry),
-    configFile: places.configFile,
+    nodeBinary: unitPaths.nodeBinary,
+    entry: join(unitPaths.runtimeDirectory, entry),
+    configFile: unitPaths.configFile,
     user: inputs.serviceUser,
-    writable: writableDirectories(config),
-    restartSeconds: seconds(inputs.restartDelay),
-    stopSeconds: seconds(inputs.stopTimeout),
+    writable: listWritableDirectories(config),
+    restartSeconds: toSeconds(inputs.restartDelay),
+    stopSeconds: toSeconds(inputs.stopTimeout),
     memoryMax: inputs.memoryMax,
   });
 }
 
 /** Lists the paths that a node writes to, excluding files that it may only need to read. /tmp is private to it (PrivateTmp). */
-export function writtenPlaces(config: NodeConfig): { directories: string[]; files: string[] } {
+export function listWritablePaths(config: NodeConfig): { directories: string[]; files: string[] } {
   const named = listPaths(nodeConfigSchema, config, "writes");
   const ofKind = (wanted: string) => named.filter(({ kind }) => kind === wanted).map(({ path }) => path);
-  const outside = (paths: readonly (string | undefined)[]) =>
+  const outsideTmp = (paths: readonly (string | undefined)[]) =>
     [...new Set(paths)].filter((path) => path !== undefined).filter((path) => !`${path}/`.startsWith("/tmp/"));
   return {
-    directories: outside([config.storage.dataDir, ...ofKind("directory"), backupFolder(config)]),
-    files: outside(ofKind("file")),
+    directories: outsideTmp([config.storage.dataDir, ...ofKind("directory"), backupFolder(config)]),
+    files: outsideTmp(ofKind("file")),
   };
 }
 
 /** Lists the writable directories, including the parents of writable files. */
-export function writableDirectories(config: NodeConfig): string[] {
-  const { directories, files } = writtenPlaces(config);
+export function listWritableDirectories(config: NodeConfig): string[] {
+  const { directories, files } = listWritablePaths(config);
   return [...new Set([...directories, ...files.map((file) => join(file, ".."))])];
 }
 
-export function targetOf({
+export function getSshTarget({
   host,
   sshPort,
   sshUser,
@@ -117,6 +122,6 @@ export function targetOf({
   return { host, sshPort, sshUser, identityFile, knownHostsFile };
 }
 
-function seconds(duration: string): number {
+function toSeconds(duration: string): number {
   return Math.max(1, Math.ceil(parseDuration(duration) / 1000));
 }

@@ -7,10 +7,10 @@ import { type NodeConfig, shellQuote } from "@quorumkit/schema";
 import { backupFolder } from "../../plan/backups.ts";
 import { apiAddress } from "../../plan/endpoints.ts";
 import { escapeArgument } from "../../plan/systemd-unit.ts";
-import { askThrough, type ReadyAnswer } from "../node/ready.ts";
+import { fetchReadinessWith, type ReadyResponse } from "../node/ready.ts";
 import type { Bundle } from "./bundle.ts";
-import { type NodeUnitInputs, type UnitPlaces, writtenPlaces } from "./inputs.ts";
-import { mustRun, runRemote, type SshTarget } from "./ssh.ts";
+import { type NodeUnitInputs, type UnitPaths, listWritablePaths } from "./inputs.ts";
+import { runRemoteOrThrow, runRemote, type SshTarget } from "./ssh.ts";
 
 export interface RemoteState {
   active: boolean;
@@ -20,13 +20,13 @@ export interface RemoteState {
 }
 
 /** Reads the unit's status and files over a single connection. */
-export async function lookAt(target: SshTarget, places: UnitPlaces): Promise<RemoteState> {
-  const { unit, unitFile, configFile, ownerFile } = places;
+export async function inspectUnit(target: SshTarget, unitPaths: UnitPaths): Promise<RemoteState> {
+  const { unit, unitFile, configFile, ownerFile } = unitPaths;
   const show = (path: string) =>
     `if [ -f ${shellQuote(path)} ]; then base64 -w0 ${shellQuote(path)}; else printf -- -; fi; echo`;
   const files = [unitFile, configFile, ownerFile].map(show);
   const script = [`systemctl is-active ${shellQuote(unit)} || true`, ...files].join("\n");
-  const [active, ...texts] = (await mustRun(target, `looking at ${unit}`, script)).split("\n");
+  const [active, ...texts] = (await runRemoteOrThrow(target, `looking at ${unit}`, script)).split("\n");
   const decode = (text: string | undefined) =>
     text === undefined || text === "-" ? undefined : Buffer.from(text, "base64").toString();
   const [unitText, configText, ownerText] = texts.map(decode);
@@ -34,27 +34,31 @@ export async function lookAt(target: SshTarget, places: UnitPlaces): Promise<Rem
 }
 
 /** Queries the node's readiness from its own host, using the Node.js installed there. */
-export function askRemote(target: SshTarget, places: UnitPlaces, config: NodeConfig): Promise<ReadyAnswer | undefined> {
-  return askRemoteAt(target, places.nodeBinary, apiAddress(config));
+export function fetchUnitReadiness(
+  target: SshTarget,
+  unitPaths: UnitPaths,
+  config: NodeConfig,
+): Promise<ReadyResponse | undefined> {
+  return fetchRemoteReadiness(target, unitPaths.nodeBinary, apiAddress(config));
 }
 
 /** Like `fetchUnitReadiness`, given the API's URL on that host. */
-export async function askRemoteAt(
+export async function fetchRemoteReadiness(
   target: SshTarget,
   nodeBinary: string,
   address: string,
-): Promise<ReadyAnswer | undefined> {
+): Promise<ReadyResponse | undefined> {
   const module = address.startsWith("https:") ? "https" : "http";
   const program =
     `require("node:${module}").get(process.argv[1],{rejectUnauthorized:false,timeout:2000},(r)=>r.pipe(process.stdout))` +
     `.on("error",()=>process.exit(1)).on("timeout",()=>process.exit(1))`;
-  const ask = async (path: string): Promise<unknown> => {
+  const fetchBody = async (path: string): Promise<unknown> => {
     const command = [nodeBinary, "-e", program, `${address}${path}`].map(shellQuote).join(" ");
     const { code, stdout } = await runRemote(target, command);
     return code === 0 ? (JSON.parse(stdout) as unknown) : undefined;
   };
   try {
-    return await askThrough(ask);
+    return await fetchReadinessWith(fetchBody);
   } catch (error) {
     if (error instanceof SyntaxError) return undefined;
     throw error;
@@ -62,49 +66,49 @@ export async function askRemoteAt(
 }
 
 /** Installs the account, directories, Node.js and runtime. Skips uploads that are already present. */
-export async function install(
+export async function installNode(
   inputs: NodeUnitInputs,
   target: SshTarget,
-  places: UnitPlaces,
+  unitPaths: UnitPaths,
   config: NodeConfig,
   bundle: Bundle,
 ): Promise<void> {
   const user = shellQuote(inputs.serviceUser);
   const backups = backupFolder(config);
-  const { directories, files } = writtenPlaces(config);
+  const { directories, files } = listWritablePaths(config);
   const own = directories.filter((path) => path !== backups);
   // An existing directory keeps its permissions: it may be a mount, or /var/log.
-  const shared = [...(backups === undefined ? [] : [backups]), ...files.map(dirnameOf)];
-  const forNode = `-o ${user} -g ${user}`;
-  await mustRun(
+  const shared = [...(backups === undefined ? [] : [backups]), ...files.map(getDirname)];
+  const ownerFlags = `-o ${user} -g ${user}`;
+  await runRemoteOrThrow(
     target,
     "preparing the host",
     [
       `id -u ${user} >/dev/null 2>&1 || useradd --system --user-group --no-create-home --home-dir /nonexistent --shell /usr/sbin/nologin ${user}`,
       `install -d -m 0755 ${shellQuote(inputs.installDirectory)} ${shellQuote(`${inputs.installDirectory}/bin`)} /etc/quorumkit`,
-      `install -d -m 0750 -o root -g ${user} ${shellQuote(dirnameOf(places.configFile))}`,
-      ...own.map(shellQuote).map((path) => `install -d -m 0700 ${forNode} ${path}`),
-      ...shared.map(shellQuote).map((path) => `[ -d ${path} ] || install -d -m 0700 ${forNode} ${path}`),
-      ...files.map(shellQuote).map((path) => `[ -e ${path} ] || install -m 0600 ${forNode} /dev/null ${path}`),
+      `install -d -m 0750 -o root -g ${user} ${shellQuote(getDirname(unitPaths.configFile))}`,
+      ...own.map(shellQuote).map((path) => `install -d -m 0700 ${ownerFlags} ${path}`),
+      ...shared.map(shellQuote).map((path) => `[ -d ${path} ] || install -d -m 0700 ${ownerFlags} ${path}`),
+      ...files.map(shellQuote).map((path) => `[ -e ${path} ] || install -m 0600 ${ownerFlags} /dev/null ${path}`),
     ].join("\n"),
   );
-  if (inputs.nodeBinary === undefined) await sendFile(target, process.execPath, places.nodeBinary);
-  await sendBundle(target, bundle, places.runtimeDirectory);
+  if (inputs.nodeBinary === undefined) await sendFile(target, process.execPath, unitPaths.nodeBinary);
+  await sendBundle(target, bundle, unitPaths.runtimeDirectory);
 }
 
 /** Writes a file on the host atomically. */
-export async function writeRemote(
+export async function writeRemoteFile(
   target: SshTarget,
   path: string,
   text: string,
   mode: string,
   owner: string,
 ): Promise<void> {
-  const draft = shellQuote(`${path}.new`);
-  await mustRun(
+  const tempPath = shellQuote(`${path}.new`);
+  await runRemoteOrThrow(
     target,
     `writing ${path}`,
-    `umask 077; cat > ${draft}; chown ${shellQuote(owner)} ${draft}; chmod ${mode} ${draft}; sync ${draft}; mv -f ${draft} ${shellQuote(path)}`,
+    `umask 077; cat > ${tempPath}; chown ${shellQuote(owner)} ${tempPath}; chmod ${mode} ${tempPath}; sync ${tempPath}; mv -f ${tempPath} ${shellQuote(path)}`,
     text,
   );
 }
@@ -112,19 +116,19 @@ export async function writeRemote(
 /** Stops and removes a unit, and deletes the directory `data` if given. Removes the runtime with the last unit that uses it. */
 export async function removeUnit(
   inputs: NodeUnitInputs,
-  places: UnitPlaces,
+  unitPaths: UnitPaths,
   target: SshTarget,
   data: string | undefined,
 ): Promise<void> {
-  const unit = shellQuote(places.unit);
-  await mustRun(
+  const unit = shellQuote(unitPaths.unit);
+  await runRemoteOrThrow(
     target,
-    `removing ${places.unit}`,
+    `removing ${unitPaths.unit}`,
     [
       `systemctl disable --now ${unit} 2>/dev/null || systemctl stop ${unit} 2>/dev/null || true`,
-      `if systemctl is-active --quiet ${unit}; then echo "${places.unit} is still running" >&2; exit 1; fi`,
-      `rm -f ${[places.unitFile, places.configFile, places.ownerFile, ...besides(inputs, places)].map(shellQuote).join(" ")}`,
-      `rmdir ${shellQuote(dirnameOf(places.configFile))} 2>/dev/null || true`,
+      `if systemctl is-active --quiet ${unit}; then echo "${unitPaths.unit} is still running" >&2; exit 1; fi`,
+      `rm -f ${[unitPaths.unitFile, unitPaths.configFile, unitPaths.ownerFile, ...listSiblingFilePaths(inputs, unitPaths)].map(shellQuote).join(" ")}`,
+      `rmdir ${shellQuote(getDirname(unitPaths.configFile))} 2>/dev/null || true`,
       "systemctl daemon-reload",
       `systemctl reset-failed ${unit} 2>/dev/null || true`,
       data === undefined ? "" : `rm -rf --one-file-system -- ${shellQuote(data)}`,
@@ -136,51 +140,54 @@ export async function removeUnit(
   );
 }
 
-export function besides({ files = {} }: Pick<NodeUnitInputs, "files">, { configFile }: UnitPlaces): string[] {
-  return Object.keys(files).map((name) => `${dirnameOf(configFile)}/${name}`);
+export function listSiblingFilePaths(
+  { files = {} }: Pick<NodeUnitInputs, "files">,
+  { configFile }: UnitPaths,
+): string[] {
+  return Object.keys(files).map((name) => `${getDirname(configFile)}/${name}`);
 }
 
 /** systemd retries forever, so stop waiting for a new config after this many restarts. */
-const enoughRestarts = 3;
+const maxRestarts = 3;
 
 /** Returns true if the unit has failed or is in a restart loop. */
 export async function hasFailed(target: SshTarget, unit: string): Promise<boolean> {
   const { stdout } = await runRemote(target, `systemctl show --property=ActiveState,NRestarts ${shellQuote(unit)}`);
   const restarts = /^NRestarts=(\d+)$/m.exec(stdout)?.[1];
-  return /^ActiveState=failed$/m.test(stdout) || Number(restarts ?? 0) >= enoughRestarts;
+  return /^ActiveState=failed$/m.test(stdout) || Number(restarts ?? 0) >= maxRestarts;
 }
 
 /** Returns the last lines of a unit's journal. */
-export async function journal(target: SshTarget, unit: string): Promise<string> {
+export async function readJournal(target: SshTarget, unit: string): Promise<string> {
   const { stdout } = await runRemote(target, `journalctl -u ${shellQuote(unit)} -n 25 --no-pager -o cat`);
   return stdout.trim();
 }
 
 async function sendFile(target: SshTarget, local: string, remote: string): Promise<void> {
-  const wanted = await checksumFile(local);
+  const expectedChecksum = await checksumFile(local);
   const path = shellQuote(remote);
-  const there = await runRemote(target, `sha256sum 2>/dev/null < ${path} || true`);
-  if (there.stdout.startsWith(wanted)) return;
+  const existing = await runRemote(target, `sha256sum 2>/dev/null < ${path} || true`);
+  if (existing.stdout.startsWith(expectedChecksum)) return;
   const advice = `The Node.js of this machine (${type()} ${machine()}) doesn't run there. Fix: install Node.js 24 on the host, and name it in target.single_node.systemd.node_binary`;
   const script = [
-    `cat > ${path}.new; printf '%s\\n' ${shellQuote(`${wanted}  ${remote}.new`)} | sha256sum -c --quiet -; chmod 0755 ${path}.new`,
+    `cat > ${path}.new; printf '%s\\n' ${shellQuote(`${expectedChecksum}  ${remote}.new`)} | sha256sum -c --quiet -; chmod 0755 ${path}.new`,
     `${path}.new --version >/dev/null || { rm -f ${path}.new; echo ${shellQuote(advice)} >&2; exit 1; }`,
     `mv -f ${path}.new ${path}`,
   ].join("\n");
-  await mustRun(target, `sending Node.js to ${remote}`, script, createReadStream(local));
+  await runRemoteOrThrow(target, `sending Node.js to ${remote}`, script, createReadStream(local));
 }
 
 async function sendBundle(target: SshTarget, bundle: Bundle, remote: string): Promise<void> {
   const path = shellQuote(remote);
-  const there = await runRemote(target, `[ -d ${path} ]`);
-  if (there.code === 0) return;
+  const existing = await runRemote(target, `[ -d ${path} ]`);
+  if (existing.code === 0) return;
   const tar = spawn("tar", ["-C", bundle.directory, "-czf", "-", "."], {
     stdio: ["ignore", "pipe", "inherit"],
     // Otherwise tar on macOS adds its own metadata files.
     env: { ...process.env, COPYFILE_DISABLE: "1" },
   });
   const script = `rm -rf ${path}.new; mkdir ${path}.new; tar -C ${path}.new --no-same-owner -xzf -; chmod -R a+rX ${path}.new; mv ${path}.new ${path}`;
-  await mustRun(target, `sending the node program to ${remote}`, script, tar.stdout);
+  await runRemoteOrThrow(target, `sending the node program to ${remote}`, script, tar.stdout);
 }
 
 async function checksumFile(path: string): Promise<string> {
@@ -189,6 +196,6 @@ async function checksumFile(path: string): Promise<string> {
   return hash.digest("hex");
 }
 
-function dirnameOf(path: string): string {
+function getDirname(path: string): string {
   return path.slice(0, path.lastIndexOf("/"));
 }

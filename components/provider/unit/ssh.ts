@@ -12,14 +12,14 @@ export interface SshTarget {
   knownHostsFile?: string | undefined;
 }
 
-interface Outcome {
+interface CommandResult {
   code: number;
   stdout: string;
   stderr: string;
 }
 
 /** Returns the ssh arguments that run a script as root on the host. */
-function sshArguments(target: SshTarget, script: string): string[] {
+function buildSshArguments(target: SshTarget, script: string): string[] {
   const { host, sshPort, sshUser, identityFile, knownHostsFile } = target;
   const command = `sh -c ${shellQuote(script)}`;
   return [
@@ -31,10 +31,12 @@ function sshArguments(target: SshTarget, script: string): string[] {
     "ConnectTimeout=15",
     "-o",
     "ServerAliveInterval=15",
-    ...(identityFile === undefined ? [] : ["-o", "IdentitiesOnly=yes", "-o", `IdentityFile=${onePath(identityFile)}`]),
+    ...(identityFile === undefined
+      ? []
+      : ["-o", "IdentitiesOnly=yes", "-o", `IdentityFile=${quoteSshConfigPath(identityFile)}`]),
     ...(knownHostsFile === undefined
       ? []
-      : ["-o", `UserKnownHostsFile=${onePath(knownHostsFile)}`, "-o", "GlobalKnownHostsFile=/dev/null"]),
+      : ["-o", `UserKnownHostsFile=${quoteSshConfigPath(knownHostsFile)}`, "-o", "GlobalKnownHostsFile=/dev/null"]),
     "-p",
     String(sshPort),
     "-l",
@@ -46,7 +48,7 @@ function sshArguments(target: SshTarget, script: string): string[] {
 }
 
 /** Quotes a path for ssh_config(5) as a single word, with % tokens escaped. */
-function onePath(path: string): string {
+function quoteSshConfigPath(path: string): string {
   return `"${path.replaceAll("%", "%%").replaceAll(/["\\]/g, "\\$&")}"`;
 }
 
@@ -56,8 +58,8 @@ export async function runRemote(
   script: string,
   input?: string | Readable,
   signal?: AbortSignal,
-): Promise<Outcome> {
-  const child = spawn("ssh", sshArguments(target, script), {
+): Promise<CommandResult> {
+  const child = spawn("ssh", buildSshArguments(target, script), {
     stdio: ["pipe", "pipe", "pipe"],
     ...(signal === undefined ? {} : { signal }),
   });
@@ -65,7 +67,7 @@ export async function runRemote(
   const stderr: Buffer[] = [];
   child.stdout.on("data", (chunk: Buffer) => stdout.push(chunk));
   child.stderr.on("data", (chunk: Buffer) => stderr.push(chunk));
-  const ended = new Promise<number>((resolve, reject) => {
+  const exited = new Promise<number>((resolve, reject) => {
     child.once("error", (error: NodeJS.ErrnoException) => {
       reject(error.code === "ENOENT" ? new Error("the ssh command was not found; install an OpenSSH client") : error);
     });
@@ -74,19 +76,19 @@ export async function runRemote(
     });
   });
   // If a command exits without reading all its input, only its exit code matters.
-  const fed = pipeline(
+  const inputWritten = pipeline(
     typeof input === "string" || input === undefined ? Readable.from([input ?? ""]) : input,
     child.stdin,
   ).catch(() => undefined);
-  const code = await ended;
-  await fed;
+  const code = await exited;
+  await inputWritten;
   return { code, stdout: Buffer.concat(stdout).toString(), stderr: Buffer.concat(stderr).toString() };
 }
 
 /** Runs a script and throws if it fails. The error names `action`. */
-export async function mustRun(
+export async function runRemoteOrThrow(
   target: SshTarget,
-  what: string,
+  action: string,
   script: string,
   input?: string | Readable,
   signal?: AbortSignal,
@@ -94,11 +96,11 @@ export async function mustRun(
   const { code, stdout, stderr } = await runRemote(target, `set -eu\n${script}`, input, signal);
   if (code === 0) return stdout;
   throw new Error(
-    `${what} on ${target.sshUser}@${target.host}:${target.sshPort} failed (exit code ${code}): ${stderr.trim()}${advice(code, stderr)}`,
+    `${action} on ${target.sshUser}@${target.host}:${target.sshPort} failed (exit code ${code}): ${stderr.trim()}${suggestFix(code, stderr)}`,
   );
 }
 
-function advice(code: number, stderr: string): string {
+function suggestFix(code: number, stderr: string): string {
   if (/host key verification failed/i.test(stderr)) {
     return "\nFix: check the host's key and add it to the known hosts (target.single_node.systemd.known_hosts_file).";
   }

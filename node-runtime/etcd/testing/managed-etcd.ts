@@ -4,11 +4,7 @@ import { createServer, type AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { TestContext } from "node:test";
-import {
-  issueCertificate,
-  makeAuthority,
-  type KeyedCertificate,
-} from "../../../components/provider/security/authority.ts";
+import { issueCertificate, createCa, type KeyedCertificate } from "../../../components/provider/security/authority.ts";
 import { testConfig, recordingLog } from "../../node/testing/in-process-node.ts";
 import { startManagedEtcd, type ManagedEtcdOptions } from "../managed-etcd.ts";
 import { planEtcd, type EtcdPlan, type EtcdStart } from "../plan.ts";
@@ -125,7 +121,7 @@ export class TestAuthority {
   }
 
   static async make(directory: string): Promise<TestAuthority> {
-    const pair = await makeAuthority("etcd tests", Date.now(), Date.now() + day);
+    const pair = await createCa("etcd tests", Date.now(), Date.now() + day);
     await mkdir(directory, { recursive: true });
     await writeFile(join(directory, "ca.crt"), pair.certificate);
     return new TestAuthority(directory, pair);

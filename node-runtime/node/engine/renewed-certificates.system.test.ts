@@ -5,11 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import { connect } from "node:tls";
-import {
-  issueCertificate,
-  makeAuthority,
-  type KeyedCertificate,
-} from "../../../components/provider/security/authority.ts";
+import { issueCertificate, createCa, type KeyedCertificate } from "../../../components/provider/security/authority.ts";
 import { RunningCluster } from "../../../test/support/running-cluster.ts";
 import { until } from "../../cluster/testing/etcd-members.ts";
 
@@ -89,7 +85,7 @@ async function startWithSecrets(
 
 test("etcd and all its clients reload certificates that are renewed in place before the old ones expire", async (t) => {
   const now = Date.now();
-  const authority = await makeAuthority("renewals", now - 1_000, now + day);
+  const authority = await createCa("renewals", now - 1_000, now + day);
   const directory = await mkdtemp(join(tmpdir(), "quorumkit-renewal-"));
   const running = await RunningCluster.make(t, 3);
   running.atEnd(() => rm(directory, { recursive: true, force: true }));
@@ -136,7 +132,7 @@ test("etcd and all its clients reload certificates that are renewed in place bef
 
 test("replaces the CA on one node at a time while clients write", async (t) => {
   const now = Date.now();
-  const [old, next] = await Promise.all(["old", "next"].map((name) => makeAuthority(name, now - 1_000, now + day)));
+  const [old, next] = await Promise.all(["old", "next"].map((name) => createCa(name, now - 1_000, now + day)));
   assert.ok(old !== undefined && next !== undefined);
   const directory = await mkdtemp(join(tmpdir(), "quorumkit-authority-"));
   const running = await RunningCluster.make(t, 3);

@@ -2,11 +2,11 @@
 import { connect as connectTcp } from "node:net";
 import type { Duplex } from "node:stream";
 import type { Context } from "../../core/handler.ts";
-import type { Kubernetes } from "../connection.ts";
+import type { KubernetesClient } from "../connection.ts";
 import { KubernetesError } from "../requests.ts";
 
 /** Stores objects by path and records the requests. */
-export class FakeKubernetes implements Kubernetes {
+export class FakeKubernetes implements KubernetesClient {
   readonly context = "test";
   readonly objects = new Map<string, unknown>();
   readonly logs = new Map<string, string>();
@@ -63,7 +63,7 @@ export class FakeKubernetes implements Kubernetes {
   };
 }
 
-export interface PodParts {
+export interface PodOptions {
   revision?: string;
   rolls?: string;
   ready?: boolean;
@@ -72,7 +72,7 @@ export interface PodParts {
 }
 
 /** Returns a pod in the API's format. */
-export function podObject(name: string, { revision = "r1", rolls = "a", ready = true, uid, status }: PodParts = {}) {
+export function podObject(name: string, { revision = "r1", rolls = "a", ready = true, uid, status }: PodOptions = {}) {
   return {
     metadata: {
       name,
