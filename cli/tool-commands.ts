@@ -114,9 +114,9 @@ async function requireProject(directory: string): Promise<string> {
 
 /** Installs the provider. `destroy` and `refresh` need it too, but do not run the program that would install it. */
 async function ensureProvider(warn: CliContext["warn"]): Promise<void> {
-  const { placeProvider } = await import("@quorumkit/components/internal/resources/host/provider-plugin.ts");
+  const { installProvider } = await import("@quorumkit/components/internal/resources/host/provider-plugin.ts");
   const { pulumiHome } = await script("locate.mjs");
-  const warning = placeProvider(pulumiHome());
+  const warning = installProvider(pulumiHome());
   if (warning !== undefined) warn(warning);
 }
 

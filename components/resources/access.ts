@@ -3,7 +3,7 @@ import * as pulumi from "@pulumi/pulumi";
 import type { ClusterSpec } from "@quorumkit/schema";
 import { describeListeners, type Listener, describeExposure } from "../plan/access.ts";
 import { generatesAdminToken, issuesClientFacingCertificate } from "../plan/credentials.ts";
-import { drawnAdminToken, drawnBackupPassword } from "./children.ts";
+import { generatedAdminToken, generatedBackupPassword } from "./children.ts";
 import type { ClusterCertificates, RandomToken } from "./host/keys.ts";
 
 /** Outputs that every component has. */
@@ -18,26 +18,29 @@ export interface AccessOutputs {
 }
 
 /** Assumes that the stack exports the component's outputs. */
-const whereTokenIs = "admin token: pulumi stack output adminToken --show-secrets";
+const adminTokenHint = "admin token: pulumi stack output adminToken --show-secrets";
 
 /** Creates the outputs. In previews and updates, logs the ports that other hosts can reach. */
 export function accessOutputs<Plan extends { spec: ClusterSpec }>(
   component: pulumi.ComponentResource,
   plan: pulumi.Output<Plan>,
   keys: { adminToken: RandomToken; backupPassword: RandomToken; certificates?: ClusterCertificates },
-  openingsOf: (plan: Plan) => Listener[],
+  getListeners: (plan: Plan) => Listener[],
 ): AccessOutputs {
   return {
-    adminToken: drawnAdminToken(plan, keys.adminToken),
-    backupPassword: drawnBackupPassword(plan, keys.backupPassword),
+    adminToken: generatedAdminToken(plan, keys.adminToken),
+    backupPassword: generatedBackupPassword(plan, keys.backupPassword),
     caCertificate: plan.apply(({ spec }) =>
       pulumi.output(issuesClientFacingCertificate(spec) ? keys.certificates?.caCertificate : undefined),
     ),
     access: (plan as pulumi.Output<unknown>).apply((planned) => {
-      const openings = openingsOf(planned as Plan);
-      const reached = describeExposure((planned as Plan).spec, openings);
-      if (reached !== undefined) void pulumi.log.info(reached.join("\n"), component);
-      return [...describeListeners(openings), ...(generatesAdminToken((planned as Plan).spec) ? [whereTokenIs] : [])];
+      const listeners = getListeners(planned as Plan);
+      const exposure = describeExposure((planned as Plan).spec, listeners);
+      if (exposure !== undefined) void pulumi.log.info(exposure.join("\n"), component);
+      return [
+        ...describeListeners(listeners),
+        ...(generatesAdminToken((planned as Plan).spec) ? [adminTokenHint] : []),
+      ];
     }),
   };
 }

@@ -3,7 +3,7 @@ import * as pulumi from "@pulumi/pulumi";
 import type { ClusterSpec } from "@quorumkit/schema";
 import type { Plan } from "../plan/plan.ts";
 import { getBackupConfig, type PathAccess, whyUnreachable } from "../plan/restore.ts";
-import { drawnBackupPassword, type Parent } from "./children.ts";
+import { generatedBackupPassword, type Parent } from "./children.ts";
 import { BootstrapCheck, type MemberStorage } from "./host/backup.ts";
 import type { RandomToken } from "./host/keys.ts";
 
@@ -33,7 +33,7 @@ export function checkBootstrap(parent: BackupsParent, { members, paths, password
   const args = {
     config: first.config,
     secretConfig: pulumi.secret(first.secretConfig),
-    password: pulumi.secret(drawnBackupPassword(plan, password)),
+    password: pulumi.secret(generatedBackupPassword(plan, password)),
     randomPassword: plan.apply(({ spec }) => spec.regions.mode === undefined && !("backup-password" in overrides)),
     unreachable: first.unreachable,
     members,

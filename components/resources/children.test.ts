@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { afterEach, test } from "node:test";
 import * as pulumi from "@pulumi/pulumi";
-import { onceThere } from "./children.ts";
+import { afterReady } from "./children.ts";
 
 class Node extends pulumi.CustomResource {
   declare readonly status: pulumi.Output<string>;
@@ -19,9 +19,13 @@ async function setMocks(id: string | undefined, preview: boolean): Promise<void>
   await pulumi.runtime.setMocks({ newResource, call: () => ({}) }, "project", "stack", preview);
 }
 
-async function look(): Promise<{ known: boolean; dependencies: pulumi.Resource[]; resource: pulumi.Resource }> {
+async function inspectOutput(): Promise<{
+  known: boolean;
+  dependencies: pulumi.Resource[];
+  resource: pulumi.Resource;
+}> {
   const resource = new Node("node");
-  const output = onceThere(resource, pulumi.output("http://127.0.0.1:8080"));
+  const output = afterReady(resource, pulumi.output("http://127.0.0.1:8080"));
   const { isKnown, allResources } = output as unknown as {
     isKnown: Promise<boolean>;
     allResources: () => Promise<Set<pulumi.Resource>>;
@@ -37,7 +41,7 @@ for (const [what, id, preview, expected] of [
 ] as const) {
   test(`${what}: the value is ${expected ? "known" : "unknown"}, and depends on the resource`, async () => {
     await setMocks(id, preview);
-    const { known, dependencies, resource } = await look();
+    const { known, dependencies, resource } = await inspectOutput();
     assert.equal(known, expected);
     assert.deepEqual(dependencies, [resource]);
   });

@@ -54,7 +54,7 @@ export function override<Args extends object, ChildName extends string>(
 }
 
 /** Generates a secret once and keeps it in the state. */
-export function drawToken(
+export function createToken(
   parent: Parent<"token" | "admin-token" | "backup-password" | "password">,
   child: "token" | "admin-token" | "backup-password" | "password",
   options: pulumi.CustomResourceOptions,
@@ -84,16 +84,18 @@ export function joinMembers(
 }
 
 /** Returns Grafana's generated admin password, or undefined if the spec sets one. */
-export function drawnGrafanaPassword(
+export function generatedGrafanaPassword(
   plan: pulumi.Output<{ spec: Pick<ClusterSpec, "observability"> }>,
   password: RandomToken | undefined,
 ): pulumi.Output<string | undefined> {
   const chosen = plan.apply(({ spec }) => spec.observability.grafana.adminPassword !== undefined);
-  return pulumi.all([chosen, pulumi.output(password?.token)]).apply(([own, drawn]) => (own ? undefined : drawn));
+  return pulumi
+    .all([chosen, pulumi.output(password?.token)])
+    .apply(([own, generated]) => (own ? undefined : generated));
 }
 
 /** Returns the admin token if the kit generates it. */
-export function drawnAdminToken(
+export function generatedAdminToken(
   plan: pulumi.Output<{ spec: Pick<ClusterSpec, "security"> }>,
   { token }: RandomToken,
 ): pulumi.Output<string | undefined> {
@@ -101,7 +103,7 @@ export function drawnAdminToken(
 }
 
 /** Returns the backup password if the kit generates it. Otherwise resolves to undefined even while the token is unknown. */
-export function drawnBackupPassword(
+export function generatedBackupPassword(
   plan: pulumi.Output<{ spec: Pick<ClusterSpec, "backup"> }>,
   { token }: RandomToken,
 ): pulumi.Output<string | undefined> {
@@ -109,17 +111,17 @@ export function drawnBackupPassword(
 }
 
 /** A resource whose creation waits until its target responds, and that then outputs the target's state. */
-type Waiting = pulumi.CustomResource &
+type ReadinessResource = pulumi.CustomResource &
   ({ readonly status: pulumi.Output<string> } | { readonly clusterId: pulumi.Output<string> });
 
 /**
  * Returns a planned value as an Output that depends on a readiness resource and is unknown until that exists. Children
  * receive the planned value directly.
  */
-export function onceThere<Value>(resource: Waiting, planned: pulumi.Output<Value>): pulumi.Output<Value> {
+export function afterReady<Value>(resource: ReadinessResource, planned: pulumi.Output<Value>): pulumi.Output<Value> {
   // In a preview, the id of an existing resource is known. An update may skip the resource (--target), which leaves its
   // outputs unknown. Updates do not use the id, because test mocks may not have one.
-  const said = "status" in resource ? resource.status : resource.clusterId;
-  const there = pulumi.runtime.isDryRun() ? resource.id : said;
-  return there.apply<Value>(() => planned);
+  const readiness = "status" in resource ? resource.status : resource.clusterId;
+  const trigger = pulumi.runtime.isDryRun() ? resource.id : readiness;
+  return trigger.apply<Value>(() => planned);
 }

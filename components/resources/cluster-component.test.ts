@@ -27,9 +27,9 @@ function secretsWith(word: string) {
 }
 
 /** Returns everything that the state would show in plain text. Config checksums are shown regardless of secrets. */
-async function inPlainText(make: (args: object) => pulumi.ComponentResource, args: object) {
+async function getPlainState(create: (args: object) => pulumi.ComponentResource, args: object) {
   const resources = await recordResources();
-  const component = make(args);
+  const component = create(args);
   const outputs: Record<string, unknown> = {};
   for (const [name, output] of Object.entries(component)) {
     if (!pulumi.Output.isInstance(output)) continue;
@@ -43,11 +43,11 @@ async function inPlainText(make: (args: object) => pulumi.ComponentResource, arg
   return { outputs, whole: JSON.parse(text.replace(/\b[\da-f]{12,64}\b/g, "checksum")) as unknown };
 }
 
-for (const [name, make] of Object.entries(targets)) {
+for (const [name, create] of Object.entries(targets)) {
   test(`encrypted-option-hides-outputs: ${name} hides the values that contain a secret, and no other output`, async () => {
     const [one, other] = [
-      await inPlainText(make, secretsWith("walnut")),
-      await inPlainText(make, secretsWith("quince")),
+      await getPlainState(create, secretsWith("walnut")),
+      await getPlainState(create, secretsWith("quince")),
     ];
     assert.deepEqual(one.whole, other.whole);
     const hidden = Object.keys(one.outputs).filter((output) => one.outputs[output] === "[secret]");
@@ -59,12 +59,12 @@ for (const [name, make] of Object.entries(targets)) {
 }
 
 test("hides an output that contains the secret", async () => {
-  const { outputs } = await inPlainText(targets.SingleNode, { storage: { dataDir: pulumi.secret("/srv/walnut") } });
+  const { outputs } = await getPlainState(targets.SingleNode, { storage: { dataDir: pulumi.secret("/srv/walnut") } });
   assert.deepEqual([outputs["dataDirectory"], outputs["address"]], ["[secret]", "http://127.0.0.1:8080"]);
 });
 
 test("hides everything derived from the plan if a secret cannot be tracked", async () => {
   for (const args of [{ api: { port: pulumi.secret(8123) } }, { storage: { dataDir: pulumi.secret("/db") } }]) {
-    assert.equal((await inPlainText(targets.SingleNode, args)).outputs["address"], "[secret]");
+    assert.equal((await getPlainState(targets.SingleNode, args)).outputs["address"], "[secret]");
   }
 });

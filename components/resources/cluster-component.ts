@@ -26,56 +26,56 @@ export abstract class ClusterComponent extends pulumi.ComponentResource {
     { cluster, recorded }: { cluster: object; recorded: pulumi.Inputs },
     opts: pulumi.ComponentResourceOptions = {},
   ) {
-    const traces: string[] = [];
+    const fragments: string[] = [];
     const guardChild: pulumi.ResourceTransformation = (child) =>
-      child.props === recorded ? undefined : { props: guard(child.props, traces), opts: child.opts };
+      child.props === recorded ? undefined : { props: markTainted(child.props, fragments), opts: child.opts };
     const transformations = [...(opts.transformations ?? []), guardChild];
-    const isGuarded = ordinaryOutputs(cluster).length > 0;
+    const isGuarded = findNonSecretOptionOutputs(cluster).length > 0;
     super(type, name, recorded, isGuarded ? { ...opts, transformations } : opts);
-    if (isGuarded) tracesBy.set(this, traces);
+    if (isGuarded) fragmentsByComponent.set(this, fragments);
   }
 
   /** Registers the outputs and assigns them to the properties of the same names. */
   protected publishOutputs(outputs: AccessOutputs & pulumi.Inputs): void {
-    const traces = tracesBy.get(this);
-    const guarded = traces === undefined ? outputs : guard(outputs, traces);
+    const fragments = fragmentsByComponent.get(this);
+    const guarded = fragments === undefined ? outputs : markTainted(outputs, fragments);
     Object.assign(this, guarded);
     this.registerOutputs(guarded);
   }
 }
 
-const tracesBy = new WeakMap<pulumi.ComponentResource, string[]>();
+const fragmentsByComponent = new WeakMap<pulumi.ComponentResource, string[]>();
 
 /**
  * Removes the secret marker from a component's plan. The entire plan stays secret if a secret cannot be detected in it, such
  * as a number, a duration or a three-letter string.
  */
-export function openPlan<Plan>(
+export function unsecretPlan<Plan>(
   component: pulumi.ComponentResource,
   args: object,
   plan: pulumi.Output<Plan>,
 ): pulumi.Output<Plan> {
-  const traces = tracesBy.get(component);
-  const areTraced = ordinaryOutputs(args).map(({ path, output }) =>
+  const fragments = fragmentsByComponent.get(component);
+  const areTrackable = findNonSecretOptionOutputs(args).map(({ path, output }) =>
     pulumi.output(pulumi.isSecret(output)).apply((isSecret) => {
       if (!isSecret) return pulumi.output(true);
       const schema = schemaAt(clusterSpecSchema, path);
-      const isText = schema !== undefined && typeOf(schema) === "string";
+      const isString = schema !== undefined && typeOf(schema) === "string";
       return pulumi.unsecret(output).apply((value) => {
-        const found = isText && typeof value === "string" ? toFragments(value) : [];
-        traces?.push(...found);
-        return traces !== undefined && found.length > 0;
+        const found = isString && typeof value === "string" ? toFragments(value) : [];
+        fragments?.push(...found);
+        return fragments !== undefined && found.length > 0;
       });
     }),
   );
   const opened: pulumi.Output<unknown> = pulumi
-    .all(areTraced)
-    .apply((traced) => (traced.every(Boolean) ? pulumi.unsecret(plan) : plan));
+    .all(areTrackable)
+    .apply((trackable) => (trackable.every(Boolean) ? pulumi.unsecret(plan) : plan));
   return opened as pulumi.Output<Plan>;
 }
 
 /** The plan already keeps the values of secret options separate. */
-function ordinaryOutputs(args: object): ReturnType<typeof findOutputs> {
+function findNonSecretOptionOutputs(args: object): ReturnType<typeof findOutputs> {
   return findOutputs(args).filter(({ path }) => {
     const schema = schemaAt(clusterSpecSchema, path);
     return schema === undefined || findDetails(schema)?.secret !== true;
@@ -83,8 +83,8 @@ function ordinaryOutputs(args: object): ReturnType<typeof findOutputs> {
 }
 
 /** Only Outputs can derive from the plan, and they resolve after the fragments are collected. */
-function guard(inputs: pulumi.Inputs, traces: readonly string[]): pulumi.Inputs {
+function markTainted(inputs: pulumi.Inputs, fragments: readonly string[]): pulumi.Inputs {
   const guardValue = (value: unknown) =>
-    traces.length > 0 && containsFragment(value, traces) ? pulumi.secret(value) : value;
+    fragments.length > 0 && containsFragment(value, fragments) ? pulumi.secret(value) : value;
   return mapLeaves(inputs, (leaf) => (pulumi.Output.isInstance(leaf) ? leaf.apply(guardValue) : leaf)) as pulumi.Inputs;
 }

@@ -14,7 +14,7 @@ import type { PlannedService } from "../plan/service.ts";
 export const confinement = { readOnlyRoot: true, droppedCapabilities: ["ALL"] } as const;
 
 /** The Docker form of these settings, for its API and for Compose files. */
-export const dockerWords = {
+export const dockerSettings = {
   securityOptions: ["no-new-privileges:true"],
   /**
    * Options of a tmpfs mount that is world-writable like /tmp. Other paths may be missing in the image. From the container's
@@ -35,14 +35,14 @@ export const configDirectory = "/etc/quorumkit";
  * Returns the directory for copies of the files that a spec refers to. It is next to the mounted host directory and not
  * inside it, because the container can read everything in the mount.
  */
-export function copiesBeside(directory: string): string {
+export function getCopiesDirectory(directory: string): string {
   return `${directory}.copies`;
 }
 
 /** In the image, the node's user owns this path. A volume elsewhere would belong to root. */
 export const dataDirectory = containerDataDirectory;
 
-export const nodeTemporary = [{ path: "/tmp", size: "64m" }];
+export const nodeTmpfs = [{ path: "/tmp", size: "64m" }];
 
 export function nodeHealthCheck(config: NodeConfig): PlannedService["healthCheck"] {
   return { command: healthCheckCommand(config), interval: "10s", timeout: "5s", startPeriod: "30s", retries: 3 };

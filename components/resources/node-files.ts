@@ -4,10 +4,10 @@ import type { ClusterSpec } from "@quorumkit/schema";
 import { backupPasswordFile } from "../plan/backups.ts";
 import { fileNames, isClustered, issuesNodeCertificates } from "../plan/clustered.ts";
 import { adminToken } from "../plan/credentials.ts";
-import { drawnAdminToken, drawnBackupPassword } from "./children.ts";
+import { generatedAdminToken, generatedBackupPassword } from "./children.ts";
 import type { ClusterCertificates, RandomToken } from "./host/keys.ts";
 
-export interface Keys {
+export interface GeneratedCredentials {
   adminToken: RandomToken;
   backupPassword: RandomToken;
   /** The join token. Undefined for a node that needs none. */
@@ -23,23 +23,23 @@ export interface Keys {
 export function nodeFiles(
   plan: pulumi.Output<{ spec: ClusterSpec }>,
   id: pulumi.Input<string>,
-  { token, certificates, ...keys }: Keys,
+  { token, certificates, ...keys }: GeneratedCredentials,
 ): pulumi.Output<Record<string, string>> {
   const joinToken = plan.apply(({ spec }) =>
     pulumi.output(token !== undefined && isClustered(spec) ? token.token : undefined),
   );
-  const ofIssued = <Value>(value: pulumi.Output<Value> | undefined) =>
+  const ifIssued = <Value>(value: pulumi.Output<Value> | undefined) =>
     plan.apply(({ spec }) => pulumi.output(issuesNodeCertificates(spec, spec.p2p.tls.enabled) ? value : undefined));
   // Looked up individually, so that a new node's unknown certificate does not make the others unknown in a preview.
   const own = pulumi.output(id).apply((node) => pulumi.output(certificates?.certificates[node]));
-  const drawn = {
+  const generated = {
     shared: joinToken,
-    admin: drawnAdminToken(plan, keys.adminToken),
-    password: drawnBackupPassword(plan, keys.backupPassword),
-    authority: ofIssued(certificates?.caCertificate),
-    certificate: ofIssued(own),
+    admin: generatedAdminToken(plan, keys.adminToken),
+    password: generatedBackupPassword(plan, keys.backupPassword),
+    authority: ifIssued(certificates?.caCertificate),
+    certificate: ifIssued(own),
   };
-  const files = pulumi.output(drawn).apply(({ shared, admin, password, authority, certificate }) => {
+  const files = pulumi.output(generated).apply(({ shared, admin, password, authority, certificate }) => {
     const contents = {
       [fileNames.joinToken]: shared,
       [adminToken]: admin,

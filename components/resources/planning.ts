@@ -1,14 +1,14 @@
 /** Turns a component's args into its plan: immediately if all args are plain, otherwise once they resolve. */
 import * as pulumi from "@pulumi/pulumi";
 import type { Validation } from "@quorumkit/schema";
-import { openPlan } from "./cluster-component.ts";
+import { unsecretPlan } from "./cluster-component.ts";
 import { ClusterPlace } from "./host/cluster.ts";
 import { checkOverrides, overrideProblem } from "../plan/args/overrides.ts";
 import { findOutputs, problemsError } from "../plan/args/problems.ts";
 import { stateDirectory } from "./state-directory.ts";
 import { argsPath } from "../plan/args/wire.ts";
 
-interface Planned<Plan> {
+interface PlanResult<Plan> {
   /** The plan, if all args are plain. */
   known: Plan | undefined;
   plan: pulumi.Output<Plan>;
@@ -23,7 +23,7 @@ export function planArgs<Plan>(
   subject: string,
   args: object,
   check: (args: Record<string, unknown>) => Validation<Plan>,
-): Planned<Plan> {
+): PlanResult<Plan> {
   const accept = (value: unknown): Plan => {
     const { value: plan, errors, warnings } = check(value as Record<string, unknown>);
     for (const warning of warnings) void pulumi.log.warn(`${argsPath(warning)}: ${warning.message}`, component);
@@ -35,11 +35,11 @@ export function planArgs<Plan>(
   const resolved: pulumi.Output<unknown> = pulumi.output<unknown>(known ?? args);
   if (known !== undefined) return { known, plan: resolved as pulumi.Output<Plan> };
   const plan: pulumi.Output<unknown> = resolved.apply(accept);
-  return { known, plan: openPlan(component, args, plan as pulumi.Output<Plan>) };
+  return { known, plan: unsecretPlan(component, args, plan as pulumi.Output<Plan>) };
 }
 
 /** Creates a cluster's ClusterPlace. `directory` is used if the cluster has none yet. */
-export function createPlace(
+export function createPlacement(
   component: pulumi.ComponentResource,
   name: string,
   cluster: string,
@@ -53,25 +53,25 @@ export function createPlace(
  * Like {@link planArgs}, for a cluster with local files. Validates with the default directory, and plans again if the
  * cluster already has a different one.
  */
-export function planInPlace<Plan>(
+export function planWithPlacement<Plan>(
   { component, name, subject }: { component: pulumi.ComponentResource; name: string; subject: string },
   args: { readonly name: string },
   check: (args: Record<string, unknown>, directory: string) => Validation<Plan>,
-): Planned<Plan> & { place: ClusterPlace } {
+): PlanResult<Plan> & { place: ClusterPlace } {
   const assumed = stateDirectory(pulumi.getProject(), pulumi.getStack(), name);
   let resolved: Record<string, unknown> = {};
   const { known, plan } = planArgs(component, subject, args, (value) => {
     resolved = value;
     return check(value, assumed);
   });
-  const place = createPlace(component, name, args.name, assumed);
-  const placed = pulumi.all([plan as pulumi.Output<unknown>, place.directory]).apply(([planned, directory]) => {
+  const placement = createPlacement(component, name, args.name, assumed);
+  const placed = pulumi.all([plan as pulumi.Output<unknown>, placement.directory]).apply(([planned, directory]) => {
     if (directory === assumed) return planned;
     const { value, errors } = check(resolved, directory);
     if (value === undefined) throw problemsError(subject, errors, argsPath);
     return value;
   });
-  return { known, plan: placed as pulumi.Output<Plan>, place };
+  return { known, plan: placed as pulumi.Output<Plan>, place: placement };
 }
 
 /** Throws if the overrides, which may come from a stack file, are malformed. */

@@ -8,7 +8,7 @@ import { delimiter, join } from "node:path";
 import { after, before, test } from "node:test";
 import * as pulumi from "@pulumi/pulumi";
 import { LocalWorkspace, type Stack } from "@pulumi/pulumi/automation/index.js";
-import { createHost, createNetwork, createService, shapeOf } from "../../components/resources/docker/index.ts";
+import { createHost, createNetwork, createService, getServiceShape } from "../../components/resources/docker/index.ts";
 import type { PlannedService } from "../../components/plan/service.ts";
 import { attempt, run } from "../support/command.ts";
 import { baseImage, provideBaseImage, provideDocker, type Docker } from "../support/docker.ts";
@@ -111,7 +111,7 @@ class Boxes extends pulumi.ComponentResource {
     const network = createNetwork({ ...parent, host, plan });
     createService({
       ...{ ...parent, host, network, cluster: "boxes", startTimeout },
-      shape: shapeOf(planned),
+      shape: getServiceShape(planned),
       service: pulumi.output(planned),
       provided: { password: pulumi.secret("swordfish") },
     });

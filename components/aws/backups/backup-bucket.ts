@@ -5,7 +5,7 @@ import { RolePolicy } from "@pulumi/aws/iam/rolePolicy.js";
 import * as pulumi from "@pulumi/pulumi";
 import { hideSecrets } from "../../plan/args/secrets.ts";
 import type { Parent } from "../../resources/children.ts";
-import { instancesOf } from "../../resources/host/resource-class.ts";
+import { createInstanceCheck } from "../../resources/host/resource-class.ts";
 import { requireComponentArgs } from "../args.ts";
 import { createChild, afterCreated } from "../children.ts";
 import { createPodTrustPolicy, toPolicyDocument, formatRolePrefix } from "../iam.ts";
@@ -35,7 +35,7 @@ const type = "quorumkit:aws:BackupBucket";
  * Cost: each backup in both buckets, for `lockDays` longer than the cluster keeps it, and its way between the regions.
  */
 export class BackupBucket extends pulumi.ComponentResource {
-  static override readonly isInstance = instancesOf<BackupBucket>(type);
+  static override readonly isInstance = createInstanceCheck<BackupBucket>(type);
 
   /** For `backup.storage.bucket`. A cluster that uses it is created after the lock, replication and its permissions. */
   readonly bucket: pulumi.Output<string>;

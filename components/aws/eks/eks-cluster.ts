@@ -3,7 +3,7 @@ import { Cluster } from "@pulumi/aws/eks/cluster.js";
 import * as pulumi from "@pulumi/pulumi";
 import { hideSecrets } from "../../plan/args/secrets.ts";
 import { FixedOptions } from "../../resources/host/cloud.ts";
-import { instancesOf } from "../../resources/host/resource-class.ts";
+import { createInstanceCheck } from "../../resources/host/resource-class.ts";
 import { requireComponentArgs } from "../args.ts";
 import { createChild, afterCreated } from "../children.ts";
 import { tags } from "../tags.ts";
@@ -42,7 +42,7 @@ const replacementTriggers = [
  * Cost: the cluster, three NAT gateways with their addresses and traffic, and the machines with their disks.
  */
 export class EksCluster extends pulumi.ComponentResource {
-  static override readonly isInstance = instancesOf<EksCluster>(type);
+  static override readonly isInstance = createInstanceCheck<EksCluster>(type);
 
   /**
    * Resolves once pods can run. Its consumers are created after access entries, node groups and add-ons, and deleted before

@@ -6,7 +6,7 @@ import * as pulumi from "@pulumi/pulumi";
 import { parseDuration, regionChecks } from "@quorumkit/schema";
 import { hideSecrets } from "../../plan/args/secrets.ts";
 import type { Parent } from "../../resources/children.ts";
-import { instancesOf } from "../../resources/host/resource-class.ts";
+import { createInstanceCheck } from "../../resources/host/resource-class.ts";
 import { requireComponentArgs } from "../args.ts";
 import { createChild, afterCreated } from "../children.ts";
 import { tags } from "../tags.ts";
@@ -35,7 +35,7 @@ const type = "quorumkit:aws:RegionRecords";
  * Cost: a health check for each region, the queries, and the zone where one is made.
  */
 export class RegionRecords extends pulumi.ComponentResource {
-  static override readonly isInstance = instancesOf<RegionRecords>(type);
+  static override readonly isInstance = createInstanceCheck<RegionRecords>(type);
 
   /** The cluster's client address. */
   readonly address: pulumi.Output<string>;

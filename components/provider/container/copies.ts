@@ -7,7 +7,7 @@
 import { open, readFile, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { z } from "zod";
-import { copiesBeside } from "../../resources/containers.ts";
+import { getCopiesDirectory } from "../../resources/containers.ts";
 import { absolutePathInput } from "../core/inputs.ts";
 import { type MountedDirectory, writeMountedFile } from "./mounted-files.ts";
 
@@ -33,7 +33,7 @@ export async function findChangedFiles({ directory, copies = {} }: CopyLocation)
   const found: Record<string, ChangedFile> = {};
   for (const [name, path] of Object.entries(copies)) {
     const file = await readFile(path);
-    const copy = await readFile(join(copiesBeside(directory), name)).catch((error: unknown) => {
+    const copy = await readFile(join(getCopiesDirectory(directory), name)).catch((error: unknown) => {
       if ((error as NodeJS.ErrnoException).code === "ENOENT") return undefined;
       throw error;
     });
@@ -53,7 +53,7 @@ export async function writeCopies(
   changed: Readonly<Record<string, ChangedFile>>,
   which: keyof ChangedFile = "file",
 ): Promise<void> {
-  const target = { directory: copiesBeside(directory), owner };
+  const target = { directory: getCopiesDirectory(directory), owner };
   for (const [name, contents] of Object.entries(changed)) {
     const content = contents[which];
     if (content === undefined) continue;
@@ -70,5 +70,5 @@ export async function writeCopies(
 }
 
 export function removeCopies(directory: string): Promise<void> {
-  return rm(copiesBeside(directory), { recursive: true, force: true });
+  return rm(getCopiesDirectory(directory), { recursive: true, force: true });
 }

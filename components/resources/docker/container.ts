@@ -6,24 +6,26 @@ import { checksumOf, coresOf, parseDuration, parseSize } from "@quorumkit/schema
 import { containsHidden, reveal } from "../../plan/args/secrets.ts";
 import { dnsOptions, dockerName } from "../../plan/docker-host.ts";
 import type { PlannedService, ServiceGpus } from "../../plan/service.ts";
-import { confinement, dockerWords } from "../containers.ts";
+import { confinement, dockerSettings } from "../containers.ts";
 import type { ServiceFiles } from "../host/docker.ts";
-import { copiesOf, hostDirectory, hostMounts } from "./files.ts";
-import { dockerNameOf, imageIdOf } from "./host.ts";
-import type { ClusterJob, DockerChildName } from "./job.ts";
+import { getCopiedFiles, hostDirectory, hostMounts } from "./files.ts";
+import { getDockerName, getImageId } from "./host.ts";
+import type { ClusterContext, DockerChildName } from "./job.ts";
 
 /** Returns the hardening args for every container of the kit. See {@link confinement}. */
 export function hardening(user: PlannedService["user"], temporary: PlannedService["temporary"]) {
   return {
     user: `${user.uid}:${user.gid}`,
     readOnly: confinement.readOnlyRoot,
-    securityOpts: [...dockerWords.securityOptions],
+    securityOpts: [...dockerSettings.securityOptions],
     capabilities: { drops: [...confinement.droppedCapabilities] },
-    tmpfs: Object.fromEntries(temporary.map(({ path, size }) => [path, dockerWords.memoryOptions(path, size, user)])),
+    tmpfs: Object.fromEntries(
+      temporary.map(({ path, size }) => [path, dockerSettings.memoryOptions(path, size, user)]),
+    ),
     restart: "unless-stopped",
     mustRun: true,
-    logDriver: dockerWords.logDriver,
-    logOpts: { ...dockerWords.logOptions },
+    logDriver: dockerSettings.logDriver,
+    logOpts: { ...dockerSettings.logOptions },
   };
 }
 
@@ -32,24 +34,28 @@ export function hardening(user: PlannedService["user"], temporary: PlannedServic
  * plugin that is built if none can be downloaded does not support fractional cores. The CPU set starts at `first`, so that
  * containers are spread over the cores.
  */
-export function resourceLimits({ cpu, memory }: PlannedService["limits"], first = 0, machine = availableParallelism()) {
+export function resourceLimits(
+  { cpu, memory }: PlannedService["limits"],
+  first = 0,
+  hostCores = availableParallelism(),
+) {
   const megabytes = Math.floor(parseSize(memory) / (1024 * 1024));
   const cores = coresOf(cpu);
   return {
     cpuShares: Math.max(2, Math.round(cores * 1024)),
-    cpuSet: cpuSet(Math.min(Math.max(Math.ceil(cores), 1), machine), first, machine),
+    cpuSet: cpuSet(Math.min(Math.max(Math.ceil(cores), 1), hostCores), first, hostCores),
     memory: megabytes,
     memorySwap: megabytes,
   };
 }
 
 /** Returns `count` cores starting at `first`, wrapping around to core 0. */
-function cpuSet(count: number, first: number, machine: number): string {
-  if (count === machine) return `0-${machine - 1}`;
-  const start = first % machine;
+function cpuSet(count: number, first: number, hostCores: number): string {
+  if (count === hostCores) return `0-${hostCores - 1}`;
+  const start = first % hostCores;
   const end = start + count;
-  if (end <= machine) return `${start}-${end - 1}`;
-  return `0-${end - machine - 1},${start}-${machine - 1}`;
+  if (end <= hostCores) return `${start}-${end - 1}`;
+  return `0-${end - hostCores - 1},${start}-${hostCores - 1}`;
 }
 
 export function toSeconds(duration: string): number {
@@ -104,7 +110,7 @@ export const ownedKeys = [
   "labels",
 ] as const;
 
-interface ContainerParts {
+interface ContainerSpec {
   /** Name of the service. */
   name: string;
   service: pulumi.Output<PlannedService>;
@@ -120,29 +126,29 @@ interface ContainerParts {
   position: number;
 }
 
-export function containerArgs(job: ClusterJob, parts: ContainerParts): docker.ContainerArgs {
-  const { name, service, image, volumes, directories, environment = {}, checksum, position } = parts;
-  const guards = service.apply(({ user, temporary }) => hardening(user, temporary));
+export function containerArgs(job: ClusterContext, spec: ContainerSpec): docker.ContainerArgs {
+  const { name, service, image, volumes, directories, environment = {}, checksum, position } = spec;
+  const security = service.apply(({ user, temporary }) => hardening(user, temporary));
   return {
-    user: guards.user,
-    readOnly: guards.readOnly,
-    securityOpts: guards.securityOpts,
-    capabilities: guards.capabilities,
-    tmpfs: guards.tmpfs,
-    restart: guards.restart,
-    mustRun: guards.mustRun,
-    logDriver: guards.logDriver,
-    logOpts: guards.apply(({ logOpts }) => ({ ...logOpts })),
+    user: security.user,
+    readOnly: security.readOnly,
+    securityOpts: security.securityOpts,
+    capabilities: security.capabilities,
+    tmpfs: security.tmpfs,
+    restart: security.restart,
+    mustRun: security.mustRun,
+    logDriver: security.logDriver,
+    logOpts: security.apply(({ logOpts }) => ({ ...logOpts })),
     ...limitArgs(service.limits, position),
     ulimits: service.apply(({ openFiles }) =>
       openFiles === undefined ? undefined : [{ name: "nofile", soft: openFiles, hard: openFiles }],
     ) as pulumi.Output<{ name: string; soft: number; hard: number }[]>,
     gpus: service.apply(({ gpus }) => (gpus === undefined ? undefined : gpuOption(gpus))) as pulumi.Output<string>,
-    name: dockerNameOf(job.place, name),
-    image: imageIdOf(job.host, image),
+    name: getDockerName(job.place, name),
+    image: getImageId(job.host, image),
     entrypoints: service.apply(({ entryPoint }) => entryPoint) as pulumi.Output<string[]>,
     command: service.command,
-    envs: environmentOf(service, environment),
+    envs: toEnvList(service, environment),
     networksAdvanced: pulumi
       .all([job.network.name, service])
       .apply(([network, { aliases }]) => [{ name: network, aliases: [...new Set([name, ...aliases])] }]),
@@ -197,7 +203,7 @@ export function gpuOption({ driver, devices }: ServiceGpus): string {
   return `driver=${driver},${which}`;
 }
 
-interface ChecksumParts {
+interface ChecksumInputs {
   service: pulumi.Output<PlannedService>;
   image: docker.RemoteImage;
   /** The file resources and their mount paths. */
@@ -209,19 +215,19 @@ interface ChecksumParts {
  * and overrides.
  */
 export function containerChecksum(
-  { overrides, host }: Pick<ClusterJob, "overrides" | "host">,
+  { overrides, host }: Pick<ClusterContext, "overrides" | "host">,
   child: DockerChildName,
-  { service, image, files }: ChecksumParts,
+  { service, image, files }: ChecksumInputs,
 ): pulumi.Output<string> {
   const checksums = pulumi.all(files.map(({ resource }) => resource.checksum));
-  return pulumi.all([service, imageIdOf(host, image), checksums]).apply(([planned, imageId, sums]) => {
+  return pulumi.all([service, getImageId(host, image), checksums]).apply(([planned, imageId, sums]) => {
     const cold = files.flatMap(({ path }, index) =>
       planned.files.some(({ directory, reload }) => directory === path && reload === undefined)
         ? [[path, sums[index] ?? ""]]
         : [],
     );
     const override = overrides[child] ?? null;
-    const copies = copiesOf(planned);
+    const copies = getCopiedFiles(planned);
     const sum = checksumOf({
       checksum: planned.checksum,
       imageId,
@@ -234,12 +240,12 @@ export function containerChecksum(
   });
 }
 
-export function mountedDirectories(job: ClusterJob, service: string, paths: readonly string[]) {
+export function mountedDirectories(job: ClusterContext, service: string, paths: readonly string[]) {
   return paths.map((path) => ({ source: hostDirectory(job, service, path), target: path }));
 }
 
 /** The entire list is secret if any variable is. */
-function environmentOf(
+function toEnvList(
   service: pulumi.Output<PlannedService>,
   more: Readonly<Record<string, string>>,
 ): pulumi.Output<string[]> {

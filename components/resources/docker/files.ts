@@ -5,18 +5,18 @@ import * as pulumi from "@pulumi/pulumi";
 import { checksumOf } from "@quorumkit/schema";
 import type { PlannedService, ServiceFile } from "../../plan/service.ts";
 import { override } from "../children.ts";
-import { copiesBeside } from "../containers.ts";
+import { getCopiesDirectory } from "../containers.ts";
 import { ServiceFiles, type ServiceFilesArgs } from "../host/docker.ts";
-import { dockerNameOf, isCopied } from "./host.ts";
-import type { ClusterJob, Provided, ServiceShape } from "./job.ts";
+import { getDockerName, isCopied } from "./host.ts";
+import type { ClusterContext, ProvidedContents, ServiceShape } from "./job.ts";
 
 /** Returns the host directory that is mounted into a service at `path`. */
-export function hostDirectory({ place }: Pick<ClusterJob, "place">, service: string, path: string) {
+export function hostDirectory({ place }: Pick<ClusterContext, "place">, service: string, path: string) {
   return pulumi.interpolate`${place.directory}/${service}/${path.replaceAll(/[^A-Za-z0-9._-]+/g, "-").replace(/^-/, "")}`;
 }
 
 /** Maps the name of each copy to its source path. Returns undefined if no files are copied. */
-export function copiesOf({ hostPaths }: Pick<PlannedService, "hostPaths">): Record<string, string> | undefined {
+export function getCopiedFiles({ hostPaths }: Pick<PlannedService, "hostPaths">): Record<string, string> | undefined {
   const copied = hostPaths.filter(isCopied).map(({ host }) => [copyName(host), host] as const);
   return copied.length === 0 ? undefined : Object.fromEntries(copied);
 }
@@ -30,7 +30,7 @@ function copyName(path: string): string {
 export function hostMounts({ hostPaths }: Pick<PlannedService, "hostPaths">, directory: string) {
   return hostPaths.map((mounted) => ({
     type: "bind",
-    source: isCopied(mounted) ? `${copiesBeside(directory)}/${copyName(mounted.host)}` : mounted.host,
+    source: isCopied(mounted) ? `${getCopiesDirectory(directory)}/${copyName(mounted.host)}` : mounted.host,
     target: mounted.path,
     readOnly: true,
   }));
@@ -38,7 +38,7 @@ export function hostMounts({ hostPaths }: Pick<PlannedService, "hostPaths">, dir
 
 /** Creates the files of one service directory. The copies are stored next to the first directory. */
 export function createFiles(
-  job: ClusterJob,
+  job: ClusterContext,
   {
     name,
     path,
@@ -50,7 +50,7 @@ export function createFiles(
     /** Mount path of the directory. */
     path: string;
     service: pulumi.Output<PlannedService>;
-    provided: Provided;
+    provided: ProvidedContents;
   },
 ): ServiceFiles {
   const planned = service.apply(({ files }) => {
@@ -60,13 +60,15 @@ export function createFiles(
   });
   const args: ServiceFilesArgs = {
     directory: hostDirectory(job, name, path),
-    files: planned.apply(({ files }) => openTexts(files)),
+    files: planned.apply(({ files }) => getPlainContents(files)),
     secretFiles: pulumi.secret(
-      pulumi.all([planned, pulumi.output(provided)]).apply(([{ files }, known]) => secretTexts(name, files, known)),
+      pulumi
+        .all([planned, pulumi.output(provided)])
+        .apply(([{ files }, known]) => getSecretContents(name, files, known)),
     ),
-    copies: service.apply((each) => (each.files[0]?.directory === path ? copiesOf(each) : undefined)),
-    ...ownerOf(service),
-    container: dockerNameOf(job.place, name),
+    copies: service.apply((each) => (each.files[0]?.directory === path ? getCopiedFiles(each) : undefined)),
+    ...ownerArgs(service),
+    container: getDockerName(job.place, name),
     dockerHost: job.host.dockerHost,
     reload: planned.apply(({ reload }) => reload),
   };
@@ -82,11 +84,11 @@ export function createFiles(
 }
 
 /** Only root can change a file's owner to the service's user. */
-export function ownerOf(service: pulumi.Output<PlannedService>) {
+export function ownerArgs(service: pulumi.Output<PlannedService>) {
   return process.getuid?.() === 0 ? { owner: service.apply(({ user }) => user) } : {};
 }
 
-function openTexts(files: readonly ServiceFile[]): Record<string, string> {
+function getPlainContents(files: readonly ServiceFile[]): Record<string, string> {
   return Object.fromEntries(
     files.flatMap(({ name, content }) =>
       "text" in content && content.secret !== true ? [[name, content.text] as const] : [],
@@ -95,17 +97,17 @@ function openTexts(files: readonly ServiceFile[]): Record<string, string> {
 }
 
 /** Returns the secret contents by name, or undefined if there are none. */
-function secretTexts(
+function getSecretContents(
   service: string,
   files: readonly ServiceFile[],
   provided: Readonly<Record<string, string>>,
 ): Record<string, string> | undefined {
   const secret = files.filter(({ content }) => !("text" in content) || content.secret === true);
-  return secret.length === 0 ? undefined : allTexts(service, secret, provided);
+  return secret.length === 0 ? undefined : resolveContents(service, secret, provided);
 }
 
 /** Returns the file contents by name. Throws if a `from` value is not provided. */
-export function allTexts(
+export function resolveContents(
   service: string,
   files: readonly ServiceFile[],
   provided: Readonly<Record<string, string>>,
@@ -127,7 +129,7 @@ export function allTexts(
  * A retained volume outlives its resource and is found again by name.
  */
 export function createVolumes(
-  job: ClusterJob,
+  job: ClusterContext,
   { volumes }: ServiceShape,
   dependsOn: readonly pulumi.Resource[] = [],
 ): docker.Volume[] {
@@ -135,7 +137,7 @@ export function createVolumes(
     (volume) =>
       new docker.Volume(
         `${job.name}-${volume.name}`,
-        override(job, "volume", { name: dockerNameOf(job.place, volume.name) }, ["name"]),
+        override(job, "volume", { name: getDockerName(job.place, volume.name) }, ["name"]),
         {
           parent: job.component,
           provider: job.host.provider,
@@ -152,8 +154,8 @@ export function createVolumes(
  * Returns the resources whose replacement also replaces the container. The network and non-retained volumes cannot be
  * deleted while the container exists, and Pulumi does not infer that it must be deleted first.
  */
-export function replacedWith(
-  { network }: Pick<ClusterJob, "network">,
+export function getReplaceTriggers(
+  { network }: Pick<ClusterContext, "network">,
   { volumes: planned }: ServiceShape,
   volumes: readonly docker.Volume[],
 ): pulumi.Resource[] {

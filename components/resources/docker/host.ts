@@ -4,7 +4,7 @@ import * as pulumi from "@pulumi/pulumi";
 import { dockerName } from "../../plan/docker-host.ts";
 import type { PlannedService, ServicePlan } from "../../plan/service.ts";
 import { override, type Parent } from "../children.ts";
-import type { Place } from "../host/cluster.ts";
+import type { PlacementOutputs } from "../host/cluster.ts";
 import { DockerHost, type DockerHostArgs } from "../host/docker.ts";
 import type { DockerChildName, Host } from "./job.ts";
 
@@ -14,12 +14,12 @@ export function isCopied({ host, path }: PlannedService["hostPaths"][number]): b
 }
 
 /** Returns the name of a container or network, or a volume name prefix. */
-export function dockerNameOf({ origin }: Pick<Place, "origin">, service: pulumi.Input<string>) {
+export function getDockerName({ origin }: Pick<PlacementOutputs, "origin">, service: pulumi.Input<string>) {
   return pulumi.all([origin, service]).apply((names) => dockerName(...names));
 }
 
-export interface HostJob extends Parent<DockerChildName> {
-  place: Place;
+export interface HostContext extends Parent<DockerChildName> {
+  place: PlacementOutputs;
   /** All services that will run on the host. */
   plan: pulumi.Output<ServicePlan>;
   /** As in DOCKER_HOST. It must be the local daemon, because containers read local files. */
@@ -32,8 +32,8 @@ export interface HostJob extends Parent<DockerChildName> {
  * Runs preflight checks on the host, also in previews, and pulls the images. Creates nothing else. Every resource on the
  * host must be given the result.
  */
-export function createHost(job: HostJob): Host {
-  const { plan, place, dockerHost, option } = job;
+export function createHost(context: HostContext): Host {
+  const { plan, place, dockerHost, option } = context;
   const named = pulumi.all([plan, place.origin]);
   const args: DockerHostArgs = {
     dockerHost,
@@ -64,16 +64,18 @@ export function createHost(job: HostJob): Host {
       ),
     ),
   };
-  return lookAtHost(job, args);
+  return checkHost(context, args);
 }
 
 /** Checks a host. Uses the Docker provider that was passed to the component, or else creates one. */
-export function lookAtHost(parent: Parent<"host">, args: DockerHostArgs): Host {
+export function checkHost(parent: Parent<"host">, args: DockerHostArgs): Host {
   const { name, component } = parent;
   const { dockerHost } = args;
   const given = component.getProvider("docker:index/container:Container") as docker.Provider | undefined;
   const provided =
-    given === undefined ? {} : { provider: { host: saidOf(given.host) }, providerContext: saidOf(given.context) };
+    given === undefined
+      ? {}
+      : { provider: { host: knownOrUndefined(given.host) }, providerContext: knownOrUndefined(given.context) };
   const check = new DockerHost(
     `${name}-host`,
     override(parent, "host", { ...args, ...provided }, ["dockerHost", "stack", "ports", "containers", "loneNode"]),
@@ -87,25 +89,25 @@ export function lookAtHost(parent: Parent<"host">, args: DockerHostArgs): Host {
 }
 
 /** Returns a provider's input, or undefined if it was not set. A preview reports unset inputs as unknown. */
-function saidOf(value: pulumi.Output<string | undefined>): pulumi.Output<string | undefined> {
+function knownOrUndefined(value: pulumi.Output<string | undefined>): pulumi.Output<string | undefined> {
   const { isKnown } = value as pulumi.Output<string | undefined> & { isKnown: Promise<boolean> };
   return pulumi.output(isKnown.then((known) => (known ? value : undefined)));
 }
 
 /** Returns an image's current id. The image resource keeps the id from its last update, even after a rebuild. */
-export function imageIdOf({ check }: Pick<Host, "check">, image: docker.RemoteImage): pulumi.Output<string> {
+export function getImageId({ check }: Pick<Host, "check">, image: docker.RemoteImage): pulumi.Output<string> {
   return pulumi.all([check.imageIds, image.name]).apply(([ids, name]) => pulumi.output(ids?.[name] ?? image.imageId));
 }
 
-export interface NetworkJob extends Parent<DockerChildName> {
-  place: Place;
+export interface NetworkContext extends Parent<DockerChildName> {
+  place: PlacementOutputs;
   host: Host;
   plan: pulumi.Output<Pick<ServicePlan, "cluster" | "subnet">>;
 }
 
 /** Creates the network `<stack>-<cluster>`, on which services reach each other by name. */
-export function createNetwork(job: NetworkJob): docker.Network {
-  const { name, component, host, plan, place } = job;
+export function createNetwork(context: NetworkContext): docker.Network {
+  const { name, component, host, plan, place } = context;
   const named = pulumi.all([plan, place.origin]);
   const args: docker.NetworkArgs = {
     name: named.apply(([{ cluster }, stack]) => dockerName(stack, cluster)),
@@ -118,7 +120,7 @@ export function createNetwork(job: NetworkJob): docker.Network {
       { label: "quorumkit.stack", value: stack },
     ]),
   };
-  return new docker.Network(`${name}-network`, override(job, "network", args, ["name"]), {
+  return new docker.Network(`${name}-network`, override(context, "network", args, ["name"]), {
     parent: component,
     provider: host.provider,
     dependsOn: [host.check],

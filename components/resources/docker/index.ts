@@ -9,7 +9,14 @@
  * const { ready } = createService({ ...cluster, shape: shapeOf(planned), service, dependsOn: nodes.map((node) => node.ready) });
  * ```
  */
-export { createHost, createNetwork, dockerNameOf, imageIdOf, lookAtHost } from "./host.ts";
-export { type ClusterJob, type DockerChildName, type Host, type Provided, type ServiceShape, shapeOf } from "./job.ts";
-export { createNodes, type NodeJob, type NodesChildren } from "./nodes.ts";
+export { createHost, createNetwork, getDockerName, getImageId, checkHost } from "./host.ts";
+export {
+  type ClusterContext,
+  type DockerChildName,
+  type Host,
+  type ProvidedContents,
+  type ServiceShape,
+  getServiceShape,
+} from "./job.ts";
+export { createNodes, type NodeArgs, type NodesChildren } from "./nodes.ts";
 export { createService, type ServiceChildren } from "./service.ts";

@@ -4,7 +4,7 @@ import type * as pulumi from "@pulumi/pulumi";
 import { engines } from "@quorumkit/schema/internal/workloads.ts";
 import type { PlannedService } from "../../plan/service.ts";
 import type { Parent } from "../children.ts";
-import type { Place } from "../host/cluster.ts";
+import type { PlacementOutputs } from "../host/cluster.ts";
 import type { DockerHost } from "../host/docker.ts";
 
 /**
@@ -50,7 +50,7 @@ export interface ServiceShape {
   volumes: readonly { name: string; keep: boolean }[];
 }
 
-export function shapeOf({ name, kind, files, volumes }: PlannedService): ServiceShape {
+export function getServiceShape({ name, kind, files, volumes }: PlannedService): ServiceShape {
   return {
     name,
     kind,
@@ -61,16 +61,16 @@ export function shapeOf({ name, kind, files, volumes }: PlannedService): Service
   };
 }
 
-export interface ClusterJob extends Parent<DockerChildName> {
+export interface ClusterContext extends Parent<DockerChildName> {
   host: Host;
   network: docker.Network;
   /** Name of the cluster. */
   cluster: pulumi.Input<string>;
   /** Its directory contains the files that containers read, in one subdirectory per service. */
-  place: Place;
+  place: PlacementOutputs;
   /** How long a container may take to become healthy, or a node to become ready. */
   startTimeout: pulumi.Input<string>;
 }
 
 /** Secret file contents that are generated at deployment, keyed by a file's `from`. */
-export type Provided = Readonly<Record<string, pulumi.Input<string>>>;
+export type ProvidedContents = Readonly<Record<string, pulumi.Input<string>>>;

@@ -5,8 +5,17 @@ import { readClusterSpec } from "@quorumkit/schema";
 import { recordResources, valueOf, type Registered } from "../../../test/engine/mocks.ts";
 import { planCluster, type PlannedNode } from "../../plan/plan.ts";
 import type { PlannedService } from "../../plan/service.ts";
-import { createNodes, shapeOf, type NodesChildren } from "./index.ts";
-import { dockerHost, inputsOf, isRoot, jobWith, labelsOf, planOf, prometheus, secretOf } from "./testing/fixtures.ts";
+import { createNodes, getServiceShape, type NodesChildren } from "./index.ts";
+import {
+  dockerHost,
+  getInputs,
+  isRoot,
+  createClusterContext,
+  getLabels,
+  createPlan,
+  prometheus,
+  unwrapSecret,
+} from "./testing/fixtures.ts";
 
 let resources: Registered[];
 
@@ -21,7 +30,7 @@ describe("nodes", () => {
   assert.ok(spec);
   const plan = planCluster(spec, { of: () => ({ dataDirectory: "/var/lib/coordinator" }) });
 
-  function serviceOf({ id, coldChecksum }: PlannedNode): PlannedService {
+  function toService({ id, coldChecksum }: PlannedNode): PlannedService {
     return {
       ...prometheus,
       name: id,
@@ -49,17 +58,17 @@ describe("nodes", () => {
     };
   }
 
-  async function makeNodes(): Promise<NodesChildren> {
-    const services = plan.nodes.map(serviceOf);
-    const job = jobWith(planOf(...services.map((service) => ({ ...service, ports: [] }))));
+  async function deployNodes(): Promise<NodesChildren> {
+    const services = plan.nodes.map(toService);
+    const job = createClusterContext(createPlan(...services.map((service) => ({ ...service, ports: [] }))));
     const made = createNodes({
       ...job,
       joinToken: "the-token",
       nodes: plan.nodes.map((known, index) => {
-        const service = serviceOf(known);
+        const service = toService(known);
         const node: pulumi.Output<unknown> = pulumi.output<unknown>(known);
         return {
-          shape: shapeOf(service),
+          shape: getServiceShape(service),
           service: pulumi.output(service),
           known,
           node: node as pulumi.Output<PlannedNode>,
@@ -73,7 +82,7 @@ describe("nodes", () => {
   }
 
   test("are created in sequence, after the leadership transfer resource", async () => {
-    await makeNodes();
+    await deployNodes();
     const order = resources
       .map(({ name }) => name)
       .filter((name) => /leader|orders-\d(?:$|-(?:config|ready)$)/.test(name));
@@ -84,7 +93,7 @@ describe("nodes", () => {
   });
 
   test("share one image, and each have a config, volume, container and readiness resource", async () => {
-    await makeNodes();
+    await deployNodes();
     const own = resources.filter(({ name }) => name.startsWith("orders-orders-2"));
     assert.deepEqual(own.map(({ type, name }) => `${type} ${name}`).sort(), [
       "docker:index/container:Container orders-orders-2",
@@ -96,9 +105,9 @@ describe("nodes", () => {
   });
 
   test("get their files next to their config, and an admission file for rejoining", async () => {
-    await makeNodes();
-    const { files, config, owner, ...inputs } = inputsOf(resources, "orders-orders-2-config");
-    assert.deepEqual(secretOf(files), { "join-token": "the-token", "node.key": "key of orders-2" });
+    await deployNodes();
+    const { files, config, owner, ...inputs } = getInputs(resources, "orders-orders-2-config");
+    assert.deepEqual(unwrapSecret(files), { "join-token": "the-token", "node.key": "key of orders-2" });
     assert.equal((config as { node: { id: string } }).node.id, "orders-2");
     assert.deepEqual(owner, isRoot ? { uid: 10_001, gid: 10_001 } : undefined);
     assert.deepEqual(inputs, {
@@ -107,7 +116,7 @@ describe("nodes", () => {
       dockerHost,
       address: "http://127.0.0.1:8081",
     });
-    const { envs, mounts } = inputsOf(resources, "orders-orders-2");
+    const { envs, mounts } = getInputs(resources, "orders-orders-2");
     assert.deepEqual(envs, ["QUORUMKIT_ADMISSION_FILE=/etc/quorumkit/admission"]);
     assert.deepEqual(mounts, [
       {
@@ -121,8 +130,8 @@ describe("nodes", () => {
   });
 
   test("wait until they run their config or are waiting for the other members", async () => {
-    await makeNodes();
-    assert.deepEqual(inputsOf(resources, "orders-orders-2-ready"), {
+    await deployNodes();
+    assert.deepEqual(getInputs(resources, "orders-orders-2-ready"), {
       container: "stack-orders-2",
       containerId: "orders-orders-2-id",
       dockerHost,
@@ -135,9 +144,9 @@ describe("nodes", () => {
   });
 
   test("are rolled out according to their checksum labels", async () => {
-    await makeNodes();
-    const { joinToken, ...inputs } = inputsOf(resources, "orders-leader");
-    assert.equal(secretOf(joinToken), "the-token");
+    await deployNodes();
+    const { joinToken, ...inputs } = getInputs(resources, "orders-leader");
+    assert.equal(unwrapSecret(joinToken), "the-token");
     assert.deepEqual(inputs, {
       cluster: "orders",
       dockerHost,
@@ -145,7 +154,7 @@ describe("nodes", () => {
         id: `orders-${number}`,
         address: `http://127.0.0.1:${8079 + number}`,
         container: `stack-orders-${number}`,
-        rolls: labelsOf(resources, `orders-orders-${number}`)["quorumkit.checksum"],
+        rolls: getLabels(resources, `orders-orders-${number}`)["quorumkit.checksum"],
       })),
     });
   });

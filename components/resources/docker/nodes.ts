@@ -11,13 +11,21 @@ import type { PlannedNode } from "../../plan/plan.ts";
 import type { PlannedService } from "../../plan/service.ts";
 import { configDirectory } from "../containers.ts";
 import { containerArgs, containerChecksum, mountedDirectories, ownedKeys } from "./container.ts";
-import { allTexts, copiesOf, createFiles, createVolumes, hostDirectory, ownerOf, replacedWith } from "./files.ts";
-import { dockerNameOf } from "./host.ts";
-import type { ClusterJob, Provided, ServiceShape } from "./job.ts";
+import {
+  resolveContents,
+  getCopiedFiles,
+  createFiles,
+  createVolumes,
+  hostDirectory,
+  ownerArgs,
+  getReplaceTriggers,
+} from "./files.ts";
+import { getDockerName } from "./host.ts";
+import type { ClusterContext, ProvidedContents, ServiceShape } from "./job.ts";
 import { createService, type ServiceChildren } from "./service.ts";
 
 /** One node. Its service is named after its id. */
-export interface NodeJob {
+export interface NodeArgs {
   shape: ServiceShape;
   /** Its files in {@link configDirectory}, except `node.yaml`, are written next to its config. */
   service: pulumi.Output<PlannedService>;
@@ -27,14 +35,14 @@ export interface NodeJob {
   /** The address of its API from this host. */
   address: pulumi.Output<string>;
   /** File contents that are not in the plan (join token, certificates). */
-  provided?: Provided;
+  provided?: ProvidedContents;
   /** The workload's engine, which shares the node's volumes. */
   sidecar?: { shape: ServiceShape; service: pulumi.Output<PlannedService> } | undefined;
 }
 
-export interface NodesJob extends ClusterJob {
+export interface NodesContext extends ClusterContext {
   /** In start and rollout order. */
-  nodes: readonly NodeJob[];
+  nodes: readonly NodeArgs[];
   joinToken: pulumi.Input<string>;
   dependsOn?: readonly pulumi.Resource[];
 }
@@ -65,24 +73,24 @@ export interface NodesChildren {
  * previous one is ready. Sidecars are also replaced one at a time. A node that waits for later nodes counts as started as
  * long as none of them is serving. Hot-reloadable changes to the config and its files are reloaded.
  */
-export function createNodes(job: NodesJob): NodesChildren {
-  const { name, component, host, nodes, cluster, joinToken, dependsOn = [] } = job;
+export function createNodes(context: NodesContext): NodesChildren {
+  const { name, component, host, nodes, cluster, joinToken, dependsOn = [] } = context;
   const [first] = nodes;
   if (first === undefined) throw new Error("a cluster has at least one node");
   const image = new docker.RemoteImage(
     `${name}-node-image`,
-    override(job, "image", { name: first.service.image.name, keepLocally: true }, ["name"]),
+    override(context, "image", { name: first.service.image.name, keepLocally: true }, ["name"]),
     { parent: component, provider: host.provider, dependsOn: [host.check] },
   );
-  const parts = nodes.map((node) => partsOf(job, node, image));
+  const prepared = nodes.map((node) => prepareNode(context, node, image));
   const leaderArgs: LeaderLastArgs = {
     cluster,
     nodes: pulumi.all(
       nodes.map(({ shape, address }, index) => ({
         id: shape.name,
         address,
-        container: dockerNameOf(job.place, shape.name),
-        rolls: parts[index]?.checksum ?? "",
+        container: getDockerName(context.place, shape.name),
+        rolls: prepared[index]?.checksum ?? "",
       })),
     ),
     dockerHost: host.dockerHost,
@@ -90,65 +98,69 @@ export function createNodes(job: NodesJob): NodesChildren {
   };
   const leader = new LeaderLast(
     `${name}-leader`,
-    override(job, "leader", leaderArgs, ["cluster", "nodes", "dockerHost", "joinToken"]),
+    override(context, "leader", leaderArgs, ["cluster", "nodes", "dockerHost", "joinToken"]),
     { parent: component, dependsOn: [host.check] },
   );
-  const made: NodeChildren[] = [];
+  const created: NodeChildren[] = [];
   let previousSidecar: pulumi.Resource[] = [];
-  for (const [position, part] of parts.entries()) {
-    const previous = made.at(-1);
+  for (const [position, part] of prepared.entries()) {
+    const previous = created.at(-1);
     const after = [leader, ...dependsOn, ...(previous === undefined ? [] : [previous.ready])];
-    const node = createNode(job, part, { image, position, after });
-    made.push(node);
+    const node = createNode(context, part, { image, position, after });
+    created.push(node);
     const { shape, sidecar } = part.node;
     if (sidecar === undefined) continue;
     const children = createService({
-      ...job,
+      ...context,
       ...sidecar,
       position,
       // The node's container initializes the shared volumes.
       dependsOn: [node.container, ...previousSidecar],
-      replaceWith: replacedWith(job, shape, part.volumes),
+      replaceWith: getReplaceTriggers(context, shape, part.volumes),
     });
     Object.assign(node, { [camelCase(sidecar.shape.kind.replaceAll("-", "_"))]: children });
     previousSidecar = [children.ready];
   }
-  return { image, leader, nodes: made };
+  return { image, leader, nodes: created };
 }
 
 /** The parts of a node that exist before the rollout replaces anything. */
-interface Parts {
-  node: NodeJob;
+interface PreparedNode {
+  node: NodeArgs;
   volumes: docker.Volume[];
   mounted: { path: string; resource: ServiceFiles }[];
   checksum: pulumi.Output<string>;
 }
 
-function partsOf(job: NodesJob, node: NodeJob, image: docker.RemoteImage): Parts {
+function prepareNode(context: NodesContext, node: NodeArgs, image: docker.RemoteImage): PreparedNode {
   const { shape, service, provided = {} } = node;
   const mounted = shape.directories
     .filter((path) => path !== configDirectory)
-    .map((path) => ({ path, resource: createFiles(job, { name: shape.name, path, service, provided }) }));
-  const checksum = containerChecksum(job, "node", { service, image, files: mounted });
-  return { node, volumes: createVolumes(job, shape, job.dependsOn), mounted, checksum };
+    .map((path) => ({ path, resource: createFiles(context, { name: shape.name, path, service, provided }) }));
+  const checksum = containerChecksum(context, "node", { service, image, files: mounted });
+  return { node, volumes: createVolumes(context, shape, context.dependsOn), mounted, checksum };
 }
 
-interface Standing {
+interface RolloutPosition {
   image: docker.RemoteImage;
   position: number;
   /** The node is not changed until these resources are done. */
   after: readonly pulumi.Resource[];
 }
 
-function createNode(job: NodesJob, parts: Parts, { image, position, after }: Standing): NodeChildren {
-  const { name: component, host, nodes, startTimeout } = job;
-  const { node, volumes, mounted, checksum } = parts;
+function createNode(
+  context: NodesContext,
+  prepared: PreparedNode,
+  { image, position, after }: RolloutPosition,
+): NodeChildren {
+  const { name: component, host, nodes, startTimeout } = context;
+  const { node, volumes, mounted, checksum } = prepared;
   const { shape, service, address } = node;
   const name = `${component}-${shape.name}`;
   const files = mounted.map(({ resource }) => resource);
   const config = new NodeConfigFile(
     `${name}-config`,
-    override(job, "config", configFileArgs(job, node), [
+    override(context, "config", configFileArgs(context, node), [
       "path",
       "config",
       "secretConfig",
@@ -156,19 +168,19 @@ function createNode(job: NodesJob, parts: Parts, { image, position, after }: Sta
       "container",
       "dockerHost",
     ]),
-    { parent: job.component, dependsOn: [host.check, ...after] },
+    { parent: context.component, dependsOn: [host.check, ...after] },
   );
   const container = new docker.Container(
     name,
     override(
-      job,
+      context,
       "node",
-      containerArgs(job, {
+      containerArgs(context, {
         name: shape.name,
         service,
         image,
         volumes,
-        directories: mountedDirectories(job, shape.name, [configDirectory, ...mounted.map(({ path }) => path)]),
+        directories: mountedDirectories(context, shape.name, [configDirectory, ...mounted.map(({ path }) => path)]),
         environment: { QUORUMKIT_ADMISSION_FILE: `${configDirectory}/admission` },
         checksum,
         position,
@@ -176,15 +188,15 @@ function createNode(job: NodesJob, parts: Parts, { image, position, after }: Sta
       ownedKeys,
     ),
     {
-      parent: job.component,
+      parent: context.component,
       provider: host.provider,
       dependsOn: [config, ...files, ...after],
       deleteBeforeReplace: true,
-      replaceWith: replacedWith(job, shape, volumes),
+      replaceWith: getReplaceTriggers(context, shape, volumes),
     },
   );
   const readyArgs: NodeReadyArgs = {
-    container: dockerNameOf(job.place, shape.name),
+    container: getDockerName(context.place, shape.name),
     containerId: container.id,
     dockerHost: host.dockerHost,
     address,
@@ -195,27 +207,27 @@ function createNode(job: NodesJob, parts: Parts, { image, position, after }: Sta
   };
   const ready = new NodeReady(
     `${name}-ready`,
-    override(job, "ready", readyArgs, ["container", "containerId", "dockerHost", "configChecksum", "nodeId"]),
-    { parent: job.component, dependsOn: [container] },
+    override(context, "ready", readyArgs, ["container", "containerId", "dockerHost", "configChecksum", "nodeId"]),
+    { parent: context.component, dependsOn: [container] },
   );
   return { config, volumes, files, container, ready };
 }
 
-function configFileArgs(job: NodesJob, node: NodeJob): NodeConfigFileArgs {
+function configFileArgs(context: NodesContext, node: NodeArgs): NodeConfigFileArgs {
   const { shape, service, known, address, provided = {} } = node;
   const beside = pulumi.all([service, pulumi.output(provided)]).apply(([planned, texts]) => {
     const files = planned.files.filter(({ directory }) => directory === configDirectory);
     const others = files.flatMap((each) => each.files).filter(({ name }) => name !== "node.yaml");
-    return others.length === 0 ? undefined : allTexts(shape.name, others, texts);
+    return others.length === 0 ? undefined : resolveContents(shape.name, others, texts);
   });
   return {
-    path: pulumi.interpolate`${hostDirectory(job, shape.name, configDirectory)}/node.yaml`,
+    path: pulumi.interpolate`${hostDirectory(context, shape.name, configDirectory)}/node.yaml`,
     ...configArgs(known, node.node),
     files: pulumi.secret(beside),
-    copies: service.apply(copiesOf),
-    ...ownerOf(service),
-    container: dockerNameOf(job.place, shape.name),
-    dockerHost: job.host.dockerHost,
+    copies: service.apply(getCopiedFiles),
+    ...ownerArgs(service),
+    container: getDockerName(context.place, shape.name),
+    dockerHost: context.host.dockerHost,
     address,
   };
 }

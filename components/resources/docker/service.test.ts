@@ -4,8 +4,17 @@ import * as pulumi from "@pulumi/pulumi";
 import { recordResources, valueOf, type Registered } from "../../../test/engine/mocks.ts";
 import type { Override } from "../../plan/args/overrides.ts";
 import type { PlannedService, ServicePlan } from "../../plan/service.ts";
-import { createService, shapeOf, type DockerChildName, type ServiceChildren } from "./index.ts";
-import { dockerHost, inputsOf, isRoot, jobWith, labelsOf, planOf, prometheus, secretOf } from "./testing/fixtures.ts";
+import { createService, getServiceShape, type DockerChildName, type ServiceChildren } from "./index.ts";
+import {
+  dockerHost,
+  getInputs,
+  isRoot,
+  createClusterContext,
+  getLabels,
+  createPlan,
+  prometheus,
+  unwrapSecret,
+} from "./testing/fixtures.ts";
 
 let resources: Registered[];
 
@@ -15,22 +24,22 @@ beforeEach(async () => {
   resources = await recordResources();
 });
 
-async function makeService(
+async function deployService(
   planned: PlannedService = prometheus,
   overrides?: Partial<Record<DockerChildName, Override>>,
 ): Promise<ServiceChildren> {
   const service = pulumi.output(planned);
-  const job = jobWith(planOf(planned), overrides);
+  const job = createClusterContext(createPlan(planned), overrides);
   const provided = { "scrape-token": pulumi.secret("drawn") };
-  const made = createService({ ...job, shape: shapeOf(planned), service, provided, position: 1 });
+  const made = createService({ ...job, shape: getServiceShape(planned), service, provided, position: 1 });
   await Promise.all([made.ready, made.container, ...made.files, ...made.volumes].map(({ urn }) => valueOf(urn)));
   return made;
 }
 
 describe("a host", () => {
   test("is checked for everything that will run on it", async () => {
-    await makeService();
-    const { hostPaths, images, ports, ...rest } = inputsOf(resources, "orders-host");
+    await deployService();
+    const { hostPaths, images, ports, ...rest } = getInputs(resources, "orders-host");
     assert.deepEqual(rest, {
       dockerHost,
       option: "target.compose.docker_host",
@@ -47,7 +56,7 @@ describe("a host", () => {
   });
 
   test("is checked before the provider and all other resources are created", async () => {
-    await makeService();
+    await deployService();
     const order = resources.map(({ name }) => name);
     const first = order.indexOf("orders-host");
     const made = order.filter((name) => name !== "orders" && name !== "orders-host");
@@ -56,8 +65,8 @@ describe("a host", () => {
 
   test("gets a cluster network with the requested subnet", async () => {
     const plan = pulumi.output<ServicePlan>({ cluster: "orders", services: [], subnet: "172.20.0.0/16" });
-    await valueOf(jobWith(plan).network.urn);
-    const { labels, ...inputs } = inputsOf(resources, "orders-network");
+    await valueOf(createClusterContext(plan).network.urn);
+    const { labels, ...inputs } = getInputs(resources, "orders-network");
     assert.deepEqual(inputs, { name: "stack-orders", driver: "bridge", ipamConfigs: [{ subnet: "172.20.0.0/16" }] });
     assert.equal((labels as unknown[]).length, 2);
   });
@@ -65,7 +74,7 @@ describe("a host", () => {
 
 describe("a service", () => {
   test("consists of an image, volumes, files, a container and a readiness resource", async () => {
-    await makeService();
+    await deployService();
     assert.deepEqual(resources.map(({ type, name }) => `${type} ${name}`).sort(), [
       "docker:index/container:Container orders-prometheus",
       "docker:index/network:Network orders-network",
@@ -81,10 +90,10 @@ describe("a service", () => {
   });
 
   test("separates plain files from secret files", async () => {
-    await makeService();
-    const { files, secretFiles, owner, ...inputs } = inputsOf(resources, "orders-prometheus-files-etc-prometheus");
+    await deployService();
+    const { files, secretFiles, owner, ...inputs } = getInputs(resources, "orders-prometheus-files-etc-prometheus");
     assert.deepEqual(files, { "prometheus.yml": "scrape: []", "rules/cluster.yaml": "groups: []" });
-    assert.deepEqual(secretOf(secretFiles), { password: "hidden", token: "drawn" });
+    assert.deepEqual(unwrapSecret(secretFiles), { password: "hidden", token: "drawn" });
     assert.deepEqual(owner, isRoot ? { uid: 65534, gid: 65534 } : undefined);
     assert.deepEqual(inputs, {
       directory: "/var/lib/state/prometheus/etc-prometheus",
@@ -92,12 +101,12 @@ describe("a service", () => {
       dockerHost,
       reload: { kind: "signal", signal: "SIGHUP" },
     });
-    assert.equal(inputsOf(resources, "orders-prometheus-files-etc-more")["reload"], undefined);
+    assert.equal(getInputs(resources, "orders-prometheus-files-etc-more")["reload"], undefined);
   });
 
   test("is a hardened container with limits, on the cluster's network", async () => {
-    await makeService();
-    const { labels, cpuSet, ...inputs } = inputsOf(resources, "orders-prometheus");
+    await deployService();
+    const { labels, cpuSet, ...inputs } = getInputs(resources, "orders-prometheus");
     assert.match(String(cpuSet), /^\d+-\d+$/);
     assert.equal((labels as unknown[]).length, 5);
     assert.deepEqual(inputs, {
@@ -143,8 +152,8 @@ describe("a service", () => {
   });
 
   test("has labels with its owner and checksum", async () => {
-    await makeService();
-    const { "quorumkit.checksum": checksum, ...labels } = labelsOf(resources, "orders-prometheus");
+    await deployService();
+    const { "quorumkit.checksum": checksum, ...labels } = getLabels(resources, "orders-prometheus");
     assert.deepEqual(labels, {
       team: "orders",
       "quorumkit.cluster": "orders",
@@ -157,8 +166,8 @@ describe("a service", () => {
   test("is replaced if its checksum or an override changes, but not if a reloadable file does", async () => {
     const checksumWith = async (planned: PlannedService, overrides?: Partial<Record<DockerChildName, Override>>) => {
       resources = await recordResources();
-      await makeService(planned, overrides);
-      return labelsOf(resources, "orders-prometheus")["quorumkit.checksum"];
+      await deployService(planned, overrides);
+      return getLabels(resources, "orders-prometheus")["quorumkit.checksum"];
     };
     const before = await checksumWith(prometheus);
     const [reloaded, other] = prometheus.files;
@@ -171,35 +180,35 @@ describe("a service", () => {
 
   test("gets copies of the files in the spec, which can be updated while it runs", async () => {
     const hostPaths = [...prometheus.hostPaths, { host: "/srv/live/ca.pem", path: "/srv/live/ca.pem" }];
-    await makeService();
-    const before = labelsOf(resources, "orders-prometheus")["quorumkit.checksum"];
+    await deployService();
+    const before = getLabels(resources, "orders-prometheus")["quorumkit.checksum"];
     resources = await recordResources();
-    await makeService({ ...prometheus, hostPaths });
-    const copies = inputsOf(resources, "orders-prometheus-files-etc-prometheus")["copies"] as Record<string, string>;
+    await deployService({ ...prometheus, hostPaths });
+    const copies = getInputs(resources, "orders-prometheus-files-etc-prometheus")["copies"] as Record<string, string>;
     const [name = ""] = Object.keys(copies);
     assert.match(name, /^[0-9a-f]{8}-ca\.pem$/);
     assert.deepEqual(copies, { [name]: "/srv/live/ca.pem" });
-    assert.equal(inputsOf(resources, "orders-prometheus-files-etc-more")["copies"], undefined);
-    const mounts = inputsOf(resources, "orders-prometheus")["mounts"] as { source: string; target: string }[];
+    assert.equal(getInputs(resources, "orders-prometheus-files-etc-more")["copies"], undefined);
+    const mounts = getInputs(resources, "orders-prometheus")["mounts"] as { source: string; target: string }[];
     assert.deepEqual(
       mounts.filter(({ target }) => target.endsWith("/ca.pem")).map(({ source }) => source),
       [`/var/lib/state/prometheus/etc-prometheus.copies/${name}`],
     );
-    assert.notEqual(labelsOf(resources, "orders-prometheus")["quorumkit.checksum"], before);
-    assert.deepEqual(inputsOf(resources, "orders-host")["hostPaths"], [
+    assert.notEqual(getLabels(resources, "orders-prometheus")["quorumkit.checksum"], before);
+    assert.deepEqual(getInputs(resources, "orders-host")["hostPaths"], [
       { path: "/srv/ca.crt", container: "stack-prometheus" },
       { path: "/srv/live/ca.pem", container: "stack-prometheus", copied: true },
     ]);
   });
 
   test("hides its environment if a variable is secret", async () => {
-    await makeService({ ...prometheus, environment: { A: { text: "1" }, P: { text: "hidden", secret: true } } });
-    assert.deepEqual(secretOf(inputsOf(resources, "orders-prometheus")["envs"]), ["A=1", "P=hidden"]);
+    await deployService({ ...prometheus, environment: { A: { text: "1" }, P: { text: "hidden", secret: true } } });
+    assert.deepEqual(unwrapSecret(getInputs(resources, "orders-prometheus")["envs"]), ["A=1", "P=hidden"]);
   });
 
   test("has a readiness resource", async () => {
-    await makeService();
-    assert.deepEqual(inputsOf(resources, "orders-prometheus-ready"), {
+    await deployService();
+    assert.deepEqual(getInputs(resources, "orders-prometheus-ready"), {
       container: "stack-prometheus",
       containerId: "orders-prometheus-id",
       dockerHost,
@@ -208,11 +217,11 @@ describe("a service", () => {
   });
 
   test("can be overridden by its kind", async () => {
-    await makeService(prometheus, {
+    await deployService(prometheus, {
       prometheus: { merge: { restart: "no" } },
       ready: { merge: { startTimeout: "5s" } },
     });
-    assert.equal(inputsOf(resources, "orders-prometheus")["restart"], "no");
-    assert.equal(inputsOf(resources, "orders-prometheus-ready")["startTimeout"], "5s");
+    assert.equal(getInputs(resources, "orders-prometheus")["restart"], "no");
+    assert.equal(getInputs(resources, "orders-prometheus-ready")["startTimeout"], "5s");
   });
 });

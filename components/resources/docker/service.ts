@@ -5,15 +5,15 @@ import { override } from "../children.ts";
 import { type ServiceFiles, ServiceReady, type ServiceReadyArgs } from "../host/docker.ts";
 import type { PlannedService } from "../../plan/service.ts";
 import { containerArgs, containerChecksum, mountedDirectories, ownedKeys } from "./container.ts";
-import { createFiles, createVolumes, replacedWith } from "./files.ts";
-import { dockerNameOf } from "./host.ts";
-import type { ClusterJob, Provided, ServiceShape } from "./job.ts";
+import { createFiles, createVolumes, getReplaceTriggers } from "./files.ts";
+import { getDockerName } from "./host.ts";
+import type { ClusterContext, ProvidedContents, ServiceShape } from "./job.ts";
 
-export interface ServiceJob extends ClusterJob {
+export interface ServiceContext extends ClusterContext {
   shape: ServiceShape;
   service: pulumi.Output<PlannedService>;
   /** File contents that are not in the plan. */
-  provided?: Provided;
+  provided?: ProvidedContents;
   /** The readiness resources of the services in the plan's `after`. */
   dependsOn?: readonly pulumi.Resource[];
   /** Resources whose replacement replaces the container, in addition to its volumes and network. */
@@ -37,7 +37,7 @@ export interface ServiceChildren {
  * Creates the container, volumes and files of a non-node service, and waits until it is healthy. Changed files are reloaded
  * if the plan specifies how. A changed checksum replaces the container.
  */
-export function createService(job: ServiceJob): ServiceChildren {
+export function createService(context: ServiceContext): ServiceChildren {
   const {
     name: component,
     host,
@@ -48,32 +48,32 @@ export function createService(job: ServiceJob): ServiceChildren {
     position = 0,
     startTimeout,
     replaceWith = [],
-  } = job;
+  } = context;
   const name = `${component}-${shape.name}`;
-  const options = { parent: job.component, provider: host.provider };
+  const options = { parent: context.component, provider: host.provider };
   const image = new docker.RemoteImage(
     `${name}-image`,
-    override(job, "image", { name: service.image.name, keepLocally: true }, ["name"]),
+    override(context, "image", { name: service.image.name, keepLocally: true }, ["name"]),
     { ...options, dependsOn: [host.check] },
   );
-  const volumes = createVolumes(job, shape);
+  const volumes = createVolumes(context, shape);
   const mounted = shape.directories.map((path) => ({
     path,
-    resource: createFiles(job, { name: shape.name, path, service, provided }),
+    resource: createFiles(context, { name: shape.name, path, service, provided }),
   }));
   const files = mounted.map(({ resource }) => resource);
-  const checksum = containerChecksum(job, shape.kind, { service, image, files: mounted });
+  const checksum = containerChecksum(context, shape.kind, { service, image, files: mounted });
   const container = new docker.Container(
     name,
     override(
-      job,
+      context,
       shape.kind,
-      containerArgs(job, {
+      containerArgs(context, {
         name: shape.name,
         service,
         image,
         volumes,
-        directories: mountedDirectories(job, shape.name, shape.directories),
+        directories: mountedDirectories(context, shape.name, shape.directories),
         checksum,
         position,
       }),
@@ -83,19 +83,19 @@ export function createService(job: ServiceJob): ServiceChildren {
       ...options,
       dependsOn: [...files, ...dependsOn],
       deleteBeforeReplace: true,
-      replaceWith: [...replacedWith(job, shape, volumes), ...replaceWith],
+      replaceWith: [...getReplaceTriggers(context, shape, volumes), ...replaceWith],
     },
   );
   const readyArgs: ServiceReadyArgs = {
-    container: dockerNameOf(job.place, shape.name),
+    container: getDockerName(context.place, shape.name),
     containerId: container.id,
     dockerHost: host.dockerHost,
     startTimeout,
   };
   const ready = new ServiceReady(
     `${name}-ready`,
-    override(job, "ready", readyArgs, ["container", "containerId", "dockerHost"]),
-    { parent: job.component, dependsOn: [container] },
+    override(context, "ready", readyArgs, ["container", "containerId", "dockerHost"]),
+    { parent: context.component, dependsOn: [container] },
   );
   return { image, volumes, files, container, ready };
 }

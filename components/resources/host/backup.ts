@@ -1,7 +1,7 @@
 /** The check that runs before a cluster with backups, or with `restore`, is bootstrapped. */
 import * as pulumi from "@pulumi/pulumi";
 import type { KubernetesConnection } from "./kubernetes.ts";
-import { type Get, getterOf, instancesOf, KitResource } from "./resource-class.ts";
+import { type Get, createGetter, createInstanceCheck, KitResource } from "./resource-class.ts";
 
 /** The members' data locations and API addresses. */
 export interface MemberStorage {
@@ -48,8 +48,8 @@ export interface BootstrapCheckArgs {
  */
 export class BootstrapCheck extends KitResource {
   static readonly __pulumiType = "quorumkit:backup:BootstrapCheck";
-  static readonly get: Get<BootstrapCheck, BootstrapCheckArgs> = getterOf(BootstrapCheck);
-  static override readonly isInstance = instancesOf<BootstrapCheck>(BootstrapCheck.__pulumiType);
+  static readonly get: Get<BootstrapCheck, BootstrapCheckArgs> = createGetter(BootstrapCheck);
+  static override readonly isInstance = createInstanceCheck<BootstrapCheck>(BootstrapCheck.__pulumiType);
 
   constructor(name: string, args: BootstrapCheckArgs, opts?: pulumi.CustomResourceOptions) {
     super(BootstrapCheck.__pulumiType, name, { ...args }, opts);

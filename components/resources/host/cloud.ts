@@ -1,6 +1,6 @@
 /** Guard resources that cloud resources depend on. */
 import type * as pulumi from "@pulumi/pulumi";
-import { type Get, getterOf, instancesOf, KitResource } from "./resource-class.ts";
+import { type Get, createGetter, createInstanceCheck, KitResource } from "./resource-class.ts";
 
 /** Arguments of {@link FixedOptions}. */
 export interface FixedOptionsArgs {
@@ -16,8 +16,8 @@ export interface FixedOptionsArgs {
  */
 export class FixedOptions extends KitResource {
   static readonly __pulumiType = "quorumkit:cloud:FixedOptions";
-  static readonly get: Get<FixedOptions, FixedOptionsArgs> = getterOf(FixedOptions);
-  static override readonly isInstance = instancesOf<FixedOptions>(FixedOptions.__pulumiType);
+  static readonly get: Get<FixedOptions, FixedOptionsArgs> = createGetter(FixedOptions);
+  static override readonly isInstance = createInstanceCheck<FixedOptions>(FixedOptions.__pulumiType);
 
   constructor(name: string, args: FixedOptionsArgs, opts?: pulumi.CustomResourceOptions) {
     super(FixedOptions.__pulumiType, name, { ...args }, opts);

@@ -1,6 +1,6 @@
 /** Cluster-level resources: membership, file location, and leadership during a rollout. */
 import * as pulumi from "@pulumi/pulumi";
-import { type Get, getterOf, instancesOf, KitResource } from "./resource-class.ts";
+import { type Get, createGetter, createInstanceCheck, KitResource } from "./resource-class.ts";
 
 /** Arguments of {@link ClusterMembers}. */
 export interface ClusterMembersArgs {
@@ -21,8 +21,8 @@ export interface ClusterMembersArgs {
  */
 export class ClusterMembers extends KitResource {
   static readonly __pulumiType = "quorumkit:cluster:ClusterMembers";
-  static readonly get: Get<ClusterMembers, ClusterMembersArgs> = getterOf(ClusterMembers);
-  static override readonly isInstance = instancesOf<ClusterMembers>(ClusterMembers.__pulumiType);
+  static readonly get: Get<ClusterMembers, ClusterMembersArgs> = createGetter(ClusterMembers);
+  static override readonly isInstance = createInstanceCheck<ClusterMembers>(ClusterMembers.__pulumiType);
 
   /** Id of the cluster. Empty for a single node. */
   declare readonly clusterId: pulumi.Output<string>;
@@ -55,8 +55,8 @@ export interface ClusterPlaceArgs {
  */
 export class ClusterPlace extends KitResource {
   static readonly __pulumiType = "quorumkit:host:ClusterPlace";
-  static readonly get: Get<ClusterPlace, ClusterPlaceArgs> = getterOf(ClusterPlace);
-  static override readonly isInstance = instancesOf<ClusterPlace>(ClusterPlace.__pulumiType);
+  static readonly get: Get<ClusterPlace, ClusterPlaceArgs> = createGetter(ClusterPlace);
+  static override readonly isInstance = createInstanceCheck<ClusterPlace>(ClusterPlace.__pulumiType);
 
   declare readonly cluster: pulumi.Output<string>;
   /** Absolute path on this host. */
@@ -69,7 +69,7 @@ export class ClusterPlace extends KitResource {
   }
 }
 
-export type Place = Pick<ClusterPlace, "directory" | "origin">;
+export type PlacementOutputs = Pick<ClusterPlace, "directory" | "origin">;
 
 /** Arguments of {@link LeaderLast}. */
 export interface LeaderLastArgs {
@@ -94,8 +94,8 @@ export interface LeaderLastArgs {
  */
 export class LeaderLast extends KitResource {
   static readonly __pulumiType = "quorumkit:cluster:LeaderLast";
-  static readonly get: Get<LeaderLast, LeaderLastArgs> = getterOf(LeaderLast);
-  static override readonly isInstance = instancesOf<LeaderLast>(LeaderLast.__pulumiType);
+  static readonly get: Get<LeaderLast, LeaderLastArgs> = createGetter(LeaderLast);
+  static override readonly isInstance = createInstanceCheck<LeaderLast>(LeaderLast.__pulumiType);
 
   constructor(name: string, args: LeaderLastArgs, opts?: pulumi.CustomResourceOptions) {
     super(

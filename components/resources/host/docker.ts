@@ -1,7 +1,7 @@
 /** Docker resources: the host preflight check, and the files and readiness of service containers. */
 import * as pulumi from "@pulumi/pulumi";
 import type { ServiceReload } from "../../plan/service.ts";
-import { type Get, getterOf, instancesOf, KitResource } from "./resource-class.ts";
+import { type Get, createGetter, createInstanceCheck, KitResource } from "./resource-class.ts";
 
 /** Arguments of {@link DockerHost}. */
 export interface DockerHostArgs {
@@ -39,8 +39,8 @@ export interface DockerHostArgs {
  */
 export class DockerHost extends KitResource {
   static readonly __pulumiType = "quorumkit:docker:DockerHost";
-  static readonly get: Get<DockerHost, DockerHostArgs> = getterOf(DockerHost);
-  static override readonly isInstance = instancesOf<DockerHost>(DockerHost.__pulumiType);
+  static readonly get: Get<DockerHost, DockerHostArgs> = createGetter(DockerHost);
+  static override readonly isInstance = createInstanceCheck<DockerHost>(DockerHost.__pulumiType);
 
   declare readonly dockerHost: pulumi.Output<string>;
   /** The daemon's current image ids, by name. In a preview, images that are not yet pulled are missing. */
@@ -80,8 +80,8 @@ export interface ServiceFilesArgs {
 /** Writes the files that a container reads. The next update restores files that were changed or removed. */
 export class ServiceFiles extends KitResource {
   static readonly __pulumiType = "quorumkit:docker:ServiceFiles";
-  static readonly get: Get<ServiceFiles, ServiceFilesArgs> = getterOf(ServiceFiles);
-  static override readonly isInstance = instancesOf<ServiceFiles>(ServiceFiles.__pulumiType);
+  static readonly get: Get<ServiceFiles, ServiceFilesArgs> = createGetter(ServiceFiles);
+  static override readonly isInstance = createInstanceCheck<ServiceFiles>(ServiceFiles.__pulumiType);
 
   declare readonly directory: pulumi.Output<string>;
   /** Changes with the file contents. It is salted and reveals nothing about secrets. */
@@ -115,8 +115,8 @@ export interface ServiceReadyArgs {
  */
 export class ServiceReady extends KitResource {
   static readonly __pulumiType = "quorumkit:docker:ServiceReady";
-  static readonly get: Get<ServiceReady, ServiceReadyArgs> = getterOf(ServiceReady);
-  static override readonly isInstance = instancesOf<ServiceReady>(ServiceReady.__pulumiType);
+  static readonly get: Get<ServiceReady, ServiceReadyArgs> = createGetter(ServiceReady);
+  static override readonly isInstance = createInstanceCheck<ServiceReady>(ServiceReady.__pulumiType);
 
   /** `healthy`, or `unhealthy` if a refresh detected a failure. */
   declare readonly status: pulumi.Output<"healthy" | "unhealthy">;

@@ -1,6 +1,6 @@
 /** Credentials that are generated once and kept in the state: node-to-node TLS certificates and tokens. */
 import * as pulumi from "@pulumi/pulumi";
-import { type Get, getterOf, instancesOf, KitResource } from "./resource-class.ts";
+import { type Get, createGetter, createInstanceCheck, KitResource } from "./resource-class.ts";
 
 /** Arguments of {@link ClusterCertificates}. */
 export interface ClusterCertificatesArgs {
@@ -40,8 +40,8 @@ export interface IssuedCertificate {
  */
 export class ClusterCertificates extends KitResource {
   static readonly __pulumiType = "quorumkit:security:ClusterCertificates";
-  static readonly get: Get<ClusterCertificates, ClusterCertificatesArgs> = getterOf(ClusterCertificates);
-  static override readonly isInstance = instancesOf<ClusterCertificates>(ClusterCertificates.__pulumiType);
+  static readonly get: Get<ClusterCertificates, ClusterCertificatesArgs> = createGetter(ClusterCertificates);
+  static override readonly isInstance = createInstanceCheck<ClusterCertificates>(ClusterCertificates.__pulumiType);
 
   /** In PEM. */
   declare readonly caCertificate: pulumi.Output<string>;
@@ -73,8 +73,8 @@ export interface RandomTokenArgs {
 /** Generates a token and keeps it in the encrypted state until a new one is requested. */
 export class RandomToken extends KitResource {
   static readonly __pulumiType = "quorumkit:security:RandomToken";
-  static readonly get: Get<RandomToken, RandomTokenArgs> = getterOf(RandomToken);
-  static override readonly isInstance = instancesOf<RandomToken>(RandomToken.__pulumiType);
+  static readonly get: Get<RandomToken, RandomTokenArgs> = createGetter(RandomToken);
+  static override readonly isInstance = createInstanceCheck<RandomToken>(RandomToken.__pulumiType);
 
   /** Secret. */
   declare readonly token: pulumi.Output<string>;

@@ -1,6 +1,6 @@
 /** Kubernetes lifecycle resources: the preflight check, and the steps before and after members change. */
 import * as pulumi from "@pulumi/pulumi";
-import { type Get, getterOf, instancesOf, KitResource } from "./resource-class.ts";
+import { type Get, createGetter, createInstanceCheck, KitResource } from "./resource-class.ts";
 
 /** As in `target.kubernetes`. */
 export interface KubernetesConnection {
@@ -21,7 +21,7 @@ interface KubernetesMember {
 }
 
 /** A member of the same cluster in another region. */
-export interface MemberElsewhere {
+export interface RemoteMember {
   id: string;
   host: string;
   /** The ports that local members connect to. */
@@ -29,7 +29,7 @@ export interface MemberElsewhere {
 }
 
 /** An object that must already exist. */
-export interface WantedObject {
+export interface RequiredObject {
   kind:
     | "StorageClass"
     | "RuntimeClass"
@@ -54,7 +54,7 @@ export interface WantedObject {
 }
 
 /** A CRD that must be installed. */
-export interface WantedDefinition {
+export interface RequiredCrd {
   /** Plural and group, as `kubectl get crd` shows it: `certificates.cert-manager.io`. */
   name: string;
   /** The required version: `v1`. */
@@ -89,9 +89,9 @@ export interface KubernetesPreflightArgs {
   /** Whether volumes are claimed without a storage class, which requires a default class. Default: false. */
   defaultStorageClass?: pulumi.Input<boolean>;
   /** Objects that must exist. Default: none. */
-  objects?: pulumi.Input<WantedObject[]>;
+  objects?: pulumi.Input<RequiredObject[]>;
   /** CRDs that must be installed. Default: none. */
-  definitions?: pulumi.Input<WantedDefinition[]>;
+  definitions?: pulumi.Input<RequiredCrd[]>;
   /**
    * The planned pods, with `metadata` (name, labels, annotations) and `spec`. They are checked against admission control
    * (pod security, quotas, limits and others) if the namespace exists and the kit does not create it. Default: none.
@@ -112,8 +112,8 @@ export interface KubernetesPreflightArgs {
  */
 export class KubernetesPreflight extends KitResource {
   static readonly __pulumiType = "quorumkit:kubernetes:ClusterPreflight";
-  static readonly get: Get<KubernetesPreflight, KubernetesPreflightArgs> = getterOf(KubernetesPreflight);
-  static override readonly isInstance = instancesOf<KubernetesPreflight>(KubernetesPreflight.__pulumiType);
+  static readonly get: Get<KubernetesPreflight, KubernetesPreflightArgs> = createGetter(KubernetesPreflight);
+  static override readonly isInstance = createInstanceCheck<KubernetesPreflight>(KubernetesPreflight.__pulumiType);
 
   /** Version of Kubernetes: `1.33.3`. */
   declare readonly kubernetesVersion: pulumi.Output<string>;
@@ -142,7 +142,7 @@ interface KubernetesMembersBeforeArgs {
   /** The members in ascending order. */
   nodes: pulumi.Input<KubernetesMember[]>;
   /** Members in other regions, which count towards the quorum. Default: none. */
-  elsewhere?: pulumi.Input<MemberElsewhere[]>;
+  elsewhere?: pulumi.Input<RemoteMember[]>;
   /** Desired value of the pod annotation `quorumkit.io/checksum`. A change means that the pods are replaced. */
   rolls: pulumi.Input<string>;
   /** The shared join token. It signs requests to the nodes and is never sent. */
@@ -161,8 +161,11 @@ interface KubernetesMembersBeforeArgs {
  */
 export class KubernetesMembersBefore extends KitResource {
   static readonly __pulumiType = "quorumkit:kubernetes:MembersBefore";
-  static readonly get: Get<KubernetesMembersBefore, KubernetesMembersBeforeArgs> = getterOf(KubernetesMembersBefore);
-  static override readonly isInstance = instancesOf<KubernetesMembersBefore>(KubernetesMembersBefore.__pulumiType);
+  static readonly get: Get<KubernetesMembersBefore, KubernetesMembersBeforeArgs> =
+    createGetter(KubernetesMembersBefore);
+  static override readonly isInstance = createInstanceCheck<KubernetesMembersBefore>(
+    KubernetesMembersBefore.__pulumiType,
+  );
 
   /** Admission times (ISO) by node id, for nodes that an update added or that had been removed from the cluster. */
   declare readonly admissions: pulumi.Output<Record<string, string>>;
@@ -190,8 +193,8 @@ interface KubernetesDriftRepairArgs {
  */
 export class KubernetesDriftRepair extends KitResource {
   static readonly __pulumiType = "quorumkit:kubernetes:DriftRepair";
-  static readonly get: Get<KubernetesDriftRepair, KubernetesDriftRepairArgs> = getterOf(KubernetesDriftRepair);
-  static override readonly isInstance = instancesOf<KubernetesDriftRepair>(KubernetesDriftRepair.__pulumiType);
+  static readonly get: Get<KubernetesDriftRepair, KubernetesDriftRepairArgs> = createGetter(KubernetesDriftRepair);
+  static override readonly isInstance = createInstanceCheck<KubernetesDriftRepair>(KubernetesDriftRepair.__pulumiType);
 
   /** The desired state of objects that were repaired or refreshed since Pulumi applied them. Secret. */
   declare readonly baselines: pulumi.Output<string[]>;
@@ -230,7 +233,7 @@ interface KubernetesMembersReadyArgs {
   /** The members and their expected config checksums. */
   nodes: pulumi.Input<(KubernetesMember & { checksum: string })[]>;
   /** Members in other regions. They count towards the quorum but are not waited for. Default: none. */
-  elsewhere?: pulumi.Input<MemberElsewhere[]>;
+  elsewhere?: pulumi.Input<RemoteMember[]>;
   /** Checksum of the pod definition. If it changes, the pods are replaced and waited for. Default: not checked. */
   rolls?: pulumi.Input<string>;
   /** The volumes of each member. Existing ones are expanded to the given size. Default: not checked. */
@@ -249,8 +252,10 @@ interface KubernetesMembersReadyArgs {
  */
 export class KubernetesMembersReady extends KitResource {
   static readonly __pulumiType = "quorumkit:kubernetes:MembersReady";
-  static readonly get: Get<KubernetesMembersReady, KubernetesMembersReadyArgs> = getterOf(KubernetesMembersReady);
-  static override readonly isInstance = instancesOf<KubernetesMembersReady>(KubernetesMembersReady.__pulumiType);
+  static readonly get: Get<KubernetesMembersReady, KubernetesMembersReadyArgs> = createGetter(KubernetesMembersReady);
+  static override readonly isInstance = createInstanceCheck<KubernetesMembersReady>(
+    KubernetesMembersReady.__pulumiType,
+  );
 
   /** Id of the cluster. Empty for a single node. */
   declare readonly clusterId: pulumi.Output<string>;
@@ -281,8 +286,8 @@ interface KubernetesAddressArgs {
  */
 export class KubernetesAddress extends KitResource {
   static readonly __pulumiType = "quorumkit:kubernetes:ServiceAddress";
-  static readonly get: Get<KubernetesAddress, KubernetesAddressArgs> = getterOf(KubernetesAddress);
-  static override readonly isInstance = instancesOf<KubernetesAddress>(KubernetesAddress.__pulumiType);
+  static readonly get: Get<KubernetesAddress, KubernetesAddressArgs> = createGetter(KubernetesAddress);
+  static override readonly isInstance = createInstanceCheck<KubernetesAddress>(KubernetesAddress.__pulumiType);
 
   /** Host name or IP address. Empty if there is none. */
   declare readonly host: pulumi.Output<string>;

@@ -1,6 +1,6 @@
 /** Node resources: a local process, a systemd unit on a remote host, and a container's config file and readiness. */
 import * as pulumi from "@pulumi/pulumi";
-import { type Get, getterOf, instancesOf, KitResource } from "./resource-class.ts";
+import { type Get, createGetter, createInstanceCheck, KitResource } from "./resource-class.ts";
 
 /** Arguments of {@link NodeProcess}. */
 export interface NodeProcessArgs {
@@ -32,8 +32,8 @@ export interface NodeProcessArgs {
  */
 export class NodeProcess extends KitResource {
   static readonly __pulumiType = "quorumkit:host:NodeProcess";
-  static readonly get: Get<NodeProcess, NodeProcessArgs> = getterOf(NodeProcess);
-  static override readonly isInstance = instancesOf<NodeProcess>(NodeProcess.__pulumiType);
+  static readonly get: Get<NodeProcess, NodeProcessArgs> = createGetter(NodeProcess);
+  static override readonly isInstance = createInstanceCheck<NodeProcess>(NodeProcess.__pulumiType);
 
   declare readonly configFile: pulumi.Output<string>;
   declare readonly nodeId: pulumi.Output<string>;
@@ -117,8 +117,8 @@ export interface NodeUnitArgs {
  */
 export class NodeUnit extends KitResource {
   static readonly __pulumiType = "quorumkit:host:NodeUnit";
-  static readonly get: Get<NodeUnit, NodeUnitArgs> = getterOf(NodeUnit);
-  static override readonly isInstance = instancesOf<NodeUnit>(NodeUnit.__pulumiType);
+  static readonly get: Get<NodeUnit, NodeUnitArgs> = createGetter(NodeUnit);
+  static override readonly isInstance = createInstanceCheck<NodeUnit>(NodeUnit.__pulumiType);
 
   declare readonly nodeId: pulumi.Output<string>;
   /** Name of the unit, for systemctl and journalctl. */
@@ -190,8 +190,8 @@ export interface NodeConfigFileArgs {
  */
 export class NodeConfigFile extends KitResource {
   static readonly __pulumiType = "quorumkit:host:NodeConfigFile";
-  static readonly get: Get<NodeConfigFile, NodeConfigFileArgs> = getterOf(NodeConfigFile);
-  static override readonly isInstance = instancesOf<NodeConfigFile>(NodeConfigFile.__pulumiType);
+  static readonly get: Get<NodeConfigFile, NodeConfigFileArgs> = createGetter(NodeConfigFile);
+  static override readonly isInstance = createInstanceCheck<NodeConfigFile>(NodeConfigFile.__pulumiType);
 
   declare readonly path: pulumi.Output<string>;
   declare readonly configChecksum: pulumi.Output<string>;
@@ -231,8 +231,8 @@ export interface NodeReadyArgs {
 /** Waits until a node in a container is ready. The next update starts a stopped container. */
 export class NodeReady extends KitResource {
   static readonly __pulumiType = "quorumkit:host:NodeReady";
-  static readonly get: Get<NodeReady, NodeReadyArgs> = getterOf(NodeReady);
-  static override readonly isInstance = instancesOf<NodeReady>(NodeReady.__pulumiType);
+  static readonly get: Get<NodeReady, NodeReadyArgs> = createGetter(NodeReady);
+  static override readonly isInstance = createInstanceCheck<NodeReady>(NodeReady.__pulumiType);
 
   /** Checksum of the running config. */
   declare readonly configChecksum: pulumi.Output<string>;

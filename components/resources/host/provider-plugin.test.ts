@@ -4,7 +4,7 @@ import { mkdirSync, mkdtempSync, readdirSync, rmSync, statSync, writeFileSync } 
 import { tmpdir, userInfo } from "node:os";
 import { dirname, join } from "node:path";
 import { after, test } from "node:test";
-import { placeProvider, pulumiHomes, writeLauncher } from "./provider-plugin.ts";
+import { installProvider, pulumiHomes, writeLauncher } from "./provider-plugin.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "quorumkit-plugin-"));
 const program = "pulumi-resource-quorumkit";
@@ -13,9 +13,9 @@ after(() => {
   rmSync(folder, { recursive: true });
 });
 
-function writeProgram(file: string, says: string): string {
+function writeProgram(file: string, output: string): string {
   mkdirSync(dirname(file), { recursive: true });
-  writeFileSync(file, `#!/bin/sh\necho ${says} "$@"\n`, { mode: 0o755 });
+  writeFileSync(file, `#!/bin/sh\necho ${output} "$@"\n`, { mode: 0o755 });
   return file;
 }
 
@@ -46,6 +46,6 @@ test("the launcher starts the current project's provider, or else that of the la
 
 test("installs the provider in a new Pulumi home", () => {
   const home = join(folder, "new");
-  assert.equal(placeProvider(home), undefined);
+  assert.equal(installProvider(home), undefined);
   assert.deepEqual(readdirSync(join(home, "plugins")), ["resource-quorumkit-v0.1.0"]);
 });

@@ -20,36 +20,36 @@ export const provider = join(import.meta.dirname, "../..", "provider", program);
  * Installs the launcher in a Pulumi home.
  * @returns an error message if that fails and Pulumi cannot find the provider elsewhere
  */
-export function placeProvider(home: string): string | undefined {
+export function installProvider(home: string): string | undefined {
   try {
     writeLauncher(home, provider);
     return undefined;
   } catch (error) {
     const project = findProject(process.cwd());
-    if (existsSync(launcherIn(home)) || isElsewhere(project)) return undefined;
-    return explain(home, (error as NodeJS.ErrnoException).code ?? String(error), project);
+    if (existsSync(launcherPath(home)) || isProviderAvailable(project)) return undefined;
+    return describeInstallFailure(home, (error as NodeJS.ErrnoException).code ?? String(error), project);
   }
 }
 
 /** Writes the launcher to a Pulumi home, unless it is up to date. */
 export function writeLauncher(home: string, target: string): void {
-  const file = launcherIn(home);
-  const text = launcher(target);
-  if (readIfThere(file) === text) return;
+  const file = launcherPath(home);
+  const text = launcherScript(target);
+  if (readIfExists(file) === text) return;
   mkdirSync(dirname(file), { recursive: true });
   // Write atomically, because another program may be starting it.
-  const draft = `${file}.${process.pid}`;
-  writeFileSync(draft, text);
-  chmodSync(draft, 0o755);
-  renameSync(draft, file);
+  const temporary = `${file}.${process.pid}`;
+  writeFileSync(temporary, text);
+  chmodSync(temporary, 0o755);
+  renameSync(temporary, file);
 }
 
-function launcherIn(home: string): string {
+function launcherPath(home: string): string {
   return join(home, "plugins", `resource-quorumkit-v${version}`, program);
 }
 
 /** Projects share the Pulumi home, so the script prefers the provider of the project in which Pulumi was started. */
-function launcher(target: string): string {
+function launcherScript(target: string): string {
   return `#!/bin/sh
 # Written by quorumkit. Starts the provider of the project in which Pulumi works, else that of the last program.
 directory=$PWD
@@ -65,7 +65,7 @@ exit 1
 `;
 }
 
-export function readIfThere(file: string): string | undefined {
+export function readIfExists(file: string): string | undefined {
   try {
     return readFileSync(file, "utf8");
   } catch {
@@ -74,13 +74,13 @@ export function readIfThere(file: string): string | undefined {
 }
 
 /** Whether Pulumi finds the provider through the project file, the PATH or PULUMI_DEBUG_PROVIDERS. */
-function isElsewhere(project: Project | undefined): boolean {
+function isProviderAvailable(project: Project | undefined): boolean {
   if (/\bquorumkit:/.test(process.env["PULUMI_DEBUG_PROVIDERS"] ?? "")) return true;
   const folders = (process.env["PATH"] ?? "").split(delimiter);
   return project?.providers.includes("quorumkit") === true || folders.some((path) => existsSync(join(path, program)));
 }
 
-function explain(home: string, reason: string, project: Project | undefined): string {
+function describeInstallFailure(home: string, reason: string, project: Project | undefined): string {
   const path = relative(project?.directory ?? process.cwd(), dirname(provider));
   return (
     `Pulumi does not find the provider of quorumkit: ${join(home, "plugins")} can't be written (${reason}). ` +
@@ -89,21 +89,21 @@ function explain(home: string, reason: string, project: Project | undefined): st
   );
 }
 
-const offered = new Set<string>();
+const installedHomes = new Set<string>();
 
 /**
  * Installs the provider for the Pulumi CLI that runs this program.
  * @throws pulumi.RunError if that fails, or if the host's Node.js is too old for the provider
  */
-export function offerProvider(): void {
-  if (offered.size === 0) requireNode();
-  const homes = [...pulumiHomes(process.env, startedPrograms)].filter((home) => !offered.has(home));
-  const problems = homes.flatMap((home) => placeProvider(home) ?? []);
+export function ensureProviderInstalled(): void {
+  if (installedHomes.size === 0) requireNode();
+  const homes = [...pulumiHomes(process.env, readChildEnvironments)].filter((home) => !installedHomes.has(home));
+  const problems = homes.flatMap((home) => installProvider(home) ?? []);
   // It is unknown which home is in use, so fail only if all of them fail.
   const [problem] = problems;
-  if (problem !== undefined && problems.length === homes.length && offered.size === 0)
+  if (problem !== undefined && problems.length === homes.length && installedHomes.size === 0)
     throw new pulumi.RunError(problem);
-  for (const home of homes) offered.add(home);
+  for (const home of homes) installedHomes.add(home);
 }
 
 /** Otherwise Pulumi would report the failed start as a bug in the provider. */
@@ -127,12 +127,12 @@ export function pulumiHomes(
 }
 
 /** Returns the environments of this process's children, if the OS exposes them. */
-function startedPrograms(): string[] {
+function readChildEnvironments(): string[] {
   try {
     const threads = readdirSync("/proc/self/task").map((thread) => `/proc/self/task/${thread}/children`);
     const children = threads.flatMap((file) => readFileSync(file, "utf8").split(" ").filter(Boolean));
     // A child that has exited must not affect the others.
-    return children.map((pid) => readIfThere(`/proc/${pid}/environ`) ?? "");
+    return children.map((pid) => readIfExists(`/proc/${pid}/environ`) ?? "");
   } catch {
     return [];
   }

@@ -7,12 +7,12 @@ import { NodeProcess } from "./nodes.ts";
 import { RandomToken } from "./keys.ts";
 
 /** The registered resources, by name. */
-const asked = new Map<string, pulumi.runtime.MockResourceArgs>();
+const registered = new Map<string, pulumi.runtime.MockResourceArgs>();
 
 before(() =>
   pulumi.runtime.setMocks({
     newResource: (args) => {
-      asked.set(args.name, args);
+      registered.set(args.name, args);
       return { id: args.id ?? "made", state: args.inputs as Record<string, unknown> };
     },
     call: () => ({}),
@@ -23,8 +23,8 @@ test("get reads a resource by id, with the known outputs", async () => {
   const token = RandomToken.get("known", "the-id", { token: "t0ken" });
   assert.equal(await valueOf(token.id), "the-id");
   assert.equal(await valueOf(token.token), "t0ken");
-  assert.equal(asked.get("known")?.id, "the-id");
-  assert.equal(asked.get("known")?.type, "quorumkit:security:RandomToken");
+  assert.equal(registered.get("known")?.id, "the-id");
+  assert.equal(registered.get("known")?.type, "quorumkit:security:RandomToken");
 });
 
 test("isInstance recognizes instances of its class, also from another copy of the module", async () => {

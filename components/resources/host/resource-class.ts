@@ -1,12 +1,12 @@
 /** Shared base of the kit's resource classes. */
 import * as pulumi from "@pulumi/pulumi";
-import { offerProvider } from "./provider-plugin.ts";
+import { ensureProviderInstalled } from "./provider-plugin.ts";
 
 /** A resource of the kit's provider. */
 export class KitResource extends pulumi.CustomResource {
   constructor(type: string, name: string, props: pulumi.Inputs, opts?: pulumi.CustomResourceOptions) {
     // Without an engine, as in unit tests, no provider is needed.
-    if (pulumi.runtime.getEngine() !== undefined) offerProvider();
+    if (pulumi.runtime.getEngine() !== undefined) ensureProviderInstalled();
     super(type, name, props, opts);
   }
 }
@@ -27,7 +27,7 @@ export type Get<Resource, Args> = (
 ) => Resource;
 
 /** Creates the static method `get` of a class. */
-export function getterOf<Resource extends pulumi.CustomResource, Args>(
+export function createGetter<Resource extends pulumi.CustomResource, Args>(
   type: new (name: string, args: Args, opts?: pulumi.CustomResourceOptions) => Resource,
 ): Get<Resource, Args> {
   // A resource with an id is read, so its required args are not needed.
@@ -36,7 +36,9 @@ export function getterOf<Resource extends pulumi.CustomResource, Args>(
 
 /** Creates the static `isInstance` for a type token. It also recognizes instances from another copy of the package. */
 // eslint-disable-next-line @typescript-eslint/no-unnecessary-type-parameters -- the token doesn't say which class it is
-export function instancesOf<Resource extends pulumi.Resource>(type: string): (value: unknown) => value is Resource {
+export function createInstanceCheck<Resource extends pulumi.Resource>(
+  type: string,
+): (value: unknown) => value is Resource {
   return (value): value is Resource =>
     typeof value === "object" && value !== null && "__pulumiType" in value && value.__pulumiType === type;
 }

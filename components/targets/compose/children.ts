@@ -3,17 +3,17 @@ import type * as docker from "@pulumi/docker";
 import * as pulumi from "@pulumi/pulumi";
 import { type BackupsParent, checkBootstrap } from "../../resources/bootstrap-check.ts";
 import { dataDirectory } from "../../resources/containers.ts";
-import { drawToken, issueCertificates, joinMembers, type Parent } from "../../resources/children.ts";
+import { createToken, issueCertificates, joinMembers, type Parent } from "../../resources/children.ts";
 import {
   createHost,
   createNetwork,
   createNodes,
   createService,
-  type ClusterJob,
+  type ClusterContext,
   type Host,
-  type NodeJob,
+  type NodeArgs,
   type NodesChildren,
-  type Provided,
+  type ProvidedContents,
   type ServiceChildren,
   type ServiceShape,
 } from "../../resources/docker/index.ts";
@@ -72,11 +72,11 @@ export function createChildren(job: Job): Children {
   // alias is added.
   const parent = { parent: component, dependsOn: [host.check] };
   const network = createNetwork({ ...common, place, host, plan: services });
-  const token = drawToken(job, "token", parent);
-  const adminToken = drawToken(job, "admin-token", parent);
-  const backups = drawToken(job, "backup-password", parent);
+  const token = createToken(job, "token", parent);
+  const adminToken = createToken(job, "admin-token", parent);
+  const backups = createToken(job, "backup-password", parent);
   const certificates = issueCertificates(job, certificatesArgs(job), parent);
-  const cluster: ClusterJob = {
+  const cluster: ClusterContext = {
     ...common,
     host,
     network,
@@ -118,7 +118,7 @@ export function createChildren(job: Job): Children {
     { ...parent, dependsOn: made.nodes.map(({ ready }) => ready) },
   );
   const password = shapes.some(({ kind }) => kind === "prometheus")
-    ? drawToken(job, "password", parent, { length: 32 })
+    ? createToken(job, "password", parent, { length: 32 })
     : undefined;
   return {
     ...made,
@@ -138,7 +138,7 @@ export function createChildren(job: Job): Children {
 /** Creates the supporting services, each after its dependencies. */
 function createServices(
   { plan, shapes }: Job,
-  cluster: ClusterJob,
+  cluster: ClusterContext,
   members: ClusterMembers,
   { password, certificates }: { password: RandomToken | undefined; certificates: ClusterCertificates },
 ): Record<string, ServiceChildren> {
@@ -167,7 +167,7 @@ function createServices(
   return services;
 }
 
-function nodeJob({ plan, known, shapes }: Job, shape: ServiceShape, provided: Provided): NodeJob {
+function nodeJob({ plan, known, shapes }: Job, shape: ServiceShape, provided: ProvidedContents): NodeArgs {
   const sidecar = findSidecarService(shapes, shape.name);
   return {
     shape,
@@ -211,7 +211,7 @@ function provide(
   id: string,
   drawn: { token: RandomToken; adminToken: RandomToken; backups: RandomToken; certificates: ClusterCertificates },
   ownCertificates: boolean,
-): Provided {
+): ProvidedContents {
   const { token, backups, certificates } = drawn;
   return {
     "join-token": token.token,
@@ -222,7 +222,7 @@ function provide(
 }
 
 /** Looked up individually, so that a new, unknown certificate does not make the others unknown in a preview. */
-function issuedTo(id: string, { certificates }: ClusterCertificates): Provided {
+function issuedTo(id: string, { certificates }: ClusterCertificates): ProvidedContents {
   const own = certificates[id] as pulumi.Output<{ certificate: string; key: string }>;
   return { [`certificate/${id}`]: own.certificate, [`certificate-key/${id}`]: own.key };
 }

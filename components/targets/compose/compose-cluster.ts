@@ -12,10 +12,10 @@ import { hasOwnCertificates, optionAt } from "../../plan/args/wire.ts";
 import { getTryItCommand } from "../../plan/credentials.ts";
 import { mayUseBackups } from "../../plan/restore.ts";
 import type { PlannedService } from "../../plan/service.ts";
-import { drawnGrafanaPassword, onceThere } from "../../resources/children.ts";
-import { type ServiceShape, shapeOf } from "../../resources/docker/index.ts";
-import { instancesOf } from "../../resources/host/resource-class.ts";
-import { createPlace, planArgs, requireOverrides } from "../../resources/planning.ts";
+import { generatedGrafanaPassword, afterReady } from "../../resources/children.ts";
+import { type ServiceShape, getServiceShape } from "../../resources/docker/index.ts";
+import { createInstanceCheck } from "../../resources/host/resource-class.ts";
+import { createPlacement, planArgs, requireOverrides } from "../../resources/planning.ts";
 import type { Page } from "../../services/load-balancer/pages.ts";
 import { publishedUrl } from "../../services/watcher.ts";
 import { type Children, createChildren } from "./children.ts";
@@ -41,7 +41,7 @@ const type = "quorumkit:compose:ComposeCluster";
  * Cost: containers of the machine that runs Pulumi; nothing is rented.
  */
 export class ComposeCluster extends ClusterComponent {
-  static override readonly isInstance = instancesOf<ComposeCluster>(type);
+  static override readonly isInstance = createInstanceCheck<ComposeCluster>(type);
 
   /** The client address: the load balancer, or the first node if there is none. */
   readonly address: pulumi.Output<string>;
@@ -87,7 +87,7 @@ export class ComposeCluster extends ClusterComponent {
     this.nodes = createChildren({
       component: this,
       name,
-      place: createPlace(this, name, cluster.name),
+      place: createPlacement(this, name, cluster.name),
       known,
       plan,
       ...deciding,
@@ -99,12 +99,12 @@ export class ComposeCluster extends ClusterComponent {
     const nodes = plan.apply(({ spec, plan: planned }) =>
       planned.nodes.map((node, position) => ({ node, address: publishedAddress(spec, node, position) })),
     );
-    const nodesOnceThere = onceThere(members, nodes);
+    const nodesOnceThere = afterReady(members, nodes);
     const published = (kind: PlannedService["kind"], ports: readonly string[]) => {
       const address = plan.apply(({ services: planned }) => addressOf(planned.services, kind, ports));
       const service = deciding.shapes.find((shape) => shape.kind === kind);
       const ready = service === undefined ? undefined : services[service.name]?.ready;
-      return ready === undefined ? address : onceThere(ready, address);
+      return ready === undefined ? address : afterReady(ready, address);
     };
     this.addresses = nodesOnceThere.apply((list) => list.map(({ address }) => address));
     this.address = pulumi
@@ -125,7 +125,7 @@ export class ComposeCluster extends ClusterComponent {
     // ClusterMembers completes only after every member has reported the planned config.
     this.configChecksums = nodesOnceThere.apply((list) => list.map(({ node }) => node.checksum));
     this.clusterId = members.clusterId;
-    this.grafanaPassword = drawnGrafanaPassword(plan, this.nodes.password);
+    this.grafanaPassword = generatedGrafanaPassword(plan, this.nodes.password);
     const access = accessOutputs(this, plan, this.nodes, ({ spec, services }) =>
       getServiceListeners(spec, services.services),
     );
@@ -188,7 +188,10 @@ export function decide(args: Readonly<Record<string, unknown>>): Deciding | unde
   if (spec === undefined) return undefined;
   const ownCertificates = hasOwnCertificates(args);
   const { services } = planServices(spec, ownCertificates).services;
-  return { shapes: services.map((service) => ({ ...shapeOf(service), after: service.after })), ownCertificates };
+  return {
+    shapes: services.map((service) => ({ ...getServiceShape(service), after: service.after })),
+    ownCertificates,
+  };
 }
 
 function place(map: Record<string, unknown>, path: readonly string[], value: unknown): void {

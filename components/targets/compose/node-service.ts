@@ -27,13 +27,7 @@ import {
   type ServiceVolume,
 } from "../../plan/service.ts";
 import { findSidecar, planVolumes, sidecarName } from "../../plan/sidecar.ts";
-import {
-  configDirectory,
-  dataDirectory,
-  nodeAccount,
-  nodeHealthCheck,
-  nodeTemporary,
-} from "../../resources/containers.ts";
+import { configDirectory, dataDirectory, nodeAccount, nodeHealthCheck, nodeTmpfs } from "../../resources/containers.ts";
 import { nodeVolume } from "./sidecar.ts";
 
 /** Each node has its own address, so all nodes listen on the same ports. */
@@ -91,7 +85,7 @@ export function planNodeService(
       ...backupVolumes(spec, position),
       ...planVolumes(spec, node.role).map((volume) => nodeVolume(id, volume)),
     ],
-    temporary: nodeTemporary,
+    temporary: nodeTmpfs,
     ports: nodePorts(spec, node, position),
     healthCheck: nodeHealthCheck(config),
     limits: spec.resources.limits,

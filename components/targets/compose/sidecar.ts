@@ -4,7 +4,7 @@ import { containerDataDirectory, type EngineDeployment } from "@quorumkit/schema
 import type { PlannedNode } from "../../plan/plan.ts";
 import type { PlannedService, ServiceGpus, ServiceVolume } from "../../plan/service.ts";
 import { findSidecar, type PlannedVolume, planVolume, sidecarName } from "../../plan/sidecar.ts";
-import { nodeAccount, nodeTemporary } from "../../resources/containers.ts";
+import { nodeAccount, nodeTmpfs } from "../../resources/containers.ts";
 
 /** The Docker volume of a node for a declared volume. */
 export function nodeVolume(nodeId: string, { name, path, keep }: PlannedVolume): ServiceVolume {
@@ -33,7 +33,7 @@ export function planSidecarService(spec: ClusterSpec, { id, role, config }: Plan
     user: nodeAccount,
     files: [],
     hostPaths: [],
-    temporary: nodeTemporary,
+    temporary: nodeTmpfs,
     // Not published, because the engine is unauthenticated.
     ports: [{ name: "api", port: engine.port }],
     healthCheck: {

@@ -7,7 +7,7 @@ import { managedRollout, getNamespace, objectName } from "../../plan/kubernetes-
 import { deriveCaKey, type SharedToken, deriveSharedToken } from "../../plan/regions/keys.ts";
 import type { RegionPart } from "../../plan/regions/parts.ts";
 import { type BackupsParent, checkBootstrap } from "../../resources/bootstrap-check.ts";
-import { drawToken, issueCertificates, override, type Parent } from "../../resources/children.ts";
+import { createToken, issueCertificates, override, type Parent } from "../../resources/children.ts";
 import type { ClusterCertificates, RandomToken } from "../../resources/host/keys.ts";
 import {
   KubernetesAddress,
@@ -131,11 +131,11 @@ function createPart(job: Job, preflight: KubernetesPreflight, first: readonly pu
   const { part } = shape;
 
   const token = materials.drawn.includes("join-token")
-    ? drawToken(job, "token", parent, given(part?.tokens.join))
+    ? createToken(job, "token", parent, given(part?.tokens.join))
     : undefined;
   const joinToken = token?.token ?? adoptedToken(job, preflight);
-  const adminToken = drawToken(job, "admin-token", parent, given(part?.tokens.admin));
-  const backupPassword = drawToken(job, "backup-password", parent, given(part && "backup-password"));
+  const adminToken = createToken(job, "admin-token", parent, given(part?.tokens.admin));
+  const backupPassword = createToken(job, "backup-password", parent, given(part && "backup-password"));
   const certificates = materials.certificates
     ? issueCertificates(
         job,
@@ -148,7 +148,7 @@ function createPart(job: Job, preflight: KubernetesPreflight, first: readonly pu
       )
     : undefined;
   const password = materials.drawn.includes("grafana-password")
-    ? drawToken(job, "password", parent, { length: 32 })
+    ? createToken(job, "password", parent, { length: 32 })
     : undefined;
 
   const complete = pulumi

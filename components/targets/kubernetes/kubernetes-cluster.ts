@@ -1,7 +1,7 @@
 /** A cluster and its add-ons on Kubernetes. */
 import * as kubernetes from "@pulumi/kubernetes";
 import * as pulumi from "@pulumi/pulumi";
-import { drawnGrafanaPassword, onceThere } from "../../resources/children.ts";
+import { generatedGrafanaPassword, afterReady } from "../../resources/children.ts";
 import { publicOpenings } from "./around/index.ts";
 import { accessOutputs } from "../../resources/access.ts";
 import { ClusterComponent } from "../../resources/cluster-component.ts";
@@ -13,7 +13,7 @@ import { planArgs } from "../../resources/planning.ts";
 import { withShortTraces } from "../../resources/short-traces.ts";
 import { problemsError } from "../../plan/args/problems.ts";
 import { argsPath } from "../../plan/args/wire.ts";
-import { instancesOf } from "../../resources/host/resource-class.ts";
+import { createInstanceCheck } from "../../resources/host/resource-class.ts";
 import { clientNames, getTryItCommand } from "../../plan/credentials.ts";
 import { apiEndpoint } from "../../plan/endpoints.ts";
 import { mayUseBackups } from "../../plan/restore.ts";
@@ -62,7 +62,7 @@ const type = "quorumkit:kubernetes:KubernetesCluster";
  * LoadBalancer service.
  */
 export class KubernetesCluster extends ClusterComponent {
-  static override readonly isInstance = instancesOf<KubernetesCluster>(type);
+  static override readonly isInstance = createInstanceCheck<KubernetesCluster>(type);
 
   /** The external client address, or the in-cluster address if the Service has none (ClusterIP). */
   readonly address: pulumi.Output<string>;
@@ -115,7 +115,7 @@ export class KubernetesCluster extends ClusterComponent {
     );
     const { objects, ready, password, address } = this.resources;
     this.namespace = plan.apply(({ spec }) => getNamespace(spec));
-    this.clusterAddress = onceThere(ready, plan.apply(addressInside));
+    this.clusterAddress = afterReady(ready, plan.apply(addressInside));
     this.address =
       address === undefined
         ? this.clusterAddress
@@ -127,14 +127,14 @@ export class KubernetesCluster extends ClusterComponent {
     );
     this.nodeIds = plan.apply(({ plan: { nodes } }) => nodes.map(({ id }) => id));
     // The `ready` resource completes only after every member has reported the planned config.
-    this.configChecksums = onceThere(
+    this.configChecksums = afterReady(
       ready,
       plan.apply(({ plan: { nodes } }) =>
         nodes.filter(({ role }) => role === "member").map(({ checksum }) => checksum),
       ),
     );
     this.clusterId = ready.clusterId;
-    this.grafanaPassword = drawnGrafanaPassword(plan, password);
+    this.grafanaPassword = generatedGrafanaPassword(plan, password);
     const access = accessOutputs(this, plan, this.resources, publicOpenings);
     tellLosses("kubernetes", cluster, this);
     this.publishOutputs({

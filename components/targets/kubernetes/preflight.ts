@@ -14,9 +14,9 @@ import { findSidecar, planVolumes } from "../../plan/sidecar.ts";
 import { getRemoteVoters } from "../../plan/regions/parts.ts";
 import type {
   KubernetesConnection,
-  MemberElsewhere,
-  WantedDefinition,
-  WantedObject,
+  RemoteMember,
+  RequiredCrd,
+  RequiredObject,
 } from "../../resources/host/kubernetes.ts";
 import { deferredName, type KubernetesObject } from "./object.ts";
 import { namesOfNode, namesOfVoter } from "./place.ts";
@@ -71,7 +71,7 @@ export function membersOf(plan: pulumi.Output<KubernetesPlan>) {
 }
 
 /** Returns the members in other regions and their required ports, or undefined if there are none. */
-export function elsewhereOf({ plan: { nodes }, part }: KubernetesPlan): MemberElsewhere[] | undefined {
+export function elsewhereOf({ plan: { nodes }, part }: KubernetesPlan): RemoteMember[] | undefined {
   const others = getRemoteVoters(part);
   const peers = nodes[0]?.config.cluster.peers.filter((peer) => others.some(({ id }) => id === peer.id)) ?? [];
   if (peers.length === 0) return undefined;
@@ -101,8 +101,8 @@ interface PreflightInputs {
   createNamespace: boolean;
   keepData: boolean;
   defaultStorageClass: boolean;
-  objects: WantedObject[];
-  definitions: WantedDefinition[];
+  objects: RequiredObject[];
+  definitions: RequiredCrd[];
   pods: Record<string, unknown>[];
   made: { apiVersion: string; kind: string; name: string }[];
 }
@@ -131,15 +131,15 @@ export function preflightOf(plan: KubernetesPlan): PreflightInputs {
   };
 }
 
-function wantedObjects({ spec, certificates }: KubernetesPlan): WantedObject[] {
+function wantedObjects({ spec, certificates }: KubernetesPlan): RequiredObject[] {
   const { kubernetes } = spec.target;
   const base = "target.kubernetes";
-  const objects: WantedObject[] = [];
+  const objects: RequiredObject[] = [];
   const want = (
-    kind: WantedObject["kind"],
+    kind: RequiredObject["kind"],
     name: string | undefined,
     option: string,
-    more: Partial<WantedObject> = {},
+    more: Partial<RequiredObject> = {},
   ) => {
     if (name !== undefined) objects.push({ kind, name, option: `${base}.${option}`, ...more });
   };
@@ -176,7 +176,7 @@ function wantedObjects({ spec, certificates }: KubernetesPlan): WantedObject[] {
 }
 
 /** Kinds that require a third-party API, and the option that enables each. `version` defaults to the object's. */
-const foreign: Readonly<Record<string, Omit<WantedDefinition, "version"> & { version?: string }>> = {
+const foreign: Readonly<Record<string, Omit<RequiredCrd, "version"> & { version?: string }>> = {
   Certificate: {
     name: "certificates.cert-manager.io",
     option: "target.kubernetes.certificates.from",
@@ -217,8 +217,8 @@ function monitoringDefinition(plural: string) {
   };
 }
 
-function wantedDefinitions({ objects }: KubernetesPlan): WantedDefinition[] {
-  const wanted = new Map<string, WantedDefinition>();
+function wantedDefinitions({ objects }: KubernetesPlan): RequiredCrd[] {
+  const wanted = new Map<string, RequiredCrd>();
   for (const { manifest } of objects) {
     const definition = foreign[manifest.kind];
     const version = manifest.apiVersion.split("/")[1] ?? "";

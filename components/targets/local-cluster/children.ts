@@ -2,7 +2,7 @@
 import * as pulumi from "@pulumi/pulumi";
 import {
   configArgs,
-  drawToken,
+  createToken,
   issueCertificates,
   joinMembers,
   override,
@@ -57,9 +57,9 @@ interface Job extends Parent<ChildName>, Pick<BackupsParent, "usesBackups"> {
 export function createChildren(job: Job): Children {
   const { name, component, place, plan, ids, ownCertificates } = job;
   const parent = { parent: component };
-  const token = drawToken(job, "token", parent);
-  const adminToken = drawToken(job, "admin-token", parent);
-  const backupPassword = drawToken(job, "backup-password", parent);
+  const token = createToken(job, "token", parent);
+  const adminToken = createToken(job, "admin-token", parent);
+  const backupPassword = createToken(job, "backup-password", parent);
   const certificates = ownCertificates ? undefined : issueCertificates(job, certificatesArgs(job), parent);
   const keys = { token, adminToken, backupPassword, ...(certificates === undefined ? {} : { certificates }) };
   const leader = new LeaderLast(

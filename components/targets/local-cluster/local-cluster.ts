@@ -1,6 +1,6 @@
 /** Several nodes as local processes. */
 import * as pulumi from "@pulumi/pulumi";
-import { onceThere } from "../../resources/children.ts";
+import { afterReady } from "../../resources/children.ts";
 import { getNodeListeners } from "../../plan/access.ts";
 import { accessOutputs } from "../../resources/access.ts";
 import { ClusterComponent } from "../../resources/cluster-component.ts";
@@ -9,8 +9,8 @@ import { structuralArgs, requirePlain } from "../../plan/args/plain.ts";
 import { withoutDefaults } from "../../plan/args/recorded.ts";
 import { hideSecrets, recordedArgs } from "../../plan/args/secrets.ts";
 import { hasOwnCertificates } from "../../plan/args/wire.ts";
-import { planInPlace, requireOverrides } from "../../resources/planning.ts";
-import { instancesOf } from "../../resources/host/resource-class.ts";
+import { planWithPlacement, requireOverrides } from "../../resources/planning.ts";
+import { createInstanceCheck } from "../../resources/host/resource-class.ts";
 import { getTryItCommand } from "../../plan/credentials.ts";
 import { apiAddress, metricsAddress } from "../../plan/endpoints.ts";
 import { formatNodeId, type PlannedNode } from "../../plan/plan.ts";
@@ -36,7 +36,7 @@ const type = "quorumkit:local-cluster:LocalCluster";
  * Cost: processes of the machine that runs Pulumi; nothing is rented.
  */
 export class LocalCluster extends ClusterComponent {
-  static override readonly isInstance = instancesOf<LocalCluster>(type);
+  static override readonly isInstance = createInstanceCheck<LocalCluster>(type);
 
   /** The API addresses, in node order. */
   readonly addresses: pulumi.Output<string[]>;
@@ -67,7 +67,7 @@ export class LocalCluster extends ClusterComponent {
     requireOverrides(subject, given, childNames);
     const overrides = hideSecrets(given);
     super(type, name, { cluster, recorded: recordedArgs(withoutDefaults(cluster), overrides, { runtime }) }, opts);
-    const { known, plan, place } = planInPlace({ component: this, name, subject }, cluster, planLocalCluster);
+    const { known, plan, place } = planWithPlacement({ component: this, name, subject }, cluster, planLocalCluster);
 
     this.nodes = createChildren({
       component: this,
@@ -85,7 +85,7 @@ export class LocalCluster extends ClusterComponent {
     const { members } = this.nodes;
     const each = (describe: (node: PlannedNode) => string | undefined) =>
       plan.apply((planned) => planned.plan.nodes.map(describe).filter((value) => value !== undefined));
-    const eachOnceThere = (describe: (node: PlannedNode) => string | undefined) => onceThere(members, each(describe));
+    const eachOnceThere = (describe: (node: PlannedNode) => string | undefined) => afterReady(members, each(describe));
     this.addresses = eachOnceThere(({ config }) => apiAddress(config));
     this.address = this.addresses.apply(([first = ""]) => first);
     this.metricsAddresses = eachOnceThere(({ config }) => metricsAddress(config));

@@ -8,18 +8,12 @@ import { apiAddress } from "../../plan/endpoints.ts";
 import type { PlannedNode } from "../../plan/plan.ts";
 import { restoreMounts } from "../../plan/restore.ts";
 import { type BackupsParent, checkBootstrap } from "../../resources/bootstrap-check.ts";
-import { configArgs, drawToken, issueCertificates, override, type Parent } from "../../resources/children.ts";
-import {
-  configDirectory,
-  dataDirectory,
-  nodeAccount,
-  nodeHealthCheck,
-  nodeTemporary,
-} from "../../resources/containers.ts";
+import { configArgs, createToken, issueCertificates, override, type Parent } from "../../resources/children.ts";
+import { configDirectory, dataDirectory, nodeAccount, nodeHealthCheck, nodeTmpfs } from "../../resources/containers.ts";
 import { hardening, healthArgs, limitArgs, ownedKeys } from "../../resources/docker/container.ts";
-import { copiesOf, hostMounts } from "../../resources/docker/files.ts";
+import { getCopiedFiles, hostMounts } from "../../resources/docker/files.ts";
 import { isCopied } from "../../resources/docker/host.ts";
-import { dockerNameOf, type Host, imageIdOf, lookAtHost } from "../../resources/docker/index.ts";
+import { getDockerName, type Host, getImageId, checkHost } from "../../resources/docker/index.ts";
 import type { MemberStorage } from "../../resources/host/backup.ts";
 import type { ClusterPlace } from "../../resources/host/cluster.ts";
 import type { DockerHost } from "../../resources/host/docker.ts";
@@ -88,8 +82,8 @@ export function createChildren(job: Job): Children {
   const dependsOn = host === undefined ? [] : [host.check];
   const options = { parent: component, dependsOn };
   const keys = {
-    adminToken: drawToken(job, "admin-token", options),
-    backupPassword: drawToken(job, "backup-password", options),
+    adminToken: createToken(job, "admin-token", options),
+    backupPassword: createToken(job, "backup-password", options),
     certificates: issueCertificates(job, certificatesArgs(job), options),
   };
   const node = plan.apply((planned) => planned.node);
@@ -104,7 +98,7 @@ export function createChildren(job: Job): Children {
 const backupsDirectory = defaultBackupFolder(dataDirectory);
 
 function storageOf({ plan, place, contained, address }: Job): pulumi.Output<MemberStorage> {
-  const dockerName = place === undefined ? "" : dockerNameOf(place, plan.node.id);
+  const dockerName = place === undefined ? "" : getDockerName(place, plan.node.id);
   return pulumi.all([plan, address, dockerName]).apply(([{ spec, node }, url, container]): MemberStorage => {
     const { singleNode } = spec.target;
     if (contained)
@@ -179,11 +173,11 @@ function namedFiles({ config }: PlannedNode) {
 function lookAtContainerHost(job: Job, place: ClusterPlace): Host {
   const option = "target.single_node.container";
   const container = job.plan.apply(({ spec }) => spec.target.singleNode.container);
-  const loneNode = dockerNameOf(
+  const loneNode = getDockerName(
     place,
     job.plan.apply(({ node }) => node.id),
   );
-  return lookAtHost(job, {
+  return checkHost(job, {
     dockerHost: container.dockerHost,
     option: `${option}.docker_host`,
     stack: place.origin,
@@ -212,7 +206,7 @@ function createContainer(
   const directory = pulumi.interpolate`${place.directory}/config`;
   const target = plan.apply(({ spec }) => spec.target.singleNode);
   const dockerHost = target.container.dockerHost;
-  const dockerName = dockerNameOf(place, node.id);
+  const dockerName = getDockerName(place, node.id);
   const options = { parent: component, provider: host.provider, dependsOn: [host.check, ...checked] };
   const image = new docker.RemoteImage(
     `${name}-image`,
@@ -234,7 +228,7 @@ function createContainer(
   const configFileArgs: NodeConfigFileArgs = {
     path: pulumi.interpolate`${directory}/node.yaml`,
     ...nodeConfig,
-    copies: node.apply((planned) => copiesOf(namedFiles(planned))),
+    copies: node.apply((planned) => getCopiedFiles(namedFiles(planned))),
     ...(process.getuid?.() === 0 ? { owner: nodeAccount } : {}),
     container: dockerName,
     dockerHost,
@@ -246,10 +240,10 @@ function createContainer(
     { parent: component, dependsOn: [host.check] },
   );
   const containerArgs: docker.ContainerArgs = {
-    ...hardening(nodeAccount, nodeTemporary),
+    ...hardening(nodeAccount, nodeTmpfs),
     ...limitArgs(plan.apply(({ spec }) => spec.resources.limits)),
     name: dockerName,
-    image: imageIdOf(host, image),
+    image: getImageId(host, image),
     command: ["start", "--config", `${configDirectory}/node.yaml`],
     networksAdvanced: [{ name: network.name, aliases: [node.id] }],
     mounts: pulumi

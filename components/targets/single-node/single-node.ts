@@ -1,7 +1,7 @@
 /** One node as a local process, a container, or a systemd unit on a host. */
 import * as pulumi from "@pulumi/pulumi";
 import { shellQuote } from "@quorumkit/schema";
-import { onceThere } from "../../resources/children.ts";
+import { afterReady } from "../../resources/children.ts";
 import { accessOutputs } from "../../resources/access.ts";
 import { ClusterComponent } from "../../resources/cluster-component.ts";
 import { tellLosses } from "../../resources/losses.ts";
@@ -9,9 +9,9 @@ import { structuralArgs, requirePlain } from "../../plan/args/plain.ts";
 import { withoutDefaults } from "../../plan/args/recorded.ts";
 import { hideSecrets, recordedArgs } from "../../plan/args/secrets.ts";
 import { optionAt } from "../../plan/args/wire.ts";
-import { planArgs, planInPlace, requireOverrides } from "../../resources/planning.ts";
+import { planArgs, planWithPlacement, requireOverrides } from "../../resources/planning.ts";
 import type { NodeProcess, NodeReady, NodeUnit } from "../../resources/host/nodes.ts";
-import { instancesOf } from "../../resources/host/resource-class.ts";
+import { createInstanceCheck } from "../../resources/host/resource-class.ts";
 import { getTryItCommand } from "../../plan/credentials.ts";
 import { mayUseBackups } from "../../plan/restore.ts";
 import { apiAddress, metricsAddress, toConnectHost } from "../../plan/endpoints.ts";
@@ -42,7 +42,7 @@ const type = "quorumkit:single-node:SingleNode";
  * Cost: a process, container or unit on a machine that you have; nothing is rented.
  */
 export class SingleNode extends ClusterComponent {
-  static override readonly isInstance = instancesOf<SingleNode>(type);
+  static override readonly isInstance = createInstanceCheck<SingleNode>(type);
 
   /** The API address, for example `http://127.0.0.1:8080`. */
   readonly address: pulumi.Output<string>;
@@ -76,7 +76,7 @@ export class SingleNode extends ClusterComponent {
     const { known, plan, place } =
       runOn === "systemd"
         ? { ...planArgs(this, subject, cluster, (value) => planSingleNode(value)), place: undefined }
-        : planInPlace({ component: this, name, subject }, cluster, planSingleNode);
+        : planWithPlacement({ component: this, name, subject }, cluster, planSingleNode);
 
     const node = plan.apply((planned) => planned.node);
     const reached = plan.apply(reachedBy);
@@ -96,8 +96,8 @@ export class SingleNode extends ClusterComponent {
     });
 
     const running = runningNode(this.nodes);
-    this.address = onceThere(running, address);
-    this.metricsAddress = onceThere(
+    this.address = afterReady(running, address);
+    this.metricsAddress = afterReady(
       running,
       plan.apply(({ spec, node: { config } }) => metricsAddress(config, toConnectHost(publishedOn(spec, "metrics")))),
     );
@@ -111,7 +111,7 @@ export class SingleNode extends ClusterComponent {
     this.dataDirectory = node.apply(({ dataDirectory }) => dataDirectory);
     // Overrides may have changed the planned config. Test mocks report no checksum.
     this.configChecksum = pulumi
-      .all([running.configChecksum, onceThere(running, node)])
+      .all([running.configChecksum, afterReady(running, node)])
       .apply(([answered, { checksum }]) => (answered as string | undefined) ?? checksum);
     const access = accessOutputs(this, plan, this.nodes, openingsOf);
     tellLosses("single-node", cluster, this);

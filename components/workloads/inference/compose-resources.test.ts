@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { afterEach, beforeEach, test } from "node:test";
 import * as pulumi from "@pulumi/pulumi";
 import { recordResources, valueOf, type Registered } from "../../../test/engine/mocks.ts";
-import { inputsOf, labelsOf } from "../../resources/docker/testing/fixtures.ts";
+import { getInputs, getLabels } from "../../resources/docker/testing/fixtures.ts";
 import type { ComposeClusterArgs } from "../../targets/compose/spec.ts";
 import { ComposeCluster } from "../../targets/compose/compose-cluster.ts";
 
@@ -71,7 +71,7 @@ test("model servers start one at a time, each after its node's container", async
 test("both mount the model volume, and the model server is not published", async () => {
   await make();
   const mountsOf = (name: string) =>
-    (inputsOf(resources, name)["mounts"] as { type: string; source: string; target: string }[]).filter(
+    (getInputs(resources, name)["mounts"] as { type: string; source: string; target: string }[]).filter(
       ({ type }) => type === "volume",
     );
   const models = { type: "volume", source: "stack-models-2-models", target: "/var/lib/quorumkit/models" };
@@ -80,7 +80,7 @@ test("both mount the model volume, and the model server is not published", async
     models,
   ]);
   assert.deepEqual(mountsOf("models-models-2-ollama"), [models]);
-  const server = inputsOf(resources, "models-models-2-ollama");
+  const server = getInputs(resources, "models-models-2-ollama");
   assert.deepEqual(server["ports"], []);
   assert.deepEqual(server["networksAdvanced"], [{ name: "stack-models", aliases: ["models-2-ollama"] }]);
   assert.deepEqual(
@@ -98,12 +98,12 @@ test("both mount the model volume, and the model server is not published", async
 test("requests GPUs, and a new image replaces the model servers but no node", async () => {
   await make();
   const checksums = () =>
-    ["models-models-1", "models-models-1-ollama"].map((name) => labelsOf(resources, name)["quorumkit.checksum"]);
+    ["models-models-1", "models-models-1-ollama"].map((name) => getLabels(resources, name)["quorumkit.checksum"]);
   const before = checksums();
   assert.ok(before.every((checksum) => /^[0-9a-f]{64}$/.test(checksum ?? "")));
   resources = await recordResources();
   await make({ modelServers: { image: "ollama/ollama:0.9.7", gpus: { deviceIds: ["0", "1"] } } });
-  assert.equal(inputsOf(resources, "models-models-1-ollama")["gpus"], 'driver=nvidia,"device=0,1"');
+  assert.equal(getInputs(resources, "models-models-1-ollama")["gpus"], 'driver=nvidia,"device=0,1"');
   const [node, server] = checksums();
   assert.equal(node, before[0]);
   assert.notEqual(server, before[1]);

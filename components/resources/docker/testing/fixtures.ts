@@ -4,10 +4,10 @@ import * as pulumi from "@pulumi/pulumi";
 import type { Registered } from "../../../../test/engine/mocks.ts";
 import type { Override } from "../../../plan/args/overrides.ts";
 import type { PlannedService, ServicePlan } from "../../../plan/service.ts";
-import { createHost, createNetwork, type ClusterJob, type DockerChildName } from "../index.ts";
+import { createHost, createNetwork, type ClusterContext, type DockerChildName } from "../index.ts";
 
 /** Pulumi's signature of a secret in serialized inputs. */
-const secretMark = "4dabf18193072939515e22adb298388d";
+const secretSignature = "4dabf18193072939515e22adb298388d";
 export const dockerHost = "unix:///run/docker.sock";
 export const isRoot = process.getuid?.() === 0;
 
@@ -56,14 +56,14 @@ export const prometheus: PlannedService = {
   labels: { team: "orders" },
 };
 
-export function planOf(...services: PlannedService[]): pulumi.Output<ServicePlan> {
+export function createPlan(...services: PlannedService[]): pulumi.Output<ServicePlan> {
   return pulumi.output({ cluster: "orders", services });
 }
 
-export function jobWith(
+export function createClusterContext(
   plan: pulumi.Output<ServicePlan>,
   overrides: Partial<Record<DockerChildName, Override>> = {},
-): ClusterJob {
+): ClusterContext {
   const place = { directory: pulumi.output("/var/lib/state"), origin: pulumi.output("project/stack") };
   const parent = { component: new Parent(), name: "orders", overrides, place };
   const host = createHost({ ...parent, plan, dockerHost, option: "target.compose.docker_host" });
@@ -71,19 +71,19 @@ export function jobWith(
   return { ...parent, host, network, cluster: "orders", startTimeout: "90s" };
 }
 
-export function inputsOf(resources: readonly Registered[], name: string): Record<string, unknown> {
+export function getInputs(resources: readonly Registered[], name: string): Record<string, unknown> {
   const found = resources.filter((resource) => resource.name === name);
   assert.equal(found.length, 1, name);
   return found[0]?.inputs ?? {};
 }
 
 /** Fails if the value is not a secret. */
-export function secretOf(value: unknown): unknown {
-  assert.ok(typeof value === "object" && value !== null && secretMark in value && "value" in value);
+export function unwrapSecret(value: unknown): unknown {
+  assert.ok(typeof value === "object" && value !== null && secretSignature in value && "value" in value);
   return value.value;
 }
 
-export function labelsOf(resources: readonly Registered[], name: string): Record<string, string> {
-  const list = inputsOf(resources, name)["labels"] as { label: string; value: string }[];
+export function getLabels(resources: readonly Registered[], name: string): Record<string, string> {
+  const list = getInputs(resources, name)["labels"] as { label: string; value: string }[];
   return Object.fromEntries(list.map(({ label, value }) => [label, value]));
 }

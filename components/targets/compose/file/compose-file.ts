@@ -3,7 +3,7 @@ import { coresOf } from "@quorumkit/schema";
 import { dnsOptions } from "../../../plan/docker-host.ts";
 import type { PlannedService, ServicePlan } from "../../../plan/service.ts";
 import { findSidecarService } from "../../../plan/sidecar.ts";
-import { dockerWords } from "../../../resources/containers.ts";
+import { dockerSettings } from "../../../resources/containers.ts";
 import {
   commonParts,
   composeEnvironmentFile,
@@ -42,7 +42,7 @@ export function composeFile(plan: ServicePlan, materials: Pick<Materials, "texts
         service.name,
         {
           ...commonParts(service),
-          security_opt: [...dockerWords.securityOptions],
+          security_opt: [...dockerSettings.securityOptions],
           dns_opt: [...dnsOptions],
           env_file: environmentFile === undefined ? undefined : [`./${environmentFile}`],
           volumes: listOrNothing([
@@ -54,7 +54,7 @@ export function composeFile(plan: ServicePlan, materials: Pick<Materials, "texts
           tmpfs: listOrNothing(
             service.temporary.map(
               (directory) =>
-                `${directory.path}:${dockerWords.memoryOptions(directory.path, temporarySize(directory), service.user)}`,
+                `${directory.path}:${dockerSettings.memoryOptions(directory.path, temporarySize(directory), service.user)}`,
             ),
           ),
           ports: listOrNothing(portsOf(service)),

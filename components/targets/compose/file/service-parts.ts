@@ -1,7 +1,7 @@
 /** Service fields that Compose and Swarm files share. */
 import { coresOf, formatDuration, parseDuration, parseSize } from "@quorumkit/schema";
 import type { PlannedService } from "../../../plan/service.ts";
-import { confinement, dockerWords } from "../../../resources/containers.ts";
+import { confinement, dockerSettings } from "../../../resources/containers.ts";
 import type { YamlValue } from "./written-files.ts";
 
 /** Name of the network in the file. */
@@ -35,7 +35,7 @@ export function commonParts(service: PlannedService): Record<string, YamlValue |
     networks: { [network]: service.aliases.length === 0 ? {} : { aliases: [...service.aliases] } },
     healthcheck: healthCheckOf(service),
     ulimits: openFiles === undefined ? undefined : { nofile: { soft: openFiles, hard: openFiles } },
-    logging: { driver: dockerWords.logDriver, options: { ...dockerWords.logOptions } },
+    logging: { driver: dockerSettings.logDriver, options: { ...dockerSettings.logOptions } },
     stop_grace_period: goDuration(service.stopTimeout),
     labels: sorted({ ...service.labels, [checksumLabel]: service.checksum }),
   };
