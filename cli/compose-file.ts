@@ -17,7 +17,7 @@ import { getServiceListeners, describeExposure } from "@quorumkit/components/int
 import { adminToken, balancerSubject, clientNames } from "@quorumkit/components/internal/plan/credentials.ts";
 import { joinSecrets } from "@quorumkit/components/internal/plan/secrets.ts";
 import { balancerName, type ServicePlan } from "@quorumkit/components/internal/plan/service.ts";
-import { pageUsers, pageUsersText } from "@quorumkit/components/internal/services/load-balancer/pages.ts";
+import { webUiUsers, formatWebUiUsers } from "@quorumkit/components/internal/services/load-balancer/pages.ts";
 import { ensureMaterials, ensureNameKey, type RequiredMaterials } from "./materials.ts";
 import { type OutputDirectory, claimDirectory, writeDirectory } from "./output-directory.ts";
 import { openPlainStack } from "./stack.ts";
@@ -70,7 +70,7 @@ async function write({ stack, output, swarm }: ComposeFileOptions, context: CliC
   const texts = {
     ...renderNodeConfigs(planned),
     ...generated,
-    [pageUsers]: pageUsersText(spec, generated["grafana-password"] ?? ""),
+    [webUiUsers]: formatWebUiUsers(spec, generated["grafana-password"] ?? ""),
   };
   const files = swarm
     ? swarmStack(services, { texts, nameKey: await ensureNameKey(kept) }, spec.resources.requests)
@@ -105,7 +105,7 @@ function getRequiredMaterials({ spec, services: { cluster, services } }: Compose
       ? balancerSubject(clientNames(spec, spec.target.compose.publishAddress))
       : { id: name, hosts: [...new Set([name, ...aliases, "localhost", "127.0.0.1", "::1"])] },
   );
-  if (names.has(pageUsers)) names.add("grafana-password");
+  if (names.has(webUiUsers)) names.add("grafana-password");
   return {
     drawn: ["join-token", adminToken, "grafana-password", backupPassword].filter((name) => names.has(name)),
     ...(nodes.length === 0 ? {} : { certificates: { clusterName: cluster, nodes } }),

@@ -4,7 +4,7 @@ import { type ClusterSpec, parseDuration, writeYaml } from "@quorumkit/schema";
 import { escapeGoTemplate } from "../plan/go-template.ts";
 import type { PlannedService } from "../plan/service.ts";
 import { metricsPorts, publishedAt, type WatcherPlace } from "./prometheus/service.ts";
-import { externalAddress, httpHealthCheck, type Published, publishedUrl, watcherService } from "./watcher.ts";
+import { externalUrlFlags, httpHealthCheck, type Published, publishedUrl, monitoringService } from "./watcher.ts";
 
 interface AlertmanagerSpec {
   observability: Pick<ClusterSpec["observability"], "alertmanager">;
@@ -13,7 +13,7 @@ interface AlertmanagerSpec {
 type Receiver = ClusterSpec["observability"]["alertmanager"]["receivers"][number];
 
 /** These cannot collide with receivers in a spec, whose names are DNS labels. */
-export const ownReceivers = { nobody: "quorumkit/nobody", watchdog: "quorumkit/watchdog" } as const;
+export const builtInReceivers = { nobody: "quorumkit/nobody", watchdog: "quorumkit/watchdog" } as const;
 
 /** How often the dead man's switch is called while alerting works. */
 const watchdogInterval = "1m";
@@ -32,13 +32,13 @@ export function alertmanagerConfig({ observability }: AlertmanagerSpec): { text:
   const { groupBy, groupWait, groupInterval, repeatInterval, inhibition, receivers, watchdogUrl } = alertmanager;
   const config = {
     route: {
-      receiver: ownReceivers.nobody,
+      receiver: builtInReceivers.nobody,
       // Group by severity, because a notification with mixed severities would not page. Labels must be unique.
       group_by: [...new Set([...groupBy, "severity"])],
-      group_wait: rewrite(groupWait),
-      group_interval: rewrite(groupInterval),
-      repeat_interval: rewrite(repeatInterval),
-      routes: [watchdogRoute(watchdogUrl !== undefined), ...receivers.map(routeOf)],
+      group_wait: toPromDuration(groupWait),
+      group_interval: toPromDuration(groupInterval),
+      repeat_interval: toPromDuration(repeatInterval),
+      routes: [watchdogRoute(watchdogUrl !== undefined), ...receivers.map(toRoute)],
     },
     inhibit_rules: inhibition
       ? inhibitions.map(({ sources, targets, equal }) => ({
@@ -48,11 +48,11 @@ export function alertmanagerConfig({ observability }: AlertmanagerSpec): { text:
         }))
       : [],
     receivers: [
-      { name: ownReceivers.nobody },
+      { name: builtInReceivers.nobody },
       ...(watchdogUrl === undefined
         ? []
-        : [{ name: ownReceivers.watchdog, webhook_configs: [{ url: watchdogUrl, send_resolved: false }] }]),
-      ...receivers.map(receiverOf),
+        : [{ name: builtInReceivers.watchdog, webhook_configs: [{ url: watchdogUrl, send_resolved: false }] }]),
+      ...receivers.map(toReceiverConfig),
     ],
   };
   return {
@@ -62,14 +62,14 @@ export function alertmanagerConfig({ observability }: AlertmanagerSpec): { text:
 }
 
 /** Alertmanager accepts no fractions (`1.5h`), and each unit only once. */
-function rewrite(duration: string): string {
+function toPromDuration(duration: string): string {
   return promDuration(parseDuration(duration));
 }
 
 /** Routes the Watchdog alert only to the dead man's switch, or discards it if there is none. */
 function watchdogRoute(hasSwitch: boolean): Record<string, unknown> {
   return {
-    receiver: hasSwitch ? ownReceivers.watchdog : ownReceivers.nobody,
+    receiver: hasSwitch ? builtInReceivers.watchdog : builtInReceivers.nobody,
     matchers: ['alertname="Watchdog"'],
     group_wait: "0s",
     group_interval: watchdogInterval,
@@ -78,7 +78,7 @@ function watchdogRoute(hasSwitch: boolean): Record<string, unknown> {
 }
 
 /** Several receivers may match the same alert, so every route continues to the next. */
-function routeOf({ name, severities }: Receiver): Record<string, unknown> {
+function toRoute({ name, severities }: Receiver): Record<string, unknown> {
   return { receiver: name, matchers: [`severity=~"${[...new Set(severities)].join("|")}"`], continue: true };
 }
 
@@ -89,18 +89,18 @@ const details =
   "{{ range .Alerts }}{{ .Annotations.summary }}\n{{ .Annotations.description }}\n{{ .Annotations.runbook_url }}\n\n{{ end }}";
 
 /** Spec validation has already rejected receivers that lack a field required by their type. */
-function receiverOf(receiver: Receiver): Record<string, unknown> {
+function toReceiverConfig(receiver: Receiver): Record<string, unknown> {
   const { name, type, url, key, channel, sendResolved } = receiver;
   const common = { send_resolved: sendResolved };
   switch (type) {
     case "webhook":
-      return { name, webhook_configs: [{ url: needed(url, receiver, "url"), ...common }] };
+      return { name, webhook_configs: [{ url: requireField(url, receiver, "url"), ...common }] };
     case "slack":
       return {
         name,
         slack_configs: [
           {
-            api_url: needed(url, receiver, "url"),
+            api_url: requireField(url, receiver, "url"),
             ...(channel === undefined ? {} : { channel: escapeGoTemplate(channel) }),
             title,
             title_link: "{{ .CommonAnnotations.runbook_url }}",
@@ -114,7 +114,7 @@ function receiverOf(receiver: Receiver): Record<string, unknown> {
         name,
         pagerduty_configs: [
           {
-            routing_key: escapeGoTemplate(needed(key, receiver, "key")),
+            routing_key: escapeGoTemplate(requireField(key, receiver, "key")),
             description: title,
             severity: '{{ if eq .CommonLabels.severity "critical" }}critical{{ else }}warning{{ end }}',
             component: "{{ .CommonLabels.cluster }}",
@@ -126,8 +126,8 @@ function receiverOf(receiver: Receiver): Record<string, unknown> {
   }
 }
 
-function needed(value: string | undefined, { name, type }: Receiver, what: string): string {
-  if (value === undefined) throw new Error(`receiver ${name} is of type ${type} and needs a ${what}`);
+function requireField(value: string | undefined, { name, type }: Receiver, field: string): string {
+  if (value === undefined) throw new Error(`receiver ${name} is of type ${type} and needs a ${field}`);
   return value;
 }
 
@@ -158,7 +158,7 @@ export function alertmanagerService(options: AlertmanagerOptions): PlannedServic
   const { name = "alertmanager", image, config, publish, keepData } = options;
   const { externalUrl = publish === undefined ? undefined : publishedUrl(publish) } = options;
   const port = metricsPorts.alertmanager;
-  return watcherService({
+  return monitoringService({
     name,
     kind: "alertmanager",
     image,
@@ -168,8 +168,8 @@ export function alertmanagerService(options: AlertmanagerOptions): PlannedServic
       `--web.listen-address=0.0.0.0:${port}`,
       // Disables clustering, so it needs no address that peers could reach.
       "--cluster.listen-address=",
-      ...retention(options.repeatInterval),
-      ...externalAddress(externalUrl),
+      ...retentionFlags(options.repeatInterval),
+      ...externalUrlFlags(externalUrl),
       "--log.format=json",
     ],
     files: [
@@ -187,23 +187,23 @@ export function alertmanagerService(options: AlertmanagerOptions): PlannedServic
 }
 
 /** By default Alertmanager drops its notification log after five days and then notifies again. */
-function retention(repeatInterval = "4h"): string[] {
-  const needed = Math.ceil((2 * parseDuration(repeatInterval)) / 3_600_000);
-  return needed <= 120 ? [] : [`--data.retention=${needed}h`];
+function retentionFlags(repeatInterval = "4h"): string[] {
+  const hours = Math.ceil((2 * parseDuration(repeatInterval)) / 3_600_000);
+  return hours <= 120 ? [] : [`--data.retention=${hours}h`];
 }
 
 /** Plans a cluster's Alertmanager with the config generated from its spec. */
 export function planAlertmanager(
   { observability }: Pick<ClusterSpec, "observability">,
   config: AlertmanagerConfig,
-  place: WatcherPlace,
+  placement: WatcherPlace,
 ): PlannedService {
   const { image, port, repeatInterval } = observability.alertmanager;
   return alertmanagerService({
-    ...place,
+    ...placement,
     image: { name: image, option: "observability.alertmanager.image" },
     config,
     repeatInterval,
-    ...publishedAt(place, port, "observability.alertmanager.port"),
+    ...publishedAt(placement, port, "observability.alertmanager.port"),
   });
 }

@@ -2,7 +2,7 @@
 import type { ClusterSpec } from "@quorumkit/schema";
 import type { PlannedService } from "../plan/service.ts";
 import { metricsPorts } from "./prometheus/service.ts";
-import { httpHealthCheck, watcherService } from "./watcher.ts";
+import { httpHealthCheck, monitoringService } from "./watcher.ts";
 
 type ExporterSpec = Pick<ClusterSpec, "observability">;
 
@@ -10,13 +10,13 @@ type ExporterSpec = Pick<ClusterSpec, "observability">;
 export const stubStatusUrl = "http://load-balancer:8088/stub_status";
 
 /** Paths at which the host's file systems are mounted in the exporter's container. */
-const seen = { proc: "/host/proc", sys: "/host/sys", root: "/host/root" } as const;
+const hostMounts = { proc: "/host/proc", sys: "/host/sys", root: "/host/root" } as const;
 
 /**
  * The /proc files that the exporter reads, mapped to the names it expects. `net` and the mounts come from process 1, because
  * the /proc/self links would resolve to the exporter's container.
  */
-const processFiles = {
+const procFiles = {
   "/proc/cpuinfo": "cpuinfo",
   "/proc/diskstats": "diskstats",
   "/proc/loadavg": "loadavg",
@@ -43,32 +43,32 @@ const collectors = [
 ];
 
 /** Kernel and container mount points, which hold no host file systems. */
-const mountPoints = "^/(dev|proc|run|sys|var/lib/(docker|containerd|containers|kubelet)/.+)($|/)";
+const excludedMountPoints = "^/(dev|proc|run|sys|var/lib/(docker|containerd|containers|kubelet)/.+)($|/)";
 
 /** Plans a node exporter. The flags work with versions 1.5 to 1.9. */
 export function planNodeExporter({ observability }: ExporterSpec): PlannedService {
   const port = metricsPorts.nodeExporter;
-  return watcherService({
+  return monitoringService({
     name: "node-exporter",
     kind: "node-exporter",
     image: { name: observability.nodeExporter.image, option: "observability.node_exporter.image" },
     command: [
-      `--path.procfs=${seen.proc}`,
-      `--path.sysfs=${seen.sys}`,
-      `--path.rootfs=${seen.root}`,
-      `--path.udev.data=${seen.root}/run/udev/data`,
+      `--path.procfs=${hostMounts.proc}`,
+      `--path.sysfs=${hostMounts.sys}`,
+      `--path.rootfs=${hostMounts.root}`,
+      `--path.udev.data=${hostMounts.root}/run/udev/data`,
       "--collector.disable-defaults",
       ...collectors.map((name) => `--collector.${name}`),
       // With netlink it would report its container's network.
       "--no-collector.netdev.netlink",
-      `--collector.filesystem.mount-points-exclude=${mountPoints}`,
+      `--collector.filesystem.mount-points-exclude=${excludedMountPoints}`,
       `--web.listen-address=0.0.0.0:${port}`,
       "--log.format=json",
     ],
     hostPaths: [
-      ...Object.entries(processFiles).map(([host, name]) => ({ host, path: `${seen.proc}/${name}` })),
-      { host: "/sys", path: seen.sys },
-      { host: "/", path: seen.root },
+      ...Object.entries(procFiles).map(([host, name]) => ({ host, path: `${hostMounts.proc}/${name}` })),
+      { host: "/sys", path: hostMounts.sys },
+      { host: "/", path: hostMounts.root },
     ],
     ports: [{ name: "metrics", port }],
     healthCheck: httpHealthCheck(port, "/", "10s"),
@@ -82,7 +82,7 @@ export function planNodeExporter({ observability }: ExporterSpec): PlannedServic
  */
 export function planNginxExporter({ observability }: ExporterSpec): PlannedService {
   const port = metricsPorts.nginx;
-  return watcherService({
+  return monitoringService({
     name: "nginx-exporter",
     kind: "nginx-exporter",
     image: { name: observability.nginxExporter.image, option: "observability.nginx_exporter.image" },

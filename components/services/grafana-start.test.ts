@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test, type TestContext } from "node:test";
 import { promisify } from "node:util";
-import { startFile } from "./grafana.ts";
+import { startScript } from "./grafana.ts";
 
 const password = "correct horse battery";
 
@@ -14,9 +14,9 @@ async function start(t: TestContext, hasDatabase: boolean, code = 0) {
   const directory = await mkdtemp(join(tmpdir(), "quorumkit-grafana-"));
   t.after(() => rm(directory, { recursive: true, force: true }));
   const file = (name: string) => join(directory, name);
-  assert.ok("text" in startFile.content);
+  assert.ok("text" in startScript.content);
   await mkdir(file("bin"));
-  await writeFile(file("start.sh"), startFile.content.text);
+  await writeFile(file("start.sh"), startScript.content.text);
   await writeFile(file("password"), password);
   await writeFile(
     file("bin/grafana"),

@@ -6,23 +6,23 @@ import { parse } from "yaml";
 import type { PlannedService } from "../plan/service.ts";
 import { grafanaPassword, grafanaService, planGrafana, type GrafanaOptions } from "./grafana.ts";
 
-const place = { publishAddress: "127.0.0.1", keepData: true };
+const placement = { publishAddress: "127.0.0.1", keepData: true };
 const prometheusUrl = "http://prometheus:9090";
 
-function specOf(more: Record<string, unknown> = {}): ClusterSpec {
-  const { value, errors } = readClusterSpec({ name: "orders", system: "coordinator", members: 3, ...more });
+function createSpec(overrides: Record<string, unknown> = {}): ClusterSpec {
+  const { value, errors } = readClusterSpec({ name: "orders", system: "coordinator", members: 3, ...overrides });
   assert.deepEqual(errors, []);
   assert.ok(value);
   return value;
 }
 
-function planOf(spec: ClusterSpec, alertmanagerUrl?: string): PlannedService {
+function createPlan(spec: ClusterSpec, alertmanagerUrl?: string): PlannedService {
   const sources = { prometheusUrl, ...(alertmanagerUrl === undefined ? {} : { alertmanagerUrl }) };
-  return planGrafana(spec, sources, grafanaPassword(spec), place);
+  return planGrafana(spec, sources, grafanaPassword(spec), placement);
 }
 
 /** Returns the content of the file whose path has this suffix. */
-function fileOf({ files }: PlannedService, end: string): string {
+function getFileText({ files }: PlannedService, end: string): string {
   const all = files.flatMap(({ directory, files: held }) =>
     held.map(({ name, content }) => ({ path: `${directory}/${name}`, content })),
   );
@@ -33,7 +33,7 @@ function fileOf({ files }: PlannedService, end: string): string {
 
 describe("a cluster's Grafana", () => {
   test("runs as the image's user, writes only to its volume and tmpfs, and has a health check", () => {
-    const grafana = planOf(specOf());
+    const grafana = createPlan(createSpec());
     assert.deepEqual(grafana.user, { uid: 472, gid: 0 });
     assert.deepEqual(grafana.volumes, [{ name: "grafana-data", path: "/var/lib/grafana", keep: true }]);
     assert.deepEqual(grafana.temporary, [{ path: "/tmp", size: "64m" }]);
@@ -43,7 +43,7 @@ describe("a cluster's Grafana", () => {
   });
 
   test("is published on its own port and has a root URL", () => {
-    const grafana = planOf(specOf({ observability: { grafana: { port: 3300 } } }));
+    const grafana = createPlan(createSpec({ observability: { grafana: { port: 3300 } } }));
     assert.deepEqual(grafana.ports, [
       {
         name: "ui",
@@ -52,10 +52,10 @@ describe("a cluster's Grafana", () => {
       },
     ]);
     assert.equal(grafana.environment["GF_SERVER_ROOT_URL"]?.text, "http://127.0.0.1:3300/");
-    const named = planOf(specOf({ observability: { grafana: { host_name: "grafana.example.com" } } }));
+    const named = createPlan(createSpec({ observability: { grafana: { host_name: "grafana.example.com" } } }));
     assert.equal(named.environment["GF_SERVER_ROOT_URL"]?.text, "http://grafana.example.com:3000/");
     assert.equal(named.environment["GF_SECURITY_COOKIE_SECURE"]?.text, "false");
-    const behind = planGrafana(specOf(), { prometheusUrl }, grafanaPassword(specOf()), {
+    const behind = planGrafana(createSpec(), { prometheusUrl }, grafanaPassword(createSpec()), {
       keepData: true,
       externalUrl: "https://grafana.example.com/",
     });
@@ -66,19 +66,21 @@ describe("a cluster's Grafana", () => {
 
   test("has its password in a file, never in its environment", () => {
     const secret = "correct horse battery";
-    const given = planOf(specOf({ observability: { grafana: { admin_password: secret, admin_user: "root" } } }));
-    assert.equal(fileOf(given, "/secrets/admin-password"), secret);
+    const given = createPlan(
+      createSpec({ observability: { grafana: { admin_password: secret, admin_user: "root" } } }),
+    );
+    assert.equal(getFileText(given, "/secrets/admin-password"), secret);
     const content = given.files.flatMap(({ files }) => files).find(({ name }) => name === "admin-password")?.content;
     assert.deepEqual(content, { text: secret, secret: true });
     assert.ok(!JSON.stringify(given.environment).includes(secret));
     assert.equal(given.environment["GF_SECURITY_ADMIN_USER"]?.text, "root");
     assert.ok(given.environment["GF_SECURITY_ADMIN_PASSWORD__FILE"]?.text.endsWith("/secrets/admin-password"));
-    const made = planOf(specOf()).files.flatMap(({ files }) => files);
+    const made = createPlan(createSpec()).files.flatMap(({ files }) => files);
     assert.deepEqual(made.find(({ name }) => name === "admin-password")?.content, { from: "grafana-password" });
   });
 
   test("disables sign-up and outbound calls", () => {
-    const { environment } = planOf(specOf());
+    const { environment } = createPlan(createSpec());
     for (const name of [
       "GF_USERS_ALLOW_SIGN_UP",
       "GF_AUTH_ANONYMOUS_ENABLED",
@@ -93,8 +95,8 @@ describe("a cluster's Grafana", () => {
   });
 
   test("has Prometheus and Alertmanager as data sources with stable uids", () => {
-    const spec = specOf({ monitoring: { scrape_interval: "5s" } });
-    const both = parse(fileOf(planOf(spec, "http://alertmanager:9093"), "/datasources/quorumkit.yaml")) as {
+    const spec = createSpec({ monitoring: { scrape_interval: "5s" } });
+    const both = parse(getFileText(createPlan(spec, "http://alertmanager:9093"), "/datasources/quorumkit.yaml")) as {
       datasources: { uid: string; url: string; jsonData: Record<string, unknown> }[];
     };
     assert.deepEqual(
@@ -106,13 +108,13 @@ describe("a cluster's Grafana", () => {
     );
     assert.equal(both.datasources[0]?.jsonData["timeInterval"], "5s");
     assert.equal(both.datasources[0].jsonData["alertmanagerUid"], "quorumkit-alertmanager");
-    const one = parse(fileOf(planOf(spec), "/datasources/quorumkit.yaml")) as { datasources: unknown[] };
+    const one = parse(getFileText(createPlan(spec), "/datasources/quorumkit.yaml")) as { datasources: unknown[] };
     assert.equal(one.datasources.length, 1);
   });
 
   test("loads the system's dashboards from a watched directory, with the overview as home", () => {
-    const spec = specOf({ load_balancer: { enabled: false } });
-    const grafana = planOf(spec);
+    const spec = createSpec({ load_balancer: { enabled: false } });
+    const grafana = createPlan(spec);
     const watched = grafana.files.find(({ reload }) => reload?.kind === "watches");
     assert.ok(watched !== undefined);
     assert.deepEqual(
@@ -121,18 +123,19 @@ describe("a cluster's Grafana", () => {
         (name) => `quorumkit-coordinator-${name}.json`,
       ),
     );
-    const provider = parse(fileOf(grafana, "/dashboards/quorumkit.yaml")) as {
+    const provider = parse(getFileText(grafana, "/dashboards/quorumkit.yaml")) as {
       providers: { options: { path: string } }[];
     };
     assert.equal(provider.providers[0]?.options.path, watched.directory);
     const home = `${watched.directory}/quorumkit-coordinator-cluster.json`;
     assert.equal(grafana.environment["GF_DASHBOARDS_DEFAULT_HOME_DASHBOARD_PATH"]?.text, home);
-    const cluster = JSON.parse(fileOf(grafana, "quorumkit-coordinator-cluster.json")) as { title: string };
+    const cluster = JSON.parse(getFileText(grafana, "quorumkit-coordinator-cluster.json")) as { title: string };
     assert.equal(cluster.title, "Coordinator / Cluster");
   });
 
   test("restarts only for settings that it reads at startup", () => {
-    const checksum = (more: Record<string, unknown>, url?: string): string => planOf(specOf(more), url).checksum;
+    const checksum = (overrides: Record<string, unknown>, url?: string): string =>
+      createPlan(createSpec(overrides), url).checksum;
     const before = checksum({});
     assert.equal(checksum({ observability: { alerts: { thresholds: { fsync: "37ms" } } } }), before);
     assert.equal(checksum({ observability: { grafana: { admin_password: "another password" } } }), before);
@@ -145,7 +148,7 @@ describe("a cluster's Grafana", () => {
 describe("a standalone Grafana", () => {
   const [dashboard] = dashboardsFor({
     system: "coordinator",
-    alerts: specOf().observability.alerts,
+    alerts: createSpec().observability.alerts,
     runbooks: "https://example.com",
   });
   assert.ok(dashboard !== undefined);
@@ -167,8 +170,8 @@ describe("a standalone Grafana", () => {
       prometheusUrl: "https://example.com/$a",
       adminUser: "a$b",
     });
-    assert.match(fileOf(service, "dashboards/quorumkit.yaml"), /folder: "?\$\$HOME/);
-    assert.match(fileOf(service, "datasources/quorumkit.yaml"), /example\.com\/\$\$a/);
+    assert.match(getFileText(service, "dashboards/quorumkit.yaml"), /folder: "?\$\$HOME/);
+    assert.match(getFileText(service, "datasources/quorumkit.yaml"), /example\.com\/\$\$a/);
     assert.throws(() => grafanaService({ ...options, adminUser: "${USER}" }), /grafana\.admin_user: /);
     assert.throws(
       () => grafanaService({ ...options, password: { text: "hush$__file{/a}", secret: true } }),
@@ -180,28 +183,28 @@ describe("a standalone Grafana", () => {
     const service = grafanaService(options);
     assert.equal(service.name, "shop-grafana");
     assert.deepEqual(service.volumes, [{ name: "shop-grafana-data", path: "/var/lib/grafana", keep: false }]);
-    assert.ok(fileOf(service, "/datasources/quorumkit.yaml").includes("https://prometheus.example.com"));
-    assert.ok(fileOf(service, "/dashboards/quorumkit.yaml").includes("folder: Shop"));
-    assert.ok(fileOf(service, "/shop.json").includes('"title": "Shop"'));
+    assert.ok(getFileText(service, "/datasources/quorumkit.yaml").includes("https://prometheus.example.com"));
+    assert.ok(getFileText(service, "/dashboards/quorumkit.yaml").includes("folder: Shop"));
+    assert.ok(getFileText(service, "/shop.json").includes('"title": "Shop"'));
     assert.equal(service.environment["GF_SERVER_ROOT_URL"], undefined);
     assert.deepEqual(grafanaService(options), service);
   });
 
   test("rejects dashboards with missing or duplicate uids", () => {
-    const refused = (uids: (string | undefined)[]): void => {
+    const planWithUids = (uids: (string | undefined)[]): void => {
       grafanaService({
         ...options,
         dashboards: uids.map((uid) => ({ ...dashboard, ...(uid === undefined ? { uid: "" } : { uid }) })),
       });
     };
     assert.throws(() => {
-      refused(["shop", "shop"]);
+      planWithUids(["shop", "shop"]);
     }, /uid "shop": another dashboard has it/);
     assert.throws(() => {
-      refused([undefined]);
+      planWithUids([undefined]);
     }, /uid "": it must be 1 to 40 letters/);
     assert.throws(() => {
-      refused(["../shop"]);
+      planWithUids(["../shop"]);
     }, /uid "\.\.\/shop"/);
   });
 });

@@ -10,7 +10,7 @@ import { httpHealthCheck, type Published, publishedUrl } from "./watcher.ts";
  * Grafana reads the password from its config only when it creates its database, so this script resets it. The command reads
  * standard input since Grafana 9.2; older versions keep their password and log a warning.
  */
-export const startFile: ServiceFile = {
+export const startScript: ServiceFile = {
   name: "start.sh",
   content: {
     text: `if [ -s "\${GF_PATHS_DATA:-/var/lib/grafana}/grafana.db" ]; then
@@ -41,7 +41,7 @@ function datasourcesFile({ prometheusUrl, alertmanagerUrl, scrapeInterval }: Gra
     uid: datasourceUid,
     type: "prometheus",
     access: "proxy",
-    url: provisioned(prometheusUrl),
+    url: escapeProvisioning(prometheusUrl),
     isDefault: true,
     editable: false,
     jsonData: {
@@ -57,7 +57,7 @@ function datasourcesFile({ prometheusUrl, alertmanagerUrl, scrapeInterval }: Gra
     uid: alertmanagerUid,
     type: "alertmanager",
     access: "proxy",
-    url: alertmanagerUrl && provisioned(alertmanagerUrl),
+    url: alertmanagerUrl && escapeProvisioning(alertmanagerUrl),
     editable: false,
     jsonData: { implementation: "prometheus", handleGrafanaManagedAlerts: false },
   };
@@ -74,9 +74,9 @@ function providersFile(directory: string, folder: string): ServiceFile {
     apiVersion: 1,
     providers: [
       {
-        name: provisioned(folder),
+        name: escapeProvisioning(folder),
         type: "file",
-        folder: provisioned(folder),
+        folder: escapeProvisioning(folder),
         disableDeletion: false,
         // Dashboards are generated from code, so edits in the browser would be lost.
         allowUiUpdates: false,
@@ -94,12 +94,12 @@ const emptyFiles: readonly ServiceFile[] = [
 ];
 
 /** Grafana expands `$NAME` in provisioning files. */
-function provisioned(text: string): string {
+function escapeProvisioning(text: string): string {
   return text.replaceAll("$", "$$$$");
 }
 
 /** Grafana expands `${NAME}` and `$__env{NAME}` in its settings, and there is no way to escape them. */
-function requireSetting(option: string, text: string | undefined): void {
+function assertNoVariables(option: string, text: string | undefined): void {
   if (text === undefined || !/\$(?:__\w+)?\{[^}]+\}/.test(text)) return;
   throw new RangeError(`${option}: Grafana would take its \${…} for a variable; choose one without that`);
 }
@@ -156,21 +156,21 @@ export interface GrafanaOptions extends GrafanaSources {
  */
 export function grafanaService(options: GrafanaOptions): PlannedService {
   const { name = "grafana", image, password, folder = "quorumkit", publish, keepData, after = [] } = options;
-  requireSetting("observability.grafana.admin_user", options.adminUser);
-  requireSetting("observability.grafana.admin_password", "text" in password ? password.text : undefined);
+  assertNoVariables("observability.grafana.admin_user", options.adminUser);
+  assertNoVariables("observability.grafana.admin_password", "text" in password ? password.text : undefined);
   const dashboards = dashboardFiles(options.dashboards);
   const service: Omit<PlannedService, "checksum"> = {
     name,
     kind: "grafana",
     image,
-    entryPoint: ["/bin/sh", `${provisioningDirectory}/${startFile.name}`, imageEntryPoint],
+    entryPoint: ["/bin/sh", `${provisioningDirectory}/${startScript.name}`, imageEntryPoint],
     command: [],
-    environment: environmentOf(options, dashboards[0]),
+    environment: buildEnvironment(options, dashboards[0]),
     user: account,
     files: [
       {
         directory: provisioningDirectory,
-        files: [datasourcesFile(options), providersFile(dashboardDirectory, folder), ...emptyFiles, startFile],
+        files: [datasourcesFile(options), providersFile(dashboardDirectory, folder), ...emptyFiles, startScript],
       },
       { directory: dashboardDirectory, files: dashboards, reload: { kind: "watches" } },
       { directory: secretDirectory, files: [{ name: passwordFile, content: password }] },
@@ -204,7 +204,7 @@ export function planGrafana(
   spec: GrafanaSpec,
   sources: Omit<GrafanaSources, "scrapeInterval"> & { after?: readonly string[]; runbooks?: string },
   password: ServiceFile["content"],
-  place: WatcherPlace,
+  placement: WatcherPlace,
 ): PlannedService {
   const { system, observability, monitoring, loadBalancer, p2p } = spec;
   const { image, port, adminUser, hostName } = observability.grafana;
@@ -224,17 +224,17 @@ export function planGrafana(
   return grafanaService({
     ...sources,
     ...(hostName === undefined ? {} : { externalUrl: `http://${hostName}:${port}/` }),
-    ...place,
+    ...placement,
     image: { name: image, option: "observability.grafana.image" },
     adminUser,
     password,
     scrapeInterval: monitoring.scrapeInterval,
     dashboards,
-    ...publishedAt(place, port, "observability.grafana.port"),
+    ...publishedAt(placement, port, "observability.grafana.port"),
   });
 }
 
-function environmentOf(options: GrafanaOptions, first: ServiceFile | undefined): PlannedService["environment"] {
+function buildEnvironment(options: GrafanaOptions, first: ServiceFile | undefined): PlannedService["environment"] {
   const { adminUser = "admin", publish } = options;
   const { externalUrl = publish === undefined ? undefined : publishedUrl(publish) } = options;
   const values: Record<string, string> = {
@@ -272,8 +272,8 @@ function dashboardFiles(dashboards: readonly Dashboard[]): ServiceFile[] {
   return dashboards.map((dashboard) => {
     const { uid = "", title = "" } = dashboard;
     if (!/^[\w-]{1,40}$/.test(uid) || seen.has(uid)) {
-      const wrong = seen.has(uid) ? "another dashboard has it" : "it must be 1 to 40 letters, digits, - or _";
-      throw new RangeError(`dashboard ${JSON.stringify(title)}: uid ${JSON.stringify(uid)}: ${wrong}`);
+      const problem = seen.has(uid) ? "another dashboard has it" : "it must be 1 to 40 letters, digits, - or _";
+      throw new RangeError(`dashboard ${JSON.stringify(title)}: uid ${JSON.stringify(uid)}: ${problem}`);
     }
     seen.add(uid);
     return { name: `${uid}.json`, content: { text: `${JSON.stringify(dashboard, null, 2)}\n` } };

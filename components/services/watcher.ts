@@ -6,7 +6,7 @@ import { computeServiceChecksum, type PlannedService, type ServicePort } from ".
 export type Published = NonNullable<ServicePort["publish"]>;
 
 /** The service-specific fields. The others have shared defaults. */
-type WatcherParts = Pick<PlannedService, "name" | "kind" | "image" | "command" | "ports" | "limits"> &
+type MonitoringServiceOptions = Pick<PlannedService, "name" | "kind" | "image" | "command" | "ports" | "limits"> &
   Partial<Pick<PlannedService, "files" | "hostPaths" | "volumes" | "healthCheck" | "after" | "stopTimeout" | "labels">>;
 
 /** The user `nobody` of the Prometheus images. */
@@ -16,7 +16,7 @@ const account = { uid: 65_534, gid: 65_534 };
 const noHealthCheck = { command: [], interval: "10s", timeout: "5s", startPeriod: "10s", retries: 3 };
 
 /** Adds the defaults and a checksum of everything that the running service cannot reload. */
-export function watcherService(parts: WatcherParts): PlannedService {
+export function monitoringService(options: MonitoringServiceOptions): PlannedService {
   const service: Omit<PlannedService, "checksum"> = {
     environment: {},
     user: account,
@@ -29,7 +29,7 @@ export function watcherService(parts: WatcherParts): PlannedService {
     after: [],
     aliases: [],
     labels: {},
-    ...parts,
+    ...options,
   };
   return { ...service, checksum: computeServiceChecksum(service) };
 }
@@ -53,42 +53,40 @@ export function publishedUrl({ address, port }: Pick<Published, "address" | "por
  * Returns the Prometheus and Alertmanager flags for the URL in their links. A path in it would also prefix all their routes,
  * including health checks and calls to each other, so the route prefix is reset. The reverse proxy strips the path.
  */
-export function externalAddress(url: string | undefined): string[] {
+export function externalUrlFlags(url: string | undefined): string[] {
   if (url === undefined) return [];
   return [`--web.external-url=${url}`, ...(new URL(url).pathname === "/" ? [] : ["--web.route-prefix=/"])];
 }
 
-type Watcher = "prometheus" | "alertmanager" | "grafana" | "nodeExporter" | "nginxExporter";
+type MonitoringServiceName = "prometheus" | "alertmanager" | "grafana" | "nodeExporter" | "nginxExporter";
 
-type WatchingSpec = Pick<ClusterSpec, "monitoring" | "observability" | "loadBalancer">;
+type MonitoringSpec = Pick<ClusterSpec, "monitoring" | "observability" | "loadBalancer">;
 
 /** True if the service runs; otherwise the reason for users, with options named as in files. */
-type Presence = Readonly<Record<Watcher, true | string>>;
+type EnabledServices = Readonly<Record<MonitoringServiceName, true | string>>;
 
 /**
  * Prometheus runs only if the nodes export metrics, and all other monitoring services depend on Prometheus. Each reason
  * names the option to change.
  */
-export function presenceOf({ monitoring, observability, loadBalancer }: WatchingSpec): Presence {
+export function getEnabledServices({ monitoring, observability, loadBalancer }: MonitoringSpec): EnabledServices {
   const { prometheus, alertmanager, grafana, nodeExporter, nginxExporter } = observability;
-  const collected = !monitoring.enabled
+  const scraping = !monitoring.enabled
     ? "monitoring.enabled is false: the nodes have no metrics to collect"
     : prometheus.enabled || "observability.prometheus.enabled is false";
-  const beside = (option: string, { enabled }: { enabled: boolean }) =>
-    !enabled
-      ? `observability.${option}.enabled is false`
-      : collected === true || `it needs Prometheus, and ${collected}`;
+  const needsPrometheus = (option: string, { enabled }: { enabled: boolean }) =>
+    !enabled ? `observability.${option}.enabled is false` : scraping === true || `it needs Prometheus, and ${scraping}`;
   const balanced = loadBalancer.enabled || "load_balancer.enabled is false: there is no nginx";
   const alerting = monitoring.alertingEnabled || "monitoring.alerting_enabled is false";
   return {
-    prometheus: collected,
-    alertmanager: first(beside("alertmanager", alertmanager), alerting),
-    grafana: beside("grafana", grafana),
-    nodeExporter: beside("node_exporter", nodeExporter),
-    nginxExporter: first(beside("nginx_exporter", nginxExporter), balanced),
+    prometheus: scraping,
+    alertmanager: firstReason(needsPrometheus("alertmanager", alertmanager), alerting),
+    grafana: needsPrometheus("grafana", grafana),
+    nodeExporter: needsPrometheus("node_exporter", nodeExporter),
+    nginxExporter: firstReason(needsPrometheus("nginx_exporter", nginxExporter), balanced),
   };
 }
 
-function first(...answers: (true | string)[]): true | string {
-  return answers.find((answer) => answer !== true) ?? true;
+function firstReason(...results: (true | string)[]): true | string {
+  return results.find((result) => result !== true) ?? true;
 }

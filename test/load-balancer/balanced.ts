@@ -8,7 +8,7 @@ import { join } from "node:path";
 import type { TestContext } from "node:test";
 import { readClusterSpec, type ClusterSpec } from "@quorumkit/schema";
 import { balancerConfig } from "../../components/services/load-balancer/load-balancer.ts";
-import type { BalancedNode, BalancerPlace } from "../../components/services/load-balancer/topology.ts";
+import type { BalancedNode, BalancerLayout } from "../../components/services/load-balancer/topology.ts";
 import { nginxConfig } from "../../components/services/load-balancer/nginx-config.ts";
 import { nodeCommand } from "../support/running-cluster.ts";
 import { freePorts } from "../support/ports.ts";
@@ -25,8 +25,8 @@ export interface Wanted {
   loadBalancer?: Record<string, unknown>;
   /** Other sections of the spec. */
   more?: Record<string, unknown>;
-  nodeAuthority?: BalancerPlace["nodeAuthority"];
-  pages?: BalancerPlace["pages"];
+  nodeAuthority?: BalancerLayout["nodeAuthority"];
+  pages?: BalancerLayout["pages"];
   /** Watch for changed files. */
   watch?: boolean;
 }
@@ -94,7 +94,7 @@ export async function launchBalancer(
   });
   const [http = 0, https = 0, status = 0, metrics = 0, requestsPort = 0] = await freePorts(5);
   await Promise.all(["run", "temporary"].map((name) => mkdir(join(directory, name))));
-  const place: Partial<BalancerPlace> = {
+  const place: Partial<BalancerLayout> = {
     listenAddress: "127.0.0.1",
     nginxDirectory: directory,
     runDirectory: join(directory, "run"),

@@ -8,7 +8,7 @@ import { promisify } from "node:util";
 import { parseDuration, readClusterSpec, systemNames, type ClusterSpec } from "@quorumkit/schema";
 import fc from "fast-check";
 import { balancerConfig } from "../../components/services/load-balancer/load-balancer.ts";
-import type { BalancedNode, BalancerPlace } from "../../components/services/load-balancer/topology.ts";
+import type { BalancedNode, BalancerLayout } from "../../components/services/load-balancer/topology.ts";
 import { nginxConfig } from "../../components/services/load-balancer/nginx-config.ts";
 import { readBalancerConfig } from "../../node-runtime/balancer/config.ts";
 import { renderUpstreams } from "../../node-runtime/balancer/upstreams.ts";
@@ -78,7 +78,7 @@ function cases(certificate: TestCertificate, cache: string): fc.Arbitrary<Case> 
     });
 }
 
-async function placeIn(t: TestContext): Promise<{ directory: string; place: Partial<BalancerPlace> }> {
+async function placeIn(t: TestContext): Promise<{ directory: string; place: Partial<BalancerLayout> }> {
   const directory = await makeDirectory(t);
   await mkdir(join(directory, "temporary"));
   const place = { runDirectory: directory, temporaryDirectory: join(directory, "temporary"), accessLog: "/dev/null" };

@@ -4,7 +4,7 @@ import { get } from "node:https";
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { test } from "node:test";
-import { pageUsers, pageUsersText } from "../../components/services/load-balancer/pages.ts";
+import { webUiUsers, formatWebUiUsers } from "../../components/services/load-balancer/pages.ts";
 import { writeTestCertificate } from "../../node-runtime/tls/testing/certificates.ts";
 import { freePorts } from "../support/ports.ts";
 import { until } from "../support/until.ts";
@@ -42,7 +42,7 @@ test("serves the monitoring UIs over TLS, with a password if they have no authen
   const { certFile, keyFile } = await writeTestCertificate(await makeDirectory(t));
   const loadBalancer = { ...calm, tls: { cert_file: certFile, key_file: keyFile } };
   const balanced = await launchBalancer(t, { backends: [node.backend], loadBalancer, pages }, (directory) =>
-    writeFile(join(directory, pageUsers), pageUsersText(specOf({}), "the-drawn-password")),
+    writeFile(join(directory, webUiUsers), formatWebUiUsers(specOf({}), "the-drawn-password")),
   );
   const opened = await until("the page answers", 20_000, () => ask(prometheus, "admin:the-drawn-password"));
   assert.equal(opened.status, 200, balanced.errors());
@@ -55,7 +55,7 @@ test("serves the monitoring UIs over TLS, with a password if they have no authen
   assert.equal((await ask(grafana)).status, 200);
 
   // nginx reads the file for each request.
-  await writeFile(join(balanced.directory, pageUsers), pageUsersText(specOf({}), "before:after"));
+  await writeFile(join(balanced.directory, webUiUsers), formatWebUiUsers(specOf({}), "before:after"));
   assert.equal((await ask(prometheus, "admin:before:after")).status, 200);
   assert.equal((await ask(prometheus, "admin:before")).status, 401);
 });

@@ -3,8 +3,8 @@ import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import type { TestContext } from "node:test";
 import type { ClusterSpec } from "@quorumkit/schema";
-import { balancerConfig, weightOf } from "../../components/services/load-balancer/load-balancer.ts";
-import type { BalancerPlace } from "../../components/services/load-balancer/topology.ts";
+import { balancerConfig, getRoleWeight } from "../../components/services/load-balancer/load-balancer.ts";
+import type { BalancerLayout } from "../../components/services/load-balancer/topology.ts";
 import { nginxConfig } from "../../components/services/load-balancer/nginx-config.ts";
 import { type MemberPlace, nodeCommand } from "./running-cluster.ts";
 import { startProgram, type RunningProgram } from "./prometheus.ts";
@@ -39,7 +39,7 @@ export async function startBalancer(
   await ensureDebianPackages(["nginx"]);
   const directory = folderFor(test);
   const address = "127.0.0.1";
-  const place: Partial<BalancerPlace> = {
+  const place: Partial<BalancerLayout> = {
     listenAddress: address,
     runDirectory: directory,
     temporaryDirectory: directory,
@@ -54,7 +54,7 @@ export async function startBalancer(
     port: api,
     secure: false,
     role: "member" as const,
-    weight: weightOf(spec, "member"),
+    weight: getRoleWeight(spec, "member"),
   }));
   const files = { balancer: join(directory, "balancer.yaml"), nginx: join(directory, "nginx.conf") };
   await writeFile(files.nginx, nginxConfig(spec, nodes, place));

@@ -9,7 +9,7 @@ import { json } from "node:stream/consumers";
 import { before, describe, test } from "node:test";
 import { clusterSpecSchema, readClusterSpec, schemaAt, type ClusterSpec } from "@quorumkit/schema";
 import fc from "fast-check";
-import { alertmanagerConfig, ownReceivers } from "../../components/services/alertmanager.ts";
+import { alertmanagerConfig, builtInReceivers } from "../../components/services/alertmanager.ts";
 import { arbitraryOf } from "../../schema/testing/arbitrary.ts";
 import { attempt, run } from "../support/command.ts";
 import { startAlertmanager } from "../support/prometheus.ts";
@@ -78,8 +78,8 @@ describe("amtool config routes test", () => {
     [{ alertname: "QuorumLost", severity: "critical" }, "on-call,team"],
     [{ alertname: "DiskSpace", severity: "warning" }, "team"],
     [{ alertname: "MaintenanceForgotten", severity: "info" }, "log"],
-    [{ alertname: "Watchdog", severity: "none" }, ownReceivers.watchdog],
-    [{ alertname: "Other", severity: "unheard-of" }, ownReceivers.nobody],
+    [{ alertname: "Watchdog", severity: "none" }, builtInReceivers.watchdog],
+    [{ alertname: "Other", severity: "unheard-of" }, builtInReceivers.nobody],
   ] as const) {
     test(`sends ${labels.alertname} (${labels.severity}) to ${receivers}`, async () => {
       using folder = temporaryFolder();

@@ -5,7 +5,7 @@ import { block, bytes, quotePath, seconds } from "./text.ts";
 type Spec = Pick<ClusterSpec, "loadBalancer">;
 
 /** The highest limit that nginx accepts. */
-const mostConnections = 65_535;
+const maxConnectionLimit = 65_535;
 
 /** Returns directives for the http block. */
 export function limitZones({ loadBalancer }: Spec): string[] {
@@ -32,7 +32,7 @@ export function limitZones({ loadBalancer }: Spec): string[] {
     ...(connections.perClient > 0
       ? [
           `limit_conn_zone $binary_remote_addr zone=connections:${size};`,
-          `limit_conn connections ${Math.min(connections.perClient, mostConnections)};`,
+          `limit_conn connections ${Math.min(connections.perClient, maxConnectionLimit)};`,
           "limit_conn_status 429;",
           "limit_conn_log_level info;",
         ]
@@ -52,7 +52,7 @@ export function limitLines({ loadBalancer }: Spec, route: string): string[] {
 }
 
 /** One name for each hex digit of the hash. */
-const digits = ["a", "b", "c", "d", "e", "f", "g", "h"];
+const hashDigits = ["a", "b", "c", "d", "e", "f", "g", "h"];
 
 /** Returns the nginx variables of the credential headers. The nodes read the same headers. */
 export function credentialVariables({ security }: Pick<ClusterSpec, "security">): string[] {
@@ -69,7 +69,7 @@ export function credentialMaps(spec: Pick<ClusterSpec, "security">): string[] {
     ...block(`map "${source}" $credential`, [`"~^\\n*$" "";`, `default "${source}";`]),
     // nginx has no hash function in its config language, but split_clients hashes: this takes eight digits, each salted. A
     // zone therefore stores no credentials, and its entries have a fixed size.
-    ...digits.flatMap((digit) =>
+    ...hashDigits.flatMap((digit) =>
       block(
         `split_clients "${digit}$credential" $credential_hash_${digit}`,
         Array.from({ length: 16 }, (_, value) => `${value < 15 ? "6.25%" : "*"} ${value.toString(16)};`),
@@ -77,13 +77,13 @@ export function credentialMaps(spec: Pick<ClusterSpec, "security">): string[] {
     ),
     ...block("map $credential $credential_hash", [
       `"" "";`,
-      `default "${digits.map((digit) => `$credential_hash_${digit}`).join("")}";`,
+      `default "${hashDigits.map((digit) => `$credential_hash_${digit}`).join("")}";`,
     ]),
   ];
 }
 
 /** Bodies up to this size are part of the cache key. Larger searches are not cached. */
-const bodyBytes = "64k";
+const maxCachedBodySize = "64k";
 
 /** Returns directives for the http block. */
 export function cacheZone({ loadBalancer: { cache } }: Spec): string[] {
@@ -113,7 +113,7 @@ export function cacheLines({ loadBalancer: { cache } }: Spec): string[] {
     "proxy_no_cache $search_uncached;",
     "proxy_cache_lock on;",
     "proxy_request_buffering on;",
-    `client_body_buffer_size ${bodyBytes};`,
+    `client_body_buffer_size ${maxCachedBodySize};`,
     "client_body_in_single_buffer on;",
     "add_header X-Cache $upstream_cache_status always;",
   ];

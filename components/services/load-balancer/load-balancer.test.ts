@@ -3,11 +3,11 @@ import { test } from "node:test";
 import { readClusterSpec, systemNames, type ClusterSpec } from "@quorumkit/schema";
 import { parse } from "yaml";
 import { nginxConfig } from "./nginx-config.ts";
-import { planLoadBalancer, weightOf } from "./load-balancer.ts";
+import { planLoadBalancer, getRoleWeight } from "./load-balancer.ts";
 import type { BalancedNode } from "./topology.ts";
 
-function specOf(loadBalancer: Record<string, unknown> = {}, more: Record<string, unknown> = {}): ClusterSpec {
-  const wire = { name: "orders", system: "coordinator", members: 3, ...more, load_balancer: loadBalancer };
+function createSpec(loadBalancer: Record<string, unknown> = {}, overrides: Record<string, unknown> = {}): ClusterSpec {
+  const wire = { name: "orders", system: "coordinator", members: 3, ...overrides, load_balancer: loadBalancer };
   const { value, errors } = readClusterSpec(wire);
   assert.ok(value, JSON.stringify(errors));
   return value;
@@ -25,7 +25,7 @@ const nodes: BalancedNode[] = [1, 2, 3].map((number) => ({
 const tls = { enabled: true, cert_file: "/srv/tls/a.crt", key_file: "/srv/tls/a.key" };
 
 test("plans the load balancer service", () => {
-  const service = planLoadBalancer(specOf({ tls }), nodes, { publishAddress: "127.0.0.1" });
+  const service = planLoadBalancer(createSpec({ tls }), nodes, { publishAddress: "127.0.0.1" });
   assert.deepEqual(service.command, ["balance", "--config", "/etc/quorumkit/balancer.yaml"]);
   assert.deepEqual(service.user, { uid: 10_001, gid: 10_001 });
   assert.deepEqual(service.image, { name: "quorumkit/load-balancer:0.1.0", option: "load_balancer.image" });
@@ -54,23 +54,26 @@ test("plans the load balancer service", () => {
 });
 
 test("the memory limit covers the in-memory directories", () => {
-  const service = planLoadBalancer(specOf({ cache: { enabled: true, max_size: "1Gi" }, max_body_size: "1Mi" }), nodes);
+  const service = planLoadBalancer(
+    createSpec({ cache: { enabled: true, max_size: "1Gi" }, max_body_size: "1Mi" }),
+    nodes,
+  );
   assert.deepEqual(service.temporary.at(-1), { path: "/var/cache/nginx", size: "1040m" });
   assert.equal(service.limits.memory, `${256 + 8 + 64 + 1_040}Mi`);
 });
 
 test("the checksum changes only for settings that cannot be reloaded", () => {
-  const before = planLoadBalancer(specOf(), nodes).checksum;
-  assert.equal(planLoadBalancer(specOf({ strategy: "round_robin" }), nodes).checksum, before);
-  assert.equal(planLoadBalancer(specOf({ rate_limits: { enabled: false } }), nodes).checksum, before);
-  assert.equal(planLoadBalancer(specOf(), nodes.slice(1)).checksum, before);
+  const before = planLoadBalancer(createSpec(), nodes).checksum;
+  assert.equal(planLoadBalancer(createSpec({ strategy: "round_robin" }), nodes).checksum, before);
+  assert.equal(planLoadBalancer(createSpec({ rate_limits: { enabled: false } }), nodes).checksum, before);
+  assert.equal(planLoadBalancer(createSpec(), nodes.slice(1)).checksum, before);
   for (const change of [{ http_port: 81 }, { tls }, { image: "other" }, { access: { admin_password_file: "/a" } }]) {
-    assert.notEqual(planLoadBalancer(specOf(change), nodes).checksum, before, JSON.stringify(change));
+    assert.notEqual(planLoadBalancer(createSpec(change), nodes).checksum, before, JSON.stringify(change));
   }
 });
 
 test("the balancer config has the nodes, the health check and a keep-alive shorter than the nodes'", () => {
-  const spec = specOf({ health_check: { interval: "1s" } }, { api: { keep_alive_timeout: "10s" } });
+  const spec = createSpec({ health_check: { interval: "1s" } }, { api: { keep_alive_timeout: "10s" } });
   const [file] = planLoadBalancer(spec, nodes).files;
   const [config] = file?.files ?? [];
   assert.ok(config !== undefined && "text" in config.content);
@@ -81,32 +84,32 @@ test("the balancer config has the nodes, the health check and a keep-alive short
 });
 
 test("rejects a path that nginx would misread and names its option", () => {
-  const spec = specOf({ access: { admin_password_file: "/etc/$name" } });
+  const spec = createSpec({ access: { admin_password_file: "/etc/$name" } });
   assert.throws(() => planLoadBalancer(spec, nodes), /load_balancer\.access\.admin_password_file: nginx can't use/);
 });
 
 test("derives admin routes from the system's paths", () => {
   for (const system of systemNames) {
-    const text = nginxConfig(specOf({}, { system }), nodes);
+    const text = nginxConfig(createSpec({}, { system }), nodes);
     assert.match(text, /admin;/);
     assert.ok(!text.includes(system), `${system} is not named`);
   }
 });
 
 test("never retries writes that are unsafe to retry", () => {
-  const text = nginxConfig(specOf(), nodes);
+  const text = nginxConfig(createSpec(), nodes);
   assert.ok(!text.includes("non_idempotent"));
   assert.match(text, /location @once \{[^]*?proxy_next_upstream off;[^]*?error_page 502 504 = @unsent;/);
 });
 
 test("weights nodes by role", () => {
-  const spec = specOf({ member_weight: 3, gateway_weight: 7 });
-  assert.deepEqual([weightOf(spec, "member"), weightOf(spec, "gateway")], [3, 7]);
+  const spec = createSpec({ member_weight: 3, gateway_weight: 7 });
+  assert.deepEqual([getRoleWeight(spec, "member"), getRoleWeight(spec, "gateway")], [3, 7]);
 });
 
 test("every route has exactly one location, including the route classes of workloads", () => {
   for (const system of systemNames) {
-    const text = nginxConfig(specOf({}, { system }), nodes);
+    const text = nginxConfig(createSpec({}, { system }), nodes);
     const routeMap = /\$request_route \{\n([^]*?)\n +\}/.exec(text)?.[1] ?? "";
     const routes = new Set([...routeMap.matchAll(/(\S+);$/gm)].map(([, name]) => name));
     assert.ok(routes.has("write"), system);

@@ -4,12 +4,12 @@ import { getRouteClasses } from "@quorumkit/schema/internal/workloads.ts";
 import { balancerName, type PlannedService, type ServicePort, type ServiceReload } from "../../plan/service.ts";
 import { configDirectory, nodeAccount } from "../../resources/containers.ts";
 import { nginxConfig, workers } from "./nginx-config.ts";
-import { type Page, pagePorts, pageUsers } from "./pages.ts";
-import { type BalancedNode, type BalancerPlace, placeOf } from "./topology.ts";
+import { type WebUi, webUiPorts, webUiUsers } from "./pages.ts";
+import { type BalancedNode, type BalancerLayout, resolveLayout } from "./topology.ts";
 
 type Spec = Pick<ClusterSpec, "loadBalancer">;
 
-export function weightOf({ loadBalancer }: Spec, role: BalancedNode["role"]): number {
+export function getRoleWeight({ loadBalancer }: Spec, role: BalancedNode["role"]): number {
   return role === "member" ? loadBalancer.memberWeight : loadBalancer.gatewayWeight;
 }
 
@@ -25,17 +25,17 @@ const stopTimeout = "30s";
 export function balancerConfig(
   spec: ConfigSpec,
   nodes: readonly BalancedNode[],
-  given: Partial<BalancerPlace> = {},
-  nginxFile = `${placeOf(given).nginxDirectory}/nginx.conf`,
+  overrides: Partial<BalancerLayout> = {},
+  nginxFile = `${resolveLayout(overrides).nginxDirectory}/nginx.conf`,
 ): string {
-  const place = placeOf(given);
+  const layout = resolveLayout(overrides);
   const { healthCheck, strategy, connections, tls } = spec.loadBalancer;
   return writeYaml({
     system: spec.system,
     cluster: spec.name,
     log_level: spec.monitoring.logLevel,
     nodes: nodes.map(({ id, host, port, secure, role, weight }) => ({ id, host, port, secure, role, weight })),
-    ...(place.nodeAuthority === undefined ? {} : { node_authority: place.nodeAuthority }),
+    ...(layout.nodeAuthority === undefined ? {} : { node_authority: layout.nodeAuthority }),
     health_check: {
       interval: healthCheck.interval,
       timeout: healthCheck.timeout,
@@ -51,13 +51,13 @@ export function balancerConfig(
       connections_per_node: connections.perNode,
     },
     nginx: {
-      program: place.program,
+      program: layout.program,
       config_file: nginxFile,
-      run_directory: place.runDirectory,
+      run_directory: layout.runDirectory,
       stop_timeout: stopTimeout,
     },
-    requests_port: place.requestsPort,
-    metrics: { host: place.metrics.address, port: place.metrics.port },
+    requests_port: layout.requestsPort,
+    metrics: { host: layout.metrics.address, port: layout.metrics.port },
     ...(tls.enabled ? { certificate: { cert_file: tls.certFile, key_file: tls.keyFile } } : {}),
   });
 }
@@ -66,13 +66,13 @@ export function balancerConfig(
 const programMebibytes = 256;
 
 /** The default per-process limit on Linux (fs.nr_open). */
-const mostOpenFiles = 1_048_576;
+const maxOpenFiles = 1_048_576;
 
 /** Bounds of the in-memory space for buffered request bodies, regardless of the body size limit. */
 const bodyMebibytes = { least: 64, most: 1_024 };
 
 /** The target-specific settings of the service. */
-export interface LoadBalancerPlace extends Partial<BalancerPlace> {
+export interface LoadBalancerPlace extends Partial<BalancerLayout> {
   /** Host address on which HTTP and HTTPS are published. If omitted, only other services can reach them. */
   publishAddress?: string;
   /** Whether it watches its files for changes, for targets that cannot send it a signal. Default: false. */
@@ -84,18 +84,18 @@ export interface LoadBalancerPlace extends Partial<BalancerPlace> {
  * @throws Error that names the option if its value cannot be written in nginx's syntax
  */
 export function planLoadBalancer(
-  given: ClusterSpec,
+  inputSpec: ClusterSpec,
   nodes: readonly BalancedNode[],
-  place: LoadBalancerPlace = {},
+  placement: LoadBalancerPlace = {},
 ): PlannedService {
-  const pages = place.pages ?? [];
-  const issued = isIssued(given, pages);
-  const full = placeOf(place);
-  const spec = issued ? withIssued(given, full) : given;
+  const pages = placement.pages ?? [];
+  const issued = needsIssuedCertificate(inputSpec, pages);
+  const layout = resolveLayout(placement);
+  const spec = issued ? withIssuedCertificate(inputSpec, layout) : inputSpec;
   const { loadBalancer } = spec;
-  const reload: ServiceReload = place.watches === true ? { kind: "watches" } : { kind: "signal", signal: "SIGHUP" };
-  const temporary = temporaryDirectories(spec, full);
-  const made = {
+  const reload: ServiceReload = placement.watches === true ? { kind: "watches" } : { kind: "signal", signal: "SIGHUP" };
+  const temporary = temporaryDirectories(spec, layout);
+  const service = {
     name: balancerName,
     kind: "load-balancer",
     image: { name: loadBalancer.image, option: "load_balancer.image" },
@@ -103,40 +103,40 @@ export function planLoadBalancer(
       "balance",
       "--config",
       `${configDirectory}/balancer.yaml`,
-      ...(place.watches === true ? ["--watch"] : []),
+      ...(placement.watches === true ? ["--watch"] : []),
     ],
     environment: {},
     user: nodeAccount,
-    hostPaths: userFiles(given).map((path) => ({ host: path, path })),
+    hostPaths: userFiles(inputSpec).map((path) => ({ host: path, path })),
     volumes: [],
     temporary: temporary.map(({ path, mebibytes }) => ({ path, size: `${mebibytes}m` })),
-    ports: ports(spec, full, place.publishAddress),
-    healthCheck: healthCheck(full),
+    ports: ports(spec, layout, placement.publishAddress),
+    healthCheck: healthCheck(layout),
     limits: {
       cpu: String(workers),
       memory: `${temporary.reduce((sum, { mebibytes }) => sum + mebibytes, programMebibytes)}Mi`,
     },
     // A request uses two connections: one to the client and one to the node.
-    openFiles: Math.min(mostOpenFiles, Math.max(16_384, 2 * loadBalancer.connections.perWorker)),
+    openFiles: Math.min(maxOpenFiles, Math.max(16_384, 2 * loadBalancer.connections.perWorker)),
     // Slightly longer than the balancer waits for in-flight requests.
     stopTimeout: "35s",
     aliases: [],
     labels: {},
   } satisfies Omit<PlannedService, "files" | "after" | "checksum">;
   return {
-    ...made,
+    ...service,
     after: nodes.map(({ id }) => id),
     files: [
       {
         directory: configDirectory,
-        files: [{ name: "balancer.yaml", content: { text: balancerConfig(spec, nodes, full) } }],
+        files: [{ name: "balancer.yaml", content: { text: balancerConfig(spec, nodes, layout) } }],
         reload,
       },
       {
-        directory: full.nginxDirectory,
+        directory: layout.nginxDirectory,
         files: [
-          { name: "nginx.conf", content: { text: nginxConfig(spec, nodes, full) } },
-          ...(pages.length === 0 ? [] : [{ name: pageUsers, content: { from: pageUsers } }]),
+          { name: "nginx.conf", content: { text: nginxConfig(spec, nodes, layout) } },
+          ...(pages.length === 0 ? [] : [{ name: webUiUsers, content: { from: webUiUsers } }]),
           ...(issued
             ? [
                 { name: issuedFiles.certFile, content: { from: `certificate/${balancerName}` } },
@@ -148,16 +148,19 @@ export function planLoadBalancer(
       },
     ],
     // Excludes both config files and the node list, which are reloaded at runtime.
-    checksum: checksumOf(made),
+    checksum: checksumOf(service),
   };
 }
 
 /** Whether quorumkit issues the client-facing certificate. */
-function isIssued({ loadBalancer: { tls } }: Pick<ClusterSpec, "loadBalancer">, pages: readonly Page[]): boolean {
+function needsIssuedCertificate(
+  { loadBalancer: { tls } }: Pick<ClusterSpec, "loadBalancer">,
+  pages: readonly WebUi[],
+): boolean {
   return (tls.enabled || pages.length > 0) && tls.certFile === undefined;
 }
 
-function withIssued(spec: ClusterSpec, { nginxDirectory }: BalancerPlace): ClusterSpec {
+function withIssuedCertificate(spec: ClusterSpec, { nginxDirectory }: BalancerLayout): ClusterSpec {
   const { loadBalancer } = spec;
   const certFile = `${nginxDirectory}/${issuedFiles.certFile}`;
   const keyFile = `${nginxDirectory}/${issuedFiles.keyFile}`;
@@ -172,7 +175,7 @@ function userFiles({ loadBalancer: { tls, access } }: ClusterSpec): string[] {
 }
 
 /** Everything else is read-only. The cache is also in memory, so it needs no volume and is lost with the container. */
-function temporaryDirectories(spec: ClusterSpec, place: BalancerPlace): { path: string; mebibytes: number }[] {
+function temporaryDirectories(spec: ClusterSpec, layout: BalancerLayout): { path: string; mebibytes: number }[] {
   const { loadBalancer } = spec;
   const mebibytes = (size: string) => Math.ceil(parseSize(size) / 2 ** 20);
   const buffered = [...getRouteClasses(spec.system).values()].filter(({ streaming }) => streaming !== "both");
@@ -181,13 +184,13 @@ function temporaryDirectories(spec: ClusterSpec, place: BalancerPlace): { path: 
   const bodies = Math.min(bodyMebibytes.most, Math.max(bodyMebibytes.least, 2 * largest));
   const { cache } = loadBalancer;
   return [
-    { path: place.runDirectory, mebibytes: 8 },
-    { path: place.temporaryDirectory, mebibytes: bodies },
+    { path: layout.runDirectory, mebibytes: 8 },
+    { path: layout.temporaryDirectory, mebibytes: bodies },
     ...(cache.enabled ? [{ path: cache.path, mebibytes: mebibytes(cache.maxSize) + 16 }] : []),
   ];
 }
 
-function ports({ loadBalancer }: ClusterSpec, place: BalancerPlace, address: string | undefined): ServicePort[] {
+function ports({ loadBalancer }: ClusterSpec, layout: BalancerLayout, address: string | undefined): ServicePort[] {
   const published = (name: "http" | "https", port: number): ServicePort => ({
     name,
     port,
@@ -196,14 +199,14 @@ function ports({ loadBalancer }: ClusterSpec, place: BalancerPlace, address: str
   return [
     published("http", loadBalancer.httpPort),
     ...(loadBalancer.tls.enabled ? [published("https", loadBalancer.httpsPort)] : []),
-    { name: "status", port: place.status.port },
-    { name: "metrics", port: place.metrics.port },
-    ...pagePorts(place.pages),
+    { name: "status", port: layout.status.port },
+    { name: "metrics", port: layout.metrics.port },
+    ...webUiPorts(layout.pages),
   ];
 }
 
 /** Checks only nginx. Unreachable nodes are no reason to restart the load balancer; alerts report them. */
-function healthCheck({ status }: BalancerPlace): PlannedService["healthCheck"] {
+function healthCheck({ status }: BalancerLayout): PlannedService["healthCheck"] {
   const url = `http://127.0.0.1:${status.port}/stub_status`;
   const program =
     `require("node:http").get(${JSON.stringify(url)},(r)=>process.exit(r.statusCode===200?0:1))` +

@@ -2,23 +2,23 @@
 import type { ClusterSpec } from "@quorumkit/schema";
 import { getRouteClasses, getRouteTable, type RouteClass } from "@quorumkit/schema/internal/workloads.ts";
 import { cacheLines, limitLines } from "./limits.ts";
-import type { BalancedNode, BalancerPlace } from "./topology.ts";
+import type { BalancedNode, BalancerLayout } from "./topology.ts";
 import { errorPages, problemLocations } from "./problems.ts";
 import {
-  answerHeaders,
+  responseHeaders,
   hiddenHeaders,
-  neverRepeat,
-  passTo,
-  repeatReads,
-  repeatUnsent,
-  repeatWrites,
+  neverRetry,
+  proxyPass,
+  retryReads,
+  retryUnsent,
+  retryWrites,
   requestHeaders,
   withoutBasicAuth,
 } from "./proxying.ts";
 import { isStandby } from "./regions.ts";
 import { block, bytes, milliseconds, quotePath } from "./text.ts";
 
-const streamSilence = "1h";
+const streamIdleTimeout = "1h";
 
 /** Forwards the request to its route's named location. */
 const toRoute = [
@@ -32,32 +32,32 @@ const toRoute = [
 ];
 
 /** Returns the locations of a server that serves the API. */
-export function locations(spec: ClusterSpec, nodes: readonly BalancedNode[], place: BalancerPlace): string[] {
-  const readers = passTo("readers", nodes);
-  const leader = passTo("leader", nodes);
+export function locations(spec: ClusterSpec, nodes: readonly BalancedNode[], layout: BalancerLayout): string[] {
+  const readers = proxyPass("readers", nodes);
+  const leader = proxyPass("leader", nodes);
   return [
     ...block("location /", toRoute),
     ...bodyLimitLocations(spec),
     ...healthLocation(spec, readers),
-    ...metricsLocation(spec, place),
-    ...route(spec, "read", [...repeatReads(spec), readers]),
+    ...metricsLocation(spec, layout),
+    ...route(spec, "read", [...retryReads(spec), readers]),
     ...route(spec, "stream", [
-      ...repeatReads(spec),
+      ...retryReads(spec),
       "proxy_buffering off;",
-      `proxy_read_timeout ${milliseconds(streamSilence)};`,
+      `proxy_read_timeout ${milliseconds(streamIdleTimeout)};`,
       readers,
     ]),
     ...route(spec, "search", searchLines(spec, readers)),
     ...[...getRouteClasses(spec.system)].flatMap(([name, routeClass]) =>
       route(spec, name, [...classLines(spec, routeClass), routeClass.upstream === "leader" ? leader : readers]),
     ),
-    ...route(spec, "write", [...repeatWrites(spec), leader]),
+    ...route(spec, "write", [...retryWrites(spec), leader]),
     ...route(spec, "once", [...onceLines(), leader]),
     ...route(spec, "admin", [...adminLines(spec), ...onceLines(), leader]),
     ...regionLocations(spec, readers, leader),
     ...block("location @other", [...limitLines(spec, "other"), "return 405;"]),
     ...unsentLocation(spec, nodes),
-    ...problemLocations(answerHeaders(spec), spec),
+    ...problemLocations(responseHeaders(spec), spec),
   ];
 }
 
@@ -67,9 +67,9 @@ export function healthLocation(spec: ClusterSpec, readers: string): string[] {
     "if ($ready_nodes = 0) {",
     "    return 503;",
     "}",
-    ...repeatReads(spec),
+    ...retryReads(spec),
     ...hiddenHeaders(spec),
-    ...answerHeaders(spec),
+    ...responseHeaders(spec),
     readers,
   ]);
 }
@@ -78,7 +78,7 @@ function route(spec: ClusterSpec, name: string, lines: readonly string[]): strin
   return block(`location @${name}`, [
     ...limitLines(spec, name),
     ...hiddenHeaders(spec),
-    ...answerHeaders(spec),
+    ...responseHeaders(spec),
     ...lines,
   ]);
 }
@@ -89,16 +89,16 @@ function route(spec: ClusterSpec, name: string, lines: readonly string[]): strin
  */
 function regionLocations(spec: ClusterSpec, readers: string, leader: string): string[] {
   if (!isStandby(spec)) return [];
-  const silence = milliseconds(streamSilence);
+  const idleTimeout = milliseconds(streamIdleTimeout);
   return [
     // Not rate-limited, like /health. Here a healthy node may respond with 503.
-    ...block("location @check", [...hiddenHeaders(spec), ...answerHeaders(spec), ...repeatUnsent(spec), readers]),
+    ...block("location @check", [...hiddenHeaders(spec), ...responseHeaders(spec), ...retryUnsent(spec), readers]),
     // A switchover must not be retried and streams its progress for minutes. The replication stream never ends.
     ...route(spec, "regions", [
-      ...neverRepeat(),
+      ...neverRetry(),
       "proxy_buffering off;",
-      `proxy_send_timeout ${silence};`,
-      `proxy_read_timeout ${silence};`,
+      `proxy_send_timeout ${idleTimeout};`,
+      `proxy_read_timeout ${idleTimeout};`,
       leader,
     ]),
   ];
@@ -107,7 +107,7 @@ function regionLocations(spec: ClusterSpec, readers: string, leader: string): st
 function searchLines(spec: ClusterSpec, readers: string): string[] {
   const timeout = milliseconds(spec.loadBalancer.timeouts.search);
   return [
-    ...repeatWrites(spec),
+    ...retryWrites(spec),
     `proxy_send_timeout ${timeout};`,
     `proxy_read_timeout ${timeout};`,
     ...cacheLines(spec),
@@ -124,12 +124,12 @@ function bodyLimitLocations(spec: ClusterSpec): string[] {
 }
 
 function classLines(spec: ClusterSpec, { retry, maxBody, streaming, timeout }: RouteClass): string[] {
-  const pause = timeout && milliseconds(timeout(spec));
+  const idleTimeout = timeout && milliseconds(timeout(spec));
   return [
-    ...(retry === "unsent" ? repeatUnsent(spec) : repeatWrites(spec)),
+    ...(retry === "unsent" ? retryUnsent(spec) : retryWrites(spec)),
     ...(maxBody === undefined ? [] : [bodyLimit(maxBody.size(spec))]),
     ...(streaming === "both" ? ["proxy_request_buffering off;"] : []),
-    ...(pause === undefined ? [] : [`proxy_send_timeout ${pause};`, `proxy_read_timeout ${pause};`]),
+    ...(idleTimeout === undefined ? [] : [`proxy_send_timeout ${idleTimeout};`, `proxy_read_timeout ${idleTimeout};`]),
     ...(streaming === undefined ? [] : ["proxy_buffering off;"]),
   ];
 }
@@ -140,7 +140,7 @@ function bodyLimit(size: string): string {
 }
 
 function onceLines(): string[] {
-  return [...neverRepeat(), ...errorPages([502, 504]), "error_page 502 504 = @unsent;"];
+  return [...neverRetry(), ...errorPages([502, 504]), "error_page 502 504 = @unsent;"];
 }
 
 /** Requires an allowed network and the password. The node then checks its own credential. */
@@ -164,20 +164,20 @@ function unsentLocation(spec: ClusterSpec, nodes: readonly BalancedNode[]): stri
     "if ($outcome = unknown) {",
     "    return 502;",
     "}",
-    ...neverRepeat(),
+    ...neverRetry(),
     ...hiddenHeaders(spec),
-    ...answerHeaders(spec),
-    passTo("followers", nodes),
+    ...responseHeaders(spec),
+    proxyPass("followers", nodes),
   ]);
 }
 
 /** Serves the load balancer's own metrics. Proxied node metrics would come from a different node on each request. */
-function metricsLocation({ loadBalancer: { access } }: ClusterSpec, place: BalancerPlace): string[] {
+function metricsLocation({ loadBalancer: { access } }: ClusterSpec, layout: BalancerLayout): string[] {
   const { metricsNetworks } = access;
   if (metricsNetworks.length === 0) return block("location = /metrics", ["return 404;"]);
   return block("location = /metrics", [
     ...metricsNetworks.map((network) => `allow ${network};`),
     "deny all;",
-    `proxy_pass http://127.0.0.1:${place.metrics.port};`,
+    `proxy_pass http://127.0.0.1:${layout.metrics.port};`,
   ]);
 }

@@ -1,11 +1,11 @@
 /** Generates the part of the nginx config that does not change when nodes join or leave. Pure. */
 import type { ClusterSpec } from "@quorumkit/schema";
 import { cacheZone, credentialMaps, limitZones } from "./limits.ts";
-import { type BalancedNode, type BalancerPlace, placeOf } from "./topology.ts";
-import { pageMaps, pageServers, pageUsers } from "./pages.ts";
+import { type BalancedNode, type BalancerLayout, resolveLayout } from "./topology.ts";
+import { webUiMaps, webUiServers, webUiUsers } from "./pages.ts";
 import { errorPages, problemMaps } from "./problems.ts";
 import { proxyDefaults } from "./proxying.ts";
-import { keptConnections } from "./regions.ts";
+import { keepAliveLimit } from "./regions.ts";
 import { routeMaps } from "./routes.ts";
 import { servers } from "./servers.ts";
 import { block, bytes, milliseconds, quotePath } from "./text.ts";
@@ -13,7 +13,7 @@ import { block, bytes, milliseconds, quotePath } from "./text.ts";
 // There are two logs: the access log, and one for the balancer's metrics. Neither contains credentials or query strings.
 
 /** Numbers are unquoted. */
-const fields: Readonly<Record<string, string>> = {
+const accessLogFields: Readonly<Record<string, string>> = {
   time: `"$time_iso8601"`,
   level: `"info"`,
   msg: `"request"`,
@@ -44,8 +44,8 @@ const requestsFormat = "$request_kind $request_route $status $request_time $limi
 const requestsTag = "quorumkit_request";
 
 /** Returns directives for the http block. */
-function logLines({ loadBalancer }: Pick<ClusterSpec, "loadBalancer">, place: BalancerPlace): string[] {
-  const line = Object.entries(fields).map(([name, value]) => `"${name}":${value}`);
+function logLines({ loadBalancer }: Pick<ClusterSpec, "loadBalancer">, layout: BalancerLayout): string[] {
+  const line = Object.entries(accessLogFields).map(([name, value]) => `"${name}":${value}`);
   return [
     // Query strings may contain sensitive data, so no log includes them.
     `log_format access escape=json '{${line.join(",")}}';`,
@@ -54,8 +54,8 @@ function logLines({ loadBalancer }: Pick<ClusterSpec, "loadBalancer">, place: Ba
       `health ${loadBalancer.healthCheck.logRequests ? "1" : "0"};`,
       "default 1;",
     ]),
-    `access_log ${quotePath("the access log", place.accessLog)} access if=$logged;`,
-    `access_log syslog:server=127.0.0.1:${place.requestsPort},tag=${requestsTag},nohostname requests;`,
+    `access_log ${quotePath("the access log", layout.accessLog)} access if=$logged;`,
+    `access_log syslog:server=127.0.0.1:${layout.requestsPort},tag=${requestsTag},nohostname requests;`,
   ];
 }
 
@@ -63,55 +63,55 @@ function logLines({ loadBalancer }: Pick<ClusterSpec, "loadBalancer">, place: Ba
 export const workers = 2;
 
 /** How long a replaced worker keeps serving streams. Each reload leaves old workers running until their streams end. */
-const oldWorkerSeconds = 300;
+const workerShutdownSeconds = 300;
 
 /** Returns the content of nginx.conf. It includes the upstreams file, which the balancer writes. */
 export function nginxConfig(
   spec: ClusterSpec,
   nodes: readonly BalancedNode[],
-  given: Partial<BalancerPlace> = {},
+  overrides: Partial<BalancerLayout> = {},
 ): string {
-  const place = placeOf(given);
+  const layout = resolveLayout(overrides);
   const lines = [
     "# Made by quorumkit from the spec of the cluster: changes here are lost.",
     "daemon off;",
-    `pid ${quotePath("the run directory", `${place.runDirectory}/nginx.pid`)};`,
+    `pid ${quotePath("the run directory", `${layout.runDirectory}/nginx.pid`)};`,
     `worker_processes ${workers};`,
-    `worker_shutdown_timeout ${oldWorkerSeconds}s;`,
+    `worker_shutdown_timeout ${workerShutdownSeconds}s;`,
     "error_log stderr warn;",
     "pcre_jit on;",
     ...block("events", [`worker_connections ${spec.loadBalancer.connections.perWorker};`]),
-    ...block("http", httpLines(spec, nodes, place)),
+    ...block("http", httpLines(spec, nodes, layout)),
   ];
   return `${lines.join("\n")}\n`;
 }
 
-function httpLines(spec: ClusterSpec, nodes: readonly BalancedNode[], place: BalancerPlace): string[] {
+function httpLines(spec: ClusterSpec, nodes: readonly BalancedNode[], layout: BalancerLayout): string[] {
   return [
-    ...basics(spec, place),
-    ...keptConnections(spec),
+    ...baseDirectives(spec, layout),
+    ...keepAliveLimit(spec),
     ...clientAddress(spec),
     ...requestIdMap(),
     ...credentialMaps(spec),
     ...routeMaps(spec),
     ...balanceKey(spec),
     ...problemMaps(spec),
-    ...logLines(spec, place),
+    ...logLines(spec, layout),
     ...limitZones(spec),
     ...cacheZone(spec),
-    ...proxyDefaults(spec, nodes, place),
+    ...proxyDefaults(spec, nodes, layout),
     // A location that retries a failed request may fail too, and must produce the same error documents.
     "recursive_error_pages on;",
     ...errorPages(),
-    `include ${quotePath("the run directory", `${place.runDirectory}/upstreams.conf`)};`,
-    ...servers(spec, nodes, place),
-    ...pageMaps(place.pages),
-    ...pageServers(spec, place.pages, place.listenAddress, `${place.nginxDirectory}/${pageUsers}`),
+    `include ${quotePath("the run directory", `${layout.runDirectory}/upstreams.conf`)};`,
+    ...servers(spec, nodes, layout),
+    ...webUiMaps(layout.pages),
+    ...webUiServers(spec, layout.pages, layout.listenAddress, `${layout.nginxDirectory}/${webUiUsers}`),
   ];
 }
 
-function basics({ loadBalancer }: ClusterSpec, place: BalancerPlace): string[] {
-  const temporary = (name: string) => quotePath("the temporary directory", `${place.temporaryDirectory}/${name}`);
+function baseDirectives({ loadBalancer }: ClusterSpec, layout: BalancerLayout): string[] {
+  const temporary = (name: string) => quotePath("the temporary directory", `${layout.temporaryDirectory}/${name}`);
   return [
     "server_tokens off;",
     "types {",

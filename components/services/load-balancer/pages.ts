@@ -10,7 +10,7 @@ import { tlsLines } from "./servers.ts";
 import { block, quotePath } from "./text.ts";
 
 /** A proxied web UI. */
-export interface Page {
+export interface WebUi {
   /** The service that serves it. */
   name: "prometheus" | "alertmanager" | "grafana";
   /** The address at which the load balancer reaches the service. */
@@ -22,27 +22,27 @@ export interface Page {
 }
 
 /** Name of the basic auth file, and of its content in plans and materials. */
-export const pageUsers = "page-users";
+export const webUiUsers = "page-users";
 
 /** Returns the basic auth file for nginx: Grafana's admin user with the spec's password or the generated one. */
-export function pageUsersText({ observability }: Pick<ClusterSpec, "observability">, drawn: string): string {
+export function formatWebUiUsers({ observability }: Pick<ClusterSpec, "observability">, generated: string): string {
   const { adminUser, adminPassword } = observability.grafana;
-  const password = adminPassword ?? drawn;
+  const password = adminPassword ?? generated;
   // nginx ends a plain password at the first of these characters.
-  const written = /[:\r\n]/.test(password)
+  const encoded = /[:\r\n]/.test(password)
     ? `{SHA}${createHash("sha1").update(password).digest("base64")}`
     : `{PLAIN}${password}`;
-  return `${adminUser}:${written}\n`;
+  return `${adminUser}:${encoded}\n`;
 }
 
-export function pagePorts(pages: readonly Page[]): ServicePort[] {
+export function webUiPorts(pages: readonly WebUi[]): ServicePort[] {
   return pages.map(({ name, listen, publish }) => ({ name, port: listen, publish }));
 }
 
 type Spec = Pick<ClusterSpec, "loadBalancer" | "security">;
 
 /** Returns their server blocks. `usersFile` is the basic auth file; `spec` must have a certificate. */
-export function pageServers(spec: Spec, pages: readonly Page[], listenAddress: string, usersFile: string): string[] {
+export function webUiServers(spec: Spec, pages: readonly WebUi[], listenAddress: string, usersFile: string): string[] {
   return pages.flatMap(({ name, host, port, listen }) =>
     block("server", [
       `listen ${listenAddress}:${listen} ssl;`,
@@ -69,6 +69,6 @@ export function pageServers(spec: Spec, pages: readonly Page[], listenAddress: s
 }
 
 /** Returns directives for the http block. Grafana Live uses WebSockets. */
-export function pageMaps(pages: readonly Page[]): string[] {
+export function webUiMaps(pages: readonly WebUi[]): string[] {
   return pages.length === 0 ? [] : block("map $http_upgrade $page_connection", [`"" "";`, "default upgrade;"]);
 }

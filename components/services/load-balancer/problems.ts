@@ -127,8 +127,8 @@ export function errorPages(except: readonly number[] = []): string[] {
   return problems
     .filter(({ status }) => !except.includes(status))
     .flatMap(({ status, internal = [], early }) => [
-      `error_page ${status} ${placeOf(status, early === true)};`,
-      ...internal.map((code) => `error_page ${code} =${status} ${placeOf(status, early === true)};`),
+      `error_page ${status} ${problemLocationName(status, early === true)};`,
+      ...internal.map((code) => `error_page ${code} =${status} ${problemLocationName(status, early === true)};`),
     ]);
 }
 
@@ -139,18 +139,18 @@ export function errorPages(except: readonly number[] = []): string[] {
 export function problemLocations(headers: readonly string[], spec?: Pick<ClusterSpec, "system">): string[] {
   return problems.flatMap((problem) => {
     const { status, retryAfter, early } = problem;
-    return block(`location ${early === true ? "= " : ""}${placeOf(status, early === true)}`, [
+    return block(`location ${early === true ? "= " : ""}${problemLocationName(status, early === true)}`, [
       ...(early === true ? ["internal;"] : []),
       "default_type application/problem+json;",
       ...headers,
       ...(retryAfter === undefined ? [] : [`add_header Retry-After ${retryAfter} always;`]),
-      `return ${status} '${documentOf(problem, spec?.system)}';`,
+      `return ${status} '${formatProblemDocument(problem, spec?.system)}';`,
     ]);
   });
 }
 
 /** nginx cannot use a named location before it has read the path, so early problems have an internal path. */
-function placeOf(status: number, early: boolean): string {
+function problemLocationName(status: number, early: boolean): string {
   return early ? `/.load-balancer/problem/${status}` : `@problem_${status}`;
 }
 
@@ -161,7 +161,10 @@ function describeBodyLimits(system: SystemName): string | undefined {
   return `the body is larger than ${limits.join(", or ")}, or load_balancer.max_body_size for other paths`;
 }
 
-function documentOf({ status, code, title, outcome, ...problem }: Problem, system: SystemName | undefined): string {
+function formatProblemDocument(
+  { status, code, title, outcome, ...problem }: Problem,
+  system: SystemName | undefined,
+): string {
   const detail = (system !== undefined && status === 413 ? describeBodyLimits(system) : undefined) ?? problem.detail;
   const document = {
     type: `urn:quorumkit:problem:${code}`,

@@ -1,7 +1,7 @@
 /** Directives for proxying a request to a node. */
 import { parseDuration, type ClusterSpec } from "@quorumkit/schema";
 import { credentialVariables } from "./limits.ts";
-import type { BalancedNode, BalancerPlace } from "./topology.ts";
+import type { BalancedNode, BalancerLayout } from "./topology.ts";
 import { milliseconds, quotePath } from "./text.ts";
 
 type Spec = Pick<ClusterSpec, "loadBalancer" | "security">;
@@ -9,12 +9,12 @@ type Spec = Pick<ClusterSpec, "loadBalancer" | "security">;
 /** The upstream groups, which the balancer rewrites at runtime. */
 type Upstream = "readers" | "leader" | "followers";
 
-export function passTo(upstream: Upstream, nodes: readonly BalancedNode[]): string {
+export function proxyPass(upstream: Upstream, nodes: readonly BalancedNode[]): string {
   return `proxy_pass ${nodes.some(({ secure }) => secure) ? "https" : "http"}://${upstream};`;
 }
 
 /** Returns the directives of the http block that apply to every request. */
-export function proxyDefaults(spec: Spec, nodes: readonly BalancedNode[], place: BalancerPlace): string[] {
+export function proxyDefaults(spec: Spec, nodes: readonly BalancedNode[], layout: BalancerLayout): string[] {
   const { timeouts, requestBuffering } = spec.loadBalancer;
   return [
     "proxy_http_version 1.1;",
@@ -30,7 +30,7 @@ export function proxyDefaults(spec: Spec, nodes: readonly BalancedNode[], place:
     // Larger responses apply backpressure to the node instead of spilling to the container's scarce disk.
     "proxy_max_temp_file_size 0;",
     "proxy_redirect off;",
-    ...(nodes.some(({ secure }) => secure) ? nodeTls(place) : []),
+    ...(nodes.some(({ secure }) => secure) ? nodeTls(layout) : []),
   ];
 }
 
@@ -38,7 +38,7 @@ export function proxyDefaults(spec: Spec, nodes: readonly BalancedNode[], place:
  * Returns the headers sent to the node. The load balancer is the outermost proxy, so it overwrites a client's forwarding
  * headers to prevent address spoofing. A location that sets its own headers must repeat these.
  */
-export function requestHeaders(further: readonly string[] = []): string[] {
+export function requestHeaders(extra: readonly string[] = []): string[] {
   return [
     "proxy_set_header Host $host;",
     "proxy_set_header X-Real-IP $remote_addr;",
@@ -50,12 +50,12 @@ export function requestHeaders(further: readonly string[] = []): string[] {
     "proxy_set_header X-Request-Id $answer_request_id;",
     // Keeps the upstream connection alive.
     `proxy_set_header Connection "";`,
-    ...further,
+    ...extra,
   ];
 }
 
 /** Returns the headers added to every response. They replace the node's headers of the same name. */
-export function answerHeaders({ loadBalancer }: Pick<Spec, "loadBalancer">): string[] {
+export function responseHeaders({ loadBalancer }: Pick<Spec, "loadBalancer">): string[] {
   return [
     "add_header X-Request-Id $answer_request_id always;",
     ...(loadBalancer.securityHeaders
@@ -75,7 +75,7 @@ export function hiddenHeaders({ loadBalancer }: Pick<Spec, "loadBalancer">): str
 }
 
 /** Retries a read on another node after any failure, including a 502, 503 or 504 response. */
-export function repeatReads({ loadBalancer: { timeouts } }: Pick<Spec, "loadBalancer">): string[] {
+export function retryReads({ loadBalancer: { timeouts } }: Pick<Spec, "loadBalancer">): string[] {
   const limit = parseDuration(timeouts.connect) + parseDuration(timeouts.read);
   return [
     "proxy_next_upstream error timeout http_502 http_503 http_504;",
@@ -95,11 +95,11 @@ export function repeatReads({ loadBalancer: { timeouts } }: Pick<Spec, "loadBala
  *
  * The time limit allows a second wait for a connection, but not for a response.
  */
-export function repeatWrites(spec: Pick<Spec, "loadBalancer">): string[] {
-  return ["proxy_next_upstream error timeout http_502 http_503 http_504;", connectingTime(spec)];
+export function retryWrites(spec: Pick<Spec, "loadBalancer">): string[] {
+  return ["proxy_next_upstream error timeout http_502 http_503 http_504;", connectRetryTimeout(spec)];
 }
 
-function connectingTime({ loadBalancer: { timeouts } }: Pick<Spec, "loadBalancer">): string {
+function connectRetryTimeout({ loadBalancer: { timeouts } }: Pick<Spec, "loadBalancer">): string {
   const { connect, read, send } = timeouts;
   const limit = Math.min(parseDuration(connect) + 1_000, parseDuration(read), parseDuration(send));
   return `proxy_next_upstream_timeout ${Math.max(1, Math.round(limit))}ms;`;
@@ -109,15 +109,15 @@ function connectingTime({ loadBalancer: { timeouts } }: Pick<Spec, "loadBalancer
  * Retries on another node only if the connection failed; every response is passed through. nginx also retries an idempotent
  * request if its connection broke, which is harmless.
  */
-export function repeatUnsent(spec: Pick<Spec, "loadBalancer">): string[] {
-  return ["proxy_next_upstream error timeout;", connectingTime(spec)];
+export function retryUnsent(spec: Pick<Spec, "loadBalancer">): string[] {
+  return ["proxy_next_upstream error timeout;", connectRetryTimeout(spec)];
 }
 
 /**
  * A conditional write must not be retried: its own first change would fail the condition, and the client would see a false
  * conflict. nginx would retry PUT and DELETE, so retries are off. `@unsent` tries another node only if no bytes were sent.
  */
-export function neverRepeat(): string[] {
+export function neverRetry(): string[] {
   return ["proxy_next_upstream off;"];
 }
 
@@ -127,8 +127,8 @@ export function withoutBasicAuth(spec: Spec): string[] {
   return others > 0 ? [`proxy_set_header Authorization "";`] : [];
 }
 
-function nodeTls(place: BalancerPlace): string[] {
-  const { nodeAuthority } = place;
+function nodeTls(layout: BalancerLayout): string[] {
+  const { nodeAuthority } = layout;
   return [
     "proxy_ssl_protocols TLSv1.2 TLSv1.3;",
     "proxy_ssl_session_reuse on;",

@@ -18,6 +18,6 @@ export function regionRoutes(spec: Spec): string[] {
 }
 
 /** Returns directives for the http block. A client that keeps its connection would never query DNS again after a switchover. */
-export function keptConnections(spec: Spec): string[] {
+export function keepAliveLimit(spec: Spec): string[] {
   return isStandby(spec) ? ["keepalive_time 30s;"] : [];
 }

@@ -21,7 +21,7 @@ const conditions = "$http_if_match$http_if_none_match$http_if_unmodified_since$a
  */
 export function routeMaps(spec: Pick<ClusterSpec, "system" | "regions">): string[] {
   const { paths } = systems[spec.system];
-  const ownAdmin = [...adminPaths, paths.admin].filter((path) => !adminChangePaths.includes(path));
+  const adminOnlyPaths = [...adminPaths, paths.admin].filter((path) => !adminChangePaths.includes(path));
   const health = anyOf([...healthPaths, paths.health]);
   const safe = "(?:GET|HEAD|OPTIONS)";
   const table = getRouteTable(spec.system);
@@ -35,7 +35,7 @@ export function routeMaps(spec: Pick<ClusterSpec, "system" | "regions">): string
     ]),
     ...block(`map "$request_method $conditional $wants_stream $uri"  $request_route`, [
       ...regionRoutes(spec),
-      `"~^[A-Z]+ \\w* \\w* ${anyOf(ownAdmin)}(?:/|$)" admin;`,
+      `"~^[A-Z]+ \\w* \\w* ${anyOf(adminOnlyPaths)}(?:/|$)" admin;`,
       `"~^(?!${safe} )[A-Z]+ \\w* \\w* ${anyOf(adminChangePaths)}(?:/|$)" admin;`,
       ...matchLines(table),
       `"~^GET \\w* stream " stream;`,

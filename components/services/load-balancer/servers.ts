@@ -1,10 +1,10 @@
 /** The nginx server blocks: HTTP, HTTPS and stub_status. */
 import type { ClusterSpec } from "@quorumkit/schema";
 import { regionHosts } from "../../plan/regions/hosts.ts";
-import type { BalancedNode, BalancerPlace } from "./topology.ts";
+import type { BalancedNode, BalancerLayout } from "./topology.ts";
 import { healthLocation, locations } from "./locations.ts";
 import { problemLocations } from "./problems.ts";
-import { answerHeaders, passTo } from "./proxying.ts";
+import { responseHeaders, proxyPass } from "./proxying.ts";
 import { block, quotePath } from "./text.ts";
 
 /** TLS 1.2 ciphers with forward secrecy and authenticated encryption. All TLS 1.3 ciphers have both. */
@@ -18,7 +18,7 @@ const modernCiphers = [
 ];
 
 /** The system CA bundle in the Debian and nginx images. */
-const systemAuthorities = "/etc/ssl/certs/ca-certificates.crt";
+const systemCaBundle = "/etc/ssl/certs/ca-certificates.crt";
 
 /** Returns the TLS directives. The rule load-balancer-tls-needs-certificate ensures that `tls` has a certificate and key. */
 export function tlsLines({
@@ -30,14 +30,14 @@ export function tlsLines({
     throw new Error("load_balancer.tls: HTTPS needs cert_file and key_file");
   }
   // OpenSSL configures TLS 1.3 ciphers in a separate list.
-  const newer = security.tls.ciphers.filter((name) => name.startsWith("TLS_"));
-  const older = security.tls.ciphers.filter((name) => !name.startsWith("TLS_"));
+  const tls13Ciphers = security.tls.ciphers.filter((name) => name.startsWith("TLS_"));
+  const tls12Ciphers = security.tls.ciphers.filter((name) => !name.startsWith("TLS_"));
   return [
     `ssl_certificate ${quotePath("load_balancer.tls.cert_file", certFile)};`,
     `ssl_certificate_key ${quotePath("load_balancer.tls.key_file", keyFile)};`,
     `ssl_protocols ${minVersion === "TLSv1.3" ? "TLSv1.3" : "TLSv1.2 TLSv1.3"};`,
-    `ssl_ciphers ${(older.length > 0 ? older : modernCiphers).join(":")};`,
-    ...(newer.length > 0 ? [`ssl_conf_command Ciphersuites ${newer.join(":")};`] : []),
+    `ssl_ciphers ${(tls12Ciphers.length > 0 ? tls12Ciphers : modernCiphers).join(":")};`,
+    ...(tls13Ciphers.length > 0 ? [`ssl_conf_command Ciphersuites ${tls13Ciphers.join(":")};`] : []),
     `ssl_prefer_server_ciphers ${security.tls.preferServerCiphers ? "on" : "off"};`,
     "ssl_session_cache shared:tls:10m;",
     "ssl_session_timeout 1d;",
@@ -45,7 +45,7 @@ export function tlsLines({
     "ssl_session_tickets off;",
     ...(verifyPeer
       ? [
-          `ssl_client_certificate ${quotePath("load_balancer.tls.ca_file", caFile ?? systemAuthorities)};`,
+          `ssl_client_certificate ${quotePath("load_balancer.tls.ca_file", caFile ?? systemCaBundle)};`,
           "ssl_verify_client on;",
           "ssl_verify_depth 4;",
         ]
@@ -53,16 +53,16 @@ export function tlsLines({
   ];
 }
 
-export function servers(spec: ClusterSpec, nodes: readonly BalancedNode[], place: BalancerPlace): string[] {
+export function servers(spec: ClusterSpec, nodes: readonly BalancedNode[], layout: BalancerLayout): string[] {
   const { tls, redirectHttp } = spec.loadBalancer;
-  const answering = locations(spec, nodes, place);
-  const http = tls.enabled && redirectHttp ? redirectLocations(spec, nodes) : answering;
+  const apiLocations = locations(spec, nodes, layout);
+  const http = tls.enabled && redirectHttp ? redirectLocations(spec, nodes) : apiLocations;
   return [
-    ...hostServers(spec, nodes, { listen: listenHttp(spec, place), tls: [], locations: http }),
+    ...hostServers(spec, nodes, { listen: listenHttp(spec, layout), tls: [], locations: http }),
     ...(tls.enabled
-      ? hostServers(spec, nodes, { listen: listenHttps(spec, place), tls: tlsLines(spec), locations: answering })
+      ? hostServers(spec, nodes, { listen: listenHttps(spec, layout), tls: tlsLines(spec), locations: apiLocations })
       : []),
-    ...statusServer(place),
+    ...statusServer(layout),
   ];
 }
 
@@ -89,13 +89,13 @@ function hostServers(
       ...tls,
       "server_name _;",
       ...block("location /", ["return 421;"]),
-      ...healthLocation(spec, passTo("readers", nodes)),
-      ...problemLocations(answerHeaders(spec), spec),
+      ...healthLocation(spec, proxyPass("readers", nodes)),
+      ...problemLocations(responseHeaders(spec), spec),
     ]),
     ...block("server", [
       `listen ${listen};`,
       ...tls,
-      `server_name ${[...names].map(hostText).join(" ")};`,
+      `server_name ${[...names].map(formatHost).join(" ")};`,
       ...locations,
     ]),
   ];
@@ -104,16 +104,16 @@ function hostServers(
 /** 308 preserves the method; 301 would turn every write into a GET. */
 function redirectLocations(spec: ClusterSpec, nodes: readonly BalancedNode[]): string[] {
   const { serverName, httpsPort } = spec.loadBalancer;
-  const host = serverName === undefined ? "$host" : hostText(serverName);
+  const host = serverName === undefined ? "$host" : formatHost(serverName);
   const port = httpsPort === 443 ? "" : `:${httpsPort}`;
   return [
-    ...block("location /", [...answerHeaders(spec), `return 308 https://${host}${port}$request_uri;`]),
-    ...healthLocation(spec, passTo("readers", nodes)),
-    ...problemLocations(answerHeaders(spec), spec),
+    ...block("location /", [...responseHeaders(spec), `return 308 https://${host}${port}$request_uri;`]),
+    ...healthLocation(spec, proxyPass("readers", nodes)),
+    ...problemLocations(responseHeaders(spec), spec),
   ];
 }
 
-function statusServer({ status }: BalancerPlace): string[] {
+function statusServer({ status }: BalancerLayout): string[] {
   return block("server", [
     `listen ${status.address}:${status.port};`,
     "server_name _;",
@@ -126,15 +126,15 @@ function statusServer({ status }: BalancerPlace): string[] {
   ]);
 }
 
-function listenHttp({ loadBalancer }: ClusterSpec, place: BalancerPlace): string {
-  return `${place.listenAddress}:${loadBalancer.httpPort}`;
+function listenHttp({ loadBalancer }: ClusterSpec, layout: BalancerLayout): string {
+  return `${layout.listenAddress}:${loadBalancer.httpPort}`;
 }
 
 /** nginx 1.22 supports `http2` only as a listen parameter. Since 1.25 that logs a deprecation warning. */
-function listenHttps({ loadBalancer }: ClusterSpec, place: BalancerPlace): string {
-  return `${place.listenAddress}:${loadBalancer.httpsPort} ssl${loadBalancer.http2 ? " http2" : ""}`;
+function listenHttps({ loadBalancer }: ClusterSpec, layout: BalancerLayout): string {
+  return `${layout.listenAddress}:${loadBalancer.httpsPort} ssl${loadBalancer.http2 ? " http2" : ""}`;
 }
 
-function hostText(host: string): string {
+function formatHost(host: string): string {
   return host.includes(":") ? `[${host}]` : host;
 }

@@ -1,5 +1,5 @@
 /** The upstream nodes of a load balancer, and its own addresses and directories. Pure. */
-import type { Page } from "./pages.ts";
+import type { WebUi } from "./pages.ts";
 
 /** An upstream node. */
 export interface BalancedNode {
@@ -15,7 +15,7 @@ export interface BalancedNode {
 }
 
 /** The load balancer's addresses and paths. A target may set any of them; see {@link resolveLayout} for the defaults. */
-export interface BalancerPlace {
+export interface BalancerLayout {
   listenAddress: string;
   nginxDirectory: string;
   /** In-memory directory for runtime files: the pid file and the upstreams. */
@@ -31,7 +31,7 @@ export interface BalancerPlace {
   /** The nginx binary. */
   program: string;
   /** Web UIs of other services that it proxies to other hosts. Default: none. */
-  pages: readonly Page[];
+  pages: readonly WebUi[];
   /** The CA that verifies the nodes. Without it, upstream traffic is encrypted but the nodes are not authenticated. */
   nodeAuthority?: { file: string; name: string };
 }
@@ -40,7 +40,7 @@ export interface BalancerPlace {
 const privateNetworks = ["127.0.0.0/8", "10.0.0.0/8", "172.16.0.0/12", "192.168.0.0/16", "::1/128", "fc00::/7"];
 
 /** Merges a target's settings over the defaults for a dedicated container. */
-export function placeOf(given: Partial<BalancerPlace> = {}): BalancerPlace {
+export function resolveLayout(given: Partial<BalancerLayout> = {}): BalancerLayout {
   return {
     listenAddress: "0.0.0.0",
     nginxDirectory: "/etc/nginx/quorumkit",

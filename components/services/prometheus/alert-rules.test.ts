@@ -4,9 +4,9 @@ import { inhibitions } from "@quorumkit/alerts";
 import { parseDuration, readClusterSpec, type ClusterSpec } from "@quorumkit/schema";
 import { parse } from "yaml";
 import { planAlertRules } from "./service.ts";
-import { alertmanagerConfig, alertmanagerService, ownReceivers, planAlertmanager } from "../alertmanager.ts";
+import { alertmanagerConfig, alertmanagerService, builtInReceivers, planAlertmanager } from "../alertmanager.ts";
 
-function specOf(wire: Record<string, unknown>): ClusterSpec {
+function createSpec(wire: Record<string, unknown>): ClusterSpec {
   const { value, errors } = readClusterSpec({ name: "orders", system: "coordinator", members: 3, ...wire });
   assert.deepEqual(errors, []);
   assert.ok(value);
@@ -14,29 +14,29 @@ function specOf(wire: Record<string, unknown>): ClusterSpec {
 }
 
 function alertmanager(wire: Record<string, unknown> = {}): ReturnType<typeof alertmanagerConfig> {
-  return alertmanagerConfig(specOf({ observability: { alertmanager: wire } }));
+  return alertmanagerConfig(createSpec({ observability: { alertmanager: wire } }));
 }
 
 describe("planAlertRules", () => {
   interface RuleFile {
     groups: { name: string; rules: { alert?: string; record?: string; expr: string }[] }[];
   }
-  const rulesOf = (wire: Record<string, unknown>) => {
-    const [file, ...others] = planAlertRules(specOf(wire));
+  const planRules = (wire: Record<string, unknown>) => {
+    const [file, ...others] = planAlertRules(createSpec(wire));
     assert.deepEqual(others, []);
     assert.ok(file !== undefined && "text" in file.content);
     return { name: file.name, rules: (parse(file.content.text) as RuleFile).groups.flatMap(({ rules }) => rules) };
   };
 
   test("returns one file named after the cluster", () => {
-    const { name, rules } = rulesOf({});
+    const { name, rules } = planRules({});
     assert.equal(name, "rules/orders.yaml");
     assert.ok(rules.some(({ alert }) => alert === "QuorumLost"));
     assert.ok(rules.every(({ alert, expr }) => alert === "Watchdog" || expr.includes('cluster="orders"')));
   });
 
   test("keeps the recording rules if alerting is off", () => {
-    const { rules } = rulesOf({ monitoring: { alerting_enabled: false } });
+    const { rules } = planRules({ monitoring: { alerting_enabled: false } });
     assert.ok(rules.length > 20);
     assert.deepEqual(
       rules.filter(({ alert }) => alert !== undefined),
@@ -45,7 +45,7 @@ describe("planAlertRules", () => {
   });
 
   test("uses the spec's thresholds, member count and services", () => {
-    const { rules } = rulesOf({
+    const { rules } = planRules({
       members: 5,
       gateways: 2,
       observability: { alerts: { thresholds: { disk_usage: 0.7 } }, node_exporter: { enabled: false } },
@@ -65,8 +65,8 @@ describe("alertmanagerConfig", () => {
     const { text, secret } = alertmanager();
     assert.equal(secret, false);
     const config = parse(text) as { receivers: unknown[]; route: { receiver: string; routes: unknown[] } };
-    assert.deepEqual(config.receivers, [{ name: ownReceivers.nobody }]);
-    assert.equal(config.route.receiver, ownReceivers.nobody);
+    assert.deepEqual(config.receivers, [{ name: builtInReceivers.nobody }]);
+    assert.equal(config.route.receiver, builtInReceivers.nobody);
     assert.equal(config.route.routes.length, 1);
   });
 
@@ -91,19 +91,19 @@ describe("alertmanagerConfig", () => {
 
   test("sets the Watchdog's repeat interval below its group interval so that no notification is skipped", () => {
     const { route } = parse(alertmanager().text) as { route: { routes: Record<string, string>[] } };
-    const { group_interval: look = "", repeat_interval: repeat = "" } = route.routes[0] ?? {};
-    assert.equal(look, "1m");
-    assert.ok(parseDuration(repeat) < parseDuration(look));
+    const { group_interval: groupInterval = "", repeat_interval: repeat = "" } = route.routes[0] ?? {};
+    assert.equal(groupInterval, "1m");
+    assert.ok(parseDuration(repeat) < parseDuration(groupInterval));
   });
 
   test("has no inhibition rules if inhibition is off", () => {
-    const inhibitionsOf = (text: string) => (parse(text) as { inhibit_rules: unknown[] }).inhibit_rules;
-    assert.deepEqual(inhibitionsOf(alertmanager({ inhibition: false }).text), []);
-    assert.equal(inhibitionsOf(alertmanager().text).length, inhibitions.length);
+    const getInhibitions = (text: string) => (parse(text) as { inhibit_rules: unknown[] }).inhibit_rules;
+    assert.deepEqual(getInhibitions(alertmanager({ inhibition: false }).text), []);
+    assert.equal(getInhibitions(alertmanager().text).length, inhibitions.length);
   });
 
   test("names the receiver and its missing field if the spec was not validated", () => {
-    const spec = specOf({});
+    const spec = createSpec({});
     spec.observability.alertmanager.receivers = [
       { name: "on-call", type: "pagerduty", severities: ["critical"], sendResolved: true },
     ];
@@ -114,12 +114,12 @@ describe("alertmanagerConfig", () => {
 describe("the Alertmanager service", () => {
   const image = { name: "prom/alertmanager", option: "image" };
   const config = { text: "", secret: false };
-  const flagsOf = ({ command }: { command: readonly string[] }, flag: string) =>
+  const getFlags = ({ command }: { command: readonly string[] }, flag: string) =>
     command.filter((word) => word.startsWith(`--${flag}`));
 
   test("serves the same paths regardless of its external URL", () => {
     const flags = (externalUrl: string) => {
-      return flagsOf(alertmanagerService({ image, config, keepData: false, externalUrl }), "web.route-prefix");
+      return getFlags(alertmanagerService({ image, config, keepData: false, externalUrl }), "web.route-prefix");
     };
     assert.deepEqual(flags("https://ops.example.com"), []);
     assert.deepEqual(flags("https://ops.example.com/alerts/"), ["--web.route-prefix=/"]);
@@ -127,8 +127,8 @@ describe("the Alertmanager service", () => {
 
   test("keeps the notification log for longer than the repeat interval", () => {
     const flags = (interval: string) => {
-      const spec = specOf({ observability: { alertmanager: { repeat_interval: interval } } });
-      return flagsOf(planAlertmanager(spec, config, { keepData: false }), "data.retention");
+      const spec = createSpec({ observability: { alertmanager: { repeat_interval: interval } } });
+      return getFlags(planAlertmanager(spec, config, { keepData: false }), "data.retention");
     };
     assert.deepEqual([flags("4h"), flags("30d")], [[], ["--data.retention=1440h"]]);
   });

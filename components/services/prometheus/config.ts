@@ -15,8 +15,8 @@ function checkConfig(config: PrometheusConfig): void {
     ...durationProblems("evaluationInterval", config.evaluationInterval),
     ...(config.alertmanagers ?? []).flatMap((address, index) => addressProblems(`alertmanagers[${index}]`, address)),
     ...(config.ruleFiles ?? []).flatMap((path, index) => {
-      const want = "a path with a * in its last part only, for example /etc/prometheus/rules/*.yaml";
-      return ruleFilePattern.test(path) ? [] : [problem(`ruleFiles[${index}]`, want, path)];
+      const expected = "a path with a * in its last part only, for example /etc/prometheus/rules/*.yaml";
+      return ruleFilePattern.test(path) ? [] : [problem(`ruleFiles[${index}]`, expected, path)];
     }),
     ...labelProblems("externalLabels", config.externalLabels),
     // Prometheus 3 expands environment variables in external labels.
@@ -79,8 +79,8 @@ function durationProblems(at: string, text: string | undefined): string[] {
 }
 
 function timeoutProblems(at: string, timeout: string | undefined, interval: string): string[] {
-  const [longest, asked] = [milliseconds(interval), timeout === undefined ? undefined : milliseconds(timeout)];
-  if (longest === undefined || asked === undefined || asked <= longest) return [];
+  const [max, requested] = [milliseconds(interval), timeout === undefined ? undefined : milliseconds(timeout)];
+  if (max === undefined || requested === undefined || requested <= max) return [];
   return [problem(at, `at most the interval, ${interval}`, timeout)];
 }
 
@@ -88,8 +88,8 @@ function milliseconds(text: string): number | undefined {
   return durationPattern.test(text) ? parseDuration(text) : undefined;
 }
 
-function problem(at: string, want: string, got: unknown): string {
-  return `${at} must be ${want}, got ${show(got)}`;
+function problem(at: string, expected: string, actual: unknown): string {
+  return `${at} must be ${expected}, got ${show(actual)}`;
 }
 
 const units = [
@@ -177,7 +177,7 @@ export interface PrometheusConfig {
 }
 
 /** In milliseconds. The same as the default of Prometheus. */
-const longestTimeout = 10_000;
+const maxDefaultTimeout = 10_000;
 
 /**
  * Returns the content of prometheus.yml.
@@ -190,7 +190,7 @@ export function prometheusConfig(config: PrometheusConfig): string {
   const document = {
     global: {
       scrape_interval: prometheusDuration(scrapeInterval),
-      scrape_timeout: timeoutOf(scrapeInterval),
+      scrape_timeout: defaultTimeout(scrapeInterval),
       evaluation_interval: prometheusDuration(evaluationInterval),
       ...(Object.keys(externalLabels).length === 0 ? {} : { external_labels: externalLabels }),
     },
@@ -212,7 +212,7 @@ function scrapeConfig(job: ScrapeJob): Record<string, unknown> {
       ? { scrape_timeout: prometheusDuration(timeout) }
       : interval === undefined
         ? {}
-        : { scrape_timeout: timeoutOf(interval) }),
+        : { scrape_timeout: defaultTimeout(interval) }),
     ...(path === undefined ? {} : { metrics_path: path }),
     ...(scheme === undefined ? {} : { scheme }),
     ...(tls === undefined ? {} : { tls_config: tlsConfig(tls) }),
@@ -239,20 +239,20 @@ function discoveryConfig({ name, hosts, labels = {}, instancePrefix = "" }: Scra
         source_labels: host,
         regex: ".+;([^.]+)\\..*",
         target_label: "instance",
-        replacement: `${literal(instancePrefix)}\${1}`,
+        replacement: `${escapeReplacement(instancePrefix)}\${1}`,
       },
       ...Object.entries(labels).map(([label, value]) => ({
         source_labels: ["__meta_dns_name"],
         regex: ".+",
         target_label: label,
-        replacement: literal(value),
+        replacement: escapeReplacement(value),
       })),
     ],
   };
 }
 
 /** Prometheus expands `$1` to a capture group. */
-function literal(text: string): string {
+function escapeReplacement(text: string): string {
   return text.replaceAll("$", "$$$$");
 }
 
@@ -265,6 +265,6 @@ function tlsConfig({ caFile, serverName, certFile, keyFile }: ScrapeTls): Record
   };
 }
 
-function timeoutOf(interval: string): string {
-  return prometheusDuration(`${Math.min(parseDuration(interval), longestTimeout)}ms`);
+function defaultTimeout(interval: string): string {
+  return prometheusDuration(`${Math.min(parseDuration(interval), maxDefaultTimeout)}ms`);
 }

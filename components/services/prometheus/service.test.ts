@@ -7,22 +7,22 @@ import { planNginxExporter, planNodeExporter } from "../exporters.ts";
 import { planCluster } from "../../plan/plan.ts";
 import type { PlannedService } from "../../plan/service.ts";
 import { clusterJobs, planPrometheus, prometheusService, targetsByName } from "./service.ts";
-import { presenceOf } from "../watcher.ts";
+import { getEnabledServices } from "../watcher.ts";
 
-const place = { publishAddress: "127.0.0.1", keepData: true };
+const placement = { publishAddress: "127.0.0.1", keepData: true };
 
-function specOf(more: Record<string, unknown> = {}): ClusterSpec {
-  const { value, errors } = readClusterSpec({ name: "orders", system: "coordinator", members: 3, ...more });
+function createSpec(overrides: Record<string, unknown> = {}): ClusterSpec {
+  const { value, errors } = readClusterSpec({ name: "orders", system: "coordinator", members: 3, ...overrides });
   assert.deepEqual(errors, []);
   assert.ok(value);
   return value;
 }
 
-function planOf(spec: ClusterSpec, rules: Parameters<typeof planPrometheus>[2] = []): PlannedService {
-  return planPrometheus(spec, targetsByName(spec, planCluster(spec).nodes), rules, place);
+function createPlan(spec: ClusterSpec, rules: Parameters<typeof planPrometheus>[2] = []): PlannedService {
+  return planPrometheus(spec, targetsByName(spec, planCluster(spec).nodes), rules, placement);
 }
 
-function configOf({ files }: PlannedService): Record<string, unknown> {
+function parseConfig({ files }: PlannedService): Record<string, unknown> {
   const content = files[0]?.files.find(({ name }) => name === "prometheus.yml")?.content;
   assert.ok(content !== undefined && "text" in content);
   return parse(content.text) as Record<string, unknown>;
@@ -30,7 +30,7 @@ function configOf({ files }: PlannedService): Record<string, unknown> {
 
 describe("a cluster's Prometheus", () => {
   test("scrapes every node and supporting service with cluster and instance labels", () => {
-    const config = configOf(planOf(specOf({ monitoring: { scrape_interval: "5s" } })));
+    const config = parseConfig(createPlan(createSpec({ monitoring: { scrape_interval: "5s" } })));
     assert.deepEqual(config["global"], {
       scrape_interval: "5s",
       scrape_timeout: "5s",
@@ -68,22 +68,25 @@ describe("a cluster's Prometheus", () => {
 
   test("scrapes TLS nodes over HTTPS and trusts their CA, or else their certificate", () => {
     const files = { cert_file: "/srv/api.crt", key_file: "/srv/api.key" };
-    for (const [tls, authority] of [
+    for (const [tls, caFile] of [
       [files, "/srv/api.crt"],
       [{ ...files, ca_file: "/srv/ca.crt" }, "/srv/ca.crt"],
     ] as const) {
-      const service = planOf(specOf({ api: { tls: { enabled: true, ...tls } }, monitoring: { tls: true } }));
-      const [nodes, balancer] = configOf(service)["scrape_configs"] as Record<string, unknown>[];
+      const service = createPlan(createSpec({ api: { tls: { enabled: true, ...tls } }, monitoring: { tls: true } }));
+      const [nodes, balancer] = parseConfig(service)["scrape_configs"] as Record<string, unknown>[];
       assert.equal(nodes?.["scheme"], "https");
-      assert.deepEqual(nodes["tls_config"], { ca_file: authority });
+      assert.deepEqual(nodes["tls_config"], { ca_file: caFile });
       assert.equal(balancer?.["scheme"], undefined);
-      assert.deepEqual(service.hostPaths, [{ host: authority, path: authority }]);
+      assert.deepEqual(service.hostPaths, [{ host: caFile, path: caFile }]);
     }
   });
 
   test("uses the spec's port and retention, and reloads its files at runtime", () => {
-    const spec = specOf({ monitoring: { metrics_retention: "90d" }, observability: { prometheus: { port: 9999 } } });
-    const service = planOf(spec, [{ name: "rules/cluster.yaml", content: { text: "groups: []\n" } }]);
+    const spec = createSpec({
+      monitoring: { metrics_retention: "90d" },
+      observability: { prometheus: { port: 9999 } },
+    });
+    const service = createPlan(spec, [{ name: "rules/cluster.yaml", content: { text: "groups: []\n" } }]);
     assert.deepEqual(service.ports, [
       {
         name: "ui",
@@ -104,26 +107,28 @@ describe("a cluster's Prometheus", () => {
   });
 
   test("the checksum changes with the image or retention, but not with rules or targets", () => {
-    const before = planOf(specOf());
+    const before = createPlan(createSpec());
     const rules = [{ name: "rules/more.yaml", content: { text: "groups: []\n" } }];
     assert.equal(
-      planOf(specOf({ members: 5, monitoring: { scrape_interval: "5s" } }), rules).checksum,
+      createPlan(createSpec({ members: 5, monitoring: { scrape_interval: "5s" } }), rules).checksum,
       before.checksum,
     );
     const image = { observability: { prometheus: { image: "prom/prometheus:v2.55.0" } } };
-    assert.notEqual(planOf(specOf(image)).checksum, before.checksum);
-    assert.notEqual(planOf(specOf({ monitoring: { metrics_retention: "1d" } })).checksum, before.checksum);
+    assert.notEqual(createPlan(createSpec(image)).checksum, before.checksum);
+    assert.notEqual(createPlan(createSpec({ monitoring: { metrics_retention: "1d" } })).checksum, before.checksum);
   });
 
   test("extends the lookback for long scrape intervals", () => {
-    const flagOf = (interval: string) =>
-      planOf(specOf({ monitoring: { scrape_interval: interval } })).command.find((flag) => flag.includes("lookback"));
-    assert.equal(flagOf("15s"), undefined);
-    assert.equal(flagOf("10m"), "--query.lookback-delta=30m");
+    const lookbackFlag = (interval: string) =>
+      createPlan(createSpec({ monitoring: { scrape_interval: interval } })).command.find((flag) =>
+        flag.includes("lookback"),
+      );
+    assert.equal(lookbackFlag("15s"), undefined);
+    assert.equal(lookbackFlag("10m"), "--query.lookback-delta=30m");
   });
 
   test("rejects a rule file that it would not load", () => {
-    assert.throws(() => planOf(specOf(), [{ name: "cluster.yaml", content: { text: "" } }]), {
+    assert.throws(() => createPlan(createSpec(), [{ name: "cluster.yaml", content: { text: "" } }]), {
       name: "RangeError",
       message: 'a rule file must be named rules/….yaml, got "cluster.yaml"',
     });
@@ -145,22 +150,22 @@ test("plans a standalone Prometheus without a cluster", () => {
 });
 
 test("Alertmanager has no peers, and its config may be a secret", () => {
-  const spec = specOf();
+  const spec = createSpec();
   const config = { text: "route: {receiver: none}\nreceivers: [{name: none}]\n", secret: true };
-  const service = planAlertmanager(spec, config, { ...place, publishAddress: "0.0.0.0" });
+  const service = planAlertmanager(spec, config, { ...placement, publishAddress: "0.0.0.0" });
   assert.deepEqual(service.files[0]?.files, [{ name: "alertmanager.yml", content: config }]);
   assert.ok(service.command.includes("--cluster.listen-address="));
   assert.ok(service.command.includes("--web.external-url=http://localhost:9093/"));
   const other = planAlertmanager(
     spec,
     { ...config, text: `${config.text}\n` },
-    { ...place, publishAddress: "0.0.0.0" },
+    { ...placement, publishAddress: "0.0.0.0" },
   );
   assert.equal(other.checksum, service.checksum);
 });
 
 test("exporters write nothing and mount only the host paths that they measure", () => {
-  const spec = specOf();
+  const spec = createSpec();
   for (const service of [planNodeExporter(spec), planNginxExporter(spec)]) {
     assert.deepEqual([service.volumes, service.temporary, service.files], [[], [], []]);
     assert.deepEqual(service.user, { uid: 65_534, gid: 65_534 });
@@ -178,10 +183,10 @@ describe("enabled monitoring services", () => {
 
   test("all are enabled by default", () => {
     const all = { prometheus: true, alertmanager: true, grafana: true, nodeExporter: true, nginxExporter: true };
-    assert.deepEqual(presenceOf(specOf()), all);
+    assert.deepEqual(getEnabledServices(createSpec()), all);
   });
 
-  for (const [title, more, absent] of [
+  for (const [title, overrides, absent] of [
     [
       "nodes without metrics: nothing at all",
       { monitoring: { enabled: false } },
@@ -224,8 +229,8 @@ describe("enabled monitoring services", () => {
     ],
   ] as const) {
     test(title, () => {
-      const spec = specOf(more);
-      const present = presenceOf(spec);
+      const spec = createSpec(overrides);
+      const present = getEnabledServices(spec);
       assert.deepEqual(Object.fromEntries(Object.entries(present).filter(([, answer]) => answer !== true)), absent);
       const jobs = clusterJobs(spec, targetsByName(spec, planCluster(spec).nodes)).map(({ name }) => name);
       assert.equal(jobs.includes("nginx"), present.nginxExporter === true);

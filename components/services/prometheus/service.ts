@@ -5,12 +5,12 @@ import { bracketIpv6 } from "../../plan/endpoints.ts";
 import type { PlannedNode } from "../../plan/plan.ts";
 import type { PlannedService, ServiceFile } from "../../plan/service.ts";
 import {
-  externalAddress,
+  externalUrlFlags,
   httpHealthCheck,
-  presenceOf,
+  getEnabledServices,
   type Published,
   publishedUrl,
-  watcherService,
+  monitoringService,
 } from "../watcher.ts";
 import { prometheusConfig, type PrometheusConfig, prometheusDuration, type ScrapeJob } from "./config.ts";
 
@@ -40,13 +40,13 @@ export interface ClusterTargets {
 
 /** Returns the targets of a cluster whose services reach each other by name on their default ports. */
 export function targetsByName(spec: ClusterSpec, nodes: readonly Pick<PlannedNode, "id" | "config">[]): ClusterTargets {
-  const present = presenceOf(spec);
+  const enabled = getEnabledServices(spec);
   const runs = {
     loadBalancer: spec.loadBalancer.enabled,
-    nginx: present.nginxExporter === true,
-    nodeExporter: present.nodeExporter === true,
-    prometheus: present.prometheus === true,
-    alertmanager: present.alertmanager === true,
+    nginx: enabled.nginxExporter === true,
+    nodeExporter: enabled.nodeExporter === true,
+    prometheus: enabled.prometheus === true,
+    alertmanager: enabled.alertmanager === true,
   };
   return {
     nodes: nodes
@@ -56,7 +56,7 @@ export function targetsByName(spec: ClusterSpec, nodes: readonly Pick<PlannedNod
         address: `${bracketIpv6(config.node.address ?? id)}:${config.monitoring.metricsPort}`,
       })),
     around: Object.fromEntries(
-      aroundNodes.filter((name) => runs[name]).map((name) => [name, `${instances[name]}:${metricsPorts[name]}`]),
+      supportingServices.filter((name) => runs[name]).map((name) => [name, `${instances[name]}:${metricsPorts[name]}`]),
     ),
   };
 }
@@ -79,7 +79,7 @@ export function clusterJobs(
   };
   return [
     nodeJob,
-    ...aroundNodes.flatMap((name): ScrapeJob[] => {
+    ...supportingServices.flatMap((name): ScrapeJob[] => {
       const address = around[name];
       if (address === undefined) return [];
       return [{ name: jobs[name], targets: [{ address, labels: { cluster, instance: instances[name] } }] }];
@@ -87,7 +87,7 @@ export function clusterJobs(
   ];
 }
 
-const aroundNodes = Object.keys(jobs) as (keyof typeof jobs)[];
+const supportingServices = Object.keys(jobs) as (keyof typeof jobs)[];
 
 /** Contains the config and the rules directory. */
 const configDirectory = "/etc/prometheus";
@@ -134,7 +134,7 @@ export function prometheusService(options: PrometheusOptions): PlannedService {
   }
   const text = prometheusConfig({ ...options, ruleFiles: [`${configDirectory}/rules/*.yaml`] });
   const port = metricsPorts.prometheus;
-  return watcherService({
+  return monitoringService({
     name,
     kind: "prometheus",
     image,
@@ -143,8 +143,8 @@ export function prometheusService(options: PrometheusOptions): PlannedService {
       "--storage.tsdb.path=/prometheus",
       `--storage.tsdb.retention.time=${prometheusDuration(options.retention)}`,
       `--web.listen-address=0.0.0.0:${port}`,
-      ...externalAddress(externalUrl),
-      ...lookback(options.scrapeInterval),
+      ...externalUrlFlags(externalUrl),
+      ...lookbackFlags(options.scrapeInterval),
       "--log.format=json",
     ],
     files: [
@@ -169,24 +169,24 @@ export function planPrometheus(
   spec: ClusterSpec,
   targets: ClusterTargets,
   rules: readonly ServiceFile[],
-  place: WatcherPlace,
+  placement: WatcherPlace,
 ): PlannedService {
   const { monitoring, observability, name: cluster } = spec;
   const { image, port } = observability.prometheus;
-  const authority = metricsAuthority(spec)?.path;
+  const caFile = getMetricsCa(spec)?.path;
   const { alertmanager } = targets.around;
   return prometheusService({
-    ...place,
+    ...placement,
     image: { name: image, option: "observability.prometheus.image" },
     scrapeInterval: monitoring.scrapeInterval,
     retention: monitoring.metricsRetention,
-    jobs: clusterJobs(spec, targets, authority),
+    jobs: clusterJobs(spec, targets, caFile),
     rules,
     alertmanagers: alertmanager === undefined ? [] : [alertmanager],
     // Adds the cluster to alerts that are based on no series, such as the Watchdog and absent targets.
     externalLabels: { cluster },
-    hostFiles: authority === undefined ? [] : [authority],
-    ...publishedAt(place, port, "observability.prometheus.port"),
+    hostFiles: caFile === undefined ? [] : [caFile],
+    ...publishedAt(placement, port, "observability.prometheus.port"),
   });
 }
 
@@ -194,7 +194,7 @@ export function planPrometheus(
  * Returns the CA file for the nodes' metrics endpoints if they use HTTPS. If no CA is configured, the certificate itself is
  * trusted, as the node's CLI does.
  */
-export function metricsAuthority({ monitoring, api }: ClusterSpec): { option: string; path: string } | undefined {
+export function getMetricsCa({ monitoring, api }: ClusterSpec): { option: string; path: string } | undefined {
   if (!monitoring.tls) return undefined;
   if (api.tls.caFile !== undefined) return { option: "api.tls.ca_file", path: api.tls.caFile };
   return api.tls.certFile === undefined ? undefined : { option: "api.tls.cert_file", path: api.tls.certFile };
@@ -205,7 +205,7 @@ export function publishedAt({ publishAddress }: WatcherPlace, port: number, opti
 }
 
 /** Queries look back 5 minutes for the latest sample. With longer scrape intervals, series would have gaps. */
-function lookback(scrapeInterval: string): string[] {
+function lookbackFlags(scrapeInterval: string): string[] {
   const needed = 3 * parseDuration(scrapeInterval);
   return needed <= 300_000 ? [] : [`--query.lookback-delta=${prometheusDuration(`${needed}ms`)}`];
 }

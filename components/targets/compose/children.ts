@@ -26,7 +26,7 @@ import type { PlannedNode } from "../../plan/plan.ts";
 import { balancerName, type PlannedService } from "../../plan/service.ts";
 import { findSidecarService, isEngineKind } from "../../plan/sidecar.ts";
 import { type ChildName, type ComposePlan, publishedAddress } from "./spec.ts";
-import { pageUsers, pageUsersText } from "../../services/load-balancer/pages.ts";
+import { webUiUsers, formatWebUiUsers } from "../../services/load-balancer/pages.ts";
 import type { PlacedShape } from "./compose-cluster.ts";
 
 /** The resources of a cluster on a Docker host. */
@@ -148,7 +148,7 @@ function createServices(
       ? {}
       : {
           "grafana-password": password.token,
-          [pageUsers]: pulumi.all([plan, password.token]).apply(([{ spec }, drawn]) => pageUsersText(spec, drawn)),
+          [webUiUsers]: pulumi.all([plan, password.token]).apply(([{ spec }, drawn]) => formatWebUiUsers(spec, drawn)),
         }),
   };
   const services: Record<string, ServiceChildren> = {};

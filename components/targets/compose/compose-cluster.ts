@@ -16,7 +16,7 @@ import { generatedGrafanaPassword, afterReady } from "../../resources/children.t
 import { type ServiceShape, getServiceShape } from "../../resources/docker/index.ts";
 import { createInstanceCheck } from "../../resources/host/resource-class.ts";
 import { createPlacement, planArgs, requireOverrides } from "../../resources/planning.ts";
-import type { Page } from "../../services/load-balancer/pages.ts";
+import type { WebUi } from "../../services/load-balancer/pages.ts";
 import { publishedUrl } from "../../services/watcher.ts";
 import { type Children, createChildren } from "./children.ts";
 import { planServices } from "./services.ts";
@@ -110,7 +110,7 @@ export class ComposeCluster extends ClusterComponent {
     this.address = pulumi
       .all([published("load-balancer", ["https", "http"]), this.addresses])
       .apply(([balancer, [first = ""]]) => balancer ?? first);
-    const page = (name: Page["name"]) =>
+    const page = (name: WebUi["name"]) =>
       pulumi.all([published(name, ["ui"]), published("load-balancer", [name])]).apply(([own, shown]) => own ?? shown);
     this.prometheusAddress = page("prometheus");
     this.alertmanagerAddress = page("alertmanager");

@@ -10,13 +10,13 @@ import {
 } from "../../services/prometheus/service.ts";
 import { planNginxExporter, planNodeExporter } from "../../services/exporters.ts";
 import { grafanaPassword, grafanaPort, planGrafana } from "../../services/grafana.ts";
-import { planLoadBalancer, weightOf } from "../../services/load-balancer/load-balancer.ts";
-import type { Page } from "../../services/load-balancer/pages.ts";
+import { planLoadBalancer, getRoleWeight } from "../../services/load-balancer/load-balancer.ts";
+import type { WebUi } from "../../services/load-balancer/pages.ts";
 import { clientNames } from "../../plan/credentials.ts";
 import { apiEndpoint, bracketIpv6 } from "../../plan/endpoints.ts";
 import { planCluster, type Plan } from "../../plan/plan.ts";
 import type { PlannedService, ServicePlan } from "../../plan/service.ts";
-import { presenceOf } from "../../services/watcher.ts";
+import { getEnabledServices } from "../../services/watcher.ts";
 import { composePlace, planNodeService } from "./node-service.ts";
 import { planSidecarService } from "./sidecar.ts";
 
@@ -43,7 +43,7 @@ function planBalancer(spec: ClusterSpec, { nodes }: Plan): PlannedService[] {
   const balanced = nodes.map((node) => {
     const { port, purpose } = apiEndpoint(node);
     const { id, role } = node;
-    return { id, host: id, port, secure: purpose === "api-tls", role, weight: weightOf(spec, role) };
+    return { id, host: id, port, secure: purpose === "api-tls", role, weight: getRoleWeight(spec, role) };
   });
   const status = { address: "0.0.0.0", port: 8088 };
   // With an IPv6 subnet, Docker also assigns IPv4 addresses, and nginx's status is scraped over those.
@@ -61,10 +61,10 @@ export function pagesAddress({ target: { compose } }: ClusterSpec): string {
 const pagePorts = { prometheus: 9190, alertmanager: 9193, grafana: 9130 } as const;
 
 /** Returns the UIs that the load balancer proxies to other hosts. On loopback they are published directly. */
-function pagesOf(spec: ClusterSpec): Page[] {
+function pagesOf(spec: ClusterSpec): WebUi[] {
   const address = pagesAddress(spec);
   if (isLoopback(address)) return [];
-  const present = presenceOf(spec);
+  const present = getEnabledServices(spec);
   const inside = { prometheus: metricsPorts.prometheus, alertmanager: metricsPorts.alertmanager, grafana: grafanaPort };
   return (["prometheus", "alertmanager", "grafana"] as const)
     .filter((name) => present[name] === true)
@@ -79,10 +79,10 @@ function pagesOf(spec: ClusterSpec): Page[] {
 
 /** Plans the monitoring services that the spec enables. */
 function planWatchers(spec: ClusterSpec, { nodes }: Plan): PlannedService[] {
-  const present = presenceOf(spec);
+  const present = getEnabledServices(spec);
   const { keepData } = spec.target.compose;
   const address = pagesAddress(spec);
-  const placeOfPage = (name: Page["name"]): WatcherPlace => {
+  const placeOfPage = (name: WebUi["name"]): WatcherPlace => {
     if (isLoopback(address)) return { publishAddress: address, keepData };
     const own = name === "grafana" ? spec.observability.grafana.hostName : undefined;
     const host = own ?? clientNames(spec, address)[0] ?? "localhost";

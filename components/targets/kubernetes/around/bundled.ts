@@ -8,13 +8,13 @@ import type { ScrapeDiscovery, ScrapeJob } from "../../../services/prometheus/co
 import {
   clusterJobs,
   type ClusterTargets,
-  metricsAuthority,
+  getMetricsCa,
   metricsPorts,
   planAlertRules,
   prometheusService,
   targetsByName,
 } from "../../../services/prometheus/service.ts";
-import { presenceOf } from "../../../services/watcher.ts";
+import { getEnabledServices } from "../../../services/watcher.ts";
 import type { Layout, PlannedObject } from "../object.ts";
 import { makeObject } from "../common.ts";
 import { planWorkload } from "./workload.ts";
@@ -44,14 +44,16 @@ function grafanaOf(layout: Layout): PlannedService {
   const url = (name: string, port: number) => `http://${objectName(spec, name)}:${port}`;
   const sources = {
     prometheusUrl: url("prometheus", prometheus.port),
-    ...(presenceOf(spec).alertmanager === true ? { alertmanagerUrl: url("alertmanager", alertmanager.port) } : {}),
+    ...(getEnabledServices(spec).alertmanager === true
+      ? { alertmanagerUrl: url("alertmanager", alertmanager.port) }
+      : {}),
   };
   return planGrafana(spec, sources, grafanaPassword(spec), { keepData: spec.target.kubernetes.keepData });
 }
 
 /** Plans one ConfigMap per dashboard, because together they would approach the size limit. */
 export function planDashboards(layout: Layout): PlannedObject[] {
-  if (presenceOf(layout.spec).grafana !== true) return [];
+  if (getEnabledServices(layout.spec).grafana !== true) return [];
   return dashboardFiles(grafanaOf(layout)).map((file) =>
     makeObject(
       layout,
@@ -80,7 +82,7 @@ const prometheusVolume = { size: "10Gi", series: "8GB" };
 export function planBundled(layout: Layout): PlannedObject[] {
   if (layout.monitoring !== "bundled") return [];
   const spec = watchedSpec(layout);
-  const present = presenceOf(spec);
+  const present = getEnabledServices(spec);
   const { alertmanager, prometheus, grafana } = spec.observability;
   const objects: PlannedObject[] = [];
   if (present.alertmanager === true) {
@@ -106,7 +108,7 @@ export function planBundled(layout: Layout): PlannedObject[] {
 function prometheusOf(layout: Layout): PlannedService {
   const spec = watchedSpec(layout);
   const { monitoring, observability, name: cluster } = spec;
-  const authority = metricsAuthority(spec)?.path;
+  const authority = getMetricsCa(spec)?.path;
   const service = prometheusService({
     ...placeOf(spec, "prometheus"),
     image: { name: observability.prometheus.image, option: "observability.prometheus.image" },
@@ -115,7 +117,7 @@ function prometheusOf(layout: Layout): PlannedService {
     jobs: scrapeJobs(layout, authority),
     rules: monitoring.alertingEnabled ? planAlertRules(spec) : [],
     alertmanagers:
-      presenceOf(spec).alertmanager === true
+      getEnabledServices(spec).alertmanager === true
         ? [`${objectName(spec, "alertmanager")}:${observability.alertmanager.port}`]
         : [],
     externalLabels: { cluster },

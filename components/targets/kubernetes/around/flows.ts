@@ -1,7 +1,7 @@
 /** The allowed network flows of a cluster on Kubernetes. Everything else is denied. Pure. */
 import { isIP } from "node:net";
 import { metricsPorts } from "../../../services/prometheus/service.ts";
-import { presenceOf } from "../../../services/watcher.ts";
+import { getEnabledServices } from "../../../services/watcher.ts";
 import { grafanaPort } from "../../../services/grafana.ts";
 import { apiEndpoint } from "../../../plan/endpoints.ts";
 import type { Layout } from "../object.ts";
@@ -115,7 +115,7 @@ function clientFlows(layout: Layout): Flow[] {
 function metricsFlows(layout: Layout): Flow[] {
   const { spec } = layout;
   const { monitoringNamespaces } = spec.target.kubernetes.networkPolicies;
-  const own = layout.monitoring === "bundled" && presenceOf(spec).prometheus === true;
+  const own = layout.monitoring === "bundled" && getEnabledServices(spec).prometheus === true;
   const from: Party[] = [
     ...(own ? [{ pods: ["prometheus" as const] }] : []),
     ...(monitoringNamespaces.length === 0 ? [] : [{ namespaces: monitoringNamespaces }]),
@@ -144,7 +144,7 @@ function metricsFlows(layout: Layout): Flow[] {
 function watcherFlows(layout: Layout): Flow[] {
   if (layout.monitoring !== "bundled") return [];
   const spec = watchedSpec(layout);
-  const present = presenceOf(spec);
+  const present = getEnabledServices(spec);
   const { clientNamespaces, clientNetworks, monitoringNamespaces } = spec.target.kubernetes.networkPolicies;
   const named = [...new Set([...clientNamespaces, ...monitoringNamespaces])];
   const open = clientNamespaces.length === 0 && clientNetworks.length === 0;
@@ -185,7 +185,7 @@ function watcherFlows(layout: Layout): Flow[] {
 function outward(layout: Layout): Flow[] {
   const { spec } = layout;
   const { egressNetworks } = spec.target.kubernetes.networkPolicies;
-  const alerting = layout.monitoring === "bundled" && presenceOf(spec).alertmanager === true;
+  const alerting = layout.monitoring === "bundled" && getEnabledServices(spec).alertmanager === true;
   const senders: PodComponent[] = [...nodeComponents(layout), ...(alerting ? (["alertmanager"] as const) : [])];
   const networks: Flow = {
     name: "egress",

@@ -2,11 +2,11 @@
 import type { types } from "@pulumi/kubernetes";
 import type { ClusterSpec } from "@quorumkit/schema";
 import { planNginxExporter, stubStatusUrl } from "../../../services/exporters.ts";
-import { planLoadBalancer, weightOf } from "../../../services/load-balancer/load-balancer.ts";
+import { planLoadBalancer, getRoleWeight } from "../../../services/load-balancer/load-balancer.ts";
 import { apiEndpoint } from "../../../plan/endpoints.ts";
 import type { PlannedService } from "../../../plan/service.ts";
 import { metricsPorts } from "../../../services/prometheus/service.ts";
-import { presenceOf } from "../../../services/watcher.ts";
+import { getEnabledServices } from "../../../services/watcher.ts";
 import type { Layout, PlannedObject } from "../object.ts";
 import { objectName, selectorLabels } from "../../../plan/kubernetes-names.ts";
 import { hostOfNode } from "../place.ts";
@@ -25,7 +25,7 @@ export function balancerPorts({ loadBalancer, ...spec }: ClusterSpec): Record<st
     http: loadBalancer.httpPort,
     ...(loadBalancer.tls.enabled ? { https: loadBalancer.httpsPort } : {}),
     metrics: metricsPorts.loadBalancer,
-    ...(presenceOf({ loadBalancer, ...spec }).nginxExporter === true ? { nginx: metricsPorts.nginx } : {}),
+    ...(getEnabledServices({ loadBalancer, ...spec }).nginxExporter === true ? { nginx: metricsPorts.nginx } : {}),
   };
 }
 
@@ -49,7 +49,7 @@ export function planBalancers(layout: Layout): PlannedObject[] {
   const { spec } = layout;
   if (!spec.loadBalancer.enabled) return [];
   const component = "load-balancer";
-  const exporter = presenceOf(spec).nginxExporter === true ? [besideNginx(planNginxExporter(spec))] : [];
+  const exporter = getEnabledServices(spec).nginxExporter === true ? [besideNginx(planNginxExporter(spec))] : [];
   return [
     ...planWorkload(layout, balancerService(layout), {
       replicas: spec.target.kubernetes.balancers,
@@ -78,7 +78,14 @@ function balancerService({ spec, plan }: Layout): PlannedService {
   const balanced = plan.nodes.map((node) => {
     const { id, role } = node;
     const { port, purpose } = apiEndpoint(node);
-    return { id, host: hostOfNode(spec, id), port, secure: purpose === "api-tls", role, weight: weightOf(spec, role) };
+    return {
+      id,
+      host: hostOfNode(spec, id),
+      port,
+      secure: purpose === "api-tls",
+      role,
+      weight: getRoleWeight(spec, role),
+    };
   });
   const service = planLoadBalancer(spec, balanced, { status, watches: true });
   return {

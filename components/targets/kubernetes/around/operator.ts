@@ -1,12 +1,12 @@
 /** Monitors and rules for the Prometheus operator. Pure. */
 import { alertInputOf, alertRules, recordingRules, wireGroups } from "@quorumkit/alerts";
 import { jobs, nodeJobs } from "@quorumkit/schema";
-import { presenceOf } from "../../../services/watcher.ts";
+import { getEnabledServices } from "../../../services/watcher.ts";
 import { prometheusDuration } from "../../../services/prometheus/config.ts";
 import type { Layout, PlannedObject } from "../object.ts";
 import { getNamespace, selectorLabels } from "../../../plan/kubernetes-names.ts";
 import { hostOfNode } from "../place.ts";
-import { metricsAuthority } from "../../../services/prometheus/service.ts";
+import { getMetricsCa } from "../../../services/prometheus/service.ts";
 import { makeObject, nodeComponents } from "../common.ts";
 import { watchedSpec } from "./bundled.ts";
 import { mountOf } from "./files.ts";
@@ -14,7 +14,7 @@ import { mountOf } from "./files.ts";
 /** Returns nothing if the nodes have no metrics or observability.prometheus.enabled is false. */
 export function planMonitors(layout: Layout): PlannedObject[] {
   const spec = watchedSpec(layout);
-  if (layout.monitoring !== "operator" || presenceOf(spec).prometheus !== true) return [];
+  if (layout.monitoring !== "operator" || getEnabledServices(spec).prometheus !== true) return [];
   const { labels } = spec.target.kubernetes.monitoring;
   const interval = prometheusDuration(spec.monitoring.scrapeInterval);
   const namespaceSelector = { matchNames: [getNamespace(spec)] };
@@ -46,7 +46,7 @@ export function planMonitors(layout: Layout): PlannedObject[] {
     makeObject(layout, { key: "rules", kind: "PrometheusRule", labels }, { spec: { groups: wireGroups(groups) } }),
   ];
   if (spec.loadBalancer.enabled) {
-    const exported = presenceOf(spec).nginxExporter === true;
+    const exported = getEnabledServices(spec).nginxExporter === true;
     objects.push(
       makeObject(
         layout,
@@ -83,7 +83,7 @@ function relabel({ spec }: Layout, job: string): Record<string, unknown>[] {
  */
 function tlsOf({ spec, plan }: Layout): Record<string, unknown> {
   if (!spec.monitoring.tls) return {};
-  const authority = metricsAuthority(spec);
+  const authority = getMetricsCa(spec);
   const file = authority === undefined ? undefined : mountOf(spec, authority.path);
   const source = (mount: NonNullable<typeof file>["mount"], key: string) =>
     mount.secret === undefined

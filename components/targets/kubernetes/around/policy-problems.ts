@@ -5,7 +5,7 @@ import { apiEndpoint, listEndpoints } from "../../../plan/endpoints.ts";
 import { commonLabels, getNamespace, type PodComponent } from "../../../plan/kubernetes-names.ts";
 import { matchesSelector } from "../../../plan/label-selector.ts";
 import type { PlannedNode } from "../../../plan/plan.ts";
-import { presenceOf } from "../../../services/watcher.ts";
+import { getEnabledServices } from "../../../services/watcher.ts";
 import type { Layout, PlannedObject } from "../object.ts";
 import { componentOf } from "../common.ts";
 import { balancerPorts } from "./load-balancer.ts";
@@ -172,7 +172,9 @@ function neededConnections(layout: Layout, pods: Pods): NeededConnection[] {
   const nodes = plan.nodes.map((node) => ({ node, pod: podOf(node), endpoints: listEndpoints(node.config) }));
   const balancer = spec.loadBalancer.enabled ? [pods("load-balancer", "load-balancer")] : [];
   const prometheus =
-    layout.monitoring === "bundled" && presenceOf(spec).prometheus === true ? [pods("prometheus", "prometheus")] : [];
+    layout.monitoring === "bundled" && getEnabledServices(spec).prometheus === true
+      ? [pods("prometheus", "prometheus")]
+      : [];
   const resolving = [
     ...nodes.map(({ node, pod }) => ({ sender: node.id, pod })),
     ...balancer.map((pod) => ({ sender: "load-balancer", pod })),

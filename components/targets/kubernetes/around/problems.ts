@@ -1,12 +1,12 @@
 /** Validates the add-on settings of a spec. Pure. */
 import { clusterSpecSchema, listPaths, show, type ClusterSpec, type Problem } from "@quorumkit/schema";
-import { presenceOf } from "../../../services/watcher.ts";
+import { getEnabledServices } from "../../../services/watcher.ts";
 import type { Layout } from "../object.ts";
 import { objectName } from "../../../plan/kubernetes-names.ts";
 import { ingressProblems } from "./public-service.ts";
 import { balancerListeners } from "./load-balancer.ts";
 import { mountProblems } from "./files.ts";
-import { metricsAuthority } from "../../../services/prometheus/service.ts";
+import { getMetricsCa } from "../../../services/prometheus/service.ts";
 
 export function aroundProblems(layout: Layout): Problem[] {
   const { spec } = layout;
@@ -26,7 +26,7 @@ export function aroundProblems(layout: Layout): Problem[] {
  * the set's name and a ten-character hash.
  */
 function nameProblems({ spec, monitoring }: Layout): Problem[] {
-  const present = presenceOf(spec);
+  const present = getEnabledServices(spec);
   const watchers = (["prometheus", "alertmanager", "grafana"] as const).filter(
     (name) => monitoring === "bundled" && present[name] === true,
   );
@@ -54,7 +54,7 @@ function balancerFiles(spec: ClusterSpec): Problem[] {
 }
 
 function authorityFile(spec: ClusterSpec): Problem[] {
-  const authority = presenceOf(spec).prometheus === true ? metricsAuthority(spec) : undefined;
+  const authority = getEnabledServices(spec).prometheus === true ? getMetricsCa(spec) : undefined;
   return authority === undefined ? [] : mountProblems(spec, "Prometheus", [authority]);
 }
 
@@ -84,7 +84,7 @@ function nodePortProblems({ loadBalancer, target }: ClusterSpec): Problem[] {
 function collectorProblems({ spec, monitoring }: Layout): Problem[] {
   const { enabled, monitoringNamespaces } = spec.target.kubernetes.networkPolicies;
   if (monitoring !== "operator" || !enabled || monitoringNamespaces.length > 0) return [];
-  if (presenceOf(spec).prometheus !== true) return [];
+  if (getEnabledServices(spec).prometheus !== true) return [];
   const path = "target.kubernetes.network_policies.monitoring_namespaces";
   const want = "the namespace of the operator's Prometheus";
   const message = `${path} must name ${want}, got none: the network policies would let nobody collect metrics`;

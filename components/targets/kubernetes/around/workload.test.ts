@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { PlannedService } from "../../../plan/service.ts";
-import { watcherService } from "../../../services/watcher.ts";
+import { monitoringService } from "../../../services/watcher.ts";
 import { layoutOf, objectOf, onKubernetes, podOf } from "./testing/layouts.ts";
 import { filesAnnotation, planWorkload, type WorkloadOptions } from "./workload.ts";
 
 const plain: PlannedService = {
-  ...watcherService({
+  ...monitoringService({
     name: "prometheus",
     kind: "prometheus",
     image: { name: "example/prometheus:1", option: "observability.prometheus.image" },
