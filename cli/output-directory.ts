@@ -1,7 +1,7 @@
 /** Manages the output directory: verifies ownership, writes files and removes those no longer planned. */
 import { chmod, mkdir, readdir, rm, rmdir } from "node:fs/promises";
 import { dirname, join } from "node:path";
-import type { WrittenFile, WrittenFiles } from "@quorumkit/components/internal/targets/compose/file/index.ts";
+import type { OutputFile, OutputFiles } from "@quorumkit/components/internal/targets/compose/file/index.ts";
 import { readIfExists, writeFileAtomically } from "@quorumkit/components/internal/provider/core/files.ts";
 import { z } from "zod";
 import { parseJson } from "@quorumkit/schema/internal/kit/json.ts";
@@ -77,19 +77,19 @@ async function createPrivateDirectory(path: string): Promise<void> {
 }
 
 /** Writes all files, the main file last, and removes files of earlier runs that are no longer planned. */
-export async function writeDirectory(directory: OutputDirectory, { main, files }: WrittenFiles): Promise<void> {
+export async function writeDirectory(directory: OutputDirectory, { main, files }: OutputFiles): Promise<void> {
   const { path, purpose, before } = directory;
   const planned = new Set(files.map((file) => file.path));
   await writeMarker(path, purpose, [...new Set([...before, ...planned])].sort());
   if (files.some((file) => file.path.startsWith("secrets/"))) await createPrivateDirectory(join(path, "secrets"));
-  const isMain = (file: WrittenFile) => file.path === main;
+  const isMain = (file: OutputFile) => file.path === main;
   for (const file of files.filter((each) => !isMain(each))) await writeFile(path, file);
   for (const file of files.filter(isMain)) await writeFile(path, file);
   for (const name of before.filter((each) => !planned.has(each))) await removeFile(path, name);
   await writeMarker(path, purpose, [...planned].sort());
 }
 
-async function writeFile(root: string, { path, text, secret, reader }: WrittenFile): Promise<void> {
+async function writeFile(root: string, { path, text, secret, reader }: OutputFile): Promise<void> {
   await createMountableFolders(root, dirname(path));
   const destination = join(root, path);
   if (!secret) {

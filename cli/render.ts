@@ -3,12 +3,19 @@ import { existsSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { shellQuote, writeYaml } from "@quorumkit/schema";
 import { describeExposure } from "@quorumkit/components/internal/plan/access.ts";
-import { writtenFiles, type WrittenFile } from "@quorumkit/components/internal/targets/compose/file/written-files.ts";
-import { publicOpenings } from "@quorumkit/components/internal/targets/kubernetes/around/index.ts";
+import {
+  collectOutputFiles,
+  type OutputFile,
+} from "@quorumkit/components/internal/targets/compose/file/written-files.ts";
+import { getPublicListeners } from "@quorumkit/components/internal/targets/kubernetes/around/index.ts";
 import { discoverKubernetes } from "@quorumkit/components/internal/targets/kubernetes/discover.ts";
-import { certificateSubjects, connectionOf } from "@quorumkit/components/internal/targets/kubernetes/preflight.ts";
+import { certificateSubjects, getConnection } from "@quorumkit/components/internal/targets/kubernetes/preflight.ts";
 import type { PlannedObject } from "@quorumkit/components/internal/targets/kubernetes/object.ts";
-import { materialsOf, planKubernetes, resolveObjects } from "@quorumkit/components/internal/targets/kubernetes/plan.ts";
+import {
+  getRequiredMaterials,
+  planKubernetes,
+  resolveObjects,
+} from "@quorumkit/components/internal/targets/kubernetes/plan.ts";
 import { defaultCertificatesFile, ensureMaterials, ensureNameKey } from "./materials.ts";
 import { materialsDirectory, claimDirectory, writeDirectory } from "./output-directory.ts";
 import { openPlainStack } from "./stack.ts";
@@ -58,13 +65,13 @@ async function render({ stack, output, discover }: RenderOptions, context: CliCo
   warnOf(validation.warnings);
   let plan = accept(validation);
   if (plan.part !== undefined) accept({ value: undefined, errors: [regionsNeedPulumi] });
-  if (discover) plan = accept(planKubernetes(cluster, await discoverKubernetes(connectionOf(plan)), overrides));
+  if (discover) plan = accept(planKubernetes(cluster, await discoverKubernetes(getConnection(plan)), overrides));
 
   const clusterName = plan.spec.name;
   const path = resolve(context.directory, output);
   const directory = await claimDirectory(path, { cluster: clusterName, kind: "kubernetes" });
   const { kept } = directory;
-  const { drawn, certificates } = materialsOf(plan);
+  const { drawn, certificates } = getRequiredMaterials(plan);
   const wanted = {
     drawn,
     // `kubectl apply --recursive` would treat a .json file as a manifest. Directories from earlier releases keep their CA in
@@ -89,14 +96,14 @@ async function render({ stack, output, discover }: RenderOptions, context: CliCo
     ],
     notes: [
       ...notes,
-      ...(describeExposure(plan.spec, publicOpenings(plan)) ?? []),
+      ...(describeExposure(plan.spec, getPublicListeners(plan)) ?? []),
       `${materialsDirectory} and secrets hold secrets, and git ignores them: encrypt what of secrets you commit, and keep ${materialsDirectory} as you keep the state of Pulumi`,
     ],
   };
 }
 
 function toFiles(objects: readonly PlannedObject[]) {
-  const files = objects.map((object): WrittenFile => ({
+  const files = objects.map((object): OutputFile => ({
     path: getFilePath(object),
     text: writeYaml(object.manifest, { lineWidth: 120 }),
     secret: object.secret === true,
@@ -105,7 +112,7 @@ function toFiles(objects: readonly PlannedObject[]) {
   const kustomization = { apiVersion: "kustomize.config.k8s.io/v1beta1", kind: "Kustomization", resources };
   const notice =
     "# Written by `quorumkit render`. What is changed here by hand is undone by its next run: change the stack file.\n";
-  return writtenFiles({ path: mainFile, text: `${notice}${writeYaml(kustomization)}`, secret: false }, [
+  return collectOutputFiles({ path: mainFile, text: `${notice}${writeYaml(kustomization)}`, secret: false }, [
     ...files,
     ...files.filter(({ path }) => path === "namespace.yaml").map((file) => ({ ...file, path: firstFile })),
     { path: ignoredFile, text: `/${materialsDirectory}/\n/secrets/\n`, secret: false },

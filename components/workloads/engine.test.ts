@@ -59,7 +59,7 @@ const { planCompose } = await import("../targets/compose/spec.ts");
 const { ComposeCluster } = await import("../targets/compose/compose-cluster.ts");
 const { composeFile, swarmStack, updateCommands } = await import("../targets/compose/file/index.ts");
 const { planNodes } = await import("../targets/kubernetes/nodes/index.ts");
-const { layoutOf, specOf } = await import("../targets/kubernetes/nodes/testing/layouts.ts");
+const { toLayout, createSpec } = await import("../targets/kubernetes/nodes/testing/layouts.ts");
 
 const args = { name: "orders", system: "coordinator" } as const;
 const onCompose = { ...args, members: 3, target: { kind: "compose" } } as const;
@@ -141,7 +141,7 @@ test("the compose file and the swarm stack contain the engine, which shares only
 });
 
 test("on Kubernetes members get a container and claims, and gateways get neither", () => {
-  const layout = layoutOf(specOf({ gateways: 1 }));
+  const layout = toLayout(createSpec({ gateways: 1 }));
   assert.deepEqual(
     layout.plan.nodes.map(({ config }) => config.node.labels["host"]),
     [...Array<string>(3).fill("127.0.0.1_7000"), "none"],

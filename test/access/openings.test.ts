@@ -9,10 +9,10 @@ import {
   getServiceListeners,
 } from "../../components/plan/access.ts";
 import { planCompose } from "../../components/targets/compose/spec.ts";
-import { publicOpenings } from "../../components/targets/kubernetes/around/index.ts";
+import { getPublicListeners } from "../../components/targets/kubernetes/around/index.ts";
 import { planKubernetes } from "../../components/targets/kubernetes/plan.ts";
 import { planLocalCluster } from "../../components/targets/local-cluster/spec.ts";
-import { openingsOf, planSingleNode } from "../../components/targets/single-node/spec.ts";
+import { getSingleNodeListeners, planSingleNode } from "../../components/targets/single-node/spec.ts";
 
 type Args = Readonly<Record<string, unknown>>;
 
@@ -21,9 +21,9 @@ function valid<Value>({ value, errors }: Validation<Value>): Value {
   return value;
 }
 
-const single = (args: Args) => openingsOf(valid(planSingleNode(args, "/srv")));
+const single = (args: Args) => getSingleNodeListeners(valid(planSingleNode(args, "/srv")));
 const local = (args: Args) => getNodeListeners(valid(planLocalCluster(args, "/srv")).plan.nodes);
-const kubernetes = (args: Args) => publicOpenings(valid(planKubernetes(args)));
+const kubernetes = (args: Args) => getPublicListeners(valid(planKubernetes(args)));
 function compose(args: Args): Listener[] {
   const { spec, services } = valid(planCompose(args));
   return getServiceListeners(spec, services.services);

@@ -8,7 +8,7 @@ import type { Stack } from "@pulumi/pulumi/automation/index.js";
 import { certificateSubjects } from "../../components/targets/kubernetes/preflight.ts";
 import {
   type KubernetesPlan,
-  materialsOf,
+  getRequiredMaterials,
   planKubernetes,
   resolveObjects,
 } from "../../components/targets/kubernetes/plan.ts";
@@ -119,7 +119,7 @@ async function handWritten(plan: KubernetesPlan, kubernetes: Kubernetes, folder:
   const kept = join(folder, "materials");
   await mkdir(kept);
   const certificates = { clusterName: plan.spec.name, nodes: certificateSubjects(plan) };
-  const { texts } = await ensureMaterials(kept, { drawn: materialsOf(plan).drawn, certificates }, Date.now);
+  const { texts } = await ensureMaterials(kept, { drawn: getRequiredMaterials(plan).drawn, certificates }, Date.now);
   const lines = resolveObjects(plan, texts).map(
     ({ key, manifest, after }) =>
       `made[${JSON.stringify(key)}] = new ${className(manifest)}(${JSON.stringify(key)}, ${JSON.stringify(manifest)}, ` +

@@ -5,7 +5,7 @@ import { dirname, join } from "node:path";
 import { after, describe, test } from "node:test";
 import fc from "fast-check";
 import { parse } from "yaml";
-import { composeFile, swarmStack, type WrittenFiles } from "../../components/targets/compose/file/index.ts";
+import { composeFile, swarmStack, type OutputFiles } from "../../components/targets/compose/file/index.ts";
 import { arbitraryPlan, fullPlan, materials, requests } from "../../components/targets/compose/file/testing/plans.ts";
 import { planCompose } from "../../components/targets/compose/spec.ts";
 import type { PlannedService, ServicePlan } from "../../components/plan/service.ts";
@@ -37,7 +37,7 @@ interface Shown {
 }
 
 /** Writes a plan's files to a separate directory, and returns the path of the main file. */
-function place(name: string, { main, files }: WrittenFiles): string {
+function place(name: string, { main, files }: OutputFiles): string {
   for (const { path, text } of files) {
     const file = join(folder, name, path);
     mkdirSync(dirname(file), { recursive: true });

@@ -10,7 +10,7 @@ import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
 import { parse, stringify } from "yaml";
 import type { PlannedObject } from "../../components/targets/kubernetes/object.ts";
-import { materialsOf, planKubernetes, resolveObjects } from "../../components/targets/kubernetes/plan.ts";
+import { getRequiredMaterials, planKubernetes, resolveObjects } from "../../components/targets/kubernetes/plan.ts";
 import { certificateSubjects } from "../../components/targets/kubernetes/preflight.ts";
 import { readPlainStack } from "../../components/plan/stack-file/plain-stack.ts";
 import { makeProject, type Project, pulumiEnvironment } from "../support/pulumi-project.ts";
@@ -167,7 +167,7 @@ async function productionObjects(): Promise<PlannedObject[]> {
   const { value: plan, errors } = planKubernetes({ ...cluster, regions: {}, backup }, undefined, overrides);
   assert.deepEqual(errors, []);
   assert.ok(plan);
-  const { drawn } = materialsOf(plan);
+  const { drawn } = getRequiredMaterials(plan);
   const certificates = certificateSubjects(plan).flatMap(({ id }) => [`certificate/${id}`, `certificate-key/${id}`]);
   const names = [...drawn, "certificate-authority", ...certificates];
   return resolveObjects(plan, Object.fromEntries(names.map((name) => [name, `made up for ${name}`])));

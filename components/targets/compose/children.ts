@@ -27,7 +27,7 @@ import { balancerName, type PlannedService } from "../../plan/service.ts";
 import { findSidecarService, isEngineKind } from "../../plan/sidecar.ts";
 import { type ChildName, type ComposePlan, publishedAddress } from "./spec.ts";
 import { webUiUsers, formatWebUiUsers } from "../../services/load-balancer/pages.ts";
-import type { PlacedShape } from "./compose-cluster.ts";
+import type { OrderedShape } from "./compose-cluster.ts";
 
 /** The resources of a cluster on a Docker host. */
 export interface Children extends NodesChildren {
@@ -49,20 +49,20 @@ export interface Children extends NodesChildren {
   services: Record<string, ServiceChildren>;
 }
 
-interface Job extends Parent<ChildName>, Pick<BackupsParent, "usesBackups"> {
+interface ComposeContext extends Parent<ChildName>, Pick<BackupsParent, "usesBackups"> {
   /** Location of the files that containers read. */
   place: ClusterPlace;
   /** The plan, if all args are plain. */
   known: ComposePlan | undefined;
   plan: pulumi.Output<ComposePlan>;
   /** The services to create, nodes first. */
-  shapes: readonly PlacedShape[];
+  shapes: readonly OrderedShape[];
   /** Whether the spec provides its own certificates. */
   ownCertificates: boolean;
 }
 
-export function createChildren(job: Job): Children {
-  const { component, name, overrides, place, plan, shapes, ownCertificates } = job;
+export function createChildren(context: ComposeContext): Children {
+  const { component, name, overrides, place, plan, shapes, ownCertificates } = context;
   const common = { component, name, overrides };
   const services = plan.apply((planned) => planned.services);
   const target = plan.apply(({ spec }) => spec.target.compose);
@@ -72,10 +72,10 @@ export function createChildren(job: Job): Children {
   // alias is added.
   const parent = { parent: component, dependsOn: [host.check] };
   const network = createNetwork({ ...common, place, host, plan: services });
-  const token = createToken(job, "token", parent);
-  const adminToken = createToken(job, "admin-token", parent);
-  const backups = createToken(job, "backup-password", parent);
-  const certificates = issueCertificates(job, certificatesArgs(job), parent);
+  const token = createToken(context, "token", parent);
+  const adminToken = createToken(context, "admin-token", parent);
+  const backups = createToken(context, "backup-password", parent);
+  const certificates = issueCertificates(context, certificatesArgs(context), parent);
   const cluster: ClusterContext = {
     ...common,
     host,
@@ -93,16 +93,20 @@ export function createChildren(job: Job): Children {
     addresses: planned.nodes.map((node, position) => publishedAddress(spec, node, position)),
   }));
   const paths = { except: defaultBackupFolder(dataDirectory) };
-  const made = createNodes({
+  const created = createNodes({
     ...cluster,
-    dependsOn: checkBootstrap(job, { members: storage, paths, password: backups }),
+    dependsOn: checkBootstrap(context, { members: storage, paths, password: backups }),
     nodes: nodeShapes.map((shape) =>
-      nodeJob(job, shape, provide(shape.name, { token, adminToken, backups, certificates }, ownCertificates)),
+      getNodeArgs(
+        context,
+        shape,
+        getProvidedContents(shape.name, { token, adminToken, backups, certificates }, ownCertificates),
+      ),
     ),
     joinToken: token.token,
   });
   const members = joinMembers(
-    job,
+    context,
     {
       cluster: place.cluster,
       nodes: plan.apply(({ spec, plan: { nodes } }) =>
@@ -115,13 +119,13 @@ export function createChildren(job: Job): Children {
       joinToken: pulumi.secret(token.token),
       readyTimeout: target.startTimeout,
     },
-    { ...parent, dependsOn: made.nodes.map(({ ready }) => ready) },
+    { ...parent, dependsOn: created.nodes.map(({ ready }) => ready) },
   );
   const password = shapes.some(({ kind }) => kind === "prometheus")
-    ? createToken(job, "password", parent, { length: 32 })
+    ? createToken(context, "password", parent, { length: 32 })
     : undefined;
   return {
-    ...made,
+    ...created,
     place,
     host,
     network,
@@ -131,24 +135,26 @@ export function createChildren(job: Job): Children {
     certificates,
     ...(password === undefined ? {} : { password }),
     members,
-    services: createServices(job, cluster, members, { password, certificates }),
+    services: createServices(context, cluster, members, { password, certificates }),
   };
 }
 
 /** Creates the supporting services, each after its dependencies. */
 function createServices(
-  { plan, shapes }: Job,
+  { plan, shapes }: ComposeContext,
   cluster: ClusterContext,
   members: ClusterMembers,
   { password, certificates }: { password: RandomToken | undefined; certificates: ClusterCertificates },
 ): Record<string, ServiceChildren> {
   const provided = {
-    ...issuedTo(balancerName, certificates),
+    ...getCertificateContents(balancerName, certificates),
     ...(password === undefined
       ? {}
       : {
           "grafana-password": password.token,
-          [webUiUsers]: pulumi.all([plan, password.token]).apply(([{ spec }, drawn]) => formatWebUiUsers(spec, drawn)),
+          [webUiUsers]: pulumi
+            .all([plan, password.token])
+            .apply(([{ spec }, generated]) => formatWebUiUsers(spec, generated)),
         }),
   };
   const services: Record<string, ServiceChildren> = {};
@@ -158,7 +164,7 @@ function createServices(
     services[shape.name] = createService({
       ...cluster,
       shape,
-      service: plan.apply((planned) => serviceOf(planned, shape.name)),
+      service: plan.apply((planned) => getService(planned, shape.name)),
       provided,
       dependsOn: [members, ...needed],
       position,
@@ -167,36 +173,40 @@ function createServices(
   return services;
 }
 
-function nodeJob({ plan, known, shapes }: Job, shape: ServiceShape, provided: ProvidedContents): NodeArgs {
+function getNodeArgs(
+  { plan, known, shapes }: ComposeContext,
+  shape: ServiceShape,
+  provided: ProvidedContents,
+): NodeArgs {
   const sidecar = findSidecarService(shapes, shape.name);
   return {
     shape,
-    service: plan.apply((planned) => serviceOf(planned, shape.name)),
-    known: known === undefined ? undefined : nodeOf(known, shape.name).node,
-    node: plan.apply((planned) => nodeOf(planned, shape.name).node),
+    service: plan.apply((planned) => getService(planned, shape.name)),
+    known: known === undefined ? undefined : getNode(known, shape.name).node,
+    node: plan.apply((planned) => getNode(planned, shape.name).node),
     address: plan.apply((planned) => {
-      const { node, position } = nodeOf(planned, shape.name);
+      const { node, position } = getNode(planned, shape.name);
       return publishedAddress(planned.spec, node, position);
     }),
     provided,
-    sidecar: sidecar && { shape: sidecar, service: plan.apply((planned) => serviceOf(planned, sidecar.name)) },
+    sidecar: sidecar && { shape: sidecar, service: plan.apply((planned) => getService(planned, sidecar.name)) },
   };
 }
 
-function serviceOf({ services }: ComposePlan, name: string): PlannedService {
+function getService({ services }: ComposePlan, name: string): PlannedService {
   const service = services.services.find((each) => each.name === name);
   if (service === undefined) throw new Error(`a plan without ${name}`);
   return service;
 }
 
-function nodeOf({ plan: { nodes } }: ComposePlan, id: string): { node: PlannedNode; position: number } {
+function getNode({ plan: { nodes } }: ComposePlan, id: string): { node: PlannedNode; position: number } {
   const position = nodes.findIndex((each) => each.id === id);
   const node = nodes[position];
   if (node === undefined) throw new Error(`a plan without node ${id}`);
   return { node, position };
 }
 
-function certificatesArgs({ place, plan, ownCertificates }: Job): ClusterCertificatesArgs {
+function certificatesArgs({ place, plan, ownCertificates }: ComposeContext): ClusterCertificatesArgs {
   return {
     clusterName: place.cluster,
     nodes: plan.apply(({ spec, plan: { nodes } }) => [
@@ -207,22 +217,24 @@ function certificatesArgs({ place, plan, ownCertificates }: Job): ClusterCertifi
 }
 
 /** Returns the generated contents of a node's files. */
-function provide(
+function getProvidedContents(
   id: string,
-  drawn: { token: RandomToken; adminToken: RandomToken; backups: RandomToken; certificates: ClusterCertificates },
+  generated: { token: RandomToken; adminToken: RandomToken; backups: RandomToken; certificates: ClusterCertificates },
   ownCertificates: boolean,
 ): ProvidedContents {
-  const { token, backups, certificates } = drawn;
+  const { token, backups, certificates } = generated;
   return {
     "join-token": token.token,
-    [adminToken]: drawn.adminToken.token,
+    [adminToken]: generated.adminToken.token,
     [backupPassword]: backups.token,
-    ...(ownCertificates ? {} : { ...issuedTo(id, certificates), "certificate-authority": certificates.caCertificate }),
+    ...(ownCertificates
+      ? {}
+      : { ...getCertificateContents(id, certificates), "certificate-authority": certificates.caCertificate }),
   };
 }
 
 /** Looked up individually, so that a new, unknown certificate does not make the others unknown in a preview. */
-function issuedTo(id: string, { certificates }: ClusterCertificates): ProvidedContents {
+function getCertificateContents(id: string, { certificates }: ClusterCertificates): ProvidedContents {
   const own = certificates[id] as pulumi.Output<{ certificate: string; key: string }>;
   return { [`certificate/${id}`]: own.certificate, [`certificate-key/${id}`]: own.key };
 }

@@ -79,8 +79,8 @@ export class ComposeCluster extends ClusterComponent {
     const overrides = hideSecrets(given);
     super(type, name, { cluster, recorded: recordedArgs(withoutDefaults(cluster), overrides) }, opts);
     const { known, plan } = planArgs(this, subject, cluster, planCompose);
-    const deciding = decide(cluster);
-    if (deciding === undefined) {
+    const structure = planStructure(cluster);
+    if (structure === undefined) {
       throw new Error("the args that decide what exists can't be read by themselves: give all of them as plain values");
     }
 
@@ -90,7 +90,7 @@ export class ComposeCluster extends ClusterComponent {
       place: createPlacement(this, name, cluster.name),
       known,
       plan,
-      ...deciding,
+      ...structure,
       usesBackups: mayUseBackups(cluster),
       overrides,
     });
@@ -99,23 +99,25 @@ export class ComposeCluster extends ClusterComponent {
     const nodes = plan.apply(({ spec, plan: planned }) =>
       planned.nodes.map((node, position) => ({ node, address: publishedAddress(spec, node, position) })),
     );
-    const nodesOnceThere = afterReady(members, nodes);
+    const readyNodes = afterReady(members, nodes);
     const published = (kind: PlannedService["kind"], ports: readonly string[]) => {
-      const address = plan.apply(({ services: planned }) => addressOf(planned.services, kind, ports));
-      const service = deciding.shapes.find((shape) => shape.kind === kind);
+      const address = plan.apply(({ services: planned }) => findPublishedAddress(planned.services, kind, ports));
+      const service = structure.shapes.find((shape) => shape.kind === kind);
       const ready = service === undefined ? undefined : services[service.name]?.ready;
       return ready === undefined ? address : afterReady(ready, address);
     };
-    this.addresses = nodesOnceThere.apply((list) => list.map(({ address }) => address));
+    this.addresses = readyNodes.apply((list) => list.map(({ address }) => address));
     this.address = pulumi
       .all([published("load-balancer", ["https", "http"]), this.addresses])
       .apply(([balancer, [first = ""]]) => balancer ?? first);
     const page = (name: WebUi["name"]) =>
-      pulumi.all([published(name, ["ui"]), published("load-balancer", [name])]).apply(([own, shown]) => own ?? shown);
+      pulumi
+        .all([published(name, ["ui"]), published("load-balancer", [name])])
+        .apply(([own, proxied]) => own ?? proxied);
     this.prometheusAddress = page("prometheus");
     this.alertmanagerAddress = page("alertmanager");
     this.grafanaAddress = page("grafana");
-    this.statusPages = nodesOnceThere.apply((list) =>
+    this.statusPages = readyNodes.apply((list) =>
       list.filter(({ node }) => node.config.api.statusPage).map(({ address }) => `${address}/`),
     );
     this.tryIt = pulumi
@@ -123,7 +125,7 @@ export class ComposeCluster extends ClusterComponent {
       .apply(([{ spec, plan: planned }, address]) => getTryItCommand(spec, planned.nodes[0], address));
     this.nodeIds = nodes.apply((list) => list.map(({ node }) => node.id));
     // ClusterMembers completes only after every member has reported the planned config.
-    this.configChecksums = nodesOnceThere.apply((list) => list.map(({ node }) => node.checksum));
+    this.configChecksums = readyNodes.apply((list) => list.map(({ node }) => node.checksum));
     this.clusterId = members.clusterId;
     this.grafanaPassword = generatedGrafanaPassword(plan, this.nodes.password);
     const access = accessOutputs(this, plan, this.nodes, ({ spec, services }) =>
@@ -148,7 +150,7 @@ export class ComposeCluster extends ClusterComponent {
 }
 
 /** Returns the host-local URL of the first of these ports that the service publishes. */
-function addressOf(
+function findPublishedAddress(
   services: readonly PlannedService[],
   kind: PlannedService["kind"],
   ports: readonly string[],
@@ -165,23 +167,23 @@ function addressOf(
 }
 
 /** A service shape and the services that it starts after. */
-export interface PlacedShape extends ServiceShape {
+export interface OrderedShape extends ServiceShape {
   after: readonly string[];
 }
 
-interface Deciding {
+interface ClusterStructure {
   /** In start order, nodes first. */
-  shapes: PlacedShape[];
+  shapes: OrderedShape[];
   /** Whether the spec provides node-to-node certificates. */
   ownCertificates: boolean;
 }
 
 /** Derives the services from the structural args. Returns undefined if those are invalid; full validation reports why. */
-export function decide(args: Readonly<Record<string, unknown>>): Deciding | undefined {
+export function planStructure(args: Readonly<Record<string, unknown>>): ClusterStructure | undefined {
   const picked: Record<string, unknown> = {};
   for (const path of structuralArgs.compose) {
     const found = optionAt(args, path);
-    if (found !== undefined) place(picked, path.split("."), found);
+    if (found !== undefined) setPath(picked, path.split("."), found);
   }
   // Skip the rules, because they may require options that are omitted here, such as the bucket for s3 backups.
   const spec = defaultsOf(picked)?.spec;
@@ -194,7 +196,7 @@ export function decide(args: Readonly<Record<string, unknown>>): Deciding | unde
   };
 }
 
-function place(map: Record<string, unknown>, path: readonly string[], value: unknown): void {
+function setPath(map: Record<string, unknown>, path: readonly string[], value: unknown): void {
   const [key = "", ...rest] = path;
   if (rest.length === 0) {
     map[key] = value;
@@ -202,5 +204,5 @@ function place(map: Record<string, unknown>, path: readonly string[], value: unk
   }
   const inner = mapAt(map, key);
   map[key] = inner;
-  place(inner, rest, value);
+  setPath(inner, rest, value);
 }

@@ -31,7 +31,7 @@ import { configDirectory, dataDirectory, nodeAccount, nodeHealthCheck, nodeTmpfs
 import { nodeVolume } from "./sidecar.ts";
 
 /** Each node has its own address, so all nodes listen on the same ports. */
-export function composePlace(spec: ClusterSpec, ownCertificates: boolean): Placement {
+export function composePlacement(spec: ClusterSpec, ownCertificates: boolean): Placement {
   const engine = findSidecar(spec)?.engine;
   return {
     listenAddress: "0.0.0.0",
@@ -129,11 +129,11 @@ function nodeFiles(spec: ClusterSpec, id: string, ownCertificates: boolean): Ser
 }
 
 function nodePorts(spec: ClusterSpec, node: PlannedNode, position: number): ServicePort[] {
-  const reached = apiEndpoint(node);
+  const api = apiEndpoint(node);
   return node.endpoints.map((endpoint) => ({
     name: endpoint.purpose,
     port: endpoint.port,
-    ...(endpoint === reached
+    ...(endpoint === api
       ? {
           publish: {
             address: "127.0.0.1",

@@ -17,7 +17,7 @@ import { apiEndpoint, bracketIpv6 } from "../../plan/endpoints.ts";
 import { planCluster, type Plan } from "../../plan/plan.ts";
 import type { PlannedService, ServicePlan } from "../../plan/service.ts";
 import { getEnabledServices } from "../../services/watcher.ts";
-import { composePlace, planNodeService } from "./node-service.ts";
+import { composePlacement, planNodeService } from "./node-service.ts";
 import { planSidecarService } from "./sidecar.ts";
 
 /** The plan of the nodes, and all services in start order. */
@@ -28,12 +28,12 @@ export interface Services {
 
 /** `ownCertificates` is true if the spec provides node-to-node certificates (`p2p.tls`). */
 export function planServices(spec: ClusterSpec, ownCertificates = spec.p2p.tls.enabled): Services {
-  const plan = planCluster(spec, composePlace(spec, ownCertificates));
+  const plan = planCluster(spec, composePlacement(spec, ownCertificates));
   const nodes = plan.nodes.map((node, position) => planNodeService(spec, node, position, ownCertificates));
   const { subnet } = spec.target.compose;
   const sidecars = plan.nodes.flatMap((node) => planSidecarService(spec, node) ?? []);
-  const around = [...sidecars, ...planBalancer(spec, plan), ...planWatchers(spec, plan)];
-  const services = [...nodes, ...around];
+  const supporting = [...sidecars, ...planBalancer(spec, plan), ...planMonitoring(spec, plan)];
+  const services = [...nodes, ...supporting];
   return { plan, services: { cluster: spec.name, services, ...(subnet === undefined ? {} : { subnet }) } };
 }
 
@@ -49,7 +49,7 @@ function planBalancer(spec: ClusterSpec, { nodes }: Plan): PlannedService[] {
   // With an IPv6 subnet, Docker also assigns IPv4 addresses, and nginx's status is scraped over those.
   const isIpv4 = subnet?.includes(":") === false;
   const networks = isIpv4 ? { status: { ...status, networks: ["127.0.0.0/8", subnet] } } : {};
-  return [planLoadBalancer(spec, balanced, { publishAddress, pages: pagesOf(spec), ...networks })];
+  return [planLoadBalancer(spec, balanced, { publishAddress, pages: getProxiedPages(spec), ...networks })];
 }
 
 /** Returns the address on which the monitoring UIs are published. */
@@ -61,7 +61,7 @@ export function pagesAddress({ target: { compose } }: ClusterSpec): string {
 const pagePorts = { prometheus: 9190, alertmanager: 9193, grafana: 9130 } as const;
 
 /** Returns the UIs that the load balancer proxies to other hosts. On loopback they are published directly. */
-function pagesOf(spec: ClusterSpec): WebUi[] {
+function getProxiedPages(spec: ClusterSpec): WebUi[] {
   const address = pagesAddress(spec);
   if (isLoopback(address)) return [];
   const present = getEnabledServices(spec);
@@ -78,11 +78,11 @@ function pagesOf(spec: ClusterSpec): WebUi[] {
 }
 
 /** Plans the monitoring services that the spec enables. */
-function planWatchers(spec: ClusterSpec, { nodes }: Plan): PlannedService[] {
+function planMonitoring(spec: ClusterSpec, { nodes }: Plan): PlannedService[] {
   const present = getEnabledServices(spec);
   const { keepData } = spec.target.compose;
   const address = pagesAddress(spec);
-  const placeOfPage = (name: WebUi["name"]): WatcherPlace => {
+  const getPagePlacement = (name: WebUi["name"]): WatcherPlace => {
     if (isLoopback(address)) return { publishAddress: address, keepData };
     const own = name === "grafana" ? spec.observability.grafana.hostName : undefined;
     const host = own ?? clientNames(spec, address)[0] ?? "localhost";
@@ -93,10 +93,10 @@ function planWatchers(spec: ClusterSpec, { nodes }: Plan): PlannedService[] {
   if (present.nodeExporter === true) services.push(planNodeExporter(spec));
   if (present.nginxExporter === true) services.push(planNginxExporter(spec));
   if (present.alertmanager === true)
-    services.push(planAlertmanager(spec, alertmanagerConfig(spec), placeOfPage("alertmanager")));
+    services.push(planAlertmanager(spec, alertmanagerConfig(spec), getPagePlacement("alertmanager")));
   if (present.prometheus === true) {
     const rules = spec.monitoring.alertingEnabled ? planAlertRules(spec) : [];
-    services.push(planPrometheus(spec, targets, rules, placeOfPage("prometheus")));
+    services.push(planPrometheus(spec, targets, rules, getPagePlacement("prometheus")));
   }
   if (present.grafana === true) {
     const { alertmanager, prometheus = "" } = targets.around;
@@ -105,7 +105,7 @@ function planWatchers(spec: ClusterSpec, { nodes }: Plan): PlannedService[] {
       ...(alertmanager === undefined ? {} : { alertmanagerUrl: `http://${alertmanager}` }),
       after: ["prometheus"],
     };
-    services.push(planGrafana(spec, sources, grafanaPassword(spec), placeOfPage("grafana")));
+    services.push(planGrafana(spec, sources, grafanaPassword(spec), getPagePlacement("grafana")));
   }
   return services;
 }

@@ -4,7 +4,7 @@ import { planCompose } from "./spec.ts";
 
 const smallest = { name: "orders", system: "coordinator", members: 3, target: { kind: "compose" } };
 
-function errorsOf(args: Record<string, unknown>): [string, string][] {
+function getErrors(args: Record<string, unknown>): [string, string][] {
   return planCompose({ ...smallest, ...args }).errors.map(({ path, message }) => [path, message]);
 }
 
@@ -59,7 +59,7 @@ test("mounts user-provided certificates from their paths", () => {
 
 test("reports all unsupported options at once", () => {
   assert.deepEqual(
-    errorsOf({
+    getErrors({
       gateways: 1,
       storage: { walDir: "/wal" },
       target: { kind: "compose", compose: { dockerHost: "tcp://10.0.0.1:2375" } },
@@ -67,7 +67,7 @@ test("reports all unsupported options at once", () => {
     ["gateways", "target.compose.docker_host", "storage.wal_dir"],
   );
   assert.deepEqual(
-    errorsOf({ resources: { limits: { memory: "8 gigs" } } }).map(([path]) => path),
+    getErrors({ resources: { limits: { memory: "8 gigs" } } }).map(([path]) => path),
     ["resources.limits.memory"],
   );
 });
@@ -83,7 +83,7 @@ test("a node writes only to its volume", () => {
 });
 
 test("rejects two services on the same host port", () => {
-  const [problem] = errorsOf({ target: { kind: "compose", compose: { nodePort: 9089 } } });
+  const [problem] = getErrors({ target: { kind: "compose", compose: { nodePort: 9089 } } });
   assert.deepEqual(problem, [
     "observability.prometheus.port",
     "observability.prometheus.port gives prometheus port 9090 of the host, which target.compose.node_port gives to orders-2",
@@ -131,8 +131,8 @@ test("mounts a host backup folder writable, and needs no volume for a bucket", (
 
 test("rejects a user name that basic auth cannot represent if the UIs are proxied", () => {
   const observability = { grafana: { adminUser: "ops:admin" } };
-  assert.deepEqual(errorsOf({ observability }), []);
-  const errors = errorsOf({ observability, target: { kind: "compose", compose: { pagesAddress: "192.0.2.1" } } });
+  assert.deepEqual(getErrors({ observability }), []);
+  const errors = getErrors({ observability, target: { kind: "compose", compose: { pagesAddress: "192.0.2.1" } } });
   assert.deepEqual(
     errors.map(([path]) => path),
     ["observability.grafana.admin_user"],

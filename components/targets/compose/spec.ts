@@ -54,22 +54,22 @@ export function publishedAddress(spec: ClusterSpec, node: PlannedNode, position:
 
 /** Validates the args (camelCase, all Outputs resolved) and plans all services. */
 export function planCompose(args: Readonly<Record<string, unknown>>): Validation<ComposePlan> {
-  const { value: spec, errors, warnings: ofSpec } = readClusterArgs(args, "compose");
-  if (spec === undefined) return { value: undefined, errors, warnings: ofSpec };
-  const ofPaths = pathProblems(spec);
-  const warnings = [...ofSpec, ...ofPaths.filter(({ severity }) => severity === "warning")];
+  const { value: spec, errors, warnings: specWarnings } = readClusterArgs(args, "compose");
+  if (spec === undefined) return { value: undefined, errors, warnings: specWarnings };
+  const pathIssues = pathProblems(spec);
+  const warnings = [...specWarnings, ...pathIssues.filter(({ severity }) => severity === "warning")];
   const dockerHost = dockerHostProblems("target.compose.docker_host", spec.target.compose.dockerHost);
   const problems = [
     ...errors,
     ...clusterProblems(spec),
     ...sidecarProblems(spec),
     ...dockerHost,
-    ...ofPaths.filter(({ severity }) => severity === "error"),
+    ...pathIssues.filter(({ severity }) => severity === "error"),
     ...pageProblems(spec),
   ];
   if (problems.length > 0) return { value: undefined, errors: problems, warnings };
   const planned = planServices(spec);
-  const further = [...configProblems(planned.plan), ...listPublishedTwice(planned.services.services)];
+  const further = [...configProblems(planned.plan), ...findPortConflicts(planned.services.services)];
   if (further.length > 0) return { value: undefined, errors: further, warnings };
   return { value: { spec, ...planned }, errors: [], warnings };
 }
@@ -108,7 +108,7 @@ function pathProblems(spec: ClusterSpec): Problem[] {
 }
 
 /** Returns a problem for each host port that two services publish. */
-export function listPublishedTwice(services: readonly PlannedService[]): Problem[] {
+export function findPortConflicts(services: readonly PlannedService[]): Problem[] {
   const all = services.flatMap(({ name: service, ports }) =>
     ports.flatMap(({ publish }) => (publish === undefined ? [] : [{ service, host: publish.address, ...publish }])),
   );

@@ -20,8 +20,22 @@ import {
 import { type LateValues, withLateValues } from "./late-values.ts";
 import { type DeferredName, type PlannedObject, resolveDeferred } from "./object.ts";
 import { nodeSet } from "./nodes/index.ts";
-import { type KubernetesPlan, materialsOf, nameOfSecret, type OtherChild, rollsOf, witnessPrefix } from "./plan.ts";
-import { certificateSubjects, connectionOf, elsewhereOf, membersOf, preflightOf, volumesOf } from "./preflight.ts";
+import {
+  type KubernetesPlan,
+  getRequiredMaterials,
+  computeSecretName,
+  type OtherChild,
+  computeRolloutChecksum,
+  witnessPrefix,
+} from "./plan.ts";
+import {
+  certificateSubjects,
+  getConnection,
+  getRemoteMembers,
+  getMemberArgs,
+  getPreflightInputs,
+  getMemberVolumes,
+} from "./preflight.ts";
 
 /** An object whose values may be Outputs. */
 type ObjectArgs = pulumi.Inputs & { apiVersion: string; kind: string };
@@ -82,7 +96,7 @@ export interface Children {
   witness?: Children;
 }
 
-interface Job extends Parent<OtherChild>, Pick<BackupsParent, "usesBackups"> {
+interface KubernetesContext extends Parent<OtherChild>, Pick<BackupsParent, "usesBackups"> {
   /** The plan that determines which resources exist. */
   shape: KubernetesPlan;
   /** The plan, if all args are plain. */
@@ -92,53 +106,61 @@ interface Job extends Parent<OtherChild>, Pick<BackupsParent, "usesBackups"> {
   lateValues: LateValues["values"];
 }
 
-export function createChildren(job: Job): Children {
-  const { component, name, plan, shape, known, overrides } = job;
-  const preflight = new KubernetesPreflight(`${name}-preflight`, override(job, "preflight", preflightArgs(plan), []), {
-    parent: component,
-  });
-  const children = createPart(job, preflight, []);
+export function createChildren(context: KubernetesContext): Children {
+  const { component, name, plan, shape, known, overrides } = context;
+  const preflight = new KubernetesPreflight(
+    `${name}-preflight`,
+    override(context, "preflight", preflightArgs(plan), []),
+    {
+      parent: component,
+    },
+  );
+  const children = createPart(context, preflight, []);
   if (shape.witness === undefined) return children;
   const own = Object.entries(overrides).filter(([key]) => key.startsWith(witnessPrefix));
-  const beside: Job = {
-    ...job,
+  const witnessContext: KubernetesContext = {
+    ...context,
     name: `${name}-witness`,
     overrides: Object.fromEntries(own.map(([key, value]) => [key.slice(witnessPrefix.length), value])),
     shape: shape.witness,
     usesBackups: false,
     known: known?.witness,
-    plan: plan.apply(({ witness }) => present(witness, "witness")),
+    plan: plan.apply(({ witness }) => required(witness, "witness")),
   };
   const namespace = children.objects["namespace"];
-  return { ...children, witness: createPart(beside, preflight, namespace === undefined ? [] : [namespace]) };
+  return { ...children, witness: createPart(witnessContext, preflight, namespace === undefined ? [] : [namespace]) };
 }
 
-function present<Value>(value: Value | undefined, what: string): Value {
+function required<Value>(value: Value | undefined, what: string): Value {
   if (value === undefined) throw new Error(`a plan without ${what}`);
   return value;
 }
 
 /** Creates the resources of one member StatefulSet. `first` are prerequisites that another part creates. */
-function createPart(job: Job, preflight: KubernetesPreflight, first: readonly pulumi.Resource[]): Children {
-  const { component, name, plan, shape, lateValues } = job;
+function createPart(
+  context: KubernetesContext,
+  preflight: KubernetesPreflight,
+  first: readonly pulumi.Resource[],
+): Children {
+  const { component, name, plan, shape, lateValues } = context;
   const parent = { parent: component };
-  const materials = materialsOf(shape);
+  const materials = getRequiredMaterials(shape);
   // Regions derive the secrets that a single-region cluster generates.
   const derived = (derive: (part: RegionPart) => string) =>
-    pulumi.secret(plan.apply(({ part }) => derive(present(part, "region"))));
+    pulumi.secret(plan.apply(({ part }) => derive(required(part, "region"))));
   const given = (purpose: SharedToken | undefined) =>
     purpose === undefined ? {} : { given: derived(({ keys }) => deriveSharedToken(keys, purpose)) };
   const { part } = shape;
 
   const token = materials.drawn.includes("join-token")
-    ? createToken(job, "token", parent, given(part?.tokens.join))
+    ? createToken(context, "token", parent, given(part?.tokens.join))
     : undefined;
-  const joinToken = token?.token ?? adoptedToken(job, preflight);
-  const adminToken = createToken(job, "admin-token", parent, given(part?.tokens.admin));
-  const backupPassword = createToken(job, "backup-password", parent, given(part && "backup-password"));
+  const joinToken = token?.token ?? adoptedToken(context, preflight);
+  const adminToken = createToken(context, "admin-token", parent, given(part?.tokens.admin));
+  const backupPassword = createToken(context, "backup-password", parent, given(part && "backup-password"));
   const certificates = materials.certificates
     ? issueCertificates(
-        job,
+        context,
         {
           clusterName: plan.apply((planned) => planned.part?.keys.name ?? planned.spec.name),
           nodes: plan.apply(certificateSubjects),
@@ -148,24 +170,28 @@ function createPart(job: Job, preflight: KubernetesPreflight, first: readonly pu
       )
     : undefined;
   const password = materials.drawn.includes("grafana-password")
-    ? createToken(job, "password", parent, { length: 32 })
+    ? createToken(context, "password", parent, { length: 32 })
     : undefined;
 
   const complete = pulumi
     .all([plan, pulumi.all(lateValues)])
     .apply(([planned, values]) => withLateValues(planned, values));
-  const secretName = pulumi.all([complete, joinToken]).apply(([planned, drawn]) => nameOfSecret(planned, drawn));
-  const rolls = pulumi.all([complete, secretName]).apply(([planned, named]) => rollsOf(planned, named));
+  const secretName = pulumi
+    .all([complete, joinToken])
+    .apply(([planned, generated]) => computeSecretName(planned, generated));
+  const rolloutChecksum = pulumi
+    .all([complete, secretName])
+    .apply(([planned, named]) => computeRolloutChecksum(planned, named));
   // The cluster's identity never depends on Outputs.
   const identity = {
     cluster: shape.plan.name,
     namespace: getNamespace(shape.spec),
     statefulSet: objectName(shape.spec),
   };
-  const elsewhere = elsewhereOf(shape) && { elsewhere: plan.apply((planned) => elsewhereOf(planned) ?? []) };
-  const members = { ...membersOf(plan), ...identity, ...elsewhere, joinToken: pulumi.secret(joinToken) };
+  const elsewhere = getRemoteMembers(shape) && { elsewhere: plan.apply((planned) => getRemoteMembers(planned) ?? []) };
+  const members = { ...getMemberArgs(plan), ...identity, ...elsewhere, joinToken: pulumi.secret(joinToken) };
   const config = plan.apply(({ plan: { nodes } }) => nodes[0]?.content.config ?? {});
-  const valueOf = (wanted: DeferredName): unknown => {
+  const resolveValue = (wanted: DeferredName): unknown => {
     const [kind = "", id = ""] = wanted.split("/");
     const issued = certificates?.certificates[id] as pulumi.Output<{ certificate: string; key: string }> | undefined;
     switch (kind) {
@@ -180,7 +206,7 @@ function createPart(job: Job, preflight: KubernetesPreflight, first: readonly pu
       case "secret-name":
         return secretName;
       case "rolls":
-        return rolls;
+        return rolloutChecksum;
       case "certificate-authority":
         return certificates?.caCertificate;
       case "certificate":
@@ -197,13 +223,13 @@ function createPart(job: Job, preflight: KubernetesPreflight, first: readonly pu
         throw new Error(`nothing is known as ${wanted}`);
     }
   };
-  const storage = pulumi.output(membersOf(plan)).apply(({ connection, namespace, nodes }) => ({
+  const storage = pulumi.output(getMemberArgs(plan)).apply(({ connection, namespace, nodes }) => ({
     kubernetes: { connection, namespace, members: nodes.map(({ id, port, secure }) => ({ id, port, secure })) },
   }));
-  const checked = checkBootstrap(job, { members: storage, paths: "none", password: backupPassword });
+  const checked = checkBootstrap(context, { members: storage, paths: "none", password: backupPassword });
   const objects: Children["objects"] = {};
-  const make = (planned: PlannedObject, needed: pulumi.Resource[]) => {
-    objects[planned.key] = declareObject(job, planned, valueOf, [
+  const declare = (planned: PlannedObject, needed: pulumi.Resource[]) => {
+    objects[planned.key] = declareObject(context, planned, resolveValue, [
       ...first,
       ...checked,
       ...needed,
@@ -212,21 +238,26 @@ function createPart(job: Job, preflight: KubernetesPreflight, first: readonly pu
   };
   // The namespace is deleted last, because deleting it with terminating pods takes minutes.
   const isNamespace = ({ key }: PlannedObject) => key === "namespace";
-  for (const planned of shape.objects.filter(isNamespace)) make(planned, [preflight]);
+  for (const planned of shape.objects.filter(isNamespace)) declare(planned, [preflight]);
   const before = new KubernetesMembersBefore(
     `${name}-before`,
-    override(job, "before", { ...members, rolls, config }, ["cluster", "nodes", "joinToken", "rolls"]),
+    override(context, "before", { ...members, rolls: rolloutChecksum, config }, [
+      "cluster",
+      "nodes",
+      "joinToken",
+      "rolls",
+    ]),
     { ...parent, dependsOn: [preflight, ...first, ...Object.values(objects)] },
   );
   for (const planned of shape.objects.filter((planned) => !isNamespace(planned))) {
-    make(planned, planned.key === "nodes" ? [preflight, before] : [preflight]);
+    declare(planned, planned.key === "nodes" ? [preflight, before] : [preflight]);
   }
   const drift = new KubernetesDriftRepair(
     `${name}-drift`,
     {
       connection: members.connection,
       objects: pulumi.secret(
-        shape.objects.map((planned) => outputsAsJson(planned, present(objects[planned.key], planned.key))),
+        shape.objects.map((planned) => outputsAsJson(planned, required(objects[planned.key], planned.key))),
       ),
     },
     parent,
@@ -234,12 +265,12 @@ function createPart(job: Job, preflight: KubernetesPreflight, first: readonly pu
   const ready = new KubernetesMembersReady(
     `${name}-ready`,
     override(
-      job,
+      context,
       "ready",
       {
         ...members,
-        rolls,
-        volumes: plan.apply(volumesOf),
+        rolls: rolloutChecksum,
+        volumes: plan.apply(getMemberVolumes),
         statefulSetUid: (objects["nodes"] as kubernetes.apps.v1.StatefulSet).metadata.uid,
         readyTimeout: plan.apply((planned) => planned.spec.target.kubernetes.startTimeout),
       },
@@ -252,10 +283,10 @@ function createPart(job: Job, preflight: KubernetesPreflight, first: readonly pu
       ? new KubernetesAddress(
           `${name}-address`,
           override(
-            job,
+            context,
             "address",
             {
-              connection: plan.apply(connectionOf),
+              connection: plan.apply(getConnection),
               namespace: identity.namespace,
               service: (objects["public"] as kubernetes.core.v1.Service).metadata.name,
             },
@@ -280,7 +311,7 @@ function createPart(job: Job, preflight: KubernetesPreflight, first: readonly pu
 
 /** Returns the preflight args, with one Output per field. */
 function preflightArgs(plan: pulumi.Output<KubernetesPlan>): KubernetesPreflightArgs {
-  const inputs = plan.apply(preflightOf);
+  const inputs = plan.apply(getPreflightInputs);
   return {
     connection: inputs.connection,
     namespace: inputs.namespace,
@@ -296,9 +327,9 @@ function preflightArgs(plan: pulumi.Output<KubernetesPlan>): KubernetesPreflight
 }
 
 function declareObject(
-  { component, name, plan, known }: Job,
+  { component, name, plan, known }: KubernetesContext,
   { key, manifest, keep, secret }: PlannedObject,
-  valueOf: (wanted: DeferredName) => unknown,
+  resolveValue: (wanted: DeferredName) => unknown,
   dependsOn: pulumi.Resource[],
 ): pulumi.CustomResource {
   const { apiVersion, kind } = manifest;
@@ -308,16 +339,16 @@ function declareObject(
       ? Object.fromEntries(
           Object.keys(manifest).map((field) => [
             field,
-            plan.apply((planned) => pulumi.output(resolveDeferred(manifestOf(planned, key)[field], valueOf))),
+            plan.apply((planned) => pulumi.output(resolveDeferred(getManifest(planned, key)[field], resolveValue))),
           ]),
         )
-      : (resolveDeferred(manifest, valueOf) as Record<string, unknown>);
+      : (resolveDeferred(manifest, resolveValue) as Record<string, unknown>);
   const fields = { ...resolved, ...(secret === true ? secretFields(resolved) : {}) };
-  const args = { ...(key === "nodes" ? replacedByKit(fields) : fields), apiVersion, kind } as ObjectArgs;
+  const args = { ...(key === "nodes" ? withManagedRollout(fields) : fields), apiVersion, kind } as ObjectArgs;
   const annotations = {
     // After `kubectl edit` or `kubectl scale` another field manager owns the field, and an apply would fail with a conflict.
     "pulumi.com/patchForce": "true",
-    ...(waited(key, kind) ? {} : { "pulumi.com/skipAwait": "true" }),
+    ...(shouldAwait(key, kind) ? {} : { "pulumi.com/skipAwait": "true" }),
   };
   return createObject(`${name}-${key}`, annotate(args, annotations), {
     parent: component,
@@ -340,7 +371,7 @@ function outputsAsJson({ manifest }: PlannedObject, resource: pulumi.CustomResou
 }
 
 /** Switches to `OnDelete`, so that the kit replaces the pods. Without Pulumi, Kubernetes rolls them automatically. */
-function replacedByKit(fields: Readonly<Record<string, unknown>>): Record<string, unknown> {
+function withManagedRollout(fields: Readonly<Record<string, unknown>>): Record<string, unknown> {
   const spec = mergeInto(fields["spec"], ({ updateStrategy }) => ({
     // Keep a strategy that an override sets.
     updateStrategy: pulumi
@@ -355,7 +386,7 @@ function replacedByKit(fields: Readonly<Record<string, unknown>>): Record<string
  * pods for new ones, and wait ten minutes for an address that is never assigned. A claim may not be bound until its pod
  * exists.
  */
-function waited(key: string, kind: string): boolean {
+function shouldAwait(key: string, kind: string): boolean {
   return key !== "nodes" && kind !== "Service" && kind !== "PersistentVolumeClaim";
 }
 
@@ -383,15 +414,18 @@ function secretFields(fields: Readonly<Record<string, unknown>>): Record<string,
   );
 }
 
-function manifestOf({ objects }: KubernetesPlan, key: string): PlannedObject["manifest"] {
-  return present(
+function getManifest({ objects }: KubernetesPlan, key: string): PlannedObject["manifest"] {
+  return required(
     objects.find((object) => object.key === key),
     key,
   ).manifest;
 }
 
 /** Reads the token from the Secret that the spec refers to, using the same provider as all other objects. */
-function adoptedToken({ component, name, plan }: Job, preflight: KubernetesPreflight): pulumi.Output<string> {
+function adoptedToken(
+  { component, name, plan }: KubernetesContext,
+  preflight: KubernetesPreflight,
+): pulumi.Output<string> {
   const id = plan.apply(
     ({ spec }) => `${getNamespace(spec)}/${spec.target.kubernetes.joinTokenSecret ?? objectName(spec, "join-token")}`,
   );

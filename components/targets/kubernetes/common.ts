@@ -7,7 +7,7 @@ import type { PlannedNode } from "../../plan/plan.ts";
 import { confinement, nodeAccount } from "../../resources/containers.ts";
 import type { KubernetesObject, Layout, PlannedObject } from "./object.ts";
 
-const versions = {
+const apiVersions = {
   ServiceAccount: "v1",
   ConfigMap: "v1",
   Secret: "v1",
@@ -28,10 +28,10 @@ const versions = {
   PrometheusRule: "monitoring.coreos.com/v1",
 } as const;
 
-export interface ObjectHead {
+export interface ObjectOptions {
   /** Its key in the plan. */
   key: string;
-  kind: keyof typeof versions;
+  kind: keyof typeof apiVersions;
   /** Default: `<cluster>-<key>`. */
   name?: string;
   component?: PodComponent;
@@ -46,14 +46,14 @@ export interface ObjectHead {
 }
 
 /** Plans an object in the cluster's namespace. `fields` are its top-level fields besides the metadata. */
-export function makeObject(
+export function planObject(
   { spec }: Pick<Layout, "spec">,
-  head: ObjectHead,
+  head: ObjectOptions,
   fields: Record<string, unknown>,
 ): PlannedObject {
   const { key, kind, name = objectName(spec, key), component, labels = {}, annotations = {}, after = [] } = head;
   const manifest: KubernetesObject = {
-    apiVersion: versions[kind],
+    apiVersion: apiVersions[kind],
     kind,
     metadata: {
       name,
@@ -73,18 +73,18 @@ export function makeObject(
 }
 
 /** The pod component of each node role. */
-export const componentOf = { member: "node", gateway: "gateway" } as const satisfies Record<
+export const componentByRole = { member: "node", gateway: "gateway" } as const satisfies Record<
   PlannedNode["role"],
   PodComponent
 >;
 
-export function nodesOf({ plan }: Layout, role: PlannedNode["role"]): PlannedNode[] {
+export function getNodesByRole({ plan }: Layout, role: PlannedNode["role"]): PlannedNode[] {
   return plan.nodes.filter((node) => node.role === role);
 }
 
 /** Returns the node components that a cluster has. */
 export function nodeComponents(layout: Layout): ("node" | "gateway")[] {
-  return nodesOf(layout, "gateway").length > 0 ? ["node", "gateway"] : ["node"];
+  return getNodesByRole(layout, "gateway").length > 0 ? ["node", "gateway"] : ["node"];
 }
 
 /**
@@ -97,7 +97,7 @@ export function podLabels(spec: ClusterSpec, component: PodComponent): Record<st
 }
 
 /** Pod settings for the restricted Pod Security Standard. Volume files belong to the user's group. */
-export function confinedPod({ uid, gid }: { uid: number; gid: number } = nodeAccount) {
+export function restrictedPodSpec({ uid, gid }: { uid: number; gid: number } = nodeAccount) {
   return {
     automountServiceAccountToken: false,
     // A program could mistake Service variables for its own: PORT, HOST.
@@ -136,19 +136,19 @@ export function claimSpec({ target }: ClusterSpec, size: string) {
   return {
     accessModes: ["ReadWriteOnce"],
     ...(storageClass === undefined ? {} : { storageClassName: storageClass }),
-    resources: { requests: { storage: quantityOf(size) } },
+    resources: { requests: { storage: toQuantity(size) } },
   } satisfies types.input.core.v1.PersistentVolumeClaimSpec;
 }
 
 /** Converts a size to a Kubernetes quantity: `2GB` becomes `2G`, and `2GiB` becomes `2Gi`. */
-export function quantityOf(size: string): string {
+export function toQuantity(size: string): string {
   const [, amount = size, unit = ""] = /^([\d.]+)([A-Za-z]+)$/.exec(size) ?? [];
   const units: Readonly<Record<string, string>> = { B: "", KB: "k", MB: "M", GB: "G", TB: "T" };
   return `${amount}${units[unit] ?? unit.replace(/B$/, "")}`;
 }
 
 /** Rounds up to whole seconds. */
-export function secondsOf(duration: string): number {
+export function toSeconds(duration: string): number {
   return Math.ceil(parseDuration(duration) / 1_000);
 }
 
@@ -163,7 +163,7 @@ export function portName({ purpose }: Pick<Endpoint, "purpose">): string {
 }
 
 /** The ports that nodes use to reach each other. */
-export const betweenNodes: readonly Endpoint["purpose"][] = [
+export const peerPurposes: readonly Endpoint["purpose"][] = [
   "api",
   "api-tls",
   "p2p",
@@ -179,7 +179,7 @@ export function nodePorts(
   purposes: readonly Endpoint["purpose"][],
 ): number[] {
   const ports = plan.nodes
-    .filter(({ role }) => componentOf[role] === component)
+    .filter(({ role }) => componentByRole[role] === component)
     .flatMap(({ endpoints }) => endpoints)
     .filter(({ purpose }) => purposes.includes(purpose))
     .map(({ port }) => port);
@@ -187,6 +187,6 @@ export function nodePorts(
 }
 
 /** Escapes a container command or variable, in which Kubernetes expands `$(NAME)` and replaces `$$` with `$`. */
-export function unexpanded(text: string): string {
+export function escapeExpansion(text: string): string {
   return text.replaceAll(/\$(?=[$(])/g, "$$$$");
 }

@@ -9,7 +9,7 @@ import { discover } from "../../provider/kubernetes/discovery.ts";
 import type { Discovered } from "./plan.ts";
 
 /** Timeout for the entire discovery. */
-const limit = 5_000;
+const timeoutMs = 5_000;
 
 /** The discovery result. It uses no types of the client library, because users of the kit do not have them. */
 export interface DiscoveredKubernetes extends Discovered {
@@ -25,7 +25,7 @@ export interface DiscoveredKubernetes extends Discovered {
 export async function discoverKubernetes(connection: KubernetesConnection): Promise<DiscoveredKubernetes> {
   requirePlain("discoverKubernetes", connection, [anyArg]);
   try {
-    return await ask(connection);
+    return await queryCluster(connection);
   } catch (error) {
     throw new pulumi.RunError(error instanceof Error ? error.message : String(error));
   }
@@ -45,36 +45,36 @@ export interface KubernetesSight {
 export async function discoverOrPreviewUnseen(connection: KubernetesConnection): Promise<KubernetesSight> {
   requirePlain("discoverOrPreviewUnseen", connection, [anyArg]);
   try {
-    return { args: { discovered: await ask(connection) }, options: {} };
+    return { args: { discovered: await queryCluster(connection) }, options: {} };
   } catch (error) {
     const { message } = error as Error;
     // After a timeout, the Kubernetes provider would hang too, and an update would be slow to report the cause.
-    if (!pulumi.runtime.isDryRun() || error instanceof SilenceError) throw new pulumi.RunError(message);
+    if (!pulumi.runtime.isDryRun() || error instanceof DiscoveryTimeoutError) throw new pulumi.RunError(message);
     const what = "its version, storage classes, operators and what runs there";
     void pulumi.log.warn(`${offlinePreviewPrefix} ${what}. An update needs it: ${message}`);
-    return { args: {}, options: { transformations: [askNothing] } };
+    return { args: {}, options: { transformations: [skipPreflight] } };
   }
 }
 
 /** The preflight skips its checks while its connection is unknown. */
-const askNothing: pulumi.ResourceTransformation = ({ type, props, opts }) =>
+const skipPreflight: pulumi.ResourceTransformation = ({ type, props, opts }) =>
   type === KubernetesPreflight.__pulumiType
     ? { props: { ...props, connection: pulumi.output(pulumi.unknown) }, opts }
     : undefined;
 
 /** The cluster may exist but does not respond. */
-class SilenceError extends Error {}
+class DiscoveryTimeoutError extends Error {}
 
-async function ask(connection: KubernetesConnection): Promise<DiscoveredKubernetes> {
+async function queryCluster(connection: KubernetesConnection): Promise<DiscoveredKubernetes> {
   requireZstandard();
   const kubernetes = await connectKubernetes(connection);
-  const timeout = AbortSignal.timeout(limit);
+  const timeout = AbortSignal.timeout(timeoutMs);
   try {
     return await discover(kubernetes, timeout);
   } catch (error) {
     if (!timeout.aborted) throw error;
-    throw new SilenceError(
-      `target.kubernetes.context: the Kubernetes cluster of the context ${kubernetes.context} did not answer within ${limit / 1_000} s. ` +
+    throw new DiscoveryTimeoutError(
+      `target.kubernetes.context: the Kubernetes cluster of the context ${kubernetes.context} did not answer within ${timeoutMs / 1_000} s. ` +
         "Fix: start it, or set target.kubernetes.context to another",
       { cause: error },
     );

@@ -8,7 +8,7 @@ import { KubernetesCluster, type KubernetesClusterArgs } from "./kubernetes-clus
 import { planKubernetes, resolveObjects } from "./plan.ts";
 
 /** Pulumi's signature of a secret in serialized inputs. */
-const secretMark = "4dabf18193072939515e22adb298388d";
+const secretSignature = "4dabf18193072939515e22adb298388d";
 
 let resources: Registered[];
 
@@ -26,30 +26,30 @@ const args = {
 } satisfies KubernetesClusterArgs;
 
 /** Creates a cluster and waits until all its resources are registered. */
-async function make(more: Partial<KubernetesClusterArgs> = {}, opts?: pulumi.ComponentResourceOptions) {
+async function createCluster(more: Partial<KubernetesClusterArgs> = {}, opts?: pulumi.ComponentResourceOptions) {
   const cluster = new KubernetesCluster("orders", { ...args, ...more }, opts);
   await valueOf(cluster.clusterId);
   await valueOf(pulumi.all(Object.values(cluster.resources.objects).map(({ urn }) => urn)));
   return cluster;
 }
 
-function inputsOf(name: string): Record<string, unknown> {
+function getInputs(name: string): Record<string, unknown> {
   const found = resources.find((resource) => resource.name === name);
   assert.ok(found, `no ${name} among ${resources.map((resource) => resource.name).join(", ")}`);
   return found.inputs;
 }
 
-function shown(value: unknown): unknown {
-  if (Array.isArray(value)) return value.map(shown);
+function unwrapSecrets(value: unknown): unknown {
+  if (Array.isArray(value)) return value.map(unwrapSecrets);
   if (typeof value !== "object" || value === null) return value;
   const map = value as Record<string, unknown>;
-  if (secretMark in map) return shown(map["value"]);
-  return Object.fromEntries(Object.entries(map).map(([key, item]) => [key, shown(item)]));
+  if (secretSignature in map) return unwrapSecrets(map["value"]);
+  return Object.fromEntries(Object.entries(map).map(([key, item]) => [key, unwrapSecrets(item)]));
 }
 
 describe("created resources", () => {
   test("creates every planned object as it is rendered without Pulumi", async () => {
-    await make();
+    await createCluster();
     const { value: plan } = planKubernetes(args);
     assert.ok(plan);
     const pair = (id: string) => [
@@ -67,7 +67,7 @@ describe("created resources", () => {
       >),
     });
     for (const { key, manifest } of rendered) {
-      const made = shown(inputsOf(`orders-${key}`)) as typeof manifest;
+      const made = unwrapSecrets(getInputs(`orders-${key}`)) as typeof manifest;
       const waitsItself = key === "nodes" || manifest.kind === "Service";
       // The kit, not Pulumi, waits for and replaces the member pods.
       const rollout = key === "nodes" ? { "quorumkit.io/rollout": "pulumi" } : {};
@@ -89,12 +89,12 @@ describe("created resources", () => {
 
   test("marks secrets and does not leak them elsewhere", async () => {
     const adminToken = "a".repeat(40);
-    await make({ security: { adminToken, auth: { enabled: true } } });
+    await createCluster({ security: { adminToken, auth: { enabled: true } } });
     const open = (value: unknown): unknown => {
       if (Array.isArray(value)) return value.map(open);
       if (typeof value !== "object" || value === null) return value;
       const map = value as Record<string, unknown>;
-      if (secretMark in map) return "[secret]";
+      if (secretSignature in map) return "[secret]";
       return Object.fromEntries(Object.entries(map).map(([key, item]) => [key, open(item)]));
     };
     const text = JSON.stringify(resources.map(({ inputs }) => open(inputs)));
@@ -102,7 +102,7 @@ describe("created resources", () => {
   });
 
   test("outputs the cluster's addresses", async () => {
-    const cluster = await make();
+    const cluster = await createCluster();
     assert.equal(await valueOf(cluster.address), "https://192.0.2.1");
     assert.equal(await valueOf(cluster.clusterAddress), "http://orders.orders.svc.cluster.local:8080");
     assert.equal(await valueOf(cluster.namespace), "orders");
@@ -114,15 +114,15 @@ describe("created resources", () => {
 
 describe("as part of a larger program", () => {
   test("overrides change objects by key, and an unknown key gets a suggestion", async () => {
-    await make({
+    await createCluster({
       overrides: {
         nodes: { merge: { metadata: { annotations: { team: "orders" } } } },
         public: { patch: [{ op: "replace", path: "/spec/type", value: "NodePort" }] },
       },
     });
-    const { annotations } = inputsOf("orders-nodes")["metadata"] as { annotations: Record<string, string> };
+    const { annotations } = getInputs("orders-nodes")["metadata"] as { annotations: Record<string, string> };
     assert.equal(annotations["team"], "orders");
-    assert.equal((inputsOf("orders-public")["spec"] as Record<string, unknown>)["type"], "NodePort");
+    assert.equal((getInputs("orders-public")["spec"] as Record<string, unknown>)["type"], "NodePort");
     assert.throws(
       () => new KubernetesCluster("other", { ...args, overrides: { node: { merge: {} } } }),
       /overrides\.node.*did you mean nodes\?/,
@@ -133,13 +133,13 @@ describe("as part of a larger program", () => {
     const secretIn = async (value: pulumi.Input<string>) => {
       resources = await recordResources();
       const env = { op: "add" as const, path: "/spec/template/spec/containers/0/env", value: [{ name: "KEY", value }] };
-      await make({ overrides: { nodes: { patch: [env] } } });
-      const spec = shown(inputsOf("orders-nodes")["spec"]) as {
+      await createCluster({ overrides: { nodes: { patch: [env] } } });
+      const spec = unwrapSecrets(getInputs("orders-nodes")["spec"]) as {
         template: { spec: { containers: { env: unknown }[] } };
       };
-      assert.ok(!JSON.stringify(inputsOf("orders-preflight")).includes("s3cret"));
-      assert.ok(JSON.stringify(inputsOf("orders-nodes")).includes(secretMark));
-      return { env: spec.template.spec.containers[0]?.env, rolls: shown(inputsOf("orders-before")["rolls"]) };
+      assert.ok(!JSON.stringify(getInputs("orders-preflight")).includes("s3cret"));
+      assert.ok(JSON.stringify(getInputs("orders-nodes")).includes(secretSignature));
+      return { env: spec.template.spec.containers[0]?.env, rolls: unwrapSecrets(getInputs("orders-before")["rolls"]) };
     };
     const plain = await secretIn("s3cret-1");
     assert.deepEqual(plain.env, [{ name: "KEY", value: "s3cret-1" }]);
@@ -162,31 +162,35 @@ describe("as part of a larger program", () => {
     const providers = ["west", "east"].map((context) => new kubernetes.Provider(context, { context }));
     const [west, east] = providers;
     assert.ok(west !== undefined && east !== undefined);
-    await make({}, { provider: west });
+    await createCluster({}, { provider: west });
     const other = new KubernetesCluster("eastern", { ...args, name: "eastern" }, { provider: east });
     await valueOf(pulumi.all(Object.values(other.resources.objects).map(({ urn }) => urn)));
     // No additional provider is created.
     assert.equal(resources.filter(({ type }) => type === "pulumi:providers:kubernetes").length, 2);
-    assert.equal((inputsOf("eastern-nodes")["metadata"] as Record<string, unknown>)["namespace"], "eastern");
+    assert.equal((getInputs("eastern-nodes")["metadata"] as Record<string, unknown>)["namespace"], "eastern");
   });
 
   test("a context in the spec creates a provider that a new kubeconfig does not replace", async () => {
-    await make({ target: { kind: "kubernetes", kubernetes: { context: "prod" } } });
+    await createCluster({ target: { kind: "kubernetes", kubernetes: { context: "prod" } } });
     const changeable = { enableConfigMapMutable: "true", enableSecretMutable: "true" };
-    assert.deepEqual(inputsOf("orders-kubernetes"), { context: "prod", clusterIdentifier: "quorumkit", ...changeable });
+    assert.deepEqual(getInputs("orders-kubernetes"), {
+      context: "prod",
+      clusterIdentifier: "quorumkit",
+      ...changeable,
+    });
   });
 
   test("a single in-cluster member needs no certificates and refers to no missing object", async () => {
-    await make({ members: 1, loadBalancer: { serviceType: "ClusterIP" } });
+    await createCluster({ members: 1, loadBalancer: { serviceType: "ClusterIP" } });
     const names = resources.map(({ name }) => name);
     assert.ok(
       names.includes("orders-token") && !names.includes("orders-certificates") && !names.includes("orders-tls"),
     );
-    assert.match((inputsOf("orders-secret")["metadata"] as { name: string }).name, /^orders-secret-[0-9a-f]{10}$/);
+    assert.match((getInputs("orders-secret")["metadata"] as { name: string }).name, /^orders-secret-[0-9a-f]{10}$/);
   });
 
   test("adopts existing objects", async () => {
-    const adopted = await make({
+    const adopted = await createCluster({
       target: {
         kind: "kubernetes",
         kubernetes: { namespace: "team-a", createNamespace: false, serviceAccount: "orders-account" },
@@ -200,11 +204,11 @@ describe("as part of a larger program", () => {
 
 describe("args with Outputs", () => {
   test("values may be Outputs", async () => {
-    await make({
+    await createCluster({
       monitoring: { logLevel: pulumi.output("debug" as const) },
       security: { adminToken: pulumi.secret("a".repeat(40)), auth: { enabled: true } },
     });
-    const { data } = inputsOf("orders-config") as { data: Record<string, string> };
+    const { data } = getInputs("orders-config") as { data: Record<string, string> };
     assert.match(data["orders-1.yaml"] ?? "", /log_level: debug/);
   });
 
@@ -226,7 +230,7 @@ test("a region includes its witness, and values derived from the secret are secr
     ...{ endpoint: `https://${name}.example.com`, domain: `${name}.internal`, networks: [`10.${index}.0.0/16`] },
     backups: { bucket: `orders-${name}` },
   }));
-  const cluster = await make({
+  const cluster = await createCluster({
     backup: { enabled: true, storage: { type: "s3", bucket: "orders" } },
     regions: { mode: "standby", here: "west", secret: pulumi.secret(secret), list },
   });
@@ -240,20 +244,20 @@ test("a region includes its witness, and values derived from the secret are secr
     "orders-witness-admin-token": "witness-token",
   } as const;
   for (const [name, purpose] of Object.entries(tokens)) {
-    assert.equal(shown(inputsOf(name)["given"]), deriveSharedToken(source, purpose));
+    assert.equal(unwrapSecrets(getInputs(name)["given"]), deriveSharedToken(source, purpose));
   }
   for (const name of ["orders-certificates", "orders-witness-certificates"]) {
-    const { clusterName, authorityKey: key } = inputsOf(name);
-    assert.deepEqual(shown([clusterName, key]), ["orders", deriveCaKey(source)]);
+    const { clusterName, authorityKey: key } = getInputs(name);
+    assert.deepEqual(unwrapSecrets([clusterName, key]), ["orders", deriveCaKey(source)]);
   }
   const open = JSON.stringify(
     resources.map(({ inputs }) => inputs),
-    (_key, value: unknown) => (typeof value === "object" && value !== null && secretMark in value ? "" : value),
+    (_key, value: unknown) => (typeof value === "object" && value !== null && secretSignature in value ? "" : value),
   );
   const hidden = [secret, "PRIVATE KEY", ...Object.values(tokens).map((purpose) => deriveSharedToken(source, purpose))];
   assert.deepEqual(
     hidden.filter((text) => open.includes(text)),
     [],
   );
-  assert.equal(inputsOf("orders-witness-ready")["cluster"], "orders-witness");
+  assert.equal(getInputs("orders-witness-ready")["cluster"], "orders-witness");
 });

@@ -2,7 +2,7 @@
 import * as kubernetes from "@pulumi/kubernetes";
 import * as pulumi from "@pulumi/pulumi";
 import { generatedGrafanaPassword, afterReady } from "../../resources/children.ts";
-import { publicOpenings } from "./around/index.ts";
+import { getPublicListeners } from "./around/index.ts";
 import { accessOutputs } from "../../resources/access.ts";
 import { ClusterComponent } from "../../resources/cluster-component.ts";
 import { tellLosses } from "../../resources/losses.ts";
@@ -20,8 +20,8 @@ import { mayUseBackups } from "../../plan/restore.ts";
 import type { ClusterArgs } from "../../generated/args.ts";
 import type { Override } from "../../plan/args/overrides.ts";
 import { createChildren, type Children } from "./children.ts";
-import { connectionOf, publicName } from "./preflight.ts";
-import { outputPaths, planShape, sameShape, takeLateValues } from "./late-values.ts";
+import { getConnection, publicName } from "./preflight.ts";
+import { outputPaths, planShape, requireSameShape, extractLateValues } from "./late-values.ts";
 import { getNamespace, serviceFqdn } from "../../plan/kubernetes-names.ts";
 import { type Discovered, planKubernetes, type KubernetesPlan } from "./plan.ts";
 
@@ -90,22 +90,22 @@ export class KubernetesCluster extends ClusterComponent {
     requirePlain(subject, args, [...structuralArgs.kubernetes, "discovered"]);
     const { overrides: given = {}, discovered, ...cluster } = args;
     const hidden = hideSecrets(given);
-    const { overrides, values } = takeLateValues(hidden);
-    const counted = planShape(cluster, discovered, overrides);
-    const { value: shape } = counted;
-    if (shape === undefined) throw problemsError(subject, counted.errors, argsPath);
+    const { overrides, values } = extractLateValues(hidden);
+    const shapeResult = planShape(cluster, discovered, overrides);
+    const { value: shape } = shapeResult;
+    if (shape === undefined) throw problemsError(subject, shapeResult.errors, argsPath);
     super(
       type,
       name,
       { cluster, recorded: recordedArgs(withoutDefaults(cluster), hidden, { discovered }) },
-      withProvider(name, connectionOf(shape), opts),
+      withProvider(name, getConnection(shape), opts),
     );
     const outputs = outputPaths(cluster);
     const { known, plan } = planArgs(this, subject, cluster, (resolved) => {
       // Without Outputs, the shape is the final plan.
-      if (outputs.length === 0) return counted;
+      if (outputs.length === 0) return shapeResult;
       const planned = planKubernetes(resolved, discovered, overrides);
-      if (planned.value !== undefined) sameShape(shape, planned.value, outputs);
+      if (planned.value !== undefined) requireSameShape(shape, planned.value, outputs);
       return planned;
     });
 
@@ -115,7 +115,7 @@ export class KubernetesCluster extends ClusterComponent {
     );
     const { objects, ready, password, address } = this.resources;
     this.namespace = plan.apply(({ spec }) => getNamespace(spec));
-    this.clusterAddress = afterReady(ready, plan.apply(addressInside));
+    this.clusterAddress = afterReady(ready, plan.apply(internalAddress));
     this.address =
       address === undefined
         ? this.clusterAddress
@@ -135,7 +135,7 @@ export class KubernetesCluster extends ClusterComponent {
     );
     this.clusterId = ready.clusterId;
     this.grafanaPassword = generatedGrafanaPassword(plan, password);
-    const access = accessOutputs(this, plan, this.resources, publicOpenings);
+    const access = accessOutputs(this, plan, this.resources, getPublicListeners);
     tellLosses("kubernetes", cluster, this);
     this.publishOutputs({
       address: this.address,
@@ -178,7 +178,7 @@ function withProvider(
   return pulumi.mergeOptions(opts, { providers: [provider] });
 }
 
-function addressInside({ spec, plan: { nodes } }: KubernetesPlan): string {
+function internalAddress({ spec, plan: { nodes } }: KubernetesPlan): string {
   const [first] = nodes;
   if (first === undefined) return "";
   const { port, purpose } = apiEndpoint(first);
@@ -196,7 +196,7 @@ function publicAddress(
     const port = spec.ports.find(({ name }) => name === "https") ?? spec.ports[0];
     if (outside === "" || port === undefined) return clusterAddress;
     const secure = port.name === "https" || port.name === "api-tls";
-    const usual = port.port === (secure ? 443 : 80);
-    return `${secure ? "https" : "http"}://${outside.includes(":") ? `[${outside}]` : outside}${usual ? "" : `:${port.port}`}`;
+    const isDefaultPort = port.port === (secure ? 443 : 80);
+    return `${secure ? "https" : "http"}://${outside.includes(":") ? `[${outside}]` : outside}${isDefaultPort ? "" : `:${port.port}`}`;
   });
 }

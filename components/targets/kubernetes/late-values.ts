@@ -18,7 +18,7 @@ export interface LateValues {
 }
 
 /** Replaces the Outputs in overrides with placeholders. */
-export function takeLateValues(overrides: Readonly<Record<string, Override>>): LateValues {
+export function extractLateValues(overrides: Readonly<Record<string, Override>>): LateValues {
   const values: Record<string, pulumi.Output<unknown>> = {};
   const plain = mapOverrides({ ...overrides }, (value, { compared }) => {
     if (compared || !isOutput(value)) return value;
@@ -31,10 +31,10 @@ export function takeLateValues(overrides: Readonly<Record<string, Override>>): L
 
 /** Returns the plan with the values substituted, for computing checksums. */
 export function withLateValues(plan: KubernetesPlan, values: Readonly<Record<string, unknown>>): KubernetesPlan {
-  const valueOf = (name: DeferredName) => (name in values ? values[name] : deferred(name));
+  const resolveValue = (name: DeferredName) => (name in values ? values[name] : deferred(name));
   const objects = plan.objects.map((object) => ({
     ...object,
-    manifest: resolveDeferred(object.manifest, valueOf) as PlannedObject["manifest"],
+    manifest: resolveDeferred(object.manifest, resolveValue) as PlannedObject["manifest"],
   }));
   return { ...plan, objects };
 }
@@ -42,7 +42,7 @@ export function withLateValues(plan: KubernetesPlan, values: Readonly<Record<str
 // The set of resources must be known up front, even if some args are Outputs.
 
 /** A URL that is also long enough for any token or password. It is never deployed. */
-const someSecret = "https://secret.invalid/0123456789abcdefghijklmnop";
+const placeholderSecret = "https://secret.invalid/0123456789abcdefghijklmnop";
 
 /**
  * Plans the args with their Outputs replaced: a secret by a placeholder, and any other option by its default, or by its
@@ -55,29 +55,29 @@ export function planShape(
   overrides: Readonly<Record<string, Override>>,
 ): Validation<KubernetesPlan> {
   const planWith = (examples: readonly string[]) =>
-    planKubernetes(replaced(args, [], examples) as Record<string, unknown>, discovered, overrides);
+    planKubernetes(replaceOutputs(args, [], examples) as Record<string, unknown>, discovered, overrides);
   const outputs = outputPaths(args);
   const outputAt = (problem: Problem) => {
     const path = argsPath(problem).replaceAll(/\[(\d+)\]/g, ".$1");
     return outputs.find((output) => `${path}.`.startsWith(`${output}.`));
   };
   const first = planWith([]);
-  const missed = first.errors.flatMap((problem) => outputAt(problem) ?? []);
-  if (missed.length === 0) return first;
-  const second = planWith(missed);
+  const invalidOutputs = first.errors.flatMap((problem) => outputAt(problem) ?? []);
+  if (invalidOutputs.length === 0) return first;
+  const second = planWith(invalidOutputs);
   const others = second.errors.filter((problem) => outputAt(problem) === undefined);
   const needed = new Set(second.errors.flatMap((problem) => outputAt(problem) ?? []));
   return { ...second, errors: [...[...needed].map(mustBePlain), ...others] };
 }
 
-function keysOf({ objects, witness }: KubernetesPlan): string[] {
-  const ofWitness = witness === undefined ? [] : keysOf(witness).map((key) => `${witnessPrefix}${key}`);
-  return [...objects.map(({ key }) => key), ...ofWitness];
+function getObjectKeys({ objects, witness }: KubernetesPlan): string[] {
+  const witnessKeys = witness === undefined ? [] : getObjectKeys(witness).map((key) => `${witnessPrefix}${key}`);
+  return [...objects.map(({ key }) => key), ...witnessKeys];
 }
 
 /** Throws if the real plan's objects differ from the shape's. */
-export function sameShape(shape: KubernetesPlan, plan: KubernetesPlan, outputs: readonly string[]): void {
-  const [before, after] = [keysOf(shape), keysOf(plan)];
+export function requireSameShape(shape: KubernetesPlan, plan: KubernetesPlan, outputs: readonly string[]): void {
+  const [before, after] = [getObjectKeys(shape), getObjectKeys(plan)];
   const differing = [...before.filter((key) => !after.includes(key)), ...after.filter((key) => !before.includes(key))];
   if (differing.length === 0) return;
   throw new Error(
@@ -92,22 +92,24 @@ export function outputPaths(args: object): string[] {
 }
 
 /** A stack file's secrets are known. Using them keeps a conditionally required option from being reported as missing. */
-function knownValueOf(output: unknown): unknown {
+function revealIfHidden(output: unknown): unknown {
   return containsHidden(output) ? reveal(output) : undefined;
 }
 
-function replaced(value: unknown, path: readonly (string | number)[], examples: readonly string[]): unknown {
+function replaceOutputs(value: unknown, path: readonly (string | number)[], examples: readonly string[]): unknown {
   if (isOutput(value)) {
     const schema = schemaAt(clusterSpecSchema, path);
     const details = schema && findDetails(schema);
-    if (details?.secret === true) return someSecret;
-    return examples.includes(path.join(".")) ? details?.example : knownValueOf(value);
+    if (details?.secret === true) return placeholderSecret;
+    return examples.includes(path.join(".")) ? details?.example : revealIfHidden(value);
   }
   if (Array.isArray(value)) {
-    return value.map((item, index) => replaced(item, [...path, index], examples)).filter((item) => item !== undefined);
+    return value
+      .map((item, index) => replaceOutputs(item, [...path, index], examples))
+      .filter((item) => item !== undefined);
   }
   if (typeof value !== "object" || value === null) return value;
   return Object.fromEntries(
-    Object.entries(value).map(([key, item]) => [key, replaced(item, [...path, key], examples)]),
+    Object.entries(value).map(([key, item]) => [key, replaceOutputs(item, [...path, key], examples)]),
   );
 }

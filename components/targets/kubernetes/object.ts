@@ -62,16 +62,16 @@ export function deferredName(text: string): DeferredName | undefined {
 }
 
 /** Substitutes values for {@link deferred} placeholders. An `undefined` value omits its map key. */
-export function resolveDeferred(value: unknown, valueOf: (name: DeferredName) => unknown): unknown {
+export function resolveDeferred(value: unknown, resolveValue: (name: DeferredName) => unknown): unknown {
   if (typeof value === "string") {
     const name = deferredName(value);
-    return name === undefined ? value : valueOf(name);
+    return name === undefined ? value : resolveValue(name);
   }
-  if (Array.isArray(value)) return value.map((item) => resolveDeferred(item, valueOf));
+  if (Array.isArray(value)) return value.map((item) => resolveDeferred(item, resolveValue));
   if (typeof value !== "object" || value === null) return value;
   return Object.fromEntries(
     Object.entries(value)
-      .map(([key, item]) => [key, resolveDeferred(item, valueOf)] as const)
+      .map(([key, item]) => [key, resolveDeferred(item, resolveValue)] as const)
       .filter(([, item]) => item !== undefined),
   );
 }

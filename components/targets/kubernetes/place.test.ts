@@ -3,9 +3,9 @@ import { test } from "node:test";
 import { configChecksum, readClusterSpec, readNodeConfig, type ClusterSpec } from "@quorumkit/schema";
 import { planCluster } from "../../plan/plan.ts";
 import { joinSecrets } from "../../plan/secrets.ts";
-import { kubernetesPlace, splitConfigs } from "./place.ts";
+import { kubernetesPlacement, splitConfigs } from "./place.ts";
 
-function specOf(more: Record<string, unknown> = {}): ClusterSpec {
+function parseSpec(more: Record<string, unknown> = {}): ClusterSpec {
   const smallest = { name: "orders", system: "coordinator", members: 3, target: { kind: "kubernetes" } };
   const { value, errors } = readClusterSpec({ ...smallest, ...more });
   assert.deepEqual(errors, []);
@@ -17,12 +17,12 @@ const token = "T6b1uJ0aVq8Zc3XeLm5RfW7s";
 
 test("merging a node's files yields its planned config", () => {
   for (const certificates of ["kit", "cert-manager"] as const) {
-    const spec = specOf({
+    const spec = parseSpec({
       security: { admin_token: token, auth: { enabled: true } },
       placement: { zones: ["a", "b"], labels: { disk: "nvme" } },
       load_balancer: { http_port: 8000 },
     });
-    const { nodes } = planCluster(spec, kubernetesPlace(spec, certificates));
+    const { nodes } = planCluster(spec, kubernetesPlacement(spec, certificates));
     const files = splitConfigs(nodes);
     for (const { id, checksum } of nodes) {
       const hot = files.hot[id];
@@ -42,18 +42,18 @@ test("merging a node's files yields its planned config", () => {
 });
 
 test("restart options are identical for all nodes, regardless of their number", () => {
-  const coldOf = (spec: ClusterSpec) =>
-    planCluster(spec, kubernetesPlace(spec, "kit")).nodes.map((node) => splitConfigs([node]).cold);
+  const getColdConfigs = (spec: ClusterSpec) =>
+    planCluster(spec, kubernetesPlacement(spec, "kit")).nodes.map((node) => splitConfigs([node]).cold);
   const [first, ...others] = [
-    ...coldOf(specOf({ placement: { zones: ["a", "b"] } })),
-    ...coldOf(specOf({ members: 5 })),
+    ...getColdConfigs(parseSpec({ placement: { zones: ["a", "b"] } })),
+    ...getColdConfigs(parseSpec({ members: 5 })),
   ];
   for (const other of others) assert.deepEqual(other, first);
 });
 
 test("without a load balancer, each member serves its own certificate", () => {
-  const spec = specOf({ load_balancer: { enabled: false }, api: { tls: { enabled: true } } });
-  const { nodes } = planCluster(spec, kubernetesPlace(spec, "kit"));
+  const spec = parseSpec({ load_balancer: { enabled: false }, api: { tls: { enabled: true } } });
+  const { nodes } = planCluster(spec, kubernetesPlacement(spec, "kit"));
   const files = splitConfigs(nodes);
   for (const { id } of nodes) {
     const { value } = readNodeConfig(joinSecrets({ config: files.cold, secretConfig: files.hot[id] }));
@@ -63,12 +63,12 @@ test("without a load balancer, each member serves its own certificate", () => {
 });
 
 test("a hot-reloadable option changes no cold file", () => {
-  const filesOf = (more: Record<string, unknown>) => {
-    const spec = specOf(more);
-    return splitConfigs(planCluster(spec, kubernetesPlace(spec, "kit")).nodes);
+  const getFiles = (more: Record<string, unknown>) => {
+    const spec = parseSpec(more);
+    return splitConfigs(planCluster(spec, kubernetesPlacement(spec, "kit")).nodes);
   };
-  const before = filesOf({});
-  const after = filesOf({ monitoring: { log_level: "debug" } });
+  const before = getFiles({});
+  const after = getFiles({ monitoring: { log_level: "debug" } });
   assert.deepEqual(after.cold, before.cold);
   assert.notDeepEqual(after.hot, before.hot);
 });

@@ -50,7 +50,7 @@ export function certificateFiles(id: string, source: "kit" | "cert-manager"): Re
 }
 
 /** A node's own FQDN is in its pod's hosts file, so it reaches its etcd without DNS. */
-export function hostOfNode(spec: ClusterSpec, id: string): string {
+export function nodeFqdn(spec: ClusterSpec, id: string): string {
   return `${id}.${serviceFqdn(spec, "nodes")}`;
 }
 
@@ -60,8 +60,8 @@ function balancerHost(spec: ClusterSpec): string {
 }
 
 /** Returns the names in a node's certificate: its FQDN, the short forms that pods may use, and the shared names. */
-export function namesOfNode(spec: ClusterSpec, id: string): string[] {
-  const host = hostOfNode(spec, id);
+export function getNodeDnsNames(spec: ClusterSpec, id: string): string[] {
+  const host = nodeFqdn(spec, id);
   const short = `${id}.${headlessName(spec)}`;
   return [short, `${short}.${getNamespace(spec)}.svc`, host, commonHostOf(host), ...serviceNames(spec)];
 }
@@ -76,13 +76,13 @@ function serviceNames(spec: ClusterSpec): string[] {
  * Returns the extra names of a cross-region voter. Callers arrive from load balancer addresses, so etcd cannot identify them
  * by address and requires the common name of its own domain. Each voter therefore has that name for every region.
  */
-export function namesOfVoter(part: RegionPart | undefined, id: string): string[] {
+export function getVoterDnsNames(part: RegionPart | undefined, id: string): string[] {
   const { voters = [] } = part ?? {};
   const own = voters.find((voter) => voter.id === id);
   return own === undefined ? [] : [own.host, ...new Set(voters.map(({ host }) => commonHostOf(host)))];
 }
 
-function regionOf(part: RegionPart): NonNullable<Placement["region"]> {
+function getRegionPlacement(part: RegionPart): NonNullable<Placement["region"]> {
   const { cluster, multiRegion } = part;
   return {
     cluster,
@@ -92,14 +92,14 @@ function regionOf(part: RegionPart): NonNullable<Placement["region"]> {
 }
 
 /** Each pod has its own address, so all nodes listen on the same ports. */
-export function kubernetesPlace(spec: ClusterSpec, certificates: CertificateSource, part?: RegionPart): Placement {
+export function kubernetesPlacement(spec: ClusterSpec, certificates: CertificateSource, part?: RegionPart): Placement {
   return {
-    ...(part === undefined ? {} : { region: regionOf(part) }),
+    ...(part === undefined ? {} : { region: getRegionPlacement(part) }),
     listenAddress: "0.0.0.0",
     loadBalancer: spec.loadBalancer.enabled ? balancerHost(spec) : undefined,
     of: ({ id }) => {
       const own = {
-        address: part?.voters.find((voter) => voter.id === id)?.host ?? hostOfNode(spec, id),
+        address: part?.voters.find((voter) => voter.id === id)?.host ?? nodeFqdn(spec, id),
         dataDirectory: directories.data,
         // Hot-reloadable, like all backup options.
         backups: { passwordFile: `${directories.credentials}/${backupPasswordFile}` },
@@ -107,11 +107,11 @@ export function kubernetesPlace(spec: ClusterSpec, certificates: CertificateSour
         sidecar: { host: "127.0.0.1" },
       };
       const joinTokenFile = `${directories.secret}/${fileNames.joinToken}`;
-      const drawn = isClustered(spec) ? { ...own, joinTokenFile } : own;
-      if (certificates === "own" || !issuesNodeCertificates(spec, false)) return drawn;
+      const placement = isClustered(spec) ? { ...own, joinTokenFile } : own;
+      if (certificates === "own" || !issuesNodeCertificates(spec, false)) return placement;
       const { cert, key, ca } = certificateFiles(id, certificates);
       const file = (name: string) => `${directories.tls}/${name}`;
-      return { ...drawn, certificates: { certFile: file(cert), keyFile: file(key), caFile: file(ca) } };
+      return { ...placement, certificates: { certFile: file(cert), keyFile: file(key), caFile: file(ca) } };
     },
   };
 }
@@ -143,7 +143,8 @@ function splitConfig({ id, config }: PlannedNode): Omit<ConfigFiles, "hot"> & { 
   const cold = structuredClone(restarting.config);
   const own: WireMap = {};
   const servesOwnCertificate = config.api.tls.certFile?.startsWith(`${directories.tls}/${id}.`) === true;
-  for (const path of servesOwnCertificate ? [...ownPaths, ...apiCertificatePaths] : ownPaths) move(cold, own, path);
+  for (const path of servesOwnCertificate ? [...perNodePaths, ...apiCertificatePaths] : perNodePaths)
+    move(cold, own, path);
   const secret = restarting.secretConfig ?? {};
   return {
     cold,
@@ -157,7 +158,12 @@ function splitConfig({ id, config }: PlannedNode): Omit<ConfigFiles, "hot"> & { 
  * Options (snake_case) that require a restart but differ per node, and the engine, which is set or omitted depending on the
  * number of peers. All other restart options are shared.
  */
-const ownPaths = [["node"], ["consensus", "engine"], ["p2p", "tls", "cert_file"], ["p2p", "tls", "key_file"]] as const;
+const perNodePaths = [
+  ["node"],
+  ["consensus", "engine"],
+  ["p2p", "tls", "cert_file"],
+  ["p2p", "tls", "key_file"],
+] as const;
 
 /** These differ from node to node only if the API uses the certificate that the kit issues to each node. */
 const apiCertificatePaths = [

@@ -15,7 +15,7 @@ import { planCluster } from "../../plan/plan.ts";
 import { getCurrentRegion } from "../../plan/regions/hosts.ts";
 import { type RegionPart, getRegionParts } from "../../plan/regions/parts.ts";
 import { regionProblems } from "../../plan/regions/problems.ts";
-import { aroundProblems, planAround, policyProblems } from "./around/index.ts";
+import { addonProblems, planAddons, policyProblems } from "./around/index.ts";
 import {
   deferred,
   type DeferredName,
@@ -27,7 +27,7 @@ import {
 import { objectName, rolloutAnnotation } from "../../plan/kubernetes-names.ts";
 import { nodeProblems, planAdmission, planNodes } from "./nodes/index.ts";
 import { certificateSubjects } from "./preflight.ts";
-import { kubernetesPlace, type CertificateSource } from "./place.ts";
+import { kubernetesPlacement, type CertificateSource } from "./place.ts";
 
 /** The capabilities of a Kubernetes cluster that resolve `auto` options. */
 export interface Discovered {
@@ -55,48 +55,51 @@ export function planKubernetes(
 ): Validation<KubernetesPlan> {
   const { value: spec, errors, warnings } = readClusterArgs(args, "kubernetes");
   if (spec === undefined) return { value: undefined, errors, warnings };
-  const refused = (problems: Problem[]) => ({ value: undefined, errors: problems, warnings });
-  const ofRegions = regionProblems(spec);
-  if (ofRegions.length > 0) return refused(ofRegions);
+  const reject = (problems: Problem[]) => ({ value: undefined, errors: problems, warnings });
+  const regionErrors = regionProblems(spec);
+  if (regionErrors.length > 0) return reject(regionErrors);
   const region = getCurrentRegion(spec.regions);
-  const [part, beside] = region === undefined ? [] : getRegionParts(spec, region);
-  const layout = layoutOf(part?.spec ?? spec, discovered, part);
-  const witness = beside && layoutOf(beside.spec, discovered, beside);
+  const [part, witnessPart] = region === undefined ? [] : getRegionParts(spec, region);
+  const layout = planLayout(part?.spec ?? spec, discovered, part);
+  const witness = witnessPart && planLayout(witnessPart.spec, discovered, witnessPart);
   const problems = [layout, ...(witness === undefined ? [] : [witness])].flatMap((each) => [
     ...certificateProblems(each.spec, discovered),
     ...nodeProblems(each.spec),
-    ...aroundProblems(each),
+    ...addonProblems(each),
   ]);
-  if (problems.length > 0) return refused(problems);
+  if (problems.length > 0) return reject(problems);
   const planned: KubernetesPlan = { ...withObjects(layout), ...(witness && { witness: withObjects(witness) }) };
-  const unknown = checkOverrides(overrides, childrenOf(planned));
+  const unknown = checkOverrides(overrides, getChildNames(planned));
   if (unknown.length > 0) {
-    return refused([
+    return reject([
       ...configProblems(layout.plan),
       ...unknown.map(({ path, message }) => overrideProblem(path, message)),
     ]);
   }
   const { plan, problems: further } = overrideAll(planned, overrides);
-  return further.length > 0 ? refused(further) : { value: plan, errors: [], warnings };
+  return further.length > 0 ? reject(further) : { value: plan, errors: [], warnings };
 }
 
 function withObjects(layout: Layout): KubernetesPlan {
-  return { ...layout, objects: [...planAdmission(layout), ...planNodes(layout), ...planAround(layout)].map(markRolls) };
+  return {
+    ...layout,
+    objects: [...planAdmission(layout), ...planNodes(layout), ...planAddons(layout)].map(addRolloutAnnotation),
+  };
 }
 
-function layoutOf(spec: ClusterSpec, discovered: Discovered, part: RegionPart | undefined): Layout {
+function planLayout(spec: ClusterSpec, discovered: Discovered, part: RegionPart | undefined): Layout {
   const { by } = spec.target.kubernetes.monitoring;
-  const certificates = certificatesOf(spec, discovered);
+  const certificates = resolveCertificateSource(spec, discovered);
   return {
     spec,
-    plan: planCluster({ ...spec, gateways: getMaxGateways(spec) }, kubernetesPlace(spec, certificates, part)),
+    plan: planCluster({ ...spec, gateways: getMaxGateways(spec) }, kubernetesPlacement(spec, certificates, part)),
     ...(part === undefined ? {} : { part }),
     certificates,
     monitoring: by === "operator" || (by === "auto" && discovered.operator) ? "operator" : "bundled",
   };
 }
 
-function certificatesOf({ p2p, target }: ClusterSpec, { certManager }: Discovered): CertificateSource {
+function resolveCertificateSource({ p2p, target }: ClusterSpec, { certManager }: Discovered): CertificateSource {
   const { from, issuer } = target.kubernetes.certificates;
   if (p2p.tls.enabled) return "own";
   return from === "cert-manager" || (from === "auto" && certManager && issuer !== undefined) ? "cert-manager" : "kit";
@@ -104,7 +107,7 @@ function certificatesOf({ p2p, target }: ClusterSpec, { certManager }: Discovere
 
 function certificateProblems(spec: ClusterSpec, discovered: Discovered): Problem[] {
   const { issuer, from } = spec.target.kubernetes.certificates;
-  if (certificatesOf(spec, discovered) !== "cert-manager" || issuer !== undefined) return [];
+  if (resolveCertificateSource(spec, discovered) !== "cert-manager" || issuer !== undefined) return [];
   const path = "target.kubernetes.certificates.issuer";
   const message = `${path} is required where ${path.replace("issuer", "from")} is ${show(from)}`;
   return [{ severity: "error", path, message, want: "the name of an issuer", rule: "cert-manager-needs-an-issuer" }];
@@ -114,7 +117,7 @@ function certificateProblems(spec: ClusterSpec, discovered: Discovered): Problem
  * Annotates member pods with a checksum of their template and the name of their startup Secret. That name is known only at
  * deployment.
  */
-function markRolls(object: PlannedObject): PlannedObject {
+function addRolloutAnnotation(object: PlannedObject): PlannedObject {
   if (object.key !== "nodes") return object;
   const spec = object.manifest["spec"] as { template: KubernetesObject };
   const { metadata, ...rest } = spec.template;
@@ -124,7 +127,7 @@ function markRolls(object: PlannedObject): PlannedObject {
 }
 
 /** Computes the value of `rolls`: a checksum of the member pod template and the name of the startup Secret. */
-export function rollsOf({ objects }: Pick<KubernetesPlan, "objects">, secretName: string): string {
+export function computeRolloutChecksum({ objects }: Pick<KubernetesPlan, "objects">, secretName: string): string {
   const nodes = objects.find(({ key }) => key === "nodes");
   return checksumOf({
     template: (nodes?.manifest["spec"] as { template?: unknown } | undefined)?.template,
@@ -133,9 +136,9 @@ export function rollsOf({ objects }: Pick<KubernetesPlan, "objects">, secretName
 }
 
 /** Returns the names that overrides may refer to. */
-function childrenOf({ objects, witness }: KubernetesPlan): string[] {
-  const ofWitness = witness === undefined ? [] : [...witness.objects.map(({ key }) => key), "before", "ready"];
-  return [...objects.map(({ key }) => key), ...otherChildren, ...ofWitness.map((key) => `${witnessPrefix}${key}`)];
+function getChildNames({ objects, witness }: KubernetesPlan): string[] {
+  const witnessKeys = witness === undefined ? [] : [...witness.objects.map(({ key }) => key), "before", "ready"];
+  return [...objects.map(({ key }) => key), ...otherChildren, ...witnessKeys.map((key) => `${witnessPrefix}${key}`)];
 }
 
 /** Applies the overrides and validates the result. */
@@ -151,9 +154,9 @@ function overrideAll(
     problems.push(...wrong.map((message) => overrideProblem(`overrides.${key}`, message)));
     return { ...object, manifest: args };
   });
-  const beside = planned.witness && overrideAll(planned.witness, overrides, witnessPrefix);
-  const plan = { ...planned, objects, ...(beside && { witness: beside.plan }) };
-  return { plan, problems: [...problems, ...policyProblems(plan), ...(beside?.problems ?? [])] };
+  const witnessResult = planned.witness && overrideAll(planned.witness, overrides, witnessPrefix);
+  const plan = { ...planned, objects, ...(witnessResult && { witness: witnessResult.plan }) };
+  return { plan, problems: [...problems, ...policyProblems(plan), ...(witnessResult?.problems ?? [])] };
 }
 
 /** Children that are not Kubernetes objects. */
@@ -175,7 +178,7 @@ export type OtherChild = (typeof otherChildren)[number];
  * The startup Secret is named after its content, so a pod never starts with a mix of old and new values. The hash is keyed
  * so that the content cannot be brute-forced.
  */
-export function nameOfSecret(plan: KubernetesPlan, key: string): string {
+export function computeSecretName(plan: KubernetesPlan, key: string): string {
   if (key === "") throw new Error("the name of a Secret needs a key");
   const secret = plan.objects.find((object) => object.key === "secret");
   const content = canonicalJson(secret?.manifest["stringData"] ?? {});
@@ -184,15 +187,18 @@ export function nameOfSecret(plan: KubernetesPlan, key: string): string {
 }
 
 /** Secrets that are generated once per cluster. */
-const drawnNames = ["join-token", "admin-token", "grafana-password", "backup-password"] as const;
+const generatedSecretNames = ["join-token", "admin-token", "grafana-password", "backup-password"] as const;
 
 /** Returns the secrets to generate, and whether certificates must be issued. */
-export function materialsOf(plan: KubernetesPlan): { drawn: (typeof drawnNames)[number][]; certificates: boolean } {
+export function getRequiredMaterials(plan: KubernetesPlan): {
+  drawn: (typeof generatedSecretNames)[number][];
+  certificates: boolean;
+} {
   const text = JSON.stringify(plan.objects.map(({ manifest }) => manifest));
   const adopted = plan.spec.target.kubernetes.joinTokenSecret !== undefined;
   return {
     // A single member does not use the token, but it is also the key for the Secret's name.
-    drawn: drawnNames.filter((name) =>
+    drawn: generatedSecretNames.filter((name) =>
       name === "join-token" ? !adopted : text.includes(JSON.stringify(deferred(name))),
     ),
     certificates: certificateSubjects(plan).length > 0,
@@ -204,10 +210,10 @@ export function materialsOf(plan: KubernetesPlan): { drawn: (typeof drawnNames)[
  * Secret's name.
  */
 export function resolveObjects(plan: KubernetesPlan, texts: Readonly<Record<string, string>>): PlannedObject[] {
-  const secretName = nameOfSecret(plan, texts["join-token"] ?? texts["name-key"] ?? "");
-  const valueOf = (name: DeferredName): unknown => {
+  const secretName = computeSecretName(plan, texts["join-token"] ?? texts["name-key"] ?? "");
+  const resolveValue = (name: DeferredName): unknown => {
     if (name === "secret-name") return secretName;
-    if (name === "rolls") return rollsOf(plan, secretName);
+    if (name === "rolls") return computeRolloutChecksum(plan, secretName);
     // Without Pulumi, no member has been removed, so there are no admissions.
     if (name.startsWith("admission/")) return undefined;
     const text = texts[name];
@@ -216,6 +222,6 @@ export function resolveObjects(plan: KubernetesPlan, texts: Readonly<Record<stri
   };
   return plan.objects.map((object) => ({
     ...object,
-    manifest: resolveDeferred(object.manifest, valueOf) as PlannedObject["manifest"],
+    manifest: resolveDeferred(object.manifest, resolveValue) as PlannedObject["manifest"],
   }));
 }

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { planKubernetes, type KubernetesPlan } from "./plan.ts";
-import { certificateSubjects, preflightOf } from "./preflight.ts";
+import { certificateSubjects, getPreflightInputs } from "./preflight.ts";
 
-function planOf(more: Record<string, unknown> = {}, kubernetes: Record<string, unknown> = {}): KubernetesPlan {
+function createPlan(more: Record<string, unknown> = {}, kubernetes: Record<string, unknown> = {}): KubernetesPlan {
   const { value, errors } = planKubernetes({
     ...{ name: "orders", system: "coordinator", members: 3, ...more },
     target: { kind: "kubernetes", kubernetes },
@@ -14,7 +14,7 @@ function planOf(more: Record<string, unknown> = {}, kubernetes: Record<string, u
 }
 
 test("without a load balancer, the members' certificates cover the Services that clients use", () => {
-  const plan = planOf({ loadBalancer: { enabled: false }, api: { tls: { enabled: true } } });
+  const plan = createPlan({ loadBalancer: { enabled: false }, api: { tls: { enabled: true } } });
   const subjects = certificateSubjects(plan);
   assert.equal(subjects.length, 3);
   for (const { hosts } of subjects) {
@@ -24,7 +24,7 @@ test("without a load balancer, the members' certificates cover the Services that
 });
 
 test("every pod has the volumes that its containers mount", () => {
-  const { pods } = preflightOf(planOf());
+  const { pods } = getPreflightInputs(createPlan());
   assert.deepEqual(pods.map(({ metadata }) => (metadata as { name: string }).name).sort(), [
     "orders",
     "orders-alertmanager",
@@ -42,8 +42,8 @@ test("every pod has the volumes that its containers mount", () => {
 });
 
 test("requires the objects that options refer to, each attributed to its option", () => {
-  const { objects, defaultStorageClass } = preflightOf(
-    planOf(
+  const { objects, defaultStorageClass } = getPreflightInputs(
+    createPlan(
       {},
       {
         storageClass: "fast-ssd",
@@ -66,17 +66,17 @@ test("requires the objects that options refer to, each attributed to its option"
 });
 
 test("requires the runtime class that pods use", () => {
-  const objectsOf = (system: string) =>
-    preflightOf(planOf({ system, modelServers: { gpus: { count: 1, runtimeClass: "nvidia" } } })).objects;
-  assert.deepEqual(objectsOf("ollamamax"), [
+  const getRequiredObjects = (system: string) =>
+    getPreflightInputs(createPlan({ system, modelServers: { gpus: { count: 1, runtimeClass: "nvidia" } } })).objects;
+  assert.deepEqual(getRequiredObjects("ollamamax"), [
     { kind: "RuntimeClass", name: "nvidia", option: "model_servers.gpus.runtime_class" },
   ]);
-  assert.deepEqual(objectsOf("coordinator"), []);
+  assert.deepEqual(getRequiredObjects("coordinator"), []);
 });
 
 test("requires the CRDs of the third-party objects that it creates", () => {
   const names = (kubernetes: Record<string, unknown>) =>
-    preflightOf(planOf({}, kubernetes)).definitions.map(({ name }) => name);
+    getPreflightInputs(createPlan({}, kubernetes)).definitions.map(({ name }) => name);
   assert.deepEqual(names({}), []);
   assert.deepEqual(names({ certificates: { from: "cert-manager", issuer: "ca" } }), ["certificates.cert-manager.io"]);
   assert.deepEqual(names({ monitoring: { by: "operator" } }).sort(), [
@@ -87,7 +87,7 @@ test("requires the CRDs of the third-party objects that it creates", () => {
 });
 
 test("checks for the metrics API, as a warning, if gateways are autoscaled", () => {
-  const { definitions } = preflightOf(planOf({ autoscaling: { enabled: true } }));
+  const { definitions } = getPreflightInputs(createPlan({ autoscaling: { enabled: true } }));
   assert.deepEqual(
     definitions.map(({ name, version, option, loss }) => [name, version, option, loss]),
     [["pods.metrics.k8s.io", "v1beta1", "autoscaling.enabled", "gateways aren't scaled by load"]],
@@ -95,8 +95,8 @@ test("checks for the metrics API, as a warning, if gateways are autoscaled", () 
 });
 
 test("checks the namespaced objects for name conflicts, except the Secret with a hashed name", () => {
-  const plan = planOf();
-  const names = preflightOf(plan).made.map(({ kind, name }) => `${kind} ${name}`);
+  const plan = createPlan();
+  const names = getPreflightInputs(plan).made.map(({ kind, name }) => `${kind} ${name}`);
   const without = ["Namespace", "ValidatingAdmissionPolicy", "ValidatingAdmissionPolicyBinding"];
   const inNamespace = plan.objects.filter(({ key, manifest }) => key !== "secret" && !without.includes(manifest.kind));
   assert.ok(names.includes("Service orders"));

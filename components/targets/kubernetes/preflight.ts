@@ -19,7 +19,7 @@ import type {
   RequiredObject,
 } from "../../resources/host/kubernetes.ts";
 import { deferredName, type KubernetesObject } from "./object.ts";
-import { namesOfNode, namesOfVoter } from "./place.ts";
+import { getNodeDnsNames, getVoterDnsNames } from "./place.ts";
 import type { KubernetesPlan } from "./plan.ts";
 
 /** The in-cluster host name of the clients' Service. */
@@ -35,8 +35,8 @@ export function certificateSubjects({ spec, plan, certificates, part }: Kubernet
     ...nodes.map(({ id }) => ({
       id,
       hosts: [
-        ...namesOfNode(spec, id),
-        ...namesOfVoter(part, id),
+        ...getNodeDnsNames(spec, id),
+        ...getVoterDnsNames(part, id),
         ...clientNames(spec),
         "localhost",
         "127.0.0.1",
@@ -47,15 +47,15 @@ export function certificateSubjects({ spec, plan, certificates, part }: Kubernet
   ];
 }
 
-export function connectionOf({ spec }: KubernetesPlan): { kubeconfig?: string; context?: string } {
+export function getConnection({ spec }: KubernetesPlan): { kubeconfig?: string; context?: string } {
   const { kubeconfig, context } = spec.target.kubernetes;
   return { ...(kubeconfig === undefined ? {} : { kubeconfig }), ...(context === undefined ? {} : { context }) };
 }
 
 /** Returns the args that MembersBefore and MembersReady share. */
-export function membersOf(plan: pulumi.Output<KubernetesPlan>) {
+export function getMemberArgs(plan: pulumi.Output<KubernetesPlan>) {
   return {
-    connection: plan.apply(connectionOf),
+    connection: plan.apply(getConnection),
     cluster: plan.apply(({ plan: { name } }) => name),
     namespace: plan.apply(({ spec }) => getNamespace(spec)),
     statefulSet: plan.apply(({ spec }) => objectName(spec)),
@@ -71,7 +71,7 @@ export function membersOf(plan: pulumi.Output<KubernetesPlan>) {
 }
 
 /** Returns the members in other regions and their required ports, or undefined if there are none. */
-export function elsewhereOf({ plan: { nodes }, part }: KubernetesPlan): RemoteMember[] | undefined {
+export function getRemoteMembers({ plan: { nodes }, part }: KubernetesPlan): RemoteMember[] | undefined {
   const others = getRemoteVoters(part);
   const peers = nodes[0]?.config.cluster.peers.filter((peer) => others.some(({ id }) => id === peer.id)) ?? [];
   if (peers.length === 0) return undefined;
@@ -82,7 +82,7 @@ export function elsewhereOf({ plan: { nodes }, part }: KubernetesPlan): RemoteMe
   }));
 }
 
-export function volumesOf({ spec: cluster, objects }: KubernetesPlan) {
+export function getMemberVolumes({ spec: cluster, objects }: KubernetesPlan) {
   const sizeOptions = new Map(planVolumes(cluster).map(({ name, options }) => [name, options.size]));
   sizeOptions.set("data", "resources.requests.storage");
   const members = objects.find(({ key }) => key === "nodes")?.manifest["spec"] as WorkloadSpec;
@@ -107,20 +107,20 @@ interface PreflightInputs {
   made: { apiVersion: string; kind: string; name: string }[];
 }
 
-export function preflightOf(plan: KubernetesPlan): PreflightInputs {
+export function getPreflightInputs(plan: KubernetesPlan): PreflightInputs {
   const { spec, witness } = plan;
   const { kubernetes } = spec.target;
   const objects = [...plan.objects, ...(witness?.objects ?? [])];
-  const pods = objects.flatMap(({ manifest }) => podOf(manifest));
+  const pods = objects.flatMap(({ manifest }) => toPod(manifest));
   return {
-    connection: connectionOf(plan),
+    connection: getConnection(plan),
     namespace: getNamespace(spec),
     statefulSet: objectName(spec),
     createNamespace: kubernetes.createNamespace,
     keepData: kubernetes.keepData,
     defaultStorageClass: kubernetes.storageClass === undefined,
-    objects: wantedObjects(plan),
-    definitions: wantedDefinitions(plan),
+    objects: requiredObjects(plan),
+    definitions: requiredCrds(plan),
     pods,
     made: objects.flatMap(({ manifest: { apiVersion, kind, metadata } }) =>
       // A deferred name contains a checksum, so it cannot conflict.
@@ -131,7 +131,7 @@ export function preflightOf(plan: KubernetesPlan): PreflightInputs {
   };
 }
 
-function wantedObjects({ spec, certificates }: KubernetesPlan): RequiredObject[] {
+function requiredObjects({ spec, certificates }: KubernetesPlan): RequiredObject[] {
   const { kubernetes } = spec.target;
   const base = "target.kubernetes";
   const objects: RequiredObject[] = [];
@@ -176,7 +176,7 @@ function wantedObjects({ spec, certificates }: KubernetesPlan): RequiredObject[]
 }
 
 /** Kinds that require a third-party API, and the option that enables each. `version` defaults to the object's. */
-const foreign: Readonly<Record<string, Omit<RequiredCrd, "version"> & { version?: string }>> = {
+const crdsByKind: Readonly<Record<string, Omit<RequiredCrd, "version"> & { version?: string }>> = {
   Certificate: {
     name: "certificates.cert-manager.io",
     option: "target.kubernetes.certificates.from",
@@ -217,10 +217,10 @@ function monitoringDefinition(plural: string) {
   };
 }
 
-function wantedDefinitions({ objects }: KubernetesPlan): RequiredCrd[] {
+function requiredCrds({ objects }: KubernetesPlan): RequiredCrd[] {
   const wanted = new Map<string, RequiredCrd>();
   for (const { manifest } of objects) {
-    const definition = foreign[manifest.kind];
+    const definition = crdsByKind[manifest.kind];
     const version = manifest.apiVersion.split("/")[1] ?? "";
     if (definition !== undefined) wanted.set(definition.name, { version, ...definition });
   }
@@ -228,7 +228,7 @@ function wantedDefinitions({ objects }: KubernetesPlan): RequiredCrd[] {
 }
 
 /** Returns the pod that a workload will create. */
-function podOf({ kind, metadata, spec }: KubernetesObject): Record<string, unknown>[] {
+function toPod({ kind, metadata, spec }: KubernetesObject): Record<string, unknown>[] {
   if (kind !== "StatefulSet" && kind !== "Deployment") return [];
   const { template, volumeClaimTemplates = [] } = spec as WorkloadSpec;
   // A StatefulSet adds its claimed volumes to each pod.

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { layer } from "@quorumkit/schema";
-import { refusedSide, type Policy } from "./around/policy-problems.ts";
-import { objectAt, specAt } from "./nodes/testing/layouts.ts";
+import { findDeniedSide, type Policy } from "./around/policy-problems.ts";
+import { getObject, getObjectSpec } from "./nodes/testing/layouts.ts";
 import { type KubernetesPlan, planKubernetes } from "./plan.ts";
-import { certificateSubjects, elsewhereOf } from "./preflight.ts";
+import { certificateSubjects, getRemoteMembers } from "./preflight.ts";
 
 type Values = Record<string, unknown>;
 
@@ -12,7 +12,7 @@ const secret = "a-secret-that-is-long-enough-for-regions";
 const hostname = "external-dns.alpha.kubernetes.io/hostname";
 
 /** Returns the args for `here` among west (the primary), east and eu. `items` override these regions in order. */
-function argsOf(mode: string, here: string | undefined, items: readonly Values[] = [], more: Values = {}): Values {
+function createArgs(mode: string, here: string | undefined, items: readonly Values[] = [], more: Values = {}): Values {
   const list = ["west", "east", "eu"].map((name, index) => ({
     name,
     role: index === 0 ? "primary" : "secondary",
@@ -30,8 +30,8 @@ function argsOf(mode: string, here: string | undefined, items: readonly Values[]
   );
 }
 
-function planOf(...args: Parameters<typeof argsOf>): KubernetesPlan {
-  const { value, errors } = planKubernetes(argsOf(...args));
+function createPlan(...args: Parameters<typeof createArgs>): KubernetesPlan {
+  const { value, errors } = planKubernetes(createArgs(...args));
   assert.deepEqual(errors, []);
   assert.ok(value);
   return value;
@@ -43,7 +43,7 @@ function firstConfig(planned: KubernetesPlan | undefined) {
   return node.config;
 }
 
-const idsOf = (planned: KubernetesPlan | undefined) => planned?.plan.nodes.map(({ id }) => id);
+const getNodeIds = (planned: KubernetesPlan | undefined) => planned?.plan.nodes.map(({ id }) => id);
 
 describe("standby", () => {
   const items = [
@@ -52,17 +52,17 @@ describe("standby", () => {
   ];
 
   test("a region is an ordinary cluster with its own size, placement, bucket and names", () => {
-    const east = planOf("standby", "east", items, { regions: { dns: { host: "orders.example.com" } } });
+    const east = createPlan("standby", "east", items, { regions: { dns: { host: "orders.example.com" } } });
     const { node, cluster, backup, consensus, security } = firstConfig(east);
-    assert.deepEqual(idsOf(east), ["orders-1"]);
+    assert.deepEqual(getNodeIds(east), ["orders-1"]);
     assert.deepEqual([cluster.name, node.region, node.zone, consensus.engine], ["orders", "east", "a", "etcd"]);
     assert.deepEqual([backup.storage.bucket, backup.storage.region], ["orders-east", "us-east-1"]);
     assert.deepEqual(security.tls.names, ["east.example.com", "orders.example.com"]);
-    assert.equal(elsewhereOf(east), undefined);
+    assert.equal(getRemoteMembers(east), undefined);
   });
 
   test("its nodes list the regions, and the witnesses nearest first", () => {
-    const { multiRegion } = firstConfig(planOf("standby", "eu", items));
+    const { multiRegion } = firstConfig(createPlan("standby", "eu", items));
     assert.deepEqual([multiRegion?.region, multiRegion?.primary], ["eu", "west"]);
     assert.deepEqual(multiRegion?.regions[1], { name: "east", url: "https://east.example.com" });
     assert.deepEqual(
@@ -73,7 +73,7 @@ describe("standby", () => {
   });
 
   test("its witness forms a quorum with the others, with timeouts derived from the round trips", () => {
-    const { witness } = planOf("standby", "west", items, { system: "grape" });
+    const { witness } = createPlan("standby", "west", items, { system: "grape" });
     const { system, cluster, consensus, multiRegion, backup } = firstConfig(witness);
     assert.deepEqual(
       [system, cluster.name, multiRegion, backup.enabled],
@@ -84,33 +84,33 @@ describe("standby", () => {
       ["orders-witness-east-1.east.internal", "orders-witness-eu-1.eu.internal"],
     );
     assert.deepEqual([consensus.heartbeatInterval, consensus.electionTimeout], ["250ms", "2.5s"]);
-    assert.equal(objectAt(witness?.objects ?? [], "nodes").metadata.namespace, "orders");
+    assert.equal(getObject(witness?.objects ?? [], "nodes").metadata.namespace, "orders");
   });
 
   test("a region with role witness runs only the witness", () => {
-    const eu = planOf("standby", "eu", [{}, {}, { role: "witness", backups: {} }]);
-    assert.deepEqual([idsOf(eu), eu.witness], [["orders-witness-eu-1"], undefined]);
-    assert.equal(objectAt(eu.objects, "namespace").metadata.name, "orders");
+    const eu = createPlan("standby", "eu", [{}, {}, { role: "witness", backups: {} }]);
+    assert.deepEqual([getNodeIds(eu), eu.witness], [["orders-witness-eu-1"], undefined]);
+    assert.equal(getObject(eu.objects, "namespace").metadata.name, "orders");
   });
 
   test("no object contains the secret, and only Secrets contain the witness token", () => {
-    const west = planOf("standby", "west");
+    const west = createPlan("standby", "west");
     const objects = [...west.objects, ...(west.witness?.objects ?? [])];
-    const holding = (text: string) =>
+    const keysContaining = (text: string) =>
       objects.filter((each) => JSON.stringify(each).includes(text)).map(({ key }) => key);
-    assert.deepEqual(holding(secret), []);
-    assert.deepEqual(holding(firstConfig(west).multiRegion?.witnessToken ?? ""), ["credentials"]);
+    assert.deepEqual(keysContaining(secret), []);
+    assert.deepEqual(keysContaining(firstConfig(west).multiRegion?.witnessToken ?? ""), ["credentials"]);
   });
 
   test("policies allow region and witness traffic, and no other access to a witness", () => {
-    const west = planOf("standby", "west", [], {
+    const west = createPlan("standby", "west", [], {
       target: { kubernetes: { networkPolicies: { clientNamespaces: ["shop"] } } },
     });
     const policies = [...west.objects, ...(west.witness?.objects ?? [])]
       .filter(({ manifest }) => manifest.kind === "NetworkPolicy")
       .map(({ manifest }) => manifest as unknown as Policy);
     const podOf = (objects: KubernetesPlan["objects"], key: string) => {
-      const { metadata } = specAt(objects, key)["template"] as { metadata: { labels: Record<string, string> } };
+      const { metadata } = getObjectSpec(objects, key)["template"] as { metadata: { labels: Record<string, string> } };
       return { namespace: "orders", labels: metadata.labels };
     };
     const [node, balancer] = [podOf(west.objects, "nodes"), podOf(west.objects, "load-balancer")];
@@ -129,24 +129,24 @@ describe("standby", () => {
       [witness, stranger, 2380, "egress"],
     ] as const;
     assert.deepEqual(
-      cases.map(([from, to, port]) => refusedSide(policies, { from, to, port })),
+      cases.map(([from, to, port]) => findDeniedSide(policies, { from, to, port })),
       cases.map(([, , , side]) => side),
     );
   });
 
   test("overrides apply to the witness by its prefix", () => {
     const change = { merge: { metadata: { annotations: { team: "orders" } } } };
-    const { value } = planKubernetes(argsOf("standby", "west"), undefined, { "witness-voter-1": change });
-    assert.equal(objectAt(value?.witness?.objects ?? [], "voter-1").metadata.annotations?.["team"], "orders");
+    const { value } = planKubernetes(createArgs("standby", "west"), undefined, { "witness-voter-1": change });
+    assert.equal(getObject(value?.witness?.objects ?? [], "voter-1").metadata.annotations?.["team"], "orders");
   });
 });
 
 describe("stretched", () => {
-  const west = () => planOf("stretched", "west", [], { members: 5 });
+  const west = () => createPlan("stretched", "west", [], { members: 5 });
 
   test("a region has its share of the members, with all others as peers", () => {
     const { cluster, node, multiRegion } = firstConfig(west());
-    assert.deepEqual(idsOf(west()), ["orders-west-1", "orders-west-2"]);
+    assert.deepEqual(getNodeIds(west()), ["orders-west-1", "orders-west-2"]);
     assert.deepEqual(
       [cluster.name, node.address, multiRegion?.mode],
       ["orders", "orders-west-1.west.internal", "stretched"],
@@ -155,7 +155,7 @@ describe("stretched", () => {
       cluster.peers.map(({ host }) => host),
       ["west-2.west", "east-1.east", "east-2.east", "eu-1.eu"].map((name) => `orders-${name}.internal`),
     );
-    assert.deepEqual(elsewhereOf(west())?.at(-1), {
+    assert.deepEqual(getRemoteMembers(west())?.at(-1), {
       id: "orders-eu-1",
       host: "orders-eu-1.eu.internal",
       ports: [8080, 2380],
@@ -164,11 +164,11 @@ describe("stretched", () => {
 
   test("a member has a load balancer, a name that resolves to itself, and the names that every etcd requires", () => {
     const { objects } = west();
-    const { type, publishNotReadyAddresses, selector } = specAt(objects, "voter-2");
+    const { type, publishNotReadyAddresses, selector } = getObjectSpec(objects, "voter-2");
     assert.deepEqual([type, publishNotReadyAddresses], ["LoadBalancer", true]);
     assert.equal((selector as Values)["statefulset.kubernetes.io/pod-name"], "orders-west-2");
-    assert.deepEqual(objectAt(objects, "voter-2").metadata.annotations, { [hostname]: "orders-west-2.west.internal" });
-    const hosts = (objectAt(objects, "config")["data"] as Values)["orders-west-2.hosts"];
+    assert.deepEqual(getObject(objects, "voter-2").metadata.annotations, { [hostname]: "orders-west-2.west.internal" });
+    const hosts = (getObject(objects, "config")["data"] as Values)["orders-west-2.hosts"];
     assert.equal(hosts, "127.0.0.1 localhost orders-west-2.west.internal orders-west-2\n::1 localhost\n");
     assert.deepEqual(
       certificateSubjects(west())[1]?.hosts.filter((host) => host.endsWith(".internal")),
@@ -177,8 +177,8 @@ describe("stretched", () => {
   });
 
   test("one member per region may be evicted, and the service account is the cluster's", () => {
-    assert.equal(specAt(west().objects, "nodes-disruption")["minAvailable"], 1);
-    assert.equal(objectAt(west().objects, "account").metadata.name, "orders");
+    assert.equal(getObjectSpec(west().objects, "nodes-disruption")["minAvailable"], 1);
+    assert.equal(getObject(west().objects, "account").metadata.name, "orders");
   });
 });
 
@@ -187,8 +187,8 @@ describe("clouds", () => {
 
   test("each cloud has its storage class, and a load balancer for each exposure", () => {
     const found = ["aws", "gcp", "azure", "on_premises"].map((provider) => {
-      const { spec, objects } = planOf("stretched", "west", [{ provider, exposure: "public" }]);
-      const classes = ["public", "voter-1"].map((key) => specAt(objects, key)["loadBalancerClass"]);
+      const { spec, objects } = createPlan("stretched", "west", [{ provider, exposure: "public" }]);
+      const classes = ["public", "voter-1"].map((key) => getObjectSpec(objects, key)["loadBalancerClass"]);
       return [spec.target.kubernetes.storageClass, ...classes];
     });
     assert.deepEqual(found, [
@@ -201,8 +201,8 @@ describe("clouds", () => {
 
   test("the spec takes precedence, and members stay internal", () => {
     const kubernetes = { storageClass: "fast", annotations: { [scheme]: "internet-facing" } };
-    const { spec, objects } = planOf("stretched", "west", [{ provider: "aws" }], { target: { kubernetes } });
-    const [clients, member] = ["public", "voter-1"].map((key) => objectAt(objects, key).metadata.annotations);
+    const { spec, objects } = createPlan("stretched", "west", [{ provider: "aws" }], { target: { kubernetes } });
+    const [clients, member] = ["public", "voter-1"].map((key) => getObject(objects, key).metadata.annotations);
     assert.deepEqual(
       [spec.target.kubernetes.storageClass, clients?.[scheme], clients?.[hostname], member?.[scheme]],
       ["fast", "internet-facing", "west.example.com", "internal"],
@@ -213,15 +213,15 @@ describe("clouds", () => {
 test("rejects unsupported region settings and names the option", () => {
   const certificates = { from: "cert-manager", issuer: "own" };
   const cases: [string, Values][] = [
-    ["regions.here", argsOf("standby", undefined)],
-    ["regions.secret", argsOf("standby", "west", [], { regions: { secret: undefined } })],
-    ["regions.list.1.networks", argsOf("standby", "west", [{}, { networks: [] }])],
+    ["regions.here", createArgs("standby", undefined)],
+    ["regions.secret", createArgs("standby", "west", [], { regions: { secret: undefined } })],
+    ["regions.list.1.networks", createArgs("standby", "west", [{}, { networks: [] }])],
     [
       "target.kubernetes.certificates.from",
-      argsOf("standby", "west", [], { target: { kubernetes: { certificates } } }),
+      createArgs("standby", "west", [], { target: { kubernetes: { certificates } } }),
     ],
-    ["gateways", argsOf("stretched", "west", [], { gateways: 2 })],
-    ["backup.storage.type", argsOf("stretched", "eu", [], { backup: { storage: { type: "filesystem" } } })],
+    ["gateways", createArgs("stretched", "west", [], { gateways: 2 })],
+    ["backup.storage.type", createArgs("stretched", "eu", [], { backup: { storage: { type: "filesystem" } } })],
   ];
   assert.deepEqual(
     cases.map(([, args]) => planKubernetes(args).errors.map(({ path }) => path)),

@@ -41,7 +41,7 @@ export interface Children {
   members: ClusterMembers;
 }
 
-interface Job extends Parent<ChildName>, Pick<BackupsParent, "usesBackups"> {
+interface LocalClusterContext extends Parent<ChildName>, Pick<BackupsParent, "usesBackups"> {
   /** Location of the nodes' files. */
   place: ClusterPlace;
   /** The plan, if all args are plain. */
@@ -54,33 +54,33 @@ interface Job extends Parent<ChildName>, Pick<BackupsParent, "usesBackups"> {
   runtime: pulumi.Input<string> | undefined;
 }
 
-export function createChildren(job: Job): Children {
-  const { name, component, place, plan, ids, ownCertificates } = job;
+export function createChildren(context: LocalClusterContext): Children {
+  const { name, component, place, plan, ids, ownCertificates } = context;
   const parent = { parent: component };
-  const token = createToken(job, "token", parent);
-  const adminToken = createToken(job, "admin-token", parent);
-  const backupPassword = createToken(job, "backup-password", parent);
-  const certificates = ownCertificates ? undefined : issueCertificates(job, certificatesArgs(job), parent);
+  const token = createToken(context, "token", parent);
+  const adminToken = createToken(context, "admin-token", parent);
+  const backupPassword = createToken(context, "backup-password", parent);
+  const certificates = ownCertificates ? undefined : issueCertificates(context, certificatesArgs(context), parent);
   const keys = { token, adminToken, backupPassword, ...(certificates === undefined ? {} : { certificates }) };
   const leader = new LeaderLast(
     `${name}-leader`,
-    override(job, "leader", leaderArgs(job, token), ["cluster", "nodes"]),
+    override(context, "leader", leaderArgs(context, token), ["cluster", "nodes"]),
     parent,
   );
   const storage = plan.apply(({ plan: { nodes } }) => ({
     directories: nodes.map(({ dataDirectory }) => dataDirectory),
     addresses: nodes.map(({ config }) => apiAddress(config)),
   }));
-  const checked = checkBootstrap(job, { members: storage, paths: "all", password: backupPassword });
+  const checked = checkBootstrap(context, { members: storage, paths: "all", password: backupPassword });
   const processes: NodeProcess[] = [];
   for (const [position, id] of ids.entries()) {
     const previous = processes.at(-1);
-    const args = override(job, "process", processArgs(job, position, nodeFiles(plan, id, keys)), owned);
+    const args = override(context, "process", processArgs(context, position, nodeFiles(plan, id, keys)), owned);
     const options = { ...parent, dependsOn: [previous ?? leader, ...checked] };
     processes.push(new NodeProcess(`${name}-process-${position + 1}`, args, options));
   }
   const members = joinMembers(
-    job,
+    context,
     {
       cluster: place.cluster,
       nodes: plan.apply(({ plan: { nodes } }) =>
@@ -94,20 +94,20 @@ export function createChildren(job: Job): Children {
   return { place, ...keys, leader, processes, members };
 }
 
-function leaderArgs({ plan, place, ids }: Job, { token }: RandomToken): LeaderLastArgs {
+function leaderArgs({ plan, place, ids }: LocalClusterContext, { token }: RandomToken): LeaderLastArgs {
   return {
     cluster: place.cluster,
     nodes: pulumi.all([plan, place.directory]).apply(([planned, directory]) =>
       planned.plan.nodes.map(({ config, coldChecksum }, index) => {
         const id = ids[index] ?? "";
-        return { id, address: apiAddress(config), container: configFileOf(directory, id), rolls: coldChecksum };
+        return { id, address: apiAddress(config), container: getConfigFile(directory, id), rolls: coldChecksum };
       }),
     ),
     joinToken: pulumi.secret(token),
   };
 }
 
-function configFileOf(directory: string, id: string): string {
+function getConfigFile(directory: string, id: string): string {
   return `${nodeDirectory(directory, id)}/node.yaml`;
 }
 
@@ -119,7 +119,7 @@ function nodeAt({ plan: { nodes } }: LocalClusterPlan, position: number): Planne
   return node;
 }
 
-function certificatesArgs({ place, plan }: Job): ClusterCertificatesArgs {
+function certificatesArgs({ place, plan }: LocalClusterContext): ClusterCertificatesArgs {
   return {
     clusterName: place.cluster,
     nodes: plan.apply(({ spec, plan: { nodes } }) =>
@@ -134,7 +134,7 @@ function certificatesArgs({ place, plan }: Job): ClusterCertificatesArgs {
 }
 
 function processArgs(
-  { plan, known, place, ids, runtime }: Job,
+  { plan, known, place, ids, runtime }: LocalClusterContext,
   position: number,
   files: pulumi.Output<Record<string, string>>,
 ): NodeProcessArgs {
@@ -142,7 +142,7 @@ function processArgs(
   const target = plan.apply(({ spec }) => spec.target.localCluster);
   return {
     // This path identifies the node, so it must not depend on the plan's Outputs.
-    configFile: place.directory.apply((directory) => configFileOf(directory, ids[position] ?? "")),
+    configFile: place.directory.apply((directory) => getConfigFile(directory, ids[position] ?? "")),
     ...configArgs(known === undefined ? undefined : nodeAt(known, position), node),
     files,
     startTimeout: target.startTimeout,

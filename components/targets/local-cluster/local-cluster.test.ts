@@ -7,7 +7,7 @@ import type { LocalClusterArgs } from "./spec.ts";
 import { LocalCluster } from "./local-cluster.ts";
 
 /** Pulumi's signature of a secret in serialized inputs. */
-const secretMark = "4dabf18193072939515e22adb298388d";
+const secretSignature = "4dabf18193072939515e22adb298388d";
 const adminToken = "t".repeat(40);
 const home = `${homedir()}/.local/state/quorumkit/project/stack/orders`;
 
@@ -43,23 +43,23 @@ async function registered({ nodes, ...cluster }: LocalCluster): Promise<[string,
 }
 
 /** Waits for the first component's pending output registrations, then starts a new recording. */
-async function recordAnew(): Promise<void> {
+async function restartRecording(): Promise<void> {
   await pulumi.runtime.disconnect();
   resources = await recordResources();
 }
 
-function inputsOf(name: string): Record<string, unknown> {
+function getInputs(name: string): Record<string, unknown> {
   const found = resources.filter((resource) => resource.name === name);
   assert.equal(found.length, 1, name);
   return found[0]?.inputs ?? {};
 }
 
 function isSecret(value: unknown): boolean {
-  return typeof value === "object" && value !== null && secretMark in value;
+  return typeof value === "object" && value !== null && secretSignature in value;
 }
 
-function configOf(number: number): Record<string, Record<string, unknown>> {
-  return inputsOf(`orders-process-${number}`)["config"] as Record<string, Record<string, unknown>>;
+function getConfig(number: number): Record<string, Record<string, unknown>> {
+  return getInputs(`orders-process-${number}`)["config"] as Record<string, Record<string, unknown>>;
 }
 
 describe("three members", () => {
@@ -78,7 +78,7 @@ describe("three members", () => {
       ["quorumkit:security:RandomToken", "orders-backup-password"],
       ["quorumkit:security:RandomToken", "orders-token"],
     ]);
-    assert.deepEqual(inputsOf("orders"), args);
+    assert.deepEqual(getInputs("orders"), args);
     for (const child of [...cluster.nodes.processes, cluster.nodes.members]) {
       assert.match(await valueOf(child.urn), /::quorumkit:local-cluster:LocalCluster\$/);
     }
@@ -92,7 +92,7 @@ describe("three members", () => {
 
   test("have their own directories, ports, join token and certificates", async () => {
     await registered(new LocalCluster("orders", args));
-    const { config, files, ...inputs } = inputsOf("orders-process-2");
+    const { config, files, ...inputs } = getInputs("orders-process-2");
     assert.deepEqual(inputs, {
       configFile: `${home}/orders-2/node.yaml`,
       startTimeout: "60s",
@@ -107,7 +107,7 @@ describe("three members", () => {
       "node.crt": "certificate of orders-2",
       "node.key": "key of orders-2",
     });
-    const { node, cluster, api, monitoring, consensus, p2p, storage } = config as ReturnType<typeof configOf>;
+    const { node, cluster, api, monitoring, consensus, p2p, storage } = config as ReturnType<typeof getConfig>;
     assert.deepEqual(node, { id: "orders-2", address: "127.0.0.1", role: "member", labels: {} });
     assert.deepEqual(
       [api?.["port"], monitoring?.["metrics_port"], consensus?.["client_port"], consensus?.["peer_port"]],
@@ -137,7 +137,7 @@ describe("three members", () => {
 
   test("get certificates for all their host names", async () => {
     await registered(new LocalCluster("orders", args));
-    assert.deepEqual(inputsOf("orders-certificates"), {
+    assert.deepEqual(getInputs("orders-certificates"), {
       clusterName: "orders",
       nodes: [1, 2, 3].map((number) => ({
         id: `orders-${number}`,
@@ -149,7 +149,7 @@ describe("three members", () => {
   test("are waited for with the checksums of their configs", async () => {
     const cluster = new LocalCluster("orders", args);
     await registered(cluster);
-    const { joinToken, ...inputs } = inputsOf("orders-members");
+    const { joinToken, ...inputs } = getInputs("orders-members");
     assert.ok(isSecret(joinToken));
     const checksums = await valueOf(cluster.configChecksums);
     assert.equal(new Set(checksums).size, 3);
@@ -185,11 +185,11 @@ describe("three members", () => {
 
 test("adding two members changes only the peers in the other configs", async () => {
   await registered(new LocalCluster("orders", args));
-  const before = [1, 2, 3].map(configOf);
-  await recordAnew();
+  const before = [1, 2, 3].map(getConfig);
+  await restartRecording();
   await registered(new LocalCluster("orders", { ...args, members: 5 }));
   for (const [index, { cluster: clusterBefore, ...rest }] of before.entries()) {
-    const { cluster, ...now } = configOf(index + 1);
+    const { cluster, ...now } = getConfig(index + 1);
     assert.deepEqual(now, rest);
     assert.deepEqual({ ...cluster, peers: [] }, { ...clusterBefore, peers: [] });
     assert.equal((cluster?.["peers"] as unknown[]).length, 4);
@@ -202,7 +202,7 @@ test("each node runs its model server as a child process on its own port", async
   assert.equal(children.length, 11);
   assert.deepEqual(
     [1, 2, 3].map((number) => {
-      const { inference } = configOf(number);
+      const { inference } = getConfig(number);
       return [inference?.["model_server"], inference?.["backends"]];
     }),
     [11_434, 11_444, 11_454].map((port) => [
@@ -214,19 +214,21 @@ test("each node runs its model server as a child process on its own port", async
 
 test("a single member uses SQLite and needs no join token", async () => {
   await registered(new LocalCluster("orders", { ...args, members: 1 }));
-  assert.deepEqual((inputsOf("orders-process-1")["files"] as { value: unknown }).value, { "admin-token": "the-token" });
-  assert.equal(configOf(1)["cluster"]?.["join_token_file"], undefined);
+  assert.deepEqual((getInputs("orders-process-1")["files"] as { value: unknown }).value, {
+    "admin-token": "the-token",
+  });
+  assert.equal(getConfig(1)["cluster"]?.["join_token_file"], undefined);
 });
 
 test("a single member on etcd is ready to scale to three", async () => {
   await registered(new LocalCluster("orders", { ...args, members: 1, consensus: { engine: "etcd" } }));
-  assert.equal(configOf(1)["cluster"]?.["join_token_file"], `${home}/orders-1/join-token`);
-  assert.equal((configOf(1)["p2p"]?.["tls"] as Record<string, unknown>)["enabled"], true);
+  assert.equal(getConfig(1)["cluster"]?.["join_token_file"], `${home}/orders-1/join-token`);
+  assert.equal((getConfig(1)["p2p"]?.["tls"] as Record<string, unknown>)["enabled"], true);
 });
 
 test("stores data in the chosen location, with a directory per node", async () => {
   await registered(new LocalCluster("orders", { ...args, storage: { dataDir: "/srv/orders" } }));
-  assert.equal(configOf(3)["storage"]?.["data_dir"], "/srv/orders/orders-3");
+  assert.equal(getConfig(3)["storage"]?.["data_dir"], "/srv/orders/orders-3");
 });
 
 test("uses user-provided certificates and issues none", async () => {
@@ -234,16 +236,16 @@ test("uses user-provided certificates and issues none", async () => {
   const cluster = new LocalCluster("orders", { ...args, p2p: { tls } });
   assert.equal((await registered(cluster)).length, 10);
   assert.equal(cluster.nodes.certificates, undefined);
-  assert.deepEqual((inputsOf("orders-process-1")["files"] as { value: unknown }).value, {
+  assert.deepEqual((getInputs("orders-process-1")["files"] as { value: unknown }).value, {
     "join-token": "the-token",
     "admin-token": "the-token",
   });
-  assert.equal((configOf(1)["p2p"]?.["tls"] as Record<string, unknown>)["cert_file"], "/etc/a.crt");
+  assert.equal((getConfig(1)["p2p"]?.["tls"] as Record<string, unknown>)["cert_file"], "/etc/a.crt");
 });
 
 test("passes secrets separately from the plain config", async () => {
   await registered(new LocalCluster("orders", { ...args, security: { adminToken: pulumi.secret(adminToken) } }));
-  const { config, secretConfig } = inputsOf("orders-process-1");
+  const { config, secretConfig } = getInputs("orders-process-1");
   assert.ok(!isSecret(config));
   assert.ok(isSecret(secretConfig));
   assert.ok(!JSON.stringify(config).includes(adminToken));
@@ -252,31 +254,31 @@ test("passes secrets separately from the plain config", async () => {
 test("overrides apply to every node", async () => {
   const overrides = { process: { merge: { startTimeout: "90s" } } };
   await registered(new LocalCluster("orders", { ...args, overrides }));
-  for (const number of [1, 2, 3]) assert.equal(inputsOf(`orders-process-${number}`)["startTimeout"], "90s");
+  for (const number of [1, 2, 3]) assert.equal(getInputs(`orders-process-${number}`)["startTimeout"], "90s");
 });
 
 test("encrypts backups with a generated password and stores them in one shared folder", async () => {
   const cluster = new LocalCluster("orders", { ...args, backup: { enabled: true } });
   await registered(cluster);
   for (const number of [1, 2, 3]) {
-    const { files } = inputsOf(`orders-process-${number}`);
+    const { files } = getInputs(`orders-process-${number}`);
     assert.ok(isSecret(files));
     assert.equal((files as { value: Record<string, string> }).value["backup-password"], "the-token");
-    const { password_file, path } = configOf(number)["backup"]?.["storage"] as Record<string, unknown>;
+    const { password_file, path } = getConfig(number)["backup"]?.["storage"] as Record<string, unknown>;
     assert.deepEqual([password_file, path], [`${home}/orders-${number}/backup-password`, `${home}/backups`]);
   }
   assert.equal(await valueOf(cluster.backupPassword), "the-token");
-  await recordAnew();
+  await restartRecording();
   const storage = { passwordFile: "/etc/orders/password", path: "/mnt/backups" };
   const own = new LocalCluster("orders", { ...args, backup: { enabled: true, storage } });
   await registered(own);
   assert.equal(await valueOf(own.backupPassword), undefined);
-  const { password_file, path } = configOf(2)["backup"]?.["storage"] as Record<string, unknown>;
+  const { password_file, path } = getConfig(2)["backup"]?.["storage"] as Record<string, unknown>;
   assert.deepEqual([password_file, path], [storage.passwordFile, storage.path]);
 });
 
 describe("problems", () => {
-  const refused = (changes: Partial<LocalClusterArgs>, message: RegExp) => {
+  const assertRejected = (changes: Partial<LocalClusterArgs>, message: RegExp) => {
     assert.throws(
       () => new LocalCluster("orders", { ...args, ...changes }),
       (error) => {
@@ -292,47 +294,50 @@ describe("problems", () => {
   };
 
   test("two members", () => {
-    refused({ members: 2 }, /members: 2 members survive no more failures than 1 do/);
+    assertRejected({ members: 2 }, /members: 2 members survive no more failures than 1 do/);
   });
 
   test("reports gateways and an external etcd together", () => {
     const consensus = { mode: "external" as const, endpoints: ["http://127.0.0.1:2379"] };
-    refused(
+    assertRejected(
       { gateways: 1, consensus },
       /has 2 problems:\n {2}gateways: gateways must be 0 where target\.kind is local-cluster, got 1.*\n {2}consensus\.mode: consensus\.mode must be managed/,
     );
   });
 
   test("reports conflicting ports with both options and nodes", () => {
-    refused(
+    assertRejected(
       { target: { kind: "local-cluster", localCluster: { portStep: 1 } } },
       /with a port_step of 1, consensus\.client_port of orders-2 is port 2380, which is consensus\.peer_port of orders-1; want another port_step/,
     );
-    refused(
+    assertRejected(
       { api: { port: 9080 } },
       /api\.port of orders-2 is port 9090, which is monitoring\.metrics_port of orders-1/,
     );
   });
 
   test("a model server port that conflicts with another port", () => {
-    refused(
+    assertRejected(
       { system: "ollamamax", modelServers: { placement: "beside" }, inference: { modelServer: { port: 8090 } } },
       /inference\.model_server\.port of orders-1/,
     );
   });
 
   test("ports that are shifted out of range", () => {
-    refused({ api: { port: 65_530 } }, /api\.port: port must be between 1 and 65535, got 65540 \(node orders-2\)/);
+    assertRejected(
+      { api: { port: 65_530 } },
+      /api\.port: port must be between 1 and 65535, got 65540 \(node orders-2\)/,
+    );
   });
 
   test("one file for several nodes", () => {
-    refused(
+    assertRejected(
       { p2p: { identityFile: "/etc/p2p.key" } },
       /p2p\.identityFile: p2p\.identity_file is one place, and 3 nodes of this machine would share it/,
     );
   });
 
   test("overrides of unknown children", () => {
-    refused({ overrides: { proces: {} } as LocalClusterArgs["overrides"] & object }, /did you mean process\?/);
+    assertRejected({ overrides: { proces: {} } as LocalClusterArgs["overrides"] & object }, /did you mean process\?/);
   });
 });

@@ -85,17 +85,17 @@ export class LocalCluster extends ClusterComponent {
     const { members } = this.nodes;
     const each = (describe: (node: PlannedNode) => string | undefined) =>
       plan.apply((planned) => planned.plan.nodes.map(describe).filter((value) => value !== undefined));
-    const eachOnceThere = (describe: (node: PlannedNode) => string | undefined) => afterReady(members, each(describe));
-    this.addresses = eachOnceThere(({ config }) => apiAddress(config));
+    const eachAfterReady = (describe: (node: PlannedNode) => string | undefined) => afterReady(members, each(describe));
+    this.addresses = eachAfterReady(({ config }) => apiAddress(config));
     this.address = this.addresses.apply(([first = ""]) => first);
-    this.metricsAddresses = eachOnceThere(({ config }) => metricsAddress(config));
-    this.statusPages = eachOnceThere(({ config }) => (config.api.statusPage ? `${apiAddress(config)}/` : undefined));
+    this.metricsAddresses = eachAfterReady(({ config }) => metricsAddress(config));
+    this.statusPages = eachAfterReady(({ config }) => (config.api.statusPage ? `${apiAddress(config)}/` : undefined));
     this.tryIt = pulumi
       .all([plan, this.address])
       .apply(([{ spec, plan: planned }, url]) => getTryItCommand(spec, planned.nodes[0], url));
     this.nodeIds = each(({ id }) => id);
     // ClusterMembers completes only after every member has reported the planned config.
-    this.configChecksums = eachOnceThere(({ checksum }) => checksum);
+    this.configChecksums = eachAfterReady(({ checksum }) => checksum);
     this.clusterId = members.clusterId;
     const access = accessOutputs(this, plan, this.nodes, ({ plan: { nodes } }) => getNodeListeners(nodes));
     tellLosses("local-cluster", cluster, this);

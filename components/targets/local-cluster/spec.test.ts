@@ -7,7 +7,7 @@ import { joinSecrets } from "../../plan/secrets.ts";
 import { planSingleNode } from "../single-node/spec.ts";
 import { planLocalCluster, type LocalClusterPlan } from "./spec.ts";
 
-function planOf(args: Record<string, unknown>): LocalClusterPlan {
+function createPlan(args: Record<string, unknown>): LocalClusterPlan {
   const { value, errors } = planLocalCluster({ name: "orders", system: "coordinator", ...args }, "/state");
   assert.deepEqual(errors, []);
   assert.ok(value);
@@ -30,7 +30,7 @@ const specs = fc.record(
 
 const steps = fc.integer({ min: 2, max: 100 });
 
-function clusterOf(spec: Record<string, unknown>, members: number, portStep: number): LocalClusterPlan | undefined {
+function tryPlan(spec: Record<string, unknown>, members: number, portStep: number): LocalClusterPlan | undefined {
   const target = { kind: "local-cluster", localCluster: { portStep } };
   return planLocalCluster({ name: "orders", system: "coordinator", ...spec, members, target }, "/state").value;
 }
@@ -40,7 +40,7 @@ test("a single member has the same config as a SingleNode, except for the declar
     fc.property(specs, (spec) => {
       const single = planSingleNode({ name: "orders", system: "coordinator", ...spec }, "/elsewhere").value?.node
         .config;
-      const member = clusterOf(spec, 1, 10)?.plan.nodes[0]?.config;
+      const member = tryPlan(spec, 1, 10)?.plan.nodes[0]?.config;
       assert.ok(single && member);
       const changed = listChanges(nodeConfigSchema, single, member).map(({ path }) => path);
       const backups = single.backup.enabled ? ["backup.storage.password_file", "backup.storage.path"] : [];
@@ -60,7 +60,7 @@ describe("members of one cluster", () => {
   test("differ only in the declared options and their identity, and every port differs by the step", () => {
     fc.assert(
       fc.property(specs, steps, fc.constantFrom(3, 5, 7), (spec, step, members) => {
-        const nodes = clusterOf(spec, members, step)?.plan.nodes ?? [];
+        const nodes = tryPlan(spec, members, step)?.plan.nodes ?? [];
         const [first, ...others] = nodes;
         fc.pre(first !== undefined);
         for (const [index, other] of others.entries()) {
@@ -81,7 +81,7 @@ describe("members of one cluster", () => {
   test("never share a port, and list each other's actual addresses as peers", () => {
     fc.assert(
       fc.property(specs, steps, fc.constantFrom(3, 5, 7), (spec, step, members) => {
-        const nodes = clusterOf(spec, members, step)?.plan.nodes ?? [];
+        const nodes = tryPlan(spec, members, step)?.plan.nodes ?? [];
         const ports = nodes.flatMap(({ endpoints }) => endpoints.map(({ port }) => port));
         assert.equal(new Set(ports).size, ports.length);
         for (const { config } of nodes) {
@@ -106,7 +106,7 @@ describe("members of one cluster", () => {
   test("parse back the planned config", () => {
     fc.assert(
       fc.property(specs, steps, (spec, step) => {
-        for (const { config, content } of clusterOf(spec, 3, step)?.plan.nodes ?? []) {
+        for (const { config, content } of tryPlan(spec, 3, step)?.plan.nodes ?? []) {
           const { value, errors } = readNodeConfig(joinSecrets(content));
           assert.deepEqual(errors, []);
           assert.deepEqual(toWire(nodeConfigSchema, value), toWire(nodeConfigSchema, config));
@@ -118,8 +118,8 @@ describe("members of one cluster", () => {
   test("reload without restarting if members are added or removed", () => {
     fc.assert(
       fc.property(specs, fc.constantFrom([3, 5], [5, 3], [5, 7], [7, 3]), (spec, [from = 3, to = 3]) => {
-        const before = clusterOf(spec, from, 10)?.plan.nodes ?? [];
-        const after = clusterOf(spec, to, 10)?.plan.nodes ?? [];
+        const before = tryPlan(spec, from, 10)?.plan.nodes ?? [];
+        const after = tryPlan(spec, to, 10)?.plan.nodes ?? [];
         for (const node of before) {
           const same = after.find(({ id }) => id === node.id);
           if (same === undefined) continue;
@@ -142,7 +142,7 @@ test("nodes on one host get their own directories below recovery.dir", () => {
 
 test("advertises a wildcard address to peers as loopback", () => {
   const security = { adminToken: "t".repeat(40), auth: { enabled: true } };
-  const { plan } = planOf({ members: 3, api: { host: "0.0.0.0" }, security });
+  const { plan } = createPlan({ members: 3, api: { host: "0.0.0.0" }, security });
   assert.deepEqual(
     plan.nodes.map(({ config }) => config.node.address),
     ["127.0.0.1", "127.0.0.1", "127.0.0.1"],

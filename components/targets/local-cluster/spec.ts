@@ -55,10 +55,10 @@ export function planLocalCluster(
 ): Validation<LocalClusterPlan> {
   const { value: spec, errors, warnings } = readClusterArgs(args);
   if (spec === undefined) return { value: undefined, errors, warnings };
-  const problems = [...errors, ...clusterProblems(spec), ...sidecarProblems(spec), ...sharedPaths(spec)];
+  const problems = [...errors, ...clusterProblems(spec), ...sidecarProblems(spec), ...sharedPathProblems(spec)];
   if (problems.length > 0) return { value: undefined, errors: problems, warnings };
-  const plan = planCluster(spec, placeOf(spec, args, directory));
-  const further = [...configProblems(plan), ...listCollisions(plan, spec.target.localCluster.portStep)];
+  const plan = planCluster(spec, localPlacement(spec, args, directory));
+  const further = [...configProblems(plan), ...findPortCollisions(plan, spec.target.localCluster.portStep)];
   if (further.length > 0) return { value: undefined, errors: further, warnings };
   return { value: { spec, plan }, errors: [], warnings };
 }
@@ -67,7 +67,7 @@ export function nodeDirectory(directory: string, id: string): string {
   return `${directory}/${id}`;
 }
 
-function placeOf(spec: ClusterSpec, args: Readonly<Record<string, unknown>>, directory: string): Placement {
+function localPlacement(spec: ClusterSpec, args: Readonly<Record<string, unknown>>, directory: string): Placement {
   const { portStep } = spec.target.localCluster;
   const chosen = optionAt(args, "storage.data_dir");
   const recovery = spec.members > 1 ? spec.recovery.dir : undefined;
@@ -89,7 +89,7 @@ function placeOf(spec: ClusterSpec, args: Readonly<Record<string, unknown>>, dir
 }
 
 /** Nodes on one host cannot share writable paths. recovery.dir is exempt, because each node gets a subdirectory. */
-function sharedPaths(spec: ClusterSpec): Problem[] {
+function sharedPathProblems(spec: ClusterSpec): Problem[] {
   if (spec.members < 2) return [];
   const shared = listPaths(clusterSpecSchema, spec, "writes").filter(({ option }) => option !== "recovery.dir");
   return shared.map(({ option, path }) => ({
@@ -103,7 +103,7 @@ function sharedPaths(spec: ClusterSpec): Problem[] {
 }
 
 /** Finds port conflicts between nodes. Reports each pair of options once, for the first two nodes affected. */
-export function listCollisions({ nodes }: Plan, portStep: number): Problem[] {
+export function findPortCollisions({ nodes }: Plan, portStep: number): Problem[] {
   const listeners = nodes.flatMap(({ id, endpoints }) => endpoints.map((endpoint) => ({ id, endpoint })));
   const found = new Map<string, Problem>();
   for (const [index, later] of listeners.entries()) {
@@ -111,7 +111,7 @@ export function listCollisions({ nodes }: Plan, portStep: number): Problem[] {
       // The schema rules check conflicts within one node.
       if (earlier.id === later.id || !portsConflict(earlier.endpoint, later.endpoint)) continue;
       const options = [earlier.endpoint.option, later.endpoint.option].sort().join(" ");
-      if (!found.has(options)) found.set(options, describe(earlier, later, portStep));
+      if (!found.has(options)) found.set(options, collisionProblem(earlier, later, portStep));
     }
   }
   return [...found.values()];
@@ -122,7 +122,7 @@ interface Listener {
   endpoint: Endpoint;
 }
 
-function describe(earlier: Listener, later: Listener, portStep: number): Problem {
+function collisionProblem(earlier: Listener, later: Listener, portStep: number): Problem {
   return {
     severity: "error",
     path: "target.local_cluster.port_step",

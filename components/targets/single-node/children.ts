@@ -29,7 +29,7 @@ import {
   type NodeUnitArgs,
 } from "../../resources/host/nodes.ts";
 import { nodeFiles } from "../../resources/node-files.ts";
-import { type ChildName, publishedOn, type SingleNodePlan } from "./spec.ts";
+import { type ChildName, getPublishHost, type SingleNodePlan } from "./spec.ts";
 
 /** The child resources, which depend on how the node runs. */
 export interface Children extends Partial<ContainerChildren> {
@@ -58,7 +58,7 @@ interface ContainerChildren {
   ready: NodeReady;
 }
 
-interface Job extends Parent<ChildName>, Pick<BackupsParent, "usesBackups"> {
+interface SingleNodeContext extends Parent<ChildName>, Pick<BackupsParent, "usesBackups"> {
   /** The plan, if all args are plain. */
   known: SingleNodePlan | undefined;
   plan: pulumi.Output<SingleNodePlan>;
@@ -73,31 +73,31 @@ interface Job extends Parent<ChildName>, Pick<BackupsParent, "usesBackups"> {
   contained: boolean;
 }
 
-export function createChildren(job: Job): Children {
-  const { component, place, plan } = job;
-  const host = place !== undefined && job.contained ? lookAtContainerHost(job, place) : undefined;
+export function createChildren(context: SingleNodeContext): Children {
+  const { component, place, plan } = context;
+  const host = place !== undefined && context.contained ? checkContainerHost(context, place) : undefined;
   // The backup password is always generated and is kept if backups are disabled, because existing backups may need it. If
   // the host check fails it is not generated: it would stay in the state and take the place of the original once an alias is
   // added.
   const dependsOn = host === undefined ? [] : [host.check];
   const options = { parent: component, dependsOn };
   const keys = {
-    adminToken: createToken(job, "admin-token", options),
-    backupPassword: createToken(job, "backup-password", options),
-    certificates: issueCertificates(job, certificatesArgs(job), options),
+    adminToken: createToken(context, "admin-token", options),
+    backupPassword: createToken(context, "backup-password", options),
+    certificates: issueCertificates(context, certificatesArgs(context), options),
   };
   const node = plan.apply((planned) => planned.node);
-  const config = { ...configArgs(job.known?.node, node), files: nodeFiles(plan, node.id, keys) };
-  const paths = place === undefined ? "none" : job.contained ? { except: backupsDirectory } : "all";
-  const checked = checkBootstrap(job, { members: storageOf(job), paths, password: keys.backupPassword });
-  if (place === undefined) return { ...keys, unit: createUnit(job, config, checked) };
-  if (host === undefined) return { place, ...keys, process: createProcess(job, config, place, checked) };
-  return { place, ...keys, ...createContainer(job, config, node, place, host, checked) };
+  const config = { ...configArgs(context.known?.node, node), files: nodeFiles(plan, node.id, keys) };
+  const paths = place === undefined ? "none" : context.contained ? { except: backupsDirectory } : "all";
+  const checked = checkBootstrap(context, { members: getMemberStorage(context), paths, password: keys.backupPassword });
+  if (place === undefined) return { ...keys, unit: createUnit(context, config, checked) };
+  if (host === undefined) return { place, ...keys, process: createProcess(context, config, place, checked) };
+  return { place, ...keys, ...createContainer(context, config, node, place, host, checked) };
 }
 
 const backupsDirectory = defaultBackupFolder(dataDirectory);
 
-function storageOf({ plan, place, contained, address }: Job): pulumi.Output<MemberStorage> {
+function getMemberStorage({ plan, place, contained, address }: SingleNodeContext): pulumi.Output<MemberStorage> {
   const dockerName = place === undefined ? "" : getDockerName(place, plan.node.id);
   return pulumi.all([plan, address, dockerName]).apply(([{ spec, node }, url, container]): MemberStorage => {
     const { singleNode } = spec.target;
@@ -111,11 +111,11 @@ function storageOf({ plan, place, contained, address }: Job): pulumi.Output<Memb
   });
 }
 
-function certificatesArgs({ plan }: Job): ClusterCertificatesArgs {
+function certificatesArgs({ plan }: SingleNodeContext): ClusterCertificatesArgs {
   return {
     clusterName: plan.apply(({ spec }) => spec.name),
     nodes: plan.apply(({ spec, node: { id } }) => [
-      { id, hosts: [id, "localhost", "127.0.0.1", "::1", ...clientNames(spec, publishedOn(spec))] },
+      { id, hosts: [id, "localhost", "127.0.0.1", "::1", ...clientNames(spec, getPublishHost(spec))] },
     ]),
   };
 }
@@ -124,27 +124,32 @@ function certificatesArgs({ plan }: Job): ClusterCertificatesArgs {
 type Config = Pick<NodeConfigFileArgs, "config" | "secretConfig" | "files">;
 
 /** Returns the args that processes and systemd units share. */
-function runArgs({ plan, runtime, keepData }: Job) {
+function runArgs({ plan, runtime, keepData }: SingleNodeContext) {
   const target = plan.apply(({ spec }) => spec.target.singleNode);
   const { startTimeout, stopTimeout } = target;
   return { startTimeout, stopTimeout, keepData, ...(runtime === undefined ? {} : { runtime }) };
 }
 
-function createProcess(job: Job, config: Config, place: ClusterPlace, dependsOn: pulumi.Resource[]): NodeProcess {
+function createProcess(
+  context: SingleNodeContext,
+  config: Config,
+  place: ClusterPlace,
+  dependsOn: pulumi.Resource[],
+): NodeProcess {
   const args: NodeProcessArgs = {
     configFile: pulumi.interpolate`${place.directory}/node.yaml`,
     ...config,
-    ...runArgs(job),
+    ...runArgs(context),
   };
   const owned = ["configFile", "config", "secretConfig", "files"] as const;
-  return new NodeProcess(`${job.name}-process`, override(job, "process", args, owned), {
-    parent: job.component,
+  return new NodeProcess(`${context.name}-process`, override(context, "process", args, owned), {
+    parent: context.component,
     dependsOn,
   });
 }
 
-function createUnit(job: Job, config: Config, dependsOn: pulumi.Resource[]): NodeUnit {
-  const systemd = job.plan.apply(({ spec }) => spec.target.singleNode.systemd);
+function createUnit(context: SingleNodeContext, config: Config, dependsOn: pulumi.Resource[]): NodeUnit {
+  const systemd = context.plan.apply(({ spec }) => spec.target.singleNode.systemd);
   const args: NodeUnitArgs = {
     host: systemd.host,
     sshPort: systemd.sshPort,
@@ -157,27 +162,30 @@ function createUnit(job: Job, config: Config, dependsOn: pulumi.Resource[]): Nod
     nodeBinary: systemd.apply(({ nodeBinary }) => nodeBinary),
     restartDelay: systemd.restartDelay,
     memoryMax: systemd.memoryMax,
-    ...runArgs(job),
+    ...runArgs(context),
   };
   const owned = ["host", "config", "secretConfig", "files"] as const;
-  return new NodeUnit(`${job.name}-unit`, override(job, "unit", args, owned), { parent: job.component, dependsOn });
+  return new NodeUnit(`${context.name}-unit`, override(context, "unit", args, owned), {
+    parent: context.component,
+    dependsOn,
+  });
 }
 
 /** Returns the host files that the config refers to, for mounting into a container. */
-function namedFiles({ config }: PlannedNode) {
+function getHostMounts({ config }: PlannedNode) {
   const files = userFiles(config, configDirectory).map((path) => ({ host: path, path }));
   return { hostPaths: [...files, ...restoreMounts(config, backupsDirectory)] };
 }
 
 /** Checks the Docker host before anything is created. */
-function lookAtContainerHost(job: Job, place: ClusterPlace): Host {
+function checkContainerHost(context: SingleNodeContext, place: ClusterPlace): Host {
   const option = "target.single_node.container";
-  const container = job.plan.apply(({ spec }) => spec.target.singleNode.container);
+  const container = context.plan.apply(({ spec }) => spec.target.singleNode.container);
   const loneNode = getDockerName(
     place,
-    job.plan.apply(({ node }) => node.id),
+    context.plan.apply(({ node }) => node.id),
   );
-  return checkHost(job, {
+  return checkHost(context, {
     dockerHost: container.dockerHost,
     option: `${option}.docker_host`,
     stack: place.origin,
@@ -185,9 +193,9 @@ function lookAtContainerHost(job: Job, place: ClusterPlace): Host {
     ports: [],
     containers: [],
     hostPaths: pulumi
-      .all([job.plan, loneNode])
+      .all([context.plan, loneNode])
       .apply(([{ node }, name]) =>
-        namedFiles(node).hostPaths.map((each) => ({ path: each.host, container: name, copied: isCopied(each) })),
+        getHostMounts(node).hostPaths.map((each) => ({ path: each.host, container: name, copied: isCopied(each) })),
       ),
     loneNode,
   });
@@ -195,14 +203,14 @@ function lookAtContainerHost(job: Job, place: ClusterPlace): Host {
 
 /** Creates the container and its supporting resources. */
 function createContainer(
-  job: Job,
+  context: SingleNodeContext,
   nodeConfig: Config,
   node: pulumi.Output<PlannedNode>,
   place: ClusterPlace,
   host: Host,
   checked: readonly pulumi.Resource[],
 ): ContainerChildren {
-  const { name, component, plan, address, keepData } = job;
+  const { name, component, plan, address, keepData } = context;
   const directory = pulumi.interpolate`${place.directory}/config`;
   const target = plan.apply(({ spec }) => spec.target.singleNode);
   const dockerHost = target.container.dockerHost;
@@ -210,25 +218,25 @@ function createContainer(
   const options = { parent: component, provider: host.provider, dependsOn: [host.check, ...checked] };
   const image = new docker.RemoteImage(
     `${name}-image`,
-    override(job, "image", { name: target.container.image, keepLocally: true }, ["name"]),
+    override(context, "image", { name: target.container.image, keepLocally: true }, ["name"]),
     options,
   );
-  const network = new docker.Network(`${name}-network`, override(job, "network", { name: dockerName }, ["name"]), {
+  const network = new docker.Network(`${name}-network`, override(context, "network", { name: dockerName }, ["name"]), {
     ...options,
     deleteBeforeReplace: true,
   });
   const [volume, backups] = (["volume", "backups"] as const).map((what) => {
-    const ending = what === "volume" ? "data" : what;
+    const suffix = what === "volume" ? "data" : what;
     return new docker.Volume(
       `${name}-${what}`,
-      override(job, "volume", { name: pulumi.interpolate`${dockerName}-${ending}` }, ["name"]),
+      override(context, "volume", { name: pulumi.interpolate`${dockerName}-${suffix}` }, ["name"]),
       { ...options, ...(keepData && { retainOnDelete: true }), deleteBeforeReplace: !keepData },
     );
   }) as [docker.Volume, docker.Volume];
   const configFileArgs: NodeConfigFileArgs = {
     path: pulumi.interpolate`${directory}/node.yaml`,
     ...nodeConfig,
-    copies: node.apply((planned) => getCopiedFiles(namedFiles(planned))),
+    copies: node.apply((planned) => getCopiedFiles(getHostMounts(planned))),
     ...(process.getuid?.() === 0 ? { owner: nodeAccount } : {}),
     container: dockerName,
     dockerHost,
@@ -236,7 +244,7 @@ function createContainer(
   };
   const config = new NodeConfigFile(
     `${name}-config`,
-    override(job, "config", configFileArgs, ["path", "config", "secretConfig", "files", "container", "dockerHost"]),
+    override(context, "config", configFileArgs, ["path", "config", "secretConfig", "files", "container", "dockerHost"]),
     { parent: component, dependsOn: [host.check] },
   );
   const containerArgs: docker.ContainerArgs = {
@@ -250,7 +258,7 @@ function createContainer(
       .all([plan, directory, volume.name, backups.name])
       .apply(([{ spec, node: planned }, source, data, stored]) => [
         { type: "bind", source, target: configDirectory, readOnly: true },
-        ...hostMounts(namedFiles(planned), source),
+        ...hostMounts(getHostMounts(planned), source),
         { type: "volume", source: data, target: dataDirectory },
         { type: "volume", source: stored, target: backupsDirectory },
         ...(backsUpToFolder(spec) && spec.backup.storage.path !== undefined
@@ -259,7 +267,7 @@ function createContainer(
       ]),
     ports: pulumi.all([node, plan.apply(({ spec }) => spec)]).apply(([{ endpoints }, spec]) =>
       endpoints.map(({ port, purpose }) => {
-        return { internal: port, external: port, ip: publishedOn(spec, purpose), protocol: "tcp" };
+        return { internal: port, external: port, ip: getPublishHost(spec, purpose), protocol: "tcp" };
       }),
     ),
     // A changed checksum replaces the container, which applies the options that cannot be reloaded.
@@ -273,13 +281,17 @@ function createContainer(
       target.stopTimeout,
     ),
   };
-  const container = new docker.Container(`${name}-container`, override(job, "container", containerArgs, ownedKeys), {
-    ...options,
-    dependsOn: [config],
-    deleteBeforeReplace: true,
-    // The network and non-retained volumes cannot be deleted while the container exists.
-    replaceWith: [network, ...(keepData ? [] : [volume, backups])],
-  });
+  const container = new docker.Container(
+    `${name}-container`,
+    override(context, "container", containerArgs, ownedKeys),
+    {
+      ...options,
+      dependsOn: [config],
+      deleteBeforeReplace: true,
+      // The network and non-retained volumes cannot be deleted while the container exists.
+      replaceWith: [network, ...(keepData ? [] : [volume, backups])],
+    },
+  );
   const readyArgs: NodeReadyArgs = {
     container: dockerName,
     containerId: container.id,
@@ -291,7 +303,7 @@ function createContainer(
   };
   const ready = new NodeReady(
     `${name}-ready`,
-    override(job, "ready", readyArgs, ["container", "containerId", "configChecksum", "nodeId"]),
+    override(context, "ready", readyArgs, ["container", "containerId", "configChecksum", "nodeId"]),
     { parent: component, dependsOn: [container] },
   );
   return { host: host.check, provider: host.provider, image, network, volume, backups, config, container, ready };

@@ -7,13 +7,13 @@ import { SingleNode } from "./single-node.ts";
 import { recordResources, valueOf, type Registered } from "../../../test/engine/mocks.ts";
 
 /** Pulumi's signature of a secret in serialized inputs. */
-const secretMark = "4dabf18193072939515e22adb298388d";
+const secretSignature = "4dabf18193072939515e22adb298388d";
 const token = "t".repeat(40);
 
 let resources: Registered[];
 
 /** A resource whose outputs are unknown in a preview. */
-class Later extends pulumi.CustomResource {
+class UnknownResource extends pulumi.CustomResource {
   declare readonly port: pulumi.Output<number>;
 
   constructor(name: string, opts: pulumi.CustomResourceOptions) {
@@ -45,7 +45,7 @@ function find(type: string): Record<string, unknown> {
 }
 
 function isSecret(value: unknown): boolean {
-  return typeof value === "object" && value !== null && secretMark in value;
+  return typeof value === "object" && value !== null && secretSignature in value;
 }
 
 describe("a process", () => {
@@ -112,13 +112,13 @@ describe("a process", () => {
 });
 
 describe("secrets", () => {
-  const configOf = async (node: SingleNode) => {
+  const getProcessInputs = async (node: SingleNode) => {
     await registered(node);
     return find("quorumkit:host:NodeProcess");
   };
 
   test("are passed separately from the plain config", async () => {
-    const { config, secretConfig } = await configOf(
+    const { config, secretConfig } = await getProcessInputs(
       new SingleNode("orders", { ...args, security: { adminToken: token } }),
     );
     assert.ok(!isSecret(config));
@@ -129,7 +129,7 @@ describe("secrets", () => {
 
   test("can be Outputs without hiding the rest", async () => {
     const node = new SingleNode("orders", { ...args, security: { adminToken: pulumi.secret(token) } });
-    const { config, secretConfig } = await configOf(node);
+    const { config, secretConfig } = await getProcessInputs(node);
     assert.ok(!isSecret(config));
     assert.ok(isSecret(secretConfig));
     assert.ok(!JSON.stringify(config).includes(token));
@@ -138,13 +138,13 @@ describe("secrets", () => {
 
   test("hide the entire config if they cannot be tracked in an ordinary option", async () => {
     const node = new SingleNode("orders", { ...args, monitoring: { logLevel: pulumi.secret("debug" as const) } });
-    const { config } = await configOf(node);
+    const { config } = await getProcessInputs(node);
     assert.ok(isSecret(config));
     assert.equal(await pulumi.isSecret(node.address), true);
   });
 
   test("are omitted if there are none", async () => {
-    assert.ok(!("secretConfig" in (await configOf(new SingleNode("orders", args)))));
+    assert.ok(!("secretConfig" in (await getProcessInputs(new SingleNode("orders", args)))));
   });
 });
 
@@ -208,7 +208,7 @@ describe("problems", () => {
 
 test("unknown values in a preview keep the children and defer validation", async () => {
   resources = await recordResources(true);
-  const { port } = new Later("later", {});
+  const { port } = new UnknownResource("later", {});
   const node = new SingleNode("orders", { ...args, api: { port } });
   assert.deepEqual((await registered(node)).toSorted(), [
     ["quorumkit:host:ClusterPlace", "orders-place"],
@@ -300,14 +300,14 @@ describe("a container", () => {
   });
 
   test("is replaced only if a restart is required", async () => {
-    const labelsOf = async (changes: Partial<SingleNodeArgs>) => {
+    const getLabels = async (changes: Partial<SingleNodeArgs>) => {
       resources = await recordResources();
       await registered(new SingleNode("orders", { ...container, ...changes }));
       return find("docker:index/container:Container")["labels"];
     };
-    const before = await labelsOf({});
-    assert.deepEqual(await labelsOf({ monitoring: { logLevel: "debug" } }), before);
-    assert.notDeepEqual(await labelsOf({ api: { port: 8090 } }), before);
+    const before = await getLabels({});
+    assert.deepEqual(await getLabels({ monitoring: { logLevel: "debug" } }), before);
+    assert.notDeepEqual(await getLabels({ api: { port: 8090 } }), before);
   });
 
   test("can be changed by overrides", async () => {

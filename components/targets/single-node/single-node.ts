@@ -17,9 +17,9 @@ import { mayUseBackups } from "../../plan/restore.ts";
 import { apiAddress, metricsAddress, toConnectHost } from "../../plan/endpoints.ts";
 import {
   childNames,
-  openingsOf,
+  getSingleNodeListeners,
   planSingleNode,
-  publishedOn,
+  getPublishHost,
   type SingleNodeArgs,
   type SingleNodePlan,
 } from "./spec.ts";
@@ -79,8 +79,8 @@ export class SingleNode extends ClusterComponent {
         : planWithPlacement({ component: this, name, subject }, cluster, planSingleNode);
 
     const node = plan.apply((planned) => planned.node);
-    const reached = plan.apply(reachedBy);
-    const address = pulumi.all([node, reached]).apply(([{ config }, host]) => apiAddress(config, host));
+    const connectHost = plan.apply(getConnectHost);
+    const address = pulumi.all([node, connectHost]).apply(([{ config }, host]) => apiAddress(config, host));
     this.nodes = createChildren({
       component: this,
       name,
@@ -99,21 +99,23 @@ export class SingleNode extends ClusterComponent {
     this.address = afterReady(running, address);
     this.metricsAddress = afterReady(
       running,
-      plan.apply(({ spec, node: { config } }) => metricsAddress(config, toConnectHost(publishedOn(spec, "metrics")))),
+      plan.apply(({ spec, node: { config } }) =>
+        metricsAddress(config, toConnectHost(getPublishHost(spec, "metrics"))),
+      ),
     );
     this.statusPage = pulumi
       .all([node, this.address])
       .apply(([{ config }, url]) => (config.api.statusPage ? `${url}/` : undefined));
     this.tryIt = pulumi
       .all([plan, this.address])
-      .apply(([planned, url]) => getTryItCommand(planned.spec, planned.node, url, { login: loginTo(planned) }));
+      .apply(([planned, url]) => getTryItCommand(planned.spec, planned.node, url, { login: getSshCommand(planned) }));
     this.nodeId = node.apply(({ id }) => id);
     this.dataDirectory = node.apply(({ dataDirectory }) => dataDirectory);
     // Overrides may have changed the planned config. Test mocks report no checksum.
     this.configChecksum = pulumi
       .all([running.configChecksum, afterReady(running, node)])
-      .apply(([answered, { checksum }]) => (answered as string | undefined) ?? checksum);
-    const access = accessOutputs(this, plan, this.nodes, openingsOf);
+      .apply(([reported, { checksum }]) => (reported as string | undefined) ?? checksum);
+    const access = accessOutputs(this, plan, this.nodes, getSingleNodeListeners);
     tellLosses("single-node", cluster, this);
     this.publishOutputs({
       address: this.address,
@@ -136,7 +138,7 @@ function runningNode({ process, unit, ready }: Children): NodeProcess | NodeUnit
 }
 
 /** Returns the host name by which Pulumi's host reaches the node, or undefined if that is the bind address. */
-function reachedBy({ spec }: SingleNodePlan): string | undefined {
+function getConnectHost({ spec }: SingleNodePlan): string | undefined {
   const { runOn, container, systemd } = spec.target.singleNode;
   if (runOn === "container") return container.publishAddress === "0.0.0.0" ? "127.0.0.1" : container.publishAddress;
   if (runOn !== "systemd") return undefined;
@@ -144,7 +146,7 @@ function reachedBy({ spec }: SingleNodePlan): string | undefined {
 }
 
 /** Returns the ssh command for a remote node that listens only on loopback, or undefined for other nodes. */
-function loginTo({ spec }: SingleNodePlan): string | undefined {
+function getSshCommand({ spec }: SingleNodePlan): string | undefined {
   const { runOn, systemd } = spec.target.singleNode;
   return runOn === "systemd" && isLoopback(spec.api.host)
     ? `ssh -p ${systemd.sshPort} ${shellQuote(`${systemd.sshUser}@${systemd.host}`)}`

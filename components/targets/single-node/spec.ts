@@ -65,17 +65,17 @@ export function planSingleNode(args: Readonly<Record<string, unknown>>, director
   const found = spec === undefined ? [] : [...countProblems(spec), ...dockerProblems(spec), ...sidecarProblems(spec)];
   const problems = [...errors, ...found];
   if (spec === undefined || problems.length > 0) return { value: undefined, errors: problems, warnings };
-  const plan = planCluster(spec, placeOf(spec, directory));
+  const plan = planCluster(spec, singleNodePlacement(spec, directory));
   const [node] = plan.nodes;
   if (node === undefined) throw new Error("a plan without nodes");
   return { value: { spec, plan, node }, errors: [], warnings };
 }
 
 /** `directory` contains the node's local files. */
-function placeOf(spec: ClusterSpec, directory: string): Placement {
-  const files = (beside: string): NodePlacement => ({
-    ...getCredentialFiles(spec, beside, spec.p2p.tls.enabled),
-    backups: { passwordFile: `${beside}/${backupPasswordFile}` },
+function singleNodePlacement(spec: ClusterSpec, directory: string): Placement {
+  const files = (folder: string): NodePlacement => ({
+    ...getCredentialFiles(spec, folder, spec.p2p.tls.enabled),
+    backups: { passwordFile: `${folder}/${backupPasswordFile}` },
   });
   switch (spec.target.singleNode.runOn) {
     case "container":
@@ -123,7 +123,7 @@ function countProblems(spec: ClusterSpec): Problem[] {
  * Returns the address on which a port is exposed. A container exposes only the API, and metrics as the spec sets, beyond its
  * host, because nothing else requires a credential.
  */
-export function publishedOn({ api, monitoring, target }: ClusterSpec, purpose: Endpoint["purpose"] = "api"): string {
+export function getPublishHost({ api, monitoring, target }: ClusterSpec, purpose: Endpoint["purpose"] = "api"): string {
   const { runOn, container, systemd } = target.singleNode;
   if (runOn !== "container") return runOn === "systemd" && !isLoopback(api.host) ? systemd.host : api.host;
   const { publishAddress } = container;
@@ -131,7 +131,7 @@ export function publishedOn({ api, monitoring, target }: ClusterSpec, purpose: E
   return purpose === "metrics" ? (monitoring.metricsHost ?? publishAddress) : "127.0.0.1";
 }
 
-export function openingsOf({ spec, node }: SingleNodePlan): Listener[] {
+export function getSingleNodeListeners({ spec, node }: SingleNodePlan): Listener[] {
   const isContainer = spec.target.singleNode.runOn === "container";
-  return getNodeListeners([node], ({ purpose, host }) => (isContainer ? publishedOn(spec, purpose) : host));
+  return getNodeListeners([node], ({ purpose, host }) => (isContainer ? getPublishHost(spec, purpose) : host));
 }

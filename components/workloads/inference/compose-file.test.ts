@@ -11,7 +11,7 @@ import {
   swarmStack,
   updateCommands,
 } from "../../targets/compose/file/index.ts";
-import type { WrittenFiles } from "../../targets/compose/file/written-files.ts";
+import type { OutputFiles } from "../../targets/compose/file/written-files.ts";
 
 interface Parsed {
   services: Record<
@@ -46,7 +46,7 @@ function planOf(modelServers: Record<string, unknown> = {}): ServicePlan {
 const texts = new Proxy<Record<string, string>>({}, { get: (_made, name) => `made for ${String(name)}` });
 const requests = { cpu: "250m", memory: "256Mi" };
 
-function read({ main, files }: WrittenFiles): Parsed {
+function read({ main, files }: OutputFiles): Parsed {
   return parse(files.find(({ path }) => path === main)?.text ?? "") as Parsed;
 }
 

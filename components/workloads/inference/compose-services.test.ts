@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import type { PlannedService } from "../../plan/service.ts";
-import { decide } from "../../targets/compose/compose-cluster.ts";
+import { planStructure } from "../../targets/compose/compose-cluster.ts";
 import { planCompose } from "../../targets/compose/spec.ts";
 
 const smallest = { name: "models", system: "ollamamax", members: 3, target: { kind: "compose" } };
@@ -107,7 +107,7 @@ describe("a model server", () => {
 
   test("and its volume are known before anything is created", () => {
     const shapesOf = (modelServers: Record<string, unknown>) => {
-      const value = decide({ ...smallest, modelServers });
+      const value = planStructure({ ...smallest, modelServers });
       return new Map((value?.shapes ?? []).map(({ name, volumes }) => [name, volumes]));
     };
     const shapes = shapesOf({ keepModels: false });

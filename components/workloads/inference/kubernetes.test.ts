@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import type { ClusterSpec } from "@quorumkit/schema";
 import { planNodes } from "../../targets/kubernetes/nodes/index.ts";
-import { layoutOf, specAt, specOf } from "../../targets/kubernetes/nodes/testing/layouts.ts";
+import { toLayout, getObjectSpec, createSpec } from "../../targets/kubernetes/nodes/testing/layouts.ts";
 
 interface Template {
   spec: Record<string, unknown> & {
@@ -12,8 +12,8 @@ interface Template {
 }
 
 const models = (more: Readonly<Record<string, unknown>> = {}, kubernetes: object = {}) =>
-  specOf({ system: "ollamamax", ...more }, kubernetes);
-const setOf = (spec: ClusterSpec, key = "nodes") => specAt(planNodes(layoutOf(spec)), key);
+  createSpec({ system: "ollamamax", ...more }, kubernetes);
+const setOf = (spec: ClusterSpec, key = "nodes") => getObjectSpec(planNodes(toLayout(spec)), key);
 const podOf = (spec: ClusterSpec, key?: string) => (setOf(spec, key)["template"] as Template).spec;
 
 describe("the model server of a pod", () => {
@@ -100,11 +100,11 @@ describe("the model server of a pod", () => {
     const gateway = podOf(spec, "gateways");
     assert.deepEqual([names(gateway), gateway["runtimeClassName"]], [["node"], undefined]);
     assert.ok(!JSON.stringify(gateway).includes("/models"));
-    for (const other of [models({ model_servers: { placement: "external" } }), specOf()]) {
+    for (const other of [models({ model_servers: { placement: "external" } }), createSpec()]) {
       assert.deepEqual(names(podOf(other)), ["node"]);
       assert.equal((setOf(other)["volumeClaimTemplates"] as object[]).length, 1);
     }
-    const { resourcePolicy } = specAt(planNodes(layoutOf(spec)), "vertical") as {
+    const { resourcePolicy } = getObjectSpec(planNodes(toLayout(spec)), "vertical") as {
       resourcePolicy: { containerPolicies: object[] };
     };
     assert.deepEqual(resourcePolicy.containerPolicies.at(-1), { containerName: "ollama", mode: "Off" });

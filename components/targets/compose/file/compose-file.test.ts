@@ -27,7 +27,7 @@ interface Parsed {
   volumes: Record<string, { name: string }>;
 }
 
-function textOf(plan: ServicePlan): string {
+function render(plan: ServicePlan): string {
   const { files, main } = composeFile(plan, materials);
   return files.find(({ path }) => path === main)?.text ?? "";
 }
@@ -48,7 +48,7 @@ function inUtf8(text: string): string {
 describe("a plan with all features", () => {
   test("matches the golden file", () => {
     assert.equal(
-      textOf(fullPlan),
+      render(fullPlan),
       readFileSync(join(import.meta.dirname, "testing", "full-plan.compose.yaml"), "utf8"),
     );
   });
@@ -78,7 +78,7 @@ describe("a plan with all features", () => {
   });
 
   test("contains no secret", () => {
-    const text = textOf(fullPlan);
+    const text = render(fullPlan);
     for (const secret of secretTexts) assert.ok(!text.includes(secret), secret);
     assert.ok(!text.includes("GF_ROUTING_KEY"));
   });
@@ -92,23 +92,23 @@ test("the output does not depend on key order", () => {
     labels: reversed(service.labels),
     after: [...service.after].reverse(),
   }));
-  assert.equal(textOf({ ...fullPlan, services }), textOf(fullPlan));
+  assert.equal(render({ ...fullPlan, services }), render(fullPlan));
 });
 
 test("an IPv6 subnet enables IPv6", () => {
   assert.match(
-    textOf({ ...fullPlan, subnet: "fd00:1::/64" }),
+    render({ ...fullPlan, subnet: "fd00:1::/64" }),
     /driver: bridge\n {4}enable_ipv6: true\n {4}ipam:\n {6}config:\n {8}- subnet: fd00:1::\/64\n/,
   );
   const { cluster, services } = fullPlan;
-  assert.doesNotMatch(textOf({ cluster, services }), /ipam|ipv6/);
+  assert.doesNotMatch(render({ cluster, services }), /ipam|ipv6/);
 });
 
 test("a service waits for dependencies with health checks to be healthy, but not for nodes", () => {
   const [first, second, balancer, grafana] = fullPlan.services;
   assert.ok(first && second && balancer && grafana);
   const checked = { ...balancer, healthCheck: first.healthCheck };
-  const text = textOf({ ...fullPlan, services: [first, second, checked, { ...grafana, after: ["load-balancer"] }] });
+  const text = render({ ...fullPlan, services: [first, second, checked, { ...grafana, after: ["load-balancer"] }] });
   const { services } = parse(text) as { services: Record<string, { depends_on?: unknown }> };
   assert.deepEqual(Object.fromEntries(Object.entries(services).map(([name, service]) => [name, service.depends_on])), {
     "orders-1": undefined,
@@ -122,7 +122,7 @@ test("a wget health check bypasses any proxy that Docker passes to containers", 
   const [first] = fullPlan.services;
   assert.ok(first);
   const healthCheck = { ...first.healthCheck, command: ["wget", "-q", "http://127.0.0.1/"] };
-  const { services } = readBack(textOf({ ...fullPlan, services: [{ ...first, healthCheck }] }));
+  const { services } = readBack(render({ ...fullPlan, services: [{ ...first, healthCheck }] }));
   assert.deepEqual(services["orders-1"]?.healthcheck?.test, ["CMD", "env", "http_proxy=", ...healthCheck.command]);
 });
 
@@ -180,7 +180,7 @@ describe("rejects invalid plans", () => {
 test("any plan round-trips through YAML", () => {
   fc.assert(
     fc.property(arbitraryPlan, fc.constantFrom("1.1" as const, "1.2" as const), (plan, version) => {
-      const text = textOf(plan);
+      const text = render(plan);
       const { name, services, volumes } = readBack(text, version);
       assert.equal(name, plan.cluster);
       assert.deepEqual(Object.keys(services).sort(), plan.services.map((service) => service.name).sort());

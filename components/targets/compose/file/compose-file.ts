@@ -7,78 +7,78 @@ import { dockerSettings } from "../../../resources/containers.ts";
 import {
   commonParts,
   composeEnvironmentFile,
-  isChecked,
-  limitsOf,
-  listOrNothing,
+  hasHealthCheck,
+  renderLimits,
+  nonEmpty,
   network,
-  networkOf,
+  renderNetwork,
   temporarySize,
-  variablesOf,
+  getVariables,
   volumeMounts,
-  volumesOf,
+  renderVolumes,
 } from "./service-parts.ts";
 import {
-  contentOf,
+  resolveContent,
   type Materials,
-  pathBelow,
-  type WrittenFile,
-  writtenFiles,
-  type WrittenFiles,
-  yamlText,
+  joinOutputPath,
+  type OutputFile,
+  collectOutputFiles,
+  type OutputFiles,
+  renderYaml,
   type YamlValue,
 } from "./written-files.ts";
 
 export const composeFileName = "compose.yaml";
 
 /** Deterministic: the same plan and materials yield the same bytes. */
-export function composeFile(plan: ServicePlan, materials: Pick<Materials, "texts">): WrittenFiles {
+export function composeFile(plan: ServicePlan, materials: Pick<Materials, "texts">): OutputFiles {
   const { cluster, services } = plan;
   const byName = new Map(services.map((service) => [service.name, service]));
-  const made = services.map((service) => ({ service, ...filesOf(service, materials) }));
-  const text = yamlText(comment(plan), {
+  const rendered = services.map((service) => ({ service, ...renderFiles(service, materials) }));
+  const text = renderYaml(headerComment(plan), {
     name: cluster,
     services: Object.fromEntries(
-      made.map(({ service, mounts, environmentFile }) => [
+      rendered.map(({ service, mounts, environmentFile }) => [
         service.name,
         {
           ...commonParts(service),
           security_opt: [...dockerSettings.securityOptions],
           dns_opt: [...dnsOptions],
           env_file: environmentFile === undefined ? undefined : [`./${environmentFile}`],
-          volumes: listOrNothing([
+          volumes: nonEmpty([
             ...mounts,
             ...service.hostPaths.map(({ host, path }) => bindMount(host, path)),
-            ...(service.writtenPaths ?? []).map(writtenMount),
+            ...(service.writtenPaths ?? []).map(writableMount),
             ...volumeMounts(service),
           ]),
-          tmpfs: listOrNothing(
+          tmpfs: nonEmpty(
             service.temporary.map(
               (directory) =>
                 `${directory.path}:${dockerSettings.memoryOptions(directory.path, temporarySize(directory), service.user)}`,
             ),
           ),
-          ports: listOrNothing(portsOf(service)),
-          depends_on: dependenciesOf(service, byName),
+          ports: nonEmpty(renderPorts(service)),
+          depends_on: renderDependencies(service, byName),
           ...cpuTime(service),
-          deploy: { resources: { limits: limitsOf(service), reservations: devicesOf(service) } },
+          deploy: { resources: { limits: renderLimits(service), reservations: renderDevices(service) } },
           // Disables swap, because a service that swaps is slower than one that restarts.
-          memswap_limit: limitsOf(service)["memory"],
+          memswap_limit: renderLimits(service)["memory"],
           restart: "unless-stopped",
         },
       ]),
     ),
     networks: {
-      [network]: networkOf(plan, {
+      [network]: renderNetwork(plan, {
         driver: "bridge",
         ...(plan.subnet?.includes(":") === true ? { enable_ipv6: true } : {}),
       }),
     },
-    volumes: volumesOf(cluster, services),
+    volumes: renderVolumes(cluster, services),
   });
   const main = { path: composeFileName, text, secret: false };
-  return writtenFiles(
+  return collectOutputFiles(
     main,
-    made.flatMap(({ files }) => files),
+    rendered.flatMap(({ files }) => files),
   );
 }
 
@@ -105,7 +105,7 @@ function readyCommands(ports: PlannedService["ports"]): string[] {
   return [`curl -fsSk -o /dev/null --retry 90 --retry-delay 1 --retry-all-errors ${url}`];
 }
 
-function comment({ cluster, services }: ServicePlan): string[] {
+function headerComment({ cluster, services }: ServicePlan): string[] {
   return [
     `The quorumkit cluster ${cluster} for Docker Compose: ${services.map(({ name }) => name).join(", ")}.`,
     "Written by `quorumkit compose-file`. What is changed here by hand is undone by its next run: change the stack file",
@@ -119,21 +119,21 @@ function comment({ cluster, services }: ServicePlan): string[] {
 }
 
 /** Mounts entire directories, so that a running service sees replaced files. */
-function filesOf(service: PlannedService, materials: Pick<Materials, "texts">) {
-  const files: WrittenFile[] = [];
+function renderFiles(service: PlannedService, materials: Pick<Materials, "texts">) {
+  const files: OutputFile[] = [];
   const mounts: YamlValue[] = [];
   for (const { directory, files: planned } of service.files.filter((each) => each.files.length > 0)) {
-    const contents = planned.map((file) => ({ file, ...contentOf(service, file, materials) }));
+    const contents = planned.map((file) => ({ file, ...resolveContent(service, file, materials) }));
     const secret = contents.some((content) => content.secret);
-    const place = pathBelow(secret ? "secrets" : "config", service.name, directory);
-    mounts.push(bindMount(`./${place}`, directory));
+    const folder = joinOutputPath(secret ? "secrets" : "config", service.name, directory);
+    mounts.push(bindMount(`./${folder}`, directory));
     for (const { file, text } of contents) {
-      files.push({ path: pathBelow(place, file.name), text, secret, reader: service.user });
+      files.push({ path: joinOutputPath(folder, file.name), text, secret, reader: service.user });
     }
   }
-  const secrets = variablesOf(service, true);
+  const secrets = getVariables(service, true);
   if (Object.keys(secrets).length === 0) return { files, mounts };
-  const environmentFile = pathBelow("secrets", `${service.name}.env`);
+  const environmentFile = joinOutputPath("secrets", `${service.name}.env`);
   files.push({ path: environmentFile, text: composeEnvironmentFile(secrets), secret: true });
   return { files, mounts, environmentFile };
 }
@@ -144,14 +144,14 @@ function cpuTime({ limits }: PlannedService): Record<string, YamlValue> {
   return { cpu_period: period, cpu_quota: Math.max(1_000, Math.round(coresOf(limits.cpu) * period)) };
 }
 
-function devicesOf({ gpus }: PlannedService): YamlValue | undefined {
+function renderDevices({ gpus }: PlannedService): YamlValue | undefined {
   if (gpus === undefined) return undefined;
   const { driver, devices } = gpus;
   const which = "count" in devices ? { count: devices.count } : { device_ids: [...devices.ids] };
   return { devices: [{ driver, ...which, capabilities: ["gpu"] }] };
 }
 
-function writtenMount(path: string): YamlValue {
+function writableMount(path: string): YamlValue {
   return { type: "bind", source: path, target: path, bind: { create_host_path: false } };
 }
 
@@ -160,7 +160,7 @@ function bindMount(source: string, target: string): YamlValue {
   return { type: "bind", source, target, read_only: true, bind: { create_host_path: false } };
 }
 
-function portsOf({ ports }: PlannedService): YamlValue[] {
+function renderPorts({ ports }: PlannedService): YamlValue[] {
   return ports.flatMap(({ port, publish }): YamlValue[] =>
     publish === undefined
       ? []
@@ -172,11 +172,11 @@ function portsOf({ ports }: PlannedService): YamlValue[] {
  * Dependents only wait for nodes to start, because they tolerate a node that is down. Other dependencies must be healthy if
  * they have a health check.
  */
-function dependenciesOf({ after }: PlannedService, services: ReadonlyMap<string, PlannedService>) {
+function renderDependencies({ after }: PlannedService, services: ReadonlyMap<string, PlannedService>) {
   if (after.length === 0) return undefined;
   const condition = (name: string) => {
     const other = services.get(name);
-    const known = other !== undefined && isChecked(other) && other.kind !== "node";
+    const known = other !== undefined && hasHealthCheck(other) && other.kind !== "node";
     return known ? "service_healthy" : "service_started";
   };
   return Object.fromEntries([...after].sort().map((name) => [name, { condition: condition(name) }]));

@@ -8,19 +8,19 @@ import type { YamlValue } from "./written-files.ts";
 export const network = "cluster";
 
 /** Far more processes and threads than any service needs, and far fewer than would harm the host. */
-const processes = 1024;
+const pidsLimit = 1024;
 
 /** Changing this label recreates the container. It covers the settings that cannot be reloaded. */
 const checksumLabel = "quorumkit.restart-checksum";
 
 /** Names include the cluster, because a host may run several. */
-function nameOf(cluster: string, resource: string): string {
+function resourceName(cluster: string, resource: string): string {
   return `${cluster}_${resource}`;
 }
 
 export function commonParts(service: PlannedService): Record<string, YamlValue | undefined> {
   const { image, entryPoint, command, name, user, openFiles } = service;
-  const open = variablesOf(service, false);
+  const open = getVariables(service, false);
   return {
     image: image.name,
     entrypoint: entryPoint === undefined ? undefined : [...entryPoint],
@@ -33,7 +33,7 @@ export function commonParts(service: PlannedService): Record<string, YamlValue |
     cap_drop: [...confinement.droppedCapabilities],
     environment: Object.keys(open).length === 0 ? undefined : open,
     networks: { [network]: service.aliases.length === 0 ? {} : { aliases: [...service.aliases] } },
-    healthcheck: healthCheckOf(service),
+    healthcheck: renderHealthCheck(service),
     ulimits: openFiles === undefined ? undefined : { nofile: { soft: openFiles, hard: openFiles } },
     logging: { driver: dockerSettings.logDriver, options: { ...dockerSettings.logOptions } },
     stop_grace_period: goDuration(service.stopTimeout),
@@ -42,7 +42,7 @@ export function commonParts(service: PlannedService): Record<string, YamlValue |
 }
 
 /** Returns either the plain or the secret variables of a service, sorted by name. */
-export function variablesOf({ environment }: PlannedService, secret: boolean): Record<string, string> {
+export function getVariables({ environment }: PlannedService, secret: boolean): Record<string, string> {
   const wanted = Object.entries(environment).filter(([, value]) => (value.secret === true) === secret);
   return sorted(Object.fromEntries(wanted.map(([name, { text }]) => [name, text])));
 }
@@ -58,18 +58,20 @@ export function temporarySize({ size }: PlannedService["temporary"][number]): nu
   return Number(amount) * 1024 ** Math.max(0, ["b", "k", "m", "g"].indexOf(unit));
 }
 
-export function volumesOf(cluster: string, services: readonly PlannedService[]): Record<string, YamlValue> {
+export function renderVolumes(cluster: string, services: readonly PlannedService[]): Record<string, YamlValue> {
   const names = services.flatMap(({ volumes }) => volumes.map(({ name }) => name));
   const labels = { "quorumkit.cluster": cluster };
-  return Object.fromEntries([...new Set(names)].sort().map((name) => [name, { name: nameOf(cluster, name), labels }]));
+  return Object.fromEntries(
+    [...new Set(names)].sort().map((name) => [name, { name: resourceName(cluster, name), labels }]),
+  );
 }
 
-export function networkOf(
+export function renderNetwork(
   { cluster, subnet }: { cluster: string; subnet?: string },
   options: Record<string, YamlValue>,
 ): Record<string, YamlValue | undefined> {
   return {
-    name: nameOf(cluster, network),
+    name: resourceName(cluster, network),
     ...options,
     ipam: subnet === undefined ? undefined : { config: [{ subnet }] },
     labels: { "quorumkit.cluster": cluster },
@@ -77,8 +79,8 @@ export function networkOf(
 }
 
 /** Renders all limits except the CPU limit. */
-export function limitsOf({ limits }: PlannedService): Record<string, YamlValue> {
-  return { memory: memorySize(parseSize(limits.memory)), pids: processes };
+export function renderLimits({ limits }: PlannedService): Record<string, YamlValue> {
+  return { memory: memorySize(parseSize(limits.memory)), pids: pidsLimit };
 }
 
 /** Converts a CPU quantity to Docker's format: `500m` is `0.5`. */
@@ -99,12 +101,12 @@ function goDuration(text: string): string {
 }
 
 /** Some images contain no program that could run a health check. */
-export function isChecked({ healthCheck }: PlannedService): boolean {
+export function hasHealthCheck({ healthCheck }: PlannedService): boolean {
   return healthCheck.command.length > 0;
 }
 
-function healthCheckOf(service: PlannedService): YamlValue | undefined {
-  if (!isChecked(service)) return undefined;
+function renderHealthCheck(service: PlannedService): YamlValue | undefined {
+  if (!hasHealthCheck(service)) return undefined;
   const { command, interval, timeout, retries, startPeriod } = service.healthCheck;
   return {
     // The Docker CLI passes the user's proxy settings to containers, and busybox wget supports no proxy exceptions.
@@ -116,7 +118,7 @@ function healthCheckOf(service: PlannedService): YamlValue | undefined {
   };
 }
 
-export function listOrNothing(list: YamlValue[]): YamlValue[] | undefined {
+export function nonEmpty(list: YamlValue[]): YamlValue[] | undefined {
   return list.length === 0 ? undefined : list;
 }
 

@@ -35,18 +35,18 @@ interface Parsed {
 const [first, , balancer, grafana] = fullPlan.services;
 assert.ok(first && balancer && grafana);
 
-function textOf(plan: ServicePlan, made = materials): string {
+function render(plan: ServicePlan, made = materials): string {
   const { files, main } = swarmStack(plan, made, requests);
   return files.find(({ path }) => path === main)?.text ?? "";
 }
 
 function read(plan: ServicePlan, made = materials): Parsed {
-  return parse(textOf(plan, made), { maxAliasCount: 0 }) as Parsed;
+  return parse(render(plan, made), { maxAliasCount: 0 }) as Parsed;
 }
 
 describe("a plan with all features", () => {
   test("matches the golden file", () => {
-    assert.equal(textOf(fullPlan), readFileSync(join(import.meta.dirname, "testing", "full-plan.stack.yaml"), "utf8"));
+    assert.equal(render(fullPlan), readFileSync(join(import.meta.dirname, "testing", "full-plan.stack.yaml"), "utf8"));
   });
 
   test("has companion files that only the Docker CLI reads", () => {
@@ -67,7 +67,7 @@ describe("a plan with all features", () => {
   });
 
   test("contains no secret", () => {
-    const text = textOf(fullPlan);
+    const text = render(fullPlan);
     for (const secret of secretTexts) assert.ok(!text.includes(secret), secret);
   });
 
@@ -195,7 +195,7 @@ test("escapes braces in variables and mount paths", () => {
   const environment = { OPEN: { text: "{{.Node.ID}}" }, HIDDEN: { text: "a{{b", secret: true } };
   const service = { ...grafana, environment, hostPaths: [{ host: "/srv/{{a}}", path: "/b" }] };
   const plan = { ...fullPlan, services: [service] };
-  const written = parse(textOf(plan)) as {
+  const written = parse(render(plan)) as {
     services: Record<string, { environment: unknown; volumes: { source: string }[] }>;
   };
   assert.deepEqual(written.services[service.name]?.environment, { OPEN: '{{"{{"}}.Node.ID}}' });

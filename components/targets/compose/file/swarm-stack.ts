@@ -8,26 +8,26 @@ import {
   commonParts,
   cores,
   fitsOneLine,
-  limitsOf,
-  listOrNothing,
+  renderLimits,
+  nonEmpty,
   memorySize,
   network,
-  networkOf,
+  renderNetwork,
   stackEnvironmentFile,
   temporarySize,
-  variablesOf,
+  getVariables,
   volumeMounts,
-  volumesOf,
+  renderVolumes,
 } from "./service-parts.ts";
 import {
-  contentOf,
+  resolveContent,
   type Materials,
   octal,
-  pathBelow,
-  type WrittenFile,
-  writtenFiles,
-  type WrittenFiles,
-  yamlText,
+  joinOutputPath,
+  type OutputFile,
+  collectOutputFiles,
+  type OutputFiles,
+  renderYaml,
   type YamlValue,
 } from "./written-files.ts";
 
@@ -38,7 +38,7 @@ interface SwarmObject {
   kind: "configs" | "secrets";
   key: string;
   name: string;
-  file: WrittenFile;
+  file: OutputFile;
   grant: YamlValue;
 }
 
@@ -49,22 +49,24 @@ export type NodeRequests = PlannedService["limits"];
  * Renders a plan for Swarm, and reserves `requests` for each node. The same inputs yield the same bytes. See {@link
  * swarmProblems}.
  */
-export function swarmStack(plan: ServicePlan, materials: Materials, requests: NodeRequests): WrittenFiles {
+export function swarmStack(plan: ServicePlan, materials: Materials, requests: NodeRequests): OutputFiles {
   const { cluster, services } = plan;
-  const made = services.map(untemplated).map((service) => ({ service, ...filesOf(cluster, service, materials) }));
-  const objects = made.flatMap((service) => service.objects);
-  const text = yamlText(comment(plan), {
+  const rendered = services
+    .map(escapeTemplates)
+    .map((service) => ({ service, ...renderFiles(cluster, service, materials) }));
+  const objects = rendered.flatMap((service) => service.objects);
+  const text = renderYaml(headerComment(plan), {
     // Older Docker versions treat a file without a version as Compose format 1.
     version: "3.9",
     services: Object.fromEntries(
-      made.map(({ service, objects: own, environmentFile }) => [
+      rendered.map(({ service, objects: own, environmentFile }) => [
         service.name,
         {
           ...commonParts(service),
           env_file: environmentFile === undefined ? undefined : [`./${environmentFile.path}`],
-          configs: grantsOf(own, "configs"),
-          secrets: grantsOf(own, "secrets"),
-          volumes: listOrNothing([
+          configs: renderGrants(own, "configs"),
+          secrets: renderGrants(own, "secrets"),
+          volumes: nonEmpty([
             ...service.hostPaths.map(({ host, path }): YamlValue => ({
               type: "bind",
               source: host,
@@ -80,28 +82,28 @@ export function swarmStack(plan: ServicePlan, materials: Materials, requests: No
               tmpfs: { size: temporarySize(directory) },
             })),
           ]),
-          ports: listOrNothing(portsOf(service)),
-          deploy: deployOf(cluster, service, requests),
+          ports: nonEmpty(renderPorts(service)),
+          deploy: renderDeploy(cluster, service, requests),
         },
       ]),
     ),
     networks: {
       // Traffic between services crosses the network between hosts.
-      [network]: networkOf(plan, { driver: "overlay", driver_opts: { encrypted: "true" } }),
+      [network]: renderNetwork(plan, { driver: "overlay", driver_opts: { encrypted: "true" } }),
     },
-    volumes: volumesOf(cluster, services),
-    configs: definitionsOf(objects, "configs"),
-    secrets: definitionsOf(objects, "secrets"),
+    volumes: renderVolumes(cluster, services),
+    configs: renderDefinitions(objects, "configs"),
+    secrets: renderDefinitions(objects, "secrets"),
   });
-  const beside = made.flatMap(({ objects: own, environmentFile }) => [
+  const extraFiles = rendered.flatMap(({ objects: own, environmentFile }) => [
     ...own.map(({ file }) => file),
     ...(environmentFile === undefined ? [] : [environmentFile]),
   ]);
-  return writtenFiles({ path: stackFileName, text, secret: false }, beside);
+  return collectOutputFiles({ path: stackFileName, text, secret: false }, extraFiles);
 }
 
 /** Swarm evaluates variables and mount paths as Go templates. */
-function untemplated(service: PlannedService): PlannedService {
+function escapeTemplates(service: PlannedService): PlannedService {
   const { environment, hostPaths, writtenPaths = [] } = service;
   return {
     ...service,
@@ -127,7 +129,7 @@ export function swarmProblems({ subnet, services }: ServicePlan): Problem[] {
   }
   const address = services
     .flatMap(({ ports }) => ports.flatMap(({ publish }) => publish ?? []))
-    .find((publish) => reachOf(publish) === "one")?.address;
+    .find((publish) => getExposure(publish) === "one")?.address;
   if (address !== undefined) {
     const want = "0.0.0.0 (every address of a machine) or 127.0.0.1 (nothing is published): a swarm knows no others";
     const message = `publish_address must be ${want}, got ${show(address)}`;
@@ -149,7 +151,7 @@ export function swarmProblems({ subnet, services }: ServicePlan): Problem[] {
     problems.push({ severity: "error", path, message: `${path} must be ${want}`, want, rule: "swarm-chooses-devices" });
   }
   for (const service of services) {
-    for (const [name, value] of Object.entries(variablesOf(service, true))) {
+    for (const [name, value] of Object.entries(getVariables(service, true))) {
       if (fitsOneLine(value)) continue;
       const want = "a value of one line: a stack reads secret variables from a file with a line for each";
       const message = `${name} of ${service.name} must be ${want}`;
@@ -168,20 +170,20 @@ export function neededCores({ services }: ServicePlan): number {
 export function unpublishedPorts({ services }: ServicePlan): { service: string; port: number }[] {
   return services.flatMap(({ name: service, ports }) =>
     ports.flatMap(({ port, publish }) =>
-      publish !== undefined && reachOf(publish) === "host" ? [{ service, port }] : [],
+      publish !== undefined && getExposure(publish) === "host" ? [{ service, port }] : [],
     ),
   );
 }
 
 /** Returns the commands that assign each pinned service to a Swarm host. */
 export function labelCommands({ cluster, services }: ServicePlan): string[] {
-  const labels = services.filter(isPinned).map((service) => machineLabel(cluster, service));
+  const labels = services.filter(isPinned).map((service) => hostLabel(cluster, service));
   return [...new Set(labels)].map((label) => `docker node update --label-add ${label}=true MACHINE`);
 }
 
-function comment(plan: ServicePlan): string[] {
+function headerComment(plan: ServicePlan): string[] {
   const { cluster, services } = plan;
-  const left = unpublishedPorts(plan).map(({ service, port }) => `${service}:${port}`);
+  const unpublished = unpublishedPorts(plan).map(({ service, port }) => `${service}:${port}`);
   return [
     `The quorumkit cluster ${cluster} for a Docker swarm: ${services.map(({ name }) => name).join(", ")}.`,
     "Written by `quorumkit compose-file`. What is changed here by hand is undone by its next run: change the stack file",
@@ -193,23 +195,23 @@ function comment(plan: ServicePlan): string[] {
     "",
     `  start, update   docker stack deploy --compose-file ${stackFileName} ${cluster}`,
     `  stop            docker stack rm ${cluster}    (the data stays in volumes of the machines)`,
-    ...(left.length === 0
+    ...(unpublished.length === 0
       ? []
-      : ["", `Not published, since a swarm can't do so on the loopback address alone: ${left.join(", ")}.`]),
+      : ["", `Not published, since a swarm can't do so on the loopback address alone: ${unpublished.join(", ")}.`]),
   ];
 }
 
-function filesOf(
+function renderFiles(
   cluster: string,
   service: PlannedService,
   materials: Materials,
-): { objects: SwarmObject[]; environmentFile?: WrittenFile } {
+): { objects: SwarmObject[]; environmentFile?: OutputFile } {
   const objects = service.files.flatMap(({ directory, files }) =>
     files.map((file): SwarmObject => {
-      const { text, secret } = contentOf(service, file, materials);
+      const { text, secret } = resolveContent(service, file, materials);
       const kind = secret ? "secrets" : "configs";
-      const path = pathBelow(secret ? "secrets" : "config", service.name, directory, file.name);
-      const target = `/${pathBelow(directory, file.name)}`;
+      const path = joinOutputPath(secret ? "secrets" : "config", service.name, directory, file.name);
+      const target = `/${joinOutputPath(directory, file.name)}`;
       const hash = createHmac("sha256", materials.nameKey)
         .update(JSON.stringify([cluster, service.name, target, text]))
         .digest("hex")
@@ -227,49 +229,49 @@ function filesOf(
       };
     }),
   );
-  const secrets = variablesOf(service, true);
+  const secrets = getVariables(service, true);
   if (Object.keys(secrets).length === 0) return { objects };
-  const path = pathBelow("secrets", `${service.name}.env`);
+  const path = joinOutputPath("secrets", `${service.name}.env`);
   return { objects, environmentFile: { path, text: stackEnvironmentFile(secrets), secret: true } };
 }
 
-function grantsOf(objects: readonly SwarmObject[], kind: SwarmObject["kind"]): YamlValue[] | undefined {
-  return listOrNothing(objects.filter((object) => object.kind === kind).map(({ grant }) => grant));
+function renderGrants(objects: readonly SwarmObject[], kind: SwarmObject["kind"]): YamlValue[] | undefined {
+  return nonEmpty(objects.filter((object) => object.kind === kind).map(({ grant }) => grant));
 }
 
-function definitionsOf(objects: readonly SwarmObject[], kind: SwarmObject["kind"]): YamlValue | undefined {
+function renderDefinitions(objects: readonly SwarmObject[], kind: SwarmObject["kind"]): YamlValue | undefined {
   const own = objects.filter((object) => object.kind === kind);
   if (own.length === 0) return undefined;
   return Object.fromEntries(own.map(({ key, name, file }) => [key, { name, file: `./${file.path}` }]));
 }
 
 /** Classifies a published port: all addresses, one address, or loopback only. */
-function reachOf({ address }: NonNullable<ServicePort["publish"]>): "everybody" | "one" | "host" {
+function getExposure({ address }: NonNullable<ServicePort["publish"]>): "everybody" | "one" | "host" {
   if (address === "0.0.0.0" || address === "::") return "everybody";
   return address === "::1" || address === "localhost" || address.startsWith("127.") ? "host" : "one";
 }
 
 /** Uses host mode, because the routing mesh would hide client addresses. */
-function portsOf({ ports }: PlannedService): YamlValue[] {
+function renderPorts({ ports }: PlannedService): YamlValue[] {
   return ports.flatMap(({ port, publish }): YamlValue[] =>
-    publish === undefined || reachOf(publish) !== "everybody"
+    publish === undefined || getExposure(publish) !== "everybody"
       ? []
       : [{ target: port, published: publish.port, protocol: "tcp", mode: "host" }],
   );
 }
 
 function isPinned({ volumes, hostPaths, writtenPaths = [], ports }: PlannedService): boolean {
-  const published = ports.some(({ publish }) => publish !== undefined && reachOf(publish) === "everybody");
+  const published = ports.some(({ publish }) => publish !== undefined && getExposure(publish) === "everybody");
   return volumes.length > 0 || hostPaths.length > 0 || writtenPaths.length > 0 || published;
 }
 
 /** Services that share a volume run on the host of the first one. The backup volume is exempt, so members stay apart. */
-function machineLabel(cluster: string, { name, after, volumes }: PlannedService): string {
+function hostLabel(cluster: string, { name, after, volumes }: PlannedService): string {
   const [first = name] = volumes.some(({ shared, backups }) => shared === true && backups !== true) ? after : [];
   return `quorumkit.${cluster}.${first}`;
 }
 
-function deployOf(cluster: string, service: PlannedService, requests: NodeRequests): YamlValue {
+function renderDeploy(cluster: string, service: PlannedService, requests: NodeRequests): YamlValue {
   const { interval, retries, startPeriod } = service.healthCheck;
   const change = {
     parallelism: 1,
@@ -285,21 +287,21 @@ function deployOf(cluster: string, service: PlannedService, requests: NodeReques
     // Resolve to the container's own address, because nodes identify each other by it.
     endpoint_mode: "dnsrr",
     placement: {
-      ...(isPinned(service) ? { constraints: [`node.labels.${machineLabel(cluster, service)} == true`] } : {}),
+      ...(isPinned(service) ? { constraints: [`node.labels.${hostLabel(cluster, service)} == true`] } : {}),
       max_replicas_per_node: 1,
     },
     update_config: { ...change, failure_action: "rollback" },
     rollback_config: { ...change, failure_action: "pause" },
     restart_policy: { condition: "any", delay: "5s" },
     resources: {
-      limits: { cpus: cores(service.limits.cpu), ...limitsOf(service) },
-      reservations: reservationsOf(service, requests),
+      limits: { cpus: cores(service.limits.cpu), ...renderLimits(service) },
+      reservations: renderReservations(service, requests),
     },
   };
 }
 
 /** Supporting services rarely need their full limit, so they reserve only a part of it. */
-function reservationsOf(service: PlannedService, nodeRequests: NodeRequests): YamlValue {
+function renderReservations(service: PlannedService, nodeRequests: NodeRequests): YamlValue {
   const { kind, limits, gpus } = service;
   const requests = kind === "node" ? nodeRequests : service.requests;
   if (requests !== undefined) {

@@ -3,7 +3,7 @@ import { documentText } from "@quorumkit/schema";
 import { Document, isMap, isScalar, isSeq, type Node, Scalar } from "yaml";
 import type { PlannedService, ServiceFile } from "../../../plan/service.ts";
 
-export interface WrittenFile {
+export interface OutputFile {
   /** Relative to the output directory, with `/` as separator. */
   path: string;
   text: string;
@@ -13,11 +13,11 @@ export interface WrittenFile {
   reader?: { uid: number; gid: number };
 }
 
-export interface WrittenFiles {
+export interface OutputFiles {
   /** Path of the file that is passed to Docker. It is included in `files`. */
   main: string;
   /** Sorted by path. */
-  files: WrittenFile[];
+  files: OutputFile[];
 }
 
 /** Values that a plan refers to but that are generated at deployment. */
@@ -29,7 +29,7 @@ export interface Materials {
 }
 
 /** Returns a planned file's content. Throws if the materials lack it, which means that they are for a different plan. */
-export function contentOf(
+export function resolveContent(
   { name: service }: Pick<PlannedService, "name">,
   { name, content }: ServiceFile,
   { texts }: Pick<Materials, "texts">,
@@ -41,8 +41,8 @@ export function contentOf(
 }
 
 /** Sorts the files. Rejects duplicate paths, because one file would overwrite the other. */
-export function writtenFiles(main: WrittenFile, beside: readonly WrittenFile[]): WrittenFiles {
-  const files = [main, ...beside].sort((a, b) => (a.path < b.path ? -1 : 1));
+export function collectOutputFiles(main: OutputFile, others: readonly OutputFile[]): OutputFiles {
+  const files = [main, ...others].sort((a, b) => (a.path < b.path ? -1 : 1));
   for (const [index, { path }] of files.entries()) {
     if (files[index + 1]?.path === path) throw new Error(`the plan has two files at ${path}`);
   }
@@ -50,7 +50,7 @@ export function writtenFiles(main: WrittenFile, beside: readonly WrittenFile[]):
 }
 
 /** Joins parts into a path below the output directory. Throws if a part could escape it. */
-export function pathBelow(...parts: readonly string[]): string {
+export function joinOutputPath(...parts: readonly string[]): string {
   const names = parts.flatMap((part) => part.split("/")).filter((name) => name !== "");
   if (names.some((name) => name === "." || name === "..")) throw new Error(`not a path to write: ${parts.join("/")}`);
   return names.join("/");
@@ -69,7 +69,7 @@ export function octal(mode: number): Scalar {
 }
 
 /** Renders a YAML file with a header comment. Doubles every `$` in values to prevent interpolation. */
-export function yamlText(comment: readonly string[], value: YamlValue): string {
+export function renderYaml(comment: readonly string[], value: YamlValue): string {
   const document = new Document(value, { aliasDuplicateObjects: false });
   quote(document.contents);
   const lines = comment.map((line) => (line === "" ? "#" : `# ${line}`));
@@ -78,10 +78,10 @@ export function yamlText(comment: readonly string[], value: YamlValue): string {
 
 /** Strings that are safe without quotes. Some parsers read `e0` and `e-0` as numbers. */
 const plain = /^(?:\.?\/|--?)?(?![eE][-+]?\d)[A-Za-z][A-Za-z0-9_./:-]*[A-Za-z0-9]$/;
-const words = new Set(["no", "yes", "on", "off", "true", "false", "null"]);
+const reservedWords = new Set(["no", "yes", "on", "off", "true", "false", "null"]);
 
 function isPlain(text: string): boolean {
-  return plain.test(text) && !words.has(text.toLowerCase());
+  return plain.test(text) && !reservedWords.has(text.toLowerCase());
 }
 
 function quote(node: Node | null): void {

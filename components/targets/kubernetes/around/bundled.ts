@@ -16,14 +16,14 @@ import {
 } from "../../../services/prometheus/service.ts";
 import { getEnabledServices } from "../../../services/watcher.ts";
 import type { Layout, PlannedObject } from "../object.ts";
-import { makeObject } from "../common.ts";
+import { planObject } from "../common.ts";
 import { planWorkload } from "./workload.ts";
 
 /**
  * Returns the spec for rules and dashboards. The kit does not run node exporters on Kubernetes, nor Alertmanager if the
  * Prometheus operator is used. An alert on their absence would fire permanently.
  */
-export function watchedSpec({ spec, monitoring }: Layout): ClusterSpec {
+export function getMonitoredSpec({ spec, monitoring }: Layout): ClusterSpec {
   const { observability } = spec;
   return {
     ...spec,
@@ -38,8 +38,8 @@ export function watchedSpec({ spec, monitoring }: Layout): ClusterSpec {
 /** The label by which the sidecar of Grafana's Helm chart discovers dashboard ConfigMaps. */
 const dashboardLabel = { grafana_dashboard: "1" };
 
-function grafanaOf(layout: Layout): PlannedService {
-  const spec = watchedSpec(layout);
+function planBundledGrafana(layout: Layout): PlannedService {
+  const spec = getMonitoredSpec(layout);
   const { prometheus, alertmanager } = spec.observability;
   const url = (name: string, port: number) => `http://${objectName(spec, name)}:${port}`;
   const sources = {
@@ -54,10 +54,10 @@ function grafanaOf(layout: Layout): PlannedService {
 /** Plans one ConfigMap per dashboard, because together they would approach the size limit. */
 export function planDashboards(layout: Layout): PlannedObject[] {
   if (getEnabledServices(layout.spec).grafana !== true) return [];
-  return dashboardFiles(grafanaOf(layout)).map((file) =>
-    makeObject(
+  return dashboardFiles(planBundledGrafana(layout)).map((file) =>
+    planObject(
       layout,
-      { key: keyOf(file), labels: dashboardLabel, kind: "ConfigMap" },
+      { key: dashboardKey(file), labels: dashboardLabel, kind: "ConfigMap" },
       { data: { [file.name]: "text" in file.content ? file.content.text : "" } },
     ),
   );
@@ -68,7 +68,7 @@ function dashboardFiles({ files }: PlannedService): ServiceFile[] {
 }
 
 /** For example `dashboard-quorumkit-coordinator-cluster`. Uids allow characters that object names do not. */
-function keyOf({ name }: ServiceFile): string {
+function dashboardKey({ name }: ServiceFile): string {
   return `dashboard-${name
     .replace(/\.json$/, "")
     .toLowerCase()
@@ -81,36 +81,36 @@ const prometheusVolume = { size: "10Gi", series: "8GB" };
 /** Plans the bundled services that the spec enables. */
 export function planBundled(layout: Layout): PlannedObject[] {
   if (layout.monitoring !== "bundled") return [];
-  const spec = watchedSpec(layout);
+  const spec = getMonitoredSpec(layout);
   const present = getEnabledServices(spec);
   const { alertmanager, prometheus, grafana } = spec.observability;
   const objects: PlannedObject[] = [];
   if (present.alertmanager === true) {
     const config = alertmanagerConfig(spec);
     // Always use a Secret, so that the object's kind does not depend on whether a receiver has a URL.
-    const service = planAlertmanager(spec, { ...config, secret: true }, placeOf(spec, "alertmanager"));
+    const service = planAlertmanager(spec, { ...config, secret: true }, getMonitoringPlacement(spec, "alertmanager"));
     objects.push(...planWorkload(layout, service, { ports: { ui: alertmanager.port } }));
   }
   if (present.prometheus === true) {
     const options = { ports: { ui: prometheus.port }, volumeSize: prometheusVolume.size };
-    objects.push(...planWorkload(layout, prometheusOf(layout), options));
+    objects.push(...planWorkload(layout, planBundledPrometheus(layout), options));
   }
   if (present.grafana === true) {
-    const service = grafanaOf(layout);
+    const service = planBundledGrafana(layout);
     const dashboards = dashboardFiles(service);
-    const elsewhere = Object.fromEntries(dashboards.map((file) => [file.name, objectName(spec, keyOf(file))]));
-    const after = dashboards.map(keyOf);
+    const elsewhere = Object.fromEntries(dashboards.map((file) => [file.name, objectName(spec, dashboardKey(file))]));
+    const after = dashboards.map(dashboardKey);
     objects.push(...planWorkload(layout, service, { ports: { ui: grafana.port }, elsewhere, after }));
   }
   return objects;
 }
 
-function prometheusOf(layout: Layout): PlannedService {
-  const spec = watchedSpec(layout);
+function planBundledPrometheus(layout: Layout): PlannedService {
+  const spec = getMonitoredSpec(layout);
   const { monitoring, observability, name: cluster } = spec;
   const authority = getMetricsCa(spec)?.path;
   const service = prometheusService({
-    ...placeOf(spec, "prometheus"),
+    ...getMonitoringPlacement(spec, "prometheus"),
     image: { name: observability.prometheus.image, option: "observability.prometheus.image" },
     scrapeInterval: monitoring.scrapeInterval,
     retention: monitoring.metricsRetention,
@@ -130,7 +130,7 @@ function prometheusOf(layout: Layout): PlannedService {
 }
 
 /** Links in alerts point to the Service, so they work from within the cluster's network. */
-function placeOf(spec: ClusterSpec, name: "prometheus" | "alertmanager") {
+function getMonitoringPlacement(spec: ClusterSpec, name: "prometheus" | "alertmanager") {
   const { keepData } = spec.target.kubernetes;
   return { keepData, externalUrl: `http://${serviceFqdn(spec, name)}:${spec.observability[name].port}/` };
 }
@@ -140,7 +140,7 @@ function placeOf(spec: ClusterSpec, name: "prometheus" | "alertmanager") {
  * their Service's DNS records.
  */
 function scrapeJobs(layout: Layout, authority: string | undefined): ScrapeJob[] {
-  const spec = watchedSpec(layout);
+  const spec = getMonitoredSpec(layout);
   const { name: cluster, system, autoscaling, observability } = spec;
   const fixed = layout.plan.nodes.filter(({ role }) => role === "member" || !autoscaling.enabled);
   const targets = targetsByName(spec, fixed);
@@ -167,7 +167,7 @@ function scrapeJobs(layout: Layout, authority: string | undefined): ScrapeJob[] 
         ];
   return [
     ...clusterJobs(spec, { nodes: targets.nodes, around }, authority).map((job) =>
-      autoscaling.enabled && job.name === nodeJobs[system] ? { ...job, discovery: gateways(layout) } : job,
+      autoscaling.enabled && job.name === nodeJobs[system] ? { ...job, discovery: gatewayDiscovery(layout) } : job,
     ),
     ...balancers("loadBalancer", "metrics"),
     ...balancers("nginx", "nginx"),
@@ -175,7 +175,7 @@ function scrapeJobs(layout: Layout, authority: string | undefined): ScrapeJob[] 
 }
 
 /** Discovers autoscaled gateways, which share a Service with the members. */
-function gateways(layout: Layout): ScrapeDiscovery {
+function gatewayDiscovery(layout: Layout): ScrapeDiscovery {
   const { spec, plan } = layout;
   const [first] = plan.nodes.filter(({ role }) => role === "gateway");
   return {

@@ -6,7 +6,7 @@ import { checksumOf, type ClusterSpec, type Problem, show } from "@quorumkit/sch
 import type { PodComponent } from "../../../plan/kubernetes-names.ts";
 import type { PlannedService, ServiceFile, ServiceFiles } from "../../../plan/service.ts";
 import { deferred, type DeferredName, type Layout, type PlannedObject } from "../object.ts";
-import { fileMode, makeObject } from "../common.ts";
+import { fileMode, planObject } from "../common.ts";
 
 type Volume = types.input.core.v1.Volume;
 type VolumeMount = types.input.core.v1.VolumeMount;
@@ -29,18 +29,18 @@ export function planFiles(
   { files }: Pick<PlannedService, "files">,
   elsewhere: Readonly<Record<string, string>> = {},
 ): PlannedFiles {
-  const made = { config: 0, secret: 0 };
-  const headOf = (kind: "config" | "secret"): Head => {
-    made[kind] += 1;
-    return { key: `${key}-${kind}${numbered(made[kind])}`, component: key };
+  const counts = { config: 0, secret: 0 };
+  const nextHead = (kind: "config" | "secret"): Head => {
+    counts[kind] += 1;
+    return { key: `${key}-${kind}${numbered(counts[kind])}`, component: key };
   };
   const planned = files.map((directory, position) => {
     const name = `files${numbered(position + 1)}`;
     const own = directory.files.filter(({ name }) => elsewhere[name] === undefined);
     const [shown, hidden] = [own.filter((file) => !isSecret(file)), own.filter(isSecret)];
     const objects = [
-      ...(shown.length === 0 ? [] : [configMap(layout, headOf("config"), shown)]),
-      ...(hidden.length === 0 ? [] : [secretOf(layout, headOf("secret"), hidden)]),
+      ...(shown.length === 0 ? [] : [configMap(layout, nextHead("config"), shown)]),
+      ...(hidden.length === 0 ? [] : [planSecret(layout, nextHead("secret"), hidden)]),
     ];
     const volume: Volume = {
       name,
@@ -49,12 +49,12 @@ export function planFiles(
         sources: [
           ...objects.map(({ manifest: { kind, metadata } }) =>
             kind === "Secret"
-              ? { secret: { name: metadata.name, items: itemsOf(hidden) } }
-              : { configMap: { name: metadata.name, items: itemsOf(shown) } },
+              ? { secret: { name: metadata.name, items: toItems(hidden) } }
+              : { configMap: { name: metadata.name, items: toItems(shown) } },
           ),
           ...directory.files.flatMap((file) => {
-            const holder = elsewhere[file.name];
-            return holder === undefined ? [] : [{ configMap: { name: holder } }];
+            const configMapName = elsewhere[file.name];
+            return configMapName === undefined ? [] : [{ configMap: { name: configMapName } }];
           }),
         ],
       },
@@ -62,12 +62,14 @@ export function planFiles(
     const mount: VolumeMount = { name, mountPath: directory.directory, readOnly: true };
     return { objects, volume, mount };
   });
-  const held = files.filter(({ reload }) => reload?.kind !== "watches");
+  const unwatched = files.filter(({ reload }) => reload?.kind !== "watches");
   return {
     objects: planned.flatMap(({ objects }) => objects),
     volumes: planned.map(({ volume }) => volume),
     mounts: planned.map(({ mount }) => mount),
-    ...(held.length === 0 ? {} : { checksum: checksumOf(held.map((directory) => fingerprint(layout, directory))) }),
+    ...(unwatched.length === 0
+      ? {}
+      : { checksum: checksumOf(unwatched.map((directory) => fingerprint(layout, directory))) }),
   };
 }
 
@@ -82,33 +84,33 @@ interface Head {
 }
 
 function configMap(layout: Layout, head: Head, files: readonly ServiceFile[]): PlannedObject {
-  return makeObject(layout, { ...head, kind: "ConfigMap" }, { data: textsOf(files) });
+  return planObject(layout, { ...head, kind: "ConfigMap" }, { data: toData(files) });
 }
 
-function secretOf(layout: Layout, head: Head, files: readonly ServiceFile[]): PlannedObject {
-  const fields = { type: "Opaque", stringData: textsOf(files) };
-  return makeObject(layout, { ...head, kind: "Secret", secret: true }, fields);
+function planSecret(layout: Layout, head: Head, files: readonly ServiceFile[]): PlannedObject {
+  const fields = { type: "Opaque", stringData: toData(files) };
+  return planObject(layout, { ...head, kind: "Secret", secret: true }, fields);
 }
 
 function isSecret({ content }: ServiceFile): boolean {
   return "from" in content || content.secret === true;
 }
 
-function textsOf(files: readonly ServiceFile[]): Record<string, string> {
+function toData(files: readonly ServiceFile[]): Record<string, string> {
   return Object.fromEntries(
     files.map((file) => [
-      keyOf(file),
+      toDataKey(file),
       "from" in file.content ? deferred(file.content.from as DeferredName) : file.content.text,
     ]),
   );
 }
 
-function itemsOf(files: readonly ServiceFile[]): { key: string; path: string }[] {
-  return files.map((file) => ({ key: keyOf(file), path: file.name }));
+function toItems(files: readonly ServiceFile[]): { key: string; path: string }[] {
+  return files.map((file) => ({ key: toDataKey(file), path: file.name }));
 }
 
 /** ConfigMap keys cannot contain slashes. */
-function keyOf({ name }: ServiceFile): string {
+function toDataKey({ name }: ServiceFile): string {
   return name.replaceAll("/", ".");
 }
 
@@ -138,7 +140,7 @@ interface MountedFile {
 }
 
 /** Returns the mount that provides the file at a path, if any. */
-export function mountOf({ target }: Pick<ClusterSpec, "target">, path: string): MountedFile | undefined {
+export function findMount({ target }: Pick<ClusterSpec, "target">, path: string): MountedFile | undefined {
   const directory = posix.dirname(path);
   const mount = target.kubernetes.mounts.find(
     (each) =>
@@ -153,18 +155,18 @@ export function planMounts(
   spec: Pick<ClusterSpec, "target">,
   paths: readonly string[],
 ): { volumes: types.input.core.v1.Volume[]; mounts: types.input.core.v1.VolumeMount[] } {
-  const found = paths.flatMap((path) => mountOf(spec, path) ?? []);
+  const found = paths.flatMap((path) => findMount(spec, path) ?? []);
   const used = [...new Set(found.map(({ mount }) => mount))];
-  const nameOf = (mount: Mount) => `mount-${spec.target.kubernetes.mounts.indexOf(mount) + 1}`;
+  const volumeName = (mount: Mount) => `mount-${spec.target.kubernetes.mounts.indexOf(mount) + 1}`;
   return {
     volumes: used.map((mount): types.input.core.v1.Volume => {
       const items = found.filter((file) => file.mount === mount).map(({ key }) => ({ key, path: key }));
       const { secret, configMap = "" } = mount;
       return secret === undefined
-        ? { name: nameOf(mount), configMap: { name: configMap, items } }
-        : { name: nameOf(mount), secret: { secretName: secret, items, defaultMode: fileMode } };
+        ? { name: volumeName(mount), configMap: { name: configMap, items } }
+        : { name: volumeName(mount), secret: { secretName: secret, items, defaultMode: fileMode } };
     }),
-    mounts: used.map((mount) => ({ name: nameOf(mount), mountPath: mount.directory, readOnly: true })),
+    mounts: used.map((mount) => ({ name: volumeName(mount), mountPath: mount.directory, readOnly: true })),
   };
 }
 
@@ -175,7 +177,7 @@ export function mountProblems(
   files: readonly { option: string; path: string | undefined }[],
 ): Problem[] {
   return files.flatMap(({ option, path }): Problem[] => {
-    if (path === undefined || mountOf(spec, path) !== undefined) return [];
+    if (path === undefined || findMount(spec, path) !== undefined) return [];
     const want = `a file in the directory of one of target.kubernetes.mounts, for example a mount with directory: ${posix.dirname(path)}`;
     const message = `${option} must be ${want}, since ${reader} reads it, got ${show(path)}`;
     return [{ severity: "error", path: option, message, got: path, want, rule: "files-are-mounted" }];

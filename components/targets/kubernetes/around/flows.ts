@@ -7,13 +7,13 @@ import { apiEndpoint } from "../../../plan/endpoints.ts";
 import type { Layout } from "../object.ts";
 import type { PodComponent } from "../../../plan/kubernetes-names.ts";
 import { balancerPorts } from "./load-balancer.ts";
-import { betweenNodes, nodeComponents, nodePorts } from "../common.ts";
-import { watchedSpec } from "./bundled.ts";
+import { peerPurposes, nodeComponents, nodePorts } from "../common.ts";
+import { getMonitoredSpec } from "./bundled.ts";
 import { publicPorts } from "./public-service.ts";
-import { regionFlows, witnessClients } from "./region-flows.ts";
+import { regionFlows, witnessClientFlows } from "./region-flows.ts";
 
 /** One side of a flow. */
-export type Party =
+export type FlowPeer =
   /** The cluster's pods with these components, or all its pods if the list is empty. */
   | { pods: readonly PodComponent[] }
   /** The nodes of the named cluster in the same namespace. */
@@ -37,8 +37,8 @@ export interface Flow {
   name: string;
   /** Shown in the policy's annotation. */
   description: string;
-  from: readonly Party[];
-  to: Party;
+  from: readonly FlowPeer[];
+  to: FlowPeer;
   /** Default: all ports. */
   ports?: readonly FlowPort[];
 }
@@ -48,11 +48,11 @@ const dnsPort = 53;
 export function listFlows(layout: Layout): Flow[] {
   return [
     ...nodeFlows(layout),
-    ...(witnessClients(layout) ?? clientFlows(layout)),
+    ...(witnessClientFlows(layout) ?? clientFlows(layout)),
     ...regionFlows(layout),
     ...metricsFlows(layout),
-    ...watcherFlows(layout),
-    ...outward(layout),
+    ...monitoringFlows(layout),
+    ...egressFlows(layout),
   ];
 }
 
@@ -65,7 +65,7 @@ function nodeFlows(layout: Layout): Flow[] {
     description: `${components.map((each) => names[each]).join(" and ")} reach ${names[component]}: API, traffic between nodes and consensus`,
     from: [{ pods: components }],
     to: { pods: [component] },
-    ports: numbers(nodePorts(layout, component, betweenNodes)),
+    ports: toPorts(nodePorts(layout, component, peerPurposes)),
   }));
 }
 
@@ -75,23 +75,23 @@ function clientFlows(layout: Layout): Flow[] {
   const { clientNamespaces, clientNetworks } = spec.target.kubernetes.networkPolicies;
   const balanced = spec.loadBalancer.enabled;
   const open = clientNamespaces.length === 0 && clientNetworks.length === 0;
-  const pods: Party[] = clientNamespaces.length === 0 ? [] : [{ namespaces: clientNamespaces }];
-  const networks: Party[] = clientNetworks.length === 0 ? [] : [{ networks: clientNetworks }];
+  const pods: FlowPeer[] = clientNamespaces.length === 0 ? [] : [{ namespaces: clientNamespaces }];
+  const networks: FlowPeer[] = clientNetworks.length === 0 ? [] : [{ networks: clientNetworks }];
   const front: Flow = {
     name: "clients",
     description: `clients reach ${balanced ? "the load balancer" : "the API of the nodes"}`,
     from: open ? [{ everybody: true }] : [...pods, ...networks],
     to: { pods: balanced ? ["load-balancer"] : nodeComponents(layout) },
-    ports: numbers(publicPorts(layout).map(({ number }) => number)),
+    ports: toPorts(publicPorts(layout).map(({ number }) => number)),
   };
   // Only pods can bypass the load balancer, through the nodes' Service.
-  const inside: Party[] = open ? [{ everyNamespace: true }] : pods;
+  const inside: FlowPeer[] = open ? [{ everyNamespace: true }] : pods;
   const direct: Flow = {
     name: "clients-nodes",
     description: "clients within Kubernetes reach the API of the nodes",
     from: inside,
     to: { pods: nodeComponents(layout) },
-    ports: numbers(nodePorts(layout, "node", ["api", "api-tls"])),
+    ports: toPorts(nodePorts(layout, "node", ["api", "api-tls"])),
   };
   const ports = [...new Set(layout.plan.nodes.map((node) => apiEndpoint(node).port))];
   const behind: Flow = {
@@ -99,14 +99,14 @@ function clientFlows(layout: Layout): Flow[] {
     description: "the load balancer reaches the API of the nodes",
     from: [{ pods: ["load-balancer"] }],
     to: { pods: nodeComponents(layout) },
-    ports: numbers(ports),
+    ports: toPorts(ports),
   };
   const backup: Flow = {
     name: "backup-nodes",
     description: "backups are asked for at the API of the nodes",
     from: [{ pods: ["backup"] }],
     to: { pods: nodeComponents(layout) },
-    ports: numbers(ports),
+    ports: toPorts(ports),
   };
   const beside = balanced ? [...(inside.length > 0 ? [direct] : []), behind] : [];
   return [front, ...beside, ...(spec.backup.enabled ? [backup] : [])];
@@ -116,7 +116,7 @@ function metricsFlows(layout: Layout): Flow[] {
   const { spec } = layout;
   const { monitoringNamespaces } = spec.target.kubernetes.networkPolicies;
   const own = layout.monitoring === "bundled" && getEnabledServices(spec).prometheus === true;
-  const from: Party[] = [
+  const from: FlowPeer[] = [
     ...(own ? [{ pods: ["prometheus" as const] }] : []),
     ...(monitoringNamespaces.length === 0 ? [] : [{ namespaces: monitoringNamespaces }]),
   ];
@@ -128,44 +128,44 @@ function metricsFlows(layout: Layout): Flow[] {
     description: "the metrics of the nodes are collected",
     from,
     to: { pods: nodeComponents(layout) },
-    ports: numbers(nodePorts(layout, "node", ["metrics"])),
+    ports: toPorts(nodePorts(layout, "node", ["metrics"])),
   };
   const balancers: Flow = {
     name: "metrics-load-balancer",
     description: "the metrics of the load balancer and of its nginx are collected",
     from,
     to: { pods: ["load-balancer"] },
-    ports: numbers(exported),
+    ports: toPorts(exported),
   };
   return [...(spec.monitoring.enabled ? [nodes] : []), ...(spec.loadBalancer.enabled ? [balancers] : [])];
 }
 
 /** Traffic between the bundled Prometheus, Alertmanager and Grafana, and access to their UIs. */
-function watcherFlows(layout: Layout): Flow[] {
+function monitoringFlows(layout: Layout): Flow[] {
   if (layout.monitoring !== "bundled") return [];
-  const spec = watchedSpec(layout);
+  const spec = getMonitoredSpec(layout);
   const present = getEnabledServices(spec);
   const { clientNamespaces, clientNetworks, monitoringNamespaces } = spec.target.kubernetes.networkPolicies;
   const named = [...new Set([...clientNamespaces, ...monitoringNamespaces])];
   const open = clientNamespaces.length === 0 && clientNetworks.length === 0;
-  const people: Party[] = open ? [{ everyNamespace: true }] : named.length === 0 ? [] : [{ namespaces: named }];
+  const uiClients: FlowPeer[] = open ? [{ everyNamespace: true }] : named.length === 0 ? [] : [{ namespaces: named }];
   const flow = (from: "prometheus" | "grafana", to: "prometheus" | "alertmanager", description: string): Flow => ({
     name: `${from}-${to}`,
     description,
     from: [{ pods: [from] }],
     to: { pods: [to] },
-    ports: numbers([metricsPorts[to]]),
+    ports: toPorts([metricsPorts[to]]),
   });
   const pages = (name: "prometheus" | "grafana", port: number): Flow[] =>
-    people.length === 0
+    uiClients.length === 0
       ? []
       : [
           {
             name: `pages-${name}`,
             description: `people open the pages of ${name === "grafana" ? "Grafana" : "Prometheus"}`,
-            from: people,
+            from: uiClients,
             to: { pods: [name] },
-            ports: numbers([port]),
+            ports: toPorts([port]),
           },
         ];
   const alerting = present.alertmanager === true;
@@ -182,7 +182,7 @@ function watcherFlows(layout: Layout): Flow[] {
   ];
 }
 
-function outward(layout: Layout): Flow[] {
+function egressFlows(layout: Layout): Flow[] {
   const { spec } = layout;
   const { egressNetworks } = spec.target.kubernetes.networkPolicies;
   const alerting = layout.monitoring === "bundled" && getEnabledServices(spec).alertmanager === true;
@@ -225,11 +225,11 @@ function bucketFlows(layout: Layout): Flow[] {
       description: "members bring backups to their bucket, and restore drills fetch them",
       from: [{ pods: ["node"] }],
       to: prefixLength === undefined ? { everybody: true } : { networks: [`${address}/${prefixLength}`] },
-      ports: numbers([port === "" ? (protocol === "https:" ? 443 : 80) : Number(port)]),
+      ports: toPorts([port === "" ? (protocol === "https:" ? 443 : 80) : Number(port)]),
     },
   ];
 }
 
-function numbers(ports: readonly number[]): FlowPort[] {
+function toPorts(ports: readonly number[]): FlowPort[] {
   return [...new Set(ports)].map((port) => ({ port }));
 }

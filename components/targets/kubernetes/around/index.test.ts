@@ -3,8 +3,8 @@ import { test } from "node:test";
 import { parse } from "yaml";
 import { deferred } from "../object.ts";
 import { planNodes } from "../nodes/index.ts";
-import { planAround, planServices } from "./index.ts";
-import { layoutOf, objectOf, onKubernetes, podOf } from "./testing/layouts.ts";
+import { planAddons, planServices } from "./index.ts";
+import { createLayout, getObjectFields, onKubernetes, getPodSpec } from "./testing/layouts.ts";
 
 const balancer = [
   "load-balancer-config",
@@ -22,37 +22,37 @@ const prometheus = ["prometheus-config", "prometheus", "prometheus-service"];
 const grafana = ["grafana-config", "grafana-secret", "grafana", "grafana-service"];
 const monitors = ["monitor-nodes", "rules", "monitor-load-balancer"];
 
-function keysOf(more = {}, monitoring: "bundled" | "operator" = "bundled"): string[] {
-  return planServices(layoutOf(more, monitoring)).map(({ key }) => key);
+function getKeys(more = {}, monitoring: "bundled" | "operator" = "bundled"): string[] {
+  return planServices(createLayout(more, monitoring)).map(({ key }) => key);
 }
 
 test("plans the services that the spec enables, as on a Docker host", () => {
-  assert.deepEqual(keysOf(), [...balancer, "public", ...dashboards, ...alertmanager, ...prometheus, ...grafana]);
-  assert.deepEqual(keysOf({}, "operator"), [...balancer, "public", ...dashboards, ...monitors]);
-  assert.deepEqual(keysOf({ load_balancer: { enabled: false }, monitoring: { alerting_enabled: false } }), [
+  assert.deepEqual(getKeys(), [...balancer, "public", ...dashboards, ...alertmanager, ...prometheus, ...grafana]);
+  assert.deepEqual(getKeys({}, "operator"), [...balancer, "public", ...dashboards, ...monitors]);
+  assert.deepEqual(getKeys({ load_balancer: { enabled: false }, monitoring: { alerting_enabled: false } }), [
     "public",
     ...dashboards.filter((key) => !key.endsWith("load-balancer")),
     ...prometheus,
     ...grafana,
   ]);
   for (const monitoring of ["bundled", "operator"] as const) {
-    assert.deepEqual(keysOf({ monitoring: { enabled: false } }, monitoring), [...balancer, "public"]);
+    assert.deepEqual(getKeys({ monitoring: { enabled: false } }, monitoring), [...balancer, "public"]);
     const off = { observability: { prometheus: { enabled: false } } };
-    assert.deepEqual(keysOf(off, monitoring), [...balancer, "public"]);
+    assert.deepEqual(getKeys(off, monitoring), [...balancer, "public"]);
   }
   const withoutGrafana = { observability: { grafana: { enabled: false } } };
-  assert.deepEqual(keysOf(withoutGrafana), [...balancer, "public", ...alertmanager, ...prometheus]);
-  assert.deepEqual(keysOf(withoutGrafana, "operator"), [...balancer, "public", ...monitors]);
+  assert.deepEqual(getKeys(withoutGrafana), [...balancer, "public", ...alertmanager, ...prometheus]);
+  assert.deepEqual(getKeys(withoutGrafana, "operator"), [...balancer, "public", ...monitors]);
 });
 
 test("every object is unique and comes after its dependencies", () => {
   for (const monitoring of ["bundled", "operator"] as const) {
-    const layout = layoutOf(
+    const layout = createLayout(
       { gateways: 1, ...onKubernetes({ ingress: { kind: "ingress", host: "a.example.com" } }) },
       monitoring,
     );
     const nodes = planNodes(layout);
-    const around = planAround(layout);
+    const around = planAddons(layout);
     const objects = [...nodes, ...around];
     const seen = new Set(nodes.map(({ key }) => key));
     for (const { key, after } of around) {
@@ -70,9 +70,9 @@ test("every object is unique and comes after its dependencies", () => {
 });
 
 test("load balancers are spread over nodes, and only the exporter in the same pod can read nginx's status", () => {
-  const objects = planServices(layoutOf());
-  assert.equal(objectOf(objects, "load-balancer").spec["replicas"], 2);
-  const pod = podOf(objects, "load-balancer");
+  const objects = planServices(createLayout());
+  assert.equal(getObjectFields(objects, "load-balancer").spec["replicas"], 2);
+  const pod = getPodSpec(objects, "load-balancer");
   assert.deepEqual(
     pod.containers.map(({ name, ports }) => [name, ports]),
     [
@@ -94,29 +94,32 @@ test("load balancers are spread over nodes, and only the exporter in the same po
   );
   // 35 s for its own shutdown, plus 5 s for draining.
   assert.equal(pod["terminationGracePeriodSeconds"], 40);
-  const { nodes } = parse(objectOf(objects, "load-balancer-config").data?.["balancer.yaml"] ?? "") as {
+  const { nodes } = parse(getObjectFields(objects, "load-balancer-config").data?.["balancer.yaml"] ?? "") as {
     nodes: { host: string; port: number }[];
   };
   assert.deepEqual(
     nodes.map(({ host, port }) => `${host}:${port}`),
     [1, 2, 3].map((number) => `orders-${number}.orders-nodes.orders.svc.cluster.local:8080`),
   );
-  assert.match(objectOf(objects, "load-balancer-config-2").data?.["nginx.conf"] ?? "", /listen 127\.0\.0\.1:8088;/);
-  const { maxUnavailable, selector } = objectOf(objects, "load-balancer-budget").spec;
+  assert.match(
+    getObjectFields(objects, "load-balancer-config-2").data?.["nginx.conf"] ?? "",
+    /listen 127\.0\.0\.1:8088;/,
+  );
+  const { maxUnavailable, selector } = getObjectFields(objects, "load-balancer-budget").spec;
   const labels = { "app.kubernetes.io/instance": "orders", "app.kubernetes.io/component": "load-balancer" };
   assert.deepEqual([maxUnavailable, selector], [1, { matchLabels: labels }]);
   const lone = planServices(
-    layoutOf({ observability: { nginx_exporter: { enabled: false } }, ...onKubernetes({ balancers: 1 }) }),
+    createLayout({ observability: { nginx_exporter: { enabled: false } }, ...onKubernetes({ balancers: 1 }) }),
   );
-  assert.equal(podOf(lone, "load-balancer").containers.length, 1);
-  assert.deepEqual(objectOf(lone, "load-balancer-service").spec["ports"], [
+  assert.equal(getPodSpec(lone, "load-balancer").containers.length, 1);
+  assert.deepEqual(getObjectFields(lone, "load-balancer-service").spec["ports"], [
     { name: "metrics", port: 9101, targetPort: "metrics", protocol: "TCP" },
   ]);
 });
 
 test("clients get one Service of the requested type", () => {
-  const publicOf = (load_balancer = {}, more = {}, api = {}) =>
-    objectOf(planServices(layoutOf({ load_balancer, api, ...onKubernetes(more) })), "public");
+  const getPublicService = (load_balancer = {}, more = {}, api = {}) =>
+    getObjectFields(planServices(createLayout({ load_balancer, api, ...onKubernetes(more) })), "public");
   const port = (name: string, number: number, targetPort = name) => ({
     name,
     port: number,
@@ -125,7 +128,7 @@ test("clients get one Service of the requested type", () => {
   });
   const selector = { "app.kubernetes.io/instance": "orders", "app.kubernetes.io/component": "load-balancer" };
   const tls = { enabled: true, cert_file: "/etc/o/tls.crt", key_file: "/etc/o/tls.key" };
-  const made = publicOf({}, { annotations: { "example.com/pool": "a" } });
+  const made = getPublicService({}, { annotations: { "example.com/pool": "a" } });
   assert.deepEqual(made.metadata.annotations, { "example.com/pool": "a" });
   assert.deepEqual(made.spec, {
     type: "LoadBalancer",
@@ -133,19 +136,22 @@ test("clients get one Service of the requested type", () => {
     ports: [port("http", 80), port("https", 443)],
     externalTrafficPolicy: "Local",
   });
-  assert.deepEqual(publicOf({ service_type: "ClusterIP", tls, https_port: 8443 }).spec, {
+  assert.deepEqual(getPublicService({ service_type: "ClusterIP", tls, https_port: 8443 }).spec, {
     type: "ClusterIP",
     selector,
     ports: [port("http", 80), port("https", 8443)],
   });
-  const nodePort = publicOf({ service_type: "NodePort", tls }, { node_port: 30_443 }).spec;
+  const nodePort = getPublicService({ service_type: "NodePort", tls }, { node_port: 30_443 }).spec;
   assert.deepEqual(nodePort["ports"], [port("http", 80), { ...port("https", 443), nodePort: 30_443 }]);
   assert.equal(nodePort["externalTrafficPolicy"], "Cluster");
-  const told = publicOf({ service_type: "NodePort" }, { network_policies: { client_networks: ["10.0.0.0/8"] } }).spec;
+  const told = getPublicService(
+    { service_type: "NodePort" },
+    { network_policies: { client_networks: ["10.0.0.0/8"] } },
+  ).spec;
   assert.equal(told["externalTrafficPolicy"], "Local");
-  const bare = publicOf({ enabled: false }, {}, { tls, plain_http: "redirect" });
+  const bare = getPublicService({ enabled: false }, {}, { tls, plain_http: "redirect" });
   assert.deepEqual(bare.spec["ports"], [port("http", 80, "api"), port("https", 443, "api-tls")]);
-  const nodes = objectOf(planNodes(layoutOf()), "client").spec["selector"];
+  const nodes = getObjectFields(planNodes(createLayout()), "client").spec["selector"];
   assert.deepEqual(bare.spec["selector"], nodes);
 });
 
@@ -156,8 +162,8 @@ interface ScrapeConfig {
 }
 
 test("Prometheus scrapes members by name and discovers dynamic pods through their Service", () => {
-  const jobsOf = (more = {}) => {
-    const text = objectOf(planServices(layoutOf(more)), "prometheus-config").data?.["prometheus.yml"] ?? "";
+  const getJobs = (more = {}) => {
+    const text = getObjectFields(planServices(createLayout(more)), "prometheus-config").data?.["prometheus.yml"] ?? "";
     return (parse(text) as { scrape_configs: ScrapeConfig[] }).scrape_configs.map((job) => [
       job.job_name,
       (job.static_configs ?? []).map(({ targets, labels }) =>
@@ -175,11 +181,11 @@ test("Prometheus scrapes members by name and discovers dynamic pods through thei
   const more = { observability: { alertmanager: { port: 19_093 } }, ...onKubernetes({ namespace: "prod" }) };
   const node = (id: string) => `${id}.orders-nodes.prod.svc.cluster.local:9090 orders ${id}`;
   const members = ["orders-1", "orders-2", "orders-3"].map(node);
-  assert.deepEqual(jobsOf({ ...more, gateways: 1 }), [
+  assert.deepEqual(getJobs({ ...more, gateways: 1 }), [
     ["coordinator", [...members, node("orders-gateway-1")], []],
     ...around,
   ]);
-  assert.deepEqual(jobsOf({ ...more, autoscaling: { enabled: true } }), [
+  assert.deepEqual(getJobs({ ...more, autoscaling: { enabled: true } }), [
     ["coordinator", members, ["_metrics._tcp.orders-nodes.prod.svc.cluster.local"]],
     ...around,
   ]);
@@ -192,7 +198,7 @@ test("HTTPS metrics are verified with the spec's CA, which is the only file moun
     monitoring: { tls: true },
     ...onKubernetes({ mounts: [{ secret: "api", directory: "/etc/o" }], monitoring: { labels: { release: "x" } } }),
   };
-  const pod = podOf(planServices(layoutOf(more)), "prometheus");
+  const pod = getPodSpec(planServices(createLayout(more)), "prometheus");
   assert.deepEqual(
     pod.volumes.find(({ name }) => name === "mount-1"),
     {
@@ -200,7 +206,7 @@ test("HTTPS metrics are verified with the spec's CA, which is the only file moun
       secret: { secretName: "api", items: [{ key: "ca.crt", path: "ca.crt" }], defaultMode: 0o440 },
     },
   );
-  const monitor = objectOf(planServices(layoutOf(more, "operator")), "monitor-nodes");
+  const monitor = getObjectFields(planServices(createLayout(more, "operator")), "monitor-nodes");
   assert.equal(monitor.kind, "PodMonitor");
   assert.equal(monitor.metadata.labels["release"], "x");
   assert.deepEqual(monitor.spec["podMetricsEndpoints"], [
@@ -220,37 +226,40 @@ test("HTTPS metrics are verified with the spec's CA, which is the only file moun
       ],
     },
   ]);
-  const nodes = objectOf(planNodes(layoutOf(more)), "nodes").spec.template?.spec.containers[0];
+  const nodes = getObjectFields(planNodes(createLayout(more)), "nodes").spec.template?.spec.containers[0];
   assert.ok((nodes?.["ports"] as { name: string }[]).some(({ name }) => name === "metrics"));
 });
 
 test("uses the same rules as other targets, without alerts for services that the kit does not run", () => {
-  const alertsOf = (groups: { rules: { alert?: string; expr: string; labels?: Record<string, string> }[] }[]) =>
+  const getAlerts = (groups: { rules: { alert?: string; expr: string; labels?: Record<string, string> }[] }[]) =>
     groups.flatMap(({ rules }) => rules.filter(({ alert }) => alert !== undefined));
-  const bundled = objectOf(planServices(layoutOf()), "prometheus-config").data?.["rules.orders.yaml"] ?? "";
-  const { groups } = parse(bundled) as { groups: Parameters<typeof alertsOf>[0] };
-  const operated = objectOf(planServices(layoutOf({}, "operator")), "rules");
+  const bundled = getObjectFields(planServices(createLayout()), "prometheus-config").data?.["rules.orders.yaml"] ?? "";
+  const { groups } = parse(bundled) as { groups: Parameters<typeof getAlerts>[0] };
+  const operated = getObjectFields(planServices(createLayout({}, "operator")), "rules");
   assert.equal(operated.kind, "PrometheusRule");
-  const absent = (rules: ReturnType<typeof alertsOf>) =>
+  const absent = (rules: ReturnType<typeof getAlerts>) =>
     rules.filter(({ alert }) => alert === "TargetAbsent").map(({ expr }) => /job="([^"]+)"/.exec(expr)?.[1]);
-  assert.deepEqual(absent(alertsOf(groups)), ["coordinator", "load-balancer", "nginx", "alertmanager"]);
-  const wire = alertsOf(operated.spec["groups"] as Parameters<typeof alertsOf>[0]);
+  assert.deepEqual(absent(getAlerts(groups)), ["coordinator", "load-balancer", "nginx", "alertmanager"]);
+  const wire = getAlerts(operated.spec["groups"] as Parameters<typeof getAlerts>[0]);
   assert.deepEqual(absent(wire), ["coordinator", "load-balancer", "nginx"]);
   assert.equal(
     wire.some(({ alert }) => alert === "QuorumLost"),
     true,
   );
-  const silent = objectOf(planServices(layoutOf({ monitoring: { alerting_enabled: false } }, "operator")), "rules");
-  assert.deepEqual(alertsOf(silent.spec["groups"] as Parameters<typeof alertsOf>[0]), []);
+  const silent = getObjectFields(
+    planServices(createLayout({ monitoring: { alerting_enabled: false } }, "operator")),
+    "rules",
+  );
+  assert.deepEqual(getAlerts(silent.spec["groups"] as Parameters<typeof getAlerts>[0]), []);
 });
 
 test("each dashboard has a labelled ConfigMap that the bundled Grafana mounts", () => {
-  const objects = planServices(layoutOf());
+  const objects = planServices(createLayout());
   const [first = ""] = dashboards;
-  const { metadata, data } = objectOf(objects, first);
+  const { metadata, data } = getObjectFields(objects, first);
   assert.equal(metadata.labels["grafana_dashboard"], "1");
   assert.deepEqual(Object.keys(data ?? {}), ["quorumkit-coordinator-cluster.json"]);
-  const volume = podOf(objects, "grafana").volumes.find(({ name }) => name === "files-2");
+  const volume = getPodSpec(objects, "grafana").volumes.find(({ name }) => name === "files-2");
   assert.deepEqual(volume, {
     name: "files-2",
     projected: { sources: dashboards.map((key) => ({ configMap: { name: `orders-${key}` } })) },
@@ -264,12 +273,12 @@ test("each dashboard has a labelled ConfigMap that the bundled Grafana mounts", 
 });
 
 test("a generated password is substituted at creation, and one from the spec appears only in its Secret", () => {
-  const grafanaOf = (more = {}) => planServices(layoutOf(more));
-  assert.deepEqual(objectOf(grafanaOf(), "grafana-secret").stringData, {
+  const planWithGrafana = (more = {}) => planServices(createLayout(more));
+  assert.deepEqual(getObjectFields(planWithGrafana(), "grafana-secret").stringData, {
     "admin-password": deferred("grafana-password"),
   });
   const secret = "correct-horse-battery";
-  const objects = grafanaOf({ observability: { grafana: { admin_password: secret } } });
+  const objects = planWithGrafana({ observability: { grafana: { admin_password: secret } } });
   assert.deepEqual(
     objects.filter(({ manifest }) => JSON.stringify(manifest).includes(secret)).map(({ key }) => key),
     ["grafana-secret"],
@@ -280,7 +289,7 @@ test("alert receivers are in a Secret, whether or not they have a URL", () => {
   const url = "https://example.com/hook-1234";
   const receivers = [{ name: "a", url }];
   for (const more of [{}, { observability: { alertmanager: { receivers } } }]) {
-    const objects = planServices(layoutOf(more));
+    const objects = planServices(createLayout(more));
     assert.equal(objects.find(({ key }) => key === "alertmanager-secret")?.secret, true);
     assert.ok(
       !objects.some(({ key, manifest }) => key !== "alertmanager-secret" && JSON.stringify(manifest).includes(url)),

@@ -17,11 +17,11 @@ export function planServices(layout: Layout): PlannedObject[] {
   ];
 }
 
-export { publicOpenings } from "./public-service.ts";
-export { aroundProblems } from "./problems.ts";
+export { getPublicListeners } from "./public-service.ts";
+export { addonProblems } from "./problems.ts";
 export { policyProblems } from "./policy-problems.ts";
 
 /** Plans all add-ons in dependency order. */
-export function planAround(layout: Layout): PlannedObject[] {
+export function planAddons(layout: Layout): PlannedObject[] {
   return [...planPolicies(layout), ...planServices(layout), ...planIngress(layout)];
 }

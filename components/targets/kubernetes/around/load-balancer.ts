@@ -9,8 +9,8 @@ import { metricsPorts } from "../../../services/prometheus/service.ts";
 import { getEnabledServices } from "../../../services/watcher.ts";
 import type { Layout, PlannedObject } from "../object.ts";
 import { objectName, selectorLabels } from "../../../plan/kubernetes-names.ts";
-import { hostOfNode } from "../place.ts";
-import { makeObject } from "../common.ts";
+import { nodeFqdn } from "../place.ts";
+import { planObject } from "../common.ts";
 import { planWorkload } from "./workload.ts";
 
 /** nginx's status endpoint, which only the exporter in the same pod can reach. */
@@ -49,7 +49,7 @@ export function planBalancers(layout: Layout): PlannedObject[] {
   const { spec } = layout;
   if (!spec.loadBalancer.enabled) return [];
   const component = "load-balancer";
-  const exporter = getEnabledServices(spec).nginxExporter === true ? [besideNginx(planNginxExporter(spec))] : [];
+  const exporter = getEnabledServices(spec).nginxExporter === true ? [asNginxSidecar(planNginxExporter(spec))] : [];
   return [
     ...planWorkload(layout, balancerService(layout), {
       replicas: spec.target.kubernetes.balancers,
@@ -59,7 +59,7 @@ export function planBalancers(layout: Layout): PlannedObject[] {
       headless: true,
       ports: { metrics: metricsPorts.loadBalancer, nginx: metricsPorts.nginx },
     }),
-    makeObject(
+    planObject(
       layout,
       { key: "load-balancer-budget", kind: "PodDisruptionBudget", name: objectName(spec, component), component },
       {
@@ -80,7 +80,7 @@ function balancerService({ spec, plan }: Layout): PlannedService {
     const { port, purpose } = apiEndpoint(node);
     return {
       id,
-      host: hostOfNode(spec, id),
+      host: nodeFqdn(spec, id),
       port,
       secure: purpose === "api-tls",
       role,
@@ -95,7 +95,7 @@ function balancerService({ spec, plan }: Layout): PlannedService {
   };
 }
 
-function besideNginx(exporter: PlannedService): PlannedService {
+function asNginxSidecar(exporter: PlannedService): PlannedService {
   const own = `http://${status.address}:${status.port}/stub_status`;
   return {
     ...exporter,

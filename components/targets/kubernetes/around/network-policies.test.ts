@@ -3,14 +3,14 @@ import { test } from "node:test";
 import type { Layout } from "../object.ts";
 import { commonLabels, type PodComponent } from "../../../plan/kubernetes-names.ts";
 import { planPolicies } from "./network-policies.ts";
-import { refusedSide, type Endpoint, type Policy } from "./policy-problems.ts";
-import { layoutOf, objectOf, onKubernetes } from "./testing/layouts.ts";
+import { findDeniedSide, type Endpoint, type Policy } from "./policy-problems.ts";
+import { createLayout, getObjectFields, onKubernetes } from "./testing/layouts.ts";
 import { listFlows } from "./flows.ts";
 
 /** Every port that a cluster listens on, the DNS port, and an unused one. */
 const ports = [53, 80, 443, 2379, 2380, 3000, 4001, 8080, 8088, 9090, 9093, 9101, 9113, 31_337];
 
-function partiesOf({ spec }: Layout): Record<string, Endpoint> {
+function createEndpoints({ spec }: Layout): Record<string, Endpoint> {
   const pod = (component: PodComponent): Endpoint => ({ namespace: "orders", labels: commonLabels(spec, component) });
   const other = (namespace: string, labels = {}): Endpoint => ({ namespace, labels });
   return {
@@ -35,13 +35,13 @@ function partiesOf({ spec }: Layout): Record<string, Endpoint> {
 /** Returns the allowed ports per pair of endpoints. DNS is allowed to any address but is listed only for the DNS server. */
 function matrix(layout: Layout): Record<string, string> {
   const policies = planPolicies(layout).map(({ manifest }) => manifest as unknown as Policy);
-  const parties = Object.entries(partiesOf(layout));
+  const parties = Object.entries(createEndpoints(layout));
   const reached: Record<string, string> = {};
   for (const [sender, from] of parties) {
     for (const [receiver, to] of parties) {
       const ours = [from, to].some((end) => "labels" in end && end.labels["app.kubernetes.io/instance"] === "orders");
       if (sender === receiver || !ours) continue;
-      const open = ports.filter((port) => refusedSide(policies, { from, to, port }) === undefined);
+      const open = ports.filter((port) => findDeniedSide(policies, { from, to, port }) === undefined);
       const all = open.length === ports.length ? "all" : open.join(" ");
       if (all !== "" && !(all === "53" && receiver !== "dns")) reached[`${sender} > ${receiver}`] = all;
     }
@@ -77,7 +77,7 @@ const names = Object.fromEntries(
   ),
 );
 const bucket = { enabled: true, storage: { type: "s3", bucket: "orders-backups", endpoint: "http://192.0.2.7:9000" } };
-const whole = { gateways: 1, backup: bucket };
+const allFeatures = { gateways: 1, backup: bucket };
 
 test("if no clients are listed, anyone reaches the load balancer, and any pod reaches the API and the UIs", () => {
   const pod = (sender: string) => ({
@@ -88,7 +88,7 @@ test("if no clients are listed, anyone reaches the load balancer, and any pod re
     [`${sender} > prometheus`]: "9090",
     [`${sender} > grafana`]: "3000",
   });
-  assert.deepEqual(matrix(layoutOf(whole)), {
+  assert.deepEqual(matrix(createLayout(allFeatures)), {
     ...inside,
     ...names,
     ...pod("neighbour"),
@@ -112,8 +112,8 @@ test("if clients are listed, only they have access, and egress is limited to the
     monitoring_namespaces: ["monitoring"],
     egress_networks: ["192.0.2.0/24"],
   };
-  const layout = layoutOf({
-    ...whole,
+  const layout = createLayout({
+    ...allFeatures,
     load_balancer: { tls: { enabled: true, cert_file: "/etc/o/tls.crt", key_file: "/etc/o/tls.key" } },
     ...onKubernetes({ network_policies }),
   });
@@ -141,7 +141,7 @@ test("if clients are listed, only they have access, and egress is limited to the
 });
 
 test("without a load balancer clients reach the nodes, and with the operator only its namespaces can scrape", () => {
-  const layout = layoutOf(
+  const layout = createLayout(
     { load_balancer: { enabled: false }, ...onKubernetes({ network_policies: { client_networks: ["10.0.0.0/8"] } }) },
     "operator",
   );
@@ -157,7 +157,7 @@ test("without a load balancer clients reach the nodes, and with the operator onl
 });
 
 test("a policy describes its flow and selects only the pods involved", () => {
-  const objects = planPolicies(layoutOf());
+  const objects = planPolicies(createLayout());
   assert.deepEqual(
     objects.map(({ key, manifest }) => `${key} ${manifest.metadata.name}`),
     [
@@ -184,7 +184,7 @@ test("a policy describes its flow and selects only the pods involved", () => {
   );
   const node = { "app.kubernetes.io/instance": "orders", "app.kubernetes.io/component": "node" };
   const list = [8080, 2379, 2380].map((port) => ({ port, protocol: "TCP" }));
-  const members = objectOf(objects, "policy-members");
+  const members = getObjectFields(objects, "policy-members");
   assert.deepEqual(members.metadata.annotations, {
     "quorumkit.io/flow": "members reach members: API, traffic between nodes and consensus",
   });
@@ -194,31 +194,31 @@ test("a policy describes its flow and selects only the pods involved", () => {
     ingress: [{ from: [{ podSelector: { matchLabels: node } }], ports: list }],
     egress: [{ to: [{ podSelector: { matchLabels: node } }], ports: list }],
   });
-  assert.deepEqual(objectOf(objects, "policy-deny").spec, {
+  assert.deepEqual(getObjectFields(objects, "policy-deny").spec, {
     podSelector: { matchLabels: { "app.kubernetes.io/instance": "orders" } },
     policyTypes: ["Ingress", "Egress"],
   });
 });
 
 test("plans no policies if they are disabled", () => {
-  assert.deepEqual(planPolicies(layoutOf(onKubernetes({ network_policies: { enabled: false } }))), []);
+  assert.deepEqual(planPolicies(createLayout(onKubernetes({ network_policies: { enabled: false } }))), []);
 });
 
 test("members reach the backup bucket at its IP address, or else on its port at any address", () => {
-  const flowOf = (storage: object) =>
-    listFlows(layoutOf({ backup: { enabled: true, storage } })).find(({ name }) => name === "backup-bucket");
+  const getBucketFlow = (storage: object) =>
+    listFlows(createLayout({ backup: { enabled: true, storage } })).find(({ name }) => name === "backup-bucket");
   const s3 = { type: "s3", bucket: "orders-backups" };
   const from = [{ pods: ["node"] }];
-  const partOf = (storage: object) => {
-    const { from: senders, to, ports } = flowOf(storage) ?? {};
+  const summarizeFlow = (storage: object) => {
+    const { from: senders, to, ports } = getBucketFlow(storage) ?? {};
     return { from: senders, to, ports };
   };
-  assert.deepEqual(partOf(s3), { from, to: { everybody: true }, ports: [{ port: 443 }] });
-  assert.deepEqual(partOf({ ...s3, endpoint: "http://192.0.2.7:9000" }), {
+  assert.deepEqual(summarizeFlow(s3), { from, to: { everybody: true }, ports: [{ port: 443 }] });
+  assert.deepEqual(summarizeFlow({ ...s3, endpoint: "http://192.0.2.7:9000" }), {
     from,
     to: { networks: ["192.0.2.7/32"] },
     ports: [{ port: 9000 }],
   });
-  assert.deepEqual(partOf({ ...s3, endpoint: "https://[2001:db8::7]" }).to, { networks: ["2001:db8::7/128"] });
-  assert.equal(flowOf({ type: "filesystem" }), undefined);
+  assert.deepEqual(summarizeFlow({ ...s3, endpoint: "https://[2001:db8::7]" }).to, { networks: ["2001:db8::7/128"] });
+  assert.equal(getBucketFlow({ type: "filesystem" }), undefined);
 });

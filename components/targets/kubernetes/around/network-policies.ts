@@ -4,8 +4,8 @@ import type { types } from "@pulumi/kubernetes";
 import type { Layout, PlannedObject } from "../object.ts";
 import { selectorLabels, type PodComponent } from "../../../plan/kubernetes-names.ts";
 import { nodeSelector } from "../nodes/index.ts";
-import { listFlows, type Flow, type Party } from "./flows.ts";
-import { makeObject } from "../common.ts";
+import { listFlows, type Flow, type FlowPeer } from "./flows.ts";
+import { planObject } from "../common.ts";
 
 type Peer = types.input.networking.v1.NetworkPolicyPeer;
 type Spec = types.input.networking.v1.NetworkPolicySpec;
@@ -16,7 +16,7 @@ const flowAnnotation = "quorumkit.io/flow";
 /** Returns nothing if target.kubernetes.network_policies.enabled is false. */
 export function planPolicies(layout: Layout): PlannedObject[] {
   if (!layout.spec.target.kubernetes.networkPolicies.enabled) return [];
-  const denied: Spec = { podSelector: selectorOf(layout, []), policyTypes: ["Ingress", "Egress"] };
+  const denied: Spec = { podSelector: toPodSelector(layout, []), policyTypes: ["Ingress", "Egress"] };
   return [
     policy(layout, "deny", "denies pods of the cluster everything that no other policy allows", denied),
     ...listFlows(layout).flatMap((flow) => flowPolicies(layout, flow)),
@@ -30,15 +30,15 @@ export function planPolicies(layout: Layout): PlannedObject[] {
 function flowPolicies(layout: Layout, { name, description, from, to, ports }: Flow): PlannedObject[] {
   const list = ports === undefined ? {} : { ports: ports.map(({ port, protocol = "TCP" }) => ({ port, protocol })) };
   const everybody = from.some((party) => "everybody" in party);
-  const ingress = [{ ...(everybody ? {} : { from: from.flatMap((party) => peersOf(layout, party)) }), ...list }];
-  const egress = [{ ...("everybody" in to ? {} : { to: peersOf(layout, to) }), ...list }];
-  const senders = from.flatMap((party) => ("pods" in party ? [selectorOf(layout, party.pods)] : []));
+  const ingress = [{ ...(everybody ? {} : { from: from.flatMap((party) => toPeers(layout, party)) }), ...list }];
+  const egress = [{ ...("everybody" in to ? {} : { to: toPeers(layout, to) }), ...list }];
+  const senders = from.flatMap((party) => ("pods" in party ? [toPodSelector(layout, party.pods)] : []));
   if (!("pods" in to)) {
     return senders.map((podSelector) =>
       policy(layout, name, description, { podSelector, policyTypes: ["Egress"], egress }),
     );
   }
-  const podSelector = selectorOf(layout, to.pods);
+  const podSelector = toPodSelector(layout, to.pods);
   const [sender] = senders;
   if (sender === undefined) {
     return [policy(layout, name, description, { podSelector, policyTypes: ["Ingress"], ingress })];
@@ -54,11 +54,11 @@ function flowPolicies(layout: Layout, { name, description, from, to, ports }: Fl
 
 function policy(layout: Layout, name: string, description: string, spec: Spec): PlannedObject {
   const annotations = { [flowAnnotation]: description };
-  return makeObject(layout, { key: `policy-${name}`, kind: "NetworkPolicy", annotations }, { spec });
+  return planObject(layout, { key: `policy-${name}`, kind: "NetworkPolicy", annotations }, { spec });
 }
 
-function peersOf(layout: Layout, party: Party): Peer[] {
-  if ("pods" in party) return [{ podSelector: selectorOf(layout, party.pods) }];
+function toPeers(layout: Layout, party: FlowPeer): Peer[] {
+  if ("pods" in party) return [{ podSelector: toPodSelector(layout, party.pods) }];
   if ("nodesOf" in party) return [{ podSelector: { matchLabels: nodeSelector({ name: party.nodesOf }) } }];
   if ("networks" in party) return party.networks.map((cidr) => ({ ipBlock: { cidr } }));
   if ("everyNamespace" in party) return [{ namespaceSelector: {} }];
@@ -76,7 +76,7 @@ function peersOf(layout: Layout, party: Party): Peer[] {
 }
 
 /** Selects the pods of these components, or all the cluster's pods if the list is empty. */
-function selectorOf({ spec }: Layout, components: readonly PodComponent[]) {
+function toPodSelector({ spec }: Layout, components: readonly PodComponent[]) {
   const [first, ...others] = components;
   if (others.length === 0) return { matchLabels: selectorLabels(spec, first) };
   return {

@@ -5,15 +5,15 @@ import { getEnabledServices } from "../../../services/watcher.ts";
 import { prometheusDuration } from "../../../services/prometheus/config.ts";
 import type { Layout, PlannedObject } from "../object.ts";
 import { getNamespace, selectorLabels } from "../../../plan/kubernetes-names.ts";
-import { hostOfNode } from "../place.ts";
+import { nodeFqdn } from "../place.ts";
 import { getMetricsCa } from "../../../services/prometheus/service.ts";
-import { makeObject, nodeComponents } from "../common.ts";
-import { watchedSpec } from "./bundled.ts";
-import { mountOf } from "./files.ts";
+import { planObject, nodeComponents } from "../common.ts";
+import { getMonitoredSpec } from "./bundled.ts";
+import { findMount } from "./files.ts";
 
 /** Returns nothing if the nodes have no metrics or observability.prometheus.enabled is false. */
 export function planMonitors(layout: Layout): PlannedObject[] {
-  const spec = watchedSpec(layout);
+  const spec = getMonitoredSpec(layout);
   if (layout.monitoring !== "operator" || getEnabledServices(spec).prometheus !== true) return [];
   const { labels } = spec.target.kubernetes.monitoring;
   const interval = prometheusDuration(spec.monitoring.scrapeInterval);
@@ -21,7 +21,7 @@ export function planMonitors(layout: Layout): PlannedObject[] {
   const input = alertInputOf(spec);
   const groups = spec.monitoring.alertingEnabled ? alertRules(input) : recordingRules(input);
   const objects = [
-    makeObject(
+    planObject(
       layout,
       { key: "monitor-nodes", kind: "PodMonitor", labels },
       {
@@ -36,19 +36,19 @@ export function planMonitors(layout: Layout): PlannedObject[] {
               port: "metrics",
               path: "/metrics",
               interval,
-              ...tlsOf(layout),
+              ...scrapeTls(layout),
               relabelings: relabel(layout, nodeJobs[spec.system]),
             },
           ],
         },
       },
     ),
-    makeObject(layout, { key: "rules", kind: "PrometheusRule", labels }, { spec: { groups: wireGroups(groups) } }),
+    planObject(layout, { key: "rules", kind: "PrometheusRule", labels }, { spec: { groups: wireGroups(groups) } }),
   ];
   if (spec.loadBalancer.enabled) {
     const exported = getEnabledServices(spec).nginxExporter === true;
     objects.push(
-      makeObject(
+      planObject(
         layout,
         { key: "monitor-load-balancer", kind: "ServiceMonitor", labels },
         {
@@ -81,10 +81,10 @@ function relabel({ spec }: Layout, job: string): Record<string, unknown>[] {
  * The operator's Prometheus scrapes pod IPs, which no certificate covers. All nodes present the same certificate, so it is
  * verified against the first node's name.
  */
-function tlsOf({ spec, plan }: Layout): Record<string, unknown> {
+function scrapeTls({ spec, plan }: Layout): Record<string, unknown> {
   if (!spec.monitoring.tls) return {};
-  const authority = getMetricsCa(spec);
-  const file = authority === undefined ? undefined : mountOf(spec, authority.path);
+  const ca = getMetricsCa(spec);
+  const file = ca === undefined ? undefined : findMount(spec, ca.path);
   const source = (mount: NonNullable<typeof file>["mount"], key: string) =>
     mount.secret === undefined
       ? { configMap: { name: mount.configMap, key } }
@@ -94,7 +94,7 @@ function tlsOf({ spec, plan }: Layout): Record<string, unknown> {
     scheme: "https",
     tlsConfig: {
       ...(file === undefined ? {} : { ca: source(file.mount, file.key) }),
-      ...(first === undefined ? {} : { serverName: hostOfNode(spec, first.id) }),
+      ...(first === undefined ? {} : { serverName: nodeFqdn(spec, first.id) }),
     },
   };
 }

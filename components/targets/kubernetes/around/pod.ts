@@ -4,7 +4,7 @@ import { parseSize } from "@quorumkit/schema";
 import type { PlannedService } from "../../../plan/service.ts";
 import type { Layout } from "../object.ts";
 import { selectorLabels, type PodComponent } from "../../../plan/kubernetes-names.ts";
-import { confinedPod, containerSecurity, pullSecrets, secondsOf, unexpanded } from "../common.ts";
+import { restrictedPodSpec, containerSecurity, pullSecrets, toSeconds, escapeExpansion } from "../common.ts";
 
 type Container = types.input.core.v1.Container;
 type PodSpec = types.input.core.v1.PodSpec;
@@ -13,7 +13,7 @@ type Probe = types.input.core.v1.Probe;
 /** Startup budget. Prometheus first replays the WAL of its last few hours. */
 const startSeconds = 900;
 
-interface PodParts {
+interface PodOptions {
   component: PodComponent;
   /** The main service, followed by its sidecars. */
   services: readonly [PlannedService, ...PlannedService[]];
@@ -27,10 +27,10 @@ interface PodParts {
   spread?: boolean;
 }
 
-export function podSpec(layout: Layout, parts: PodParts) {
-  const { component, services, volumes, drainSeconds = 0, spread = false } = parts;
+export function podSpec(layout: Layout, options: PodOptions) {
+  const { component, services, volumes, drainSeconds = 0, spread = false } = options;
   const [{ user, temporary, stopTimeout }] = services;
-  const { securityContext, ...confined } = confinedPod(user);
+  const { securityContext, ...confined } = restrictedPodSpec(user);
   const lowPort = services.some(({ ports }) => ports.some(({ port }) => port < 1024));
   return {
     ...confined,
@@ -39,11 +39,11 @@ export function podSpec(layout: Layout, parts: PodParts) {
       // This allows low ports without a capability, and restricted pod security permits it.
       ...(lowPort ? { sysctls: [{ name: "net.ipv4.ip_unprivileged_port_start", value: "0" }] } : {}),
     },
-    terminationGracePeriodSeconds: secondsOf(stopTimeout) + drainSeconds,
+    terminationGracePeriodSeconds: toSeconds(stopTimeout) + drainSeconds,
     ...pullSecrets(layout.spec),
-    ...(spread ? { topologySpreadConstraints: spreadOver(layout, component) } : {}),
+    ...(spread ? { topologySpreadConstraints: spreadConstraints(layout, component) } : {}),
     containers: services.map((service, position) =>
-      position === 0 ? mainContainer(layout, service, parts) : container(layout, service),
+      position === 0 ? mainContainer(layout, service, options) : container(layout, service),
     ),
     volumes: [
       ...volumes,
@@ -55,8 +55,8 @@ export function podSpec(layout: Layout, parts: PodParts) {
   } satisfies PodSpec;
 }
 
-function mainContainer(layout: Layout, service: PlannedService, parts: PodParts): Container {
-  const { mounts, environment = [], drainSeconds = 0 } = parts;
+function mainContainer(layout: Layout, service: PlannedService, options: PodOptions): Container {
+  const { mounts, environment = [], drainSeconds = 0 } = options;
   const temporary = service.temporary.map(({ path }, position) => ({
     name: `temporary-${position + 1}`,
     mountPath: path,
@@ -77,12 +77,12 @@ function container(
     name,
     image: image.name,
     imagePullPolicy: layout.spec.target.kubernetes.imagePullPolicy,
-    ...(entryPoint === undefined ? {} : { command: entryPoint.map(unexpanded) }),
-    ...(command.length === 0 ? {} : { args: command.map(unexpanded) }),
+    ...(entryPoint === undefined ? {} : { command: entryPoint.map(escapeExpansion) }),
+    ...(command.length === 0 ? {} : { args: command.map(escapeExpansion) }),
     ports: ports.map(({ name: purpose, port }) => ({ name: purpose, containerPort: port })),
-    resources: { requests: requestsOf(limits), limits: { cpu: limits.cpu, memory: limits.memory } },
+    resources: { requests: deriveRequests(limits), limits: { cpu: limits.cpu, memory: limits.memory } },
     securityContext: { runAsUser: user.uid, runAsGroup: user.gid, ...containerSecurity },
-    ...probesOf(service.healthCheck),
+    ...toProbes(service.healthCheck),
   } satisfies Container;
 }
 
@@ -90,18 +90,18 @@ function container(
  * Readiness follows the health check. Liveness allows twice as many failures, because a restart does not help a slow
  * container.
  */
-function probesOf(check: PlannedService["healthCheck"]): {
+function toProbes(check: PlannedService["healthCheck"]): {
   [probe in `${"startup" | "readiness" | "liveness"}Probe`]?: Probe;
 } {
   if (check.command.length === 0) return {};
   const probe = {
     ...(check.port === undefined
-      ? { exec: { command: check.command.map(unexpanded) } }
+      ? { exec: { command: check.command.map(escapeExpansion) } }
       : { tcpSocket: { port: check.port } }),
-    periodSeconds: secondsOf(check.interval),
-    timeoutSeconds: secondsOf(check.timeout),
+    periodSeconds: toSeconds(check.interval),
+    timeoutSeconds: toSeconds(check.timeout),
   };
-  const startPeriod = Math.max(startSeconds, secondsOf(check.startPeriod));
+  const startPeriod = Math.max(startSeconds, toSeconds(check.startPeriod));
   return {
     startupProbe: { ...probe, periodSeconds: 2, failureThreshold: Math.ceil(startPeriod / 2) },
     readinessProbe: { ...probe, failureThreshold: check.retries },
@@ -110,7 +110,7 @@ function probesOf(check: PlannedService["healthCheck"]): {
 }
 
 /** Spreads over zones, then Kubernetes nodes. It is best effort: two pods on one node are better than one pod. */
-function spreadOver({ spec }: Layout, component: PodComponent): types.input.core.v1.TopologySpreadConstraint[] {
+function spreadConstraints({ spec }: Layout, component: PodComponent): types.input.core.v1.TopologySpreadConstraint[] {
   return ["topology.kubernetes.io/zone", "kubernetes.io/hostname"].map((topologyKey) => ({
     maxSkew: 1,
     topologyKey,
@@ -121,7 +121,7 @@ function spreadOver({ spec }: Layout, component: PodComponent): types.input.core
 }
 
 /** Requests are a fraction of the limits, because limits cover peak load and these programs are mostly idle. */
-function requestsOf({ cpu, memory }: PlannedService["limits"]): { cpu: string; memory: string } {
+function deriveRequests({ cpu, memory }: PlannedService["limits"]): { cpu: string; memory: string } {
   const thousandths = cpu.endsWith("m") ? Number(cpu.slice(0, -1)) : Number(cpu) * 1_000;
   return { cpu: `${Math.ceil(thousandths / 10)}m`, memory: `${Math.ceil(parseSize(memory) / 2 ** 20 / 4)}Mi` };
 }

@@ -2,14 +2,14 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { planNodes } from "../nodes/index.ts";
 import type { KubernetesObject, PlannedObject } from "../object.ts";
-import { planAround, policyProblems } from "./index.ts";
-import { type Policy, refusedSide } from "./policy-problems.ts";
-import { layoutOf, onKubernetes } from "./testing/layouts.ts";
+import { planAddons, policyProblems } from "./index.ts";
+import { type Policy, findDeniedSide } from "./policy-problems.ts";
+import { createLayout, onKubernetes } from "./testing/layouts.ts";
 
 /** Returns the error messages for a cluster with one changed object. */
 function messages(key: string, change: (manifest: KubernetesObject) => KubernetesObject | undefined): string[] {
-  const layout = layoutOf({ gateways: 1 });
-  const objects = [...planNodes(layout), ...planAround(layout)].flatMap((object): PlannedObject[] => {
+  const layout = createLayout({ gateways: 1 });
+  const objects = [...planNodes(layout), ...planAddons(layout)].flatMap((object): PlannedObject[] => {
     if (object.key !== key) return [object];
     const manifest = change(object.manifest);
     return manifest === undefined ? [] : [{ ...object, manifest }];
@@ -38,8 +38,8 @@ test("the planned policies block no required traffic, with any feature enabled",
   ];
   for (const more of wire) {
     for (const monitoring of ["bundled", "operator"] as const) {
-      const layout = layoutOf(more, monitoring);
-      const objects = [...planNodes(layout), ...planAround(layout)];
+      const layout = createLayout(more, monitoring);
+      const objects = [...planNodes(layout), ...planAddons(layout)];
       assert.deepEqual(policyProblems({ ...layout, objects }), [], JSON.stringify([more, monitoring]));
     }
   }
@@ -87,22 +87,22 @@ const b = { namespace: "n", labels: { app: "b" }, ports: { web: 80 } };
 const policy = (spec: NonNullable<Policy["spec"]>): Policy => ({ metadata: { name: "p", namespace: "n" }, spec });
 
 test("pods that no policy selects allow all traffic, and a policy in another namespace selects none", () => {
-  assert.equal(refusedSide([], { from: a, to: b, port: 80 }), undefined);
+  assert.equal(findDeniedSide([], { from: a, to: b, port: 80 }), undefined);
   const elsewhere = { metadata: { name: "p", namespace: "other" }, spec: { podSelector: {} } };
-  assert.equal(refusedSide([elsewhere], { from: a, to: b, port: 80 }), undefined);
+  assert.equal(findDeniedSide([elsewhere], { from: a, to: b, port: 80 }), undefined);
 });
 
 test("a policy without types denies ingress, and denies egress only if it has egress rules", () => {
   const from = { from: a, to: b, port: 80 };
-  assert.equal(refusedSide([policy({ podSelector: {} })], from), "ingress");
-  assert.equal(refusedSide([policy({ podSelector: { matchLabels: { app: "a" } }, egress: [] })], from), "egress");
-  assert.equal(refusedSide([policy({ podSelector: {}, policyTypes: ["Egress"] })], from), "egress");
-  assert.equal(refusedSide([policy({ podSelector: {}, ingress: [{}] })], from), undefined);
+  assert.equal(findDeniedSide([policy({ podSelector: {} })], from), "ingress");
+  assert.equal(findDeniedSide([policy({ podSelector: { matchLabels: { app: "a" } }, egress: [] })], from), "egress");
+  assert.equal(findDeniedSide([policy({ podSelector: {}, policyTypes: ["Egress"] })], from), "egress");
+  assert.equal(findDeniedSide([policy({ podSelector: {}, ingress: [{}] })], from), undefined);
 });
 
 test("matches ports by number, range, name and protocol", () => {
   const open = (ports: { port?: number | string; endPort?: number; protocol?: string }[], port = 80) =>
-    refusedSide([policy({ podSelector: {}, ingress: [{ ports }] })], { from: a, to: b, port }) === undefined;
+    findDeniedSide([policy({ podSelector: {}, ingress: [{ ports }] })], { from: a, to: b, port }) === undefined;
   assert.deepEqual(
     [
       open([{ port: 80 }]),
@@ -122,7 +122,7 @@ test("matches ports by number, range, name and protocol", () => {
 
 test("matches peers by pod, namespace name or address", () => {
   const open = (peer: object, from: typeof a | { address: string } = a) =>
-    refusedSide([policy({ podSelector: {}, ingress: [{ from: [peer] }] })], { from, to: b, port: 80 }) === undefined;
+    findDeniedSide([policy({ podSelector: {}, ingress: [{ from: [peer] }] })], { from, to: b, port: 80 }) === undefined;
   const other = { namespace: "o", labels: { app: "a" } };
   const named = (name: string) => ({ matchLabels: { "kubernetes.io/metadata.name": name } });
   const outside = { address: "10.0.0.9" };

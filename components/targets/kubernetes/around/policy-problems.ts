@@ -7,7 +7,7 @@ import { matchesSelector } from "../../../plan/label-selector.ts";
 import type { PlannedNode } from "../../../plan/plan.ts";
 import { getEnabledServices } from "../../../services/watcher.ts";
 import type { Layout, PlannedObject } from "../object.ts";
-import { componentOf } from "../common.ts";
+import { componentByRole } from "../common.ts";
 import { balancerPorts } from "./load-balancer.ts";
 
 // Evaluates network policies as a Kubernetes network plugin would, for planned pods and addresses.
@@ -51,7 +51,7 @@ export interface Policy {
 }
 
 /** Returns the side that denies a connection, or undefined if it is allowed. */
-export function refusedSide(policies: readonly Policy[], connection: Connection): "egress" | "ingress" | undefined {
+export function findDeniedSide(policies: readonly Policy[], connection: Connection): "egress" | "ingress" | undefined {
   if (!admits(policies, connection, "egress")) return "egress";
   return admits(policies, connection, "ingress") ? undefined : "ingress";
 }
@@ -63,7 +63,9 @@ function admits(policies: readonly Policy[], connection: Connection, side: "egre
   if ("address" in own) return true;
   const selecting = policies.filter(
     ({ metadata, spec = {} }) =>
-      metadata.namespace === own.namespace && typesOf(spec).has(side) && matchesSelector(spec.podSelector, own.labels),
+      metadata.namespace === own.namespace &&
+      getPolicyTypes(spec).has(side) &&
+      matchesSelector(spec.podSelector, own.labels),
   );
   if (selecting.length === 0) return true;
   return selecting.some(({ metadata, spec = {} }) => {
@@ -73,14 +75,14 @@ function admits(policies: readonly Policy[], connection: Connection, side: "egre
         : (spec.ingress ?? []).map((rule) => ({ ...rule, peers: rule.from }));
     return rules.some((rule) => {
       const { peers = [] } = rule;
-      const meets = peers.length === 0 || peers.some((peer) => isPeer(peer, other, metadata.namespace));
-      return meets && hasPort(rule, connection);
+      const matches = peers.length === 0 || peers.some((peer) => matchesPeer(peer, other, metadata.namespace));
+      return matches && hasPort(rule, connection);
     });
   });
 }
 
 /** Egress applies only if it is listed or, without policyTypes, if there are egress rules. */
-function typesOf({ policyTypes, egress }: NonNullable<Policy["spec"]>): Set<string> {
+function getPolicyTypes({ policyTypes, egress }: NonNullable<Policy["spec"]>): Set<string> {
   const types = policyTypes ?? ["Ingress", ...(egress === undefined ? [] : ["Egress"])];
   return new Set(types.map((type) => type.toLowerCase()));
 }
@@ -96,11 +98,15 @@ function hasPort({ ports = [] }: Rule, { to, port, protocol = "TCP" }: Connectio
 }
 
 /** Pod IPs are unknown, and IP blocks are not meant for pods, so only a block of all addresses matches a pod. */
-function isPeer({ podSelector, namespaceSelector, ipBlock }: Peer, other: Endpoint, own: string | undefined): boolean {
+function matchesPeer(
+  { podSelector, namespaceSelector, ipBlock }: Peer,
+  other: Endpoint,
+  own: string | undefined,
+): boolean {
   if (ipBlock !== undefined) {
     const { cidr, except = [] } = ipBlock;
     if (!("address" in other)) return /\/0$/.test(cidr) && except.length === 0;
-    return within(cidr, other.address) && !except.some((block) => within(block, other.address));
+    return isInCidr(cidr, other.address) && !except.some((block) => isInCidr(block, other.address));
   }
   if ("address" in other) return false;
   const inNamespace =
@@ -110,10 +116,10 @@ function isPeer({ podSelector, namespaceSelector, ipBlock }: Peer, other: Endpoi
   return inNamespace && matchesSelector(podSelector, other.labels);
 }
 
-function within(cidr: string, address: string): boolean {
+function isInCidr(cidr: string, address: string): boolean {
   const [network = "", prefix = ""] = cidr.split("/");
-  const [family, ofAddress] = [isIP(network), isIP(address)];
-  if (family === 0 || family !== ofAddress) return false;
+  const [family, addressFamily] = [isIP(network), isIP(address)];
+  if (family === 0 || family !== addressFamily) return false;
   const name = family === 4 ? "ipv4" : "ipv6";
   const blocks = new BlockList();
   blocks.addSubnet(network, Number(prefix), name);
@@ -121,7 +127,7 @@ function within(cidr: string, address: string): boolean {
 }
 
 /** A connection that the cluster depends on. */
-interface NeededConnection extends Connection {
+interface RequiredConnection extends Connection {
   /** Describes what breaks without it, for the error message. */
   need: string;
   sender: string;
@@ -130,7 +136,7 @@ interface NeededConnection extends Connection {
 }
 
 /** Returns a planned pod's namespace and labels, after overrides. */
-type Pods = (component: PodComponent, name: string) => { namespace: string; labels: Record<string, string> };
+type PodLookup = (component: PodComponent, name: string) => { namespace: string; labels: Record<string, string> };
 
 /**
  * Returns a problem for each requirement that the policies block, with the first affected connection. Takes the final
@@ -141,12 +147,12 @@ export function policyProblems(layout: Layout & { objects: readonly PlannedObjec
     .filter(({ manifest }) => manifest.kind === "NetworkPolicy")
     .map(({ manifest }) => manifest as unknown as Policy);
   if (policies.length === 0) return [];
-  const told = new Set<string>();
-  return neededConnections(layout, podsOf(layout)).flatMap((needed): Problem[] => {
-    if (told.has(needed.need)) return [];
-    const side = refusedSide(policies, needed);
+  const reported = new Set<string>();
+  return requiredConnections(layout, createPodLookup(layout)).flatMap((needed): Problem[] => {
+    if (reported.has(needed.need)) return [];
+    const side = findDeniedSide(policies, needed);
     if (side === undefined) return [];
-    told.add(needed.need);
+    reported.add(needed.need);
     const { need, sender, receiver, purpose, port, protocol = "TCP" } = needed;
     const which = side === "egress" ? `no policy lets ${sender} send` : `no policy lets ${receiver} receive`;
     const message =
@@ -165,11 +171,11 @@ export function policyProblems(layout: Layout & { objects: readonly PlannedObjec
   });
 }
 
-function neededConnections(layout: Layout, pods: Pods): NeededConnection[] {
+function requiredConnections(layout: Layout, pods: PodLookup): RequiredConnection[] {
   const { spec, plan } = layout;
-  const podOf = (node: PlannedNode) => pods(componentOf[node.role], node.id);
+  const getPod = (node: PlannedNode) => pods(componentByRole[node.role], node.id);
   const outside = { namespace: "kube-system", labels: { "k8s-app": "kube-dns" } };
-  const nodes = plan.nodes.map((node) => ({ node, pod: podOf(node), endpoints: listEndpoints(node.config) }));
+  const nodes = plan.nodes.map((node) => ({ node, pod: getPod(node), endpoints: listEndpoints(node.config) }));
   const balancer = spec.loadBalancer.enabled ? [pods("load-balancer", "load-balancer")] : [];
   const prometheus =
     layout.monitoring === "bundled" && getEnabledServices(spec).prometheus === true
@@ -243,7 +249,7 @@ interface PodTemplate {
 }
 
 /** Takes pod labels from each component's workload, because overrides may have changed them. */
-function podsOf({ spec, objects }: Layout & { objects: readonly PlannedObject[] }): Pods {
+function createPodLookup({ spec, objects }: Layout & { objects: readonly PlannedObject[] }): PodLookup {
   const templates = new Map<string, Record<string, string>>();
   const workloads: Readonly<Record<string, PodComponent>> = {
     nodes: "node",

@@ -1,16 +1,16 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
-import { aroundProblems, planAround } from "./index.ts";
-import { layoutOf, objectOf, onKubernetes } from "./testing/layouts.ts";
+import { addonProblems, planAddons } from "./index.ts";
+import { createLayout, getObjectFields, onKubernetes } from "./testing/layouts.ts";
 
-function problemsOf(more: Record<string, unknown>, monitoring: "bundled" | "operator" = "bundled"): string[] {
-  return aroundProblems(layoutOf(more, monitoring)).map(({ path, message }) => `${path} | ${message}`);
+function getProblems(more: Record<string, unknown>, monitoring: "bundled" | "operator" = "bundled"): string[] {
+  return addonProblems(createLayout(more, monitoring)).map(({ path, message }) => `${path} | ${message}`);
 }
 
 test("a default cluster has no problems", () => {
-  assert.deepEqual(problemsOf({}), []);
-  assert.deepEqual(problemsOf({}, "operator"), []);
+  assert.deepEqual(getProblems({}), []);
+  assert.deepEqual(getProblems({}, "operator"), []);
 });
 
 test("files of the load balancer and Prometheus must be in a mount", () => {
@@ -22,47 +22,50 @@ test("files of the load balancer and Prometheus must be in a mount", () => {
   };
   const want = (directory: string) =>
     `must be a file in the directory of one of target.kubernetes.mounts, for example a mount with directory: ${directory}`;
-  assert.deepEqual(problemsOf({ ...more, ...onKubernetes({ mounts: [{ secret: "keys", directory: "/etc/keys" }] }) }), [
-    `load_balancer.tls.cert_file | load_balancer.tls.cert_file ${want("/etc/o")}, since the load balancer reads it, got "/etc/o/tls.crt"`,
-    `load_balancer.access.admin_password_file | load_balancer.access.admin_password_file ${want("/etc/o")}, since the load balancer reads it, got "/etc/o/users"`,
-    `api.tls.cert_file | api.tls.cert_file ${want("/etc/o")}, since Prometheus reads it, got "/etc/o/tls.crt"`,
-  ]);
+  assert.deepEqual(
+    getProblems({ ...more, ...onKubernetes({ mounts: [{ secret: "keys", directory: "/etc/keys" }] }) }),
+    [
+      `load_balancer.tls.cert_file | load_balancer.tls.cert_file ${want("/etc/o")}, since the load balancer reads it, got "/etc/o/tls.crt"`,
+      `load_balancer.access.admin_password_file | load_balancer.access.admin_password_file ${want("/etc/o")}, since the load balancer reads it, got "/etc/o/users"`,
+      `api.tls.cert_file | api.tls.cert_file ${want("/etc/o")}, since Prometheus reads it, got "/etc/o/tls.crt"`,
+    ],
+  );
   const mounts = ["/etc/o/", "/etc/keys"].map((directory) => ({ secret: "s", directory }));
-  assert.deepEqual(problemsOf({ ...more, ...onKubernetes({ mounts }) }), []);
+  assert.deepEqual(getProblems({ ...more, ...onKubernetes({ mounts }) }), []);
 });
 
 test("rejects port conflicts within a load balancer pod", () => {
-  assert.deepEqual(problemsOf({ load_balancer: { http_port: 9101 } }), [
+  assert.deepEqual(getProblems({ load_balancer: { http_port: 9101 } }), [
     "load_balancer.http_port | load_balancer.http_port must be another port than 9101, which the metrics of the load balancer have in its pod",
   ]);
-  assert.deepEqual(problemsOf({ load_balancer: { http_port: 8088 } }), [
+  assert.deepEqual(getProblems({ load_balancer: { http_port: 8088 } }), [
     "load_balancer.http_port | load_balancer.http_port must be another port than 8088, which the status of nginx has in its pod",
   ]);
-  assert.deepEqual(problemsOf({ load_balancer: { http_port: 9113 } }).length, 1);
+  assert.deepEqual(getProblems({ load_balancer: { http_port: 9113 } }).length, 1);
   const without = { observability: { nginx_exporter: { enabled: false } } };
-  assert.deepEqual(problemsOf({ load_balancer: { http_port: 9113 }, ...without }), []);
+  assert.deepEqual(getProblems({ load_balancer: { http_port: 9113 }, ...without }), []);
 });
 
 test("node_port requires a NodePort Service", () => {
-  assert.deepEqual(problemsOf(onKubernetes({ node_port: 30_080 })), [
+  assert.deepEqual(getProblems(onKubernetes({ node_port: 30_080 })), [
     "target.kubernetes.node_port | target.kubernetes.node_port must have no value where load_balancer.service_type isn't NodePort, got 30080 with service_type LoadBalancer",
   ]);
   assert.deepEqual(
-    problemsOf({ load_balancer: { service_type: "NodePort" }, ...onKubernetes({ node_port: 30_080 }) }),
+    getProblems({ load_balancer: { service_type: "NodePort" }, ...onKubernetes({ node_port: 30_080 }) }),
     [],
   );
 });
 
 test("rejects policies that allow no metrics scraper", () => {
   const more = onKubernetes({ network_policies: { monitoring_namespaces: [] } });
-  assert.deepEqual(problemsOf(more), []);
-  assert.deepEqual(problemsOf(more, "operator"), [
+  assert.deepEqual(getProblems(more), []);
+  assert.deepEqual(getProblems(more, "operator"), [
     "target.kubernetes.network_policies.monitoring_namespaces | target.kubernetes.network_policies.monitoring_namespaces must name the namespace of the operator's Prometheus, got none: the network policies would let nobody collect metrics",
   ]);
 });
 
 test("an ingress requires a host name, and a route requires a gateway", () => {
-  const problems = (ingress: Record<string, unknown>) => problemsOf(onKubernetes({ ingress }));
+  const problems = (ingress: Record<string, unknown>) => getProblems(onKubernetes({ ingress }));
   const host = "target.kubernetes.ingress.host";
   const want = "a host name in lower case, for example orders.example.com";
   assert.deepEqual(problems({ kind: "ingress" }), [
@@ -80,11 +83,11 @@ test("an ingress requires a host name, and a route requires a gateway", () => {
 });
 
 test("an ingress targets the port that serves requests", () => {
-  const ingressOf = (ingress: Record<string, unknown>, load_balancer = {}) =>
-    objectOf(planAround(layoutOf({ load_balancer, ...onKubernetes({ ingress }) })), "ingress");
+  const getIngress = (ingress: Record<string, unknown>, load_balancer = {}) =>
+    getObjectFields(planAddons(createLayout({ load_balancer, ...onKubernetes({ ingress }) })), "ingress");
   const host = "orders.example.com";
   const annotations = { "nginx.ingress.kubernetes.io/proxy-body-size": "100m" };
-  const made = ingressOf({ kind: "ingress", host, class_name: "nginx", tls_secret: "web", annotations });
+  const made = getIngress({ kind: "ingress", host, class_name: "nginx", tls_secret: "web", annotations });
   assert.equal(made.kind, "Ingress");
   assert.deepEqual(made.metadata.annotations, annotations);
   const backend = { service: { name: "orders-public", port: { number: 80 } } };
@@ -95,7 +98,7 @@ test("an ingress targets the port that serves requests", () => {
   });
   // The HTTP port would cause an endless redirect to HTTPS.
   const tls = { enabled: true, cert_file: "/etc/o/tls.crt", key_file: "/etc/o/tls.key" };
-  const route = ingressOf({ kind: "http-route", host, gateway: "web", gateway_namespace: "infra" }, { tls });
+  const route = getIngress({ kind: "http-route", host, gateway: "web", gateway_namespace: "infra" }, { tls });
   assert.equal(route.kind, "HTTPRoute");
   assert.deepEqual(route.spec, {
     parentRefs: [{ name: "web", namespace: "infra" }],
@@ -107,9 +110,9 @@ test("an ingress targets the port that serves requests", () => {
 });
 
 test("rejects a name whose derived names are too long, and accepts any other", () => {
-  const most: Record<string, number> = { Service: 63, StatefulSet: 52 };
+  const maxLengths: Record<string, number> = { Service: 63, StatefulSet: 52 };
   const spec = (length: number) => ({ name: "a".repeat(length) });
-  assert.deepEqual(problemsOf(spec(45)), [
+  assert.deepEqual(getProblems(spec(45)), [
     `name | name must have at most 39 characters, got 45: StatefulSet ${"a".repeat(45)}-alertmanager would have 58 characters, and may have 52`,
   ]);
   fc.assert(
@@ -120,11 +123,11 @@ test("rejects a name whose derived names are too long, and accepts any other", (
       fc.constantFrom("bundled", "operator"),
       (length, balanced, watched, monitoring) => {
         const more = { load_balancer: { enabled: balanced }, observability: { prometheus: { enabled: watched } } };
-        const layout = layoutOf({ ...spec(length), ...more }, monitoring);
-        const fits = planAround(layout).every(
-          ({ manifest: { kind, metadata } }) => metadata.name.length <= (most[kind] ?? 253),
+        const layout = createLayout({ ...spec(length), ...more }, monitoring);
+        const fits = planAddons(layout).every(
+          ({ manifest: { kind, metadata } }) => metadata.name.length <= (maxLengths[kind] ?? 253),
         );
-        assert.equal(aroundProblems(layout).length === 0, fits);
+        assert.equal(addonProblems(layout).length === 0, fits);
       },
     ),
   );

@@ -8,12 +8,12 @@ import { balancerListeners } from "./load-balancer.ts";
 import { mountProblems } from "./files.ts";
 import { getMetricsCa } from "../../../services/prometheus/service.ts";
 
-export function aroundProblems(layout: Layout): Problem[] {
+export function addonProblems(layout: Layout): Problem[] {
   const { spec } = layout;
   return [
     ...nameProblems(layout),
-    ...balancerFiles(spec),
-    ...authorityFile(spec),
+    ...balancerFileProblems(spec),
+    ...caFileProblems(spec),
     ...portProblems(spec),
     ...nodePortProblems(spec),
     ...ingressProblems(spec),
@@ -27,16 +27,16 @@ export function aroundProblems(layout: Layout): Problem[] {
  */
 function nameProblems({ spec, monitoring }: Layout): Problem[] {
   const present = getEnabledServices(spec);
-  const watchers = (["prometheus", "alertmanager", "grafana"] as const).filter(
+  const bundled = (["prometheus", "alertmanager", "grafana"] as const).filter(
     (name) => monitoring === "bundled" && present[name] === true,
   );
   const names = [
     { kind: "Service", name: objectName(spec, "public"), most: 63 },
     ...(spec.loadBalancer.enabled ? [{ kind: "Service", name: objectName(spec, "load-balancer"), most: 63 }] : []),
-    ...watchers.map((name) => ({ kind: "StatefulSet", name: objectName(spec, name), most: 52 })),
+    ...bundled.map((name) => ({ kind: "StatefulSet", name: objectName(spec, name), most: 52 })),
   ];
   const [worst] = names
-    .map((made) => ({ ...made, excess: made.name.length - made.most }))
+    .map((object) => ({ ...object, excess: object.name.length - object.most }))
     .filter(({ excess }) => excess > 0)
     .sort((left, right) => right.excess - left.excess);
   if (worst === undefined) return [];
@@ -47,15 +47,15 @@ function nameProblems({ spec, monitoring }: Layout): Problem[] {
   return [{ severity: "error", path: "name", message, got: spec.name, want, rule: "kubernetes-names-fit" }];
 }
 
-function balancerFiles(spec: ClusterSpec): Problem[] {
+function balancerFileProblems(spec: ClusterSpec): Problem[] {
   const { loadBalancer } = spec;
   if (!loadBalancer.enabled) return [];
   return mountProblems(spec, "the load balancer", listPaths(clusterSpecSchema, { loadBalancer }, "reads"));
 }
 
-function authorityFile(spec: ClusterSpec): Problem[] {
-  const authority = getEnabledServices(spec).prometheus === true ? getMetricsCa(spec) : undefined;
-  return authority === undefined ? [] : mountProblems(spec, "Prometheus", [authority]);
+function caFileProblems(spec: ClusterSpec): Problem[] {
+  const ca = getEnabledServices(spec).prometheus === true ? getMetricsCa(spec) : undefined;
+  return ca === undefined ? [] : mountProblems(spec, "Prometheus", [ca]);
 }
 
 /** The containers of a load balancer pod share one network, including loopback. */

@@ -8,7 +8,7 @@ import { type BalancerSettings, getCloudSettings } from "../../../plan/regions/c
 import { endpointHost } from "../../../plan/regions/hosts.ts";
 import { hostnameAnnotation, nodeSelector } from "../nodes/index.ts";
 import type { Layout, PlannedObject } from "../object.ts";
-import { makeObject, nodePorts } from "../common.ts";
+import { planObject, nodePorts } from "../common.ts";
 
 interface PublicPort {
   name: "http" | "https";
@@ -34,25 +34,25 @@ export function publicPorts(layout: Layout): PublicPort[] {
 }
 
 /** Returns the port that serves requests, as opposed to redirecting to HTTPS. */
-function answeringPort(layout: Layout): PublicPort {
+function servingPort(layout: Layout): PublicPort {
   const { loadBalancer, api } = layout.spec;
   const redirects = loadBalancer.enabled ? loadBalancer.redirectHttp : api.plainHttp !== "serve";
   const ports = publicPorts(layout);
   const secure = ports.find(({ name }) => name === "https");
   const plain = ports.find(({ name }) => name === "http");
-  const answering = redirects ? (secure ?? plain) : (plain ?? secure);
-  if (answering === undefined) throw new Error(`cluster ${layout.spec.name} has no port for clients`);
-  return answering;
+  const serving = redirects ? (secure ?? plain) : (plain ?? secure);
+  if (serving === undefined) throw new Error(`cluster ${layout.spec.name} has no port for clients`);
+  return serving;
 }
 
 export function planPublic(layout: Layout): PlannedObject {
   const { spec } = layout;
   const { nodePort } = spec.target.kubernetes;
-  const { className, annotations: ofCloud } = balancerOf(layout);
-  const annotations = { ...ofCloud, ...spec.target.kubernetes.annotations };
+  const { className, annotations: cloudAnnotations } = getBalancerSettings(layout);
+  const annotations = { ...cloudAnnotations, ...spec.target.kubernetes.annotations };
   const { serviceType, enabled } = spec.loadBalancer;
-  const answering = answeringPort(layout);
-  return makeObject(
+  const serving = servingPort(layout);
+  return planObject(
     layout,
     { key: "public", annotations, after: [enabled ? "load-balancer" : "nodes"], kind: "Service" },
     {
@@ -65,7 +65,7 @@ export function planPublic(layout: Layout): PlannedObject {
           port,
           targetPort: target,
           protocol: "TCP",
-          ...(serviceType === "NodePort" && nodePort !== undefined && name === answering.name ? { nodePort } : {}),
+          ...(serviceType === "NodePort" && nodePort !== undefined && name === serving.name ? { nodePort } : {}),
         })),
         ...(serviceType === "ClusterIP" ? {} : { externalTrafficPolicy: trafficPolicy(spec) }),
       } satisfies types.input.core.v1.ServiceSpec,
@@ -74,7 +74,7 @@ export function planPublic(layout: Layout): PlannedObject {
 }
 
 /** Returns the settings for the region's cloud, plus the endpoint's host name unless an Ingress or route serves it. */
-function balancerOf({ spec, part }: Layout): BalancerSettings {
+function getBalancerSettings({ spec, part }: Layout): BalancerSettings {
   if (part === undefined || spec.loadBalancer.serviceType !== "LoadBalancer") return { annotations: {} };
   const balancer = getCloudSettings(part.region).balancers[part.region.exposure];
   const host = endpointHost(part.region);
@@ -87,17 +87,18 @@ function balancerOf({ spec, part }: Layout): BalancerSettings {
  * which nodes have a pod. A NodePort must respond on every node, so it uses Cluster unless clients are filtered by address.
  */
 function trafficPolicy({ loadBalancer, target }: ClusterSpec): "Local" | "Cluster" {
-  const told = target.kubernetes.networkPolicies.enabled && target.kubernetes.networkPolicies.clientNetworks.length > 0;
-  return loadBalancer.serviceType === "LoadBalancer" || told ? "Local" : "Cluster";
+  const filtersClients =
+    target.kubernetes.networkPolicies.enabled && target.kubernetes.networkPolicies.clientNetworks.length > 0;
+  return loadBalancer.serviceType === "LoadBalancer" || filtersClients ? "Local" : "Cluster";
 }
 
 /** Returns the listeners of the Service, and of the Ingress or HTTPRoute in front of it. */
-export function publicOpenings(layout: Layout): Listener[] {
+export function getPublicListeners(layout: Layout): Listener[] {
   const { spec } = layout;
   const { serviceType, enabled } = spec.loadBalancer;
   const { kind, host = "", tlsSecret } = spec.target.kubernetes.ingress;
   const service = { name: "", kind: enabled ? "load-balancer" : "node" } as const;
-  const openings = publicPorts(layout).map(({ port, target }): Listener => {
+  const listeners = publicPorts(layout).map(({ port, target }): Listener => {
     const { what, needs } = describeServicePort(spec, service, target);
     return {
       what: what.startsWith("redirect") ? what : `${serviceType} Service`,
@@ -108,7 +109,7 @@ export function publicOpenings(layout: Layout): Listener[] {
   });
   // An HTTPRoute uses its Gateway's certificate, which the spec does not describe.
   const needs = describeApiAuth(spec, tlsSecret !== undefined);
-  return kind === "none" ? openings : [...openings, { what: kind, host, port: 443, needs }];
+  return kind === "none" ? listeners : [...listeners, { what: kind, host, port: 443, needs }];
 }
 
 /** Plans an Ingress or a Gateway API HTTPRoute. Returns nothing if target.kubernetes.ingress.kind is none. */
@@ -123,13 +124,13 @@ export function planIngress(layout: Layout): PlannedObject[] {
     gatewayNamespace,
     annotations,
   } = spec.target.kubernetes.ingress;
-  const { port } = answeringPort(layout);
+  const { port } = servingPort(layout);
   const name = objectName(spec, "public");
   const head = { key: "ingress", annotations, after: ["public"] };
   if (kind === "ingress") {
     const backend = { service: { name, port: { number: port } } };
     return [
-      makeObject(
+      planObject(
         layout,
         { ...head, kind: "Ingress" },
         {
@@ -144,7 +145,7 @@ export function planIngress(layout: Layout): PlannedObject[] {
   }
   if (kind === "none") return [];
   return [
-    makeObject(
+    planObject(
       layout,
       { ...head, kind: "HTTPRoute" },
       {
@@ -163,21 +164,21 @@ export function ingressProblems({ target }: Pick<ClusterSpec, "target">): Proble
   if (kind === "none") return [];
   const base = "target.kubernetes.ingress";
   const problems: Problem[] = [];
-  const told = { severity: "error", rule: "ingress-is-whole" } as const;
+  const common = { severity: "error", rule: "ingress-is-whole" } as const;
   if (host === undefined || isIP(host) !== 0 || !/^[a-z0-9.-]+$/.test(host)) {
     const want = "a host name in lower case, for example orders.example.com";
     const message = `${base}.host must be ${want}, where ${base}.kind is ${kind}, got ${show(host)}`;
-    problems.push({ ...told, path: `${base}.host`, message, ...(host === undefined ? {} : { got: host }), want });
+    problems.push({ ...common, path: `${base}.host`, message, ...(host === undefined ? {} : { got: host }), want });
   }
   if (kind === "http-route" && gateway === undefined) {
     const want = "the name of an existing Gateway";
     const message = `${base}.gateway must be ${want}, where ${base}.kind is http-route, got nothing`;
-    problems.push({ ...told, path: `${base}.gateway`, message, want });
+    problems.push({ ...common, path: `${base}.gateway`, message, want });
   }
   if (kind === "http-route" && tlsSecret !== undefined) {
     const want = "no value where the kind is http-route: the Gateway has the certificate";
     const message = `${base}.tls_secret must have ${want}, got ${show(tlsSecret)}`;
-    problems.push({ ...told, path: `${base}.tls_secret`, message, got: tlsSecret, want });
+    problems.push({ ...common, path: `${base}.tls_secret`, message, got: tlsSecret, want });
   }
   return problems;
 }

@@ -1,8 +1,8 @@
 /** The allowed network flows between regions. Pure. */
 import { regionsWithData, witnessesOf } from "@quorumkit/schema";
-import { betweenNodes, nodeComponents, nodePorts } from "../common.ts";
+import { peerPurposes, nodeComponents, nodePorts } from "../common.ts";
 import type { Layout } from "../object.ts";
-import type { Flow, Party } from "./flows.ts";
+import type { Flow, FlowPeer } from "./flows.ts";
 import { publicPorts } from "./public-service.ts";
 
 /**
@@ -13,7 +13,7 @@ export function regionFlows(layout: Layout): Flow[] {
   return [...voterFlows(layout), ...standbyFlows(layout)];
 }
 
-function networksOf(regions: readonly { networks: readonly string[] }[]): Party {
+function toNetworkPeer(regions: readonly { networks: readonly string[] }[]): FlowPeer {
   return { networks: regions.flatMap(({ networks }) => networks) };
 }
 
@@ -21,24 +21,36 @@ function voterFlows(layout: Layout): Flow[] {
   const { spec, part } = layout;
   if (part === undefined || part.voters.length === 0) return [];
   const { list } = spec.regions;
-  const places = networksOf(list.filter(({ name }) => part.voters.some(({ region }) => region === name)));
-  const members: Party = { pods: ["node"] };
-  const ports = nodePorts(layout, "node", betweenNodes).map((port) => ({ port }));
+  const voterNetworks = toNetworkPeer(list.filter(({ name }) => part.voters.some(({ region }) => region === name)));
+  const members: FlowPeer = { pods: ["node"] };
+  const ports = nodePorts(layout, "node", peerPurposes).map((port) => ({ port }));
   return [
-    { name: "voters-in", description: "members of other regions reach these", from: [places], to: members, ports },
-    { name: "voters-out", description: "members reach those of other regions", from: [members], to: places, ports },
+    {
+      name: "voters-in",
+      description: "members of other regions reach these",
+      from: [voterNetworks],
+      to: members,
+      ports,
+    },
+    {
+      name: "voters-out",
+      description: "members reach those of other regions",
+      from: [members],
+      to: voterNetworks,
+      ports,
+    },
   ];
 }
 
 /** Replaces the client flows if the part is a witness, because only data nodes query it. */
-export function witnessClients(layout: Layout): Flow[] | undefined {
+export function witnessClientFlows(layout: Layout): Flow[] | undefined {
   const { spec, part } = layout;
   if (part === undefined || part.multiRegion !== undefined) return undefined;
   return [
     {
       name: "clients",
       description: "nodes of all regions ask the witness who the primary is",
-      from: [networksOf(regionsWithData(spec.regions)), { nodesOf: part.keys.name }],
+      from: [toNetworkPeer(regionsWithData(spec.regions)), { nodesOf: part.keys.name }],
       to: { pods: ["node"] },
       ports: nodePorts(layout, "node", ["api-tls"]).map((port) => ({ port })),
     },
@@ -48,33 +60,35 @@ export function witnessClients(layout: Layout): Flow[] | undefined {
 function standbyFlows(layout: Layout): Flow[] {
   const { spec, part } = layout;
   if (part?.witnesses === undefined) return [];
-  const from: Party[] = [{ pods: nodeComponents(layout) }];
+  const from: FlowPeer[] = [{ pods: nodeComponents(layout) }];
   const { port, name } = part.witnesses;
   const withData = regionsWithData(spec.regions);
-  const endpointPorts = new Set(withData.flatMap(({ endpoint }) => (endpoint === undefined ? [] : portOf(endpoint))));
-  const asking = { description: "nodes ask witnesses who the primary is", from, ports: [{ port }] };
+  const endpointPorts = new Set(
+    withData.flatMap(({ endpoint }) => (endpoint === undefined ? [] : getUrlPort(endpoint))),
+  );
+  const witnessFlow = { description: "nodes ask witnesses who the primary is", from, ports: [{ port }] };
   return [
-    { ...asking, name: "witnesses", to: networksOf(witnessesOf(spec.regions)) },
-    ...(name === undefined ? [] : [{ ...asking, name: "own-witness", to: { nodesOf: name } }]),
+    { ...witnessFlow, name: "witnesses", to: toNetworkPeer(witnessesOf(spec.regions)) },
+    ...(name === undefined ? [] : [{ ...witnessFlow, name: "own-witness", to: { nodesOf: name } }]),
     {
       name: "regions-out",
       description: "nodes reach the endpoints of regions",
       from,
       // Policies cannot match host names, and a public endpoint may have any address.
-      to: withData.some(({ exposure }) => exposure === "public") ? { everybody: true } : networksOf(withData),
+      to: withData.some(({ exposure }) => exposure === "public") ? { everybody: true } : toNetworkPeer(withData),
       ports: [...endpointPorts].map((number) => ({ port: number })),
     },
     {
       name: "regions-in",
       description: "other regions reach the load balancer, whoever its clients may be",
-      from: [networksOf(withData)],
+      from: [toNetworkPeer(withData)],
       to: { pods: ["load-balancer"] },
       ports: publicPorts(layout).map(({ number }) => ({ port: number })),
     },
   ];
 }
 
-function portOf(url: string): number {
+function getUrlPort(url: string): number {
   const { port, protocol } = new URL(url);
   return port === "" ? (protocol === "https:" ? 443 : 80) : Number(port);
 }

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { PlannedService } from "../../../plan/service.ts";
 import { monitoringService } from "../../../services/watcher.ts";
-import { layoutOf, objectOf, onKubernetes, podOf } from "./testing/layouts.ts";
+import { createLayout, getObjectFields, onKubernetes, getPodSpec } from "./testing/layouts.ts";
 import { filesAnnotation, planWorkload, type WorkloadOptions } from "./workload.ts";
 
 const plain: PlannedService = {
@@ -29,7 +29,7 @@ const plain: PlannedService = {
 };
 
 function planned(change: Partial<PlannedService> = {}, options: WorkloadOptions = {}, more = {}) {
-  return planWorkload(layoutOf(more), { ...plain, ...change }, options);
+  return planWorkload(createLayout(more), { ...plain, ...change }, options);
 }
 
 test("a service without volumes is a Deployment with restricted pods", () => {
@@ -43,12 +43,15 @@ test("a service without volumes is a Deployment with restricted pods", () => {
       ["prometheus-service", ["namespace", "prometheus"], undefined],
     ],
   );
-  assert.deepEqual(objectOf(objects, "prometheus-config").data, { "a.yaml": "a: 1\n", "rules.b.yaml": "b: 1\n" });
-  assert.deepEqual(objectOf(objects, "prometheus-secret").stringData, { key: "hush" });
-  const { kind, spec } = objectOf(objects, "prometheus");
+  assert.deepEqual(getObjectFields(objects, "prometheus-config").data, {
+    "a.yaml": "a: 1\n",
+    "rules.b.yaml": "b: 1\n",
+  });
+  assert.deepEqual(getObjectFields(objects, "prometheus-secret").stringData, { key: "hush" });
+  const { kind, spec } = getObjectFields(objects, "prometheus");
   assert.equal(kind, "Deployment");
   assert.deepEqual(spec["strategy"], { type: "RollingUpdate", rollingUpdate: { maxUnavailable: 0, maxSurge: 1 } });
-  assert.deepEqual(podOf(objects, "prometheus"), {
+  assert.deepEqual(getPodSpec(objects, "prometheus"), {
     automountServiceAccountToken: false,
     enableServiceLinks: false,
     securityContext: {
@@ -103,7 +106,7 @@ test("a service without volumes is a Deployment with restricted pods", () => {
       { name: "temporary-1", emptyDir: { medium: "Memory", sizeLimit: "64Mi" } },
     ],
   });
-  assert.deepEqual(objectOf(objects, "prometheus-service").spec, {
+  assert.deepEqual(getObjectFields(objects, "prometheus-service").spec, {
     type: "ClusterIP",
     selector: { "app.kubernetes.io/instance": "orders", "app.kubernetes.io/component": "prometheus" },
     ports: [{ name: "ui", port: 9090, targetPort: "ui", protocol: "TCP" }],
@@ -111,21 +114,21 @@ test("a service without volumes is a Deployment with restricted pods", () => {
 });
 
 test("a service with a volume is a StatefulSet, whose claims are retained if data is kept", () => {
-  const specOf = (keep: boolean, more = {}) => {
+  const getSpec = (keep: boolean, more = {}) => {
     const volumes = [{ name: "prometheus-data", path: "/data", keep }];
-    const { kind, spec } = objectOf(planned({ volumes }, { volumeSize: "5Gi" }, more), "prometheus");
+    const { kind, spec } = getObjectFields(planned({ volumes }, { volumeSize: "5Gi" }, more), "prometheus");
     assert.equal(kind, "StatefulSet");
     return spec;
   };
-  assert.deepEqual(specOf(true)["persistentVolumeClaimRetentionPolicy"], {
+  assert.deepEqual(getSpec(true)["persistentVolumeClaimRetentionPolicy"], {
     whenDeleted: "Retain",
     whenScaled: "Retain",
   });
-  assert.deepEqual(specOf(false)["persistentVolumeClaimRetentionPolicy"], {
+  assert.deepEqual(getSpec(false)["persistentVolumeClaimRetentionPolicy"], {
     whenDeleted: "Delete",
     whenScaled: "Retain",
   });
-  const { serviceName, volumeClaimTemplates, template } = specOf(true, onKubernetes({ storage_class: "fast-ssd" }));
+  const { serviceName, volumeClaimTemplates, template } = getSpec(true, onKubernetes({ storage_class: "fast-ssd" }));
   assert.equal(serviceName, "orders-prometheus");
   assert.deepEqual(volumeClaimTemplates, [
     {
@@ -144,7 +147,7 @@ test("changed files recreate the pods unless the program watches them", () => {
   const checksum = (text: string, change: Partial<PlannedService["files"][number]> = {}, secret = false) => {
     const content = { text, secret };
     const files = [{ directory: "/etc/a", files: [{ name: "a", content }], ...change }];
-    return objectOf(planned({ files }), "prometheus").spec.template?.metadata.annotations?.[filesAnnotation];
+    return getObjectFields(planned({ files }), "prometheus").spec.template?.metadata.annotations?.[filesAnnotation];
   };
   const signal = { reload: { kind: "signal", signal: "SIGHUP" } } as const;
   const watches = { reload: { kind: "watches" } } as const;
@@ -158,15 +161,15 @@ test("changed files recreate the pods unless the program watches them", () => {
 });
 
 test("custom labels apply to objects but not pods, so changing them restarts nothing", () => {
-  const template = (more = {}) => objectOf(planned({}, {}, more), "prometheus").spec.template;
+  const template = (more = {}) => getObjectFields(planned({}, {}, more), "prometheus").spec.template;
   const labelled = onKubernetes({ labels: { team: "shop" } });
   assert.deepEqual(template(labelled), template());
-  assert.equal(objectOf(planned({}, {}, labelled), "prometheus").metadata.labels["team"], "shop");
+  assert.equal(getObjectFields(planned({}, {}, labelled), "prometheus").metadata.labels["team"], "shop");
 });
 
 test("the health check drives readiness, and liveness with a higher threshold", () => {
   const healthCheck = { command: ["ask"], interval: "10s", timeout: "5s", startPeriod: "60s", retries: 3 };
-  const [container] = podOf(planned({ healthCheck }), "prometheus").containers;
+  const [container] = getPodSpec(planned({ healthCheck }), "prometheus").containers;
   const exec = { command: ["ask"] };
   assert.deepEqual(
     [container?.["startupProbe"], container?.["readinessProbe"], container?.["livenessProbe"]],
@@ -176,22 +179,23 @@ test("the health check drives readiness, and liveness with a higher threshold", 
       { exec, periodSeconds: 10, timeoutSeconds: 5, failureThreshold: 6 },
     ],
   );
-  const [connected] = podOf(planned({ healthCheck: { ...healthCheck, port: "ui" } }), "prometheus").containers;
+  const [connected] = getPodSpec(planned({ healthCheck: { ...healthCheck, port: "ui" } }), "prometheus").containers;
   assert.deepEqual((connected?.["readinessProbe"] as Record<string, unknown>)["tcpSocket"], { port: "ui" });
 });
 
 test("a low port needs no capability", () => {
   const ports = [{ name: "http", port: 80 }];
-  assert.deepEqual((podOf(planned({ ports }), "prometheus")["securityContext"] as Record<string, unknown>)["sysctls"], [
-    { name: "net.ipv4.ip_unprivileged_port_start", value: "0" },
-  ]);
+  assert.deepEqual(
+    (getPodSpec(planned({ ports }), "prometheus")["securityContext"] as Record<string, unknown>)["sysctls"],
+    [{ name: "net.ipv4.ip_unprivileged_port_start", value: "0" }],
+  );
 });
 
 test("passes plain variables directly and secret ones from a Secret", () => {
   const environment = { SHOWN: { text: "1" }, HIDDEN: { text: "hush", secret: true } };
   const objects = planned({ environment });
-  assert.deepEqual(objectOf(objects, "prometheus-environment").stringData, { HIDDEN: "hush" });
-  assert.deepEqual(podOf(objects, "prometheus").containers[0]?.["env"], [
+  assert.deepEqual(getObjectFields(objects, "prometheus-environment").stringData, { HIDDEN: "hush" });
+  assert.deepEqual(getPodSpec(objects, "prometheus").containers[0]?.["env"], [
     { name: "SHOWN", value: "1" },
     { name: "HIDDEN", valueFrom: { secretKeyRef: { name: "orders-prometheus-environment", key: "HIDDEN" } } },
   ]);
@@ -206,7 +210,7 @@ test("mounts only the user's files that a container reads", () => {
     host: path,
     path,
   }));
-  const pod = podOf(planned({ hostPaths, files: [], temporary: [] }, {}, onKubernetes({ mounts })), "prometheus");
+  const pod = getPodSpec(planned({ hostPaths, files: [], temporary: [] }, {}, onKubernetes({ mounts })), "prometheus");
   assert.deepEqual(pod.volumes, [
     {
       name: "mount-1",
@@ -228,7 +232,7 @@ test("rejects a service that has no Kubernetes workload", () => {
 
 test("escapes variable expansion in a service's arguments and variables", () => {
   const objects = planned({ command: ["--a=$(HOME)", "100$"], environment: { A: { text: "a$$b $$(c)" } } });
-  const [container] = podOf(objects, "prometheus").containers;
+  const [container] = getPodSpec(objects, "prometheus").containers;
   assert.deepEqual(container?.args, ["--a=$$(HOME)", "100$"]);
   assert.deepEqual(container.env, [{ name: "A", value: "a$$$b $$$$(c)" }]);
 });

@@ -5,7 +5,7 @@ import type { PlannedService } from "../../../plan/service.ts";
 import type { Layout, PlannedObject } from "../object.ts";
 import { objectName, selectorLabels, type PodComponent } from "../../../plan/kubernetes-names.ts";
 import { planFiles, planMounts } from "./files.ts";
-import { claimSpec, makeObject, podLabels, unexpanded } from "../common.ts";
+import { claimSpec, planObject, podLabels, escapeExpansion } from "../common.ts";
 import { podSpec } from "./pod.ts";
 
 /** Pod annotation with a checksum of the service and of the files that it cannot reload. */
@@ -34,7 +34,7 @@ export interface WorkloadOptions {
  * `<key>-secret` for its files; and `<key>-service`.
  */
 export function planWorkload(layout: Layout, service: PlannedService, options: WorkloadOptions = {}): PlannedObject[] {
-  const component = componentOf(service);
+  const component = getComponent(service);
   const files = planFiles(layout, component, service, options.elsewhere);
   const environment = planEnvironment(layout, component, service);
   const mounted = planMounts(
@@ -66,7 +66,7 @@ export function planWorkload(layout: Layout, service: PlannedService, options: W
   const head = { key: component, component, after: [...before.map(({ key }) => key), ...after] };
   const workload =
     service.volumes.length === 0
-      ? makeObject(
+      ? planObject(
           layout,
           { ...head, kind: "Deployment" },
           {
@@ -79,7 +79,7 @@ export function planWorkload(layout: Layout, service: PlannedService, options: W
             } satisfies types.input.apps.v1.DeploymentSpec,
           },
         )
-      : makeObject(
+      : planObject(
           layout,
           { ...head, kind: "StatefulSet" },
           {
@@ -110,11 +110,11 @@ function planService(
   services: readonly [PlannedService, ...PlannedService[]],
   { ports: given, headless = false }: WorkloadOptions,
 ): PlannedObject {
-  const component = componentOf(services[0]);
+  const component = getComponent(services[0]);
   const all = services.flatMap(({ ports }) => ports);
-  const shown = given === undefined ? all : all.filter(({ name }) => given[name] !== undefined);
+  const exposed = given === undefined ? all : all.filter(({ name }) => given[name] !== undefined);
   const name = objectName(layout.spec, component);
-  return makeObject(
+  return planObject(
     layout,
     { key: `${component}-service`, kind: "Service", name, component, after: [component] },
     {
@@ -122,7 +122,7 @@ function planService(
         type: "ClusterIP",
         ...(headless ? { clusterIP: "None", publishNotReadyAddresses: true } : {}),
         selector: selectorLabels(layout.spec, component),
-        ports: shown.map(({ name, port }) => ({
+        ports: exposed.map(({ name, port }) => ({
           name,
           port: given?.[name] ?? port,
           targetPort: name,
@@ -147,7 +147,7 @@ function planEnvironment(
       secrets.length === 0
         ? []
         : [
-            makeObject(
+            planObject(
               layout,
               { key, component, kind: "Secret", secret: true },
               {
@@ -159,7 +159,7 @@ function planEnvironment(
     variables: entries.map(([variable, { text, secret }]) =>
       secret === true
         ? { name: variable, valueFrom: { secretKeyRef: { name, key: variable } } }
-        : { name: variable, value: unexpanded(text) },
+        : { name: variable, value: escapeExpansion(text) },
     ),
   };
 }
@@ -168,7 +168,7 @@ function claimName(position: number): string {
   return position === 0 ? "data" : `data-${position + 1}`;
 }
 
-function componentOf({ kind, name }: PlannedService): PodComponent {
+function getComponent({ kind, name }: PlannedService): PodComponent {
   switch (kind) {
     case "load-balancer":
     case "prometheus":

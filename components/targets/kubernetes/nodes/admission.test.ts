@@ -3,18 +3,18 @@ import { test } from "node:test";
 import { planAdmission, planNodes } from "./index.ts";
 import { listChecks, optionPattern, sectionPattern } from "./admission.ts";
 import { sharedHeading } from "./config.ts";
-import { layoutOf, objectAt, specAt, specOf } from "./testing/layouts.ts";
+import { toLayout, getObject, getObjectSpec, createSpec } from "./testing/layouts.ts";
 
 interface Policy {
   variables: { name: string; expression: string }[];
   validations: { expression: string; message: string; messageExpression?: string }[];
 }
 
-const layout = layoutOf(specOf());
-const policy = specAt(planAdmission(layout), "admission-policy") as unknown as Policy;
+const layout = toLayout(createSpec());
+const policy = getObjectSpec(planAdmission(layout), "admission-policy") as unknown as Policy;
 
 /** Finds a value with the policy's patterns, which CEL and JavaScript interpret identically. */
-function valueIn(file: string, path: string): string | undefined {
+function findValue(file: string, path: string): string | undefined {
   const shared = `\n${file.split(`\n${sharedHeading}\n`).at(-1) ?? ""}`;
   const [section = ""] = path.split(".");
   const lines = new RegExp(sectionPattern(section)).exec(shared)?.[0] ?? "";
@@ -22,8 +22,8 @@ function valueIn(file: string, path: string): string | undefined {
   return found?.slice(found.lastIndexOf(": ") + 2).trim();
 }
 
-function fileOf(more: Readonly<Record<string, unknown>> = {}): string {
-  const data = objectAt(planNodes(layoutOf(specOf(more))), "config")["data"] as Record<string, string>;
+function getFirstNodeFile(more: Readonly<Record<string, unknown>> = {}): string {
+  const data = getObject(planNodes(toLayout(createSpec(more))), "config")["data"] as Record<string, string>;
   return data["orders-1.yaml"] ?? "";
 }
 
@@ -43,17 +43,17 @@ test("the policy matches one ConfigMap and no other cluster", () => {
       },
     ],
   });
-  assert.deepEqual(specAt(planAdmission(layout), "admission-binding"), {
+  assert.deepEqual(getObjectSpec(planAdmission(layout), "admission-binding"), {
     policyName: "orders.orders.quorumkit.io",
     validationActions: ["Deny"],
     matchResources: { namespaceSelector },
   });
-  assert.deepEqual(planAdmission(layoutOf(specOf({}, { admission_policy: false }))), []);
+  assert.deepEqual(planAdmission(toLayout(createSpec({}, { admission_policy: false }))), []);
 });
 
 test("finds each checked option at the right position in a node's file", () => {
-  const file = fileOf();
-  const missing = listChecks().filter(({ path }) => valueIn(file, path) === undefined);
+  const file = getFirstNodeFile();
+  const missing = listChecks().filter(({ path }) => findValue(file, path) === undefined);
   // Options without a default or a value are not in the file.
   assert.deepEqual(
     missing.map(({ path }) => path),
@@ -69,15 +69,18 @@ test("finds each checked option at the right position in a node's file", () => {
       "inference.limits.max_output_tokens",
     ],
   );
-  assert.equal(valueIn(file, "monitoring.log_level"), "info");
-  assert.equal(valueIn(file, "fault_tolerance.enabled"), "true");
-  assert.equal(valueIn(file, "fault_tolerance.self_healing.enabled"), "true");
-  assert.equal(valueIn(file, "fault_tolerance.self_healing.healing_threshold"), "0.7");
-  assert.equal(valueIn(file, "tasks.max_claim"), "100");
-  const other = fileOf({ fault_tolerance: { self_healing: { enabled: false } }, monitoring: { log_level: "warn" } });
-  assert.equal(valueIn(other, "fault_tolerance.self_healing.enabled"), "false");
-  assert.equal(valueIn(other, "fault_tolerance.redundancy.enabled"), "true");
-  assert.equal(valueIn(other, "monitoring.log_level"), "warn");
+  assert.equal(findValue(file, "monitoring.log_level"), "info");
+  assert.equal(findValue(file, "fault_tolerance.enabled"), "true");
+  assert.equal(findValue(file, "fault_tolerance.self_healing.enabled"), "true");
+  assert.equal(findValue(file, "fault_tolerance.self_healing.healing_threshold"), "0.7");
+  assert.equal(findValue(file, "tasks.max_claim"), "100");
+  const other = getFirstNodeFile({
+    fault_tolerance: { self_healing: { enabled: false } },
+    monitoring: { log_level: "warn" },
+  });
+  assert.equal(findValue(other, "fault_tolerance.self_healing.enabled"), "false");
+  assert.equal(findValue(other, "fault_tolerance.redundancy.enabled"), "true");
+  assert.equal(findValue(other, "monitoring.log_level"), "warn");
 });
 
 test("checks values against the schema", () => {

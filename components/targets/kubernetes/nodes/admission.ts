@@ -16,7 +16,7 @@ import {
 import { commonLabels, getNamespace, selectorLabels } from "../../../plan/kubernetes-names.ts";
 import { getRemoteVoters } from "../../../plan/regions/parts.ts";
 import type { Layout, PlannedObject } from "../object.ts";
-import { mountedNames, ownSections, sharedHeading } from "./config.ts";
+import { mountedNames, perNodeSections, sharedHeading } from "./config.ts";
 
 // The CEL checks for hot-reloadable options are generated from the schema.
 
@@ -36,33 +36,33 @@ interface OptionCheck {
 export function listChecks(): OptionCheck[] {
   return (
     listOptions(nodeConfigSchema)
-      .filter(({ path, details }) => details.apply === "hot" && details.secret !== true && isPlain(path))
+      .filter(({ path, details }) => details.apply === "hot" && details.secret !== true && isSimplePath(path))
       .filter(({ details }) => details.planned === undefined)
       // Most clusters have no regions, and each check counts against the policy's cost budget.
       .filter(({ path }) => path[0] !== "multiRegion")
       .flatMap((option): OptionCheck[] => {
-        const check = checkOf(option);
+        const check = deriveCheck(option);
         return check === undefined ? [] : [{ path: wirePath(option.path), ...check }];
       })
   );
 }
 
 /** Whether a path has no lists or maps and is in a section that is checked once for all nodes. */
-function isPlain(path: readonly string[]): boolean {
+function isSimplePath(path: readonly string[]): boolean {
   const [section = ""] = path;
-  return path.length > 1 && !ownSections.includes(section) && path.every((name) => /^[A-Za-z]/.test(name));
+  return path.length > 1 && !perNodeSections.includes(section) && path.every((name) => /^[A-Za-z]/.test(name));
 }
 
-function checkOf({ schema }: OptionNode): Omit<OptionCheck, "path"> | undefined {
+function deriveCheck({ schema }: OptionNode): Omit<OptionCheck, "path"> | undefined {
   const type = typeOf(schema);
   const range = rangeOf(schema);
   if (type === "boolean") return oneOf(["true", "false"]);
   if (type.startsWith("one of ")) return oneOf(type.slice("one of ".length).split(", "));
   if (range === undefined) return undefined;
-  if (type === "integer") return { accepts: integer(range), want: `a whole number${words(range)}` };
-  if (type === "number") return { accepts: decimal(range), want: `a number${words(range)}` };
-  if (type === "duration") return { accepts: duration(range), want: `a duration${words(range)}` };
-  if (type === "size") return { accepts: size(range), want: `a size${words(range)}` };
+  if (type === "integer") return { accepts: integer(range), want: `a whole number${describeRange(range)}` };
+  if (type === "number") return { accepts: decimal(range), want: `a number${describeRange(range)}` };
+  if (type === "duration") return { accepts: duration(range), want: `a duration${describeRange(range)}` };
+  if (type === "size") return { accepts: size(range), want: `a size${describeRange(range)}` };
   return undefined;
 }
 
@@ -71,7 +71,7 @@ interface Range {
   max?: string;
 }
 
-function words({ min, max }: Range): string {
+function describeRange({ min, max }: Range): string {
   return `${min === undefined ? "" : ` from ${min}`}${max === undefined ? "" : ` to ${max}`}`;
 }
 
@@ -106,10 +106,10 @@ function duration({ min, max }: Range): string {
   const milliseconds = (text: string | undefined) => (text === undefined ? undefined : parseDuration(text));
   const literal = (text: string | undefined) =>
     text === undefined ? undefined : `duration('${parseDuration(text)}ms')`;
-  const most = milliseconds(max);
+  const maxMs = milliseconds(max);
   const days = [
     bound("int(v.replace('d', '')) >=", String(Math.ceil((milliseconds(min) ?? 0) / day))),
-    most === undefined ? undefined : bound("int(v.replace('d', '')) <=", String(Math.floor(most / day))),
+    maxMs === undefined ? undefined : bound("int(v.replace('d', '')) <=", String(Math.floor(maxMs / day))),
   ].filter((condition) => condition !== undefined);
   const exact = [bound("duration(v) >=", literal(min)), bound("duration(v) <=", literal(max))]
     .filter((condition) => condition !== undefined)
@@ -162,7 +162,7 @@ export function planAdmission(layout: Layout): PlannedObject[] {
         ],
       },
       variables: [...baseVariables, ...sectionVariables(), ...checks.map(valueVariable)],
-      validations: [...structure(layout), ...checks.map(validationOf)],
+      validations: [...structureValidations(layout), ...checks.map(toValidation)],
     },
   } satisfies types.input.admissionregistration.v1.ValidatingAdmissionPolicy;
   const binding = {
@@ -243,7 +243,7 @@ function valueVariable(check: OptionCheck): { name: string; expression: string }
   };
 }
 
-function validationOf(check: OptionCheck) {
+function toValidation(check: OptionCheck) {
   const { path, accepts, want } = check;
   const message = `${path} must be ${want}`;
   const values = `variables.${valueName(check)}`;
@@ -256,13 +256,13 @@ function validationOf(check: OptionCheck) {
 }
 
 /** Peers in other regions have their keys in those regions. */
-function withoutOthers({ part }: Layout): string {
+function remotePeerFilter({ part }: Layout): string {
   const ids = getRemoteVoters(part).map(({ id }) => `'${id}'`);
   return ids.length === 0 ? "" : `.filter(f, !(f.substring(f.lastIndexOf(' ') + 1) in [${ids.join(", ")}]))`;
 }
 
 /** The structure that the nodes need in order to read the files. */
-function structure(layout: Layout) {
+function structureValidations(layout: Layout) {
   const { spec } = layout;
   const labels = selectorLabels(spec);
   const [[label, value] = ["", ""]] = Object.entries(labels);
@@ -287,7 +287,7 @@ function structure(layout: Layout) {
     {
       expression:
         "variables.parts.all(p, p[0].findAll(r'\\n    [- ] id: [a-z0-9-]+')" +
-        withoutOthers(layout) +
+        remotePeerFilter(layout) +
         ".all(f, (f.substring(f.lastIndexOf(' ') + 1) + '.yaml') in object.data))",
       message:
         "each node that is in cluster.peers of another must have its own key <node id>.yaml: a node without one can't start",

@@ -5,11 +5,11 @@ import { apiEndpoint } from "../../../plan/endpoints.ts";
 import type { PlannedNode } from "../../../plan/plan.ts";
 import type { Layout, PlannedObject } from "../object.ts";
 import { commonLabels, serviceHost } from "../../../plan/kubernetes-names.ts";
-import { confinedPod, containerSecurity, makeObject, nodesOf, podLabels, pullSecrets } from "../common.ts";
+import { restrictedPodSpec, containerSecurity, planObject, getNodesByRole, podLabels, pullSecrets } from "../common.ts";
 import { accountName } from "./objects.ts";
 import { configArguments } from "./container.ts";
-import { afterFiles } from "./members.ts";
-import { mountsOf, volumesOf } from "./volumes.ts";
+import { podDependencies } from "./members.ts";
+import { toVolumeMounts, planPodVolumes } from "./volumes.ts";
 
 /**
  * Plans a CronJob if backups are enabled. The leader takes backups on the same schedule, and the job's request joins the one
@@ -17,10 +17,10 @@ import { mountsOf, volumesOf } from "./volumes.ts";
  */
 export function planBackup(layout: Layout): PlannedObject[] {
   const { spec } = layout;
-  const [first] = nodesOf(layout, "member");
+  const [first] = getNodesByRole(layout, "member");
   if (!spec.backup.enabled || first === undefined) return [];
   const { image, imagePullPolicy } = spec.target.kubernetes;
-  const mounted = volumesOf(layout);
+  const mounted = planPodVolumes(layout);
   const job = {
     schedule: spec.backup.schedule,
     timeZone: "Etc/UTC",
@@ -40,7 +40,7 @@ export function planBackup(layout: Layout): PlannedObject[] {
           spec: {
             restartPolicy: "Never",
             serviceAccountName: accountName(layout),
-            ...confinedPod(),
+            ...restrictedPodSpec(),
             ...pullSecrets(spec),
             containers: [
               {
@@ -48,14 +48,14 @@ export function planBackup(layout: Layout): PlannedObject[] {
                 image,
                 imagePullPolicy,
                 // The job authenticates with the admin token from the config, which is generated if none is set.
-                args: ["backup-data", ...configArguments(first.id), "--url", addressOf(spec, first)],
+                args: ["backup-data", ...configArguments(first.id), "--url", getServiceUrl(spec, first)],
                 resources: {
                   requests: { cpu: "50m", memory: "96Mi" },
                   limits: { cpu: "500m", memory: "256Mi" },
                 },
                 securityContext: containerSecurity,
                 terminationMessagePolicy: "FallbackToLogsOnError",
-                volumeMounts: mountsOf(mounted),
+                volumeMounts: toVolumeMounts(mounted),
               },
             ],
             volumes: mounted.map(({ volume }) => volume),
@@ -65,11 +65,11 @@ export function planBackup(layout: Layout): PlannedObject[] {
     },
   } satisfies types.input.batch.v1.CronJobSpec;
   const head = { key: "backup", kind: "CronJob", component: "backup" } as const;
-  return [makeObject(layout, { ...head, after: [...afterFiles(layout), "client"] }, { spec: job })];
+  return [planObject(layout, { ...head, after: [...podDependencies(layout), "client"] }, { spec: job })];
 }
 
 /** Any ready node accepts the request and has the leader take the backup. */
-function addressOf(spec: ClusterSpec, first: PlannedNode): string {
+function getServiceUrl(spec: ClusterSpec, first: PlannedNode): string {
   const { purpose, port } = apiEndpoint(first);
   return `${purpose === "api-tls" ? "https" : "http"}://${serviceHost(spec)}:${port}`;
 }

@@ -7,7 +7,7 @@ import { deferred, type Layout, type PlannedObject } from "../object.ts";
 import { objectName } from "../../../plan/kubernetes-names.ts";
 import type { WireMap } from "../../../plan/secrets.ts";
 import { certificateFiles, splitConfigs, type ConfigFiles } from "../place.ts";
-import { makeObject, nodesOf, type ObjectHead } from "../common.ts";
+import { planObject, getNodesByRole, type ObjectOptions } from "../common.ts";
 import { hostsFiles } from "./voters.ts";
 
 /** Name of the config file in the directories that all nodes share. */
@@ -35,28 +35,30 @@ export const mountedNames = {
 } as const;
 
 /** Whether the kit generates the join token, as opposed to reading it from an existing Secret. */
-export function ownJoinToken(spec: ClusterSpec): boolean {
+export function generatesJoinToken(spec: ClusterSpec): boolean {
   return isClustered(spec) && spec.target.kubernetes.joinTokenSecret === undefined;
 }
 
 export function planConfig(layout: Layout): PlannedObject[] {
   const { spec, certificates } = layout;
   const files = splitConfigs(layout.plan.nodes);
-  const configMap = { kind: "ConfigMap", component: "node" } as const satisfies Partial<ObjectHead>;
+  const configMap = { kind: "ConfigMap", component: "node" } as const satisfies Partial<ObjectOptions>;
   const secret = (key: string, name: string, stringData: Record<string, string>, more: object = {}) =>
-    makeObject(
+    planObject(
       layout,
       { key, kind: "Secret", name, component: "node", secret: true },
       { type: "Opaque", stringData, ...more },
     );
-  const joinToken: Record<string, string> = ownJoinToken(spec) ? { [fileNames.joinToken]: deferred("join-token") } : {};
+  const joinToken: Record<string, string> = generatesJoinToken(spec)
+    ? { [fileNames.joinToken]: deferred("join-token") }
+    : {};
   return [
-    makeObject(
+    planObject(
       layout,
       { ...configMap, key: "config-cold", name: mountedNames.cold(layout) },
       { immutable: true, data: { [configFile]: yamlText(files.cold) } },
     ),
-    makeObject(
+    planObject(
       layout,
       { ...configMap, key: "config", after: spec.target.kubernetes.admissionPolicy ? ["admission-binding"] : [] },
       { data: hotData(layout, files) },
@@ -83,7 +85,7 @@ function hotData(layout: Layout, files: ConfigFiles): Record<string, string> {
   const options = Object.entries(files.hot).map(([id, hot]) => [`${id}.yaml`, hotText(hot)]);
   // Only members need admissions, because a gateway keeps no record of its removal.
   const admissions = isClustered(layout.spec)
-    ? nodesOf(layout, "member").map(({ id }) => [admissionFile(id), deferred(`admission/${id}`)])
+    ? getNodesByRole(layout, "member").map(({ id }) => [admissionFile(id), deferred(`admission/${id}`)])
     : [];
   return Object.fromEntries([...options, ...admissions, ...hostsFiles(layout)]) as Record<string, string>;
 }
@@ -100,7 +102,7 @@ function certificateContents({ plan }: Layout): Record<string, string> {
 }
 
 /** The per-node sections of a hot file. All other sections are the same for every node. */
-export const ownSections: readonly string[] = ["cluster", "node", "p2p"];
+export const perNodeSections: readonly string[] = ["cluster", "node", "p2p"];
 
 /** Separates the two parts. The admission policy checks identical shared parts only once. */
 export const sharedHeading = "# Options of all nodes";
@@ -112,6 +114,6 @@ function yamlText(value: Readonly<WireMap>): string {
 
 export function hotText(hot: Readonly<WireMap>): string {
   const part = (own: boolean) =>
-    Object.fromEntries(Object.entries(hot).filter(([section]) => ownSections.includes(section) === own));
+    Object.fromEntries(Object.entries(hot).filter(([section]) => perNodeSections.includes(section) === own));
   return `${yamlText(part(true))}${sharedHeading}\n${yamlText(part(false))}`;
 }

@@ -6,9 +6,9 @@ import { apiEndpoint } from "../../../plan/endpoints.ts";
 import type { PlannedNode } from "../../../plan/plan.ts";
 import { planVolumes } from "../../../plan/sidecar.ts";
 import { directories } from "../place.ts";
-import { containerSecurity, portName, quantityOf, secondsOf } from "../common.ts";
+import { containerSecurity, portName, toQuantity, toSeconds } from "../common.ts";
 import { admissionFile, configFile } from "./config.ts";
-import { backupsVolume, dataVolume, hasBackupsVolume, type Mounted, mountsOf } from "./volumes.ts";
+import { backupsVolume, dataVolume, hasBackupsVolume, type MountedVolume, toVolumeMounts } from "./volumes.ts";
 
 export const containerName = "node";
 
@@ -16,11 +16,11 @@ export const containerName = "node";
 export function nodeContainer(
   spec: ClusterSpec,
   node: PlannedNode,
-  mounted: readonly Mounted[],
+  mounted: readonly MountedVolume[],
 ): types.input.core.v1.Container {
   const { image, imagePullPolicy, limitCpu } = spec.target.kubernetes;
   const { requests, limits } = spec.resources;
-  const lifecycle = lifecycleOf(spec, node);
+  const lifecycle = planLifecycle(spec, node);
   return {
     name: containerName,
     image,
@@ -40,17 +40,17 @@ export function nodeContainer(
     ...probes(node),
     ...(lifecycle === undefined ? {} : { lifecycle }),
     resources: {
-      requests: { cpu: requests.cpu, memory: quantityOf(requests.memory) },
+      requests: { cpu: requests.cpu, memory: toQuantity(requests.memory) },
       // CPU-throttled members miss heartbeats and trigger elections.
       limits: {
         ...(node.role === "gateway" || limitCpu ? { cpu: limits.cpu } : {}),
-        memory: quantityOf(limits.memory),
+        memory: toQuantity(limits.memory),
       },
     },
     securityContext: containerSecurity,
     terminationMessagePolicy: "FallbackToLogsOnError",
     volumeMounts: [
-      ...mountsOf(mounted),
+      ...toVolumeMounts(mounted),
       { name: dataVolume, mountPath: directories.data },
       ...(node.role === "member" && hasBackupsVolume(spec)
         ? [{ name: backupsVolume, mountPath: directories.backups }]
@@ -93,11 +93,11 @@ function probes(node: PlannedNode) {
 }
 
 /** Returns the preStop hook. A single member has nothing to transfer. */
-function lifecycleOf(spec: ClusterSpec, { role }: PlannedNode): types.input.core.v1.Lifecycle | undefined {
+function planLifecycle(spec: ClusterSpec, { role }: PlannedNode): types.input.core.v1.Lifecycle | undefined {
   // Wait until Services have removed the gateway, so that no new requests arrive when it stops.
   if (role === "gateway") return { preStop: { sleep: { seconds: leastStopSeconds } } };
   if (!isClustered(spec)) return undefined;
-  const grace = `${secondsOf(spec.target.kubernetes.stopTimeout)}s`;
+  const grace = `${toSeconds(spec.target.kubernetes.stopTimeout)}s`;
   const command = ["quorumkit-node", "pre-stop", ...configArguments("$POD_NAME"), "--grace-period", grace];
   // Kubernetes expands variables in container arguments but not in hooks, so use a shell.
   return { preStop: { exec: { command: ["sh", "-c", `exec ${command.join(" ")}`] } } };

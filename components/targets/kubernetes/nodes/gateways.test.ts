@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { planNodes } from "./index.ts";
-import { layoutOf, objectAt, specAt, specOf } from "./testing/layouts.ts";
+import { toLayout, getObject, getObjectSpec, createSpec } from "./testing/layouts.ts";
 
 const autoscaling = { enabled: true, min_gateways: 2, max_gateways: 4 };
 const selector = {
@@ -9,9 +9,9 @@ const selector = {
 };
 
 test("gateways have no persistent volume and are autoscaled", () => {
-  const objects = planNodes(layoutOf(specOf({ autoscaling })));
-  assert.equal(objectAt(objects, "gateways").metadata.name, "orders-gateway");
-  const { template, ...spec } = specAt(objects, "gateways");
+  const objects = planNodes(toLayout(createSpec({ autoscaling })));
+  assert.equal(getObject(objects, "gateways").metadata.name, "orders-gateway");
+  const { template, ...spec } = getObjectSpec(objects, "gateways");
   assert.deepEqual(spec, {
     serviceName: "orders-nodes",
     ordinals: { start: 1 },
@@ -27,7 +27,7 @@ test("gateways have no persistent volume and are autoscaled", () => {
   assert.deepEqual(pod.containers[0].env, [
     { name: "POD_NAME", valueFrom: { fieldRef: { fieldPath: "metadata.name" } } },
   ]);
-  assert.deepEqual(specAt(objects, "gateways-disruption"), {
+  assert.deepEqual(getObjectSpec(objects, "gateways-disruption"), {
     maxUnavailable: 1,
     selector,
     unhealthyPodEvictionPolicy: "AlwaysAllow",
@@ -39,7 +39,7 @@ test("gateways scale on CPU and memory", () => {
     type: "Resource",
     resource: { name, target: { type: "Utilization", averageUtilization } },
   });
-  assert.deepEqual(specAt(planNodes(layoutOf(specOf({ autoscaling }))), "gateways-scaling"), {
+  assert.deepEqual(getObjectSpec(planNodes(toLayout(createSpec({ autoscaling }))), "gateways-scaling"), {
     scaleTargetRef: { apiVersion: "apps/v1", kind: "StatefulSet", name: "orders-gateway" },
     minReplicas: 2,
     maxReplicas: 4,
@@ -52,20 +52,20 @@ test("gateways scale on CPU and memory", () => {
 });
 
 test("keeps a fixed number of gateways from the spec", () => {
-  const objects = planNodes(layoutOf(specOf({ gateways: 2 })));
-  assert.equal(specAt(objects, "gateways")["replicas"], 2);
+  const objects = planNodes(toLayout(createSpec({ gateways: 2 })));
+  assert.equal(getObjectSpec(objects, "gateways")["replicas"], 2);
   assert.equal(
     objects.some(({ key }) => key === "gateways-scaling"),
     false,
   );
   assert.equal(
-    planNodes(layoutOf(specOf())).some(({ key }) => key.startsWith("gateways")),
+    planNodes(toLayout(createSpec())).some(({ key }) => key.startsWith("gateways")),
     false,
   );
 });
 
 test("gateways and a single member form a cluster, even if an autoscaler adds them", () => {
-  const spec = specOf({ members: 1, autoscaling: { enabled: true } });
-  const keys = planNodes(layoutOf(spec)).map(({ key }) => key);
+  const spec = createSpec({ members: 1, autoscaling: { enabled: true } });
+  const keys = planNodes(toLayout(spec)).map(({ key }) => key);
   for (const key of ["gateways", "tls", "secret"]) assert.ok(keys.includes(key), key);
 });

@@ -1,23 +1,23 @@
 /** The gateways: stateless, non-voting nodes that can scale with load. Pure. */
 import type { types } from "@pulumi/kubernetes";
 import { headlessName, objectName, selectorLabels } from "../../../plan/kubernetes-names.ts";
-import { makeObject, nodesOf, quantityOf, secondsOf } from "../common.ts";
+import { planObject, getNodesByRole, toQuantity, toSeconds } from "../common.ts";
 import type { Layout, PlannedObject } from "../object.ts";
-import { afterFiles, nodeSet } from "./members.ts";
+import { podDependencies, nodeSet } from "./members.ts";
 import { podTemplate } from "./pod.ts";
 import { dataVolume } from "./volumes.ts";
 
 /** Plans the gateways' StatefulSet, disruption budget and autoscaler. Returns nothing if there can be no gateways. */
 export function planGateways(layout: Layout): PlannedObject[] {
   const { spec } = layout;
-  const [first] = nodesOf(layout, "gateway");
+  const [first] = getNodesByRole(layout, "gateway");
   if (first === undefined) return [];
   // Pod names must match the gateway ids in the plan.
   const head = { name: objectName(spec, "gateway"), component: "gateway" } as const;
   const selector = { matchLabels: selectorLabels(spec, "gateway") };
-  const data = { name: dataVolume, emptyDir: { sizeLimit: quantityOf(spec.resources.requests.storage) } };
+  const data = { name: dataVolume, emptyDir: { sizeLimit: toQuantity(spec.resources.requests.storage) } };
   return [
-    makeObject(
+    planObject(
       layout,
       { ...head, key: "gateways-disruption", kind: "PodDisruptionBudget" },
       {
@@ -29,9 +29,9 @@ export function planGateways(layout: Layout): PlannedObject[] {
         } satisfies types.input.policy.v1.PodDisruptionBudgetSpec,
       },
     ),
-    makeObject(
+    planObject(
       layout,
-      { ...head, key: "gateways", kind: "StatefulSet", after: [...afterFiles(layout), "nodes-headless"] },
+      { ...head, key: "gateways", kind: "StatefulSet", after: [...podDependencies(layout), "nodes-headless"] },
       {
         spec: {
           serviceName: headlessName(spec),
@@ -45,7 +45,7 @@ export function planGateways(layout: Layout): PlannedObject[] {
     ),
     ...(spec.autoscaling.enabled
       ? [
-          makeObject(
+          planObject(
             layout,
             { ...head, key: "gateways-scaling", kind: "HorizontalPodAutoscaler", after: ["gateways"] },
             { spec: scaling(layout, head.name) },
@@ -64,8 +64,8 @@ function scaling({ spec }: Layout, name: string) {
     resource: { name: resource, target: { type: "Utilization", averageUtilization } },
   });
   const rules = ({ stabilization, pods, period }: typeof scaleUp) => ({
-    stabilizationWindowSeconds: secondsOf(stabilization),
-    policies: [{ type: "Pods", value: pods, periodSeconds: secondsOf(period) }],
+    stabilizationWindowSeconds: toSeconds(stabilization),
+    policies: [{ type: "Pods", value: pods, periodSeconds: toSeconds(period) }],
   });
   return {
     scaleTargetRef: { apiVersion: "apps/v1", kind: "StatefulSet", name },

@@ -2,20 +2,23 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { ClusterSpec } from "@quorumkit/schema";
 import { planNodes } from "./index.ts";
-import { layoutOf, objectAt, ownLabels, specAt, specOf } from "./testing/layouts.ts";
+import { toLayout, getObject, kitLabels, getObjectSpec, createSpec } from "./testing/layouts.ts";
 
 const selector = { "app.kubernetes.io/instance": "orders", "app.kubernetes.io/component": "node" };
-const ofNodes = { "app.kubernetes.io/instance": "orders", "quorumkit.io/node": "true" };
+const nodeLabels = { "app.kubernetes.io/instance": "orders", "quorumkit.io/node": "true" };
 
-const templateOf = (spec: ClusterSpec, key = "nodes") =>
-  specAt(planNodes(layoutOf(spec)), key)["template"] as {
+const getTemplate = (spec: ClusterSpec, key = "nodes") =>
+  getObjectSpec(planNodes(toLayout(spec)), key)["template"] as {
     metadata: { labels: Record<string, string>; annotations: Record<string, string> };
     spec: Record<string, unknown> & { containers: Record<string, unknown>[] };
   };
-const containerOf = (spec: ClusterSpec, key?: string) => templateOf(spec, key).spec.containers[0] ?? {};
+const getContainer = (spec: ClusterSpec, key?: string) => getTemplate(spec, key).spec.containers[0] ?? {};
 
 test("the members are one StatefulSet that starts in parallel and rolls from the highest ordinal down", () => {
-  const { template, ...spec } = specAt(planNodes(layoutOf(specOf({}, { storage_class: "fast-ssd" }))), "nodes");
+  const { template, ...spec } = getObjectSpec(
+    planNodes(toLayout(createSpec({}, { storage_class: "fast-ssd" }))),
+    "nodes",
+  );
   assert.ok(template);
   assert.deepEqual(spec, {
     serviceName: "orders-nodes",
@@ -43,15 +46,15 @@ test("the members are one StatefulSet that starts in parallel and rolls from the
 });
 
 test("deletes the volumes with the cluster unless keep_data is set", () => {
-  const { persistentVolumeClaimRetentionPolicy } = specAt(
-    planNodes(layoutOf(specOf({}, { keep_data: false }))),
+  const { persistentVolumeClaimRetentionPolicy } = getObjectSpec(
+    planNodes(toLayout(createSpec({}, { keep_data: false }))),
     "nodes",
   );
   assert.deepEqual(persistentVolumeClaimRetentionPolicy, { whenScaled: "Retain", whenDeleted: "Delete" });
 });
 
 test("a pod starts the node with its config files in precedence order, and has probes", () => {
-  const { args, env, startupProbe, livenessProbe, readinessProbe, resources, ports } = containerOf(specOf());
+  const { args, env, startupProbe, livenessProbe, readinessProbe, resources, ports } = getContainer(createSpec());
   assert.deepEqual(args, [
     "start",
     "--config",
@@ -92,31 +95,32 @@ test("a pod starts the node with its config files in precedence order, and has p
 
 test("probes use the port that serves the API", () => {
   const tls = { enabled: true, cert_file: "/etc/orders/tls.crt", key_file: "/etc/orders/tls.key" };
-  const portOf = (api: object) => (containerOf(specOf({ api }))["readinessProbe"] as { httpGet: object }).httpGet;
-  assert.deepEqual(portOf({ tls }), { path: "/api/v1/ready", port: "api-tls", scheme: "HTTPS" });
-  assert.deepEqual(portOf({ tls, plain_http: "serve" }), { path: "/api/v1/ready", port: "api", scheme: "HTTP" });
+  const getProbe = (api: object) =>
+    (getContainer(createSpec({ api }))["readinessProbe"] as { httpGet: object }).httpGet;
+  assert.deepEqual(getProbe({ tls }), { path: "/api/v1/ready", port: "api-tls", scheme: "HTTPS" });
+  assert.deepEqual(getProbe({ tls, plain_http: "serve" }), { path: "/api/v1/ready", port: "api", scheme: "HTTP" });
 });
 
 test("gateways always have a CPU limit, and members only if the spec enables it", () => {
-  const limitsOf = (key: string, kubernetes: object = {}) =>
-    containerOf(specOf({ gateways: 1 }, kubernetes), key)["resources"] as { limits: object };
-  assert.deepEqual(limitsOf("nodes", { limit_cpu: true }).limits, { cpu: "4", memory: "8Gi" });
-  assert.deepEqual(limitsOf("gateways").limits, { cpu: "4", memory: "8Gi" });
+  const getResources = (key: string, kubernetes: object = {}) =>
+    getContainer(createSpec({ gateways: 1 }, kubernetes), key)["resources"] as { limits: object };
+  assert.deepEqual(getResources("nodes", { limit_cpu: true }).limits, { cpu: "4", memory: "8Gi" });
+  assert.deepEqual(getResources("gateways").limits, { cpu: "4", memory: "8Gi" });
 });
 
 test("a member runs pre-stop within its grace period", () => {
   const files =
     "--config /etc/quorumkit/cold/node.yaml --config /etc/quorumkit/secret/node.yaml " +
     "--config /etc/quorumkit/hot/$POD_NAME.yaml --config /etc/quorumkit/credentials/node.yaml";
-  const spec = specOf({}, { stop_timeout: "4m" });
+  const spec = createSpec({}, { stop_timeout: "4m" });
   const command = ["sh", "-c", `exec quorumkit-node pre-stop ${files} --grace-period 240s`];
-  assert.deepEqual(containerOf(spec)["lifecycle"], { preStop: { exec: { command } } });
-  assert.equal(templateOf(spec).spec["terminationGracePeriodSeconds"], 240);
-  assert.equal(containerOf(specOf({ members: 1 }))["lifecycle"], undefined);
+  assert.deepEqual(getContainer(spec)["lifecycle"], { preStop: { exec: { command } } });
+  assert.equal(getTemplate(spec).spec["terminationGracePeriodSeconds"], 240);
+  assert.equal(getContainer(createSpec({ members: 1 }))["lifecycle"], undefined);
 });
 
 test("pods are restricted and do not use the Kubernetes API", () => {
-  const { spec } = templateOf(specOf());
+  const { spec } = getTemplate(createSpec());
   assert.deepEqual(spec["securityContext"], {
     runAsNonRoot: true,
     runAsUser: 10_001,
@@ -137,8 +141,8 @@ test("pods are restricted and do not use the Kubernetes API", () => {
 });
 
 test("a pod mounts its files, the spec's mounts and two writable directories", () => {
-  const { spec } = templateOf(
-    specOf({}, { mounts: [{ secret: "api", directory: "/etc/api" }], join_token_secret: "our-token" }),
+  const { spec } = getTemplate(
+    createSpec({}, { mounts: [{ secret: "api", directory: "/etc/api" }], join_token_secret: "our-token" }),
   );
   assert.deepEqual(spec["volumes"], [
     { name: "cold", configMap: { name: coldName(), defaultMode: 0o440 } },
@@ -176,22 +180,22 @@ test("a pod mounts its files, the spec's mounts and two writable directories", (
 });
 
 function coldName(): string {
-  return objectAt(planNodes(layoutOf(specOf())), "config-cold").metadata.name;
+  return getObject(planNodes(toLayout(createSpec())), "config-cold").metadata.name;
 }
 
 test("members are spread according to the spec", () => {
-  const affinityOf = (spread: string) => templateOf(specOf({}, { scheduling: { spread } })).spec["affinity"];
-  const machine = { topologyKey: "kubernetes.io/hostname", labelSelector: { matchLabels: selector } };
-  assert.deepEqual(affinityOf("required"), {
-    podAntiAffinity: { requiredDuringSchedulingIgnoredDuringExecution: [machine] },
+  const getAffinity = (spread: string) => getTemplate(createSpec({}, { scheduling: { spread } })).spec["affinity"];
+  const perHost = { topologyKey: "kubernetes.io/hostname", labelSelector: { matchLabels: selector } };
+  assert.deepEqual(getAffinity("required"), {
+    podAntiAffinity: { requiredDuringSchedulingIgnoredDuringExecution: [perHost] },
   });
-  assert.deepEqual(affinityOf("preferred"), {
+  assert.deepEqual(getAffinity("preferred"), {
     podAntiAffinity: {
-      preferredDuringSchedulingIgnoredDuringExecution: [{ weight: 100, podAffinityTerm: machine }],
+      preferredDuringSchedulingIgnoredDuringExecution: [{ weight: 100, podAffinityTerm: perHost }],
     },
   });
-  const { spec } = templateOf(
-    specOf(
+  const { spec } = getTemplate(
+    createSpec(
       {},
       {
         image_pull_secrets: ["registry"],
@@ -218,31 +222,31 @@ test("the pod template is unchanged by scaling and by hot-reloadable options", (
   const autoscaling = { enabled: true, min_gateways: 1, max_gateways: 3 };
   const token = "T6b1uJ0aVq8Zc3XeLm5RfW7s";
   for (const key of ["nodes", "gateways"]) {
-    const before = templateOf(specOf({ autoscaling }), key);
+    const before = getTemplate(createSpec({ autoscaling }), key);
     const same: ClusterSpec[] = [
-      specOf({ autoscaling, members: 5 }),
-      specOf({ autoscaling: { ...autoscaling, max_gateways: 5, vertical: { mode: "recommend" } } }),
-      specOf({ autoscaling, monitoring: { log_level: "debug" } }),
-      specOf({ autoscaling, security: { admin_token: token, client_networks: ["10.0.0.0/8"] } }),
-      specOf({ autoscaling, backup: { enabled: true, storage: { type: "s3", bucket: "orders-backups" } } }),
-      specOf({ autoscaling }, { labels: { team: "orders" }, keep_data: false, admission_policy: false }),
-      specOf({ autoscaling }, { start_timeout: "10m", network_policies: { enabled: false } }),
+      createSpec({ autoscaling, members: 5 }),
+      createSpec({ autoscaling: { ...autoscaling, max_gateways: 5, vertical: { mode: "recommend" } } }),
+      createSpec({ autoscaling, monitoring: { log_level: "debug" } }),
+      createSpec({ autoscaling, security: { admin_token: token, client_networks: ["10.0.0.0/8"] } }),
+      createSpec({ autoscaling, backup: { enabled: true, storage: { type: "s3", bucket: "orders-backups" } } }),
+      createSpec({ autoscaling }, { labels: { team: "orders" }, keep_data: false, admission_policy: false }),
+      createSpec({ autoscaling }, { start_timeout: "10m", network_policies: { enabled: false } }),
     ];
-    for (const spec of same) assert.deepEqual(templateOf(spec, key), before);
+    for (const spec of same) assert.deepEqual(getTemplate(spec, key), before);
   }
 });
 
 test("the pod template changes with every option that requires a restart", () => {
-  const before = templateOf(specOf());
+  const before = getTemplate(createSpec());
   const changed: ClusterSpec[] = [
-    specOf({ monitoring: { metrics_port: 9191 } }),
-    specOf({ placement: { zones: ["a", "b", "c"] } }),
-    specOf({ placement: { labels: { disk: "nvme" } } }),
-    specOf({ resources: { limits: { memory: "16Gi" } } }),
-    specOf({}, { image: "quorumkit/node:0.2.0" }),
-    specOf({}, { stop_timeout: "3m" }),
+    createSpec({ monitoring: { metrics_port: 9191 } }),
+    createSpec({ placement: { zones: ["a", "b", "c"] } }),
+    createSpec({ placement: { labels: { disk: "nvme" } } }),
+    createSpec({ resources: { limits: { memory: "16Gi" } } }),
+    createSpec({}, { image: "quorumkit/node:0.2.0" }),
+    createSpec({}, { stop_timeout: "3m" }),
   ];
-  for (const spec of changed) assert.notDeepEqual(templateOf(spec), before);
+  for (const spec of changed) assert.notDeepEqual(getTemplate(spec), before);
 });
 
 test("changing the certificates recreates the pods", () => {
@@ -253,24 +257,24 @@ test("changing the certificates recreates the pods", () => {
   });
   const annotation = (spec: ClusterSpec, source: "kit" | "cert-manager" | "own") =>
     (
-      specAt(planNodes(layoutOf(spec, source)), "nodes")["template"] as {
+      getObjectSpec(planNodes(toLayout(spec, source)), "nodes")["template"] as {
         metadata: { annotations: Record<string, string> };
       }
     ).metadata.annotations["quorumkit.io/certificates"];
-  assert.equal(annotation(specOf(), "kit"), "kit");
-  assert.equal(annotation(specOf(), "cert-manager"), "cert-manager");
-  assert.notEqual(annotation(specOf(files("a")), "own"), annotation(specOf(files("b")), "own"));
+  assert.equal(annotation(createSpec(), "kit"), "kit");
+  assert.equal(annotation(createSpec(), "cert-manager"), "cert-manager");
+  assert.notEqual(annotation(createSpec(files("a")), "own"), annotation(createSpec(files("b")), "own"));
 });
 
 test("one Service provides the nodes' DNS names, and another routes to ready nodes", () => {
-  const objects = planNodes(layoutOf(specOf()));
+  const objects = planNodes(toLayout(createSpec()));
   const port = (name: string, number: number) => ({ name, port: number, targetPort: name, protocol: "TCP" });
-  assert.equal(objectAt(objects, "nodes-headless").metadata.name, "orders-nodes");
-  assert.deepEqual(specAt(objects, "nodes-headless"), {
+  assert.equal(getObject(objects, "nodes-headless").metadata.name, "orders-nodes");
+  assert.deepEqual(getObjectSpec(objects, "nodes-headless"), {
     type: "ClusterIP",
     clusterIP: "None",
     publishNotReadyAddresses: true,
-    selector: ofNodes,
+    selector: nodeLabels,
     ports: [
       { ...port("api", 8080), appProtocol: "http" },
       port("metrics", 9090),
@@ -278,22 +282,23 @@ test("one Service provides the nodes' DNS names, and another routes to ready nod
       port("etcd-peer", 2380),
     ],
   });
-  assert.equal(objectAt(objects, "client").metadata.name, "orders");
-  assert.deepEqual(specAt(objects, "client"), {
+  assert.equal(getObject(objects, "client").metadata.name, "orders");
+  assert.deepEqual(getObjectSpec(objects, "client"), {
     type: "ClusterIP",
     sessionAffinity: "None",
-    selector: ofNodes,
+    selector: nodeLabels,
     ports: [{ ...port("api", 8080), appProtocol: "http" }],
   });
-  const { labels } = templateOf(specOf()).metadata;
-  assert.deepEqual(labels, { ...ownLabels, "app.kubernetes.io/component": "node", "quorumkit.io/node": "true" });
+  const { labels } = getTemplate(createSpec()).metadata;
+  assert.deepEqual(labels, { ...kitLabels, "app.kubernetes.io/component": "node", "quorumkit.io/node": "true" });
 });
 
 test("the disruption budget allows as many evictions as the quorum tolerates", () => {
-  const budgetOf = (members: number) => specAt(planNodes(layoutOf(specOf({ members }))), "nodes-disruption");
+  const getBudget = (members: number) =>
+    getObjectSpec(planNodes(toLayout(createSpec({ members }))), "nodes-disruption");
   const rest = { selector: { matchLabels: selector }, unhealthyPodEvictionPolicy: "IfHealthyBudget" };
-  assert.deepEqual(budgetOf(1), { minAvailable: 0, ...rest });
-  assert.deepEqual(budgetOf(3), { minAvailable: 2, ...rest });
-  assert.deepEqual(budgetOf(5), { minAvailable: 3, ...rest });
-  assert.deepEqual(budgetOf(7), { minAvailable: 4, ...rest });
+  assert.deepEqual(getBudget(1), { minAvailable: 0, ...rest });
+  assert.deepEqual(getBudget(3), { minAvailable: 2, ...rest });
+  assert.deepEqual(getBudget(5), { minAvailable: 3, ...rest });
+  assert.deepEqual(getBudget(7), { minAvailable: 4, ...rest });
 });

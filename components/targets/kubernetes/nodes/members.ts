@@ -4,14 +4,14 @@ import { issuesNodeCertificates, quorumSize } from "../../../plan/clustered.ts";
 import { headlessName, objectName, selectorLabels } from "../../../plan/kubernetes-names.ts";
 import type { Endpoint } from "../../../plan/endpoints.ts";
 import { planVolumes } from "../../../plan/sidecar.ts";
-import { claimSpec, makeObject, nodesOf, portName } from "../common.ts";
+import { claimSpec, planObject, getNodesByRole, portName } from "../common.ts";
 import type { Layout, PlannedObject } from "../object.ts";
 import { nodeSelector, podTemplate } from "./pod.ts";
 import { backupsVolume, dataVolume, hasBackupsVolume } from "./volumes.ts";
-import { ownVoters } from "./voters.ts";
+import { getLocalVoters } from "./voters.ts";
 
 /** Returns the keys of the objects that node pods need before they start. */
-export function afterFiles({ spec, certificates }: Layout): string[] {
+export function podDependencies({ spec, certificates }: Layout): string[] {
   const issued = issuesNodeCertificates(spec, certificates === "own")
     ? [certificates === "kit" ? "tls" : "certificate"]
     : [];
@@ -21,7 +21,7 @@ export function afterFiles({ spec, certificates }: Layout): string[] {
 
 export function planMembers(layout: Layout): PlannedObject[] {
   const { spec } = layout;
-  const [first] = nodesOf(layout, "member");
+  const [first] = getNodesByRole(layout, "member");
   if (first === undefined) throw new Error(`${spec.name} has no member`);
   const { keepData } = spec.target.kubernetes;
   const name = objectName(spec);
@@ -29,7 +29,7 @@ export function planMembers(layout: Layout): PlannedObject[] {
   const backupsClaim = objectName(spec, "backups");
   const claims = [{ name: dataVolume, size: spec.resources.requests.storage }, ...planVolumes(spec)];
   return [
-    makeObject(
+    planObject(
       layout,
       { key: "nodes-headless", kind: "Service", name: headlessName(spec), component: "node" },
       {
@@ -44,7 +44,7 @@ export function planMembers(layout: Layout): PlannedObject[] {
       },
     ),
     // Routes in-cluster clients to any ready node.
-    makeObject(
+    planObject(
       layout,
       { key: "client", kind: "Service", name, component: "node" },
       {
@@ -56,14 +56,14 @@ export function planMembers(layout: Layout): PlannedObject[] {
         } satisfies types.input.core.v1.ServiceSpec,
       },
     ),
-    makeObject(
+    planObject(
       layout,
       { key: "nodes-disruption", kind: "PodDisruptionBudget", name, component: "node" },
       {
         spec: {
           // A single member has no quorum to protect, and a budget that never allowed its eviction would block node drains.
           // All sizes use minAvailable, because a budget with both fields is rejected and a field manager may own only one.
-          minAvailable: spec.members === 1 ? 0 : leastMembers(layout),
+          minAvailable: spec.members === 1 ? 0 : minAvailableMembers(layout),
           selector,
           // AlwaysAllow could lose the quorum: an unready member still votes, and no member is ready during an election. A
           // broken member can still be evicted as long as enough others are healthy.
@@ -74,7 +74,7 @@ export function planMembers(layout: Layout): PlannedObject[] {
     ...(hasBackupsVolume(spec)
       ? [
           // Separate from the StatefulSet, whose claim templates are immutable, so that backups can be enabled later.
-          makeObject(
+          planObject(
             layout,
             {
               key: "backups-claim",
@@ -87,14 +87,14 @@ export function planMembers(layout: Layout): PlannedObject[] {
           ),
         ]
       : []),
-    makeObject(
+    planObject(
       layout,
       {
         key: "nodes",
         kind: "StatefulSet",
         name,
         component: "node",
-        after: [...afterFiles(layout), "nodes-headless", ...(hasBackupsVolume(spec) ? ["backups-claim"] : [])],
+        after: [...podDependencies(layout), "nodes-headless", ...(hasBackupsVolume(spec) ? ["backups-claim"] : [])],
       },
       {
         spec: {
@@ -128,9 +128,9 @@ export function planMembers(layout: Layout): PlannedObject[] {
  * A budget cannot see other regions, so it allows one cross-region voter to be down. The member's own shutdown checks the
  * quorum.
  */
-function leastMembers(layout: Layout): number {
+function minAvailableMembers(layout: Layout): number {
   const { members } = layout.spec;
-  return ownVoters(layout).length > 0 ? members - 1 : quorumSize(members);
+  return getLocalVoters(layout).length > 0 ? members - 1 : quorumSize(members);
 }
 
 /** StatefulSet settings that members and gateways share. */

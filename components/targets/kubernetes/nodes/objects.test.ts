@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { commonLabels } from "../../../plan/kubernetes-names.ts";
 import { planAdmission, planNodes } from "./index.ts";
-import { layoutOf, objectAt, ownLabels, specAt, specOf } from "./testing/layouts.ts";
+import { toLayout, getObject, kitLabels, getObjectSpec, createSpec } from "./testing/layouts.ts";
 
 const everything = {
   autoscaling: { enabled: true, max_gateways: 3, vertical: { mode: "recommend" } },
@@ -10,7 +10,7 @@ const everything = {
 };
 
 test("plans all objects in dependency order", () => {
-  const layout = layoutOf(specOf(everything));
+  const layout = toLayout(createSpec(everything));
   const objects = [...planAdmission(layout), ...planNodes(layout)];
   assert.deepEqual(
     objects.map(({ key, manifest: { kind, metadata } }) => [key, kind, metadata.name]),
@@ -19,7 +19,7 @@ test("plans all objects in dependency order", () => {
       ["admission-binding", "ValidatingAdmissionPolicyBinding", "orders.orders.quorumkit.io"],
       ["namespace", "Namespace", "orders"],
       ["account", "ServiceAccount", "orders"],
-      ["config-cold", "ConfigMap", objectAt(objects, "config-cold").metadata.name],
+      ["config-cold", "ConfigMap", getObject(objects, "config-cold").metadata.name],
       ["config", "ConfigMap", "orders-config"],
       ["secret", "Secret", "${quorumkit:secret-name}"],
       ["credentials", "Secret", "orders-credentials"],
@@ -43,28 +43,28 @@ test("plans all objects in dependency order", () => {
 });
 
 test("objects have the spec's labels and namespace", () => {
-  const spec = specOf(everything, { namespace: "shop", labels: { team: "orders" } });
-  const layout = layoutOf(spec);
+  const spec = createSpec(everything, { namespace: "shop", labels: { team: "orders" } });
+  const layout = toLayout(spec);
   for (const { key, manifest } of [...planAdmission(layout), ...planNodes(layout)]) {
-    const whole = ["namespace", "admission-policy", "admission-binding"].includes(key);
-    assert.equal(manifest.metadata.namespace, whole ? undefined : "shop");
+    const isClusterScoped = ["namespace", "admission-policy", "admission-binding"].includes(key);
+    assert.equal(manifest.metadata.namespace, isClusterScoped ? undefined : "shop");
     for (const [label, value] of Object.entries(commonLabels(spec)))
       assert.equal(manifest.metadata.labels[label], value);
   }
 });
 
 test("does not create objects that already exist", () => {
-  const keysOf = (kubernetes: object) => planNodes(layoutOf(specOf({}, kubernetes))).map(({ key }) => key);
-  assert.equal(keysOf({ create_namespace: false }).includes("namespace"), false);
-  assert.equal(keysOf({ service_account: "ours" }).includes("account"), false);
-  const { template } = specAt(planNodes(layoutOf(specOf({}, { service_account: "ours" }))), "nodes");
+  const getKeys = (kubernetes: object) => planNodes(toLayout(createSpec({}, kubernetes))).map(({ key }) => key);
+  assert.equal(getKeys({ create_namespace: false }).includes("namespace"), false);
+  assert.equal(getKeys({ service_account: "ours" }).includes("account"), false);
+  const { template } = getObjectSpec(planNodes(toLayout(createSpec({}, { service_account: "ours" }))), "nodes");
   assert.equal((template as { spec: Record<string, unknown> }).spec["serviceAccountName"], "ours");
 });
 
 test("the namespace is restricted and is retained with its volumes", () => {
-  const namespaceOf = (keepData: boolean) =>
-    planNodes(layoutOf(specOf({}, { keep_data: keepData }))).find(({ key }) => key === "namespace");
-  assert.deepEqual(namespaceOf(true), {
+  const findNamespace = (keepData: boolean) =>
+    planNodes(toLayout(createSpec({}, { keep_data: keepData }))).find(({ key }) => key === "namespace");
+  assert.deepEqual(findNamespace(true), {
     key: "namespace",
     manifest: {
       apiVersion: "v1",
@@ -72,7 +72,7 @@ test("the namespace is restricted and is retained with its volumes", () => {
       metadata: {
         name: "orders",
         labels: {
-          ...ownLabels,
+          ...kitLabels,
           "pod-security.kubernetes.io/enforce": "restricted",
           "pod-security.kubernetes.io/enforce-version": "latest",
           "pod-security.kubernetes.io/audit": "restricted",
@@ -85,13 +85,16 @@ test("the namespace is restricted and is retained with its volumes", () => {
     after: [],
     keep: true,
   });
-  assert.equal(namespaceOf(false)?.keep, undefined);
+  assert.equal(findNamespace(false)?.keep, undefined);
 });
 
 test("cert-manager issues one certificate for all possible members and all gateways", () => {
   const kubernetes = { certificates: { issuer: "shop", issuer_kind: "ClusterIssuer", duration: "90d" } };
-  const spec = specOf({ gateways: 1 }, kubernetes);
-  const { dnsNames, secretTemplate, ...certificate } = specAt(planNodes(layoutOf(spec, "cert-manager")), "certificate");
+  const spec = createSpec({ gateways: 1 }, kubernetes);
+  const { dnsNames, secretTemplate, ...certificate } = getObjectSpec(
+    planNodes(toLayout(spec, "cert-manager")),
+    "certificate",
+  );
   assert.deepEqual(certificate, {
     secretName: "orders-certificate",
     ipAddresses: ["127.0.0.1", "::1"],
@@ -111,7 +114,7 @@ test("cert-manager issues one certificate for all possible members and all gatew
 
 test("a vertical autoscaler only recommends, or applies to pods that are recreated anyway", () => {
   const specWith = (mode: string) =>
-    specAt(planNodes(layoutOf(specOf({ autoscaling: { vertical: { mode } } }))), "vertical");
+    getObjectSpec(planNodes(toLayout(createSpec({ autoscaling: { vertical: { mode } } }))), "vertical");
   assert.deepEqual(specWith("recommend"), {
     targetRef: { apiVersion: "apps/v1", kind: "StatefulSet", name: "orders" },
     updatePolicy: { updateMode: "Off" },
@@ -131,8 +134,8 @@ test("a vertical autoscaler only recommends, or applies to pods that are recreat
 });
 
 test("the backup job requests a backup from any node, on the nodes' schedule", () => {
-  const objects = planNodes(layoutOf(specOf(everything)));
-  const { jobTemplate, ...schedule } = specAt(objects, "backup");
+  const objects = planNodes(toLayout(createSpec(everything)));
+  const { jobTemplate, ...schedule } = getObjectSpec(objects, "backup");
   assert.deepEqual(schedule, {
     schedule: "0 2 * * *",
     timeZone: "Etc/UTC",
@@ -156,20 +159,20 @@ test("the backup job requests a backup from any node, on the nodes' schedule", (
 test("the backup password and the bucket keys are in a Secret and in no ConfigMap", () => {
   const keys = { access_key_id: "AKIAEXAMPLE", secret_access_key: "s3cr3t-s3cr3t" };
   const storage = { ...everything.backup.storage, ...keys };
-  const objects = planNodes(layoutOf(specOf({ backup: { enabled: true, storage } })));
-  const content = objectAt(objects, "credentials")["stringData"] as Record<string, string>;
+  const objects = planNodes(toLayout(createSpec({ backup: { enabled: true, storage } })));
+  const content = getObject(objects, "credentials")["stringData"] as Record<string, string>;
   assert.equal(content["backup-password"], "${quorumkit:backup-password}");
   assert.match(content["node.yaml"] ?? "", /secret_access_key: s3cr3t-s3cr3t/);
   for (const { manifest } of objects.filter(({ secret }) => secret !== true)) {
     assert.ok(!JSON.stringify(manifest).includes("s3cr3t-s3cr3t"), manifest.kind);
   }
-  assert.match(JSON.stringify(objectAt(objects, "config")), /credentials\/backup-password/);
+  assert.match(JSON.stringify(getObject(objects, "config")), /credentials\/backup-password/);
 });
 
 test("a single member may back up to its own volume, and several need a bucket", () => {
-  const lone = planNodes(layoutOf(specOf({ members: 1, backup: { enabled: true } })));
-  assert.deepEqual(specAt(lone, "backups-claim")["accessModes"], ["ReadWriteOnce"]);
-  const { template } = specAt(lone, "nodes") as {
+  const singleMember = planNodes(toLayout(createSpec({ members: 1, backup: { enabled: true } })));
+  assert.deepEqual(getObjectSpec(singleMember, "backups-claim")["accessModes"], ["ReadWriteOnce"]);
+  const { template } = getObjectSpec(singleMember, "nodes") as {
     template: { spec: { containers: { volumeMounts: { name: string; mountPath: string }[] }[]; volumes: object[] } };
   };
   assert.deepEqual(
@@ -181,5 +184,5 @@ test("a single member may back up to its own volume, and several need a bucket",
     persistentVolumeClaim: { claimName: "orders-backups" },
   });
   // The job authenticates with the generated admin token.
-  assert.ok(lone.some(({ key }) => key === "backup"));
+  assert.ok(singleMember.some(({ key }) => key === "backup"));
 });

@@ -5,9 +5,9 @@ import { issuesNodeCertificates } from "../../../plan/clustered.ts";
 import { commonLabels, getNamespace, objectName } from "../../../plan/kubernetes-names.ts";
 import { formatNodeId } from "../../../plan/plan.ts";
 import { findSidecar } from "../../../plan/sidecar.ts";
-import { makeObject, nodesOf, quantityOf } from "../common.ts";
+import { planObject, getNodesByRole, toQuantity } from "../common.ts";
 import type { Layout, PlannedObject } from "../object.ts";
-import { namesOfNode } from "../place.ts";
+import { getNodeDnsNames } from "../place.ts";
 import { mountedNames } from "./config.ts";
 import { containerName } from "./container.ts";
 
@@ -39,10 +39,10 @@ export function planAccount(layout: Layout): PlannedObject[] {
   const { spec } = layout;
   if (spec.target.kubernetes.serviceAccount !== undefined) return [];
   const head = { key: "account", kind: "ServiceAccount", name: accountName(layout) } as const;
-  return [makeObject(layout, head, { automountServiceAccountToken: false })];
+  return [planObject(layout, head, { automountServiceAccountToken: false })];
 }
 
-const mostMembers = Number(rangeOf(clusterSpecSchema.shape.members)?.max);
+const maxMembers = Number(rangeOf(clusterSpecSchema.shape.members)?.max);
 
 /** One cert-manager certificate covers all current and future nodes, so adding a node needs no new one. */
 export function planCertificate(layout: Layout): PlannedObject[] {
@@ -51,17 +51,17 @@ export function planCertificate(layout: Layout): PlannedObject[] {
   const { certificates } = spec.target.kubernetes;
   const lifetime = parseDuration(certificates.duration);
   const secretName = mountedNames.tls(layout);
-  const members = Array.from({ length: mostMembers }, (_, index) => formatNodeId(spec.name, "member", index + 1));
-  const ids = [...members, ...nodesOf(layout, "gateway").map(({ id }) => id)];
+  const members = Array.from({ length: maxMembers }, (_, index) => formatNodeId(spec.name, "member", index + 1));
+  const ids = [...members, ...getNodesByRole(layout, "gateway").map(({ id }) => id)];
   return [
-    makeObject(
+    planObject(
       layout,
       { key: "certificate", kind: "Certificate", name: secretName, component: "node" },
       {
         spec: {
           secretName,
           secretTemplate: { labels: commonLabels(spec, "node") },
-          dnsNames: [...new Set(ids.flatMap((id) => namesOfNode(spec, id))), "localhost"],
+          dnsNames: [...new Set(ids.flatMap((id) => getNodeDnsNames(spec, id))), "localhost"],
           ipAddresses: ["127.0.0.1", "::1"],
           // Nodes act as both servers and clients.
           usages: ["server auth", "client auth"],
@@ -89,7 +89,7 @@ export function planVertical(layout: Layout): PlannedObject[] {
   const name = objectName(spec);
   const sidecar = findSidecar(spec);
   return [
-    makeObject(
+    planObject(
       layout,
       { key: "vertical", kind: "VerticalPodAutoscaler", name, component: "node", after: ["nodes"] },
       {
@@ -103,8 +103,8 @@ export function planVertical(layout: Layout): PlannedObject[] {
                 controlledResources: ["cpu", "memory"],
                 // Limits stay as in the spec.
                 controlledValues: "RequestsOnly",
-                minAllowed: { cpu: cpu.min, memory: quantityOf(memory.min) },
-                maxAllowed: { cpu: cpu.max, memory: quantityOf(memory.max) },
+                minAllowed: { cpu: cpu.min, memory: toQuantity(memory.min) },
+                maxAllowed: { cpu: cpu.max, memory: toQuantity(memory.max) },
               },
               // The engine's memory use comes in bursts, and a lower request would get it killed.
               ...(sidecar === undefined ? [] : [{ containerName: sidecar.engine.name, mode: "Off" }]),

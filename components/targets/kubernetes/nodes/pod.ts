@@ -5,12 +5,12 @@ import { isClustered } from "../../../plan/clustered.ts";
 import { selectorLabels } from "../../../plan/kubernetes-names.ts";
 import type { PlannedNode } from "../../../plan/plan.ts";
 import type { Layout } from "../object.ts";
-import { componentOf, confinedPod, podLabels, pullSecrets, secondsOf } from "../common.ts";
+import { componentByRole, restrictedPodSpec, podLabels, pullSecrets, toSeconds } from "../common.ts";
 import { nodeContainer } from "./container.ts";
 import { accountName } from "./objects.ts";
 import { planSidecarContainer } from "./sidecar.ts";
-import { volumesOf } from "./volumes.ts";
-import { hostsFile, ownVoters } from "./voters.ts";
+import { planPodVolumes } from "./volumes.ts";
+import { hostsFile, getLocalVoters } from "./voters.ts";
 
 type Toleration = ClusterSpec["target"]["kubernetes"]["scheduling"]["tolerations"][number];
 
@@ -29,41 +29,41 @@ export function nodeSelector(spec: Pick<ClusterSpec, "name">): Record<string, st
 export function podTemplate(layout: Layout, node: PlannedNode, dataVolumes: readonly types.input.core.v1.Volume[]) {
   const { spec } = layout;
   const { scheduling, stopTimeout } = spec.target.kubernetes;
-  const mounted = volumesOf(layout);
-  const { nodeSelector: machines, tolerations, priorityClass } = scheduling;
+  const mounted = planPodVolumes(layout);
+  const { nodeSelector: hostSelector, tolerations, priorityClass } = scheduling;
   const sidecar = planSidecarContainer(spec, node);
   const { runtimeClassName } = sidecar;
   return {
     metadata: {
-      labels: { ...podLabels(spec, componentOf[node.role]), ...nodeLabel },
-      annotations: annotationsOf(layout),
+      labels: { ...podLabels(spec, componentByRole[node.role]), ...nodeLabel },
+      annotations: restartAnnotations(layout),
     },
     spec: {
       serviceAccountName: accountName(layout),
-      ...confinedPod(),
-      terminationGracePeriodSeconds: secondsOf(stopTimeout),
-      ...placementOf(spec, node.role),
+      ...restrictedPodSpec(),
+      terminationGracePeriodSeconds: toSeconds(stopTimeout),
+      ...planScheduling(spec, node.role),
       ...pullSecrets(spec),
       // Otherwise every connection to another region would first try the name in each search domain.
       ...(layout.part === undefined ? {} : { dnsConfig: { options: [{ name: "ndots", value: "2" }] } }),
-      ...(Object.keys(machines).length === 0 ? {} : { nodeSelector: machines }),
-      ...(tolerations.length === 0 ? {} : { tolerations: tolerations.map(tolerationOf) }),
+      ...(Object.keys(hostSelector).length === 0 ? {} : { nodeSelector: hostSelector }),
+      ...(tolerations.length === 0 ? {} : { tolerations: tolerations.map(toToleration) }),
       ...(priorityClass === undefined ? {} : { priorityClassName: priorityClass }),
       ...(runtimeClassName === undefined ? {} : { runtimeClassName }),
-      containers: [withOwnName(layout, nodeContainer(spec, node, mounted)), ...sidecar.containers],
+      containers: [withHostsFile(layout, nodeContainer(spec, node, mounted)), ...sidecar.containers],
       volumes: [...mounted.map(({ volume }) => volume), ...sidecar.volumes, ...dataVolumes],
     },
   } satisfies types.input.core.v1.PodTemplateSpec;
 }
 
 /** A cross-region voter resolves its own name through a dedicated hosts file. */
-function withOwnName(layout: Layout, container: types.input.core.v1.Container): types.input.core.v1.Container {
-  if (ownVoters(layout).length === 0) return container;
+function withHostsFile(layout: Layout, container: types.input.core.v1.Container): types.input.core.v1.Container {
+  if (getLocalVoters(layout).length === 0) return container;
   const hosts = { name: "hot", mountPath: "/etc/hosts", subPathExpr: hostsFile("$(POD_NAME)"), readOnly: true };
   return { ...container, volumeMounts: [...(container.volumeMounts as types.input.core.v1.VolumeMount[]), hosts] };
 }
 
-function tolerationOf({ key, operator, value, effect }: Toleration): types.input.core.v1.Toleration {
+function toToleration({ key, operator, value, effect }: Toleration): types.input.core.v1.Toleration {
   return {
     operator,
     ...(key === undefined ? {} : { key }),
@@ -73,34 +73,34 @@ function tolerationOf({ key, operator, value, effect }: Toleration): types.input
 }
 
 /** Covers the options that require a restart but are in the hot file because they differ per node. */
-function annotationsOf(layout: Layout): Record<string, string> {
+function restartAnnotations(layout: Layout): Record<string, string> {
   const { spec, certificates, part } = layout;
   const { certFile, keyFile } = spec.p2p.tls;
   const files = certificates === "own" ? checksumOf({ certFile, keyFile }) : certificates;
   return {
     "quorumkit.io/placement": checksumOf(spec.placement),
     ...(isClustered(spec) ? { "quorumkit.io/certificates": files } : {}),
-    ...(ownVoters(layout).length > 0 ? { "quorumkit.io/domain": part?.region.domain ?? "" } : {}),
+    ...(getLocalVoters(layout).length > 0 ? { "quorumkit.io/domain": part?.region.domain ?? "" } : {}),
   };
 }
 
 /** Zone spreading is best effort. The spec determines whether members must be on different hosts. */
-function placementOf(spec: ClusterSpec, role: PlannedNode["role"]) {
-  const labelSelector = { matchLabels: selectorLabels(spec, componentOf[role]) };
+function planScheduling(spec: ClusterSpec, role: PlannedNode["role"]) {
+  const labelSelector = { matchLabels: selectorLabels(spec, componentByRole[role]) };
   const spread = (topologyKey: string) => ({
     maxSkew: 1,
     topologyKey,
     whenUnsatisfiable: "ScheduleAnyway",
     labelSelector,
   });
-  const machine = { topologyKey: "kubernetes.io/hostname", labelSelector };
+  const perHost = { topologyKey: "kubernetes.io/hostname", labelSelector };
   const required = role === "member" && spec.target.kubernetes.scheduling.spread === "required";
   return {
     topologySpreadConstraints: [spread("topology.kubernetes.io/zone"), spread("kubernetes.io/hostname")],
     affinity: {
       podAntiAffinity: required
-        ? { requiredDuringSchedulingIgnoredDuringExecution: [machine] }
-        : { preferredDuringSchedulingIgnoredDuringExecution: [{ weight: 100, podAffinityTerm: machine }] },
+        ? { requiredDuringSchedulingIgnoredDuringExecution: [perHost] }
+        : { preferredDuringSchedulingIgnoredDuringExecution: [{ weight: 100, podAffinityTerm: perHost }] },
     },
   };
 }

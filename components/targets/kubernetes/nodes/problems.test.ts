@@ -1,43 +1,43 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { nodeProblems } from "./index.ts";
-import { specOf } from "./testing/layouts.ts";
+import { createSpec } from "./testing/layouts.ts";
 
-const messagesOf = (more: Readonly<Record<string, unknown>>, kubernetes: object = {}) =>
-  nodeProblems(specOf(more, kubernetes)).map(({ message }) => message);
+const getMessages = (more: Readonly<Record<string, unknown>>, kubernetes: object = {}) =>
+  nodeProblems(createSpec(more, kubernetes)).map(({ message }) => message);
 
 test("a default cluster has no problems", () => {
-  assert.deepEqual(messagesOf({}), []);
-  assert.deepEqual(messagesOf({ autoscaling: { enabled: true } }), []);
+  assert.deepEqual(getMessages({}), []);
+  assert.deepEqual(getMessages({ autoscaling: { enabled: true } }), []);
 });
 
 test("rejects names that are too long once Kubernetes extends them", () => {
   const name = "a".repeat(52);
-  assert.deepEqual(messagesOf({ name }), []);
-  const [longer] = nodeProblems(specOf({ name: `${name}a` }));
+  assert.deepEqual(getMessages({ name }), []);
+  const [longer] = nodeProblems(createSpec({ name: `${name}a` }));
   assert.equal(longer?.path, "name");
   assert.equal(longer.want, "at most 52 characters");
-  const wantOf = (more: object) => nodeProblems(specOf({ name, ...more })).map(({ want }) => want);
-  assert.deepEqual(wantOf({ autoscaling: { enabled: true } }), ["at most 44 characters"]);
-  assert.deepEqual(wantOf({ backup: { enabled: true, storage: { type: "s3", bucket: "orders-backups" } } }), [
+  const getWants = (more: object) => nodeProblems(createSpec({ name, ...more })).map(({ want }) => want);
+  assert.deepEqual(getWants({ autoscaling: { enabled: true } }), ["at most 44 characters"]);
+  assert.deepEqual(getWants({ backup: { enabled: true, storage: { type: "s3", bucket: "orders-backups" } } }), [
     "at most 45 characters",
   ]);
 });
 
 test("rejects a name that is invalid for a Service", () => {
-  assert.deepEqual(messagesOf({ name: "3d-orders" }), [
+  assert.deepEqual(getMessages({ name: "3d-orders" }), [
     'name must be one that begins with a letter, got "3d-orders": Services have it, too',
   ]);
 });
 
 test("rejects multi-member backups without a bucket, and backup folders outside the volume", () => {
   const backup = { enabled: true };
-  assert.deepEqual(messagesOf({ backup }), [
+  assert.deepEqual(getMessages({ backup }), [
     'backup.storage.type must be s3 on Kubernetes, with a bucket, got "filesystem": any of the 3 members may lead and make backups, and a volume belongs to one pod; a lone member may have "filesystem"',
   ]);
-  assert.deepEqual(messagesOf({ members: 1, backup }), []);
+  assert.deepEqual(getMessages({ members: 1, backup }), []);
   const elsewhere = { members: 1, backup: { ...backup, storage: { path: "/mnt/backups" } } };
-  assert.deepEqual(messagesOf(elsewhere), [
+  assert.deepEqual(getMessages(elsewhere), [
     'backup.storage.path must be /var/lib/quorumkit-backups or below, where the pod has a volume for backups, or no value, got "/mnt/backups"',
   ]);
 });
@@ -49,7 +49,7 @@ test("rejects mounts without exactly one source, and overlapping mounts", () => 
     { secret: "three", directory: "/etc/b/inner" },
     { secret: "four", directory: "/etc/quorumkit/tls" },
   ];
-  assert.deepEqual(messagesOf({}, { mounts }), [
+  assert.deepEqual(getMessages({}, { mounts }), [
     "target.kubernetes.mounts.0 must have either secret or config_map, got neither",
     "target.kubernetes.mounts.1 must have either secret or config_map, got both",
     'target.kubernetes.mounts.2.directory must be apart from those of other mounts, got "/etc/b/inner": target.kubernetes.mounts.1 has "/etc/b"',
@@ -60,39 +60,39 @@ test("rejects mounts without exactly one source, and overlapping mounts", () => 
 test("requires a mount for files that options refer to", () => {
   const api = { tls: { enabled: true, cert_file: "/etc/orders/tls.crt", key_file: "/etc/orders/tls.key" } };
   const why = "mount the Secret or ConfigMap that has it there";
-  assert.deepEqual(messagesOf({ api }), [
+  assert.deepEqual(getMessages({ api }), [
     `api.tls.cert_file must be in a directory of target.kubernetes.mounts, got "/etc/orders/tls.crt": ${why}`,
     `api.tls.key_file must be in a directory of target.kubernetes.mounts, got "/etc/orders/tls.key": ${why}`,
   ]);
-  assert.deepEqual(messagesOf({ api }, { mounts: [{ secret: "tls", directory: "/etc/orders" }] }), []);
+  assert.deepEqual(getMessages({ api }, { mounts: [{ secret: "tls", directory: "/etc/orders" }] }), []);
 });
 
 test("requires writable paths to be on the node's volume", () => {
-  assert.deepEqual(messagesOf({ monitoring: { log_file: "/var/log/node.log" } }), [
+  assert.deepEqual(getMessages({ monitoring: { log_file: "/var/log/node.log" } }), [
     'monitoring.log_file must be a path below /var/lib/quorumkit, where a pod has its volume, or no value, got "/var/log/node.log"',
   ]);
-  assert.deepEqual(messagesOf({ monitoring: { log_file: "/var/lib/quorumkit/node.log" } }), []);
+  assert.deepEqual(getMessages({ monitoring: { log_file: "/var/lib/quorumkit/node.log" } }), []);
 });
 
 test("rejects CPU and memory settings that the kubelet controls", () => {
   const resources = { cpu: { affinity: "0-3" }, memory: { allocation: "hugepages" } };
   const why = "the kubelet decides it there, by its CPU, memory and topology managers";
-  assert.deepEqual(messagesOf({ resources }), [
+  assert.deepEqual(getMessages({ resources }), [
     `resources.cpu.affinity must be left out on Kubernetes, got "0-3": ${why}`,
     `resources.memory.allocation must be default on Kubernetes, got "hugepages": ${why}`,
   ]);
 });
 
 test("rejects autoscaling to zero gateways", () => {
-  const [problem] = nodeProblems(specOf({ autoscaling: { enabled: true, min_gateways: 0 } }));
+  const [problem] = nodeProblems(createSpec({ autoscaling: { enabled: true, min_gateways: 0 } }));
   assert.equal(problem?.path, "autoscaling.min_gateways");
   assert.equal(problem.want, "at least 1");
   assert.match(problem.message, /the 3 members, of which 2 are the quorum, change by members$/);
 });
 
 test("rejects more nodes than fit in a ConfigMap", () => {
-  assert.deepEqual(messagesOf({ autoscaling: { enabled: true, max_gateways: 40 } }), []);
-  const [problem] = nodeProblems(specOf({ autoscaling: { enabled: true, max_gateways: 100 } }));
+  assert.deepEqual(getMessages({ autoscaling: { enabled: true, max_gateways: 40 } }), []);
+  const [problem] = nodeProblems(createSpec({ autoscaling: { enabled: true, max_gateways: 100 } }));
   assert.equal(problem?.path, "autoscaling.max_gateways");
   assert.match(
     problem.message,
@@ -103,7 +103,7 @@ test("rejects more nodes than fit in a ConfigMap", () => {
 test("rejects an external etcd", () => {
   const consensus = { mode: "external", endpoints: ["http://etcd:2379"] };
   assert.deepEqual(
-    nodeProblems(specOf({ consensus })).map(({ path, want }) => [path, want]),
+    nodeProblems(createSpec({ consensus })).map(({ path, want }) => [path, want]),
     [["consensus.mode", "managed"]],
   );
 });

@@ -7,7 +7,7 @@ import { backsUpToFolder } from "../../../plan/backups.ts";
 import { isWithin } from "../../../plan/paths.ts";
 import { restoreDirectory } from "../../../plan/restore.ts";
 import { objectName } from "../../../plan/kubernetes-names.ts";
-import { directories, kubernetesPlace, splitConfigs } from "../place.ts";
+import { directories, kubernetesPlacement, splitConfigs } from "../place.ts";
 import { hotText } from "./config.ts";
 import { hasBackupsVolume } from "./volumes.ts";
 
@@ -17,10 +17,10 @@ export function nodeProblems(spec: ClusterSpec): Problem[] {
     ...clusterProblems(spec).filter(({ path }) => path === "consensus.mode"),
     ...sidecarProblems(spec),
     ...nameProblems(spec),
-    ...machineProblems(spec),
+    ...hostTuningProblems(spec),
     ...mountProblems(spec),
     ...fileProblems(spec),
-    ...writtenProblems(spec),
+    ...writablePathProblems(spec),
     ...backupProblems(spec),
     ...restoreProblems(spec),
     ...scalingProblems(spec),
@@ -67,7 +67,7 @@ function lengthProblems(spec: ClusterSpec): Problem[] {
 }
 
 /** On Kubernetes, only the kubelet assigns cores and memory pages. */
-function machineProblems({ resources }: ClusterSpec): Problem[] {
+function hostTuningProblems({ resources }: ClusterSpec): Problem[] {
   const { cpu, memory } = resources;
   const rule = "kubernetes-places-on-machines";
   const because = "the kubelet decides it there, by its CPU, memory and topology managers";
@@ -86,7 +86,7 @@ function machineProblems({ resources }: ClusterSpec): Problem[] {
 }
 
 /** The kit's own directories, which mounts must not use. */
-const taken = [...Object.values(directories), "/tmp"];
+const reservedDirectories = [...Object.values(directories), "/tmp"];
 
 function mountProblems({ target }: ClusterSpec): Problem[] {
   const { mounts } = target.kubernetes;
@@ -99,12 +99,12 @@ function mountProblems({ target }: ClusterSpec): Problem[] {
       const message = `${path} must have ${want}, got ${got}`;
       problems.push({ severity: "error", path, message, got, want, rule: "mount-names-one-object" });
     }
-    const own = taken.find((other) => meet(directory, other));
+    const own = reservedDirectories.find((other) => overlaps(directory, other));
     if (own !== undefined) {
       const want = `a directory of its own, for example /etc/mounted/${secret ?? configMap ?? "files"}`;
       problems.push(problem("mounts-stand-apart", `${path}.directory`, directory, want, `the node has ${own}`));
     }
-    const earlier = mounts.slice(0, index).findIndex((other) => meet(directory, other.directory));
+    const earlier = mounts.slice(0, index).findIndex((other) => overlaps(directory, other.directory));
     if (earlier >= 0) {
       const because = `target.kubernetes.mounts.${earlier} has ${show(mounts[earlier]?.directory)}`;
       problems.push(
@@ -116,7 +116,7 @@ function mountProblems({ target }: ClusterSpec): Problem[] {
 }
 
 /** Whether one directory equals or contains the other. */
-function meet(a: string, b: string): boolean {
+function overlaps(a: string, b: string): boolean {
   return isWithin(a, b) || isWithin(b, a);
 }
 
@@ -131,25 +131,25 @@ function fileProblems(spec: ClusterSpec): Problem[] {
   );
   const missing = [...named].filter((path) => !mounts.some(({ directory }) => isWithin(path, directory)));
   return missing.map((path) => {
-    const option = optionWith(toWire(clusterSpecSchema, spec), path) ?? "a file";
+    const option = findOptionByValue(toWire(clusterSpecSchema, spec), path) ?? "a file";
     const want = "in a directory of target.kubernetes.mounts";
     return problem("kubernetes-mounts-files", option, path, want, "mount the Secret or ConfigMap that has it there");
   });
 }
 
 /** Returns the snake_case path of the first option with the given value. */
-function optionWith(value: unknown, wanted: string, path: readonly string[] = []): string | undefined {
+function findOptionByValue(value: unknown, wanted: string, path: readonly string[] = []): string | undefined {
   if (value === wanted) return path.join(".");
   if (typeof value !== "object" || value === null) return undefined;
   for (const [key, item] of Object.entries(value)) {
-    const found = optionWith(item, wanted, [...path, key]);
+    const found = findOptionByValue(item, wanted, [...path, key]);
     if (found !== undefined) return found;
   }
   return undefined;
 }
 
 /** A node must write to its volume, because only that persists and the rest is read-only. */
-function writtenProblems(spec: ClusterSpec): Problem[] {
+function writablePathProblems(spec: ClusterSpec): Problem[] {
   const want = `a path below ${directories.data}, where a pod has its volume, or no value`;
   return listPaths(clusterSpecSchema, spec, "writes")
     .filter(({ path }) => !isWithin(path, directories.data))
@@ -179,20 +179,20 @@ function restoreProblems(spec: ClusterSpec): Problem[] {
 }
 
 /** A ConfigMap holds 1 MiB. The rest is reserved for keys and admission times. */
-const mostBytes = 1_000_000;
+const maxConfigBytes = 1_000_000;
 
 /** All nodes share one ConfigMap, and each entry lists all peers. Small clusters always fit. */
 function sizeProblems(spec: ClusterSpec): Problem[] {
   const { autoscaling, members } = spec;
   const gateways = getMaxGateways(spec);
   if (members + gateways <= 20) return [];
-  const { nodes } = planCluster({ ...spec, gateways }, kubernetesPlace(spec, "kit"));
+  const { nodes } = planCluster({ ...spec, gateways }, kubernetesPlacement(spec, "kit"));
   // All files have the same length as the first, apart from the digits in numbers.
   const length = Buffer.byteLength(hotText(splitConfigs(nodes.slice(0, 1)).hot[nodes[0]?.id ?? ""] ?? {}));
   const bytes = nodes.length * length;
-  if (bytes <= mostBytes) return [];
+  if (bytes <= maxConfigBytes) return [];
   const path = autoscaling.enabled ? "autoscaling.max_gateways" : "gateways";
-  const because = `the config of ${nodes.length} nodes takes ${bytes} bytes of the ${mostBytes} that a ConfigMap has room for`;
+  const because = `the config of ${nodes.length} nodes takes ${bytes} bytes of the ${maxConfigBytes} that a ConfigMap has room for`;
   return [problem("kubernetes-config-fits", path, gateways, "lower", because)];
 }
 

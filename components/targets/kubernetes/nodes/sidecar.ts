@@ -4,7 +4,7 @@ import type { ClusterSpec } from "@quorumkit/schema";
 import { containerDataDirectory, volumePath } from "@quorumkit/schema/internal/workloads.ts";
 import type { PlannedNode } from "../../../plan/plan.ts";
 import { findSidecar } from "../../../plan/sidecar.ts";
-import { containerSecurity, quantityOf, secondsOf, unexpanded } from "../common.ts";
+import { containerSecurity, toQuantity, toSeconds, escapeExpansion } from "../common.ts";
 
 const startupPeriodSeconds = 5;
 
@@ -33,21 +33,21 @@ export function planSidecarContainer(spec: ClusterSpec, { role, config }: Planne
     name: engine.name,
     image,
     imagePullPolicy: spec.target.kubernetes.imagePullPolicy,
-    args: args.map(unexpanded),
-    env: Object.entries(env).map(([name, value]) => ({ name, value: unexpanded(value) })),
+    args: args.map(escapeExpansion),
+    env: Object.entries(env).map(([name, value]) => ({ name, value: escapeExpansion(value) })),
     startupProbe: {
       exec,
       periodSeconds: startupPeriodSeconds,
       timeoutSeconds: 5,
-      failureThreshold: Math.ceil(secondsOf(engine.settings(config).startTimeout) / startupPeriodSeconds),
+      failureThreshold: Math.ceil(toSeconds(engine.settings(config).startTimeout) / startupPeriodSeconds),
     },
     // No readiness probe: the node reports its own readiness, and may be able to serve without its engine.
     livenessProbe: { exec, periodSeconds: 30, timeoutSeconds: 10, failureThreshold: 3 },
     resources: {
-      requests: { cpu: requests.cpu, memory: quantityOf(requests.memory) },
+      requests: { cpu: requests.cpu, memory: toQuantity(requests.memory) },
       limits: {
         cpu: limits.cpu,
-        memory: quantityOf(limits.memory),
+        memory: toQuantity(limits.memory),
         ...(gpus === undefined || gpus.count === 0 ? {} : { [gpus.resource]: String(gpus.count) }),
       },
     },

@@ -6,12 +6,12 @@ import { fileNames, isClustered, issuesNodeCertificates } from "../../../plan/cl
 import { fileMode } from "../common.ts";
 import type { Layout } from "../object.ts";
 import { directories } from "../place.ts";
-import { configFile, mountedNames, ownJoinToken } from "./config.ts";
+import { configFile, mountedNames, generatesJoinToken } from "./config.ts";
 
 /** Name of the data volume, which is a claim for members. */
 export const dataVolume = "data";
 
-export interface Mounted {
+export interface MountedVolume {
   volume: types.input.core.v1.Volume;
   path: string;
   readOnly: boolean;
@@ -26,7 +26,7 @@ export function hasBackupsVolume(spec: ClusterSpec): boolean {
 }
 
 /** Returns the volumes of a node's pod, except the data volume. */
-export function volumesOf(layout: Layout): Mounted[] {
+export function planPodVolumes(layout: Layout): MountedVolume[] {
   const { spec, certificates } = layout;
   const { cold, hot, credentials, tls } = directories;
   const issued = issuesNodeCertificates(spec, certificates === "own");
@@ -53,13 +53,13 @@ export function volumesOf(layout: Layout): Mounted[] {
 }
 
 /** An in-memory `/tmp`, which counts towards the container's memory. */
-const temporary: Mounted = {
+const temporary: MountedVolume = {
   volume: { name: "tmp", emptyDir: { medium: "Memory", sizeLimit: "64Mi" } },
   path: "/tmp",
   readOnly: false,
 };
 
-export function mountsOf(mounted: readonly Mounted[]): types.input.core.v1.VolumeMount[] {
+export function toVolumeMounts(mounted: readonly MountedVolume[]): types.input.core.v1.VolumeMount[] {
   return mounted.map(({ volume, path, readOnly: locked }) => ({
     name: volume.name,
     mountPath: path,
@@ -67,7 +67,7 @@ export function mountsOf(mounted: readonly Mounted[]): types.input.core.v1.Volum
   }));
 }
 
-function readOnly(path: string, volume: types.input.core.v1.Volume): Mounted {
+function readOnly(path: string, volume: types.input.core.v1.Volume): MountedVolume {
   return { volume, path, readOnly: true };
 }
 
@@ -75,7 +75,7 @@ function readOnly(path: string, volume: types.input.core.v1.Volume): Mounted {
 function secretVolume(spec: ClusterSpec): types.input.core.v1.Volume {
   const { joinTokenSecret } = spec.target.kubernetes;
   const token = { key: fileNames.joinToken, path: fileNames.joinToken };
-  const items = [{ key: configFile, path: configFile }, ...(ownJoinToken(spec) ? [token] : [])];
+  const items = [{ key: configFile, path: configFile }, ...(generatesJoinToken(spec) ? [token] : [])];
   const adopted =
     isClustered(spec) && joinTokenSecret !== undefined ? [{ secret: { name: joinTokenSecret, items: [token] } }] : [];
   return {

@@ -3,13 +3,13 @@ import type { types } from "@pulumi/kubernetes";
 import { getCloudSettings } from "../../../plan/regions/clouds.ts";
 import type { Voter } from "../../../plan/regions/parts.ts";
 import { selectorLabels } from "../../../plan/kubernetes-names.ts";
-import { betweenNodes, makeObject, nodesOf, portName } from "../common.ts";
+import { peerPurposes, planObject, getNodesByRole, portName } from "../common.ts";
 import type { Layout, PlannedObject } from "../object.ts";
 
 /** The Service annotation from which external-dns creates a DNS record. */
 export const hostnameAnnotation = "external-dns.alpha.kubernetes.io/hostname";
 
-export function ownVoters({ part }: Layout): Voter[] {
+export function getLocalVoters({ part }: Layout): Voter[] {
   return part?.voters.filter(({ region }) => region === part.region.name) ?? [];
 }
 
@@ -18,9 +18,11 @@ export function planVoters(layout: Layout): PlannedObject[] {
   const { spec, part } = layout;
   if (part === undefined) return [];
   const { className, annotations } = getCloudSettings(part.region).balancers.private;
-  const endpoints = nodesOf(layout, "member")[0]?.endpoints.filter(({ purpose }) => betweenNodes.includes(purpose));
-  return ownVoters(layout).map(({ id, host }, index) =>
-    makeObject(
+  const endpoints = getNodesByRole(layout, "member")[0]?.endpoints.filter(({ purpose }) =>
+    peerPurposes.includes(purpose),
+  );
+  return getLocalVoters(layout).map(({ id, host }, index) =>
+    planObject(
       layout,
       {
         key: `voter-${index + 1}`,
@@ -59,5 +61,8 @@ export function hostsFile(id: string): string {
  * same for all pods of a StatefulSet, so each pod gets its own file.
  */
 export function hostsFiles(layout: Layout): [string, string][] {
-  return ownVoters(layout).map(({ id, host }) => [hostsFile(id), `127.0.0.1 localhost ${host} ${id}\n::1 localhost\n`]);
+  return getLocalVoters(layout).map(({ id, host }) => [
+    hostsFile(id),
+    `127.0.0.1 localhost ${host} ${id}\n::1 localhost\n`,
+  ]);
 }

@@ -144,7 +144,7 @@ const path = fc
   .array(fc.stringMatching(/^[A-Za-z0-9_][A-Za-z0-9_.-]{0,8}$/), { minLength: 1, maxLength: 3 })
   .map((names) => `/${names.join("/")}`);
 /** Docker allows only one mount per path. */
-function apart<Mount extends { path: string }>(mounts: Mount[], kind: string): Mount[] {
+function withUniquePaths<Mount extends { path: string }>(mounts: Mount[], kind: string): Mount[] {
   return mounts.map((mount, index) => ({ ...mount, path: `/${kind}-${index}${mount.path}` }));
 }
 const seconds = fc.integer({ min: 1, max: 100_000 }).map((number) => `${number}s`);
@@ -180,10 +180,12 @@ const service = fc.record({
     }),
     { maxLength: 2, selector: ({ directory }) => directory.split("/")[1] },
   ),
-  hostPaths: fc.array(fc.record({ host: path, path }), { maxLength: 2 }).map((mounts) => apart(mounts, "of-the-host")),
+  hostPaths: fc
+    .array(fc.record({ host: path, path }), { maxLength: 2 })
+    .map((mounts) => withUniquePaths(mounts, "of-the-host")),
   volumes: fc
     .uniqueArray(fc.record({ name: label, path, keep: fc.boolean() }), { maxLength: 2, selector: ({ name }) => name })
-    .map((mounts) => apart(mounts, "of-a-volume")),
+    .map((mounts) => withUniquePaths(mounts, "of-a-volume")),
   temporary: fc
     .array(
       fc.record({
@@ -194,7 +196,7 @@ const service = fc.record({
       }),
       { maxLength: 2 },
     )
-    .map((mounts) => apart(mounts, "in-memory")),
+    .map((mounts) => withUniquePaths(mounts, "in-memory")),
   ports: fc.uniqueArray(
     fc.record(
       {

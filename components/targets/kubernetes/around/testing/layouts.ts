@@ -1,11 +1,11 @@
 /** Layouts for tests. */
 import assert from "node:assert/strict";
-import { layoutOf as planned, objectAt, specOf } from "../../nodes/testing/layouts.ts";
+import { toLayout as planned, getObject, createSpec } from "../../nodes/testing/layouts.ts";
 import type { Layout, PlannedObject } from "../../object.ts";
 
 /** Returns the layout of a small cluster. `more` (snake_case) is merged over its spec. */
-export function layoutOf(more: Record<string, unknown> = {}, monitoring: Layout["monitoring"] = "bundled"): Layout {
-  return { ...planned(specOf(more)), monitoring };
+export function createLayout(more: Record<string, unknown> = {}, monitoring: Layout["monitoring"] = "bundled"): Layout {
+  return { ...planned(createSpec(more)), monitoring };
 }
 
 /** Wraps options in `target.kubernetes`. */
@@ -13,8 +13,8 @@ export function onKubernetes(options: Record<string, unknown>): Record<string, u
   return { target: { kind: "kubernetes", kubernetes: options } };
 }
 
-export function objectOf(objects: readonly PlannedObject[], key: string): Fields {
-  return objectAt(objects, key) as unknown as Fields;
+export function getObjectFields(objects: readonly PlannedObject[], key: string): Fields {
+  return getObject(objects, key) as unknown as Fields;
 }
 
 /** The object fields that tests inspect. */
@@ -37,8 +37,8 @@ export interface PodFields extends Record<string, unknown> {
   volumes: (Record<string, unknown> & { name: string })[];
 }
 
-export function podOf(objects: readonly PlannedObject[], key: string): PodFields {
-  const pod = objectOf(objects, key).spec.template?.spec;
+export function getPodSpec(objects: readonly PlannedObject[], key: string): PodFields {
+  const pod = getObjectFields(objects, key).spec.template?.spec;
   assert.ok(pod);
   return pod;
 }

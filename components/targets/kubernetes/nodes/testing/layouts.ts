@@ -4,10 +4,10 @@ import { readClusterSpec, type ClusterSpec } from "@quorumkit/schema";
 import { getMaxGateways } from "../../../../plan/clustered.ts";
 import { planCluster } from "../../../../plan/plan.ts";
 import type { KubernetesObject, Layout, PlannedObject } from "../../object.ts";
-import { kubernetesPlace, type CertificateSource } from "../../place.ts";
+import { kubernetesPlacement, type CertificateSource } from "../../place.ts";
 
 /** Returns the spec of a three-member cluster named orders, with additional snake_case options. */
-export function specOf(more: Readonly<Record<string, unknown>> = {}, kubernetes: object = {}): ClusterSpec {
+export function createSpec(more: Readonly<Record<string, unknown>> = {}, kubernetes: object = {}): ClusterSpec {
   const smallest = { name: "orders", system: "coordinator", members: 3, target: { kind: "kubernetes", kubernetes } };
   const { value, errors } = readClusterSpec({ ...smallest, ...more });
   assert.deepEqual(errors, []);
@@ -16,27 +16,27 @@ export function specOf(more: Readonly<Record<string, unknown>> = {}, kubernetes:
 }
 
 /** Plans the maximum number of gateways. */
-export function layoutOf(spec: ClusterSpec, certificates: CertificateSource = "kit"): Layout {
+export function toLayout(spec: ClusterSpec, certificates: CertificateSource = "kit"): Layout {
   return {
     spec,
-    plan: planCluster({ ...spec, gateways: getMaxGateways(spec) }, kubernetesPlace(spec, certificates)),
+    plan: planCluster({ ...spec, gateways: getMaxGateways(spec) }, kubernetesPlacement(spec, certificates)),
     certificates,
     monitoring: "bundled",
   };
 }
 
-export function objectAt(objects: readonly PlannedObject[], key: string): KubernetesObject {
+export function getObject(objects: readonly PlannedObject[], key: string): KubernetesObject {
   const found = objects.find((object) => object.key === key);
   assert.ok(found, `no object ${key}`);
   return found.manifest;
 }
 
-export function specAt(objects: readonly PlannedObject[], key: string): Record<string, unknown> {
-  return objectAt(objects, key)["spec"] as Record<string, unknown>;
+export function getObjectSpec(objects: readonly PlannedObject[], key: string): Record<string, unknown> {
+  return getObject(objects, key)["spec"] as Record<string, unknown>;
 }
 
 /** The labels that the kit adds to every object. */
-export const ownLabels = {
+export const kitLabels = {
   "app.kubernetes.io/name": "coordinator",
   "app.kubernetes.io/instance": "orders",
   "app.kubernetes.io/part-of": "quorumkit",
