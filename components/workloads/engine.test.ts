@@ -105,10 +105,10 @@ test("ComposeCluster creates a container for each member, which has an override 
     const overrides = { ["echo-server" as string]: { merge: { shmSize: 32 } } };
     children = Object.keys(new ComposeCluster("orders", { ...onCompose, overrides }).nodes.nodes[0] ?? {});
   });
-  const namesOf = (pattern: RegExp) => requests.map((each) => each.getName()).filter((name) => pattern.test(name));
+  const findNames = (pattern: RegExp) => requests.map((each) => each.getName()).filter((name) => pattern.test(name));
   assert.ok(children.includes("echoServer"));
-  assert.deepEqual(namesOf(/-echo$/), ["orders-orders-1-echo", "orders-orders-2-echo", "orders-orders-3-echo"]);
-  assert.equal(namesOf(/-(?:blobs|replies)(?:-volume)?$/).length, 6);
+  assert.deepEqual(findNames(/-echo$/), ["orders-orders-1-echo", "orders-orders-2-echo", "orders-orders-3-echo"]);
+  assert.equal(findNames(/-(?:blobs|replies)(?:-volume)?$/).length, 6);
   const container = requests.find((each) => each.getName() === "orders-orders-2-echo");
   const { command, envs, shmSize } = container?.getObject()?.toJavaScript() ?? {};
   assert.deepEqual(
