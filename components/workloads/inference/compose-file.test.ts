@@ -29,7 +29,7 @@ interface Parsed {
   volumes: Record<string, unknown>;
 }
 
-function planOf(modelServers: Record<string, unknown> = {}): ServicePlan {
+function createPlan(modelServers: Record<string, unknown> = {}): ServicePlan {
   const { value, errors } = planCompose({
     name: "models",
     system: "ollamamax",
@@ -51,7 +51,7 @@ function read({ main, files }: OutputFiles): Parsed {
 }
 
 test("Compose starts a model server after its node, and they share a volume", () => {
-  const { services, volumes } = read(composeFile(planOf(), { texts }));
+  const { services, volumes } = read(composeFile(createPlan(), { texts }));
   const server = services["models-2-ollama"];
   assert.ok(server);
   assert.deepEqual(server.depends_on, { "models-2": { condition: "service_started" } });
@@ -68,7 +68,7 @@ test("Compose starts a model server after its node, and they share a volume", ()
 
 test("Compose requests GPUs by count or by id", () => {
   const reserved = (gpus: object) =>
-    read(composeFile(planOf({ gpus }), { texts })).services["models-1-ollama"]?.deploy.resources["reservations"];
+    read(composeFile(createPlan({ gpus }), { texts })).services["models-1-ollama"]?.deploy.resources["reservations"];
   assert.deepEqual(reserved({ count: 2 }), { devices: [{ driver: "nvidia", count: 2, capabilities: ["gpu"] }] });
   assert.deepEqual(reserved({ deviceIds: ["0", "GPU-1"] }), {
     devices: [{ driver: "nvidia", device_ids: ["0", "GPU-1"], capabilities: ["gpu"] }],
@@ -77,7 +77,7 @@ test("Compose requests GPUs by count or by id", () => {
 });
 
 test("an update replaces each model server together with its node, one pair at a time", () => {
-  const commands = updateCommands(planOf(), "compose.yaml");
+  const commands = updateCommands(createPlan(), "compose.yaml");
   assert.deepEqual(
     commands.map((command) => / --no-deps ([^&]+?)(?: &&|$)/.exec(command)?.[1]),
     ["models-1 models-1-ollama", "models-2 models-2-ollama", "models-3 models-3-ollama", undefined],
@@ -85,7 +85,7 @@ test("an update replaces each model server together with its node, one pair at a
 });
 
 test("in Swarm, both run on one host, which reserves the model server's requests", () => {
-  const plan = planOf({ gpus: { count: 1 } });
+  const plan = createPlan({ gpus: { count: 1 } });
   const { services } = read(swarmStack(plan, { texts, nameKey: "a-key" }, requests));
   const label = ["node.labels.quorumkit.models.models-2 == true"];
   for (const name of ["models-2", "models-2-ollama"]) {
@@ -102,7 +102,7 @@ test("in Swarm, both run on one host, which reserves the model server's requests
 
 test("Swarm rejects device ids", () => {
   assert.deepEqual(
-    swarmProblems(planOf({ gpus: { deviceIds: ["0"] } })).map(({ path, message }) => [path, message]),
+    swarmProblems(createPlan({ gpus: { deviceIds: ["0"] } })).map(({ path, message }) => [path, message]),
     [
       [
         "model_servers.gpus.device_ids",

@@ -25,19 +25,19 @@ const args: ComposeClusterArgs = {
   target: { kind: "compose" },
 };
 
-async function make(more: Partial<ComposeClusterArgs> = {}): Promise<ComposeCluster> {
-  const made = new ComposeCluster("models", { ...args, ...more });
-  const { nodes, members } = made.nodes;
+async function createCluster(more: Partial<ComposeClusterArgs> = {}): Promise<ComposeCluster> {
+  const cluster = new ComposeCluster("models", { ...args, ...more });
+  const { nodes, members } = cluster.nodes;
   const last = nodes.flatMap(({ ready, modelServer }) => [
     ready,
     ...(modelServer === undefined ? [] : [modelServer.ready]),
   ]);
   await Promise.all([members, ...last].map(({ urn }) => valueOf(urn)));
-  return made;
+  return cluster;
 }
 
 test("creates the children of a node and its model server", async () => {
-  await make();
+  await createCluster();
   const own = resources.filter(({ name }) => name.startsWith("models-models-2"));
   assert.deepEqual(own.map(({ type, name }) => `${type} ${name}`).sort(), [
     "docker:index/container:Container models-models-2",
@@ -56,7 +56,7 @@ test("creates the children of a node and its model server", async () => {
 });
 
 test("model servers start one at a time, each after its node's container", async () => {
-  await make();
+  await createCluster();
   const order = resources.map(({ name }) => name);
   const at = (name: string) => {
     const position = order.indexOf(name);
@@ -69,17 +69,17 @@ test("model servers start one at a time, each after its node's container", async
 });
 
 test("both mount the model volume, and the model server is not published", async () => {
-  await make();
-  const mountsOf = (name: string) =>
+  await createCluster();
+  const getVolumeMounts = (name: string) =>
     (getInputs(resources, name)["mounts"] as { type: string; source: string; target: string }[]).filter(
       ({ type }) => type === "volume",
     );
   const models = { type: "volume", source: "stack-models-2-models", target: "/var/lib/quorumkit/models" };
-  assert.deepEqual(mountsOf("models-models-2"), [
+  assert.deepEqual(getVolumeMounts("models-models-2"), [
     { type: "volume", source: "stack-models-2-data", target: "/var/lib/quorumkit" },
     models,
   ]);
-  assert.deepEqual(mountsOf("models-models-2-ollama"), [models]);
+  assert.deepEqual(getVolumeMounts("models-models-2-ollama"), [models]);
   const server = getInputs(resources, "models-models-2-ollama");
   assert.deepEqual(server["ports"], []);
   assert.deepEqual(server["networksAdvanced"], [{ name: "stack-models", aliases: ["models-2-ollama"] }]);
@@ -96,13 +96,13 @@ test("both mount the model volume, and the model server is not published", async
 });
 
 test("requests GPUs, and a new image replaces the model servers but no node", async () => {
-  await make();
+  await createCluster();
   const checksums = () =>
     ["models-models-1", "models-models-1-ollama"].map((name) => getLabels(resources, name)["quorumkit.checksum"]);
   const before = checksums();
   assert.ok(before.every((checksum) => /^[0-9a-f]{64}$/.test(checksum ?? "")));
   resources = await recordResources();
-  await make({ modelServers: { image: "ollama/ollama:0.9.7", gpus: { deviceIds: ["0", "1"] } } });
+  await createCluster({ modelServers: { image: "ollama/ollama:0.9.7", gpus: { deviceIds: ["0", "1"] } } });
   assert.equal(getInputs(resources, "models-models-1-ollama")["gpus"], 'driver=nvidia,"device=0,1"');
   const [node, server] = checksums();
   assert.equal(node, before[0]);

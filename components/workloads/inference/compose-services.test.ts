@@ -6,14 +6,14 @@ import { planCompose } from "../../targets/compose/spec.ts";
 
 const smallest = { name: "models", system: "ollamamax", members: 3, target: { kind: "compose" } };
 
-function servicesOf(more: Record<string, unknown> = {}): PlannedService[] {
+function getServices(more: Record<string, unknown> = {}): PlannedService[] {
   const { value, errors } = planCompose({ ...smallest, ...more });
   assert.deepEqual(errors, []);
   return value?.services.services ?? [];
 }
 
-function serviceOf(name: string, more: Record<string, unknown> = {}): PlannedService {
-  const found = servicesOf(more).find((service) => service.name === name);
+function getService(name: string, more: Record<string, unknown> = {}): PlannedService {
+  const found = getServices(more).find((service) => service.name === name);
   assert.ok(found, name);
   return found;
 }
@@ -21,7 +21,7 @@ function serviceOf(name: string, more: Record<string, unknown> = {}): PlannedSer
 describe("a model server", () => {
   test("exists for each member and starts after it", () => {
     assert.deepEqual(
-      servicesOf()
+      getServices()
         .filter(({ kind }) => kind === "node" || kind === "model-server")
         .map(({ name, after }) => [name, after]),
       [
@@ -37,9 +37,9 @@ describe("a model server", () => {
 
   test("does not exist if model servers are external or the system has none", () => {
     for (const more of [{ modelServers: { placement: "external" } }, { system: "coordinator" }]) {
-      assert.ok(servicesOf(more).every(({ kind }) => kind !== "model-server"));
+      assert.ok(getServices(more).every(({ kind }) => kind !== "model-server"));
       assert.deepEqual(
-        serviceOf("models-1", more).volumes.map(({ name }) => name),
+        getService("models-1", more).volumes.map(({ name }) => name),
         ["models-1-data"],
       );
     }
@@ -48,7 +48,7 @@ describe("a model server", () => {
   test("is unprivileged, has its own limits, and mounts the volume that its node creates", () => {
     const limits = { cpu: "2", memory: "3Gi" };
     const environment = { OLLAMA_NUM_PARALLEL: "2" };
-    const { checksum, ...service } = serviceOf("models-2-ollama", {
+    const { checksum, ...service } = getService("models-2-ollama", {
       modelServers: { limits, requests: { memory: "1Gi" } },
       inference: { modelServer: { environment, startTimeout: "90s" } },
     });
@@ -79,14 +79,14 @@ describe("a model server", () => {
       aliases: [],
       labels: { "quorumkit.model-server-of": "models-2" },
     });
-    assert.deepEqual(serviceOf("models-2").volumes, [
+    assert.deepEqual(getService("models-2").volumes, [
       { name: "models-2-data", path: "/var/lib/quorumkit", keep: true },
       { name: "models-2-models", path: "/var/lib/quorumkit/models", keep: true },
     ]);
   });
 
   test("gets GPUs by count or by id, and sees no others", () => {
-    const given = (gpus: Record<string, unknown>) => serviceOf("models-1-ollama", { modelServers: { gpus } });
+    const given = (gpus: Record<string, unknown>) => getService("models-1-ollama", { modelServers: { gpus } });
     const some = given({ count: 2 });
     assert.deepEqual(some.gpus, { driver: "nvidia", devices: { count: 2 } });
     assert.equal(some.environment["NVIDIA_VISIBLE_DEVICES"], undefined);
@@ -98,7 +98,8 @@ describe("a model server", () => {
   });
 
   test("is replaced if its image, limits or devices change, but not if volume retention does", () => {
-    const checksum = (modelServers: Record<string, unknown>) => serviceOf("models-1-ollama", { modelServers }).checksum;
+    const checksum = (modelServers: Record<string, unknown>) =>
+      getService("models-1-ollama", { modelServers }).checksum;
     const before = checksum({});
     assert.equal(checksum({ keepModels: false }), before);
     const changes = [{ image: "ollama/ollama:0.9.7" }, { limits: { memory: "8Gi" } }, { gpus: { count: 1 } }];
@@ -106,16 +107,16 @@ describe("a model server", () => {
   });
 
   test("and its volume are known before anything is created", () => {
-    const shapesOf = (modelServers: Record<string, unknown>) => {
+    const getShapes = (modelServers: Record<string, unknown>) => {
       const value = planStructure({ ...smallest, modelServers });
       return new Map((value?.shapes ?? []).map(({ name, volumes }) => [name, volumes]));
     };
-    const shapes = shapesOf({ keepModels: false });
+    const shapes = getShapes({ keepModels: false });
     assert.deepEqual(shapes.get("models-3"), [
       { name: "models-3-data", keep: true },
       { name: "models-3-models", keep: false },
     ]);
     assert.deepEqual(shapes.get("models-3-ollama"), []);
-    assert.ok([...shapesOf({ placement: "external" }).keys()].every((name) => !name.endsWith("-ollama")));
+    assert.ok([...getShapes({ placement: "external" }).keys()].every((name) => !name.endsWith("-ollama")));
   });
 });

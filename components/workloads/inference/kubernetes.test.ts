@@ -13,13 +13,13 @@ interface Template {
 
 const models = (more: Readonly<Record<string, unknown>> = {}, kubernetes: object = {}) =>
   createSpec({ system: "ollamamax", ...more }, kubernetes);
-const setOf = (spec: ClusterSpec, key = "nodes") => getObjectSpec(planNodes(toLayout(spec)), key);
-const podOf = (spec: ClusterSpec, key?: string) => (setOf(spec, key)["template"] as Template).spec;
+const getStatefulSet = (spec: ClusterSpec, key = "nodes") => getObjectSpec(planNodes(toLayout(spec)), key);
+const getPod = (spec: ClusterSpec, key?: string) => (getStatefulSet(spec, key)["template"] as Template).spec;
 
 describe("the model server of a pod", () => {
   test("listens and is probed inside the pod, with the node's privileges", () => {
     const model_servers = { requests: { cpu: "500m", memory: "1GB" }, limits: { cpu: 2, memory: "4Gi" } };
-    const [, container] = podOf(models({ model_servers })).containers;
+    const [, container] = getPod(models({ model_servers })).containers;
     assert.deepEqual(container, {
       name: "ollama",
       image: "ollama/ollama:0.9.6",
@@ -59,7 +59,7 @@ describe("the model server of a pod", () => {
 
   test("has its own model volume, which the node also mounts", () => {
     const spec = models({ model_servers: { requests: { storage: "200Gi" } } }, { storage_class: "fast-ssd" });
-    const claims = setOf(spec)["volumeClaimTemplates"] as { metadata: { name: string }; spec: object }[];
+    const claims = getStatefulSet(spec)["volumeClaimTemplates"] as { metadata: { name: string }; spec: object }[];
     assert.deepEqual(
       claims.map(({ metadata, spec: { ...claim } }) => [metadata.name, claim]),
       [
@@ -70,17 +70,17 @@ describe("the model server of a pod", () => {
         { accessModes: ["ReadWriteOnce"], storageClassName: "fast-ssd", resources: { requests: { storage } } },
       ]),
     );
-    const [node] = podOf(spec).containers;
+    const [node] = getPod(spec).containers;
     assert.deepEqual((node?.["volumeMounts"] as object[]).slice(-2), [
       { name: "data", mountPath: "/var/lib/quorumkit" },
       { name: "models", mountPath: "/var/lib/quorumkit/models" },
     ]);
-    assert.deepEqual(podOf(spec).volumes.at(-1), { name: "ollama-tmp", emptyDir: { sizeLimit: "1Gi" } });
+    assert.deepEqual(getPod(spec).volumes.at(-1), { name: "ollama-tmp", emptyDir: { sizeLimit: "1Gi" } });
   });
 
   test("gets GPUs with the spec's resource name and runtime class", () => {
     const gpus = { count: 2, resource: "amd.com/gpu", runtime_class: "rocm" };
-    const spec = podOf(models({ model_servers: { gpus } }));
+    const spec = getPod(models({ model_servers: { gpus } }));
     const [, container] = spec.containers;
     assert.deepEqual((container?.["resources"] as { limits: object }).limits, {
       cpu: "8",
@@ -89,20 +89,20 @@ describe("the model server of a pod", () => {
     });
     assert.ok((container?.["env"] as { name: string }[]).every(({ name }) => name !== "NVIDIA_VISIBLE_DEVICES"));
     assert.equal(spec["runtimeClassName"], "rocm");
-    assert.equal(podOf(models())["runtimeClassName"], undefined);
+    assert.equal(getPod(models())["runtimeClassName"], undefined);
   });
 
   test("runs only beside members of this system, and only if the spec deploys it", () => {
     const autoscaling = { enabled: true, min_gateways: 1, max_gateways: 2, vertical: { mode: "recommend" } };
     const spec = models({ autoscaling, model_servers: { gpus: { count: 1, runtime_class: "nvidia" } } });
     const names = (pod: Template["spec"]) => pod.containers.map(({ name }) => name);
-    assert.deepEqual(names(podOf(spec)), ["node", "ollama"]);
-    const gateway = podOf(spec, "gateways");
+    assert.deepEqual(names(getPod(spec)), ["node", "ollama"]);
+    const gateway = getPod(spec, "gateways");
     assert.deepEqual([names(gateway), gateway["runtimeClassName"]], [["node"], undefined]);
     assert.ok(!JSON.stringify(gateway).includes("/models"));
     for (const other of [models({ model_servers: { placement: "external" } }), createSpec()]) {
-      assert.deepEqual(names(podOf(other)), ["node"]);
-      assert.equal((setOf(other)["volumeClaimTemplates"] as object[]).length, 1);
+      assert.deepEqual(names(getPod(other)), ["node"]);
+      assert.equal((getStatefulSet(other)["volumeClaimTemplates"] as object[]).length, 1);
     }
     const { resourcePolicy } = getObjectSpec(planNodes(toLayout(spec)), "vertical") as {
       resourcePolicy: { containerPolicies: object[] };
@@ -111,19 +111,19 @@ describe("the model server of a pod", () => {
   });
 
   test("leaves the pod unchanged if hot-reloadable options change", () => {
-    const before = podOf(models());
+    const before = getPod(models());
     for (const more of [
       { inference: { queue: { max_length: 3 } } },
       { inference: { backends: [{ name: "farm", url: "http://10.0.0.9:11434" }] } },
       { members: 5 },
     ]) {
-      assert.deepEqual(podOf(models(more)), before);
+      assert.deepEqual(getPod(models(more)), before);
     }
   });
 });
 
 test("escapes variable expansion in the model server's variables", () => {
   const inference = { model_server: { environment: { OLLAMA_ORIGINS: "$(HOME)" } } };
-  const [, container] = podOf(models({ inference })).containers;
+  const [, container] = getPod(models({ inference })).containers;
   assert.deepEqual((container?.["env"] as unknown[])[0], { name: "OLLAMA_ORIGINS", value: "$$(HOME)" });
 });

@@ -5,7 +5,7 @@ import type { Placement } from "../../plan/derive.ts";
 import { sidecarProblems } from "../../plan/sidecar-problems.ts";
 import { planCluster } from "../../plan/plan.ts";
 
-function specOf(more: Record<string, unknown> = {}): ClusterSpec {
+function parseSpec(more: Record<string, unknown> = {}): ClusterSpec {
   const smallest = { name: "models", system: "ollamamax", members: 3, target: { kind: "compose" } };
   const { value, errors } = readClusterSpec({ ...smallest, ...more });
   assert.deepEqual(errors, []);
@@ -17,13 +17,13 @@ const beside: Placement = {
   of: ({ id }) => ({ sidecar: { host: `${id}-ollama` } }),
 };
 
-const configsOf = (spec: ClusterSpec, place: Placement = beside): NodeConfig[] =>
-  planCluster(spec, place).nodes.map(({ config }) => config);
+const planConfigs = (spec: ClusterSpec, placement: Placement = beside): NodeConfig[] =>
+  planCluster(spec, placement).nodes.map(({ config }) => config);
 
 describe("the backends of nodes", () => {
   test("are each member's sidecar, and none for a gateway", () => {
     assert.deepEqual(
-      configsOf(specOf({ gateways: 1 })).map(({ inference }) => inference.backends),
+      planConfigs(parseSpec({ gateways: 1 })).map(({ inference }) => inference.backends),
       [
         ...[1, 2, 3].map((number) => [
           {
@@ -46,7 +46,7 @@ describe("the backends of nodes", () => {
       [local, further],
       [further, local],
     ]) {
-      const [first] = configsOf(specOf({ inference: { backends } }));
+      const [first] = planConfigs(parseSpec({ inference: { backends } }));
       assert.deepEqual(
         first?.inference.backends.map(({ name, url, weight, maxConcurrent }) => [name, url, weight, maxConcurrent]),
         [
@@ -58,26 +58,28 @@ describe("the backends of nodes", () => {
   });
 
   test("use the schema defaults for the sidecar if the spec lists only other backends", () => {
-    const [usual] = configsOf(specOf());
-    const [named] = configsOf(specOf({ inference: { backends: [{ name: "farm", url: "http://10.0.0.9:11434" }] } }));
-    assert.deepEqual(named?.inference.backends[0], usual?.inference.backends[0]);
+    const [byDefault] = planConfigs(parseSpec());
+    const [named] = planConfigs(
+      parseSpec({ inference: { backends: [{ name: "farm", url: "http://10.0.0.9:11434" }] } }),
+    );
+    assert.deepEqual(named?.inference.backends[0], byDefault?.inference.backends[0]);
   });
 
   test("are those of the spec if the model servers are external or the system has none", () => {
     for (const more of [{ model_servers: { placement: "external" } }, { system: "coordinator" }]) {
-      const spec = specOf(more);
-      for (const { inference } of configsOf(spec)) assert.deepEqual(inference, spec.inference);
+      const spec = parseSpec(more);
+      for (const { inference } of planConfigs(spec)) assert.deepEqual(inference, spec.inference);
     }
   });
 });
 
 test("planCluster still accepts a placement as modelServer", () => {
   const modelServer = { url: "http://gpu-1:9000", modelsDirectory: "/srv/models" };
-  const [container] = configsOf(specOf(), { of: () => ({ modelServer }) });
+  const [container] = planConfigs(parseSpec(), { of: () => ({ modelServer }) });
   assert.deepEqual(container?.inference.backends, [{ name: "local", weight: 1, maxConcurrent: 2, ...modelServer }]);
   assert.deepEqual(
-    configsOf(specOf(), { of: () => ({ modelServer: "managed" }) }),
-    configsOf(specOf(), { of: () => ({ sidecar: "process" }) }),
+    planConfigs(parseSpec(), { of: () => ({ modelServer: "managed" }) }),
+    planConfigs(parseSpec(), { of: () => ({ sidecar: "process" }) }),
   );
 });
 
@@ -86,7 +88,7 @@ describe("a model server that its node manages", () => {
   const managed: Placement = { of: (_identity, position) => ({ sidecar: "process", portShift: position * 10 }) };
 
   test("has its own loopback port on a host with several nodes", () => {
-    const plan = planCluster(specOf({ target, model_servers: { placement: "beside" } }), managed);
+    const plan = planCluster(parseSpec({ target, model_servers: { placement: "beside" } }), managed);
     assert.deepEqual(
       plan.nodes.map(({ config, endpoints }) => [
         config.inference.modelServer.managed,
@@ -102,7 +104,7 @@ describe("a model server that its node manages", () => {
   });
 
   test("has its port shifted even if the spec itself enables it", () => {
-    const plan = planCluster(specOf({ target, inference: { model_server: { managed: true } } }), managed);
+    const plan = planCluster(parseSpec({ target, inference: { model_server: { managed: true } } }), managed);
     assert.deepEqual(
       plan.nodes.map(({ config }) => [config.inference.modelServer.port, config.inference.backends[0]?.url]),
       [11_434, 11_444, 11_454].map((port) => [port, `http://127.0.0.1:${port}`]),
@@ -111,8 +113,8 @@ describe("a model server that its node manages", () => {
 });
 
 describe("rejects a model server", () => {
-  const problemsOf = (more: Record<string, unknown>) =>
-    sidecarProblems(specOf(more)).map(({ path, message }) => [path, message]);
+  const getProblems = (more: Record<string, unknown>) =>
+    sidecarProblems(parseSpec(more)).map(({ path, message }) => [path, message]);
   const single = (runOn: string) => ({
     members: 1,
     target: {
@@ -124,7 +126,7 @@ describe("rejects a model server", () => {
 
   test("beside a node in a container or a systemd unit", () => {
     for (const runOn of ["container", "systemd"]) {
-      assert.deepEqual(problemsOf(single(runOn)), [
+      assert.deepEqual(getProblems(single(runOn)), [
         [
           "model_servers.placement",
           "model_servers.placement must be external, with the model server in inference.backends, or " +
@@ -132,41 +134,41 @@ describe("rejects a model server", () => {
         ],
       ]);
     }
-    assert.deepEqual(problemsOf(single("process")), []);
+    assert.deepEqual(getProblems(single("process")), []);
   });
 
   test("that a node in a container would manage", () => {
     const inference = { model_server: { managed: true } };
     for (const kind of ["compose", "kubernetes"]) {
-      assert.deepEqual(problemsOf({ target: { kind }, inference }), [
+      assert.deepEqual(getProblems({ target: { kind }, inference }), [
         [
           "inference.model_server.managed",
           "inference.model_server.managed must be false where nodes are containers, got true: the node's image has no model server",
         ],
       ]);
     }
-    assert.deepEqual(problemsOf({ target: { kind: "local-cluster" }, inference }), []);
+    assert.deepEqual(getProblems({ target: { kind: "local-cluster" }, inference }), []);
   });
 
   test("that conflicts with another local backend", () => {
     const backends = [{ name: "local", url: "http://10.0.0.9:11434" }];
     assert.deepEqual(
-      problemsOf({ inference: { backends } }).map(([path]) => path),
+      getProblems({ inference: { backends } }).map(([path]) => path),
       ["inference.backends.0.url"],
     );
     const models_directory = "/srv/models";
     assert.deepEqual(
-      problemsOf({ inference: { backends: [{ name: "local", url: "http://127.0.0.1:11434", models_directory }] } }).map(
-        ([path]) => path,
-      ),
+      getProblems({
+        inference: { backends: [{ name: "local", url: "http://127.0.0.1:11434", models_directory }] },
+      }).map(([path]) => path),
       ["inference.backends.0.models_directory"],
     );
-    assert.deepEqual(problemsOf({ inference: { backends }, model_servers: { placement: "external" } }), []);
+    assert.deepEqual(getProblems({ inference: { backends }, model_servers: { placement: "external" } }), []);
   });
 
   test("with requests above limits, both a GPU count and ids, or a name that is too long", () => {
     const paths = (model_servers: object, more: Record<string, unknown> = {}) =>
-      problemsOf({ model_servers, ...more }).map(([path]) => path);
+      getProblems({ model_servers, ...more }).map(([path]) => path);
     assert.deepEqual(paths({ requests: { cpu: "9", memory: "32Gi" } }), [
       "model_servers.requests.cpu",
       "model_servers.requests.memory",
@@ -177,18 +179,18 @@ describe("rejects a model server", () => {
     assert.deepEqual(paths({ gpus: { device_ids: ["0"] } }, { target: { kind: "kubernetes" } }), [
       "model_servers.gpus.device_ids",
     ]);
-    assert.deepEqual(problemsOf({ name: "a".repeat(58) }), [
+    assert.deepEqual(getProblems({ name: "a".repeat(58) }), [
       [
         "name",
         `name must be at most 54 characters, got "${"a".repeat(58)}": model servers are named after their nodes, in at most 63 characters`,
       ],
     ]);
-    assert.deepEqual(problemsOf({ name: "a".repeat(54) }), []);
+    assert.deepEqual(getProblems({ name: "a".repeat(54) }), []);
   });
 
   test("whose models have a different retention than the data that they are stored with", () => {
     const problemsFor = (kind: string, section: string, keep_data: boolean, keep_models: boolean) =>
-      problemsOf({
+      getProblems({
         ...(kind === "single-node" ? { members: 1 } : {}),
         target: { kind, [section]: { keep_data } },
         model_servers: { placement: "beside", keep_models },
