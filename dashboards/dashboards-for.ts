@@ -1,18 +1,18 @@
 /** The dashboards of a system. */
 import type { Dashboard } from "@grafana/grafana-foundation-sdk/dashboard";
 import { metricsOf, systems, type SystemName } from "@quorumkit/schema";
-import { backupsBoard } from "./boards/backups.ts";
-import { clusterBoard } from "./boards/cluster.ts";
-import { consensusBoard } from "./boards/consensus.ts";
-import { faultToleranceBoard } from "./boards/fault-tolerance.ts";
-import { loadBalancerBoard } from "./boards/load-balancer.ts";
-import { nodeBoard } from "./boards/node.ts";
-import { objectivesBoard } from "./boards/objectives.ts";
-import { regionsBoard } from "./boards/regions.ts";
-import type { AlertSettings, BoardContext } from "./definition.ts";
-import { dashboardOf } from "./kit/dashboard.ts";
-import { selectorsOf } from "./kit/query.ts";
-import { workloadBoards } from "./workloads/index.ts";
+import { backupsDashboard } from "./boards/backups.ts";
+import { clusterDashboard } from "./boards/cluster.ts";
+import { consensusDashboard } from "./boards/consensus.ts";
+import { faultToleranceDashboard } from "./boards/fault-tolerance.ts";
+import { loadBalancerDashboard } from "./boards/load-balancer.ts";
+import { nodeDashboard } from "./boards/node.ts";
+import { sloDashboard } from "./boards/objectives.ts";
+import { regionsDashboard } from "./boards/regions.ts";
+import type { AlertSettings, DashboardContext } from "./definition.ts";
+import { buildDashboard } from "./kit/dashboard.ts";
+import { createSelectors } from "./kit/query.ts";
+import { workloadDashboards } from "./workloads/index.ts";
 
 /** The settings that the dashboards depend on. */
 export interface DashboardOptions {
@@ -30,25 +30,25 @@ export interface DashboardOptions {
 /** Returns a system's dashboards, the overview first. The result is deterministic and the uids are stable. */
 export function dashboardsFor({ system, alerts, runbooks, parts = {}, standbys }: DashboardOptions): Dashboard[] {
   const { loadBalancer = true, nginxExporter = true, nodeExporter = true, peerToPeer = true } = parts;
-  const context: BoardContext = {
+  const context: DashboardContext = {
     system,
     metrics: metricsOf(system),
-    select: selectorsOf(system),
+    select: createSelectors(system),
     alerts,
     machine: nodeExporter,
     nginx: nginxExporter,
     peerToPeer,
   };
-  const boards = [
-    clusterBoard,
-    consensusBoard,
-    nodeBoard,
-    ...(workloadBoards[systems[system].workload] ?? []),
-    ...(loadBalancer ? [loadBalancerBoard] : []),
-    faultToleranceBoard,
-    backupsBoard,
-    ...(standbys === true ? [regionsBoard] : []),
-    objectivesBoard,
+  const definitions = [
+    clusterDashboard,
+    consensusDashboard,
+    nodeDashboard,
+    ...(workloadDashboards[systems[system].workload] ?? []),
+    ...(loadBalancer ? [loadBalancerDashboard] : []),
+    faultToleranceDashboard,
+    backupsDashboard,
+    ...(standbys === true ? [regionsDashboard] : []),
+    sloDashboard,
   ];
-  return boards.map((board) => dashboardOf(board(context), context, runbooks.replace(/\/+$/, "")));
+  return definitions.map((define) => buildDashboard(define(context), context, runbooks.replace(/\/+$/, "")));
 }

@@ -4,16 +4,16 @@ import { metricsOf, systemNames, systems, type SystemName } from "@quorumkit/sch
 import type { Panel, RowPanel } from "@grafana/grafana-foundation-sdk/dashboard";
 import { alertSeries, dashboardsFor, datasourceUid, listQueries, type Dashboard } from "./index.ts";
 import { knownMetrics, resultLabels } from "../alerts/testing/expression.ts";
-import { optionsOf } from "./testing/options.ts";
+import { createOptions } from "./testing/options.ts";
 
 for (const system of systemNames) {
-  const options = { ...optionsOf(system), standbys: true };
+  const options = { ...createOptions(system), standbys: true };
   const dashboards = dashboardsFor(options);
 
   describe(`dashboards of ${system}`, () => {
     it("have stable uids", () => {
-      const around = ["load-balancer", "fault-tolerance", "backups", "regions", "slo"];
-      const names = ["cluster", "consensus", "node", ...workloadBoards(system), ...around];
+      const common = ["load-balancer", "fault-tolerance", "backups", "regions", "slo"];
+      const names = ["cluster", "consensus", "node", ...workloadDashboardNames(system), ...common];
       assert.deepEqual(
         dashboards.map(({ uid }) => uid),
         names.map((name) => `quorumkit-${system}-${name}`),
@@ -21,18 +21,18 @@ for (const system of systemNames) {
     });
 
     it("use only registered metrics and their labels", () => {
-      const known = seriesOf(system);
-      for (const { dashboard, title, expression } of queriesOf(dashboards)) {
-        const place = `${dashboard}, ${title}: ${expression}`;
-        assert.doesNotThrow(() => resultLabels(expression, known), place);
+      const known = getKnownSeries(system);
+      for (const { dashboard, title, expression } of getQueries(dashboards)) {
+        const location = `${dashboard}, ${title}: ${expression}`;
+        assert.doesNotThrow(() => resultLabels(expression, known), location);
         const elsewhere = expression.replaceAll(/\w+\{[^}]*\bcluster=[^}]*\}/g, "").match(/\w+/g) ?? [];
-        assert.ok(title === "cluster" || !elsewhere.some((word) => known.has(word)), `of which cluster? ${place}`);
+        assert.ok(title === "cluster" || !elsewhere.some((word) => known.has(word)), `of which cluster? ${location}`);
       }
     });
 
     it("use only result labels in legends", () => {
-      const known = seriesOf(system);
-      for (const { title, targets = [] } of panelsOf(dashboards)) {
+      const known = getKnownSeries(system);
+      for (const { title, targets = [] } of getPanels(dashboards)) {
         for (const target of targets as unknown as { expr: string; legendFormat?: string }[]) {
           const labels = resultLabels(target.expr.replaceAll("$__rate_interval", "1m"), known);
           for (const [, label = ""] of (target.legendFormat ?? "").matchAll(/\{\{(\w+)\}\}/g)) {
@@ -43,7 +43,7 @@ for (const system of systemNames) {
     });
 
     it("give every panel a description and a unit", () => {
-      for (const panel of panelsOf(dashboards)) {
+      for (const panel of getPanels(dashboards)) {
         const { title = "", description = "", fieldConfig, targets = [], gridPos, links = [] } = panel;
         assert.match(title, /^\S/);
         assert.match(description, /\.$/, title);
@@ -95,7 +95,7 @@ for (const system of systemNames) {
     });
 
     it("show every workload, fault tolerance, backup and region metric", () => {
-      const shown = queriesOf(dashboards).flatMap(({ expression }) =>
+      const shown = getQueries(dashboards).flatMap(({ expression }) =>
         metricsIn(expression).map((metric) => metric.replace(/_(?:bucket|count|sum)$/, "")),
       );
       const { workload } = systems[system];
@@ -118,13 +118,13 @@ for (const system of systemNames) {
 }
 
 describe("dashboard options", () => {
-  const text = (options: ReturnType<typeof optionsOf>): string => JSON.stringify(dashboardsFor(options));
+  const text = (options: ReturnType<typeof createOptions>): string => JSON.stringify(dashboardsFor(options));
 
   it("omit panels for services that are disabled", () => {
     const parts = { loadBalancer: false, nginxExporter: false, nodeExporter: false };
-    const without = dashboardsFor({ ...optionsOf("coordinator"), parts });
+    const without = dashboardsFor({ ...createOptions("coordinator"), parts });
     const named = without
-      .flatMap((dashboard) => queriesOf([dashboard]))
+      .flatMap((dashboard) => getQueries([dashboard]))
       .flatMap(({ expression }) => metricsIn(expression));
     assert.deepEqual(
       named.filter((metric) => /^(load_balancer|nginx|node)_/.test(metric)),
@@ -134,44 +134,44 @@ describe("dashboard options", () => {
   });
 
   it("move threshold lines to match the alerts", () => {
-    const moved = optionsOf("coordinator", { alerts: { thresholds: { fsync: "37ms" } } });
-    assert.ok(!text(optionsOf("coordinator")).includes('"value":0.037'));
+    const moved = createOptions("coordinator", { alerts: { thresholds: { fsync: "37ms" } } });
+    assert.ok(!text(createOptions("coordinator")).includes('"value":0.037'));
     assert.ok(text(moved).includes('"value":0.037'));
   });
 
   it("set the SLOs", () => {
-    const fast = text(optionsOf("coordinator", { alerts: { objectives: { latency: "1s", availability: 0.99 } } }));
+    const fast = text(createOptions("coordinator", { alerts: { objectives: { latency: "1s", availability: 0.99 } } }));
     assert.ok(fast.includes(String.raw`le=~\"1(\\\\.0)?\"`));
     assert.ok(fast.includes("99 % of requests"));
-    assert.ok(text(optionsOf("coordinator")).includes(String.raw`le=\"0.25\"`));
+    assert.ok(text(createOptions("coordinator")).includes(String.raw`le=\"0.25\"`));
   });
 
   it("throw for a query with an unknown variable", () => {
-    const [dashboard] = dashboardsFor(optionsOf("coordinator"));
+    const [dashboard] = dashboardsFor(createOptions("coordinator"));
     assert.ok(dashboard !== undefined);
-    const [panel] = panelsOf([dashboard]);
+    const [panel] = getPanels([dashboard]);
     assert.ok(panel !== undefined);
     panel.targets = [{ expr: 'up{job="$other"}', refId: "A" } as unknown as NonNullable<Panel["targets"]>[number]];
     assert.throws(() => listQueries(dashboard, { cluster: "test" }), /there is no variable \$other/);
   });
 });
 
-function workloadBoards(system: SystemName): string[] {
+function workloadDashboardNames(system: SystemName): string[] {
   const { workload } = systems[system];
   return workload === "tasks" || workload === "inference" ? [workload] : [];
 }
 
-function queriesOf(dashboards: readonly Dashboard[]) {
+function getQueries(dashboards: readonly Dashboard[]) {
   return dashboards.flatMap((dashboard) => listQueries(dashboard, { cluster: "test" }));
 }
 
-function panelsOf(dashboards: readonly Dashboard[]): Panel[] {
+function getPanels(dashboards: readonly Dashboard[]): Panel[] {
   const isPanel = (panel: Panel | RowPanel): panel is Panel => panel.type !== "row";
   return dashboards.flatMap(({ panels = [] }) => panels.filter(isPanel));
 }
 
 /** Returns the labels of every series of a system. */
-function seriesOf(system: SystemName): Map<string, ReadonlySet<string>> {
+function getKnownSeries(system: SystemName): Map<string, ReadonlySet<string>> {
   return knownMetrics(system).set(alertSeries.name, new Set(["cluster", "job", "instance", ...alertSeries.labels]));
 }
 

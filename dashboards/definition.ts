@@ -34,7 +34,7 @@ export interface Query {
 }
 
 /** The text and color displayed for a value. */
-export interface Meaning {
+export interface ValueMapping {
   text: string;
   color: Color;
 }
@@ -69,7 +69,7 @@ export interface StatPanel extends PanelBase {
   kind: "stat";
   /** `name` displays the series name instead of its value. */
   shows?: "value" | "name";
-  meanings?: Readonly<Record<string, Meaning>>;
+  meanings?: Readonly<Record<string, ValueMapping>>;
   /** Adds a sparkline below the value. */
   trend?: boolean;
 }
@@ -88,7 +88,7 @@ export interface BarsPanel extends PanelBase {
 /** A state timeline with one band per series. */
 export interface StatesPanel extends PanelBase {
   kind: "states";
-  meanings: Readonly<Record<string, Meaning>>;
+  meanings: Readonly<Record<string, ValueMapping>>;
 }
 
 /** One row per label set and one column per query. */
@@ -106,7 +106,7 @@ export interface TableColumn {
   unit: Unit;
   decimals?: number;
   thresholds?: readonly Threshold[];
-  meanings?: Readonly<Record<string, Meaning>>;
+  meanings?: Readonly<Record<string, ValueMapping>>;
 }
 
 export type PanelDefinition = TimeSeriesPanel | StatPanel | GaugePanel | BarsPanel | StatesPanel | TablePanel;
@@ -116,7 +116,7 @@ export interface Row {
   panels: readonly PanelDefinition[];
 }
 
-export interface Board {
+export interface DashboardDefinition {
   /** The uid suffix. It must not change, because users bookmark it. */
   name: string;
   /** Without the system name. */
@@ -129,7 +129,7 @@ export interface Board {
 export type AlertSettings = ClusterSpec["observability"]["alerts"];
 
 /** The input for dashboard definitions. */
-export interface BoardContext {
+export interface DashboardContext {
   system: SystemName;
   metrics: SystemMetrics;
   select: Selectors;

@@ -39,7 +39,7 @@ export function listQueries(dashboard: Dashboard, values: VariableValues): Liste
   const queries = [
     ...panels.flatMap(panelQueries),
     ...(dashboard.templating.list ?? []).flatMap(variableQuery),
-    ...(dashboard.annotations.list ?? []).flatMap(({ name, expr }): Found[] =>
+    ...(dashboard.annotations.list ?? []).flatMap(({ name, expr }): PanelQuery[] =>
       expr === undefined
         ? []
         : [
@@ -56,13 +56,13 @@ export function listQueries(dashboard: Dashboard, values: VariableValues): Liste
   return queries.map((query) => ({ ...query, dashboard: uid, expression: substitute(query.expression, values) }));
 }
 
-type Found = Omit<ListedQuery, "dashboard">;
+type PanelQuery = Omit<ListedQuery, "dashboard">;
 
 function isRow(panel: Panel | RowPanel): panel is RowPanel {
   return panel.type === "row";
 }
 
-function panelQueries({ id, title = "", targets = [], fieldConfig }: Panel): Found[] {
+function panelQueries({ id, title = "", targets = [], fieldConfig }: Panel): PanelQuery[] {
   // The SDK types queries for any data source; all of ours are Prometheus queries.
   return (targets as dataquery[]).map(({ expr, refId, instant }) => ({
     from: "panel",
@@ -75,20 +75,20 @@ function panelQueries({ id, title = "", targets = [], fieldConfig }: Panel): Fou
   }));
 }
 
-function variableQuery({ name, query }: VariableModel): Found[] {
+function variableQuery({ name, query }: VariableModel): PanelQuery[] {
   const [, expression, label] = typeof query === "string" ? (/^label_values\((.+), (\w+)\)$/.exec(query) ?? []) : [];
   if (expression === undefined || label === undefined) return [];
   return [{ from: "variable", title: name, expression, instant: true, label }];
 }
 
 function substitute(expression: string, { cluster, node = ".+", rateInterval = "1m" }: VariableValues): string {
-  const texts: Readonly<Record<string, string>> = {
+  const replacements: Readonly<Record<string, string>> = {
     $cluster: cluster,
     $node: node,
     $__rate_interval: rateInterval,
   };
   return expression.replaceAll(/\$\w+/g, (variable) => {
-    const value = texts[variable];
+    const value = replacements[variable];
     if (value === undefined) throw new Error(`there is no variable ${variable}: ${expression}`);
     return value;
   });

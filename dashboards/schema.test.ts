@@ -3,7 +3,7 @@ import { before, describe, it } from "node:test";
 import { systemNames } from "@quorumkit/schema";
 import { dashboardsFor } from "./index.ts";
 import { checkSchema } from "./testing/check-schema.ts";
-import { optionsOf } from "./testing/options.ts";
+import { createOptions } from "./testing/options.ts";
 
 /** Single-field mutations that Grafana would ignore or reject. */
 const mistakes: Readonly<Record<string, [RegExp, string]>> = {
@@ -23,19 +23,19 @@ describe("the dashboard JSON", () => {
   let messages: Record<string, string[]> = {};
 
   before(() => {
-    const right = systemNames.flatMap((system) =>
-      dashboardsFor({ ...optionsOf(system), standbys: true }).map((dashboard) => [
+    const valid = systemNames.flatMap((system) =>
+      dashboardsFor({ ...createOptions(system), standbys: true }).map((dashboard) => [
         String(dashboard.uid),
         JSON.stringify(dashboard),
       ]),
     );
-    const [cluster] = dashboardsFor(optionsOf("coordinator"));
+    const [cluster] = dashboardsFor(createOptions("coordinator"));
     const wrong = Object.entries(mistakes).map(([name, [field, replacement]]) => {
       const text = JSON.stringify(cluster);
       assert.match(text, field, name);
       return [name, text.replace(field, replacement)];
     });
-    messages = checkSchema(Object.fromEntries([...right, ...wrong]) as Record<string, string>);
+    messages = checkSchema(Object.fromEntries([...valid, ...wrong]) as Record<string, string>);
   });
 
   it("matches the SDK's types", () => {

@@ -1,13 +1,13 @@
 /** The rows of the `backups` dashboard for storage and restore drills. */
-import { units, type BoardContext, type Row } from "../definition.ts";
+import { units, type DashboardContext, type Row } from "../definition.ts";
 import { increase, maximum, minimum, orZero, sum } from "../kit/query.ts";
-import { badFrom, plain, yesOrNo } from "../kit/thresholds.ts";
+import { badFrom, neutral, yesOrNo } from "../kit/thresholds.ts";
 
 const noBackup = "there was no backup yet";
 const noDrill = "there was no drill yet";
 
 /** Backup sizes, durations, counts and failures. */
-export function storageRow({ metrics: { node }, select: { nodes, chosen } }: BoardContext): Row {
+export function storageRow({ metrics: { node }, select: { nodes, chosen } }: DashboardContext): Row {
   // Every node reports the cluster-wide value.
   const byKind = (metric: string) => [{ expression: maximum(nodes(metric), "kind"), legend: "{{kind}}" }];
   return {
@@ -70,7 +70,7 @@ export function storageRow({ metrics: { node }, select: { nodes, chosen } }: Boa
 }
 
 /** Results of restore drills. */
-export function drillRow({ metrics: { node }, select: { nodes } }: BoardContext): Row {
+export function drillRow({ metrics: { node }, select: { nodes } }: DashboardContext): Row {
   const last = maximum(nodes(node.drillLastRun));
   return {
     title: "Restore drills",
@@ -93,7 +93,7 @@ export function drillRow({ metrics: { node }, select: { nodes } }: BoardContext)
         unit: units.seconds,
         width: 6,
         queries: [{ expression: `time() - (${last} > 0)`, legend: "age" }],
-        thresholds: plain(),
+        thresholds: neutral(),
         mayBeEmpty: noDrill,
         alerts: ["BackupUnverified"],
       },

@@ -1,13 +1,13 @@
 /** The backups dashboard: whether backups exist, their age, and whether they can be restored. */
-import { units, type Board, type BoardContext, type Row, type Threshold } from "../definition.ts";
+import { units, type DashboardDefinition, type DashboardContext, type Row, type Threshold } from "../definition.ts";
 import { maximum, minimum } from "../kit/query.ts";
-import { plain, secondsOf, yesOrNo } from "../kit/thresholds.ts";
+import { neutral, toSeconds, yesOrNo } from "../kit/thresholds.ts";
 import { drillRow, storageRow } from "./backup-storage.ts";
 
 /** Sentinel age for a backup that was never taken. */
 const never = -1;
 
-export function backupsBoard(context: BoardContext): Board {
+export function backupsDashboard(context: DashboardContext): DashboardDefinition {
   return {
     name: "backups",
     title: "Backups",
@@ -17,12 +17,12 @@ export function backupsBoard(context: BoardContext): Board {
 }
 
 /** Returns the age of a Unix timestamp in seconds, or `never` if the timestamp is 0. */
-function ageOf(time: string): string {
+function ageExpression(time: string): string {
   return `(time() - (${time} > 0)) or (0 * ${time} + ${never})`;
 }
 
 /** Green, then yellow from half the limit; red above the limit or for `never`. */
-function fresh(limit: number): Threshold[] {
+function ageThresholds(limit: number): Threshold[] {
   return [
     { from: null, color: "red" },
     { from: 0, color: "green" },
@@ -31,10 +31,10 @@ function fresh(limit: number): Threshold[] {
   ];
 }
 
-const neverMade = { [never]: { text: "never", color: "red" } } as const;
+const neverMapping = { [never]: { text: "never", color: "red" } } as const;
 
-function stateRow({ metrics: { node }, select: { nodes }, alerts: { thresholds } }: BoardContext): Row {
-  const limit = secondsOf(thresholds.backupAge);
+function stateRow({ metrics: { node }, select: { nodes }, alerts: { thresholds } }: DashboardContext): Row {
+  const limit = toSeconds(thresholds.backupAge);
   // A backup by any node counts for the cluster.
   const latest = maximum(nodes(node.backupLastSuccess));
   const verified = maximum(nodes(node.backupLastVerified));
@@ -62,9 +62,9 @@ function stateRow({ metrics: { node }, select: { nodes }, alerts: { thresholds }
         description: "Changes since its beginning would be lost with the cluster.",
         unit: units.seconds,
         width: 5,
-        queries: [{ expression: ageOf(latest), legend: "age" }],
-        meanings: neverMade,
-        thresholds: fresh(limit),
+        queries: [{ expression: ageExpression(latest), legend: "age" }],
+        meanings: neverMapping,
+        thresholds: ageThresholds(limit),
         alerts: ["BackupTooOld"],
       },
       {
@@ -73,9 +73,9 @@ function stateRow({ metrics: { node }, select: { nodes }, alerts: { thresholds }
         description: "Since a backup was restored to check it. A backup that was never restored is a hope.",
         unit: units.seconds,
         width: 5,
-        queries: [{ expression: ageOf(verified), legend: "age" }],
-        meanings: neverMade,
-        thresholds: fresh(secondsOf(thresholds.verificationAge)),
+        queries: [{ expression: ageExpression(verified), legend: "age" }],
+        meanings: neverMapping,
+        thresholds: ageThresholds(toSeconds(thresholds.verificationAge)),
         alerts: ["BackupUnverified"],
       },
       {
@@ -84,9 +84,9 @@ function stateRow({ metrics: { node }, select: { nodes }, alerts: { thresholds }
         description: "How far behind the backed-up changes are: what would be lost with the cluster now.",
         unit: units.seconds,
         width: 5,
-        queries: [{ expression: ageOf(maximum(nodes(node.backupCoveredUntil))), legend: "behind" }],
-        meanings: neverMade,
-        thresholds: fresh(limit),
+        queries: [{ expression: ageExpression(maximum(nodes(node.backupCoveredUntil))), legend: "behind" }],
+        meanings: neverMapping,
+        thresholds: ageThresholds(limit),
         alerts: ["BackupChangesLate", "BackupClockAhead"],
       },
       {
@@ -96,15 +96,15 @@ function stateRow({ metrics: { node }, select: { nodes }, alerts: { thresholds }
         unit: units.bytes,
         width: 4,
         queries: [{ expression: maximum(nodes(node.storeSize, { file: "=database" })), legend: "database" }],
-        thresholds: plain(),
+        thresholds: neutral(),
       },
     ],
   };
 }
 
-function ageRow({ metrics: { node }, select: { nodes, chosen }, alerts: { thresholds } }: BoardContext): Row {
-  const age = (time: string): string => `clamp_min(${ageOf(maximum(nodes(time)))}, 0)`;
-  const perNode = (time: string): string => ageOf(maximum(chosen(time), "instance"));
+function ageRow({ metrics: { node }, select: { nodes, chosen }, alerts: { thresholds } }: DashboardContext): Row {
+  const age = (time: string): string => `clamp_min(${ageExpression(maximum(nodes(time)))}, 0)`;
+  const perNode = (time: string): string => ageExpression(maximum(chosen(time), "instance"));
   return {
     title: "Over time",
     panels: [
@@ -116,7 +116,7 @@ function ageRow({ metrics: { node }, select: { nodes, chosen }, alerts: { thresh
         queries: [{ expression: age(node.backupLastSuccess), legend: "age" }],
         thresholds: [
           { from: null, color: "green" },
-          { from: secondsOf(thresholds.backupAge), color: "red" },
+          { from: toSeconds(thresholds.backupAge), color: "red" },
         ],
         alerts: ["BackupTooOld"],
       },
@@ -140,15 +140,15 @@ function ageRow({ metrics: { node }, select: { nodes, chosen }, alerts: { thresh
             title: "Latest",
             expression: perNode(node.backupLastSuccess),
             unit: units.seconds,
-            meanings: neverMade,
-            thresholds: fresh(secondsOf(thresholds.backupAge)),
+            meanings: neverMapping,
+            thresholds: ageThresholds(toSeconds(thresholds.backupAge)),
           },
           {
             title: "Verified",
             expression: perNode(node.backupLastVerified),
             unit: units.seconds,
-            meanings: neverMade,
-            thresholds: fresh(secondsOf(thresholds.verificationAge)),
+            meanings: neverMapping,
+            thresholds: ageThresholds(toSeconds(thresholds.verificationAge)),
           },
         ],
       },

@@ -1,10 +1,16 @@
 /** The cluster overview dashboard. */
-import { units, type Board, type BoardContext, type PanelDefinition, type Row } from "../definition.ts";
+import {
+  units,
+  type DashboardDefinition,
+  type DashboardContext,
+  type PanelDefinition,
+  type Row,
+} from "../definition.ts";
 import { alertSeries } from "../kit/annotations.ts";
 import { maximum, median, minimum, orZero, quantile, rate, select, sum } from "../kit/query.ts";
-import { badAbove, badBelow, badFrom, plain, secondsOf, yesOrNo } from "../kit/thresholds.ts";
+import { badAbove, badBelow, badFrom, neutral, toSeconds, yesOrNo } from "../kit/thresholds.ts";
 
-export function clusterBoard(context: BoardContext): Board {
+export function clusterDashboard(context: DashboardContext): DashboardDefinition {
   return {
     name: "cluster",
     title: "Cluster",
@@ -13,7 +19,7 @@ export function clusterBoard(context: BoardContext): Board {
   };
 }
 
-function stateRow({ metrics: { node, engine, exporter }, select: { nodes, chosen } }: BoardContext): Row {
+function stateRow({ metrics: { node, engine, exporter }, select: { nodes, chosen } }: DashboardContext): Row {
   const voters = maximum(nodes(node.clusterMembers, { role: "=voter" }));
   const votersUp = sum(`${nodes(engine.up)} * on (cluster, instance) (1 - ${nodes(engine.isLearner)})`);
   return {
@@ -47,7 +53,7 @@ function stateRow({ metrics: { node, engine, exporter }, select: { nodes, chosen
           { expression: sum(nodes(node.nodeStatus)), legend: "ready" },
           { expression: sum(maximum(nodes(node.clusterMembers), "role")), legend: "members" },
         ],
-        thresholds: plain("text"),
+        thresholds: neutral("text"),
         alerts: ["NodeDown", "NodeNotReady"],
       },
       {
@@ -111,9 +117,9 @@ function stateRow({ metrics: { node, engine, exporter }, select: { nodes, chosen
 
 const firing = select(alertSeries.name, { cluster: "=$cluster", alertstate: "=firing", severity: "!=none" });
 
-function requestRow({ metrics: { node }, select: { nodes, chosen }, alerts: { thresholds } }: BoardContext): Row {
+function requestRow({ metrics: { node }, select: { nodes, chosen }, alerts: { thresholds } }: DashboardContext): Row {
   const duration = (share: number, ...by: string[]): string => quantile(share, node.requestDuration, nodes, ...by);
-  const limit = secondsOf(thresholds.requestLatency);
+  const limit = toSeconds(thresholds.requestLatency);
   return {
     title: "Requests",
     panels: [
@@ -202,7 +208,7 @@ function resourceRow({
   metrics: { node, engine, process },
   select: { chosen, nodes },
   alerts: { thresholds },
-}: BoardContext): Row {
+}: DashboardContext): Row {
   const used = (name: string): string => sum(rate(chosen(name)), "instance");
   return {
     title: "Data and resources",
@@ -241,7 +247,7 @@ function resourceRow({
   };
 }
 
-function alertRow(context: BoardContext): Row {
+function alertRow(context: DashboardContext): Row {
   return { title: "Alerts and health", panels: [alertTable, ...healthPanels(context)] };
 }
 
@@ -266,8 +272,8 @@ const alertTable: PanelDefinition = {
   ],
 };
 
-function healthPanels({ metrics: { node }, select: { nodes, chosen }, alerts }: BoardContext): PanelDefinition[] {
-  const expiry = secondsOf(alerts.thresholds.certificateExpiry);
+function healthPanels({ metrics: { node }, select: { nodes, chosen }, alerts }: DashboardContext): PanelDefinition[] {
+  const expiry = toSeconds(alerts.thresholds.certificateExpiry);
   return [
     {
       kind: "stat",

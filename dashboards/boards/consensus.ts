@@ -1,19 +1,19 @@
 /** The consensus dashboard: leadership, the Raft log, disk latency and the peer network. */
-import { units, type Board, type BoardContext, type Row } from "../definition.ts";
+import { units, type DashboardDefinition, type DashboardContext, type Row } from "../definition.ts";
 import { increase, maximum, quantile, rate, sum } from "../kit/query.ts";
 import { databaseRow, engineRow } from "./engine.ts";
-import { badAbove, badFrom, plain, secondsOf, yesOrNo } from "../kit/thresholds.ts";
+import { badAbove, badFrom, neutral, toSeconds, yesOrNo } from "../kit/thresholds.ts";
 
-export function consensusBoard(context: BoardContext): Board {
+export function consensusDashboard(context: DashboardContext): DashboardDefinition {
   return {
     name: "consensus",
     title: "Consensus",
     description: "Do the members agree, and how long does it take them?",
-    rows: [leadershipRow(context), proposalRow(context), timeRow(context), databaseRow(context), engineRow(context)],
+    rows: [leadershipRow(context), proposalRow(context), latencyRow(context), databaseRow(context), engineRow(context)],
   };
 }
 
-function leadershipRow({ metrics: { node, engine }, select: { nodes, chosen }, alerts }: BoardContext): Row {
+function leadershipRow({ metrics: { node, engine }, select: { nodes, chosen }, alerts }: DashboardContext): Row {
   const changes = increase(nodes(node.leadershipChanges), "1h");
   return {
     title: "Leadership",
@@ -33,7 +33,7 @@ function leadershipRow({ metrics: { node, engine }, select: { nodes, chosen }, a
         description: "Rises with each election.",
         unit: units.number,
         queries: [{ expression: maximum(nodes(node.term)), legend: "term" }],
-        thresholds: plain(),
+        thresholds: neutral(),
       },
       {
         kind: "stat",
@@ -52,7 +52,7 @@ function leadershipRow({ metrics: { node, engine }, select: { nodes, chosen }, a
         unit: units.number,
         width: 6,
         queries: [{ expression: maximum(nodes(node.clusterMembers), "role"), legend: "{{role}}" }],
-        thresholds: plain("text"),
+        thresholds: neutral("text"),
       },
       {
         kind: "stat",
@@ -61,7 +61,7 @@ function leadershipRow({ metrics: { node, engine }, select: { nodes, chosen }, a
         unit: units.number,
         width: 6,
         queries: [{ expression: sum(nodes(engine.hasLeader)), legend: "members" }],
-        thresholds: plain("text"),
+        thresholds: neutral("text"),
         alerts: ["NoLeader"],
       },
       {
@@ -89,7 +89,7 @@ function leadershipRow({ metrics: { node, engine }, select: { nodes, chosen }, a
   };
 }
 
-function proposalRow({ metrics: { node, engine }, select: { nodes, chosen } }: BoardContext): Row {
+function proposalRow({ metrics: { node, engine }, select: { nodes, chosen } }: DashboardContext): Row {
   return {
     title: "Proposals",
     panels: [
@@ -152,7 +152,11 @@ function proposalRow({ metrics: { node, engine }, select: { nodes, chosen } }: B
   };
 }
 
-function timeRow({ metrics: { node, engine }, select: { nodes, chosen }, alerts: { thresholds } }: BoardContext): Row {
+function latencyRow({
+  metrics: { node, engine },
+  select: { nodes, chosen },
+  alerts: { thresholds },
+}: DashboardContext): Row {
   return {
     title: "Time",
     panels: [
@@ -172,7 +176,7 @@ function timeRow({ metrics: { node, engine }, select: { nodes, chosen }, alerts:
         description: "A slow disk makes every write slow, and beats get lost.",
         unit: units.seconds,
         queries: [{ expression: quantile(0.99, engine.fsync, chosen, "instance"), legend: "{{instance}}" }],
-        thresholds: badFrom(secondsOf(thresholds.fsync)),
+        thresholds: badFrom(toSeconds(thresholds.fsync)),
         alerts: ["SlowFsync"],
       },
       {
@@ -181,7 +185,7 @@ function timeRow({ metrics: { node, engine }, select: { nodes, chosen }, alerts:
         description: "Writing what the log has to the database file.",
         unit: units.seconds,
         queries: [{ expression: quantile(0.99, engine.commit, chosen, "instance"), legend: "{{instance}}" }],
-        thresholds: badFrom(secondsOf(thresholds.commit)),
+        thresholds: badFrom(toSeconds(thresholds.commit)),
         alerts: ["SlowCommit"],
       },
       {
@@ -204,7 +208,7 @@ function timeRow({ metrics: { node, engine }, select: { nodes, chosen }, alerts:
         description: "The largest difference that a node sees to another's clock.",
         unit: units.seconds,
         queries: [{ expression: maximum(`abs(${chosen(node.clockSkew)})`, "instance"), legend: "{{instance}}" }],
-        thresholds: badFrom(secondsOf(thresholds.clockSkew)),
+        thresholds: badFrom(toSeconds(thresholds.clockSkew)),
         alerts: ["ClockSkew"],
       },
     ],

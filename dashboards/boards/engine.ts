@@ -1,5 +1,5 @@
 /** Rows for etcd: its database and its process. */
-import { units, type BoardContext, type Row } from "../definition.ts";
+import { units, type DashboardContext, type Row } from "../definition.ts";
 import { maximum, minimum, rate, sum } from "../kit/query.ts";
 import { badFrom, yesOrNo } from "../kit/thresholds.ts";
 
@@ -7,8 +7,8 @@ export function databaseRow({
   metrics: { node, engine },
   select: { nodes, chosen },
   alerts: { thresholds },
-}: BoardContext): Row {
-  const share = `${maximum(chosen(engine.databaseSize), "instance")} / ${maximum(chosen(engine.quota), "instance")}`;
+}: DashboardContext): Row {
+  const quotaUsage = `${maximum(chosen(engine.databaseSize), "instance")} / ${maximum(chosen(engine.quota), "instance")}`;
   return {
     title: "Database",
     panels: [
@@ -30,7 +30,7 @@ export function databaseRow({
         unit: units.share,
         minimum: 0,
         maximum: 1,
-        queries: [{ expression: share, legend: "{{instance}}" }],
+        queries: [{ expression: quotaUsage, legend: "{{instance}}" }],
         thresholds: badFrom(thresholds.quotaUsage),
         alerts: ["QuotaUsage"],
       },
@@ -61,7 +61,7 @@ export function databaseRow({
   };
 }
 
-export function engineRow({ metrics: { engine }, select: { chosen } }: BoardContext): Row {
+export function engineRow({ metrics: { engine }, select: { chosen } }: DashboardContext): Row {
   return {
     title: "Engine",
     panels: [

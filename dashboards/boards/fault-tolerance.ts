@@ -1,19 +1,19 @@
 /** The fault tolerance dashboard: predictions, self-healing, and actions blocked by its limits. */
-import { units, type Board, type BoardContext, type Row } from "../definition.ts";
+import { units, type DashboardDefinition, type DashboardContext, type Row } from "../definition.ts";
 import { increase, maximum, minimum, orZero, quantile, sum } from "../kit/query.ts";
-import { badAbove, badBelow, badFrom, plain, yesOrNo } from "../kit/thresholds.ts";
-import { foresightRow } from "./foresight.ts";
+import { badAbove, badBelow, badFrom, neutral, yesOrNo } from "../kit/thresholds.ts";
+import { predictionRow } from "./foresight.ts";
 
 const notHealed = "nothing had to be healed";
 
-export function faultToleranceBoard(context: BoardContext): Board {
+export function faultToleranceDashboard(context: DashboardContext): DashboardDefinition {
   return {
     name: "fault-tolerance",
     title: "Fault tolerance",
     description: "Is trouble ahead, does the cluster mend itself, and is it allowed to?",
     rows: [
       stateRow(context),
-      foresightRow(context),
+      predictionRow(context),
       healingRow(context),
       recoveryRow(context),
       adaptationRow(context),
@@ -22,7 +22,7 @@ export function faultToleranceBoard(context: BoardContext): Board {
   };
 }
 
-function stateRow({ metrics: { node }, select: { nodes, chosen }, alerts: { thresholds } }: BoardContext): Row {
+function stateRow({ metrics: { node }, select: { nodes, chosen }, alerts: { thresholds } }: DashboardContext): Row {
   return {
     title: "Now",
     panels: [
@@ -98,10 +98,10 @@ function stateRow({ metrics: { node }, select: { nodes, chosen }, alerts: { thre
   };
 }
 
-function healingRow({ metrics: { node }, select: { nodes, chosen } }: BoardContext): Row {
+function healingRow({ metrics: { node }, select: { nodes, chosen } }: DashboardContext): Row {
   const hourly = (metric: string, ...by: string[]) => sum(increase(nodes(metric), "1h"), ...by);
-  const refused = ["budget", "cooldown", "quorum", "attempts", "switched-off"];
-  const time = (share: number, metric: string, legend: string) => ({
+  const blockReasons = ["budget", "cooldown", "quorum", "attempts", "switched-off"];
+  const latency = (share: number, metric: string, legend: string) => ({
     expression: quantile(share, metric, (name) => nodes(name), "target"),
     legend: `{{target}} ${legend}`,
   });
@@ -143,7 +143,7 @@ function healingRow({ metrics: { node }, select: { nodes, chosen } }: BoardConte
         title: "Refused within an hour",
         description: "Attempts that were due and not made, by the limit that refused them.",
         unit: units.count,
-        queries: refused.map((reason) => ({
+        queries: blockReasons.map((reason) => ({
           expression: orZero(
             sum(increase(nodes(node.healingRefused, { reason: `=${reason}` }), "1h")),
             maximum(nodes(node.faultToleranceEnabled)),
@@ -158,7 +158,7 @@ function healingRow({ metrics: { node }, select: { nodes, chosen } }: BoardConte
         title: "Time of an attempt",
         description: "95 of 100 attempts were over by then, by part.",
         unit: units.seconds,
-        queries: [time(0.95, node.healingLatency, "p95")],
+        queries: [latency(0.95, node.healingLatency, "p95")],
         mayBeEmpty: notHealed,
       },
       {
@@ -166,14 +166,14 @@ function healingRow({ metrics: { node }, select: { nodes, chosen } }: BoardConte
         title: "Time until well again",
         description: "From the failure of a part on; median and 95th percentile.",
         unit: units.seconds,
-        queries: [time(0.5, node.recoveryTime, "p50"), time(0.95, node.recoveryTime, "p95")],
+        queries: [latency(0.5, node.recoveryTime, "p50"), latency(0.95, node.recoveryTime, "p95")],
         mayBeEmpty: notHealed,
       },
     ],
   };
 }
 
-function recoveryRow({ metrics: { node }, select: { nodes, chosen } }: BoardContext): Row {
+function recoveryRow({ metrics: { node }, select: { nodes, chosen } }: DashboardContext): Row {
   return {
     title: "Failures",
     panels: [
@@ -221,7 +221,7 @@ function recoveryRow({ metrics: { node }, select: { nodes, chosen } }: BoardCont
   };
 }
 
-function adaptationRow({ metrics: { node }, select: { nodes } }: BoardContext): Row {
+function adaptationRow({ metrics: { node }, select: { nodes } }: DashboardContext): Row {
   const enabled = maximum(nodes(node.faultToleranceEnabled));
   return {
     title: "Retries and adaptation",
@@ -266,7 +266,7 @@ function adaptationRow({ metrics: { node }, select: { nodes } }: BoardContext): 
   };
 }
 
-function costRow({ metrics: { node }, select: { chosen } }: BoardContext): Row {
+function costRow({ metrics: { node }, select: { chosen } }: DashboardContext): Row {
   return {
     title: "Cost",
     panels: [
@@ -279,7 +279,7 @@ function costRow({ metrics: { node }, select: { chosen } }: BoardContext): Row {
           { expression: `${maximum(chosen(node.faultToleranceCpu), "instance")} / 100`, legend: "{{instance}}" },
         ],
         minimum: 0,
-        thresholds: plain(),
+        thresholds: neutral(),
         mayBeEmpty: "performance tracking is switched off",
       },
       {

@@ -1,14 +1,14 @@
 /** The row of the `fault-tolerance` dashboard for fault predictions and suspected nodes. */
-import { units, type BoardContext, type Row } from "../definition.ts";
+import { units, type DashboardContext, type Row } from "../definition.ts";
 import { increase, maximum, orZero, sum } from "../kit/query.ts";
 import { badAbove, badFrom } from "../kit/thresholds.ts";
 
 const detectionOff = "predictive detection is switched off";
 
 /** The default confidence threshold of a spec, and the suspicion level at which the alert fires. */
-const [confident, suspicious] = [0.8, 8];
+const [defaultConfidence, phiThreshold] = [0.8, 8];
 
-export function foresightRow({ metrics: { node }, select: { nodes, chosen } }: BoardContext): Row {
+export function predictionRow({ metrics: { node }, select: { nodes, chosen } }: DashboardContext): Row {
   return {
     title: "Foresight",
     panels: [
@@ -21,7 +21,7 @@ export function foresightRow({ metrics: { node }, select: { nodes, chosen } }: B
         queries: [{ expression: maximum(chosen(node.predictionConfidence), "signal"), legend: "{{signal}}" }],
         minimum: 0,
         maximum: 1,
-        thresholds: badAbove(confident),
+        thresholds: badAbove(defaultConfidence),
         mayBeEmpty: detectionOff,
         alerts: ["TroublePredicted"],
       },
@@ -34,7 +34,7 @@ export function foresightRow({ metrics: { node }, select: { nodes, chosen } }: B
         width: 12,
         queries: [{ expression: maximum(nodes(node.suspicion), "peer"), legend: "{{peer}}" }],
         minimum: 0,
-        thresholds: badFrom(suspicious),
+        thresholds: badFrom(phiThreshold),
         mayBeEmpty: "there is one node alone",
         alerts: ["NodeSuspected"],
       },

@@ -1,22 +1,31 @@
 /** The load balancer dashboard: backends, client requests and nginx. */
-import { units, type Board, type BoardContext, type Row } from "../definition.ts";
+import { units, type DashboardDefinition, type DashboardContext, type Row } from "../definition.ts";
 import { increase, maximum, minimum, orZero, quantile, rate, sum } from "../kit/query.ts";
-import { badAbove, badBelow, badFrom, plain, secondsOf, yesOrNo } from "../kit/thresholds.ts";
-import { failedStatus } from "../kit/requests.ts";
+import { badAbove, badBelow, badFrom, neutral, toSeconds, yesOrNo } from "../kit/thresholds.ts";
+import { serverErrorStatus } from "../kit/requests.ts";
 
-export function loadBalancerBoard(context: BoardContext): Board {
+export function loadBalancerDashboard(context: DashboardContext): DashboardDefinition {
   return {
     name: "load-balancer",
     title: "Load balancer",
     description: "What clients get, and which nodes it comes from.",
-    rows: [backendRow(context), requestRow(context), workRow(context), ...(context.nginx ? [nginxRow(context)] : [])],
+    rows: [
+      backendRow(context),
+      requestRow(context),
+      activityRow(context),
+      ...(context.nginx ? [nginxRow(context)] : []),
+    ],
   };
 }
 
-function backendRow({ metrics: { loadBalancer: own, exporter }, select: { loadBalancer }, alerts }: BoardContext): Row {
-  const all = sum(rate(loadBalancer(own.requests)));
-  const failures = orZero(sum(rate(loadBalancer(own.requests, { status: failedStatus }))), all);
-  const expiry = secondsOf(alerts.thresholds.certificateExpiry);
+function backendRow({
+  metrics: { loadBalancer: names, exporter },
+  select: { loadBalancer },
+  alerts,
+}: DashboardContext): Row {
+  const all = sum(rate(loadBalancer(names.requests)));
+  const failures = orZero(sum(rate(loadBalancer(names.requests, { status: serverErrorStatus }))), all);
+  const expiry = toSeconds(alerts.thresholds.certificateExpiry);
   return {
     title: "Nodes behind it",
     panels: [
@@ -34,7 +43,7 @@ function backendRow({ metrics: { loadBalancer: own, exporter }, select: { loadBa
         title: "Nodes that get requests",
         description: "Nodes that say of themselves that they are ready.",
         unit: units.number,
-        queries: [{ expression: sum(loadBalancer(own.backendReady)), legend: "nodes" }],
+        queries: [{ expression: sum(loadBalancer(names.backendReady)), legend: "nodes" }],
         thresholds: badBelow(2, 1),
         alerts: ["LoadBalancerNoBackend"],
       },
@@ -44,7 +53,9 @@ function backendRow({ metrics: { loadBalancer: own, exporter }, select: { loadBa
         description: "The node that leads, as the load balancer knows it.",
         unit: units.number,
         shows: "name",
-        queries: [{ expression: `${maximum(loadBalancer(own.backendLeads), "node_id")} == 1`, legend: "{{node_id}}" }],
+        queries: [
+          { expression: `${maximum(loadBalancer(names.backendLeads), "node_id")} == 1`, legend: "{{node_id}}" },
+        ],
         alerts: ["LoadBalancerNoLeader"],
       },
       {
@@ -54,7 +65,7 @@ function backendRow({ metrics: { loadBalancer: own, exporter }, select: { loadBa
         unit: units.requestsPerSecond,
         trend: true,
         queries: [{ expression: all, legend: "requests" }],
-        thresholds: plain(),
+        thresholds: neutral(),
       },
       {
         kind: "stat",
@@ -74,7 +85,7 @@ function backendRow({ metrics: { loadBalancer: own, exporter }, select: { loadBa
         unit: units.seconds,
         decimals: 0,
         mayBeEmpty: "no TLS towards clients",
-        queries: [{ expression: `${minimum(loadBalancer(own.certificateExpiry))} - time()`, legend: "certificate" }],
+        queries: [{ expression: `${minimum(loadBalancer(names.certificateExpiry))} - time()`, legend: "certificate" }],
         thresholds: badBelow(expiry, expiry / 3),
         alerts: ["LoadBalancerCertificateExpiry"],
       },
@@ -83,7 +94,7 @@ function backendRow({ metrics: { loadBalancer: own, exporter }, select: { loadBa
         title: "Ready nodes",
         description: "Nodes that are left out get no requests until they are ready again.",
         unit: units.number,
-        queries: [{ expression: maximum(loadBalancer(own.backendReady), "node_id"), legend: "{{node_id}}" }],
+        queries: [{ expression: maximum(loadBalancer(names.backendReady), "node_id"), legend: "{{node_id}}" }],
         meanings: yesOrNo({ text: "left out", color: "red" }, { text: "gets requests", color: "green" }),
         alerts: ["LoadBalancerBackendOut"],
       },
@@ -92,15 +103,15 @@ function backendRow({ metrics: { loadBalancer: own, exporter }, select: { loadBa
         title: "Where writes go",
         description: "Follows the leader of the cluster.",
         unit: units.number,
-        queries: [{ expression: maximum(loadBalancer(own.backendLeads), "node_id"), legend: "{{node_id}}" }],
+        queries: [{ expression: maximum(loadBalancer(names.backendLeads), "node_id"), legend: "{{node_id}}" }],
         meanings: yesOrNo({ text: "no writes", color: "blue" }, { text: "writes", color: "purple" }),
       },
     ],
   };
 }
 
-function requestRow({ metrics: { loadBalancer: own }, select: { loadBalancer }, alerts }: BoardContext): Row {
-  const all = sum(rate(loadBalancer(own.requests)));
+function requestRow({ metrics: { loadBalancer: names }, select: { loadBalancer }, alerts }: DashboardContext): Row {
+  const all = sum(rate(loadBalancer(names.requests)));
   return {
     title: "Requests",
     panels: [
@@ -109,7 +120,7 @@ function requestRow({ metrics: { loadBalancer: own }, select: { loadBalancer }, 
         title: "Requests by kind",
         description: "Reads go to all nodes, writes and administration to the leader.",
         unit: units.requestsPerSecond,
-        queries: [{ expression: sum(rate(loadBalancer(own.requests)), "kind"), legend: "{{kind}}" }],
+        queries: [{ expression: sum(rate(loadBalancer(names.requests)), "kind"), legend: "{{kind}}" }],
       },
       {
         kind: "time-series",
@@ -118,7 +129,7 @@ function requestRow({ metrics: { loadBalancer: own }, select: { loadBalancer }, 
         unit: units.requestsPerSecond,
         stacked: true,
         queries: ["2", "3", "4", "5"].map((digit) => ({
-          expression: orZero(sum(rate(loadBalancer(own.requests, { status: `=~${digit}..` }))), all),
+          expression: orZero(sum(rate(loadBalancer(names.requests, { status: `=~${digit}..` }))), all),
           legend: `${digit}xx`,
         })),
         alerts: ["BalancerAvailabilityBudgetBurn"],
@@ -128,15 +139,15 @@ function requestRow({ metrics: { loadBalancer: own }, select: { loadBalancer }, 
         title: "Time of a request (p95)",
         description: "From the first byte of a request to the last of its answer, by kind, streams apart.",
         unit: units.seconds,
-        queries: [{ expression: quantile(0.95, own.requestDuration, loadBalancer, "kind"), legend: "{{kind}}" }],
-        thresholds: badFrom(secondsOf(alerts.thresholds.requestLatency)),
+        queries: [{ expression: quantile(0.95, names.requestDuration, loadBalancer, "kind"), legend: "{{kind}}" }],
+        thresholds: badFrom(toSeconds(alerts.thresholds.requestLatency)),
         alerts: ["BalancerLatencyBudgetBurn"],
       },
     ],
   };
 }
 
-function workRow({ metrics: { loadBalancer: own }, select: { loadBalancer } }: BoardContext): Row {
+function activityRow({ metrics: { loadBalancer: names }, select: { loadBalancer } }: DashboardContext): Row {
   return {
     title: "What it does about it",
     panels: [
@@ -146,8 +157,8 @@ function workRow({ metrics: { loadBalancer: own }, select: { loadBalancer } }: B
         description: "Requests given to a further node because the one before failed, and those refused by a limit.",
         unit: units.perSecond,
         queries: [
-          { expression: sum(rate(loadBalancer(own.upstreamTries))), legend: "further tries" },
-          { expression: sum(rate(loadBalancer(own.limited))), legend: "refused by a limit" },
+          { expression: sum(rate(loadBalancer(names.upstreamTries))), legend: "further tries" },
+          { expression: sum(rate(loadBalancer(names.limited))), legend: "refused by a limit" },
         ],
         alerts: ["LoadBalancerRetries"],
       },
@@ -156,7 +167,7 @@ function workRow({ metrics: { loadBalancer: own }, select: { loadBalancer } }: B
         title: "Health checks",
         description: "Checks per second, by outcome.",
         unit: units.perSecond,
-        queries: [{ expression: sum(rate(loadBalancer(own.checks)), "outcome"), legend: "{{outcome}}" }],
+        queries: [{ expression: sum(rate(loadBalancer(names.checks)), "outcome"), legend: "{{outcome}}" }],
       },
       {
         kind: "time-series",
@@ -164,14 +175,14 @@ function workRow({ metrics: { loadBalancer: own }, select: { loadBalancer } }: B
         description: "How often nginx took over new settings within five minutes, by outcome.",
         unit: units.count,
         decimals: 0,
-        queries: [{ expression: sum(increase(loadBalancer(own.reloads), "5m"), "outcome"), legend: "{{outcome}}" }],
+        queries: [{ expression: sum(increase(loadBalancer(names.reloads), "5m"), "outcome"), legend: "{{outcome}}" }],
         alerts: ["LoadBalancerReloadRefused"],
       },
     ],
   };
 }
 
-function nginxRow({ metrics: { exporter }, select: { nginx } }: BoardContext): Row {
+function nginxRow({ metrics: { exporter }, select: { nginx } }: DashboardContext): Row {
   const accepted = sum(rate(nginx(exporter.nginxAccepted)));
   return {
     title: "nginx",

@@ -1,5 +1,5 @@
 /** The row for host metrics from the node exporter. */
-import { units, type BoardContext, type Row } from "../definition.ts";
+import { units, type DashboardContext, type Row } from "../definition.ts";
 import { maximum, rate, sum, type Matchers } from "../kit/query.ts";
 import { badFrom } from "../kit/thresholds.ts";
 
@@ -7,11 +7,11 @@ import { badFrom } from "../kit/thresholds.ts";
 const realFileSystems: Matchers = { fstype: "!~tmpfs|ramfs|overlay|squashfs|devtmpfs|fuse.*|nsfs" };
 const realDevices: Matchers = { device: "!~lo|veth.*|docker.*|br-.*" };
 
-export function machineRow({ metrics: { exporter }, select: { machine }, alerts: { thresholds } }: BoardContext): Row {
-  const idle = sum(rate(machine(exporter.machineCpu, { mode: "=idle" })), "instance");
-  const all = sum(rate(machine(exporter.machineCpu)), "instance");
-  const traffic = (name: string): string => sum(rate(machine(name, realDevices)), "instance");
-  const disk = (name: string): string => maximum(machine(name, realFileSystems), "instance", "device");
+export function hostRow({ metrics: { exporter }, select: { host }, alerts: { thresholds } }: DashboardContext): Row {
+  const idle = sum(rate(host(exporter.machineCpu, { mode: "=idle" })), "instance");
+  const all = sum(rate(host(exporter.machineCpu)), "instance");
+  const traffic = (name: string): string => sum(rate(host(name, realDevices)), "instance");
+  const disk = (name: string): string => maximum(host(name, realFileSystems), "instance", "device");
   return {
     title: "Machine",
     panels: [
@@ -35,7 +35,7 @@ export function machineRow({ metrics: { exporter }, select: { machine }, alerts:
         width: 6,
         queries: [
           {
-            expression: `1 - ${sum(machine(exporter.machineMemoryFree), "instance")} / ${sum(machine(exporter.machineMemory), "instance")}`,
+            expression: `1 - ${sum(host(exporter.machineMemoryFree), "instance")} / ${sum(host(exporter.machineMemory), "instance")}`,
             legend: "{{instance}}",
           },
         ],

@@ -1,10 +1,16 @@
 /** The per-node dashboard: process, disk, peers, self-healing and host. */
-import { units, type Board, type BoardContext, type PanelDefinition, type Row } from "../definition.ts";
+import {
+  units,
+  type DashboardDefinition,
+  type DashboardContext,
+  type PanelDefinition,
+  type Row,
+} from "../definition.ts";
 import { increase, maximum, mean, orZero, quantile, rate, sum } from "../kit/query.ts";
-import { badAbove, badBelow, badFrom, plain, secondsOf } from "../kit/thresholds.ts";
-import { machineRow } from "./machine.ts";
+import { badAbove, badBelow, badFrom, neutral, toSeconds } from "../kit/thresholds.ts";
+import { hostRow } from "./machine.ts";
 
-export function nodeBoard(context: BoardContext): Board {
+export function nodeDashboard(context: DashboardContext): DashboardDefinition {
   return {
     name: "node",
     title: "Nodes",
@@ -13,14 +19,14 @@ export function nodeBoard(context: BoardContext): Board {
       overviewRow(context),
       processRow(context),
       diskRow(context),
-      neighbourRow(context),
+      peerRow(context),
       healingRow(context),
-      ...(context.machine ? [machineRow(context)] : []),
+      ...(context.machine ? [hostRow(context)] : []),
     ],
   };
 }
 
-function overviewRow({ metrics: { node, process }, select: { chosen } }: BoardContext): Row {
+function overviewRow({ metrics: { node, process }, select: { chosen } }: DashboardContext): Row {
   const perNode = (expression: string): string => maximum(expression, "instance");
   return {
     title: "Overview",
@@ -71,7 +77,7 @@ function overviewRow({ metrics: { node, process }, select: { chosen } }: BoardCo
         height: 6,
         trend: true,
         queries: [{ expression: sum(chosen(node.requestsInFlight)), legend: "requests" }],
-        thresholds: plain(),
+        thresholds: neutral(),
       },
       {
         kind: "stat",
@@ -94,7 +100,7 @@ function overviewRow({ metrics: { node, process }, select: { chosen } }: BoardCo
   }
 }
 
-function processRow({ metrics: { node, engine, process }, select: { chosen }, alerts }: BoardContext): Row {
+function processRow({ metrics: { node, engine, process }, select: { chosen }, alerts }: DashboardContext): Row {
   const cores = (name: string): string => sum(rate(chosen(name)), "instance");
   const memory = (name: string): string => maximum(chosen(name), "instance");
   return {
@@ -157,7 +163,7 @@ function processRow({ metrics: { node, engine, process }, select: { chosen }, al
   };
 }
 
-function diskRow({ metrics: { node, process }, select: { chosen }, alerts }: BoardContext): Row {
+function diskRow({ metrics: { node, process }, select: { chosen }, alerts }: DashboardContext): Row {
   const used = `1 - ${maximum(chosen(node.diskFree), "instance")} / ${maximum(chosen(node.diskTotal), "instance")}`;
   const files = `${maximum(chosen(process.openFiles), "instance")} / ${maximum(chosen(process.maximumFiles), "instance")}`;
   return {
@@ -200,7 +206,7 @@ function diskRow({ metrics: { node, process }, select: { chosen }, alerts }: Boa
   };
 }
 
-function neighbourRow(context: BoardContext): Row {
+function peerRow(context: DashboardContext): Row {
   const { metrics, select, alerts, peerToPeer } = context;
   const { node, p2p } = metrics;
   const { chosen } = select;
@@ -227,7 +233,7 @@ function neighbourRow(context: BoardContext): Row {
         description: "How far the other nodes' clocks are ahead of a node's (behind: below 0).",
         unit: units.seconds,
         queries: [{ expression: chosen(node.clockSkew), legend: "{{instance}} to {{peer}}" }],
-        thresholds: badFrom(secondsOf(alerts.thresholds.clockSkew)),
+        thresholds: badFrom(toSeconds(alerts.thresholds.clockSkew)),
         alerts: ["ClockSkew"],
       },
       {
@@ -242,7 +248,7 @@ function neighbourRow(context: BoardContext): Row {
 }
 
 /** Panels for libp2p. */
-function peerPanels({ metrics: { p2p }, select: { chosen } }: BoardContext): PanelDefinition[] {
+function peerPanels({ metrics: { p2p }, select: { chosen } }: DashboardContext): PanelDefinition[] {
   const perNode = (name: string): string => sum(rate(chosen(name)), "instance");
   return [
     {
@@ -273,7 +279,7 @@ function peerPanels({ metrics: { p2p }, select: { chosen } }: BoardContext): Pan
   ];
 }
 
-function healingRow({ metrics: { node }, select: { chosen }, alerts }: BoardContext): Row {
+function healingRow({ metrics: { node }, select: { chosen }, alerts }: DashboardContext): Row {
   const present = `sum by (instance) (${chosen(node.nodeStatus)})`;
   const count = (name: string): string => orZero(sum(increase(chosen(name), "1h"), "instance"), present);
   const attempts = count(node.healingAttempts);

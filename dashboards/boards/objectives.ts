@@ -1,7 +1,14 @@
 /** The SLO dashboard: targets, attainment and error budget burn rates. */
-import { units, type Board, type BoardContext, type PanelDefinition, type Row, type Threshold } from "../definition.ts";
+import {
+  units,
+  type DashboardDefinition,
+  type DashboardContext,
+  type PanelDefinition,
+  type Row,
+  type Threshold,
+} from "../definition.ts";
 import { orZero, rate, sum } from "../kit/query.ts";
-import { boundMatcher, clientRequests, failedStatus, timedRequests } from "../kit/requests.ts";
+import { bucketMatcher, clientRequests, serverErrorStatus, timedRequests } from "../kit/requests.ts";
 import { badBelow, badFrom } from "../kit/thresholds.ts";
 
 /** The SLO window. */
@@ -10,59 +17,59 @@ const period = "30d";
 /** The windows of the burn-rate alerts. */
 const burnWindows = ["5m", "30m", "1h", "6h", "1d", "3d"] as const;
 
-interface Objective {
+interface Slo {
   title: string;
   /** Required fraction of good requests. */
   target: number;
   good: string;
   /** Returns the expression for the fraction of bad requests in a window. */
-  badShare: (window: string) => string;
+  errorRatio: (window: string) => string;
   alerts: readonly string[];
 }
 
-export function objectivesBoard(context: BoardContext): Board {
+export function sloDashboard(context: DashboardContext): DashboardDefinition {
   const objectives = [availability(context), latency(context)];
   return {
     name: "slo",
     title: "Objectives",
     description: "What the cluster promises over 30 days, what it kept, and how fast it uses its error budget up.",
-    rows: [...objectives.map(objectiveRow), detailRow(context)],
+    rows: [...objectives.map(sloRow), detailRow(context)],
   };
 }
 
-function availability({ metrics: { node }, select: { nodes }, alerts: { objectives } }: BoardContext): Objective {
-  const count = (window: string, status?: typeof failedStatus): string =>
+function availability({ metrics: { node }, select: { nodes }, alerts: { objectives } }: DashboardContext): Slo {
+  const count = (window: string, status?: typeof serverErrorStatus): string =>
     sum(rate(nodes(node.requests, { ...clientRequests, ...(status === undefined ? {} : { status }) }), window));
   return {
     title: "Availability",
     target: objectives.availability,
     good: "answered without a fault of the cluster (5xx)",
-    badShare: (window) => `${orZero(count(window, failedStatus), count(window))} / ${count(window)}`,
+    errorRatio: (window) => `${orZero(count(window, serverErrorStatus), count(window))} / ${count(window)}`,
     alerts: ["AvailabilityBudgetBurn"],
   };
 }
 
-function latency({ system, metrics: { node }, select: { nodes }, alerts: { objectives } }: BoardContext): Objective {
+function latency({ system, metrics: { node }, select: { nodes }, alerts: { objectives } }: DashboardContext): Slo {
   const timed = timedRequests(system);
   const all = (window: string): string => sum(rate(nodes(`${node.requestDuration}_count`, timed), window));
   const fast = (window: string): string =>
-    sum(rate(nodes(`${node.requestDuration}_bucket`, { ...timed, le: boundMatcher(objectives.latency) }), window));
+    sum(rate(nodes(`${node.requestDuration}_bucket`, { ...timed, le: bucketMatcher(objectives.latency) }), window));
   return {
     title: "Latency",
     target: objectives.fast,
     good: `answered within ${objectives.latency}`,
-    badShare: (window) => `1 - ${fast(window)} / ${all(window)}`,
+    errorRatio: (window) => `1 - ${fast(window)} / ${all(window)}`,
     alerts: ["LatencyBudgetBurn"],
   };
 }
 
-function objectiveRow({ title, target, good, badShare, alerts }: Objective): Row {
+function sloRow({ title, target, good, errorRatio, alerts }: Slo): Row {
   const budget = round(1 - target);
-  const left = `1 - (${badShare(period)}) / ${budget}`;
+  const remaining = `1 - (${errorRatio(period)}) / ${budget}`;
   return {
     title: `${title}: ${percent(target)} of requests ${good}`,
     panels: [
-      keptPanel(title, good, target, `1 - (${badShare(period)})`),
+      attainmentPanel(title, good, target, `1 - (${errorRatio(period)})`),
       {
         kind: "gauge",
         title: `${title}: budget left`,
@@ -71,7 +78,7 @@ function objectiveRow({ title, target, good, badShare, alerts }: Objective): Row
         minimum: 0,
         maximum: 1,
         height: 8,
-        queries: [{ expression: `clamp_min(${left}, 0)`, legend: "left" }],
+        queries: [{ expression: `clamp_min(${remaining}, 0)`, legend: "left" }],
         thresholds: badBelow(0.5, 0.2),
         alerts,
       },
@@ -104,7 +111,7 @@ function objectiveRow({ title, target, good, badShare, alerts }: Objective): Row
   };
 
   function burn(window: string): string {
-    return `(${badShare(window)}) / ${budget}`;
+    return `(${errorRatio(window)}) / ${budget}`;
   }
 }
 
@@ -115,7 +122,7 @@ const burnThresholds: readonly Threshold[] = [
   { from: 14.4, color: "red" },
 ];
 
-function keptPanel(title: string, good: string, target: number, expression: string): PanelDefinition {
+function attainmentPanel(title: string, good: string, target: number, expression: string): PanelDefinition {
   return {
     kind: "stat",
     title: `${title}: kept`,
@@ -128,11 +135,11 @@ function keptPanel(title: string, good: string, target: number, expression: stri
   };
 }
 
-function detailRow({ metrics: { node }, select: { nodes }, alerts: { objectives } }: BoardContext): Row {
+function detailRow({ metrics: { node }, select: { nodes }, alerts: { objectives } }: DashboardContext): Row {
   const byRoute = ["method", "route"] as const;
   const all = sum(rate(nodes(node.requests, clientRequests), "1h"), ...byRoute);
-  const failures = sum(rate(nodes(node.requests, { ...clientRequests, status: failedStatus }), "1h"), ...byRoute);
-  const errors = sum(rate(nodes(node.requests, { ...clientRequests, status: failedStatus })));
+  const failures = sum(rate(nodes(node.requests, { ...clientRequests, status: serverErrorStatus }), "1h"), ...byRoute);
+  const errors = sum(rate(nodes(node.requests, { ...clientRequests, status: serverErrorStatus })));
   const requests = sum(rate(nodes(node.requests, clientRequests)));
   return {
     title: "Where the budget goes",

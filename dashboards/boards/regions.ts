@@ -1,20 +1,26 @@
 /** The dashboard for a cluster with standby regions, as seen from this region. */
-import { units, type Board, type BoardContext, type PanelDefinition, type Row } from "../definition.ts";
+import {
+  units,
+  type DashboardDefinition,
+  type DashboardContext,
+  type PanelDefinition,
+  type Row,
+} from "../definition.ts";
 import { maximum, minimum } from "../kit/query.ts";
-import { badFrom, plain, yesOrNo } from "../kit/thresholds.ts";
+import { badFrom, neutral, yesOrNo } from "../kit/thresholds.ts";
 
 const noDrill = "No failover has been drilled yet.";
 
-export function regionsBoard(context: BoardContext): Board {
+export function regionsDashboard(context: DashboardContext): DashboardDefinition {
   return {
     name: "regions",
     title: "Regions",
     description: "Does some region take writes, could this one take over, and what would be lost then?",
-    rows: [roleRow(context), copyRow(context), drillRow(context)],
+    rows: [roleRow(context), replicationRow(context), drillRow(context)],
   };
 }
 
-function roleRow({ metrics: { node }, select: { nodes } }: BoardContext): Row {
+function roleRow({ metrics: { node }, select: { nodes } }: DashboardContext): Row {
   const stat = (metric: string, legend: string) =>
     ({
       kind: "stat",
@@ -49,7 +55,7 @@ function roleRow({ metrics: { node }, select: { nodes } }: BoardContext): Row {
         ...stat(node.regionEpoch, "epoch"),
         title: "Epoch",
         description: "Each switch and each failover adds one.",
-        thresholds: plain(),
+        thresholds: neutral(),
         trend: true,
       },
       {
@@ -74,7 +80,7 @@ function roleRow({ metrics: { node }, select: { nodes } }: BoardContext): Row {
   };
 }
 
-function copyRow({ metrics: { node }, select: { nodes } }: BoardContext): Row {
+function replicationRow({ metrics: { node }, select: { nodes } }: DashboardContext): Row {
   return {
     title: "The copy",
     panels: [
@@ -105,9 +111,9 @@ function copyRow({ metrics: { node }, select: { nodes } }: BoardContext): Row {
   };
 }
 
-function drillRow({ metrics: { node }, select: { nodes } }: BoardContext): Row {
+function drillRow({ metrics: { node }, select: { nodes } }: DashboardContext): Row {
   const common = { width: 6, mayBeEmpty: noDrill };
-  const against = (title: string, description: string, measured: string, target: string): PanelDefinition => ({
+  const targetPanel = (title: string, description: string, measured: string, target: string): PanelDefinition => ({
     ...{ kind: "time-series", title, description, unit: units.seconds, minimum: 0, ...common },
     queries: [
       { expression: maximum(nodes(measured)), legend: "measured" },
@@ -135,15 +141,15 @@ function drillRow({ metrics: { node }, select: { nodes } }: BoardContext): Row {
         description: "Whatever came of it.",
         unit: units.seconds,
         queries: [{ expression: `time() - ${maximum(nodes(node.regionDrillLastRun))}`, legend: "age" }],
-        thresholds: plain(),
+        thresholds: neutral(),
       },
-      against(
+      targetPanel(
         "Recovery point (RPO)",
         "What the drill would have lost.",
         node.regionDrillRecoveryPoint,
         node.regionRpoTarget,
       ),
-      against(
+      targetPanel(
         "Recovery time (RTO)",
         "How long no region took writes.",
         node.regionDrillRecoveryTime,

@@ -1,7 +1,7 @@
 /** Annotations that appear in every panel: deployments, elections and alerts. */
 import { AnnotationQueryBuilder, type AnnotationQuery } from "@grafana/grafana-foundation-sdk/dashboard";
 import type { Builder } from "@grafana/grafana-foundation-sdk/cog";
-import type { BoardContext, Color } from "../definition.ts";
+import type { DashboardContext, Color } from "../definition.ts";
 import type { PrometheusAnnotation } from "./prometheus-annotation.ts";
 import { maximum, rateWindow, select, sum } from "./query.ts";
 import { source } from "./source.ts";
@@ -9,7 +9,7 @@ import { source } from "./source.ts";
 /** The series in which Prometheus records its alerts, with the labels that quorumkit's alerts have. */
 export const alertSeries = { name: "ALERTS", labels: ["alertname", "alertstate", "severity"] } as const;
 
-interface Mark {
+interface AnnotationDefinition {
   name: string;
   color: Color;
   expression: string;
@@ -19,12 +19,12 @@ interface Mark {
   valueIsTime?: boolean;
 }
 
-export function annotations({ metrics, select: { nodes } }: BoardContext): Builder<AnnotationQuery>[] {
+export function annotations({ metrics, select: { nodes } }: DashboardContext): Builder<AnnotationQuery>[] {
   const { node, process } = metrics;
   const starts = maximum(nodes(process.startTime), "cluster", "instance");
   const versions = maximum(nodes(node.buildInfo), "cluster", "instance", "version");
   return [
-    mark({
+    annotation({
       name: "Starts of nodes",
       color: "blue",
       expression: `1000 * ${starts} * on (cluster, instance) group_left (version) ${versions}`,
@@ -33,7 +33,7 @@ export function annotations({ metrics, select: { nodes } }: BoardContext): Build
       tags: "instance",
       valueIsTime: true,
     }),
-    mark({
+    annotation({
       name: "Changes of config",
       color: "purple",
       expression: `${sum(`changes(${nodes(node.configGeneration)}[${rateWindow}])`, "cluster", "instance")} > bool 0`,
@@ -41,14 +41,14 @@ export function annotations({ metrics, select: { nodes } }: BoardContext): Build
       text: "without a restart",
       tags: "instance",
     }),
-    mark({
+    annotation({
       name: "Elections",
       color: "orange",
       expression: `${maximum(`changes(${nodes(node.leadershipChanges)}[${rateWindow}])`, "cluster")} > bool 0`,
       title: "The leader changed",
       text: "{{cluster}}",
     }),
-    mark({
+    annotation({
       name: "Alerts",
       color: "red",
       expression: select(alertSeries.name, { cluster: "=$cluster", alertstate: "=firing", severity: "!=none" }),
@@ -59,7 +59,7 @@ export function annotations({ metrics, select: { nodes } }: BoardContext): Build
   ];
 }
 
-function mark({
+function annotation({
   name,
   color,
   expression,
@@ -67,8 +67,8 @@ function mark({
   text,
   tags = "",
   valueIsTime = false,
-}: Mark): Builder<AnnotationQuery> {
-  const known = new AnnotationQueryBuilder()
+}: AnnotationDefinition): Builder<AnnotationQuery> {
+  const base = new AnnotationQueryBuilder()
     .name(name)
     .datasource(source)
     .enable(true)
@@ -77,7 +77,7 @@ function mark({
     .build();
   return {
     build: (): PrometheusAnnotation => ({
-      ...known,
+      ...base,
       titleFormat: title,
       textFormat: text,
       tagKeys: tags,

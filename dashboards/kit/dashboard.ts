@@ -7,19 +7,19 @@ import {
   type Dashboard,
 } from "@grafana/grafana-foundation-sdk/dashboard";
 import { systems } from "@quorumkit/schema";
-import type { Board, BoardContext } from "../definition.ts";
+import type { DashboardDefinition, DashboardContext } from "../definition.ts";
 import { annotations } from "./annotations.ts";
-import { place } from "./layout.ts";
-import { panelOf } from "./panel.ts";
+import { layoutRows } from "./layout.ts";
+import { buildPanel } from "./panel.ts";
 import { variables } from "./variables.ts";
 
 /** @param runbooks base URL of the runbooks */
-export function dashboardOf(board: Board, context: BoardContext, runbooks: string): Dashboard {
+export function buildDashboard(dashboard: DashboardDefinition, context: DashboardContext, runbooks: string): Dashboard {
   const { system } = context;
   const { title } = systems[system];
-  const builder = new DashboardBuilder(`${title} / ${board.title}`)
-    .uid(`quorumkit-${system}-${board.name}`)
-    .description(board.description)
+  const builder = new DashboardBuilder(`${title} / ${dashboard.title}`)
+    .uid(`quorumkit-${system}-${dashboard.name}`)
+    .description(dashboard.description)
     .tags(["quorumkit", `quorumkit-${system}`])
     .readonly()
     .time({ from: "now-1h", to: "now" })
@@ -37,9 +37,9 @@ export function dashboardOf(board: Board, context: BoardContext, runbooks: strin
         .keepTime(true),
       new DashboardLinkBuilder("Runbooks").type(DashboardLinkType.Link).icon("doc").url(runbooks).targetBlank(true),
     ]);
-  for (const { heading, panels } of place(board.rows)) {
+  for (const { heading, panels } of layoutRows(dashboard.rows)) {
     builder.withRow(heading);
-    for (const { definition, id, grid } of panels) builder.withPanel(panelOf(definition, { id, grid, runbooks }));
+    for (const { definition, id, grid } of panels) builder.withPanel(buildPanel(definition, { id, grid, runbooks }));
   }
   return builder.build();
 }

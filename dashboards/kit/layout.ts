@@ -20,7 +20,7 @@ interface PlacedRow {
 }
 
 /** Places panels from left to right. A panel that does not fit starts a new line below the tallest panel of the previous one. */
-export function place(rows: readonly Row[]): PlacedRow[] {
+export function layoutRows(rows: readonly Row[]): PlacedRow[] {
   let id = 0;
   let y = 0;
   return rows.map(({ title, panels }) => {

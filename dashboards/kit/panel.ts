@@ -11,17 +11,17 @@ import {
 import { DataqueryBuilder, PromQueryFormat } from "@grafana/grafana-foundation-sdk/prometheus";
 import type { PanelDefinition, Query } from "../definition.ts";
 import { source } from "./source.ts";
-import { mappingOf, thresholdsOf } from "./thresholds.ts";
+import { buildValueMap, buildThresholds } from "./thresholds.ts";
 import { visualization } from "./visualization.ts";
 
-interface PanelPlace {
+interface PanelOptions {
   id: number;
   grid: GridPos;
   /** Base URL of the runbooks, without a trailing slash. */
   runbooks: string;
 }
 
-export function panelOf(definition: PanelDefinition, { id, grid, runbooks }: PanelPlace): Builder<Panel> {
+export function buildPanel(definition: PanelDefinition, { id, grid, runbooks }: PanelOptions): Builder<Panel> {
   const { title, description, alerts = [], mayBeEmpty, minimum, maximum, decimals } = definition;
   const builder = visualization(definition)
     .id(id)
@@ -29,14 +29,14 @@ export function panelOf(definition: PanelDefinition, { id, grid, runbooks }: Pan
     .description(mayBeEmpty === undefined ? description : `${description} Empty: ${mayBeEmpty}.`)
     .datasource(source)
     .gridPos(grid)
-    .thresholds(thresholdsOf(definition.thresholds ?? [{ from: null, color: "green" }]));
-  builder.targets(targetsOf(definition));
+    .thresholds(buildThresholds(definition.thresholds ?? [{ from: null, color: "green" }]));
+  builder.targets(buildTargets(definition));
   if (minimum !== undefined) builder.min(minimum);
   if (maximum !== undefined) builder.max(maximum);
   if (decimals !== undefined) builder.decimals(decimals);
   // Grafana displays this text if there is no data.
   if (mayBeEmpty !== undefined) builder.noValue(mayBeEmpty);
-  if ("meanings" in definition) builder.mappings([mappingOf(definition.meanings)]);
+  if ("meanings" in definition) builder.mappings([buildValueMap(definition.meanings)]);
   if (alerts.length > 0) builder.links(alerts.map((alert) => runbookLink(runbooks, alert)));
   builder.colorScheme(new FieldColorBuilder().mode(colorMode(definition)));
   return builder;
@@ -44,11 +44,11 @@ export function panelOf(definition: PanelDefinition, { id, grid, runbooks }: Pan
 
 /** Colors by series if color distinguishes the series, and otherwise by threshold. */
 function colorMode({ kind, thresholds }: PanelDefinition): FieldColorModeId {
-  const apart = kind === "time-series" || (kind === "bars" && thresholds === undefined);
-  return apart ? FieldColorModeId.PaletteClassicByName : FieldColorModeId.Thresholds;
+  const bySeries = kind === "time-series" || (kind === "bars" && thresholds === undefined);
+  return bySeries ? FieldColorModeId.PaletteClassicByName : FieldColorModeId.Thresholds;
 }
 
-function targetsOf(definition: PanelDefinition): Builder<Dataquery>[] {
+function buildTargets(definition: PanelDefinition): Builder<Dataquery>[] {
   if (definition.kind === "table") {
     return definition.columns.map(({ expression }, index) =>
       target({ expression, legend: "" }, index).format(PromQueryFormat.Table).instant(),

@@ -17,33 +17,33 @@ export interface Selectors {
   chosen: Selector;
   loadBalancer: Selector;
   nginx: Selector;
-  machine: Selector;
+  host: Selector;
 }
 
 /** Grafana derives this window from the scrape interval and the time range. */
 export const rateWindow = "$__rate_interval";
 
 export function select(metric: string, matchers: Matchers): string {
-  const texts = Object.entries(matchers).map(([label, matcher]) => {
+  const parts = Object.entries(matchers).map(([label, matcher]) => {
     const operator = /^(?:=~|!=|!~|=)/.exec(matcher)?.[0] ?? "=";
     return `${label}${operator}${JSON.stringify(matcher.slice(operator.length))}`;
   });
-  return `${metric}{${texts.join(", ")}}`;
+  return `${metric}{${parts.join(", ")}}`;
 }
 
 /** `$cluster` and `$node` are dashboard variables. */
-export function selectorsOf(system: SystemName): Selectors {
-  const of =
+export function createSelectors(system: SystemName): Selectors {
+  const selector =
     (matchers: Matchers): Selector =>
-    (metric, more = {}) =>
-      select(metric, { ...matchers, ...more });
+    (metric, extra = {}) =>
+      select(metric, { ...matchers, ...extra });
   const job = (name: string): Matchers => ({ job: `=${name}`, cluster: "=$cluster" });
   return {
-    nodes: of(job(nodeJobs[system])),
-    chosen: of({ ...job(nodeJobs[system]), instance: "=~$node" }),
-    loadBalancer: of(job(jobs.loadBalancer)),
-    nginx: of(job(jobs.nginx)),
-    machine: of(job(jobs.nodeExporter)),
+    nodes: selector(job(nodeJobs[system])),
+    chosen: selector({ ...job(nodeJobs[system]), instance: "=~$node" }),
+    loadBalancer: selector(job(jobs.loadBalancer)),
+    nginx: selector(job(jobs.nginx)),
+    host: selector(job(jobs.nodeExporter)),
   };
 }
 
@@ -86,13 +86,13 @@ export function median(expression: string): string {
  * @param series returns the selector for the bucket metric's name
  */
 export function quantile(
-  share: number,
+  fraction: number,
   metric: string,
   series: (metric: string) => string,
   ...by: readonly string[]
 ): string {
   const buckets = aggregate("sum", rate(series(`${metric}_bucket`)), ["le", ...by]);
-  return `histogram_quantile(${share}, ${buckets})`;
+  return `histogram_quantile(${fraction}, ${buckets})`;
 }
 
 /** Returns the mean of a histogram. */

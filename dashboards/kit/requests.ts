@@ -11,12 +11,13 @@ export function timedRequests(system: SystemName): Matchers {
 }
 
 /** Status codes that count as server errors. 501 does not: the client requested a feature that the system lacks. */
-export const failedStatus: Matcher = "=~50[02-9]|5[1-9].";
+export const serverErrorStatus: Matcher = "=~50[02-9]|5[1-9].";
 
 /** Matches the `le` label of the smallest request histogram bucket that covers the latency. */
-export function boundMatcher(latency: string): Matcher {
-  const wanted = parseDuration(latency) / 1000;
-  const bound = requestSeconds.find((candidate) => candidate >= wanted) ?? requestSeconds[requestSeconds.length - 1];
+export function bucketMatcher(latency: string): Matcher {
+  const targetSeconds = parseDuration(latency) / 1000;
+  const bound =
+    requestSeconds.find((candidate) => candidate >= targetSeconds) ?? requestSeconds[requestSeconds.length - 1];
   // Prometheus 2 keeps an integer as the node writes it; Prometheus 3 writes 1.0.
   return Number.isInteger(bound) ? `=~${bound}(\\.0)?` : `=${bound}`;
 }

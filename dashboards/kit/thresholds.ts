@@ -6,7 +6,7 @@ import {
   type ValueMap,
 } from "@grafana/grafana-foundation-sdk/dashboard";
 import { parseDuration } from "@quorumkit/schema";
-import type { Color, Meaning, Threshold } from "../definition.ts";
+import type { Color, ValueMapping, Threshold } from "../definition.ts";
 
 /** Green below `value`, otherwise `color`. */
 export function badFrom(value: number, color: Color = "red"): Threshold[] {
@@ -35,26 +35,26 @@ export function badBelow(good: number, low?: number): Threshold[] {
 }
 
 /** A single color, for values that are neither good nor bad. */
-export function plain(color: Color = "blue"): Threshold[] {
+export function neutral(color: Color = "blue"): Threshold[] {
   return [{ from: null, color }];
 }
 
 /** Value mappings for 0 and 1. */
-export function yesOrNo(no: Meaning, yes: Meaning): Record<string, Meaning> {
+export function yesOrNo(no: ValueMapping, yes: ValueMapping): Record<string, ValueMapping> {
   return { "0": no, "1": yes };
 }
 
-export function secondsOf(duration: string): number {
+export function toSeconds(duration: string): number {
   return parseDuration(duration) / 1000;
 }
 
-export function thresholdsOf(thresholds: readonly Threshold[]): ThresholdsConfigBuilder {
+export function buildThresholds(thresholds: readonly Threshold[]): ThresholdsConfigBuilder {
   return new ThresholdsConfigBuilder()
     .mode(ThresholdsMode.Absolute)
     .steps(thresholds.map(({ from, color }) => ({ value: from, color })));
 }
 
-export function mappingOf(meanings: Readonly<Record<string, Meaning>> = {}): ValueMap {
+export function buildValueMap(meanings: Readonly<Record<string, ValueMapping>> = {}): ValueMap {
   const options = Object.entries(meanings).map(([value, { text, color }], index) => [value, { text, color, index }]);
   return { type: MappingType.ValueToText, options: Object.fromEntries(options) as ValueMap["options"] };
 }

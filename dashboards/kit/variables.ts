@@ -8,11 +8,11 @@ import {
 } from "@grafana/grafana-foundation-sdk/dashboard";
 import type { Builder } from "@grafana/grafana-foundation-sdk/cog";
 import { nodeJobs } from "@quorumkit/schema";
-import type { BoardContext } from "../definition.ts";
+import type { DashboardContext } from "../definition.ts";
 import { select } from "./query.ts";
 import { datasourceUid, source } from "./source.ts";
 
-export function variables({ system, metrics, select: selectors }: BoardContext): Builder<VariableModel>[] {
+export function variables({ system, metrics, select: selectors }: DashboardContext): Builder<VariableModel>[] {
   const clusters = select(metrics.exporter.up, { job: `=${nodeJobs[system]}` });
   return [
     new DatasourceVariableBuilder("datasource")
@@ -20,8 +20,14 @@ export function variables({ system, metrics, select: selectors }: BoardContext):
       .description("The Prometheus that collects the metrics.")
       .type("prometheus")
       .current({ selected: true, text: "Prometheus", value: datasourceUid }),
-    listOf("cluster", "Cluster", "The cluster that is shown.", clusters, "cluster"),
-    listOf("node", "Node", "The nodes that panels by node show.", selectors.nodes(metrics.exporter.up), "instance")
+    labelVariable("cluster", "Cluster", "The cluster that is shown.", clusters, "cluster"),
+    labelVariable(
+      "node",
+      "Node",
+      "The nodes that panels by node show.",
+      selectors.nodes(metrics.exporter.up),
+      "instance",
+    )
       .multi(true)
       .includeAll(true)
       // Includes nodes that no longer exist but did in the displayed time range.
@@ -30,7 +36,13 @@ export function variables({ system, metrics, select: selectors }: BoardContext):
   ];
 }
 
-function listOf(name: string, title: string, description: string, series: string, label: string): QueryVariableBuilder {
+function labelVariable(
+  name: string,
+  title: string,
+  description: string,
+  series: string,
+  label: string,
+): QueryVariableBuilder {
   return new QueryVariableBuilder(name)
     .label(title)
     .description(description)

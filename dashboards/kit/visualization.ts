@@ -44,7 +44,7 @@ import {
   type TablePanel,
   type TimeSeriesPanel,
 } from "../definition.ts";
-import { mappingOf, thresholdsOf } from "./thresholds.ts";
+import { buildValueMap, buildThresholds } from "./thresholds.ts";
 
 type VisualizationBuilder =
   | TimeSeriesBuilder
@@ -153,11 +153,11 @@ function states({ unit }: StatesPanel): StateTimelineBuilder {
 
 /** Grafana names a column `Value`, followed by the query's refId if there are several queries. */
 function table({ columns, labels, sortBy }: TablePanel): TableBuilder {
-  const fieldOf = (index: number): string =>
+  const fieldName = (index: number): string =>
     columns.length === 1 ? "Value" : `Value #${String.fromCharCode("A".charCodeAt(0) + index)}`;
   const named = [
     ...labels.map(({ name, title }) => ({ field: name, title })),
-    ...columns.map(({ title }, index) => ({ field: fieldOf(index), title })),
+    ...columns.map(({ title }, index) => ({ field: fieldName(index), title })),
   ];
   const builder = new TableBuilder()
     .unit(units.number)
@@ -183,11 +183,11 @@ function columnProperties({ unit, decimals, thresholds, meanings }: TableColumn)
   return [
     { id: "unit", value: unit },
     ...(decimals === undefined ? [] : [{ id: "decimals", value: decimals }]),
-    ...(meanings === undefined ? [] : [{ id: "mappings", value: [mappingOf(meanings)] }]),
+    ...(meanings === undefined ? [] : [{ id: "mappings", value: [buildValueMap(meanings)] }]),
     ...(thresholds === undefined
       ? []
       : [
-          { id: "thresholds", value: thresholdsOf(thresholds).build() },
+          { id: "thresholds", value: buildThresholds(thresholds).build() },
           { id: "custom.cellOptions", value: { type: TableCellDisplayMode.ColorText } },
         ]),
   ];

@@ -20,24 +20,24 @@ import type { PrometheusAnnotation } from "../kit/prometheus-annotation.ts";
 
 type Method = (...values: never[]) => unknown;
 
-type Plain<Value> = 0 extends 1 & Value
+type Json<Value> = 0 extends 1 & Value
   ? Value
   : Value extends string
     ? `${Value}`
     : Value extends readonly (infer Item)[]
-      ? Plain<Item>[]
+      ? Json<Item>[]
       : Value extends object
-        ? { [Key in keyof Value as Value[Key] extends Method ? never : Key]: Plain<Value[Key]> }
+        ? { [Key in keyof Value as Value[Key] extends Method ? never : Key]: Json<Value[Key]> }
         : Value;
 
-type PanelOf<Type extends string, Options, Custom> = Plain<
+type PanelOf<Type extends string, Options, Custom> = Json<
   Omit<Panel, "type" | "options" | "targets" | "fieldConfig">
 > & {
   type: Type;
-  options: Plain<Options>;
-  targets: Plain<prometheus.dataquery>[];
-  fieldConfig: Plain<Omit<FieldConfigSource, "defaults">> & {
-    defaults: Plain<Omit<FieldConfig, "custom">> & { custom?: Plain<Custom> };
+  options: Json<Options>;
+  targets: Json<prometheus.dataquery>[];
+  fieldConfig: Json<Omit<FieldConfigSource, "defaults">> & {
+    defaults: Json<Omit<FieldConfig, "custom">> & { custom?: Json<Custom> };
   };
 };
 
@@ -48,9 +48,9 @@ type AnyPanel =
   | PanelOf<"bargauge", bargauge.Options, never>
   | PanelOf<"state-timeline", statetimeline.Options, statetimeline.FieldConfig>
   | PanelOf<"table", table.Options, table.FieldConfig>
-  | Plain<RowPanel>;
+  | Json<RowPanel>;
 
-export type EmittedDashboard = Plain<Omit<Dashboard, "panels" | "annotations">> & {
+export type EmittedDashboard = Json<Omit<Dashboard, "panels" | "annotations">> & {
   panels: AnyPanel[];
-  annotations: { list: Plain<PrometheusAnnotation>[] };
+  annotations: { list: Json<PrometheusAnnotation>[] };
 };

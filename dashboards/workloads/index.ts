@@ -1,10 +1,12 @@
 /** The registry of the workloads that have dashboards. */
 import type { WorkloadName } from "@quorumkit/schema/internal/workloads.ts";
-import type { Board, BoardContext } from "../definition.ts";
-import { inferenceBoard } from "./inference/board.ts";
-import { tasksBoard } from "./tasks/board.ts";
+import type { DashboardDefinition, DashboardContext } from "../definition.ts";
+import { inferenceDashboard } from "./inference/board.ts";
+import { tasksDashboard } from "./tasks/board.ts";
 
-export const workloadBoards: Readonly<Partial<Record<WorkloadName, readonly ((context: BoardContext) => Board)[]>>> = {
-  inference: [inferenceBoard],
-  tasks: [tasksBoard],
+export const workloadDashboards: Readonly<
+  Partial<Record<WorkloadName, readonly ((context: DashboardContext) => DashboardDefinition)[]>>
+> = {
+  inference: [inferenceDashboard],
+  tasks: [tasksDashboard],
 };

@@ -34,10 +34,10 @@ for (const system of systemNames) {
     it("count the same requests", () => {
       assert.equal(written(own.clientRequests), select("requests", clientRequests));
       assert.equal(written(own.timedRequests(system)), select("requests", timedRequests(system)));
-      assert.equal(written({ status: own.failedStatus }), select("requests", { status: serverErrorStatus }));
+      assert.equal(written({ status: own.serverErrorStatus }), select("requests", { status: serverErrorStatus }));
       for (const latency of ["1ms", "30ms", spec.observability.alerts.objectives.latency, "1s", "10s"]) {
         const le = bucketMatcher(getBucketBound(latency));
-        assert.equal(written({ le: own.boundMatcher(latency) }), select("requests", { le }), latency);
+        assert.equal(written({ le: own.bucketMatcher(latency) }), select("requests", { le }), latency);
       }
     });
   });

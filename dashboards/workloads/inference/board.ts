@@ -1,17 +1,17 @@
 /** The dashboard of the `inference` workload: requests, latency and model servers. */
-import { units, type Board, type BoardContext, type Row } from "../../definition.ts";
+import { units, type DashboardDefinition, type DashboardContext, type Row } from "../../definition.ts";
 import { maximum, mean, orZero, quantile, rate, sum } from "../../kit/query.ts";
-import { badAbove, badBelow, badFrom, plain, secondsOf } from "../../kit/thresholds.ts";
-import { refusalRow } from "./rejections.ts";
-import { copiesRow, serversRow } from "./model-servers.ts";
+import { badAbove, badBelow, badFrom, neutral, toSeconds } from "../../kit/thresholds.ts";
+import { rejectionRow } from "./rejections.ts";
+import { replicasRow, serversRow } from "./model-servers.ts";
 
 /** The alert thresholds from alerts/workloads/inference/requests.ts. */
-const [failing, nearlyFull] = [0.05, 0.8];
+const [maxErrorRatio, maxQueueUsage] = [0.05, 0.8];
 
 /** The p99 latency that the gateway itself may add. */
-const overhead = 0.025;
+const maxOverheadSeconds = 0.025;
 
-export function inferenceBoard(context: BoardContext): Board {
+export function inferenceDashboard(context: DashboardContext): DashboardDefinition {
   return {
     name: "inference",
     title: "Inference",
@@ -19,16 +19,16 @@ export function inferenceBoard(context: BoardContext): Board {
     rows: [
       stateRow(context),
       requestRow(context),
-      timeRow(context),
+      latencyRow(context),
       tokenRow(context),
       serversRow(context),
-      copiesRow(context),
-      refusalRow(context),
+      replicasRow(context),
+      rejectionRow(context),
     ],
   };
 }
 
-function stateRow({ metrics: { inference }, select: { nodes }, alerts: { thresholds } }: BoardContext): Row {
+function stateRow({ metrics: { inference }, select: { nodes }, alerts: { thresholds } }: DashboardContext): Row {
   const all = sum(rate(nodes(inference.requests)));
   const failures = sum(rate(nodes(inference.requests, { code: "=~5.." })));
   const queue = `${maximum(nodes(inference.queued), "instance")} / ${maximum(nodes(inference.queueLimit), "instance")}`;
@@ -54,7 +54,7 @@ function stateRow({ metrics: { inference }, select: { nodes }, alerts: { thresho
         unit: units.requestsPerSecond,
         trend: true,
         queries: [{ expression: all, legend: "requests" }],
-        thresholds: plain(),
+        thresholds: neutral(),
       },
       {
         kind: "stat",
@@ -64,7 +64,7 @@ function stateRow({ metrics: { inference }, select: { nodes }, alerts: { thresho
         decimals: 2,
         trend: true,
         queries: [{ expression: `${orZero(failures, all)} / ${all}`, legend: "failed" }],
-        thresholds: badAbove(failing, failing / 5),
+        thresholds: badAbove(maxErrorRatio, maxErrorRatio / 5),
         alerts: ["InferenceErrors", "AvailabilityBudgetBurn"],
       },
       {
@@ -74,7 +74,7 @@ function stateRow({ metrics: { inference }, select: { nodes }, alerts: { thresho
         unit: units.seconds,
         trend: true,
         queries: [{ expression: quantile(0.95, inference.firstTokenSeconds, nodes), legend: "p95" }],
-        thresholds: badFrom(secondsOf(thresholds.requestLatency)),
+        thresholds: badFrom(toSeconds(thresholds.requestLatency)),
         alerts: ["InferenceFirstTokenSlow"],
       },
       {
@@ -84,7 +84,7 @@ function stateRow({ metrics: { inference }, select: { nodes }, alerts: { thresho
         unit: units.perSecond,
         trend: true,
         queries: [{ expression: sum(rate(nodes(inference.outputTokens))), legend: "tokens" }],
-        thresholds: plain("green"),
+        thresholds: neutral("green"),
       },
       {
         kind: "gauge",
@@ -94,14 +94,14 @@ function stateRow({ metrics: { inference }, select: { nodes }, alerts: { thresho
         minimum: 0,
         maximum: 1,
         queries: [{ expression: maximum(queue), legend: "queue" }],
-        thresholds: badAbove(nearlyFull, nearlyFull / 2),
+        thresholds: badAbove(maxQueueUsage, maxQueueUsage / 2),
         alerts: ["InferenceQueueFilling"],
       },
     ],
   };
 }
 
-function requestRow({ metrics: { inference }, select: { nodes } }: BoardContext): Row {
+function requestRow({ metrics: { inference }, select: { nodes } }: DashboardContext): Row {
   const by = (label: string): string => sum(rate(nodes(inference.requests)), label);
   return {
     title: "Requests",
@@ -154,7 +154,7 @@ function requestRow({ metrics: { inference }, select: { nodes } }: BoardContext)
             expression: `${orZero(sum(rate(nodes(inference.requests, { code: "=~5.." })), "model"), by("model"))} / ${by("model")}`,
             unit: units.share,
             decimals: 2,
-            thresholds: badAbove(failing, failing / 5),
+            thresholds: badAbove(maxErrorRatio, maxErrorRatio / 5),
           },
         ],
         sortBy: "Requests",
@@ -170,8 +170,12 @@ function requestRow({ metrics: { inference }, select: { nodes } }: BoardContext)
   };
 }
 
-function timeRow({ metrics: { inference }, select: { nodes, chosen }, alerts: { thresholds } }: BoardContext): Row {
-  const shares = (name: string) =>
+function latencyRow({
+  metrics: { inference },
+  select: { nodes, chosen },
+  alerts: { thresholds },
+}: DashboardContext): Row {
+  const percentiles = (name: string) =>
     [0.5, 0.95, 0.99].map((share) => ({ expression: quantile(share, name, nodes), legend: `p${share * 100}` }));
   return {
     title: "Time",
@@ -182,7 +186,7 @@ function timeRow({ metrics: { inference }, select: { nodes, chosen }, alerts: { 
         description: "From a request to the first part of its answer, by model. The line is where the alert fires.",
         unit: units.seconds,
         queries: [{ expression: quantile(0.95, inference.firstTokenSeconds, nodes, "model"), legend: "{{model}}" }],
-        thresholds: badFrom(secondsOf(thresholds.requestLatency)),
+        thresholds: badFrom(toSeconds(thresholds.requestLatency)),
         alerts: ["InferenceFirstTokenSlow"],
       },
       {
@@ -197,7 +201,7 @@ function timeRow({ metrics: { inference }, select: { nodes, chosen }, alerts: { 
         title: "Time of a whole answer",
         description: "From a request to the end of its answer; long answers take long.",
         unit: units.seconds,
-        queries: shares(inference.requestSeconds),
+        queries: percentiles(inference.requestSeconds),
       },
       {
         kind: "time-series",
@@ -223,14 +227,14 @@ function timeRow({ metrics: { inference }, select: { nodes, chosen }, alerts: { 
         queries: [
           { expression: quantile(0.99, inference.overheadSeconds, chosen, "instance"), legend: "{{instance}}" },
         ],
-        thresholds: badFrom(overhead),
+        thresholds: badFrom(maxOverheadSeconds),
         alerts: ["InferenceOverheadHigh"],
       },
     ],
   };
 }
 
-function tokenRow({ metrics: { inference }, select: { nodes } }: BoardContext): Row {
+function tokenRow({ metrics: { inference }, select: { nodes } }: DashboardContext): Row {
   return {
     title: "Tokens",
     panels: [

@@ -1,9 +1,9 @@
 /** The rows of the `inference` dashboard for model servers and model replicas. */
-import { units, type BoardContext, type Row } from "../../definition.ts";
+import { units, type DashboardContext, type Row } from "../../definition.ts";
 import { maximum, orZero, rate, sum } from "../../kit/query.ts";
 import { badFrom, yesOrNo } from "../../kit/thresholds.ts";
 
-export function serversRow({ metrics: { inference }, select: { nodes, chosen } }: BoardContext): Row {
+export function serversRow({ metrics: { inference }, select: { nodes, chosen } }: DashboardContext): Row {
   const healthy = maximum(nodes(inference.backendHealthy), "backend");
   const drained = orZero(`${maximum(nodes(inference.backendDraining), "backend")} * ${healthy}`, healthy);
   return {
@@ -74,7 +74,7 @@ export function serversRow({ metrics: { inference }, select: { nodes, chosen } }
 }
 
 /** Actual and desired model replicas, and their transfers. */
-export function copiesRow({ metrics: { inference }, select: { nodes, chosen } }: BoardContext): Row {
+export function replicasRow({ metrics: { inference }, select: { nodes, chosen } }: DashboardContext): Row {
   const copies = maximum(nodes(inference.modelCopies), "model");
   const wanted = maximum(nodes(inference.modelCopiesWanted), "model");
   const transfers = (outcome: string): string =>

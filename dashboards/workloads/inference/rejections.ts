@@ -1,19 +1,19 @@
 /** The row of the `inference` dashboard for rejected, retried and aborted requests. */
-import { units, type BoardContext, type Row } from "../../definition.ts";
+import { units, type DashboardContext, type Row } from "../../definition.ts";
 import { orZero, rate, sum } from "../../kit/query.ts";
 import { badAbove, badFrom } from "../../kit/thresholds.ts";
 
 /** The alert thresholds from alerts/workloads/inference/requests.ts. */
-const [refusing, cutting] = [0.01, 0.01];
+const [maxRejectedRatio, maxAbortedRatio] = [0.01, 0.01];
 
-export function refusalRow({ metrics: { inference }, select: { nodes } }: BoardContext): Row {
+export function rejectionRow({ metrics: { inference }, select: { nodes } }: DashboardContext): Row {
   const all = sum(rate(nodes(inference.requests)));
   const byReason = (name: string, reasons: readonly string[], label = "reason") =>
     reasons.map((reason) => ({
       expression: orZero(sum(rate(nodes(name, { [label]: `=${reason}` }))), all),
       legend: reason,
     }));
-  const share = (part: string): string => `${orZero(sum(rate(part)), all)} / ${all}`;
+  const ratio = (part: string): string => `${orZero(sum(rate(part)), all)} / ${all}`;
   return {
     title: "Trouble",
     panels: [
@@ -40,11 +40,11 @@ export function refusalRow({ metrics: { inference }, select: { nodes } }: BoardC
         decimals: 2,
         queries: [
           {
-            expression: share(nodes(inference.refused, { reason: "=~queue-full|queue-timeout|no-backend" })),
+            expression: ratio(nodes(inference.refused, { reason: "=~queue-full|queue-timeout|no-backend" })),
             legend: "refused",
           },
         ],
-        thresholds: badAbove(refusing * 10, refusing),
+        thresholds: badAbove(maxRejectedRatio * 10, maxRejectedRatio),
         alerts: ["InferenceRequestsRefused"],
       },
       {
@@ -71,7 +71,7 @@ export function refusalRow({ metrics: { inference }, select: { nodes } }: BoardC
             legend: "{{node}}",
           },
         ],
-        thresholds: badFrom(cutting),
+        thresholds: badFrom(maxAbortedRatio),
         alerts: ["InferenceStreamsCut"],
       },
       {

@@ -1,21 +1,21 @@
 /** The dashboard of the `tasks` workload: the queue, task outcomes and durations. */
-import { units, type Board, type BoardContext, type Row } from "../../definition.ts";
+import { units, type DashboardDefinition, type DashboardContext, type Row } from "../../definition.ts";
 import { maximum, orZero, quantile, rate, sum } from "../../kit/query.ts";
-import { badAbove, badFrom, plain, secondsOf, yesOrNo } from "../../kit/thresholds.ts";
+import { badAbove, badFrom, neutral, toSeconds, yesOrNo } from "../../kit/thresholds.ts";
 
-export function tasksBoard(context: BoardContext): Board {
+export function tasksDashboard(context: DashboardContext): DashboardDefinition {
   return {
     name: "tasks",
     title: "Tasks",
     description: "How many tasks wait and run, what becomes of them, and how long they take.",
-    rows: [queueRow(context), flowRow(context), timeRow(context), troubleRow(context)],
+    rows: [queueRow(context), flowRow(context), latencyRow(context), failureRow(context)],
   };
 }
 
-function queueRow({ metrics: { tasks }, select: { nodes } }: BoardContext): Row {
+function queueRow({ metrics: { tasks }, select: { nodes } }: DashboardContext): Row {
   // Every node reports cluster-wide values, but a node that is starting may not have them yet.
   const inStatus = (status: string): string => maximum(nodes(tasks.tasks, { status: `=${status}` }));
-  const full = `${inStatus("pending")} / ${maximum(nodes(tasks.queueLimit))}`;
+  const queueUsage = `${inStatus("pending")} / ${maximum(nodes(tasks.queueLimit))}`;
   return {
     title: "Queue",
     panels: [
@@ -26,7 +26,7 @@ function queueRow({ metrics: { tasks }, select: { nodes } }: BoardContext): Row 
         unit: units.count,
         trend: true,
         queries: [{ expression: inStatus("pending"), legend: "pending" }],
-        thresholds: plain(),
+        thresholds: neutral(),
         alerts: ["TasksNotClaimed"],
       },
       {
@@ -36,7 +36,7 @@ function queueRow({ metrics: { tasks }, select: { nodes } }: BoardContext): Row 
         unit: units.count,
         trend: true,
         queries: [{ expression: inStatus("running"), legend: "running" }],
-        thresholds: plain(),
+        thresholds: neutral(),
       },
       {
         kind: "gauge",
@@ -45,7 +45,7 @@ function queueRow({ metrics: { tasks }, select: { nodes } }: BoardContext): Row 
         unit: units.share,
         minimum: 0,
         maximum: 1,
-        queries: [{ expression: full, legend: "queue" }],
+        queries: [{ expression: queueUsage, legend: "queue" }],
         thresholds: badAbove(0.9, 0.7),
         alerts: ["QueueFull"],
       },
@@ -56,7 +56,7 @@ function queueRow({ metrics: { tasks }, select: { nodes } }: BoardContext): Row 
         unit: units.perSecond,
         trend: true,
         queries: [{ expression: sum(rate(nodes(tasks.completed))), legend: "completed" }],
-        thresholds: plain("green"),
+        thresholds: neutral("green"),
       },
       {
         kind: "stat",
@@ -65,7 +65,7 @@ function queueRow({ metrics: { tasks }, select: { nodes } }: BoardContext): Row 
         unit: units.count,
         trend: true,
         queries: [{ expression: sum(nodes(tasks.claimsWaiting)), legend: "claims" }],
-        thresholds: plain(),
+        thresholds: neutral(),
       },
       {
         kind: "stat",
@@ -80,7 +80,7 @@ function queueRow({ metrics: { tasks }, select: { nodes } }: BoardContext): Row 
   };
 }
 
-function flowRow({ metrics: { tasks }, select: { nodes, chosen } }: BoardContext): Row {
+function flowRow({ metrics: { tasks }, select: { nodes, chosen } }: DashboardContext): Row {
   return {
     title: "Flow",
     panels: [
@@ -114,7 +114,7 @@ function flowRow({ metrics: { tasks }, select: { nodes, chosen } }: BoardContext
   };
 }
 
-function timeRow({ metrics: { tasks }, select: { nodes }, alerts: { thresholds } }: BoardContext): Row {
+function latencyRow({ metrics: { tasks }, select: { nodes }, alerts: { thresholds } }: DashboardContext): Row {
   return {
     title: "Time",
     panels: [
@@ -127,7 +127,7 @@ function timeRow({ metrics: { tasks }, select: { nodes }, alerts: { thresholds }
           expression: quantile(share, tasks.queueSeconds, nodes),
           legend: `p${share * 100}`,
         })),
-        thresholds: badFrom(secondsOf(thresholds.queueWait)),
+        thresholds: badFrom(toSeconds(thresholds.queueWait)),
         alerts: ["QueueTimeHigh"],
       },
       {
@@ -148,7 +148,7 @@ function timeRow({ metrics: { tasks }, select: { nodes }, alerts: { thresholds }
   };
 }
 
-function troubleRow({ metrics: { tasks }, select: { nodes, chosen } }: BoardContext): Row {
+function failureRow({ metrics: { tasks }, select: { nodes, chosen } }: DashboardContext): Row {
   const accepted = sum(rate(nodes(tasks.submitted)));
   const reasons = (name: string, names: readonly string[]) =>
     names.map((reason) => ({
