@@ -3,10 +3,10 @@ import type { FastifyInstance } from "fastify";
 import type { ZodTypeProvider } from "fastify-type-provider-zod";
 import { z } from "zod";
 import { ApiProblem, problemAnswers } from "../http/problem.ts";
-import { type AppDeps, clusterOf } from "./deps.ts";
-import { activityOf, timestamp, uptimeSeconds, wholeNumber } from "./shared.ts";
+import { type AppDeps, getCluster } from "./deps.ts";
+import { getWorkloadActivity, timestamp, uptimeSeconds, wholeNumber } from "./shared.ts";
 
-const statsAnswer = z.object({
+const statsResponse = z.object({
   node_id: z.string(),
   role: z.string(),
   engine: z.string(),
@@ -20,7 +20,7 @@ const statsAnswer = z.object({
   activity: z.record(z.string(), z.unknown()),
 });
 
-const slowQueriesAnswer = z.object({
+const slowQueriesResponse = z.object({
   node_id: z.string(),
   threshold_ms: z.number().describe("Shortest time that counts as slow: monitoring.slow_request_time"),
   queries: z
@@ -47,14 +47,14 @@ export function adminNodeRoutes(parent: FastifyInstance, deps: AppDeps): void {
       schema: {
         tags,
         summary: "Figures of this node",
-        response: { 200: statsAnswer, ...problemAnswers(401, 403, 503) },
+        response: { 200: statsResponse, ...problemAnswers(401, 403, 503) },
       },
     },
     async () => {
       const { engine, revision, keys, sizeBytes } = await store.status();
       return {
         node_id: identity.nodeId,
-        role: clusterOf(deps).standing().role,
+        role: getCluster(deps).standing().role,
         engine,
         revision,
         keys,
@@ -63,7 +63,7 @@ export function adminNodeRoutes(parent: FastifyInstance, deps: AppDeps): void {
         requests_in_flight: deps.meter.inFlight,
         memory_rss_bytes: process.memoryUsage.rss(),
         shard_distribution: null,
-        activity: await activityOf(deps),
+        activity: await getWorkloadActivity(deps),
       };
     },
   );
@@ -75,7 +75,7 @@ export function adminNodeRoutes(parent: FastifyInstance, deps: AppDeps): void {
         summary: "The latest 200 slow requests of this node",
         description: "From memory: it begins anew with the process.",
         querystring: z.strictObject({ limit: wholeNumber(1, 200).default(200) }),
-        response: { 200: slowQueriesAnswer, ...problemAnswers(400, 401, 403) },
+        response: { 200: slowQueriesResponse, ...problemAnswers(400, 401, 403) },
       },
     },
     ({ query }) => ({
@@ -89,7 +89,7 @@ export function adminNodeRoutes(parent: FastifyInstance, deps: AppDeps): void {
 
 function shardRoutes(parent: FastifyInstance): void {
   const app = parent.withTypeProvider<ZodTypeProvider>();
-  const refuse = (): never => {
+  const reject = (): never => {
     throw new ApiProblem(
       "workload-unavailable",
       "shards are of the vectors workload, which this node does not have: its state is whole on every member, so there is nothing to balance",
@@ -108,7 +108,7 @@ function shardRoutes(parent: FastifyInstance): void {
         summary,
         response: { 200: z.record(z.string(), z.unknown()), ...problemAnswers(401, 403, 501) },
       },
-      handler: refuse,
+      handler: reject,
     });
   }
 }

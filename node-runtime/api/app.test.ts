@@ -5,7 +5,7 @@ import { call, startTestNode } from "../node/testing/in-process-node.ts";
 import { problemCodes } from "../http/problem.ts";
 
 /** Sends raw bytes and returns everything received until the connection closes. */
-function raw(port: number, text: string): Promise<string> {
+function sendRaw(port: number, text: string): Promise<string> {
   return new Promise((resolve, reject) => {
     const chunks: Buffer[] = [];
     const socket = connect(port, "127.0.0.1", () => socket.write(text));
@@ -41,14 +41,18 @@ test("every error is a problem document with a stable code", async (t) => {
     ["/api/v1/config/reset", { method: "POST", body: "nonsense", headers: json }, 400, "invalid-request"],
   ];
   for (const [path, options, status, code] of cases) {
-    const answer = await call(url, path, options);
-    assert.equal(answer.status, status, path);
-    assert.equal(answer.headers.get("content-type"), "application/problem+json; charset=utf-8", path);
-    assert.equal(answer.body["code"], code, path);
-    assert.equal(answer.body["status"], status, path);
-    assert.equal(answer.body["type"], `urn:quorumkit:problem:${code}`, path);
-    assert.equal(answer.body["title"], problemCodes[code].title, path);
-    assert.equal(answer.body["instance"], `urn:quorumkit:request:${answer.headers.get("x-request-id") ?? ""}`, path);
+    const response = await call(url, path, options);
+    assert.equal(response.status, status, path);
+    assert.equal(response.headers.get("content-type"), "application/problem+json; charset=utf-8", path);
+    assert.equal(response.body["code"], code, path);
+    assert.equal(response.body["status"], status, path);
+    assert.equal(response.body["type"], `urn:quorumkit:problem:${code}`, path);
+    assert.equal(response.body["title"], problemCodes[code].title, path);
+    assert.equal(
+      response.body["instance"],
+      `urn:quorumkit:request:${response.headers.get("x-request-id") ?? ""}`,
+      path,
+    );
   }
 });
 
@@ -69,31 +73,31 @@ test("lists the allowed methods if the method is wrong", async (t) => {
 
 test("accepts a valid request ID and replaces an invalid one", async (t) => {
   const { url } = await startTestNode(t);
-  const idOf = async (id: string) =>
+  const getRequestId = async (id: string) =>
     (await call(url, "/api/v1/version", { headers: { "x-request-id": id } })).headers.get("x-request-id");
-  assert.equal(await idOf("trace-42:a/b"), "trace-42:a/b");
+  assert.equal(await getRequestId("trace-42:a/b"), "trace-42:a/b");
   const uuid = /^[0-9a-f]{8}-[0-9a-f-]{27}$/;
-  for (const id of ["a b", "x".repeat(129), '"quoted"', "-dash"]) assert.match((await idOf(id)) ?? "", uuid);
+  for (const id of ["a b", "x".repeat(129), '"quoted"', "-dash"]) assert.match((await getRequestId(id)) ?? "", uuid);
 });
 
 test("responds to malformed HTTP with a problem document", async (t) => {
   const { apiPort } = await startTestNode(t);
-  const broken = await raw(apiPort ?? 0, "NONSENSE\r\n\r\n");
+  const broken = await sendRaw(apiPort ?? 0, "NONSENSE\r\n\r\n");
   assert.match(broken, /^HTTP\/1\.1 400 Bad Request\r\n/);
   assert.match(broken, /application\/problem\+json/);
-  const wide = await raw(apiPort ?? 0, `GET / HTTP/1.1\r\nhost: a\r\nx: ${"y".repeat(20_000)}\r\n\r\n`);
+  const wide = await sendRaw(apiPort ?? 0, `GET / HTTP/1.1\r\nhost: a\r\nx: ${"y".repeat(20_000)}\r\n\r\n`);
   assert.match(wide, /^HTTP\/1\.1 431 /);
   assert.match(wide, /"code":"headers-too-large"/);
 });
 
 test("responds with 408 if a request does not arrive in time", async (t) => {
   const { apiPort } = await startTestNode(t, { api: { request_timeout: "1s" } });
-  const answer = await raw(
+  const response = await sendRaw(
     apiPort ?? 0,
     "PUT /api/v1/kv/a HTTP/1.1\r\nhost: localhost\r\ncontent-length: 10\r\ncontent-type: application/json\r\n\r\n1",
   );
-  assert.match(answer, /^HTTP\/1\.1 (?:408|504) /);
-  assert.match(answer, /application\/problem\+json/);
+  assert.match(response, /^HTTP\/1\.1 (?:408|504) /);
+  assert.match(response, /application\/problem\+json/);
 });
 
 test("sends browser security headers", async (t) => {

@@ -32,7 +32,7 @@ import { configRoutes } from "./config.ts";
 import { consensusRoutes } from "./consensus.ts";
 import { debugRoutes } from "./debug.ts";
 import type { AppDeps } from "./deps.ts";
-import { registerEntrance } from "./entrance.ts";
+import { registerRequestHooks } from "./entrance.ts";
 import { eventRoutes } from "./events.ts";
 import { faultToleranceRoutes } from "./fault-tolerance.ts";
 import { healthRoutes } from "./health.ts";
@@ -44,7 +44,7 @@ import { registerOpenApi } from "./openapi.ts";
 import { p2pRoutes } from "./p2p.ts";
 import { predictionRoutes } from "./prediction.ts";
 import { probeRoutes } from "./probes.ts";
-import { onlyAtPrimary, regionRoutes } from "./regions.ts";
+import { requirePrimaryRegion, regionRoutes } from "./regions.ts";
 import { repairRoutes } from "./repair.ts";
 import { statusPageRoutes } from "./status-page.ts";
 import { statusRoutes } from "./status.ts";
@@ -61,7 +61,7 @@ const scopes: readonly (readonly AddRoutes[])[] = [
       formationRoutes(scope, formation);
     },
   ],
-  [onlyAtPrimary, watchRoutes, keyValueRoutes],
+  [requirePrimaryRegion, watchRoutes, keyValueRoutes],
   [takeJsonFromCurl, clusterChangeRoutes, repairRoutes],
   [workloadRoutes],
 ];
@@ -72,8 +72,8 @@ const zodCompilers = { buildValidator: () => validatorCompiler, buildSerializer:
 /** Builds the app. `serverFactory` creates its HTTP or HTTPS server; the default is plain HTTP. */
 export async function buildApp(deps: AppDeps, serverFactory?: FastifyServerFactory): Promise<FastifyInstance> {
   const { api } = deps.config.current;
-  const named = api.trustedProxies.some((entry) => !entry.includes("/"));
-  const proxies = named ? new TrustedProxies(api.trustedProxies, deps.now) : undefined;
+  const hasHostnames = api.trustedProxies.some((entry) => !entry.includes("/"));
+  const proxies = hasHostnames ? new TrustedProxies(api.trustedProxies, deps.now) : undefined;
   const options: FastifyServerOptions = {
     ...(serverFactory === undefined ? {} : { serverFactory }),
     loggerInstance: deps.log,
@@ -103,7 +103,7 @@ export async function buildApp(deps: AppDeps, serverFactory?: FastifyServerFacto
   registerErrorHandlers(app);
   registerAliases(app);
   if (proxies !== undefined) followProxies(app, proxies);
-  registerEntrance(app, deps);
+  registerRequestHooks(app, deps);
   followSlowRequests(app, deps.slowRequests);
   registerPressure(app, deps.pressure ?? (() => deps.loop.lateMilliseconds));
   registerSecurityHeaders(app, api.tls.enabled);
@@ -121,15 +121,15 @@ export async function buildApp(deps: AppDeps, serverFactory?: FastifyServerFacto
 function workloadRoutes(app: FastifyInstance, deps: AppDeps): void {
   const { slot } = deps;
   if (slot.available) {
-    if (hasReplicatedData(getWorkload(deps.config.current.system).data)) onlyAtPrimary(app, deps);
+    if (hasReplicatedData(getWorkload(deps.config.current.system).data)) requirePrimaryRegion(app, deps);
     slot.workload.routes(app);
     return;
   }
-  const refuse = (): never => {
+  const reject = (): never => {
     throw new ApiProblem("workload-unavailable", slot.reason);
   };
   for (const prefix of slot.prefixes) {
-    app.all(prefix, { schema: { hide: true } }, refuse);
-    app.all(`${prefix}/*`, { schema: { hide: true } }, refuse);
+    app.all(prefix, { schema: { hide: true } }, reject);
+    app.all(`${prefix}/*`, { schema: { hide: true } }, reject);
   }
 }

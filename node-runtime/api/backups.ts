@@ -9,12 +9,12 @@ import { BackupError, TimelineConflictError } from "../backup/errors.ts";
 import { PeerRefusedError, PeerUnreachableError } from "../cluster/peer-auth/peer-client.ts";
 import { apiUrlOfNode } from "../cluster/peer-auth/peer-tls.ts";
 import { ApiProblem, problemAnswers, type ProblemCode, problemCodes } from "../http/problem.ts";
-import { type AppDeps, clusterOf } from "./deps.ts";
+import { type AppDeps, getCluster } from "./deps.ts";
 import { timestamp } from "./shared.ts";
 
 const byKind = z.object({ full: z.number().nullable(), delta: z.number().nullable() });
 
-export const backupAnswer = z.object({
+export const backupResponse = z.object({
   id: z.string(),
   kind: z.enum(["full", "delta"]),
   cluster: z.string(),
@@ -34,7 +34,7 @@ export const backupAnswer = z.object({
   took_ms: z.number(),
 });
 
-const latestAnswer = z.object({
+const latestResponse = z.object({
   last_success: timestamp.nullable().describe("When the latest full backup began; null before the first"),
   last_full: z.string().nullable().describe("Id of that backup"),
   last_verified: timestamp.nullable().describe("When a backup was last restored to check it; null before the first"),
@@ -49,17 +49,17 @@ const latestAnswer = z.object({
   drill: drillResult.nullable().describe("The latest restore drill; null before the first"),
 });
 
-export const backupsAnswer = z.object({
+export const backupsResponse = z.object({
   place: z.string().describe("Where they are: a folder, or s3://bucket/prefix"),
   encrypted: z.boolean(),
   timeline: z.string().describe("The timeline that the cluster writes"),
   made_by: z.string().describe("Node that makes the backups of the cluster, and sees this"),
   total: z.int().describe("Backups in the storage, also those that limit leaves out"),
-  backups: z.array(backupAnswer).describe("Newest first"),
+  backups: z.array(backupResponse).describe("Newest first"),
   problems: z
     .array(z.object({ id: z.string(), code: z.string(), reason: z.string() }))
     .describe("Backups that can't be used"),
-  latest: latestAnswer,
+  latest: latestResponse,
   next_at: timestamp.nullable().describe("When the next full backup is due"),
   running: z
     .object({ since: timestamp, entries: z.int().describe("Keys that have been read") })
@@ -68,9 +68,9 @@ export const backupsAnswer = z.object({
   failure: z.string().nullable().describe("Why full backups fail now; null where they don't"),
 });
 
-const drillAnswer = z.object({ latest: latestAnswer });
+const drillResponse = z.object({ latest: latestResponse });
 
-const passedOnQuery = z
+const forwardedQuery = z
   .literal("true")
   .optional()
   .describe("Said by a node that passes the request on: it is not passed on again");
@@ -78,11 +78,11 @@ const passedOnQuery = z
 const backupsQuery = z.object({
   limit: z.coerce.number().int().min(1).max(400).default(100).describe("Backups, the newest"),
   kind: z.enum(["full", "delta"]).optional().describe("Only those of this kind"),
-  passed_on: passedOnQuery,
+  passed_on: forwardedQuery,
 });
 
 /** Prevents a request from being forwarded endlessly while the leader changes. */
-const makeQuery = z.object({ passed_on: passedOnQuery });
+const createQuery = z.object({ passed_on: forwardedQuery });
 
 /** Timeouts for requests that are forwarded to the node that writes the backups. */
 const listTimeoutMilliseconds = 60_000;
@@ -90,9 +90,9 @@ const backupTimeoutMilliseconds = 6 * 3_600_000;
 
 const tags = ["backups"];
 const path = "/api/v1/backups";
-const passedOnMark = "passed_on=true";
+const forwardedParam = "passed_on=true";
 const config = { access: "admin", peers: true, untimed: true } as const;
-const refusals = problemAnswers(401, 403, 409, 502, 503);
+const errorResponses = problemAnswers(401, 403, 409, 502, 503);
 
 export function backupRoutes(parent: FastifyInstance, deps: AppDeps): void {
   const app = parent.withTypeProvider<ZodTypeProvider>();
@@ -105,33 +105,34 @@ export function backupRoutes(parent: FastifyInstance, deps: AppDeps): void {
         summary: "The backups of the cluster, newest first",
         description: "As the node sees them that makes them; another node asks that one.",
         querystring: backupsQuery,
-        response: { 200: backupsAnswer, ...problemAnswers(400), ...refusals },
+        response: { 200: backupsResponse, ...problemAnswers(400), ...errorResponses },
       },
     },
     async (request) => {
       const { query } = request;
-      const own = await attempt(deps, () => deps.backups.overview());
-      if (own === undefined) {
+      const local = await runBackupOperation(deps, () => deps.backups.overview());
+      if (local === undefined) {
         const search = new URLSearchParams({ limit: String(query.limit), ...(query.kind && { kind: query.kind }) });
-        return askMaker(deps, query, {
+        return forwardToWriter(deps, query, {
           method: "GET",
-          path: `${path}?${search.toString()}&${passedOnMark}`,
-          answer: backupsAnswer,
+          path: `${path}?${search.toString()}&${forwardedParam}`,
+          answer: backupsResponse,
           timeoutMilliseconds: listTimeoutMilliseconds,
         });
       }
-      const chosen = own.backups.filter(({ kind }) => query.kind === undefined || kind === query.kind);
+      const chosen = local.backups.filter(({ kind }) => query.kind === undefined || kind === query.kind);
       return {
-        place: own.place,
-        encrypted: own.encrypted,
-        timeline: own.timeline,
+        place: local.place,
+        encrypted: local.encrypted,
+        timeline: local.timeline,
         made_by: deps.identity.nodeId,
         total: chosen.length,
         backups: chosen.slice(-query.limit).reverse().map(backupBody),
-        problems: own.problems.slice(-query.limit).map(({ id, code, reason }) => ({ id, code, reason })),
-        latest: own.latest,
-        next_at: own.nextAt?.toISOString() ?? null,
-        running: own.running === null ? null : { since: own.running.since.toISOString(), entries: own.running.entries },
+        problems: local.problems.slice(-query.limit).map(({ id, code, reason }) => ({ id, code, reason })),
+        latest: local.latest,
+        next_at: local.nextAt?.toISOString() ?? null,
+        running:
+          local.running === null ? null : { since: local.running.since.toISOString(), entries: local.running.entries },
         failure: deps.backups.failure ?? null,
       };
     },
@@ -145,17 +146,17 @@ export function backupRoutes(parent: FastifyInstance, deps: AppDeps): void {
         summary: "Make a full backup now",
         description:
           "Answers when it is stored. One that is being made is shared. A node that doesn't make the backups passes the request on to the one that does.",
-        querystring: makeQuery,
-        response: { 200: backupAnswer, ...problemAnswers(400), ...refusals },
+        querystring: createQuery,
+        response: { 200: backupResponse, ...problemAnswers(400), ...errorResponses },
       },
     },
     async ({ query }) => {
-      const record = await attempt(deps, () => deps.backups.makeFull());
+      const record = await runBackupOperation(deps, () => deps.backups.makeFull());
       if (record !== undefined) return backupBody(record);
-      return askMaker(deps, query, {
+      return forwardToWriter(deps, query, {
         method: "POST",
-        path: `${path}?${passedOnMark}`,
-        answer: backupAnswer,
+        path: `${path}?${forwardedParam}`,
+        answer: backupResponse,
         timeoutMilliseconds: backupTimeoutMilliseconds,
       });
     },
@@ -169,7 +170,7 @@ export function backupRoutes(parent: FastifyInstance, deps: AppDeps): void {
         summary: "Write down what a restore drill found",
         description: "`quorumkit-node drill` says it. The same result said again changes nothing.",
         body: drillResult,
-        response: { 200: drillAnswer, ...problemAnswers(400, 401, 403, 503) },
+        response: { 200: drillResponse, ...problemAnswers(400, 401, 403, 503) },
       },
     },
     async ({ body }) => ({ latest: await deps.backups.recordDrill(body) }),
@@ -179,7 +180,10 @@ export function backupRoutes(parent: FastifyInstance, deps: AppDeps): void {
 const conflictMembers = { timeline_conflict: true };
 
 /** @throws ApiProblem if backups are disabled or the operation fails with a BackupError */
-async function attempt<Result>({ config: live, state }: AppDeps, work: () => Promise<Result>): Promise<Result> {
+async function runBackupOperation<Result>(
+  { config: live, state }: AppDeps,
+  work: () => Promise<Result>,
+): Promise<Result> {
   if (!live.current.backup.enabled) {
     throw new ApiProblem("backups-off", "backup.enabled is false: set it to true, and name a place in backup.storage");
   }
@@ -194,11 +198,11 @@ async function attempt<Result>({ config: live, state }: AppDeps, work: () => Pro
 }
 
 /** Forwards a request to the node that writes the backups. @throws ApiProblem */
-async function askMaker<Answer>(
+async function forwardToWriter<Body>(
   deps: AppDeps,
-  { passed_on: wasPassedOn }: { passed_on?: "true" | undefined },
-  request: { method: "GET" | "POST"; path: string; answer: z.ZodType<Answer>; timeoutMilliseconds: number },
-): Promise<Answer> {
+  { passed_on: wasForwarded }: { passed_on?: "true" | undefined },
+  request: { method: "GET" | "POST"; path: string; answer: z.ZodType<Body>; timeoutMilliseconds: number },
+): Promise<Body> {
   const { identity, backups, config: live } = deps;
   const { maker } = backups;
   if (maker === null || maker === identity.nodeId) {
@@ -206,12 +210,12 @@ async function askMaker<Answer>(
       "the leader makes the backups, and the cluster has none now; ask again in a moment, or look with quorumkit-node recover";
     throw new ApiProblem("not-ready", detail, { headers: { "retry-after": "1" } });
   }
-  const address = clusterOf(deps)
+  const address = getCluster(deps)
     .nodes()
     .find(({ nodeId }) => nodeId === maker)?.presence?.address;
   const peers = await backups.peers();
   // If the request was already forwarded, a leader change is in progress.
-  if (address === undefined || peers === undefined || wasPassedOn !== undefined) {
+  if (address === undefined || peers === undefined || wasForwarded !== undefined) {
     const detail = `${maker} makes the backups of this cluster: ask that node`;
     throw new ApiProblem("not-leader", detail, { members: { leader: maker } });
   }
@@ -220,13 +224,13 @@ async function askMaker<Answer>(
     return (await peers.call({ url, ...request })).answer;
   } catch (error) {
     const { conflict } = await readLatestBackup(deps.store);
-    throw passedOn(maker, error, conflict === null ? {} : conflictMembers);
+    throw toForwardingProblem(maker, error, conflict === null ? {} : conflictMembers);
   }
 }
 
 /** Converts the other node's error to this node's error response. */
-function passedOn(maker: string, error: unknown, more: object): unknown {
-  const members = { leader: maker, ...more };
+function toForwardingProblem(maker: string, error: unknown, extra: object): unknown {
+  const members = { leader: maker, ...extra };
   if (error instanceof PeerRefusedError && isProblemCode(error.code)) {
     return new ApiProblem(error.code, `${maker}: ${error.message}`, { members, cause: error });
   }
@@ -241,6 +245,6 @@ function isProblemCode(code: string): code is ProblemCode {
   return Object.hasOwn(problemCodes, code);
 }
 
-function backupBody(record: BackupRecord): z.input<typeof backupAnswer> {
+function backupBody(record: BackupRecord): z.input<typeof backupResponse> {
   return { ...recordFields(record), took_ms: record.tookMilliseconds };
 }

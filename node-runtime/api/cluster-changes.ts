@@ -6,8 +6,8 @@ import { z } from "zod";
 import type { Cluster } from "../cluster/cluster.ts";
 import type { Member } from "../cluster/membership/members.ts";
 import { problemAnswers } from "../http/problem.ts";
-import { type AppDeps, clusterOf } from "./deps.ts";
-import { memberAnswer, memberList, timestamp } from "./shared.ts";
+import { type AppDeps, getCluster } from "./deps.ts";
+import { memberResponse, toMemberResponses, timestamp } from "./shared.ts";
 
 const nodeId = z
   .string()
@@ -22,20 +22,20 @@ const role = z
   .default("member")
   .describe("follower is another word for a member; which member leads is elected");
 
-const changeAnswer = z.object({
+const changeResponse = z.object({
   changed: z.boolean(),
   detail: z.string(),
   warnings: z.array(z.string()).describe("What the cluster is worse at now"),
   leader: z.string().nullable(),
-  members: z.array(memberAnswer),
+  members: z.array(memberResponse),
 });
 
 const tags = ["cluster"];
 const config = { access: "admin" } as const;
-const response = { 200: changeAnswer, ...problemAnswers(400, 401, 403, 409, 415, 503) };
+const response = { 200: changeResponse, ...problemAnswers(400, 401, 403, 409, 415, 503) };
 
 /** A stop announcement expires after this time unless it is repeated. */
-const announcedMilliseconds = 30_000;
+const stopAnnouncementTtlMs = 30_000;
 
 export function clusterChangeRoutes(parent: FastifyInstance, deps: AppDeps): void {
   const app = parent.withTypeProvider<ZodTypeProvider>();
@@ -53,13 +53,13 @@ export function clusterChangeRoutes(parent: FastifyInstance, deps: AppDeps): voi
       },
     },
     async ({ body }) => {
-      const cluster = clusterOf(deps);
+      const cluster = getCluster(deps);
       const { members, warnings } = await cluster.membership.addNode({
         ...{ nodeId: body.node_id, address: body.address },
         role: body.role === "gateway" ? "gateway" : "member",
       });
       const detail = `${body.node_id} may join now; start it with cluster.join_address and the join token of this cluster`;
-      return changed(cluster, members.members, detail, warnings);
+      return toChangeResponse(cluster, members.members, detail, warnings);
     },
   );
   app.post(
@@ -80,12 +80,12 @@ export function clusterChangeRoutes(parent: FastifyInstance, deps: AppDeps): voi
       },
     },
     async ({ body }) => {
-      const cluster = clusterOf(deps);
+      const cluster = getCluster(deps);
       const successor = { nodeId: body.new_node_id, address: body.address, role: "member" } as const;
       const { members, warnings, admission } = await cluster.membership.replaceNode(body.node_id, successor);
       const when = admission.replaces === null ? "has been removed" : "leaves when it votes";
       const detail = `${body.new_node_id} may join now, and ${body.node_id} ${when}`;
-      return changed(cluster, members.members, detail, warnings);
+      return toChangeResponse(cluster, members.members, detail, warnings);
     },
   );
   app.post(
@@ -102,13 +102,13 @@ export function clusterChangeRoutes(parent: FastifyInstance, deps: AppDeps): voi
       },
     },
     async ({ body }) => {
-      const cluster = clusterOf(deps);
+      const cluster = getCluster(deps);
       const result = await cluster.membership.removeNode(body.node_id, { force: body.force });
       const detail =
         result.removed === null
           ? `${body.node_id} was no member; it may not join any more`
           : `${body.node_id} is no member any more; stop it. Its data is of no use to the cluster now`;
-      return changed(cluster, result.members.members, detail, result.warnings);
+      return toChangeResponse(cluster, result.members.members, detail, result.warnings);
     },
   );
   app.post(
@@ -124,9 +124,14 @@ export function clusterChangeRoutes(parent: FastifyInstance, deps: AppDeps): voi
       },
     },
     async () => {
-      const cluster = clusterOf(deps);
+      const cluster = getCluster(deps);
       const { members, warnings } = await cluster.membership.leave();
-      return changed(cluster, members.members, `${deps.identity.nodeId} is no member any more; stop it`, warnings);
+      return toChangeResponse(
+        cluster,
+        members.members,
+        `${deps.identity.nodeId} is no member any more; stop it`,
+        warnings,
+      );
     },
   );
   app.post(
@@ -142,14 +147,14 @@ export function clusterChangeRoutes(parent: FastifyInstance, deps: AppDeps): voi
       },
     },
     async ({ body }) => {
-      const cluster = clusterOf(deps);
+      const cluster = getCluster(deps);
       const { moved, leader, previous } = await cluster.membership.transferLeadership(body?.target_node);
       const { reports } = await cluster.rollCall();
       const detail = moved
         ? `${leader.nodeId ?? leader.id} leads now, ${previous.nodeId ?? previous.id} did before`
         : `${leader.nodeId ?? leader.id} leads already`;
       const members = reports.map(({ member }) => member);
-      return { ...changed(cluster, members, detail, []), changed: moved, leader: leader.nodeId };
+      return { ...toChangeResponse(cluster, members, detail, []), changed: moved, leader: leader.nodeId };
     },
   );
   app.post(
@@ -168,8 +173,8 @@ export function clusterChangeRoutes(parent: FastifyInstance, deps: AppDeps): voi
       },
     },
     () => {
-      const cluster = clusterOf(deps);
-      const until = deps.now() + announcedMilliseconds;
+      const cluster = getCluster(deps);
+      const until = deps.now() + stopAnnouncementTtlMs;
       deps.state.announceStop(until);
       cluster.refreshPresence();
       return { until: new Date(until).toISOString() };
@@ -177,12 +182,12 @@ export function clusterChangeRoutes(parent: FastifyInstance, deps: AppDeps): voi
   );
 }
 
-function changed(
+function toChangeResponse(
   cluster: Cluster,
   members: readonly Member[],
   detail: string,
   warnings: readonly string[],
-): z.input<typeof changeAnswer> {
+): z.input<typeof changeResponse> {
   const { leader } = cluster.standing();
-  return { changed: true, detail, warnings: [...warnings], leader, members: memberList(cluster, members) };
+  return { changed: true, detail, warnings: [...warnings], leader, members: toMemberResponses(cluster, members) };
 }

@@ -5,10 +5,10 @@ import { z } from "zod";
 import { nameOf } from "../cluster/membership/members.ts";
 import { faultToleranceOf } from "../cluster/membership/quorum.ts";
 import { problemAnswers } from "../http/problem.ts";
-import { type AppDeps, clusterOf } from "./deps.ts";
-import { consensusRole, memberAnswer, memberList, quorumAnswer, timestamp } from "./shared.ts";
+import { type AppDeps, getCluster } from "./deps.ts";
+import { consensusRole, memberResponse, toMemberResponses, quorumResponse, timestamp } from "./shared.ts";
 
-const statusAnswer = z.object({
+const statusResponse = z.object({
   cluster_id: z.string(),
   cluster_name: z.string(),
   engine: z.enum(["embedded", "etcd"]),
@@ -32,7 +32,7 @@ const statusAnswer = z.object({
   }),
 });
 
-const leaderAnswer = z.object({
+const leaderResponse = z.object({
   leader: z.string().nullable().describe("Null where the node that is asked knows of none"),
   term: z.int(),
   address: z.string().nullable().describe("Of its API"),
@@ -40,11 +40,11 @@ const leaderAnswer = z.object({
   answered_by: z.string().describe("Ask every node: two leaders of one term can't be; an older term is a stale view"),
 });
 
-const healthAnswer = z.object({
+const healthResponse = z.object({
   status: z.enum(["healthy", "degraded", "unhealthy"]),
   reason: z.string().nullable(),
   leader: z.string().nullable(),
-  quorum: quorumAnswer,
+  quorum: quorumResponse,
   members: z.array(
     z.object({
       node_id: z.string(),
@@ -59,25 +59,27 @@ const healthAnswer = z.object({
   checked_at: timestamp,
 });
 
-const membersAnswer = z.object({
+const membersResponse = z.object({
   cluster_id: z.string(),
   leader: z.string().nullable(),
   term: z.int(),
-  quorum: quorumAnswer,
-  members: z.array(memberAnswer),
+  quorum: quorumResponse,
+  members: z.array(memberResponse),
 });
 
 const tags = ["cluster"];
-const shownStatus = { ready: "healthy", "not-ready": "degraded" } as const;
+const statusLabels = { ready: "healthy", "not-ready": "degraded" } as const;
 
 export function clusterRoutes(parent: FastifyInstance, deps: AppDeps): void {
   const app = parent.withTypeProvider<ZodTypeProvider>();
   const { nodeId, cluster: name } = deps.identity;
   app.get(
     "/api/v1/cluster/status",
-    { schema: { tags, summary: "The cluster and its nodes", response: { 200: statusAnswer, ...problemAnswers(503) } } },
+    {
+      schema: { tags, summary: "The cluster and its nodes", response: { 200: statusResponse, ...problemAnswers(503) } },
+    },
     () => {
-      const cluster = clusterOf(deps);
+      const cluster = getCluster(deps);
       const { clusterId, leader, term } = cluster.standing();
       const voters = cluster.figures().members.voter;
       const { enabled, features } = deps.faultTolerance.settings;
@@ -89,7 +91,7 @@ export function clusterRoutes(parent: FastifyInstance, deps: AppDeps): void {
         term,
         nodes: cluster.nodes().map(({ nodeId: id, status, consensusRole: role }) => ({
           id,
-          status: status === "ready" || status === "not-ready" ? shownStatus[status] : status,
+          status: status === "ready" || status === "not-ready" ? statusLabels[status] : status,
           role,
         })),
         fault_tolerance: {
@@ -108,11 +110,11 @@ export function clusterRoutes(parent: FastifyInstance, deps: AppDeps): void {
       schema: {
         tags,
         summary: "The leader, as this node sees it",
-        response: { 200: leaderAnswer, ...problemAnswers(503) },
+        response: { 200: leaderResponse, ...problemAnswers(503) },
       },
     },
     () => {
-      const cluster = clusterOf(deps);
+      const cluster = getCluster(deps);
       const { leader, term } = cluster.standing();
       const address = cluster.nodes().find((entry) => entry.nodeId === leader)?.presence?.address ?? null;
       return { leader, term, address, is_self: leader === nodeId, answered_by: nodeId };
@@ -124,11 +126,11 @@ export function clusterRoutes(parent: FastifyInstance, deps: AppDeps): void {
       schema: {
         tags,
         summary: "Health of all members, asked now",
-        response: { 200: healthAnswer, ...problemAnswers(503) },
+        response: { 200: healthResponse, ...problemAnswers(503) },
       },
     },
     async () => {
-      const cluster = clusterOf(deps);
+      const cluster = getCluster(deps);
       const { quorum, reports, at } = await cluster.rollCall();
       const { status, reason } = cluster.quorumCheck();
       return {
@@ -151,14 +153,14 @@ export function clusterRoutes(parent: FastifyInstance, deps: AppDeps): void {
       schema: {
         tags,
         summary: "Members of the consensus: voters and learners",
-        response: { 200: membersAnswer, ...problemAnswers(503) },
+        response: { 200: membersResponse, ...problemAnswers(503) },
       },
     },
     async () => {
-      const cluster = clusterOf(deps);
+      const cluster = getCluster(deps);
       const { quorum, reports } = await cluster.rollCall();
       const { clusterId, leader, term } = cluster.standing();
-      const members = memberList(
+      const members = toMemberResponses(
         cluster,
         reports.map(({ member }) => member),
       );

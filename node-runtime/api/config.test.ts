@@ -10,15 +10,15 @@ test("shows the effective config without secrets, and the security section only 
   const reader = { key: "sk-reader-0123456789abcdef", name: "Billing", permissions: ["data:read"] };
   const token = "the-admin-token-of-this-test";
   const { url } = await startTestNode(t, { security: { admin_token: token, api_keys: [reader] } });
-  const ask = async (credential?: string) => {
+  const fetchConfig = async (credential?: string) => {
     const headers: Record<string, string> = credential === undefined ? {} : { authorization: `Bearer ${credential}` };
     const { body } = await call(url, "/api/v1/config", { headers });
     assert.doesNotMatch(JSON.stringify(body), /the-admin-token|sk-reader/);
     return body["config"] as Sections;
   };
-  assert.equal((await ask(token))["security"]?.["admin_token"], "(hidden)");
+  assert.equal((await fetchConfig(token))["security"]?.["admin_token"], "(hidden)");
   for (const credential of [undefined, reader.key, "a-token-that-nobody-knows"]) {
-    const config = await ask(credential);
+    const config = await fetchConfig(credential);
     assert.equal(config["monitoring"]?.["log_level"], "info");
     assert.equal(config["security"], undefined);
     assert.doesNotMatch(JSON.stringify(config), /Billing/);

@@ -13,14 +13,14 @@ import { timestamp } from "./shared.ts";
 
 const change = z.object({ path: z.string(), apply: z.string(), before: z.string(), after: z.string() });
 const files = z.union([z.string(), z.array(z.string())]);
-const reloadAnswer = z.object({
+const reloadResponse = z.object({
   outcome: z.enum(["applied", "unchanged"]),
   changes: z.array(change),
   generation: z.int(),
   checksum: z.string(),
   file: files.describe("The file that was read; a list of them, in their order, where there are several"),
 });
-const configAnswer = z.object({
+const configResponse = z.object({
   config: z
     .record(z.string(), z.unknown())
     .describe("The effective config; secrets are (hidden), and `security` is for cluster:admin alone"),
@@ -38,7 +38,9 @@ export function configRoutes(parent: FastifyInstance, deps: AppDeps): void {
   const app = parent.withTypeProvider<ZodTypeProvider>();
   app.get(
     "/api/v1/config",
-    { schema: { tags, summary: "The effective config", response: { 200: configAnswer, ...problemAnswers(401, 403) } } },
+    {
+      schema: { tags, summary: "The effective config", response: { 200: configResponse, ...problemAnswers(401, 403) } },
+    },
     async (request) => {
       const isAdmin = await deps.guard.mayAdminister(request);
       return {
@@ -58,10 +60,10 @@ export function configRoutes(parent: FastifyInstance, deps: AppDeps): void {
         tags,
         summary: "Read the config file again",
         description: "All or nothing: only hot options may differ. SIGHUP does the same.",
-        response: { 200: reloadAnswer, ...problemAnswers(401, 403, 409, 422) },
+        response: { 200: reloadResponse, ...problemAnswers(401, 403, 409, 422) },
       },
     },
-    async () => answerOf(await deps.config.reload(), deps, requireFile(deps)),
+    async () => toReloadResponse(await deps.config.reload(), deps, requireFile(deps)),
   );
   app.post(
     "/api/v1/config/reset",
@@ -73,7 +75,7 @@ export function configRoutes(parent: FastifyInstance, deps: AppDeps): void {
         description:
           "Refused, with nothing written, where that would need a restart or give a config that isn't valid.",
         body: z.strictObject({ component: z.string().min(1).max(64).describe("For example fault-tolerance") }),
-        response: { 200: reloadAnswer, ...problemAnswers(400, 401, 403, 409, 422) },
+        response: { 200: reloadResponse, ...problemAnswers(400, 401, 403, 409, 422) },
       },
     },
     async ({ body }) => {
@@ -88,18 +90,21 @@ export function configRoutes(parent: FastifyInstance, deps: AppDeps): void {
       if (reset.outcome === "not-hot") {
         throw new ApiProblem("config-not-hot", reset.message, { members: { changes: reset.changes } });
       }
-      return answerOf(await deps.config.reload(), deps, file);
+      return toReloadResponse(await deps.config.reload(), deps, file);
     },
   );
 }
 
 /** Returns the config in file format, without secrets. Only admins see users and permissions. */
 function visibleConfig({ config }: AppDeps, isAdmin: boolean): Record<string, unknown> {
-  const shown = toWire(nodeConfigSchema, withoutSecrets(nodeConfigSchema, config.current)) as Record<string, unknown>;
-  return Object.fromEntries(Object.entries(shown).filter(([section]) => isAdmin || section !== "security"));
+  const redacted = toWire(nodeConfigSchema, withoutSecrets(nodeConfigSchema, config.current)) as Record<
+    string,
+    unknown
+  >;
+  return Object.fromEntries(Object.entries(redacted).filter(([section]) => isAdmin || section !== "security"));
 }
 
-function lastReload({ config }: AppDeps, isAdmin: boolean): z.input<typeof configAnswer>["last_reload"] {
+function lastReload({ config }: AppDeps, isAdmin: boolean): z.input<typeof configResponse>["last_reload"] {
   const { lastReload: last } = config;
   if (last === null) return null;
   const error = isAdmin ? last.error : refusalForReaders(config);
@@ -119,7 +124,7 @@ function requireOneFile(deps: AppDeps): string {
   throw new ApiProblem("conflict", detail);
 }
 
-function answerOf(result: ReloadResult, deps: AppDeps, file: string | string[]) {
+function toReloadResponse(result: ReloadResult, deps: AppDeps, file: string | string[]) {
   if (result.outcome === "invalid") throw result.error;
   if (result.outcome === "not-hot") {
     throw new ApiProblem("config-not-hot", result.message, { members: { changes: result.changes } });

@@ -6,10 +6,10 @@ import { lagOf } from "../cluster/figures.ts";
 import { type Member, nameOf, shownId } from "../cluster/membership/members.ts";
 import type { MemberReport, RollCall } from "../cluster/membership/roll-call.ts";
 import { problemAnswers } from "../http/problem.ts";
-import { type AppDeps, clusterOf } from "./deps.ts";
-import { consensusRole, quorumAnswer } from "./shared.ts";
+import { type AppDeps, getCluster } from "./deps.ts";
+import { consensusRole, quorumResponse } from "./shared.ts";
 
-const consensusAnswer = z.object({
+const consensusResponse = z.object({
   engine: z.enum(["embedded", "etcd"]),
   node_id: z.string(),
   role: z.enum(["leader", "follower", "candidate", "learner", "gateway"]),
@@ -17,7 +17,7 @@ const consensusAnswer = z.object({
   term: z.int(),
   raft_index: z.int().nullable(),
   applied_index: z.int().nullable(),
-  quorum: quorumAnswer,
+  quorum: quorumResponse,
   members: z.array(
     z.object({
       node_id: z.string(),
@@ -34,7 +34,7 @@ const consensusAnswer = z.object({
   ),
 });
 
-const replicationAnswer = z.object({
+const replicationResponse = z.object({
   leader: z.string().nullable(),
   term: z.int(),
   in_sync: z.boolean().describe("Every member has everything that the leader has, up to what is on its way"),
@@ -52,7 +52,7 @@ const replicationAnswer = z.object({
   ),
 });
 
-const migrationAnswer = z.object({
+const migrationResponse = z.object({
   state: z.enum(["idle", "running"]),
   detail: z.string(),
   migrations: z.array(
@@ -74,21 +74,21 @@ export function consensusRoutes(parent: FastifyInstance, deps: AppDeps): void {
       schema: {
         tags: ["cluster"],
         summary: "State of the consensus, asked of all members",
-        response: { 200: consensusAnswer, ...problemAnswers(503) },
+        response: { 200: consensusResponse, ...problemAnswers(503) },
       },
     },
     async () => {
-      const cluster = clusterOf(deps);
-      const call = await cluster.rollCall();
+      const cluster = getCluster(deps);
+      const poll = await cluster.rollCall();
       const { role, leader, term, raftIndex, appliedIndex } = cluster.standing();
-      const nameById = new Map(call.reports.map(({ member }) => [member.id, nameOf(member)]));
+      const nameById = new Map(poll.reports.map(({ member }) => [member.id, nameOf(member)]));
       return {
         ...{ engine: cluster.engine, node_id: deps.identity.nodeId, role, leader, term },
-        ...{ raft_index: raftIndex, applied_index: appliedIndex, quorum: call.quorum },
-        members: call.reports.map(({ member, leaderId, ...report }) => ({
+        ...{ raft_index: raftIndex, applied_index: appliedIndex, quorum: poll.quorum },
+        members: poll.reports.map(({ member, leaderId, ...report }) => ({
           node_id: nameOf(member),
           member_id: shownId(member.id),
-          role: roleOf(member, call),
+          role: getRole(member, poll),
           leader_seen: leaderId === null ? null : (nameById.get(leaderId) ?? shownId(leaderId)),
           term: report.term,
           raft_index: report.raftIndex,
@@ -106,20 +106,20 @@ export function consensusRoutes(parent: FastifyInstance, deps: AppDeps): void {
       schema: {
         tags: ["cluster"],
         summary: "How far each member has got, for example a replaced one",
-        response: { 200: replicationAnswer, ...problemAnswers(503) },
+        response: { 200: replicationResponse, ...problemAnswers(503) },
       },
     },
     async () => {
-      const cluster = clusterOf(deps);
-      const call = await cluster.rollCall();
+      const cluster = getCluster(deps);
+      const poll = await cluster.rollCall();
       const { leader, term } = cluster.standing();
-      const members = call.reports.map((report) => ({
+      const members = poll.reports.map((report) => ({
         node_id: nameOf(report.member),
-        role: roleOf(report.member, call),
-        state: replicationState(report, call),
+        role: getRole(report.member, poll),
+        state: replicationState(report, poll),
         raft_index: report.raftIndex,
         applied_index: report.appliedIndex,
-        lag_entries: lagOf(call, report.raftIndex),
+        lag_entries: lagOf(poll, report.raftIndex),
         revision: report.revision,
         size_bytes: report.sizeBytes,
       }));
@@ -133,13 +133,13 @@ export function consensusRoutes(parent: FastifyInstance, deps: AppDeps): void {
         tags: ["admin"],
         summary: "State that is being copied to joining members",
         description: "Every member holds the whole state: a node that leaves has nothing to hand over.",
-        response: { 200: migrationAnswer, ...problemAnswers(401, 403, 503) },
+        response: { 200: migrationResponse, ...problemAnswers(401, 403, 503) },
       },
     },
     async () => {
-      const cluster = clusterOf(deps);
-      const call = await cluster.rollCall();
-      const reports = new Map(call.reports.map((report) => [report.member.id, report]));
+      const cluster = getCluster(deps);
+      const poll = await cluster.rollCall();
+      const reports = new Map(poll.reports.map((report) => [report.member.id, report]));
       const migrations = cluster.nodes().flatMap(({ nodeId, status, member, admission }) => {
         const report = member === null ? undefined : reports.get(member.id);
         const replaces = admission?.replaces ?? null;
@@ -147,9 +147,9 @@ export function consensusRoutes(parent: FastifyInstance, deps: AppDeps): void {
         return {
           node_id: nodeId,
           kind: replaces === null ? ("join" as const) : ("replace" as const),
-          state: report === undefined ? ("joining" as const) : replicationState(report, call),
+          state: report === undefined ? ("joining" as const) : replicationState(report, poll),
           replaces,
-          lag_entries: lagOf(call, report?.raftIndex ?? null),
+          lag_entries: lagOf(poll, report?.raftIndex ?? null),
         };
       });
       const [state, detail] =
@@ -162,16 +162,16 @@ export function consensusRoutes(parent: FastifyInstance, deps: AppDeps): void {
 }
 
 /** A follower in a busy cluster may lag by this many entries and still count as in sync. */
-const inFlightEntries = 1_000;
+const maxInFlightEntries = 1_000;
 
-function replicationState(report: MemberReport, call: RollCall) {
+function replicationState(report: MemberReport, poll: RollCall) {
   if (!report.member.started) return "joining" as const;
   if (!report.reachable) return "unreachable" as const;
-  const behind = (lagOf(call, report.raftIndex) ?? 0) > inFlightEntries;
+  const behind = (lagOf(poll, report.raftIndex) ?? 0) > maxInFlightEntries;
   return behind || report.member.learner ? ("catching-up" as const) : ("in-sync" as const);
 }
 
-function roleOf(member: Member, call: RollCall): z.output<typeof consensusRole> {
+function getRole(member: Member, poll: RollCall): z.output<typeof consensusRole> {
   if (member.learner) return "learner";
-  return member.id === call.leaderId ? "leader" : "follower";
+  return member.id === poll.leaderId ? "leader" : "follower";
 }

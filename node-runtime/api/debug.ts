@@ -4,10 +4,10 @@ import type { ZodTypeProvider } from "fastify-type-provider-zod";
 import { z } from "zod";
 import { problemAnswers } from "../http/problem.ts";
 import type { Store, WatchEvent } from "../store/store.ts";
-import { type AppDeps, clusterOf } from "./deps.ts";
+import { type AppDeps, getCluster } from "./deps.ts";
 import { wholeNumber } from "./shared.ts";
 
-const logEntriesAnswer = z.object({
+const logEntriesResponse = z.object({
   node_id: z.string(),
   engine: z.string(),
   term: z.int(),
@@ -45,26 +45,26 @@ export function debugRoutes(parent: FastifyInstance, deps: AppDeps): void {
           limit: wholeNumber(1, 1000).default(100),
           from_index: wholeNumber(1, Number.MAX_SAFE_INTEGER).optional(),
         }),
-        response: { 200: logEntriesAnswer, ...problemAnswers(400, 401, 403, 410, 503) },
+        response: { 200: logEntriesResponse, ...problemAnswers(400, 401, 403, 410, 503) },
       },
     },
     async ({ query }) => {
       const { revision, compactRevision, engine } = await deps.store.status();
-      const standing = clusterOf(deps).standing();
+      const raftStatus = getCluster(deps).standing();
       const first = Math.max(compactRevision, 1);
       const from = query.from_index ?? Math.max(first, revision - query.limit + 1);
       return {
         node_id: deps.identity.nodeId,
         engine,
-        term: standing.term,
+        term: raftStatus.term,
         first_index: first,
         last_index: revision,
         commit_index: revision,
         raft: {
-          index: standing.raftIndex,
-          applied: standing.appliedIndex,
-          term: standing.term,
-          leader: standing.leader,
+          index: raftStatus.raftIndex,
+          applied: raftStatus.appliedIndex,
+          term: raftStatus.term,
+          leader: raftStatus.leader,
         },
         entries: await readEntries(deps.store, from, Math.min(revision, from + query.limit - 1)),
       };
@@ -73,18 +73,18 @@ export function debugRoutes(parent: FastifyInstance, deps: AppDeps): void {
 }
 
 async function readEntries(store: Store, from: number, to: number) {
-  const entries: { index: number; operations: ReturnType<typeof operation>[] }[] = [];
+  const entries: { index: number; operations: ReturnType<typeof toOperation>[] }[] = [];
   if (from > to) return entries;
   // Leaving the loop ends the watch.
   for await (const { revision, events } of store.watch({ prefix: "", fromRevision: from })) {
     if (revision > to) break;
-    if (events.length > 0) entries.push({ index: revision, operations: events.map(operation) });
+    if (events.length > 0) entries.push({ index: revision, operations: events.map(toOperation) });
     if (revision === to) break;
   }
   return entries;
 }
 
-function operation(event: WatchEvent) {
+function toOperation(event: WatchEvent) {
   if (event.type === "delete") return { type: event.type, key: event.key };
   return { type: event.type, key: event.entry.key, value_bytes: Buffer.byteLength(event.entry.value) };
 }

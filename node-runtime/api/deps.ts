@@ -89,20 +89,20 @@ export interface AppDeps {
 }
 
 /** Returns the store that serves client requests. */
-export function clientStoreOf({ regions, store }: Pick<AppDeps, "regions" | "store">): Store {
+export function getClientStore({ regions, store }: Pick<AppDeps, "regions" | "store">): Store {
   return regions?.store ?? store;
 }
 
-const lone = new WeakMap<AppDeps["identity"], Cluster>();
+const singleNodeClusters = new WeakMap<AppDeps["identity"], Cluster>();
 
 /** Returns the node's cluster. @throws ApiProblem `not-ready` if the node has not joined it yet */
-export function clusterOf(deps: AppDeps): Cluster {
+export function getCluster(deps: AppDeps): Cluster {
   if (deps.cluster !== undefined) {
     const { current } = deps.cluster;
     if (current !== undefined) return current;
     throw new ApiProblem("not-ready", "the node has not joined its cluster yet", { headers: { "retry-after": "1" } });
   }
-  const known = lone.get(deps.identity) ?? new LoneCluster(deps);
-  lone.set(deps.identity, known);
-  return known;
+  const cluster = singleNodeClusters.get(deps.identity) ?? new LoneCluster(deps);
+  singleNodeClusters.set(deps.identity, cluster);
+  return cluster;
 }

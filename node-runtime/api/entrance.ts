@@ -15,7 +15,7 @@ import { requestIdHeader } from "../http/request.ts";
 import type { AppDeps } from "./deps.ts";
 
 /** Admits a request: applies the rate limit of its address, authenticates it and charges its quota. */
-class Admission {
+class RequestAdmission {
   readonly #guard: Guard;
   readonly #quotas: Quotas;
   readonly #now: () => number;
@@ -39,27 +39,27 @@ class Admission {
     // The peer authenticator verifies the signature once the body has arrived, before the route runs.
     if (config.peers === true && isSigned(request)) return undefined;
     // A path without a route needs no authorization.
-    const holder = this.#guard.admit(request, config.access ?? "public", config.permission);
-    return holder instanceof Promise
-      ? holder.then((found) => this.#enter(found, request, reply))
-      : this.#enter(holder, request, reply);
+    const principal = this.#guard.admit(request, config.access ?? "public", config.permission);
+    return principal instanceof Promise
+      ? principal.then((found) => this.#enter(found, request, reply))
+      : this.#enter(principal, request, reply);
   }
 
-  #enter(holder: Holder | undefined, request: FastifyRequest, reply: FastifyReply): Promise<void> | undefined {
+  #enter(principal: Holder | undefined, request: FastifyRequest, reply: FastifyReply): Promise<void> | undefined {
     const { config } = request.routeOptions;
     if (config.stream === true || config.endsWithHolder === true) {
-      this.#open.follow(request, reply, holder?.expiresAt);
+      this.#open.follow(request, reply, principal?.expiresAt);
     }
-    if (holder === undefined) return undefined;
-    request.holderLimits = limitsOf(holder);
+    if (principal === undefined) return undefined;
+    request.holderLimits = limitsOf(principal);
     const kind = config.quota;
-    const limit = kind === undefined ? undefined : holder.quotas[kind];
+    const limit = kind === undefined ? undefined : principal.quotas[kind];
     return kind === undefined || limit === undefined
       ? undefined
-      : this.#count({ key: holder.name, kind, limit }, reply);
+      : this.#chargeQuota({ key: principal.name, kind, limit }, reply);
   }
 
-  #count(quota: Quota, reply: FastifyReply): Promise<void> | undefined {
+  #chargeQuota(quota: Quota, reply: FastifyReply): Promise<void> | undefined {
     const at = this.#now();
     const settle = (taken: boolean): void => {
       if (!taken) throw quotaExceeded(quota, this.#quotas.resetsAt(), this.#now());
@@ -75,12 +75,12 @@ class Admission {
 }
 
 /** Adds the hook that every request passes through. This is the hot path: avoid promises and allocations. */
-export function registerEntrance(app: FastifyInstance, deps: AppDeps): void {
+export function registerRequestHooks(app: FastifyInstance, deps: AppDeps): void {
   const { meter, load, state } = deps;
   const deadlines = new Deadlines(app, parseDuration(deps.config.current.api.requestTimeout));
   const connections = new Connections(deps.config.current.network.maxConcurrentConnections);
   const open = new OpenRequests(deps.guard, deps.now);
-  const admission = new Admission(deps, open);
+  const admission = new RequestAdmission(deps, open);
   const active = new ActiveRequests();
   app.decorate("activeRequests", active);
   app.decorateRequest("holder", null);
@@ -96,7 +96,7 @@ export function registerEntrance(app: FastifyInstance, deps: AppDeps): void {
     prepareRoute(route, deps);
   });
   app.addHook("onError", (request, _reply, error, done) => {
-    if (error instanceof ApiProblem && isRefusal(error)) request.refusal = error.code;
+    if (error instanceof ApiProblem && isCallerRejection(error)) request.refusal = error.code;
     done();
   });
   app.addHook("onRequest", (request, reply, done) => {
@@ -114,15 +114,15 @@ export function registerEntrance(app: FastifyInstance, deps: AppDeps): void {
       // Unknown paths share one series, to bound the label cardinality.
       const route = url ?? "(unknown)";
       const { statusCode } = reply.raw;
-      const took = stream || untimed ? undefined : reply.elapsedTime;
-      meter.answered(request.method, route, statusCode, took);
-      if (config.saysNo !== true) load.answered(statusCode, config.waits === true ? undefined : took);
+      const elapsed = stream || untimed ? undefined : reply.elapsedTime;
+      meter.answered(request.method, route, statusCode, elapsed);
+      if (config.saysNo !== true) load.answered(statusCode, config.waits === true ? undefined : elapsed);
       deps.audit.answered(request, route, config, statusCode);
     });
     let admitted: Promise<void> | undefined;
     try {
       connections.admit(request, reply);
-      if (config.always !== true && !state.serving && url !== undefined) throw notServing(deps);
+      if (config.always !== true && !state.serving && url !== undefined) throw notServingProblem(deps);
       admitted = admission.admit(request, reply);
     } catch (error) {
       done(error as Error);
@@ -157,13 +157,13 @@ function prepareRoute(route: RouteOptions, deps: AppDeps): void {
 }
 
 /** Whether the caller was rejected rather than the request: bad or missing credentials, limits, or a foreign node. */
-function isRefusal({ code, statusCode }: ApiProblem): boolean {
-  return statusCode === 401 || statusCode === 403 || statusCode === 429 || foreignNodes.has(code);
+function isCallerRejection({ code, statusCode }: ApiProblem): boolean {
+  return statusCode === 401 || statusCode === 403 || statusCode === 429 || foreignNodeCodes.has(code);
 }
 
-const foreignNodes: ReadonlySet<string> = new Set<ProblemCode>(["clock-skew", "foreign-data", "node-id-taken"]);
+const foreignNodeCodes: ReadonlySet<string> = new Set<ProblemCode>(["clock-skew", "foreign-data", "node-id-taken"]);
 
-function notServing({ state }: AppDeps): ApiProblem {
+function notServingProblem({ state }: AppDeps): ApiProblem {
   return new ApiProblem("not-ready", `the node is ${state.phase}: ${state.reasons.join("; ")}`, {
     headers: { "retry-after": "1" },
     members: { outcome: "not-applied" },

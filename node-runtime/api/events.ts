@@ -7,7 +7,7 @@ import { clusterEvent, eventTypes } from "../cluster/events/event.ts";
 import { problemAnswers } from "../http/problem.ts";
 import { conditionNames } from "../fault-tolerance/reconciler/diagnosis/conditions.ts";
 import { recoveryEvent } from "../fault-tolerance/reconciler/journal.ts";
-import { type AppDeps, clusterOf } from "./deps.ts";
+import { type AppDeps, getCluster } from "./deps.ts";
 import { timestamp, wholeNumber } from "./shared.ts";
 
 const eventsQuery = z.strictObject({
@@ -16,19 +16,19 @@ const eventsQuery = z.strictObject({
   before: wholeNumber(1, Number.MAX_SAFE_INTEGER).optional().describe("next_before of the page before"),
 });
 
-const eventsAnswer = z.object({
+const eventsResponse = z.object({
   events: z.array(z.intersection(z.object({ sequence: z.int() }), clusterEvent)).describe("Newest first"),
   next_before: z.int().nullable().describe("For the next page; null where there are no more"),
 });
 
-const electionsAnswer = z.object({
+const electionsResponse = z.object({
   leader: z.string().nullable(),
   term: z.int(),
-  elections: eventsAnswer.shape.events,
+  elections: eventsResponse.shape.events,
   next_before: z.int().nullable(),
 });
 
-const findingsAnswer = z.object({
+const findingsResponse = z.object({
   answered_by: z.string().describe("The leader sees more than the others, which only say where there is none"),
   findings: z.array(
     z.object({
@@ -60,10 +60,10 @@ export function eventRoutes(parent: FastifyInstance, deps: AppDeps): void {
         summary: "Elections and changes of the cluster, newest first",
         description: "The latest 1000 are kept. Each election, join, promotion and removal is there once.",
         querystring: eventsQuery,
-        response: { 200: eventsAnswer, ...problemAnswers(400, 503) },
+        response: { 200: eventsResponse, ...problemAnswers(400, 503) },
       },
     },
-    ({ query }) => eventsPage(deps, query),
+    ({ query }) => readEventsPage(deps, query),
   );
   app.get(
     "/admin/cluster/election-history",
@@ -72,12 +72,12 @@ export function eventRoutes(parent: FastifyInstance, deps: AppDeps): void {
         tags: ["admin"],
         summary: "Past elections with terms, times and causes, newest first",
         querystring: eventsQuery.omit({ type: true }),
-        response: { 200: electionsAnswer, ...problemAnswers(400, 401, 403, 503) },
+        response: { 200: electionsResponse, ...problemAnswers(400, 401, 403, 503) },
       },
     },
     async ({ query }) => {
-      const { leader, term } = clusterOf(deps).standing();
-      const { events, next_before } = await eventsPage(deps, { ...query, type: "election" });
+      const { leader, term } = getCluster(deps).standing();
+      const { events, next_before } = await readEventsPage(deps, { ...query, type: "election" });
       return { leader, term, elections: events, next_before };
     },
   );
@@ -88,12 +88,12 @@ export function eventRoutes(parent: FastifyInstance, deps: AppDeps): void {
         tags: ["cluster"],
         summary: "What this node finds wrong with the cluster",
         description: "From memory: a look every 10 s on the leader. quorumkit-node recover asks every node.",
-        response: { 200: findingsAnswer, ...problemAnswers(503) },
+        response: { 200: findingsResponse, ...problemAnswers(503) },
       },
     },
     async () => ({
       answered_by: nodeId,
-      backups: await backupsOf(deps),
+      backups: await getBackupStatus(deps),
       findings: deps.recovery.findings.map(({ since, evidence, ...finding }) => ({
         ...finding,
         evidence: [...evidence],
@@ -116,17 +116,17 @@ export function eventRoutes(parent: FastifyInstance, deps: AppDeps): void {
     },
     async ({ body: { events } }) => {
       const common = { type: "recovery", written_by: nodeId } as const;
-      await clusterOf(deps).record(events.map((event) => ({ ...common, ...event })));
+      await getCluster(deps).record(events.map((event) => ({ ...common, ...event })));
       return { accepted: events.length };
     },
   );
 }
 
-async function eventsPage(
+async function readEventsPage(
   deps: AppDeps,
   { limit, type, before }: z.output<typeof eventsQuery>,
-): Promise<z.input<typeof eventsAnswer>> {
-  const events = await clusterOf(deps).events({
+): Promise<z.input<typeof eventsResponse>> {
+  const events = await getCluster(deps).events({
     limit,
     ...(type === undefined ? {} : { types: [type] }),
     ...(before === undefined ? {} : { before }),
@@ -138,7 +138,7 @@ async function eventsPage(
 }
 
 /** Reads this node's local copy of the state, so it works without a quorum. */
-async function backupsOf({ config, store }: AppDeps): Promise<z.input<typeof findingsAnswer>["backups"]> {
+async function getBackupStatus({ config, store }: AppDeps): Promise<z.input<typeof findingsResponse>["backups"]> {
   if (!config.current.backup.enabled) return null;
   const { last_success, covered_until, last_verified } = await readLatestBackup(store);
   return { last_success, covered_until, last_verified };

@@ -10,7 +10,7 @@ import { problemAnswers } from "../http/problem.ts";
 import type { AppDeps } from "./deps.ts";
 import { timestamp } from "./shared.ts";
 
-const faultToleranceAnswer = z.object({
+const faultToleranceResponse = z.object({
   node_id: z.string(),
   enabled: z.boolean(),
   overridden: z
@@ -73,14 +73,14 @@ const faultToleranceAnswer = z.object({
   }),
 });
 
-const healthAnswer = z.object({
+const healthResponse = z.object({
   status: z.enum(["healthy", "degraded", "off"]),
   score: z.number().nullable(),
   threshold: z.number(),
   reasons: z.array(z.string()),
 });
 
-const switchAnswer = z.object({
+const switchResponse = z.object({
   enabled: z.boolean(),
   outcome: z.enum(["written", "memory", "unchanged"]),
   detail: z.string(),
@@ -91,7 +91,7 @@ const switchAnswer = z.object({
 
 const tags = ["fault-tolerance"];
 /** The disruption budget is read only for display, so the timeout is short. */
-const budgetMilliseconds = 1_000;
+const budgetReadTimeoutMs = 1_000;
 
 export function faultToleranceRoutes(parent: FastifyInstance, deps: AppDeps): void {
   const app = parent.withTypeProvider<ZodTypeProvider>();
@@ -102,11 +102,11 @@ export function faultToleranceRoutes(parent: FastifyInstance, deps: AppDeps): vo
       schema: {
         tags,
         summary: "Healing, budget, retries, redundancy and adaptation of this node",
-        response: { 200: faultToleranceAnswer, ...problemAnswers(401, 403) },
+        response: { 200: faultToleranceResponse, ...problemAnswers(401, 403) },
       },
     },
     async () => {
-      const holder = within(faultTolerance.budget.holder(deps.store), budgetMilliseconds).catch(() => null);
+      const holder = within(faultTolerance.budget.holder(deps.store), budgetReadTimeoutMs).catch(() => null);
       return faultToleranceBody(identity.nodeId, faultTolerance, await holder);
     },
   );
@@ -116,7 +116,7 @@ export function faultToleranceRoutes(parent: FastifyInstance, deps: AppDeps): vo
       schema: {
         tags,
         summary: "Health as self-healing sees it",
-        response: { 200: healthAnswer, ...problemAnswers(401, 403) },
+        response: { 200: healthResponse, ...problemAnswers(401, 403) },
       },
     },
     () => healthBody(faultTolerance),
@@ -137,7 +137,7 @@ function switchRoute(parent: FastifyInstance, deps: AppDeps, name: "disable" | "
         summary: enabled ? "Switch fault tolerance on" : "Switch fault tolerance off",
         description:
           "Written into the config file (of several, the last), comments kept, and read again. Where the file can't be written, the switch holds until the next reload, and the answer says so.",
-        response: { 200: switchAnswer, ...problemAnswers(401, 403, 422) },
+        response: { 200: switchResponse, ...problemAnswers(401, 403, 422) },
       },
     },
     async () => {
@@ -163,10 +163,10 @@ function faultToleranceBody(
   nodeId: string,
   tolerance: FaultTolerance,
   holder: DisruptionRecord | null,
-): z.input<typeof faultToleranceAnswer> {
+): z.input<typeof faultToleranceResponse> {
   const { settings, healing, watches, adapter, retrier, overrides } = tolerance;
   const { health } = healing;
-  const figures = watches.tracker.figures();
+  const stats = watches.tracker.figures();
   const { running } = healing;
   const { stability } = adapter;
   return {
@@ -187,8 +187,8 @@ function faultToleranceBody(
             })),
           },
     healing: {
-      attempts: figures.healing.attempts,
-      successes: figures.healing.successes,
+      attempts: stats.healing.attempts,
+      successes: stats.healing.successes,
       success_rate: watches.tracker.successRate,
       running:
         running === null
@@ -223,12 +223,12 @@ function faultToleranceBody(
   };
 }
 
-function healthBody({ settings, healing }: FaultTolerance): z.input<typeof healthAnswer> {
+function healthBody({ settings, healing }: FaultTolerance): z.input<typeof healthResponse> {
   const { health } = healing;
   const { threshold } = settings.healing;
   if (!settings.features.self_healing || health === null) {
-    const why = settings.features.self_healing ? "health was not looked at yet" : "self-healing is off";
-    return { status: settings.features.self_healing ? "healthy" : "off", score: null, threshold, reasons: [why] };
+    const reason = settings.features.self_healing ? "health was not looked at yet" : "self-healing is off";
+    return { status: settings.features.self_healing ? "healthy" : "off", score: null, threshold, reasons: [reason] };
   }
   const reasons = health.checks.flatMap(({ reason }) => (reason === null ? [] : [reason]));
   return { status: health.score < threshold ? "degraded" : "healthy", score: health.score, threshold, reasons };

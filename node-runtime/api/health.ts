@@ -5,12 +5,12 @@ import type { FastifyInstance } from "fastify";
 import type { ZodTypeProvider } from "fastify-type-provider-zod";
 import { z } from "zod";
 import { problemAnswers } from "../http/problem.ts";
-import { type AppDeps, clusterOf } from "./deps.ts";
-import { allChecks, livenessOf, worst } from "./judgement.ts";
-import { healthAnswer } from "./probes.ts";
-import { activityOf, timestamp, uptimeSeconds } from "./shared.ts";
+import { type AppDeps, getCluster } from "./deps.ts";
+import { runAllChecks, evaluateLiveness, worstStatus } from "./judgement.ts";
+import { healthResponse } from "./probes.ts";
+import { getWorkloadActivity, timestamp, uptimeSeconds } from "./shared.ts";
 
-const detailedAnswer = healthAnswer.extend({
+const detailedResponse = healthResponse.extend({
   system: z.string(),
   version: z.string(),
   phase: z.string(),
@@ -25,7 +25,7 @@ const detailedAnswer = healthAnswer.extend({
   activity: z.record(z.string(), z.unknown()),
 });
 
-const dbAnswer = z.object({
+const dbResponse = z.object({
   status: z.enum(["healthy", "unhealthy"]),
   engine: z.string(),
   revision: z.int(),
@@ -43,7 +43,7 @@ const dbAnswer = z.object({
   }),
 });
 
-const logAnswer = z.object({
+const logResponse = z.object({
   status: z.enum(["healthy", "unhealthy"]),
   first_index: z.int().describe("Oldest revision that a watch can start from"),
   last_index: z.int(),
@@ -52,7 +52,7 @@ const logAnswer = z.object({
   size_bytes: z.int().nullable(),
 });
 
-const resourcesAnswer = z.object({
+const resourcesResponse = z.object({
   cpu: z.object({ cores: z.int(), load_1m: z.number(), user_seconds: z.number(), system_seconds: z.number() }),
   memory: z.object({
     rss_bytes: z.int(),
@@ -73,10 +73,10 @@ export function healthRoutes(parent: FastifyInstance, deps: AppDeps): void {
   const { identity, state, store } = deps;
   app.get(
     "/api/v1/health/detailed",
-    { config: { always: true }, schema: { tags, summary: "Every check", response: { 200: detailedAnswer } } },
+    { config: { always: true }, schema: { tags, summary: "Every check", response: { 200: detailedResponse } } },
     async () => {
-      const [{ status, reasons }, checks] = await Promise.all([livenessOf(deps), allChecks(deps)]);
-      const summary = worst(checks);
+      const [{ status, reasons }, checks] = await Promise.all([evaluateLiveness(deps), runAllChecks(deps)]);
+      const summary = worstStatus(checks);
       return {
         status: status === "unhealthy" ? status : summary,
         node_id: identity.nodeId,
@@ -86,13 +86,13 @@ export function healthRoutes(parent: FastifyInstance, deps: AppDeps): void {
         version: identity.version,
         phase: state.phase,
         checks,
-        activity: await activityOf(deps),
+        activity: await getWorkloadActivity(deps),
       };
     },
   );
   app.get(
     "/api/health/db",
-    { schema: { tags, summary: "The database", response: { 200: dbAnswer, ...problemAnswers(503) } } },
+    { schema: { tags, summary: "The database", response: { 200: dbResponse, ...problemAnswers(503) } } },
     async () => {
       const { healthy, lastError, commitLatency: latency, ...status } = await store.status();
       return {
@@ -116,7 +116,7 @@ export function healthRoutes(parent: FastifyInstance, deps: AppDeps): void {
   );
   app.get(
     "/api/health/log",
-    { schema: { tags, summary: "The log of revisions", response: { 200: logAnswer, ...problemAnswers(503) } } },
+    { schema: { tags, summary: "The log of revisions", response: { 200: logResponse, ...problemAnswers(503) } } },
     async () => {
       const status = await store.status();
       const first = Math.max(status.compactRevision, 1);
@@ -125,19 +125,19 @@ export function healthRoutes(parent: FastifyInstance, deps: AppDeps): void {
         first_index: first,
         last_index: status.revision,
         entries: Math.max(0, status.revision - first + 1),
-        term: clusterOf(deps).standing().term,
+        term: getCluster(deps).standing().term,
         size_bytes: status.walBytes,
       };
     },
   );
   app.get(
     "/api/health/resources",
-    { schema: { tags, summary: "Resources in use", response: { 200: resourcesAnswer } } },
-    () => resources(deps),
+    { schema: { tags, summary: "Resources in use", response: { 200: resourcesResponse } } },
+    () => readResourceUsage(deps),
   );
 }
 
-async function resources({ config, loop, meter }: AppDeps) {
+async function readResourceUsage({ config, loop, meter }: AppDeps) {
   const path = config.current.storage.dataDir;
   const memory = process.memoryUsage();
   const cpu = process.cpuUsage();

@@ -21,7 +21,7 @@ const healthy: StoreStatus = {
 };
 
 /** Creates a node with a stubbed store and event loop. */
-async function nodeWith(
+async function createStubNode(
   status: () => Promise<StoreStatus>,
   loop = { stuck: false, delay: { meanMilliseconds: 0, maximumMilliseconds: 0 } },
 ) {
@@ -39,14 +39,14 @@ async function nodeWith(
   });
   const app = await buildApp({ ...node.deps, loop: { ...loop, lateMilliseconds: 0 } });
   const get = async (path: string) => {
-    const answer = await app.inject(path);
-    return { status: answer.statusCode, body: JSON.parse(answer.body) as { reasons: string[]; status?: string } };
+    const response = await app.inject(path);
+    return { status: response.statusCode, body: JSON.parse(response.body) as { reasons: string[]; status?: string } };
   };
   return { node, store, get };
 }
 
 test("before the store is open, startup and readiness fail, liveness passes, and other routes are unavailable", async () => {
-  const { node, get } = await nodeWith(() => Promise.resolve(healthy));
+  const { node, get } = await createStubNode(() => Promise.resolve(healthy));
   node.deps.state.starting("store");
   assert.equal((await get("/api/v1/startup")).status, 503);
   const ready = await get("/api/v1/ready");
@@ -60,7 +60,7 @@ test("before the store is open, startup and readiness fail, liveness passes, and
 
 test("a store that temporarily rejects writes fails readiness but not liveness", async () => {
   const lastError = { code: "store_unavailable", message: "disk full", at: new Date() };
-  const { node, store, get } = await nodeWith(() => Promise.resolve({ ...healthy, healthy: false, lastError }));
+  const { node, store, get } = await createStubNode(() => Promise.resolve({ ...healthy, healthy: false, lastError }));
   node.deps.store.open(store);
   node.deps.state.ready();
   const ready = await get("/api/v1/ready");
@@ -77,7 +77,7 @@ test("stays ready to serve reads if no other node would accept writes either", a
     { ...healthy, healthy: false, lastError: failure("no_space") },
     { ...healthy, healthy: false, lastError: failure("corrupt_alarm") },
   ]) {
-    const { node, store, get } = await nodeWith(() => Promise.resolve(status));
+    const { node, store, get } = await createStubNode(() => Promise.resolve(status));
     node.deps.store.open(store);
     node.deps.state.ready();
     const ready = await get("/api/v1/ready");
@@ -91,7 +91,7 @@ test("a closed store fails liveness, but corruption does not, because the node c
     [new StoreClosedError(), 503],
     [new StoreCorruptError("page 7 is damaged"), 200],
   ] as const) {
-    const { node, store, get } = await nodeWith(() => Promise.reject(error));
+    const { node, store, get } = await createStubNode(() => Promise.reject(error));
     node.deps.store.open(store);
     node.deps.state.ready();
     assert.equal((await get("/api/v1/ready")).status, 503);
@@ -103,7 +103,7 @@ test("a closed store fails liveness, but corruption does not, because the node c
 
 test("a stuck event loop fails liveness", async () => {
   const loop = { stuck: true, delay: { meanMilliseconds: 4_000, maximumMilliseconds: 9_000 } };
-  const { node, store, get } = await nodeWith(() => Promise.resolve(healthy), loop);
+  const { node, store, get } = await createStubNode(() => Promise.resolve(healthy), loop);
   node.deps.store.open(store);
   node.deps.state.ready();
   const alive = await get("/api/v1/health");
@@ -113,7 +113,7 @@ test("a stuck event loop fails liveness", async () => {
 
 test("becomes ready again when the store recovers", async () => {
   let now = healthy;
-  const { node, store, get } = await nodeWith(() => Promise.resolve(now));
+  const { node, store, get } = await createStubNode(() => Promise.resolve(now));
   node.deps.store.open(store);
   node.deps.state.ready();
   assert.equal((await get("/api/v1/ready")).status, 200);

@@ -25,19 +25,19 @@ interface HealthSources {
   certificates: Pick<CertificateSet, "health">;
 }
 
-const checkLimitMilliseconds = 2_000;
+const checkTimeoutMs = 2_000;
 
-type StoreJudgement =
+type StoreProbe =
   | { state: "not-open" }
   | { state: "open"; status: StoreStatus }
   | { state: "failed"; reason: string; closed: boolean };
 
-async function lookAtStore({ store, state }: Pick<HealthSources, "store" | "state">): Promise<StoreJudgement> {
+async function probeStore({ store, state }: Pick<HealthSources, "store" | "state">): Promise<StoreProbe> {
   if (store.opened === undefined) return { state: "not-open" };
   // The engine failure is more actionable than the store's connection error. The process restarts automatically.
   if (state.engineFailure !== undefined) return { state: "failed", reason: state.engineFailure, closed: false };
   try {
-    return { state: "open", status: await within(store.status(), checkLimitMilliseconds) };
+    return { state: "open", status: await within(store.status(), checkTimeoutMs) };
   } catch (error) {
     const reason = error instanceof Error ? error.message : String(error);
     return { state: "failed", reason, closed: error instanceof StoreClosedError };
@@ -45,18 +45,18 @@ async function lookAtStore({ store, state }: Pick<HealthSources, "store" | "stat
 }
 
 /** Checks this host's clock offset. A single node has no other clock to compare with. */
-function clockOf({ cluster }: Pick<HealthSources, "cluster">): HealthCheck {
+function checkClock({ cluster }: Pick<HealthSources, "cluster">): HealthCheck {
   return clockCheck(cluster?.current?.clockLead() ?? 0);
 }
 
 /** Health is unauthenticated, so the reason names no location. */
 async function backupCheck({ config, store }: Pick<HealthSources, "config" | "store">): Promise<HealthCheck[]> {
   if (!config.current.backup.enabled || store.opened === undefined) return [];
-  const latest = await within(readLatestBackup(store.opened), checkLimitMilliseconds).catch(() => undefined);
+  const latest = await within(readLatestBackup(store.opened), checkTimeoutMs).catch(() => undefined);
   return latest?.conflict == null ? [] : [{ name: "backups", status: "degraded", reason: backupConflict }];
 }
 
-function reasonsOf(checks: readonly HealthCheck[]): string[] {
+function collectReasons(checks: readonly HealthCheck[]): string[] {
   return checks.flatMap(({ reason }) => reason ?? []);
 }
 
@@ -69,31 +69,31 @@ function unhealthyReason(status: StoreStatus): string | undefined {
 }
 
 /** Evaluates whether the node should receive requests. For a ready node, `reasons` lists its limitations. */
-export async function judge(sources: HealthSources): Promise<{ ready: boolean; reasons: string[] }> {
+export async function evaluateReadiness(sources: HealthSources): Promise<{ ready: boolean; reasons: string[] }> {
   const { state, slot } = sources;
   const blocking = [...state.reasons];
-  const mild: string[] = [];
+  const warnings: string[] = [];
   if (state.phase === "ready") {
-    const found = await lookAtStore(sources);
-    if (found.state === "not-open") blocking.push("the store is not open");
-    else if (found.state === "failed") blocking.push(`the store does not answer: ${found.reason}`);
+    const probe = await probeStore(sources);
+    if (probe.state === "not-open") blocking.push("the store is not open");
+    else if (probe.state === "failed") blocking.push(`the store does not answer: ${probe.reason}`);
     else {
-      const reason = unhealthyReason(found.status);
-      const { engine, lastError } = found.status;
+      const reason = unhealthyReason(probe.status);
+      const { engine, lastError } = probe.status;
       const isShared = engine === "embedded" || sharedFailures.has(lastError?.code ?? "");
-      if (reason !== undefined) (isShared ? mild : blocking).push(reason);
-      mild.push(...reasonsOf(await backupCheck(sources)));
+      if (reason !== undefined) (isShared ? warnings : blocking).push(reason);
+      warnings.push(...collectReasons(await backupCheck(sources)));
     }
   }
-  if (!slot.available) mild.push(slot.reason);
-  return { ready: blocking.length === 0, reasons: [...blocking, ...mild] };
+  if (!slot.available) warnings.push(slot.reason);
+  return { ready: blocking.length === 0, reasons: [...blocking, ...warnings] };
 }
 
 /**
  * Evaluates liveness, which fails only if a restart would help. A full queue, a full disk or a drain does not fail it.
  * Neither does corruption: the node would not start again, and the readable data would become unavailable.
  */
-export async function livenessOf(
+export async function evaluateLiveness(
   sources: HealthSources,
 ): Promise<{ alive: boolean; status: HealthCheck["status"]; reasons: string[] }> {
   const { state, loop } = sources;
@@ -103,30 +103,30 @@ export async function livenessOf(
       `the event loop is stuck: ${Math.round(loop.delay.meanMilliseconds)} ms late on average, ${stuckMilliseconds} ms is the limit`,
     );
   }
-  const mild: string[] = [];
+  const warnings: string[] = [];
   if (state.phase === "ready") {
-    const found = await lookAtStore(sources);
-    if (found.state === "failed") (found.closed ? fatal : mild).push(`the store does not answer: ${found.reason}`);
-    if (found.state === "open") {
-      const reason = unhealthyReason(found.status);
-      const closed = found.status.lastError?.code === "store_closed";
-      if (reason !== undefined) (closed ? fatal : mild).push(reason);
-      mild.push(...reasonsOf(await backupCheck(sources)));
+    const probe = await probeStore(sources);
+    if (probe.state === "failed") (probe.closed ? fatal : warnings).push(`the store does not answer: ${probe.reason}`);
+    if (probe.state === "open") {
+      const reason = unhealthyReason(probe.status);
+      const closed = probe.status.lastError?.code === "store_closed";
+      if (reason !== undefined) (closed ? fatal : warnings).push(reason);
+      warnings.push(...collectReasons(await backupCheck(sources)));
     }
-    const { reason: clock } = clockOf(sources);
-    if (clock !== undefined) mild.push(clock);
+    const { reason: clock } = checkClock(sources);
+    if (clock !== undefined) warnings.push(clock);
   } else {
-    mild.push(...state.reasons);
+    warnings.push(...state.reasons);
   }
   const alive = fatal.length === 0;
   return {
     alive,
-    status: alive ? (mild.length === 0 ? "healthy" : "degraded") : "unhealthy",
-    reasons: [...fatal, ...mild],
+    status: alive ? (warnings.length === 0 ? "healthy" : "degraded") : "unhealthy",
+    reasons: [...fatal, ...warnings],
   };
 }
 
-export async function allChecks(sources: HealthSources): Promise<HealthCheck[]> {
+export async function runAllChecks(sources: HealthSources): Promise<HealthCheck[]> {
   const { loop, slot, config } = sources;
   const checks: HealthCheck[] = [
     await storeCheck(sources),
@@ -136,9 +136,9 @@ export async function allChecks(sources: HealthSources): Promise<HealthCheck[]> 
       details: { mean_delay_ms: loop.delay.meanMilliseconds, maximum_delay_ms: loop.delay.maximumMilliseconds },
     },
   ];
-  const refusal = refusalForReaders(config);
-  if (refusal !== undefined) {
-    checks.push({ name: "config", status: "degraded", reason: `the latest reload was refused: ${refusal}` });
+  const rejection = refusalForReaders(config);
+  if (rejection !== undefined) {
+    checks.push({ name: "config", status: "degraded", reason: `the latest reload was refused: ${rejection}` });
   } else {
     checks.push({ name: "config", status: "healthy", details: { generation: config.generation } });
   }
@@ -146,11 +146,11 @@ export async function allChecks(sources: HealthSources): Promise<HealthCheck[]> 
   const certificates = sources.certificates.health();
   if (certificates !== undefined) checks.push(certificates);
   const quorum = sources.cluster?.current?.quorumCheck();
-  if (quorum !== undefined) checks.push(quorum, clockOf(sources));
+  if (quorum !== undefined) checks.push(quorum, checkClock(sources));
   if (!slot.available) return [...checks, { name: slot.name, status: "degraded", reason: slot.reason }];
   if (sources.state.phase === "starting") return checks;
   try {
-    return [...checks, ...(await within(slot.workload.health(), checkLimitMilliseconds))];
+    return [...checks, ...(await within(slot.workload.health(), checkTimeoutMs))];
   } catch (error) {
     const reason = `its check failed: ${error instanceof Error ? error.message : String(error)}`;
     return [...checks, { name: slot.workload.name, status: "unhealthy", reason }];
@@ -158,12 +158,12 @@ export async function allChecks(sources: HealthSources): Promise<HealthCheck[]> 
 }
 
 async function storeCheck(sources: HealthSources): Promise<HealthCheck> {
-  const found = await lookAtStore(sources);
-  if (found.state === "not-open") return { name: "store", status: "unhealthy", reason: "it is not open yet" };
-  if (found.state === "failed") return { name: "store", status: "unhealthy", reason: found.reason };
-  const { engine, revision, keys, commitLatency } = found.status;
+  const probe = await probeStore(sources);
+  if (probe.state === "not-open") return { name: "store", status: "unhealthy", reason: "it is not open yet" };
+  if (probe.state === "failed") return { name: "store", status: "unhealthy", reason: probe.reason };
+  const { engine, revision, keys, commitLatency } = probe.status;
   const details = { engine, revision, keys, commit_p99_ms: commitLatency.p99Milliseconds };
-  const reason = unhealthyReason(found.status);
+  const reason = unhealthyReason(probe.status);
   return {
     name: "store",
     status: reason === undefined ? "healthy" : "unhealthy",
@@ -172,7 +172,7 @@ async function storeCheck(sources: HealthSources): Promise<HealthCheck> {
   };
 }
 
-export function worst(checks: readonly HealthCheck[]): HealthCheck["status"] {
+export function worstStatus(checks: readonly HealthCheck[]): HealthCheck["status"] {
   if (checks.some(({ status }) => status === "unhealthy")) return "unhealthy";
   return checks.some(({ status }) => status === "degraded") ? "degraded" : "healthy";
 }

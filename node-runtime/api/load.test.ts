@@ -30,7 +30,7 @@ const busy: LoadSample = {
   tasks: { pending: 4, running: 0 },
 };
 
-async function ask(samples: readonly LoadSample[]): Promise<unknown> {
+async function fetchLoad(samples: readonly LoadSample[]): Promise<unknown> {
   const app = fastify();
   app.setValidatorCompiler(validatorCompiler);
   app.setSerializerCompiler(serializerCompiler);
@@ -42,7 +42,7 @@ async function ask(samples: readonly LoadSample[]): Promise<unknown> {
 }
 
 test("each series has one value per timestamp", async () => {
-  assert.deepEqual(await ask([quiet, busy]), {
+  assert.deepEqual(await fetchLoad([quiet, busy]), {
     interval_seconds: 5,
     window_seconds: 900,
     times: ["2026-01-31T12:00:00.000Z", "2026-01-31T12:00:05.000Z"],
@@ -60,7 +60,7 @@ test("each series has one value per timestamp", async () => {
 });
 
 test("the series are empty before the first sample", async () => {
-  const answer = (await ask([])) as Record<string, unknown>;
-  assert.deepEqual(answer["times"], []);
-  assert.equal(answer["tasks"], null);
+  const response = (await fetchLoad([])) as Record<string, unknown>;
+  assert.deepEqual(response["times"], []);
+  assert.equal(response["tasks"], null);
 });

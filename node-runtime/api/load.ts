@@ -5,26 +5,26 @@ import { z } from "zod";
 import { problemAnswers } from "../http/problem.ts";
 import { intervalSeconds, type LoadSample, type LoadSampler, windowSeconds } from "../load/sampler.ts";
 
-const figures = z.array(z.number());
-const nullableFigures = z.array(z.number().nullable());
+const series = z.array(z.number());
+const nullableSeries = z.array(z.number().nullable());
 
-const loadAnswer = z.object({
+const loadResponse = z.object({
   interval_seconds: z.number().describe("Time between two samples"),
   window_seconds: z.number().describe("How far the samples reach back at most"),
   times: z.array(z.iso.datetime()).describe("End of each sample, oldest first"),
-  requests_per_second: figures.describe("Answers sent, those to the status page among them"),
-  error_share: nullableFigures.describe("Answers of status 500 and above among all, 0 to 1; null without an answer"),
-  latency_p50_ms: nullableFigures.describe(
+  requests_per_second: series.describe("Answers sent, those to the status page among them"),
+  error_share: nullableSeries.describe("Answers of status 500 and above among all, 0 to 1; null without an answer"),
+  latency_p50_ms: nullableSeries.describe(
     "Half of the answers took at most this long; streams and long polls left out",
   ),
-  latency_p95_ms: nullableFigures.describe("95 % of the answers took at most this long"),
-  commits_per_second: nullableFigures.describe("Durable commits of the store; null while it is not open"),
-  cpu_share: figures.describe("CPU time of the process per time; 1 is one core used in full"),
-  rss_bytes: figures.describe("Memory of the process"),
-  event_loop_mean_delay_ms: figures,
-  event_loop_maximum_delay_ms: figures,
+  latency_p95_ms: nullableSeries.describe("95 % of the answers took at most this long"),
+  commits_per_second: nullableSeries.describe("Durable commits of the store; null while it is not open"),
+  cpu_share: series.describe("CPU time of the process per time; 1 is one core used in full"),
+  rss_bytes: series.describe("Memory of the process"),
+  event_loop_mean_delay_ms: series,
+  event_loop_maximum_delay_ms: series,
   tasks: z
-    .record(z.string(), nullableFigures)
+    .record(z.string(), nullableSeries)
     .nullable()
     .describe("Tasks by state at the end of each sample; null where the workload has none"),
 });
@@ -39,7 +39,7 @@ export function loadRoutes(parent: FastifyInstance, { load }: { load: Pick<LoadS
         tags: ["status"],
         summary: "Load of the last 15 minutes",
         description: "From memory: it begins anew with the process. The metrics port has the figures for keeping.",
-        response: { 200: loadAnswer, ...problemAnswers(401, 403) },
+        response: { 200: loadResponse, ...problemAnswers(401, 403) },
       },
     },
     (_request, reply) => {
@@ -50,12 +50,12 @@ export function loadRoutes(parent: FastifyInstance, { load }: { load: Pick<LoadS
 }
 
 /** Builds one series per metric, all of the same length. @param samples oldest first */
-function loadReport(samples: readonly LoadSample[]): z.infer<typeof loadAnswer> {
+function loadReport(samples: readonly LoadSample[]): z.infer<typeof loadResponse> {
   const column = (value: (sample: LoadSample) => number): number[] => samples.map((sample) => rounded(value(sample)));
   const nullable = (value: (sample: LoadSample) => number | null | undefined): (number | null)[] =>
     samples.map((sample) => {
-      const figure = value(sample) ?? null;
-      return figure === null ? null : rounded(figure);
+      const measured = value(sample) ?? null;
+      return measured === null ? null : rounded(measured);
     });
   const states = [...new Set(samples.flatMap(({ tasks }) => Object.keys(tasks ?? {})))];
   return {

@@ -7,7 +7,7 @@ export class NodeState {
   #phase: Phase = "starting";
   #step = "config";
   #waiting: readonly string[] = [];
-  #whyRemoved = "";
+  #removalReason = "";
   #engineFailure: string | undefined;
 
   #stopAnnouncedUntil = 0;
@@ -44,7 +44,7 @@ export class NodeState {
       case "ready":
         return [];
       case "removed":
-        return [this.#whyRemoved];
+        return [this.#removalReason];
       case "draining":
         return ["draining: the node is about to stop"];
       case "stopped":
@@ -84,7 +84,7 @@ export class NodeState {
 
   /** Records that the node left or was removed from its cluster. It then serves only probes until it stops. */
   leave(reason: string): void {
-    this.#whyRemoved = reason;
+    this.#removalReason = reason;
     if (this.#phase !== "stopped" && this.#phase !== "draining") this.#phase = "removed";
   }
 

@@ -16,9 +16,9 @@ interface OpenApi {
 
 for (const system of describedSystems) {
   test(`the ${system} document in docs/ matches what its nodes serve`, async () => {
-    const made: unknown = JSON.parse(await openApiText(system));
+    const generated: unknown = JSON.parse(await openApiText(system));
     const checkedIn: unknown = JSON.parse(await readFile(openApiFile(system), "utf8"));
-    assert.deepEqual(checkedIn, made, "run: node toolchain/release/codegen/write-openapi.ts");
+    assert.deepEqual(checkedIn, generated, "run: node toolchain/release/codegen/write-openapi.ts");
   });
 }
 

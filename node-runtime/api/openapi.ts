@@ -11,10 +11,7 @@ import { ApiProblem } from "../http/problem.ts";
 const openApiPath = "/api/v1/openapi.json";
 
 /** OpenAPI has no wildcard path segment, so the wildcard becomes the parameter `key`. */
-function namedWildcard({
-  schema,
-  url,
-}: ReturnType<typeof jsonSchemaTransform>): ReturnType<typeof jsonSchemaTransform> {
+function nameWildcard({ schema, url }: ReturnType<typeof jsonSchemaTransform>): ReturnType<typeof jsonSchemaTransform> {
   if (!url.endsWith("/*")) return { schema, url };
   const renamed = JSON.parse(JSON.stringify(schema).replaceAll('"*"', '"key"')) as typeof schema;
   return { schema: renamed, url: url.replace(/\*$/, ":key") };
@@ -28,16 +25,16 @@ type Security = Record<string, string[]>[];
  * for every config, so routes that only `security.auth` protects also list anonymous access. The permission goes in the list
  * that OpenAPI 3.1 provides for role names.
  */
-function securityOf({ url, method, config, preValidation }: RouteOptions, gate: PeerGate): Security {
+function getSecurity({ url, method, config, preValidation }: RouteOptions, gate: PeerGate): Security {
   if (preValidation === gate.hooks.preValidation) return [{ node: [] }];
   const needed = (auth: boolean): string | undefined =>
     permissionFor(accessOf(url, config?.access), [method].flat()[0] ?? "GET", auth);
   const permission = needed(true);
   if (permission === undefined) return [];
-  const wanted = [config?.permission ?? permission];
+  const scopes = [config?.permission ?? permission];
   return [
-    { bearer: wanted },
-    { apiKey: wanted },
+    { bearer: scopes },
+    { apiKey: scopes },
     ...(config?.peers === true ? [{ node: [] }] : []),
     ...(needed(false) === undefined ? [{}] : []),
   ];
@@ -89,8 +86,8 @@ export async function registerOpenApi(
       ],
     },
     transform: (document) => {
-      const { schema, url } = namedWildcard(jsonSchemaTransform(document));
-      return { schema: { ...schema, security: securityOf(document.route, formation.gate) }, url };
+      const { schema, url } = nameWildcard(jsonSchemaTransform(document));
+      return { schema: { ...schema, security: getSecurity(document.route, formation.gate) }, url };
     },
     transformObject: jsonSchemaTransformObject,
   });

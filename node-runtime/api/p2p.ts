@@ -9,7 +9,7 @@ const tags = ["p2p"];
 const timestamp = z.iso.datetime();
 const nodeId = z.string().nullable().describe("Null where it is not known whose peer id this is");
 
-export const p2pPeersAnswer = z.object({
+export const p2pPeersResponse = z.object({
   peers: z.array(
     z.object({
       peer_id: z.string(),
@@ -23,7 +23,7 @@ export const p2pPeersAnswer = z.object({
   ),
 });
 
-export const p2pBootstrapAnswer = z.object({
+export const p2pBootstrapResponse = z.object({
   targets: z.array(
     z.object({
       source: z.enum(["bootstrap", "cluster-peers", "members", "discovery"]).describe("Who named it"),
@@ -38,7 +38,7 @@ export const p2pBootstrapAnswer = z.object({
   ),
 });
 
-export const p2pStatusAnswer = z.object({
+export const p2pStatusResponse = z.object({
   enabled: z.boolean(),
   peer_id: z.string().nullable(),
   listening: z.array(z.string()),
@@ -65,7 +65,7 @@ export function p2pRoutes(parent: FastifyInstance, { p2p }: { p2p: P2pView }): v
   const config = { always: true } as const;
   app.get(
     "/api/v1/p2p/peers",
-    { config, schema: { tags, summary: "Connected peers", response: { 200: p2pPeersAnswer } } },
+    { config, schema: { tags, summary: "Connected peers", response: { 200: p2pPeersResponse } } },
     async () => ({
       peers: (await p2p.peers()).map((peer) => ({
         peer_id: peer.peerId,
@@ -74,7 +74,7 @@ export function p2pRoutes(parent: FastifyInstance, { p2p }: { p2p: P2pView }): v
         direction: peer.direction,
         trusted: peer.trusted,
         latency_ms: peer.latencyMilliseconds,
-        connected_at: isoOf(peer.openedAt),
+        connected_at: toIsoString(peer.openedAt),
       })),
     }),
   );
@@ -82,7 +82,7 @@ export function p2pRoutes(parent: FastifyInstance, { p2p }: { p2p: P2pView }): v
     "/api/v1/p2p/bootstrap",
     {
       config,
-      schema: { tags, summary: "Peers that are called, and how that went", response: { 200: p2pBootstrapAnswer } },
+      schema: { tags, summary: "Peers that are called, and how that went", response: { 200: p2pBootstrapResponse } },
     },
     async () => ({
       targets: (await p2p.targets()).map((target) => ({
@@ -93,13 +93,13 @@ export function p2pRoutes(parent: FastifyInstance, { p2p }: { p2p: P2pView }): v
         state: target.state,
         attempts: target.attempts,
         last_error: target.lastError,
-        next_attempt_at: target.nextAttemptAt === null ? null : isoOf(target.nextAttemptAt),
+        next_attempt_at: target.nextAttemptAt === null ? null : toIsoString(target.nextAttemptAt),
       })),
     }),
   );
   app.get(
     "/api/v1/p2p/status",
-    { config, schema: { tags, summary: "The libp2p host", response: { 200: p2pStatusAnswer } } },
+    { config, schema: { tags, summary: "The libp2p host", response: { 200: p2pStatusResponse } } },
     async () => {
       const { worker, totals, ...status } = await p2p.status();
       return {
@@ -114,8 +114,10 @@ export function p2pRoutes(parent: FastifyInstance, { p2p }: { p2p: P2pView }): v
                 state: worker.phase,
                 restarts: worker.restarts,
                 last_failure:
-                  worker.lastFailure === null ? null : { ...worker.lastFailure, at: isoOf(worker.lastFailure.at) },
-                next_start_at: worker.nextStartAt === null ? null : isoOf(worker.nextStartAt),
+                  worker.lastFailure === null
+                    ? null
+                    : { ...worker.lastFailure, at: toIsoString(worker.lastFailure.at) },
+                next_start_at: worker.nextStartAt === null ? null : toIsoString(worker.nextStartAt),
               },
         connections: status.connections,
         membership_known: status.membershipKnown,
@@ -129,6 +131,6 @@ export function p2pRoutes(parent: FastifyInstance, { p2p }: { p2p: P2pView }): v
   );
 }
 
-function isoOf(milliseconds: number): string {
+function toIsoString(milliseconds: number): string {
   return new Date(milliseconds).toISOString();
 }

@@ -7,14 +7,14 @@ import { problemAnswers } from "../http/problem.ts";
 import type { AppDeps } from "./deps.ts";
 import { timestamp } from "./shared.ts";
 
-const share = z.number().nullable().describe("0 to 1; null where nothing was measured");
-const figure = z.number().nullable();
+const ratio = z.number().nullable().describe("0 to 1; null where nothing was measured");
+const measurement = z.number().nullable();
 
-const predictionAnswer = z.object({
+const predictionResponse = z.object({
   node_id: z.string(),
   enabled: z.boolean(),
   last_round: timestamp.nullable(),
-  accuracy: share,
+  accuracy: ratio,
   confirmed: z.int(),
   false_alarms: z.int(),
   missed: z.int(),
@@ -29,27 +29,27 @@ const predictionAnswer = z.object({
     }),
   ),
   suspicions: z.array(z.object({ node_id: z.string(), phi: z.number(), suspected: z.boolean() })),
-  signals: z.record(z.string(), figure).describe("The latest sample; null where there was nothing to measure"),
-  limits: z.record(z.string(), figure).describe("Where trouble begins"),
+  signals: z.record(z.string(), measurement).describe("The latest sample; null where there was nothing to measure"),
+  limits: z.record(z.string(), measurement).describe("Where trouble begins"),
 });
 
-const performanceAnswer = z.object({
+const performanceResponse = z.object({
   node_id: z.string(),
   enabled: z.boolean(),
   window_seconds: z.number(),
   points: z.int(),
   from: timestamp.nullable(),
   to: timestamp.nullable(),
-  requests_per_second: figure,
-  error_share: share,
-  latency_p50_ms: figure,
-  latency_p95_ms: figure,
-  commits_per_second: figure,
-  cpu_share: figure,
-  rss_bytes: figure,
-  event_loop_delay_ms: figure,
-  healing: z.object({ attempts: z.int(), successes: z.int(), success_rate: share, mean_seconds: figure }),
-  prediction_accuracy: share,
+  requests_per_second: measurement,
+  error_share: ratio,
+  latency_p50_ms: measurement,
+  latency_p95_ms: measurement,
+  commits_per_second: measurement,
+  cpu_share: measurement,
+  rss_bytes: measurement,
+  event_loop_delay_ms: measurement,
+  healing: z.object({ attempts: z.int(), successes: z.int(), success_rate: ratio, mean_seconds: measurement }),
+  prediction_accuracy: ratio,
   degraded: z.array(z.string()),
   baseline: z.record(z.string(), z.number()),
 });
@@ -65,7 +65,7 @@ export function predictionRoutes(parent: FastifyInstance, { faultTolerance, iden
       schema: {
         tags,
         summary: "Predictive detection on this node",
-        response: { 200: predictionAnswer, ...problemAnswers(401, 403) },
+        response: { 200: predictionResponse, ...problemAnswers(401, 403) },
       },
     },
     () => {
@@ -73,7 +73,7 @@ export function predictionRoutes(parent: FastifyInstance, { faultTolerance, iden
       return {
         node_id: identity.nodeId,
         enabled: faultTolerance.settings.features.predictive_detection,
-        last_round: timeOf(view.lastRound),
+        last_round: toTimestamp(view.lastRound),
         accuracy: view.accuracy,
         confirmed: view.confirmed,
         false_alarms: view.falseAlarms,
@@ -81,7 +81,7 @@ export function predictionRoutes(parent: FastifyInstance, { faultTolerance, iden
         predictions: view.predictions.map(({ signal, detector, confidence, at, expectedAt, reason }) => ({
           ...{ signal, detector, confidence, reason },
           at: new Date(at).toISOString(),
-          expected_at: timeOf(expectedAt),
+          expected_at: toTimestamp(expectedAt),
         })),
         suspicions: view.suspicions.map(({ nodeId: id, phi, suspected }) => ({ node_id: id, phi, suspected })),
         signals: { ...view.sample?.values },
@@ -95,40 +95,40 @@ export function predictionRoutes(parent: FastifyInstance, { faultTolerance, iden
       schema: {
         tags,
         summary: "Figures of the performance tracking window of this node",
-        response: { 200: performanceAnswer, ...problemAnswers(401, 403) },
+        response: { 200: performanceResponse, ...problemAnswers(401, 403) },
       },
     },
     () => {
-      const figures = watches.tracker.figures();
+      const stats = watches.tracker.figures();
       return {
         node_id: identity.nodeId,
         enabled: faultTolerance.settings.features.performance_tracking,
         window_seconds: faultTolerance.settings.trackingWindow / 1_000,
-        points: figures.points,
-        from: timeOf(figures.from),
-        to: timeOf(figures.to),
-        requests_per_second: figures.requestsPerSecond,
-        error_share: figures.errorShare,
-        latency_p50_ms: figures.latencyP50,
-        latency_p95_ms: figures.latencyP95,
-        commits_per_second: figures.commitsPerSecond,
-        cpu_share: figures.cpuShare,
-        rss_bytes: figures.rssBytes,
-        event_loop_delay_ms: figures.loopDelay,
+        points: stats.points,
+        from: toTimestamp(stats.from),
+        to: toTimestamp(stats.to),
+        requests_per_second: stats.requestsPerSecond,
+        error_share: stats.errorShare,
+        latency_p50_ms: stats.latencyP50,
+        latency_p95_ms: stats.latencyP95,
+        commits_per_second: stats.commitsPerSecond,
+        cpu_share: stats.cpuShare,
+        rss_bytes: stats.rssBytes,
+        event_loop_delay_ms: stats.loopDelay,
         healing: {
-          attempts: figures.healing.attempts,
-          successes: figures.healing.successes,
+          attempts: stats.healing.attempts,
+          successes: stats.healing.successes,
           success_rate: watches.tracker.successRate,
-          mean_seconds: figures.healing.meanSeconds,
+          mean_seconds: stats.healing.meanSeconds,
         },
         prediction_accuracy: detection.view().accuracy,
-        degraded: [...figures.degraded],
+        degraded: [...stats.degraded],
         baseline: { ...watches.tracker.baseline },
       };
     },
   );
 }
 
-function timeOf(milliseconds: number | null): string | null {
+function toTimestamp(milliseconds: number | null): string | null {
   return milliseconds === null ? null : new Date(milliseconds).toISOString();
 }

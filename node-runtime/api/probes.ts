@@ -2,13 +2,13 @@
 import type { FastifyInstance } from "fastify";
 import type { ZodTypeProvider } from "fastify-type-provider-zod";
 import { z } from "zod";
-import { type AppDeps, clusterOf } from "./deps.ts";
-import { judge, livenessOf } from "./judgement.ts";
+import { type AppDeps, getCluster } from "./deps.ts";
+import { evaluateReadiness, evaluateLiveness } from "./judgement.ts";
 import { timestamp, uptimeSeconds } from "./shared.ts";
 
-const startupAnswer = z.object({ started: z.boolean(), phase: z.string(), reasons: z.array(z.string()) });
+const startupResponse = z.object({ started: z.boolean(), phase: z.string(), reasons: z.array(z.string()) });
 
-const readyAnswer = z.object({
+const readyResponse = z.object({
   ready: z.boolean(),
   node_id: z.string(),
   system: z.string(),
@@ -33,7 +33,7 @@ const readyAnswer = z.object({
   version: z.string(),
 });
 
-export const healthAnswer = z.object({
+export const healthResponse = z.object({
   status: z.enum(["healthy", "degraded", "unhealthy"]),
   node_id: z.string(),
   uptime_seconds: z.number(),
@@ -50,11 +50,15 @@ export function probeRoutes(parent: FastifyInstance, deps: AppDeps): void {
     "/api/v1/startup",
     {
       config,
-      schema: { tags, summary: "Whether the start is complete", response: { 200: startupAnswer, 503: startupAnswer } },
+      schema: {
+        tags,
+        summary: "Whether the start is complete",
+        response: { 200: startupResponse, 503: startupResponse },
+      },
     },
     async (_request, reply) => {
-      const answer = { started: state.started, phase: state.phase, reasons: [...state.reasons] };
-      return reply.code(state.started ? 200 : 503).send(answer);
+      const body = { started: state.started, phase: state.phase, reasons: [...state.reasons] };
+      return reply.code(state.started ? 200 : 503).send(body);
     },
   );
   app.get(
@@ -66,11 +70,11 @@ export function probeRoutes(parent: FastifyInstance, deps: AppDeps): void {
         summary: "Whether requests should be sent here",
         description:
           "503 while the node starts, drains, or can't write though others could. Served before the store is open, too.",
-        response: { 200: readyAnswer, 503: readyAnswer },
+        response: { 200: readyResponse, 503: readyResponse },
       },
     },
     async (_request, reply) => {
-      const { ready, reasons } = await judge(deps);
+      const { ready, reasons } = await evaluateReadiness(deps);
       const { checksum, generation, lastReload: last } = deps.config;
       return reply
         .code(ready ? 200 : 503)
@@ -82,7 +86,7 @@ export function probeRoutes(parent: FastifyInstance, deps: AppDeps): void {
           reasons,
           waiting_for_members: state.waitingForMembers,
           handing_over: deps.keys.handingOver,
-          ...leadershipOf(deps),
+          ...getLeadership(deps),
           config: {
             checksum,
             generation,
@@ -101,11 +105,11 @@ export function probeRoutes(parent: FastifyInstance, deps: AppDeps): void {
         tags,
         summary: "Whether the process should be left alive",
         description: "503 where only a restart helps: the event loop is stuck, or the store has closed.",
-        response: { 200: healthAnswer, 503: healthAnswer },
+        response: { 200: healthResponse, 503: healthResponse },
       },
     },
     async (_request, reply) => {
-      const { alive, status, reasons } = await livenessOf(deps);
+      const { alive, status, reasons } = await evaluateLiveness(deps);
       return reply
         .code(alive ? 200 : 503)
         .header("cache-control", "no-store")
@@ -115,8 +119,8 @@ export function probeRoutes(parent: FastifyInstance, deps: AppDeps): void {
 }
 
 /** Returns the leader as this node sees it. Load balancers read it without a credential to route writes. */
-function leadershipOf(deps: AppDeps): { leader: string | null; term: number } {
+function getLeadership(deps: AppDeps): { leader: string | null; term: number } {
   if (deps.cluster !== undefined && deps.cluster.current === undefined) return { leader: null, term: 0 };
-  const { leader, term } = clusterOf(deps).standing();
+  const { leader, term } = getCluster(deps).standing();
   return { leader, term };
 }

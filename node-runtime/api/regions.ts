@@ -22,27 +22,27 @@ import type { Regions } from "../regions/index.ts";
 import { drill, failOver, type Say, switchTo } from "../regions/procedures.ts";
 import { clearSetAside, listSetAside } from "../regions/set-aside.ts";
 import { readState } from "../regions/state.ts";
-import { type AppDeps, clusterOf } from "./deps.ts";
-import { judge } from "./judgement.ts";
+import { type AppDeps, getCluster } from "./deps.ts";
+import { evaluateReadiness } from "./judgement.ts";
 
 const tags = ["regions"];
-const refusals = problemAnswers(401, 403, 409, 503);
-const linesType = "application/x-ndjson";
-const linesAnswer = (description: string) => ({
-  200: { description, content: { [linesType]: { schema: z.string() } } },
+const errorResponses = problemAnswers(401, 403, 409, 503);
+const ndjsonType = "application/x-ndjson";
+const ndjsonResponses = (description: string) => ({
+  200: { description, content: { [ndjsonType]: { schema: z.string() } } },
   ...problemAnswers(400),
-  ...refusals,
+  ...errorResponses,
 });
 
 export function regionRoutes(app: FastifyInstance, deps: AppDeps): void {
-  checkRoutes(app, deps);
-  lookRoutes(app, deps);
+  dnsCheckRoutes(app, deps);
+  inspectionRoutes(app, deps);
   streamRoute(app, deps);
   procedureRoutes(app, deps);
 }
 
 /** Rejects the requests of a scope, before their body is read, unless this region is the primary. */
-export function onlyAtPrimary(app: FastifyInstance, { regions }: AppDeps): void {
+export function requirePrimaryRegion(app: FastifyInstance, { regions }: AppDeps): void {
   if (regions === undefined) return;
   const { standing } = regions.region;
   app.addHook("onRequest", async (request, reply) => {
@@ -64,23 +64,23 @@ export function onlyAtPrimary(app: FastifyInstance, { regions }: AppDeps): void 
   });
 }
 
-function checkRoutes(parent: FastifyInstance, deps: AppDeps): void {
-  const answer = z.object({ ok: z.boolean() });
+function dnsCheckRoutes(parent: FastifyInstance, deps: AppDeps): void {
+  const response = z.object({ ok: z.boolean() });
   const standing = deps.regions?.region.standing;
-  const hasQuorum = () => clusterOf(deps).standing().leader !== null;
+  const hasQuorum = () => getCluster(deps).standing().leader !== null;
   const checks = [
     [regionChecks.primary, "Whether this region takes writes", () => !standing || standing.held() !== undefined],
     [regionChecks.readable, "Whether this region has all data", () => !standing || Boolean(standing.state?.position)],
   ] as const;
-  for (const [path, summary, holds] of checks) {
+  for (const [path, summary, passes] of checks) {
     parent.get(
       path,
       {
         config: { always: true, access: "public", saysNo: true },
-        schema: { tags, summary, description: "For health checks of DNS.", response: { 200: answer, 503: answer } },
+        schema: { tags, summary, description: "For health checks of DNS.", response: { 200: response, 503: response } },
       },
       async (_request, reply) => {
-        const ok = (await judge(deps)).ready && hasQuorum() && holds();
+        const ok = (await evaluateReadiness(deps)).ready && hasQuorum() && passes();
         return reply
           .code(ok ? 200 : 503)
           .header("cache-control", "no-store")
@@ -90,16 +90,18 @@ function checkRoutes(parent: FastifyInstance, deps: AppDeps): void {
   }
 }
 
-function lookRoutes(parent: FastifyInstance, deps: AppDeps): void {
+function inspectionRoutes(parent: FastifyInstance, deps: AppDeps): void {
   const app = parent.withTypeProvider<ZodTypeProvider>();
-  const about = <Answer extends z.ZodType>(summary: string, answer: Answer) => ({
+  const routeOptions = <Body extends z.ZodType>(summary: string, response: Body) => ({
     config: { access: "admin", untimed: true, audited: false } as const,
-    schema: { tags, summary, response: { 200: answer, ...refusals } },
+    schema: { tags, summary, response: { 200: response, ...errorResponses } },
   });
-  app.get(regionsPath, about("All regions, as this one sees them", overviewForm), () => regionsOf(deps).overview());
-  app.get(`${regionsPath}/status`, about("This region", statusForm), () => regionsOf(deps).region.status());
-  app.get(`${regionsPath}/digest`, about("Digest of the keys and tasks of this region", digestForm), () =>
-    digestOfCopy(regionsOf(deps).region.parts.store),
+  app.get(regionsPath, routeOptions("All regions, as this one sees them", overviewForm), () =>
+    requireRegions(deps).overview(),
+  );
+  app.get(`${regionsPath}/status`, routeOptions("This region", statusForm), () => requireRegions(deps).region.status());
+  app.get(`${regionsPath}/digest`, routeOptions("Digest of the keys and tasks of this region", digestForm), () =>
+    digestOfCopy(requireRegions(deps).region.parts.store),
   );
   app.get(
     `${regionsPath}/set-aside`,
@@ -108,10 +110,10 @@ function lookRoutes(parent: FastifyInstance, deps: AppDeps): void {
       schema: {
         ...{ tags, summary: "Writes of this region that a failover left behind" },
         querystring: z.strictObject({ cursor: z.string().max(100).optional() }),
-        response: { 200: setAsideForm, ...problemAnswers(400), ...refusals },
+        response: { 200: setAsideForm, ...problemAnswers(400), ...errorResponses },
       },
     },
-    ({ query }) => listSetAside(regionsOf(deps).region.parts.store, query.cursor),
+    ({ query }) => listSetAside(requireRegions(deps).region.parts.store, query.cursor),
   );
   app.delete(
     `${regionsPath}/set-aside`,
@@ -120,11 +122,11 @@ function lookRoutes(parent: FastifyInstance, deps: AppDeps): void {
       schema: {
         ...{ tags, summary: "Forget them" },
         querystring: z.strictObject({ count: z.coerce.number().int().min(0).describe("How many the caller has seen") }),
-        response: { 200: z.object({ cleared: z.int() }), ...problemAnswers(400), ...refusals },
+        response: { 200: z.object({ cleared: z.int() }), ...problemAnswers(400), ...errorResponses },
       },
     },
     async ({ query: { count } }) => {
-      if (await clearSetAside(regionsOf(deps).region.parts.store, count)) return { cleared: count };
+      if (await clearSetAside(requireRegions(deps).region.parts.store, count)) return { cleared: count };
       throw new ApiProblem(
         "conflict",
         `there are not ${count} writes set aside, or more are being set aside; list them again`,
@@ -141,26 +143,26 @@ function streamRoute(parent: FastifyInstance, deps: AppDeps): void {
       schema: {
         ...{ tags, summary: "Every change after a position, for a standby" },
         body: z.strictObject({ epoch: z.int(), position: positionForm.nullable() }),
-        response: linesAnswer(
+        response: ndjsonResponses(
           "Changes, a JSON document on each line. An interrupted stream ends with a line of type error",
         ),
       },
     },
     async ({ body }, reply) => {
-      const { store, settings } = regionsOf(deps).region.parts;
+      const { store, settings } = requireRegions(deps).region.parts;
       const { state } = await readState(store);
       const { position } = state;
       if (state.role === "standby" || position?.epoch !== body.epoch) {
         throw new ApiProblem("conflict", `${settings().region} is not the primary of epoch ${body.epoch}`);
       }
-      const left = new AbortController();
+      const abort = new AbortController();
       reply.raw.once("close", () => {
-        left.abort();
+        abort.abort();
       });
       onShutOut(reply, (problem) => {
-        left.abort(problem);
+        abort.abort(problem);
       });
-      const signal = AbortSignal.any([deps.drain, left.signal]);
+      const signal = AbortSignal.any([deps.drain, abort.signal]);
       const lines = async function* (): AsyncGenerator<Line, void> {
         try {
           yield* feed(store, { ...state, position }, body.position, signal);
@@ -170,56 +172,64 @@ function streamRoute(parent: FastifyInstance, deps: AppDeps): void {
           yield { type: "error", error: deps.drain.aborted ? "the node is shutting down" : message };
         }
       };
-      return sendLines(reply, lines());
+      return sendNdjson(reply, lines());
     },
   );
 }
 
 function procedureRoutes(parent: FastifyInstance, deps: AppDeps): void {
   const app = parent.withTypeProvider<ZodTypeProvider>();
-  const about = <Body extends z.ZodType>(summary: string, body: Body) => ({
+  const routeOptions = <Body extends z.ZodType>(summary: string, body: Body) => ({
     config: { access: "admin", untimed: true } as const,
-    schema: { tags, summary, body, response: linesAnswer("A JSON document on each line: step, then outcome or error") },
+    schema: {
+      tags,
+      summary,
+      body,
+      response: ndjsonResponses("A JSON document on each line: step, then outcome or error"),
+    },
   });
-  const run = (reply: FastifyReply, procedure: (region: Regions["region"], say: Say) => Promise<Outcome>) => {
-    const { region } = regionsOf(deps);
+  const run = (reply: FastifyReply, procedure: (region: Regions["region"], report: Say) => Promise<Outcome>) => {
+    const { region } = requireRegions(deps);
     const aborted = new Promise<never>((_resolve, reject) => {
       onShutOut(reply, ({ message }) => {
         reject(new Error(`${message}; check the result with quorumkit regions status`));
       });
     });
-    return sendLines(
+    return sendNdjson(
       reply,
-      progressOf((say) => Promise.race([procedure(region, say), aborted]), deps),
+      streamProgress((report) => Promise.race([procedure(region, report), aborted]), deps),
     );
   };
   app.post(
     `${regionsPath}/switch`,
-    about("Make a standby the primary, with every write; asked of the primary", z.strictObject({ to: z.string() })),
-    async ({ body }, reply) => run(reply, (region, say) => switchTo(region, body.to, say)),
+    routeOptions(
+      "Make a standby the primary, with every write; asked of the primary",
+      z.strictObject({ to: z.string() }),
+    ),
+    async ({ body }, reply) => run(reply, (region, report) => switchTo(region, body.to, report)),
   );
   app.post(
     `${regionsPath}/fail-over`,
-    about("Take over from a primary that is gone", z.strictObject({ force: z.boolean().default(false) })),
-    async ({ body }, reply) => run(reply, (region, say) => failOver(region, body.force, say)),
+    routeOptions("Take over from a primary that is gone", z.strictObject({ force: z.boolean().default(false) })),
+    async ({ body }, reply) => run(reply, (region, report) => failOver(region, body.force, report)),
   );
   app.post(
     `${regionsPath}/drill`,
-    about("Give the primary up, measure the failover, and take it back", z.strictObject({})),
+    routeOptions("Give the primary up, measure the failover, and take it back", z.strictObject({})),
     async (_request, reply) => run(reply, drill),
   );
 }
 
 /** The work continues if the client disconnects. A keepalive each second stops proxies from closing the stream. */
-function progressOf(work: (say: Say) => Promise<Outcome>, { log }: AppDeps): AsyncIterable<object> {
+function streamProgress(work: (report: Say) => Promise<Outcome>, { log }: AppDeps): AsyncIterable<object> {
   const lines = new Readable({ objectMode: true, read: () => undefined });
   const timer = setInterval(() => lines.push({}), 1_000).unref();
   let ended = false;
-  const say = (step: string): void => {
+  const report = (step: string): void => {
     log.info({ step }, "regions");
     if (!ended) lines.push({ step });
   };
-  void work(say)
+  void work(report)
     .then(
       (outcome) => lines.push({ outcome }),
       (error: unknown) => lines.push({ error: (error as Error).message }),
@@ -232,16 +242,16 @@ function progressOf(work: (say: Say) => Promise<Outcome>, { log }: AppDeps): Asy
   return lines;
 }
 
-function sendLines(reply: FastifyReply, lines: AsyncIterable<object>): FastifyReply {
-  const texts = async function* () {
+function sendNdjson(reply: FastifyReply, lines: AsyncIterable<object>): FastifyReply {
+  const chunks = async function* () {
     for await (const line of lines) yield `${JSON.stringify(line)}\n`;
   };
   return reply
-    .headers({ "content-type": linesType, "cache-control": "no-store", "x-accel-buffering": "no" })
-    .send(Readable.from(texts(), { objectMode: false }));
+    .headers({ "content-type": ndjsonType, "cache-control": "no-store", "x-accel-buffering": "no" })
+    .send(Readable.from(chunks(), { objectMode: false }));
 }
 
-function regionsOf({ regions }: AppDeps): Regions {
+function requireRegions({ regions }: AppDeps): Regions {
   if (regions !== undefined) return regions;
   throw new ApiProblem("no-standbys", "this cluster has no standbys in other regions: regions.mode is not standby");
 }

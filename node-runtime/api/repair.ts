@@ -11,10 +11,10 @@ import { lackingOf } from "../cluster/membership/quorum.ts";
 import type { RollCall } from "../cluster/membership/roll-call.ts";
 import { ApiProblem, problemAnswers } from "../http/problem.ts";
 import type { Checksum } from "../store/store.ts";
-import { type AppDeps, clusterOf } from "./deps.ts";
-import { quorumAnswer, timestamp } from "./shared.ts";
+import { type AppDeps, getCluster } from "./deps.ts";
+import { quorumResponse, timestamp } from "./shared.ts";
 
-const checksumAnswer = z.object({
+const checksumResponse = z.object({
   checksum: z
     .string()
     .describe("etcd's HashKV, or a digest of all live keys; equal on members that have the same state"),
@@ -23,7 +23,7 @@ const checksumAnswer = z.object({
   engine: z.string().describe("Checksums of one engine can be compared"),
 });
 
-const integrityAnswer = z.object({
+const integrityResponse = z.object({
   status: z.enum(["consistent", "divergent", "unknown"]),
   reason: z.string().nullable(),
   checked_at: timestamp,
@@ -42,24 +42,24 @@ const integrityAnswer = z.object({
   ),
 });
 
-const repairAnswer = z.object({
+const repairResponse = z.object({
   state: z
     .enum(["idle", "needed", "unknown"])
     .describe("needed: a member's state differs; unknown: nothing was compared"),
   detail: z.string(),
   procedure: z.array(z.string()).describe("What to do, in this order; empty where nothing is"),
-  integrity: integrityAnswer.nullable(),
+  integrity: integrityResponse.nullable(),
 });
 
-const recoveryAnswer = z.object({
+const recoveryResponse = z.object({
   recovered: z.literal(false).describe("One HTTP call never makes one member the whole cluster"),
   detail: z.string(),
-  quorum: quorumAnswer,
+  quorum: quorumResponse,
   procedure: z.array(z.string()).describe("What to do, in this order"),
 });
 
 /** A check reads the entire state of every member, so a consistent result is cached for this long. */
-const integrityFreshMilliseconds = 10_000;
+const integrityCacheMs = 10_000;
 
 export function repairRoutes(parent: FastifyInstance, deps: AppDeps): void {
   const app = parent.withTypeProvider<ZodTypeProvider>();
@@ -72,14 +72,14 @@ export function repairRoutes(parent: FastifyInstance, deps: AppDeps): void {
         tags: ["health"],
         summary: "Checksum of this node's state, with its revision",
         description: "GET /api/v1/cluster/integrity compares all members at one revision.",
-        response: { 200: checksumAnswer, ...problemAnswers(503) },
+        response: { 200: checksumResponse, ...problemAnswers(503) },
       },
     },
     async () => {
       running ??= deps.store.checksum().finally(() => {
         running = undefined;
       });
-      return { ...(await running), node_id: deps.identity.nodeId, engine: clusterOf(deps).engine };
+      return { ...(await running), node_id: deps.identity.nodeId, engine: getCluster(deps).engine };
     },
   );
   app.get(
@@ -90,14 +90,14 @@ export function repairRoutes(parent: FastifyInstance, deps: AppDeps): void {
         summary: "Whether all members hold the same state",
         description:
           "etcd's HashKV of every member at one revision. A check of the last 10 s that found all consistent is answered as it was.",
-        response: { 200: integrityAnswer, ...problemAnswers(503) },
+        response: { 200: integrityResponse, ...problemAnswers(503) },
       },
     },
     async () => {
-      const { integrity } = clusterOf(deps);
+      const { integrity } = getCluster(deps);
       const { last } = integrity;
       // Other results are not cached, because an operator who repairs a member verifies the repair here.
-      const fresh = last?.status === "consistent" && deps.now() - last.checkedAt.getTime() < integrityFreshMilliseconds;
+      const fresh = last?.status === "consistent" && deps.now() - last.checkedAt.getTime() < integrityCacheMs;
       return integrityBody(fresh ? last : await integrity.check());
     },
   );
@@ -112,10 +112,10 @@ export function repairRoutes(parent: FastifyInstance, deps: AppDeps): void {
         body: z
           .strictObject({ repair_type: z.enum(["full_sync"], "must be full_sync").default("full_sync") })
           .nullish(),
-        response: { 200: repairAnswer, ...problemAnswers(400, 401, 403, 415, 503) },
+        response: { 200: repairResponse, ...problemAnswers(400, 401, 403, 415, 503) },
       },
     },
-    async () => repairBody(await clusterOf(deps).integrity.check()),
+    async () => repairBody(await getCluster(deps).integrity.check()),
   );
   app.get(
     "/admin/cluster/repair-status",
@@ -123,10 +123,10 @@ export function repairRoutes(parent: FastifyInstance, deps: AppDeps): void {
       schema: {
         tags: ["admin"],
         summary: "What the latest comparison of the members found",
-        response: { 200: repairAnswer, ...problemAnswers(401, 403, 503) },
+        response: { 200: repairResponse, ...problemAnswers(401, 403, 503) },
       },
     },
-    () => repairBody(clusterOf(deps).integrity.last),
+    () => repairBody(getCluster(deps).integrity.last),
   );
   app.post(
     "/admin/cluster/force-recovery",
@@ -139,14 +139,14 @@ export function repairRoutes(parent: FastifyInstance, deps: AppDeps): void {
         body: z
           .strictObject({ recovery_mode: z.enum(["single_node"], "must be single_node").default("single_node") })
           .nullish(),
-        response: { 200: recoveryAnswer, ...problemAnswers(400, 401, 403, 409, 415, 503) },
+        response: { 200: recoveryResponse, ...problemAnswers(400, 401, 403, 409, 415, 503) },
       },
     },
-    async () => recoveryBody(await clusterOf(deps).rollCall(), deps.config.current.storage.dataDir),
+    async () => recoveryBody(await getCluster(deps).rollCall(), deps.config.current.storage.dataDir),
   );
 }
 
-function integrityBody(report: IntegrityReport): z.input<typeof integrityAnswer> {
+function integrityBody(report: IntegrityReport): z.input<typeof integrityResponse> {
   return {
     status: report.status,
     reason: report.reason,
@@ -164,7 +164,7 @@ function integrityBody(report: IntegrityReport): z.input<typeof integrityAnswer>
 }
 
 /** @param report the latest report; null before the first check */
-function repairBody(report: IntegrityReport | null): z.input<typeof repairAnswer> {
+function repairBody(report: IntegrityReport | null): z.input<typeof repairResponse> {
   if (report === null) {
     const detail = "no comparison has been made since this node started; POST /admin/cluster/repair makes one";
     return { state: "unknown", detail, procedure: [], integrity: null };
@@ -201,16 +201,16 @@ const noMajoritySteps = [
 ];
 
 /** Returns the recovery procedure without running it. @throws ApiProblem `conflict` if there is a quorum */
-function recoveryBody(call: RollCall, dataDirectory: string): z.input<typeof recoveryAnswer> {
-  const { quorum, reports } = call;
+function recoveryBody(poll: RollCall, dataDirectory: string): z.input<typeof recoveryResponse> {
+  const { quorum, reports } = poll;
   if (quorum.ok) {
     const detail = `${quorum.healthy} of ${quorum.voters} voters are healthy: the cluster has its quorum, and recovery would only lose data. Members that are gone are replaced with POST /admin/cluster/replace-node`;
     throw new ApiProblem("conflict", detail, { members: { quorum } });
   }
   const voters = reports.filter(({ member }) => !member.learner);
-  const away = voters.filter(({ reachable }) => !reachable);
-  const namesOf = (some: typeof reports) => some.map(({ member }) => nameOf(member));
-  const { count, among: missing } = lackingOf(namesOf(voters), namesOf(away));
+  const unreachable = voters.filter(({ reachable }) => !reachable);
+  const getNames = (subset: typeof reports) => subset.map(({ member }) => nameOf(member));
+  const { count, among: missing } = lackingOf(getNames(voters), getNames(unreachable));
   const newest = reports.reduce<(typeof reports)[number] | undefined>(
     (best, report) => ((report.raftIndex ?? -1) > (best?.raftIndex ?? -1) ? report : best),
     undefined,

@@ -6,7 +6,7 @@ import { describedSystems, openApiFile } from "../../toolchain/release/codegen/w
 import { grants } from "../http/access/permissions.ts";
 
 /** Returns the cells of each row of the table that starts with this heading. */
-function tableIn(page: string, heading: string): string[][] {
+function parseTable(page: string, heading: string): string[][] {
   const [, table = ""] = new RegExp(`^(\\| ${heading} [^]*?)\\n\\n`, "m").exec(page) ?? [];
   return table.split("\n").map((line) =>
     line
@@ -17,7 +17,7 @@ function tableIn(page: string, heading: string): string[][] {
 }
 
 test("docs/security.md lists the permissions of all operations and the default roles that have them", async () => {
-  const [[, , ...names] = [], , ...lines] = tableIn(
+  const [[, , ...names] = [], , ...lines] = parseTable(
     await readFile(new URL("../../docs/security.md", import.meta.url), "utf8"),
     "permission",
   );

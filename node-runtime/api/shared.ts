@@ -5,12 +5,12 @@ import { type Member, shownId } from "../cluster/membership/members.ts";
 import type { AppDeps } from "./deps.ts";
 
 /** A decimal integer in a query string. */
-export const wholeNumber = (least: number, most: number) =>
+export const wholeNumber = (min: number, max: number) =>
   z
     .string()
     .regex(/^\d{1,16}$/, "must be a whole number")
     .transform(Number)
-    .refine((value) => value >= least && value <= most, `must be between ${least} and ${most}`);
+    .refine((value) => value >= min && value <= max, `must be between ${min} and ${max}`);
 
 export const timestamp = z.iso.datetime();
 
@@ -20,7 +20,7 @@ export const nodeStatus = z
 
 export const consensusRole = z.enum(["leader", "follower", "learner", "gateway", "none"]);
 
-export const quorumAnswer = z.object({
+export const quorumResponse = z.object({
   ok: z.boolean().describe("Enough voters are healthy to decide"),
   voters: z.int(),
   healthy: z.int(),
@@ -28,7 +28,7 @@ export const quorumAnswer = z.object({
   spare: z.int().describe("How many more may fail now"),
 });
 
-export const memberAnswer = z.object({
+export const memberResponse = z.object({
   node_id: z.string().nullable().describe("Null for a member that has not started"),
   member_id: z.string().describe("As etcdctl shows it"),
   status: nodeStatus,
@@ -40,7 +40,7 @@ export const memberAnswer = z.object({
 });
 
 /** Combines the members with their entries in the node table. */
-export function memberList(cluster: Cluster, members: readonly Member[]): z.input<typeof memberAnswer>[] {
+export function toMemberResponses(cluster: Cluster, members: readonly Member[]): z.input<typeof memberResponse>[] {
   const byMember = new Map(cluster.nodes().map((entry) => [entry.member?.id, entry]));
   return members.map((member) => {
     const entry = byMember.get(member.id);
@@ -62,6 +62,6 @@ export function uptimeSeconds({ identity, now }: AppDeps): number {
 }
 
 /** Returns the workload's current activity, or an empty object if it is unavailable. */
-export async function activityOf({ slot, state }: AppDeps): Promise<Record<string, unknown>> {
+export async function getWorkloadActivity({ slot, state }: AppDeps): Promise<Record<string, unknown>> {
   return slot.available && state.serving ? slot.workload.activity().catch(() => ({})) : {};
 }

@@ -11,7 +11,7 @@ import { ApiProblem } from "../http/problem.ts";
 const directory = fileURLToPath(new URL("../status-page", import.meta.url));
 
 /** The file types that are served. A static file library would cost each node more than a megabyte. */
-const types: Readonly<Record<string, string>> = {
+const contentTypes: Readonly<Record<string, string>> = {
   ".html": "text/html; charset=utf-8",
   ".css": "text/css; charset=utf-8",
   ".js": "text/javascript; charset=utf-8",
@@ -32,7 +32,7 @@ export function statusPageRoutes(app: FastifyInstance, { config }: AppDeps): voi
     });
   };
   for (const file of readdirSync(directory, { recursive: true, encoding: "utf8" })) {
-    const type = types[extname(file)];
+    const type = contentTypes[extname(file)];
     if (type === undefined || basename(file).startsWith(".")) continue;
     if (file === "index.html") route("/", file, type);
     route(`/${file.replaceAll(sep, "/")}`, file, type);

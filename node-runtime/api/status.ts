@@ -5,11 +5,11 @@ import { z } from "zod";
 import { shownId } from "../cluster/membership/members.ts";
 import type { NodeEntry } from "../cluster/presence/node-table.ts";
 import { problemAnswers } from "../http/problem.ts";
-import { type AppDeps, clusterOf } from "./deps.ts";
-import { judge } from "./judgement.ts";
-import { activityOf, consensusRole, nodeStatus, timestamp, uptimeSeconds } from "./shared.ts";
+import { type AppDeps, getCluster } from "./deps.ts";
+import { evaluateReadiness } from "./judgement.ts";
+import { getWorkloadActivity, consensusRole, nodeStatus, timestamp, uptimeSeconds } from "./shared.ts";
 
-const statusAnswer = z.object({
+const statusResponse = z.object({
   node_id: z.string(),
   name: z.string(),
   system: z.string(),
@@ -42,7 +42,7 @@ const statusAnswer = z.object({
   activity: z.record(z.string(), z.unknown()),
 });
 
-const nodesAnswer = z.object({
+const nodesResponse = z.object({
   nodes: z.array(
     z.object({
       node_id: z.string(),
@@ -66,7 +66,7 @@ const nodesAnswer = z.object({
   ),
 });
 
-const versionAnswer = z.object({ version: z.string(), node: z.string(), sqlite: z.string() });
+const versionResponse = z.object({ version: z.string(), node: z.string(), sqlite: z.string() });
 
 const tags = ["status"];
 
@@ -80,12 +80,12 @@ export function statusRoutes(parent: FastifyInstance, deps: AppDeps): void {
         tags,
         summary: "The node and its place in the cluster",
         description: "A lone node leads itself. Its term counts its starts on this data.",
-        response: { 200: statusAnswer, ...problemAnswers(503) },
+        response: { 200: statusResponse, ...problemAnswers(503) },
       },
     },
     async () => {
-      const [{ ready }, { revision, engine }] = await Promise.all([judge(deps), store.status()]);
-      const cluster = clusterOf(deps);
+      const [{ ready }, { revision, engine }] = await Promise.all([evaluateReadiness(deps), store.status()]);
+      const cluster = getCluster(deps);
       const { role, leader, term, raftIndex, appliedIndex } = cluster.standing();
       return {
         node_id: identity.nodeId,
@@ -104,14 +104,14 @@ export function statusRoutes(parent: FastifyInstance, deps: AppDeps): void {
         engine,
         members: cluster.nodes().map((entry) => ({
           node_id: entry.nodeId,
-          role: roleOf(entry),
+          role: getNodeRole(entry),
           self: entry.nodeId === identity.nodeId,
           consensus_role: entry.consensusRole,
           status: entry.status,
         })),
         started_at: identity.startedAt.toISOString(),
         uptime_seconds: uptimeSeconds(deps),
-        activity: await activityOf(deps),
+        activity: await getWorkloadActivity(deps),
       };
     },
   );
@@ -121,11 +121,11 @@ export function statusRoutes(parent: FastifyInstance, deps: AppDeps): void {
       schema: {
         tags,
         summary: "The nodes of the cluster, this one first",
-        response: { 200: nodesAnswer, ...problemAnswers(503) },
+        response: { 200: nodesResponse, ...problemAnswers(503) },
       },
     },
     () => ({
-      nodes: clusterOf(deps)
+      nodes: getCluster(deps)
         .nodes()
         .map((entry) => nodeBody(entry, identity.nodeId)),
     }),
@@ -134,18 +134,18 @@ export function statusRoutes(parent: FastifyInstance, deps: AppDeps): void {
     "/api/v1/version",
     {
       config: { always: true, access: "public" },
-      schema: { tags, summary: "What runs here", response: { 200: versionAnswer } },
+      schema: { tags, summary: "What runs here", response: { 200: versionResponse } },
     },
     () => ({ version: identity.version, node: process.versions.node, sqlite: process.versions["sqlite"] ?? "unknown" }),
   );
 }
 
-function nodeBody(entry: NodeEntry, selfId: string): z.input<typeof nodesAnswer>["nodes"][number] {
+function nodeBody(entry: NodeEntry, selfId: string): z.input<typeof nodesResponse>["nodes"][number] {
   const { nodeId, presence, member, status, consensusRole } = entry;
   return {
     node_id: nodeId,
     name: presence?.name ?? nodeId,
-    role: roleOf(entry),
+    role: getNodeRole(entry),
     leader: consensusRole === "leader",
     self: nodeId === selfId,
     address: presence?.address ?? entry.admission?.address ?? "",
@@ -163,6 +163,6 @@ function nodeBody(entry: NodeEntry, selfId: string): z.input<typeof nodesAnswer>
   };
 }
 
-function roleOf({ presence, admission }: NodeEntry): "member" | "gateway" {
+function getNodeRole({ presence, admission }: NodeEntry): "member" | "gateway" {
   return presence?.role ?? admission?.role ?? "member";
 }

@@ -3,14 +3,14 @@ import { setTimeout as delay } from "node:timers/promises";
 import type { NodeConfig } from "@quorumkit/schema";
 import type { z } from "zod";
 import { formatSize } from "../common/format-size.ts";
-import { backupAnswer, backupsAnswer } from "../api/backups.ts";
+import { backupResponse, backupsResponse } from "../api/backups.ts";
 import { isInFuture } from "../backup/repository/timelines.ts";
 import { Loop } from "../common/loop.ts";
 import { configOfNode, readFromNode } from "../command/node-client.ts";
 import { CommandError, count, formatTable, type Output, printResult } from "../command/output.ts";
 
-export type ListedBackup = z.output<typeof backupAnswer>;
-export type BackupList = z.output<typeof backupsAnswer>;
+export type ListedBackup = z.output<typeof backupResponse>;
+export type BackupList = z.output<typeof backupsResponse>;
 
 const backupTimeoutMilliseconds = 6 * 3_600_000;
 const listTimeoutMilliseconds = 60_000;
@@ -24,7 +24,7 @@ export function listBackups(
 ): Promise<BackupList> {
   const path = `/api/v1/backups?limit=${limit}${full ? "&kind=full" : ""}`;
   const request = { path, peers: true, timeoutMilliseconds: listTimeoutMilliseconds, origin };
-  return readFromNode(config, request, backupsAnswer);
+  return readFromNode(config, request, backupsResponse);
 }
 
 /** Flags that override `backup.storage` as the source of backups. */
@@ -171,7 +171,7 @@ export async function backupDataCommand(
   try {
     const request = { method: "POST", path: "/api/v1/backups", peers: true, origin } as const;
     const timeoutMilliseconds = backupTimeoutMilliseconds;
-    const ask = () => readFromNode(config, { ...request, timeoutMilliseconds }, backupAnswer);
+    const ask = () => readFromNode(config, { ...request, timeoutMilliseconds }, backupResponse);
     const made = await (origin === undefined ? ask() : patiently(ask));
     const text = [
       `${made.id}: ${count(made.items, "key")} as of revision ${made.to_revision} (${made.to_time})`,

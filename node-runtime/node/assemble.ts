@@ -3,7 +3,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { engineOfNode, nodeMetrics, parseDuration, quotaOf, systems } from "@quorumkit/schema";
 import { getWorkload, hasReplicatedData } from "@quorumkit/schema/internal/workloads.ts";
 import type { Logger } from "pino";
-import { type AppDeps, clusterOf } from "../api/deps.ts";
+import { type AppDeps, getCluster } from "../api/deps.ts";
 import { NodeState } from "../api/node-state.ts";
 import { registerBackupGauges } from "../backup/gauges.ts";
 import type { DrillResult } from "../backup/latest.ts";
@@ -186,7 +186,7 @@ export async function assemble(loaded: LoadedConfig, options: StartOptions): Pro
     ...{ identity, config: live, store, openPeers, log },
     // One member with a wrong clock must not misdate the cluster's backups.
     now: () => now() - Math.round(clockLead()),
-    cluster: () => clusterOf(deps),
+    cluster: () => getCluster(deps),
     count: countBackupFailure,
     drill: drillOf(options, live, log),
   });
@@ -252,7 +252,7 @@ export async function assemble(loaded: LoadedConfig, options: StartOptions): Pro
 
 /** Undefined until the node has joined its cluster. */
 function joinedCluster(deps: AppDeps): Cluster | undefined {
-  return deps.cluster !== undefined && deps.cluster.current === undefined ? undefined : clusterOf(deps);
+  return deps.cluster !== undefined && deps.cluster.current === undefined ? undefined : getCluster(deps);
 }
 
 /** Drills run in a separate process, so they need a config file. */

@@ -1,7 +1,7 @@
 /** Gauges that are read from the node on each scrape. */
 import { statfs } from "node:fs/promises";
 import { engineOfNode, nodeMetrics } from "@quorumkit/schema";
-import { judge } from "../api/judgement.ts";
+import { evaluateReadiness } from "../api/judgement.ts";
 import type { ClusterFigures } from "../cluster/cluster.ts";
 import { loneFigures, registerClusterGauges } from "../cluster/figures.ts";
 import { type DefinitionOf, type GaugeOf, type LabelOf, type Metrics, onceAScrape } from "../metrics/metrics.ts";
@@ -18,7 +18,7 @@ export function registerNodeGauges(node: NodeParts): void {
   const status = onceAScrape(() => store.status());
   metrics.collectProcess();
   metrics.gauge(nodeMetrics.nodeStatus, async (gauge) => {
-    const { ready } = await judge({ ...deps, store: { opened: store.opened, status } });
+    const { ready } = await evaluateReadiness({ ...deps, store: { opened: store.opened, status } });
     gauge.set({ node_id: nodeId }, ready ? 1 : 0);
   });
   const figures = (): ClusterFigures | undefined =>

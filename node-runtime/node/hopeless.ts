@@ -1,6 +1,6 @@
 /** Detects that a node needs a restart. Kubernetes probes liveness, but other supervisors only react to an exit. */
 import { setTimeout as delay } from "node:timers/promises";
-import type { livenessOf } from "../api/judgement.ts";
+import type { evaluateLiveness } from "../api/judgement.ts";
 
 const pauseMilliseconds = 10_000;
 /** One minute, like the liveness probe on Kubernetes. */
@@ -11,7 +11,7 @@ const enough = 6;
  * when the node stops
  */
 export async function untilHopeless(
-  look: () => ReturnType<typeof livenessOf>,
+  look: () => ReturnType<typeof evaluateLiveness>,
   stop: AbortSignal,
   pause: () => Promise<unknown> = () => delay(pauseMilliseconds, undefined, { ref: false, signal: stop }),
 ): Promise<Error | undefined> {

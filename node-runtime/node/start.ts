@@ -1,7 +1,7 @@
 /** Starts a node: runs the phases in order, each with a timeout, and stops them in reverse. */
 import type { NodeConfig } from "@quorumkit/schema";
 import type { Logger } from "pino";
-import { livenessOf } from "../api/judgement.ts";
+import { evaluateLiveness } from "../api/judgement.ts";
 import type { LiveConfig } from "../config/live-config.ts";
 import { type LoadedConfig, withCredentials } from "../config/load.ts";
 import { assemble, type StartOptions } from "./assemble.ts";
@@ -65,7 +65,7 @@ export async function startLoaded(loaded: LoadedConfig, options: StartOptions): 
     metricsPort: node.metricsServer?.port,
     config: deps.config,
     log: deps.log,
-    hopeless: untilHopeless(() => livenessOf(deps), node.drain.signal),
+    hopeless: untilHopeless(() => evaluateLiveness(deps), node.drain.signal),
     stop: () => {
       stopping ??= stopPhases().finally(() => {
         state.stopped();

@@ -34,8 +34,8 @@ test("stores the JSON text as received, preserving number precision and key orde
   const text = '{"b":12345678901234567890.123,"a":1e400,"__proto__":{"x":1}}';
   const headers = { "content-type": "application/json" };
   await call(url, "/api/v1/kv/exact", { method: "PUT", body: `  ${text}\n`, headers });
-  const answer = await (await fetch(new URL("/api/v1/kv/exact", url))).text();
-  assert.ok(answer.includes(`"value":${text},`), answer);
+  const response = await (await fetch(new URL("/api/v1/kv/exact", url))).text();
+  assert.ok(response.includes(`"value":${text},`), response);
 });
 
 test("round-trips any JSON value under any key", async (t) => {
@@ -90,14 +90,14 @@ test("exactly one of many concurrent compare-and-set writers wins each round", a
   const { url } = await startTestNode(t);
   let revision = Number((await call(url, "/api/v1/kv/n", { method: "PUT", body: 0 })).body["mod_revision"]);
   for (let round = 0; round < 5; round += 1) {
-    const answers = await Promise.all(
+    const responses = await Promise.all(
       Array.from({ length: 8 }, (_, writer) =>
         call(url, `/api/v1/kv/n?compare_revision=${revision}`, { method: "PUT", body: writer }),
       ),
     );
-    const won = answers.filter(({ status }) => status === 200);
+    const won = responses.filter(({ status }) => status === 200);
     assert.equal(won.length, 1);
-    assert.equal(answers.filter(({ status }) => status === 409).length, 7);
+    assert.equal(responses.filter(({ status }) => status === 409).length, 7);
     revision = Number(won[0]?.body["mod_revision"]);
   }
 });
@@ -169,7 +169,7 @@ test("a page of large values ends early and loses nothing", async (t) => {
   }
   const first = await call(url, "/api/v1/kv?prefix=large/");
   const second = await call(url, `/api/v1/kv?prefix=large/&cursor=${String(first.body["next_cursor"])}`);
-  const count = (answer: typeof first) => (answer.body["entries"] as unknown[]).length;
+  const count = (response: typeof first) => (response.body["entries"] as unknown[]).length;
   assert.ok(count(first) < 20);
   assert.equal(count(first) + count(second), 20);
   assert.equal(second.body["next_cursor"], null);
@@ -179,13 +179,13 @@ test("every read reports its consistency level", async (t) => {
   const { url } = await startTestNode(t);
   await call(url, "/api/v1/kv/a", { method: "PUT", body: 1 });
   for (const path of ["/api/v1/kv/a", "/api/v1/kv?prefix=a"]) {
-    for (const [query, said] of [
+    for (const [query, expected] of [
       ["", "linearizable"],
       ["consistency=linearizable", "linearizable"],
       ["consistency=stale", "stale"],
     ] as const) {
       const { headers } = await call(url, `${path}${path.includes("?") ? "&" : "?"}${query}`);
-      assert.equal(headers.get("x-quorumkit-consistency"), said, `${path} ${query}`);
+      assert.equal(headers.get("x-quorumkit-consistency"), expected, `${path} ${query}`);
     }
   }
 });

@@ -9,15 +9,24 @@ import { jsonTextOf } from "../../http/json-body.ts";
 import { ApiProblem, problemAnswers } from "../../http/problem.ts";
 import { sendJson } from "../../http/send-json.ts";
 import type { Consistency, Store } from "../../store/store.ts";
-import { type AppDeps, clientStoreOf } from "../deps.ts";
-import { checkKey, type Condition, deleteKey, entryJson, listPage, readKey, writeKey, writtenJson } from "./space.ts";
+import { type AppDeps, getClientStore } from "../deps.ts";
+import {
+  checkKey,
+  type Condition,
+  deleteKey,
+  entryJson,
+  listPage,
+  readKey,
+  writeKey,
+  writeResultJson,
+} from "./space.ts";
 
-export const wholeNumber = (what: string) =>
+export const wholeNumber = (description: string) =>
   z
     .string()
     .regex(/^\d{1,15}$/, "must be a whole number from 0")
     .transform(Number)
-    .describe(what);
+    .describe(description);
 
 const consistency = z
   .enum(["linearizable", "stale"], "must be linearizable or stale")
@@ -50,7 +59,7 @@ const listQuery = z.strictObject({
   consistency,
 });
 
-const entryAnswer = z.object({
+const entryResponse = z.object({
   key: z.string(),
   value: z.unknown(),
   create_revision: z.int(),
@@ -58,10 +67,10 @@ const entryAnswer = z.object({
   version: z.int(),
 });
 
-const writeAnswer = z.object({ key: z.string(), mod_revision: z.int() });
-const deleteAnswer = z.object({ key: z.string(), mod_revision: z.int(), deleted: z.literal(true) });
-const listAnswer = z.object({
-  entries: z.array(entryAnswer),
+const writeResponse = z.object({ key: z.string(), mod_revision: z.int() });
+const deleteResponse = z.object({ key: z.string(), mod_revision: z.int(), deleted: z.literal(true) });
+const listResponse = z.object({
+  entries: z.array(entryResponse),
   revision: z.int(),
   next_cursor: z.string().nullable(),
 });
@@ -70,13 +79,13 @@ const tags = ["key-value"];
 
 /** Needs its own Fastify scope, because bodies are not parsed in it. */
 export function keyValueRoutes(app: FastifyInstance, deps: AppDeps): void {
-  takeJsonAsText(app);
+  acceptRawJson(app);
   readRoutes(app, deps);
   writeRoutes(app, deps);
 }
 
 function readRoutes(parent: FastifyInstance, deps: AppDeps): void {
-  const store = clientStoreOf(deps);
+  const store = getClientStore(deps);
   const app = parent.withTypeProvider<ZodTypeProvider>();
   app.get(
     "/api/v1/kv/*",
@@ -88,16 +97,16 @@ function readRoutes(parent: FastifyInstance, deps: AppDeps): void {
           "The ETag is the revision of the key; If-None-Match answers 304 where it is the same. x-quorumkit-consistency says how it was read.",
         params: keyParams,
         querystring: readQuery,
-        response: { 200: entryAnswer, 304: z.undefined().describe("Not modified"), ...problemAnswers(400, 404, 503) },
+        response: { 200: entryResponse, 304: z.undefined().describe("Not modified"), ...problemAnswers(400, 404, 503) },
       },
       config: { bare: true },
     },
     async (request, reply) => {
-      const key = keyOf(request, store);
+      const key = parseKey(request, store);
       markConsistency(reply, request.query.consistency);
       const entry = await readKey(store, key, request.query.consistency);
-      if (entry === null) throw missing(key);
-      void reply.header("etag", etagOf(entry.modRevision));
+      if (entry === null) throw keyNotFound(key);
+      void reply.header("etag", toEtag(entry.modRevision));
       if (hasRevision(request.headers["if-none-match"], entry.modRevision)) return reply.code(304).send(undefined);
       return sendJson(reply, entryJson(entry));
     },
@@ -110,7 +119,7 @@ function readRoutes(parent: FastifyInstance, deps: AppDeps): void {
         summary: "List keys by prefix",
         description: "In the order of their UTF-8 bytes. Watching from revision + 1 of the list misses nothing.",
         querystring: listQuery,
-        response: { 200: listAnswer, ...problemAnswers(400, 503) },
+        response: { 200: listResponse, ...problemAnswers(400, 503) },
       },
     },
     async ({ query, holderLimits }, reply) => {
@@ -123,9 +132,9 @@ function readRoutes(parent: FastifyInstance, deps: AppDeps): void {
 }
 
 function writeRoutes(parent: FastifyInstance, deps: AppDeps): void {
-  const store = clientStoreOf(deps);
+  const store = getClientStore(deps);
   const app = parent.withTypeProvider<ZodTypeProvider>();
-  const mostBytes = liveSettings(
+  const maxBytes = liveSettings(
     () => deps.config.current,
     ({ tasks }) => parseSize(tasks.keyValue.maxValueSize),
   );
@@ -140,17 +149,17 @@ function writeRoutes(parent: FastifyInstance, deps: AppDeps): void {
           "The body is any JSON value. Once answered the write is durable. If-Match, If-None-Match: * or compare_revision make it conditional.",
         params: keyParams,
         querystring: writeQuery,
-        response: { 200: writeAnswer, ...problemAnswers(400, 409, 412, 413, 415, 429, 503) },
+        response: { 200: writeResponse, ...problemAnswers(400, 409, 412, 413, 415, 429, 503) },
       },
     },
     async (request, reply) => {
-      const key = keyOf(request, store);
-      const value = jsonText(mostBytes(), request.body as Buffer | undefined);
+      const key = parseKey(request, store);
+      const value = parseValue(maxBytes(), request.body as Buffer | undefined);
       const headers = request.headers as ConditionHeaders;
-      const outcome = await writeKey(store, key, value, writeCondition(headers, request.query.compare_revision));
+      const outcome = await writeKey(store, key, value, parseCondition(headers, request.query.compare_revision));
       if ("currentRevision" in outcome) throw mismatchProblem(headers, outcome.currentRevision);
-      void reply.header("etag", etagOf(outcome.revision));
-      return sendJson(reply, writtenJson(key, outcome.revision));
+      void reply.header("etag", toEtag(outcome.revision));
+      return sendJson(reply, writeResultJson(key, outcome.revision));
     },
   );
   app.delete(
@@ -161,22 +170,22 @@ function writeRoutes(parent: FastifyInstance, deps: AppDeps): void {
         summary: "Delete a key",
         params: keyParams,
         querystring: writeQuery,
-        response: { 200: deleteAnswer, ...problemAnswers(400, 404, 409, 412, 503) },
+        response: { 200: deleteResponse, ...problemAnswers(400, 404, 409, 412, 503) },
       },
     },
     async (request, reply) => {
-      const key = keyOf(request, store);
+      const key = parseKey(request, store);
       const headers = request.headers as ConditionHeaders;
-      const outcome = await deleteKey(store, key, writeCondition(headers, request.query.compare_revision));
+      const outcome = await deleteKey(store, key, parseCondition(headers, request.query.compare_revision));
       if ("currentRevision" in outcome) throw mismatchProblem(headers, outcome.currentRevision);
-      if (!outcome.deleted) throw missing(key);
+      if (!outcome.deleted) throw keyNotFound(key);
       return sendJson(reply, { key, mod_revision: outcome.revision, deleted: true });
     },
   );
 }
 
 /** Returns the validated key of a request. @throws ApiProblem */
-function keyOf({ params, holderLimits }: KeyRequest, store: Store): string {
+function parseKey({ params, holderLimits }: KeyRequest, store: Store): string {
   const key = checkKey(params["*"], store);
   requireOwnKeys(holderLimits, key);
   return key;
@@ -187,19 +196,19 @@ function markConsistency(reply: FastifyReply, consistency: Consistency): void {
   void reply.header("x-quorumkit-consistency", consistency);
 }
 
-function missing(key: string): ApiProblem {
+function keyNotFound(key: string): ApiProblem {
   return new ApiProblem("not-found", `there is no key ${JSON.stringify(key)}`);
 }
 
 /** Leaves bodies unparsed. They are validated as JSON and stored as received. */
-function takeJsonAsText(app: FastifyInstance): void {
+function acceptRawJson(app: FastifyInstance): void {
   app.removeContentTypeParser(["application/json", "text/plain"]);
   app.addContentTypeParser("application/json", { parseAs: "buffer" }, (_request, body, done) => {
     done(null, body);
   });
 }
 
-function jsonText(limit: number, body: Buffer = Buffer.alloc(0)): string {
+function parseValue(limit: number, body: Buffer = Buffer.alloc(0)): string {
   if (body.length > limit) {
     const detail = `body: has ${body.length} bytes, more than the ${limit} of tasks.key_value.max_value_size`;
     throw new ApiProblem("body-too-large", detail);
@@ -212,12 +221,12 @@ interface ConditionHeaders {
   "if-none-match"?: string | undefined;
 }
 
-function etagOf(revision: number): string {
+function toEtag(revision: number): string {
   return `"${revision}"`;
 }
 
 /** Returns the condition of a write, if any. @throws ApiProblem if a header is invalid or there are several conditions */
-function writeCondition(headers: ConditionHeaders, compareRevision: number | undefined): Condition | undefined {
+function parseCondition(headers: ConditionHeaders, compareRevision: number | undefined): Condition | undefined {
   const match = headers["if-match"];
   const noneMatch = headers["if-none-match"];
   if (match === undefined && noneMatch === undefined) {
@@ -240,7 +249,7 @@ function writeCondition(headers: ConditionHeaders, compareRevision: number | und
 function hasRevision(header: string | undefined, revision: number): boolean {
   if (header === undefined) return false;
   const tags = header.split(",").map((tag) => tag.trim().replace(/^W\//, ""));
-  return tags.includes("*") || tags.includes(etagOf(revision));
+  return tags.includes("*") || tags.includes(toEtag(revision));
 }
 
 /** Returns the error for a failed condition: 412 for headers, as HTTP specifies, and 409 for the query parameter. */
@@ -250,6 +259,6 @@ function mismatchProblem(headers: ConditionHeaders, currentRevision: number): Ap
     currentRevision === 0 ? "the key does not exist" : `the key is at revision ${currentRevision}; nothing was changed`;
   return new ApiProblem(byHeader ? "precondition-failed" : "compare-failed", detail, {
     members: { current_revision: currentRevision },
-    ...(currentRevision === 0 ? {} : { headers: { etag: etagOf(currentRevision) } }),
+    ...(currentRevision === 0 ? {} : { headers: { etag: toEtag(currentRevision) } }),
   });
 }

@@ -4,7 +4,7 @@ import { ApiProblem } from "../../http/problem.ts";
 import { prefixEnd } from "../../store/keys.ts";
 import type { Compare, Consistency, Entry, Store, WatchEvent } from "../../store/store.ts";
 
-export const spacePrefix = "kv/";
+export const keyspacePrefix = "kv/";
 
 /** A condition on the key that a write changes. */
 export type Condition =
@@ -12,13 +12,13 @@ export type Condition =
   { kind: "revision"; revision: number } | { kind: "exists" } | { kind: "absent" };
 
 /** The result of a conditional write whose condition failed. */
-interface Mismatch {
+interface ConditionFailure {
   /** 0 if the key does not exist. */
   currentRevision: number;
 }
 
 export function readKey(store: Store, key: string, consistency: Consistency): Promise<Entry | null> {
-  return store.get(spacePrefix + key, { consistency });
+  return store.get(keyspacePrefix + key, { consistency });
 }
 
 /** Writes a value. @returns the new revision, or the key's current revision if the condition failed */
@@ -27,19 +27,19 @@ export async function writeKey(
   key: string,
   json: string,
   condition: Condition | undefined,
-): Promise<{ revision: number } | Mismatch> {
-  const storeKey = spacePrefix + key;
+): Promise<{ revision: number } | ConditionFailure> {
+  const storeKey = keyspacePrefix + key;
   const put = { operation: "put", key: storeKey, value: json } as const;
   if (condition === undefined) {
     const { revision } = await store.txn({ then: [put] });
     return { revision };
   }
   const { succeeded, revision, results } = await store.txn({
-    compare: [compareOf(storeKey, condition)],
+    compare: [toCompare(storeKey, condition)],
     then: [put],
     else: [{ operation: "get", key: storeKey }],
   });
-  return succeeded ? { revision } : { currentRevision: revisionIn(results[0]) };
+  return succeeded ? { revision } : { currentRevision: getKeyRevision(results[0]) };
 }
 
 /** Deletes a key. `deleted` is false if it did not exist. */
@@ -47,25 +47,25 @@ export async function deleteKey(
   store: Store,
   key: string,
   condition: Condition | undefined,
-): Promise<{ revision: number; deleted: boolean } | Mismatch> {
-  const storeKey = spacePrefix + key;
+): Promise<{ revision: number; deleted: boolean } | ConditionFailure> {
+  const storeKey = keyspacePrefix + key;
   const { succeeded, revision, results } = await store.txn({
-    compare: condition === undefined ? [] : [compareOf(storeKey, condition)],
+    compare: condition === undefined ? [] : [toCompare(storeKey, condition)],
     then: [{ operation: "delete", key: storeKey }],
     else: [{ operation: "get", key: storeKey }],
   });
   const first = results[0];
-  if (!succeeded) return { currentRevision: revisionIn(first) };
+  if (!succeeded) return { currentRevision: getKeyRevision(first) };
   return { revision, deleted: first?.operation === "delete" && first.deleted > 0 };
 }
 
-function compareOf(key: string, condition: Condition): Compare {
+function toCompare(key: string, condition: Condition): Compare {
   if (condition.kind === "exists") return { key, target: "createRevision", operator: ">", value: 0 };
   const value = condition.kind === "absent" ? 0 : condition.revision;
   return { key, target: "modRevision", operator: "=", value };
 }
 
-function revisionIn(result: { operation: string; entry?: Entry | null } | undefined): number {
+function getKeyRevision(result: { operation: string; entry?: Entry | null } | undefined): number {
   return result?.operation === "get" ? (result.entry?.modRevision ?? 0) : 0;
 }
 
@@ -76,7 +76,7 @@ function revisionIn(result: { operation: string; entry?: Entry | null } | undefi
 export function checkKey(key: string, store: Store): string {
   if (key === "") throw new ApiProblem("invalid-request", "path key: must have at least one character");
   if (!key.isWellFormed()) throw new ApiProblem("invalid-request", "path key: must be well-formed Unicode");
-  const limit = store.limits.maximumKeyBytes - spacePrefix.length;
+  const limit = store.limits.maximumKeyBytes - keyspacePrefix.length;
   if (key.length * 3 > limit && Buffer.byteLength(key) > limit) {
     const detail = `path key: has ${Buffer.byteLength(key)} bytes, more than the ${limit} allowed`;
     throw new ApiProblem("invalid-request", detail);
@@ -90,18 +90,18 @@ export function checkKey(key: string, store: Store): string {
 export function entryJson(entry: Entry, withValue = true): string {
   const value = withValue ? `,"value":${entry.value}` : "";
   return (
-    `{"key":${JSON.stringify(entry.key.slice(spacePrefix.length))}${value},"create_revision":${entry.createRevision},` +
+    `{"key":${JSON.stringify(entry.key.slice(keyspacePrefix.length))}${value},"create_revision":${entry.createRevision},` +
     `"mod_revision":${entry.modRevision},"version":${entry.version}}`
   );
 }
 
-export function writtenJson(key: string, revision: number): string {
+export function writeResultJson(key: string, revision: number): string {
   return `{"key":${JSON.stringify(key)},"mod_revision":${revision}}`;
 }
 
 export function eventJson(event: WatchEvent): string {
   if (event.type === "put") return entryJson(event.entry);
-  return `{"key":${JSON.stringify(event.key.slice(spacePrefix.length))},"mod_revision":${event.modRevision}}`;
+  return `{"key":${JSON.stringify(event.key.slice(keyspacePrefix.length))},"mod_revision":${event.modRevision}}`;
 }
 
 interface ListRequest {
@@ -113,10 +113,10 @@ interface ListRequest {
 }
 
 /** A page ends early once its values reach this many characters. It always has at least one entry. */
-const pageCharacters = 4 * 1024 * 1024;
+const maxPageCharacters = 4 * 1024 * 1024;
 
 /** Entries are fetched in batches, so a page of large values does not load much more than it sends. */
-const stepEntries = 100;
+const entriesPerFetch = 100;
 
 /** The last key of the previous page, and the revision of the first page. */
 interface Cursor {
@@ -130,25 +130,25 @@ interface Cursor {
  * the next revision misses nothing, but may see a change that a later page already included.
  */
 export async function listPage(store: Store, request: ListRequest): Promise<string> {
-  const cursor = request.cursor === undefined ? undefined : readCursor(request.cursor, request.prefix);
-  const end = prefixEnd(spacePrefix + request.prefix);
-  let start = cursor === undefined ? spacePrefix + request.prefix : `${cursor.after}\0`;
+  const cursor = request.cursor === undefined ? undefined : decodeCursor(request.cursor, request.prefix);
+  const end = prefixEnd(keyspacePrefix + request.prefix);
+  let start = cursor === undefined ? keyspacePrefix + request.prefix : `${cursor.after}\0`;
   let revision = cursor?.revision;
   let characters = 0;
   let more = true;
   const entries: string[] = [];
-  while (more && entries.length < request.limit && characters < pageCharacters) {
+  while (more && entries.length < request.limit && characters < maxPageCharacters) {
     const page = await store.range({
       start,
       ...(end === null ? {} : { end }),
-      limit: Math.min(stepEntries, request.limit - entries.length),
+      limit: Math.min(entriesPerFetch, request.limit - entries.length),
       keysOnly: request.keysOnly,
       consistency: request.consistency,
     });
     revision ??= page.revision;
     more = page.more;
     for (const [position, entry] of page.entries.entries()) {
-      if (characters >= pageCharacters) {
+      if (characters >= maxPageCharacters) {
         more = more || position < page.entries.length;
         break;
       }
@@ -158,28 +158,28 @@ export async function listPage(store: Store, request: ListRequest): Promise<stri
     }
   }
   const next = more
-    ? JSON.stringify(writeCursor({ prefix: request.prefix, after: start.slice(0, -1), revision: revision ?? 0 }))
+    ? JSON.stringify(encodeCursor({ prefix: request.prefix, after: start.slice(0, -1), revision: revision ?? 0 }))
     : "null";
   return `{"entries":[${entries.join(",")}],"revision":${revision ?? 0},"next_cursor":${next}}`;
 }
 
-function writeCursor({ prefix, after, revision }: Cursor): string {
+function encodeCursor({ prefix, after, revision }: Cursor): string {
   return Buffer.from(JSON.stringify([prefix, after, revision])).toString("base64url");
 }
 
-function readCursor(text: string, prefix: string): Cursor {
-  const refused = new ApiProblem(
+function decodeCursor(text: string, prefix: string): Cursor {
+  const invalid = new ApiProblem(
     "invalid-request",
     "query cursor: is not one of a page of this list; leave it out to start over",
   );
   const parts = parseJson(Buffer.from(text, "base64url").toString());
-  if (!Array.isArray(parts) || parts.length !== 3) throw refused;
+  if (!Array.isArray(parts) || parts.length !== 3) throw invalid;
   const [cursorPrefix, after, revision] = parts as unknown[];
-  const sound =
+  const valid =
     cursorPrefix === prefix &&
     typeof after === "string" &&
-    after.startsWith(spacePrefix + prefix) &&
+    after.startsWith(keyspacePrefix + prefix) &&
     Number.isSafeInteger(revision);
-  if (!sound) throw refused;
+  if (!valid) throw invalid;
   return { prefix, after, revision: revision as number };
 }

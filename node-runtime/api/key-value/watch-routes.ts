@@ -12,9 +12,9 @@ import { ApiProblem, problemAnswers, problemDocument } from "../../http/problem.
 import { requireOwnKeys } from "../../http/access/holder-limits.ts";
 import { requestIdHeader } from "../../http/request.ts";
 import type { WatchBatch } from "../../store/store.ts";
-import { type AppDeps, clientStoreOf } from "../deps.ts";
+import { type AppDeps, getClientStore } from "../deps.ts";
 import { wholeNumber } from "./routes.ts";
-import { eventJson, spacePrefix } from "./space.ts";
+import { eventJson, keyspacePrefix } from "./space.ts";
 
 /** Interval of the heartbeat comment that shows proxies and clients that an idle watch is alive. */
 const heartbeatMilliseconds = 15_000;
@@ -22,7 +22,7 @@ const heartbeatMilliseconds = 15_000;
 const contentType = "text/event-stream; charset=utf-8";
 
 /** A client that reads nothing for this long is disconnected. */
-const stalledMilliseconds = 60_000;
+const stallTimeoutMs = 60_000;
 
 const watchQuery = z.strictObject({
   prefix: z.string().default("").describe("Start of the keys; every key without it"),
@@ -33,7 +33,7 @@ const watchQuery = z.strictObject({
 
 export function watchRoutes(parent: FastifyInstance, deps: AppDeps): void {
   const { config, drain, onWatches } = deps;
-  const store = clientStoreOf(deps);
+  const store = getClientStore(deps);
   let open = 0;
   const count = (change: number): void => {
     open += change;
@@ -59,30 +59,30 @@ export function watchRoutes(parent: FastifyInstance, deps: AppDeps): void {
       requireOwnKeys(request.holderLimits, request.query.prefix);
       // A HEAD response has no body, so there is nothing to wait for.
       if (request.method === "HEAD") return reply.type(contentType).send("");
-      const fromRevision = resumeFrom(request.headers["last-event-id"]) ?? request.query.from_revision;
+      const fromRevision = parseResumeRevision(request.headers["last-event-id"]) ?? request.query.from_revision;
       if (open >= config.current.tasks.keyValue.maxWatchers) {
         const detail = `${open} watches are open, as many as tasks.key_value.max_watchers allows`;
         throw new ApiProblem("overloaded", detail, { headers: { "retry-after": "5" } });
       }
-      const left = new AbortController();
-      let refusal: ApiProblem | undefined;
+      const abort = new AbortController();
+      let rejection: ApiProblem | undefined;
       reply.raw.once("close", () => {
-        left.abort();
+        abort.abort();
       });
       onShutOut(reply, (problem) => {
-        refusal = problem;
-        left.abort();
+        rejection = problem;
+        abort.abort();
       });
       const watch = store.watch({
-        prefix: spacePrefix + request.query.prefix,
+        prefix: keyspacePrefix + request.query.prefix,
         ...(fromRevision === undefined ? {} : { fromRevision }),
-        signal: AbortSignal.any([drain, left.signal]),
+        signal: AbortSignal.any([drain, abort.signal]),
       });
       count(1);
       try {
         const rest = watch[Symbol.asyncIterator]();
         const first = await rest.next();
-        if (first.done === true) throw refusal ?? new ApiProblem("not-ready", "the node is draining");
+        if (first.done === true) throw rejection ?? new ApiProblem("not-ready", "the node is draining");
         reply.hijack();
         reply.raw.writeHead(200, {
           "content-type": contentType,
@@ -94,7 +94,7 @@ export function watchRoutes(parent: FastifyInstance, deps: AppDeps): void {
         await sendEvents(reply.raw, {
           first: first.value,
           rest,
-          refusal: () => refusal,
+          refusal: () => rejection,
           endReason: () => (drain.aborted ? "draining" : "closed"),
         });
       } finally {
@@ -106,7 +106,7 @@ export function watchRoutes(parent: FastifyInstance, deps: AppDeps): void {
 }
 
 /** Returns the revision after the last one that the client has seen. */
-function resumeFrom(header: string | string[] | undefined): number | undefined {
+function parseResumeRevision(header: string | string[] | undefined): number | undefined {
   if (header === undefined || header === "") return undefined;
   if (typeof header !== "string" || !/^\d{1,15}$/.test(header)) {
     throw new ApiProblem("invalid-request", "headers last-event-id: must be a revision, as the id of an event is");
@@ -133,13 +133,13 @@ async function sendEvents(response: ServerResponse, stream: WatchStream): Promis
     // The client has disconnected. The `destroyed` checks below handle that.
   });
   try {
-    await send(response, batchText(stream.first));
+    await send(response, formatBatch(stream.first));
     for (;;) {
       const next = await stream.rest.next();
-      const refusal = stream.refusal();
-      if (refusal !== undefined) throw refusal;
+      const rejection = stream.refusal();
+      if (rejection !== undefined) throw rejection;
       if (next.done === true || response.destroyed) break;
-      await send(response, batchText(next.value));
+      await send(response, formatBatch(next.value));
     }
     response.end(`event: end\ndata: ${JSON.stringify({ reason: stream.endReason() })}\n\n`);
   } catch (error) {
@@ -152,7 +152,7 @@ async function sendEvents(response: ServerResponse, stream: WatchStream): Promis
   }
 }
 
-function batchText({ revision, events }: WatchBatch): string {
+function formatBatch({ revision, events }: WatchBatch): string {
   if (events.length === 0) return `id: ${revision}\nevent: progress\ndata: {"revision":${revision}}\n\n`;
   return events
     .map((event, position) => {
@@ -166,7 +166,7 @@ function batchText({ revision, events }: WatchBatch): string {
 async function send(response: ServerResponse, text: string): Promise<void> {
   if (response.write(text) || response.destroyed) return;
   await new Promise<void>((resolve) => {
-    const timer = setTimeout(() => response.destroy(), stalledMilliseconds);
+    const timer = setTimeout(() => response.destroy(), stallTimeoutMs);
     const done = (): void => {
       clearTimeout(timer);
       response.off("drain", done);

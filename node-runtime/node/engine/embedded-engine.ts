@@ -2,7 +2,7 @@
 import { join } from "node:path";
 import { parseSize } from "@quorumkit/schema";
 import type { Logger } from "pino";
-import { spacePrefix } from "../../api/key-value/space.ts";
+import { keyspacePrefix } from "../../api/key-value/space.ts";
 import type { LiveConfig } from "../../config/live-config.ts";
 import { EventLog } from "../../cluster/events/event-log.ts";
 import { refuseOtherEngine } from "../../cluster/formation/records.ts";
@@ -36,8 +36,8 @@ export async function openEmbeddedEngine({
     historyLimit: config.consensus.maxLogSize,
     maximumBytes: parseSize(config.storage.maxSize),
     additions: {
-      keys: [spacePrefix, ...quotaPrefixes],
-      values: [spacePrefix],
+      keys: [keyspacePrefix, ...quotaPrefixes],
+      values: [keyspacePrefix],
     },
     onHealthChange: (healthy, error) => {
       if (healthy) log.info("the store takes writes again");

@@ -11,7 +11,7 @@ import { PeerSigner } from "../../../cluster/peer-auth/signer.ts";
 import { Guard } from "../../../http/access/guard.ts";
 import { Quotas } from "../../../http/access/quotas.ts";
 import type { AppDeps } from "../../../api/deps.ts";
-import { registerEntrance } from "../../../api/entrance.ts";
+import { registerRequestHooks } from "../../../api/entrance.ts";
 import { followRoutes, registerErrorHandlers } from "../../../http/error-handlers.ts";
 import { requestIdOf, requestLog } from "../../../http/request.ts";
 import { Metrics } from "../../../metrics/metrics.ts";
@@ -272,7 +272,7 @@ export async function startGateway(test: Pick<TestContext, "after">, options: Ga
     audit: new AuditLog({ nodeId, settings: () => config.security.audit, log, now }),
     formation: { gate: new PeerGate(signer, now) },
   };
-  registerEntrance(app, deps as unknown as AppDeps);
+  registerRequestHooks(app, deps as unknown as AppDeps);
   const fleet = testFleet(options.backends);
   const scheduler = testScheduler(fleet);
   const loads: Gateway["loads"] = [];
