@@ -2,7 +2,7 @@
 import type { FastifyInstance } from "fastify";
 import type { ZodTypeProvider } from "fastify-type-provider-zod";
 import { z } from "zod";
-import { drillResult, readLatestBackup } from "../backup/latest.ts";
+import { drillResult, readBackupStatus } from "../backup/latest.ts";
 import { recordFields } from "../backup/repository/record.ts";
 import type { BackupRecord } from "../backup/types.ts";
 import { BackupError, TimelineConflictError } from "../backup/errors.ts";
@@ -151,7 +151,7 @@ export function backupRoutes(parent: FastifyInstance, deps: AppDeps): void {
       },
     },
     async ({ query }) => {
-      const record = await runBackupOperation(deps, () => deps.backups.makeFull());
+      const record = await runBackupOperation(deps, () => deps.backups.createFull());
       if (record !== undefined) return backupBody(record);
       return forwardToWriter(deps, query, {
         method: "POST",
@@ -204,27 +204,27 @@ async function forwardToWriter<Body>(
   request: { method: "GET" | "POST"; path: string; answer: z.ZodType<Body>; timeoutMilliseconds: number },
 ): Promise<Body> {
   const { identity, backups, config: live } = deps;
-  const { maker } = backups;
-  if (maker === null || maker === identity.nodeId) {
+  const { backupNode } = backups;
+  if (backupNode === null || backupNode === identity.nodeId) {
     const detail =
       "the leader makes the backups, and the cluster has none now; ask again in a moment, or look with quorumkit-node recover";
     throw new ApiProblem("not-ready", detail, { headers: { "retry-after": "1" } });
   }
   const address = getCluster(deps)
     .nodes()
-    .find(({ nodeId }) => nodeId === maker)?.presence?.address;
+    .find(({ nodeId }) => nodeId === backupNode)?.presence?.address;
   const peers = await backups.peers();
   // If the request was already forwarded, a leader change is in progress.
   if (address === undefined || peers === undefined || wasForwarded !== undefined) {
-    const detail = `${maker} makes the backups of this cluster: ask that node`;
-    throw new ApiProblem("not-leader", detail, { members: { leader: maker } });
+    const detail = `${backupNode} makes the backups of this cluster: ask that node`;
+    throw new ApiProblem("not-leader", detail, { members: { leader: backupNode } });
   }
   try {
-    const url = apiUrlOfNode(live.current, { nodeId: maker, address });
+    const url = apiUrlOfNode(live.current, { nodeId: backupNode, address });
     return (await peers.call({ url, ...request })).answer;
   } catch (error) {
-    const { conflict } = await readLatestBackup(deps.store);
-    throw toForwardingProblem(maker, error, conflict === null ? {} : conflictMembers);
+    const { conflict } = await readBackupStatus(deps.store);
+    throw toForwardingProblem(backupNode, error, conflict === null ? {} : conflictMembers);
   }
 }
 

@@ -13,7 +13,7 @@ import type { EngineSupervisor } from "../process/engine-supervisor.ts";
 import type { Workload } from "../workloads/workload.ts";
 import type { AuditLog } from "../http/audit-log.ts";
 import type { CertificateSet } from "../tls/certificates.ts";
-import type { Backups } from "../backup/service.ts";
+import type { BackupService } from "../backup/service.ts";
 import type { Cluster, ClusterHandle } from "../cluster/cluster.ts";
 import { LoneCluster } from "../cluster/lone-cluster.ts";
 import type { NodeKeys } from "../cluster/hand-over/hand-over.ts";
@@ -75,7 +75,7 @@ export interface AppDeps {
   cluster: ClusterHandle | undefined;
   slowRequests: SlowRequests;
   faultTolerance: FaultTolerance;
-  backups: Backups;
+  backups: BackupService;
   /** Defined only in standby mode. */
   regions: Regions | undefined;
   recovery: Pick<RecoveryWatch, "findings">;

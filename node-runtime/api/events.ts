@@ -2,7 +2,7 @@
 import type { FastifyInstance } from "fastify";
 import type { ZodTypeProvider } from "fastify-type-provider-zod";
 import { z } from "zod";
-import { readLatestBackup } from "../backup/latest.ts";
+import { readBackupStatus } from "../backup/latest.ts";
 import { clusterEvent, eventTypes } from "../cluster/events/event.ts";
 import { problemAnswers } from "../http/problem.ts";
 import { conditionNames } from "../fault-tolerance/reconciler/diagnosis/conditions.ts";
@@ -140,6 +140,6 @@ async function readEventsPage(
 /** Reads this node's local copy of the state, so it works without a quorum. */
 async function getBackupStatus({ config, store }: AppDeps): Promise<z.input<typeof findingsResponse>["backups"]> {
   if (!config.current.backup.enabled) return null;
-  const { last_success, covered_until, last_verified } = await readLatestBackup(store);
+  const { last_success, covered_until, last_verified } = await readBackupStatus(store);
   return { last_success, covered_until, last_verified };
 }

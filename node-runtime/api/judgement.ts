@@ -1,6 +1,6 @@
 /** Evaluates the node's health in one place, so that probes, status and metrics always agree. */
 import { backupConflict } from "@quorumkit/schema";
-import { readLatestBackup } from "../backup/latest.ts";
+import { readBackupStatus } from "../backup/latest.ts";
 import { clockCheck } from "../cluster/clock.ts";
 import type { ClusterHandle } from "../cluster/cluster.ts";
 import { type LiveConfig, refusalForReaders } from "../config/live-config.ts";
@@ -52,7 +52,7 @@ function checkClock({ cluster }: Pick<HealthSources, "cluster">): HealthCheck {
 /** Health is unauthenticated, so the reason names no location. */
 async function backupCheck({ config, store }: Pick<HealthSources, "config" | "store">): Promise<HealthCheck[]> {
   if (!config.current.backup.enabled || store.opened === undefined) return [];
-  const latest = await within(readLatestBackup(store.opened), checkTimeoutMs).catch(() => undefined);
+  const latest = await within(readBackupStatus(store.opened), checkTimeoutMs).catch(() => undefined);
   return latest?.conflict == null ? [] : [{ name: "backups", status: "degraded", reason: backupConflict }];
 }
 

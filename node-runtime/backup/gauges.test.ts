@@ -5,7 +5,7 @@ import { temporaryDirectory } from "../node/testing/in-process-node.ts";
 import { openEmbeddedStore } from "../store/embedded/embedded-store.ts";
 import type { Store } from "../store/store.ts";
 import { registerBackupGauges } from "./gauges.ts";
-import { latestBackupKey, noBackup, type LatestBackup } from "./latest.ts";
+import { backupStatusKey, emptyBackupStatus, type BackupStatus } from "./latest.ts";
 
 const failures = ["full", "delta", "retention", "drill", "checkpoint"].map(
   (operation) => `test_backup_failures_total{operation="${operation}"} 0`,
@@ -22,8 +22,8 @@ test("report the backup status: 0 if there is no backup, and no value if the sta
   });
   const lines = async () =>
     (await metrics.text()).split("\n").filter((line) => line.startsWith("test_") && !failures.includes(line));
-  const write = (record: LatestBackup) =>
-    opened.txn({ then: [{ operation: "put", key: latestBackupKey, value: JSON.stringify(record) }] });
+  const write = (record: BackupStatus) =>
+    opened.txn({ then: [{ operation: "put", key: backupStatusKey, value: JSON.stringify(record) }] });
 
   assert.deepEqual(await lines(), ["test_backup_enabled 0"]);
   node.store = opened;
@@ -37,7 +37,7 @@ test("report the backup status: 0 if there is no backup, and no value if the sta
     "test_backup_drill_last_run_timestamp_seconds 0",
   ]);
   await write({
-    ...noBackup,
+    ...emptyBackupStatus,
     last_success: "2026-02-01T02:00:00.500Z",
     covered_until: "2026-02-01T02:30:00.000Z",
     last_verified: "2026-02-01T03:00:00.000Z",
@@ -81,16 +81,16 @@ test("report the backup status: 0 if there is no backup, and no value if the sta
 test("ignore an invalid record and report the available fields of an older release's record", async (t) => {
   const store = await openEmbeddedStore({ directory: await temporaryDirectory(t), historyLimit: 100 });
   t.after(() => store.close());
-  const textOf = async (value: string) => {
-    await store.txn({ then: [{ operation: "put", key: latestBackupKey, value }] });
+  const scrapeWith = async (value: string) => {
+    await store.txn({ then: [{ operation: "put", key: backupStatusKey, value }] });
     const metrics = new Metrics("test_");
     registerBackupGauges(metrics, { enabled: () => true, store: () => store, checkpoints: () => undefined });
     return metrics.text();
   };
   for (const value of ["{", '{"last_success":"yesterday","last_verified":null}']) {
-    assert.match(await textOf(value), /^test_backup_last_success_timestamp_seconds 0$/m);
+    assert.match(await scrapeWith(value), /^test_backup_last_success_timestamp_seconds 0$/m);
   }
-  const older = await textOf('{"last_success":"2026-02-01T02:00:00.500Z","last_verified":null,"drill":{"at":3}}');
+  const older = await scrapeWith('{"last_success":"2026-02-01T02:00:00.500Z","last_verified":null,"drill":{"at":3}}');
   assert.match(older, /^test_backup_last_success_timestamp_seconds 1769911200.5$/m);
   assert.match(older, /^test_backup_drill_last_run_timestamp_seconds 0$/m);
 });

@@ -2,7 +2,7 @@
 import { nodeMetrics } from "@quorumkit/schema";
 import { type DefinitionOf, type GaugeOf, type LabelOf, type Metrics, onceAScrape } from "../metrics/metrics.ts";
 import type { Store } from "../store/store.ts";
-import { readLatestBackup, type LatestBackup } from "./latest.ts";
+import { readBackupStatus, type BackupStatus } from "./latest.ts";
 import { backupOperations, type BackupOperation } from "./making/failures.ts";
 import type { BackupKind } from "./types.ts";
 
@@ -27,50 +27,52 @@ export function registerBackupGauges(
   });
   const latest = onceAScrape(async () => {
     const opened = store();
-    return opened === undefined ? undefined : readLatestBackup(opened).catch(() => undefined);
+    return opened === undefined ? undefined : readBackupStatus(opened).catch(() => undefined);
   });
   /** These gauges are absent until they have a value. A null value removes them. */
-  const gaugeOf = <Definition extends DefinitionOf<"gauge">>(
+  const recordGauge = <Definition extends DefinitionOf<"gauge">>(
     definition: Definition,
-    set: (gauge: GaugeOf<LabelOf<Definition>>, record: LatestBackup) => void,
+    set: (gauge: GaugeOf<LabelOf<Definition>>, record: BackupStatus) => void,
   ): GaugeOf<LabelOf<Definition>> =>
     metrics.gauge(definition, async (gauge) => {
       const record = await latest();
       if (record !== undefined) set(gauge, record);
     });
-  const single = (
+  const singleGauge = (
     definition: DefinitionOf<"gauge"> & { labels: readonly [] },
-    valueOf: (record: LatestBackup) => number | null,
+    getValue: (record: BackupStatus) => number | null,
   ): void => {
-    gaugeOf(definition, (gauge, record) => {
-      const value = valueOf(record);
+    recordGauge(definition, (gauge, record) => {
+      const value = getValue(record);
       if (value === null) gauge.remove();
       else gauge.set(value);
     }).remove();
   };
-  const ofKinds = (
+  const gaugeByKind = (
     definition: DefinitionOf<"gauge"> & { labels: readonly ["kind"] },
-    valueOf: (record: LatestBackup, kind: BackupKind) => number | null,
+    getValue: (record: BackupStatus, kind: BackupKind) => number | null,
   ): void => {
-    gaugeOf(definition, (gauge, record) => {
+    recordGauge(definition, (gauge, record) => {
       for (const kind of ["full", "delta"] as const) {
-        const value = valueOf(record, kind);
+        const value = getValue(record, kind);
         if (value === null) gauge.remove({ kind });
         else gauge.set({ kind }, value);
       }
     });
   };
-  single(nodeMetrics.backupLastSuccess, (record) => secondsOf(record.last_success));
-  single(nodeMetrics.backupCoveredUntil, (record) => secondsOf(record.covered_until));
-  single(nodeMetrics.backupLastVerified, (record) => secondsOf(record.last_verified));
-  single(nodeMetrics.backupTimelineConflict, (record) => (record.conflict === null ? 0 : 1));
-  ofKinds(nodeMetrics.backupSize, (record, kind) => record.size_bytes[kind]);
-  ofKinds(nodeMetrics.backupDuration, ({ took_ms: took }, kind) => (took[kind] === null ? null : took[kind] / 1000));
-  ofKinds(nodeMetrics.backupCount, (record, kind) => record.stored[kind]);
-  single(nodeMetrics.drillLastRun, ({ drill }) => secondsOf(drill?.at ?? null));
-  single(nodeMetrics.drillSucceeded, ({ drill }) => (drill === null ? null : drill.succeeded ? 1 : 0));
-  single(nodeMetrics.drillRecoveryPoint, ({ drill }) => drill?.rpo_seconds ?? null);
-  single(nodeMetrics.drillRecoveryTime, ({ drill }) => drill?.rto_seconds ?? null);
+  singleGauge(nodeMetrics.backupLastSuccess, (record) => toEpochSeconds(record.last_success));
+  singleGauge(nodeMetrics.backupCoveredUntil, (record) => toEpochSeconds(record.covered_until));
+  singleGauge(nodeMetrics.backupLastVerified, (record) => toEpochSeconds(record.last_verified));
+  singleGauge(nodeMetrics.backupTimelineConflict, (record) => (record.conflict === null ? 0 : 1));
+  gaugeByKind(nodeMetrics.backupSize, (record, kind) => record.size_bytes[kind]);
+  gaugeByKind(nodeMetrics.backupDuration, ({ took_ms: took }, kind) =>
+    took[kind] === null ? null : took[kind] / 1000,
+  );
+  gaugeByKind(nodeMetrics.backupCount, (record, kind) => record.stored[kind]);
+  singleGauge(nodeMetrics.drillLastRun, ({ drill }) => toEpochSeconds(drill?.at ?? null));
+  singleGauge(nodeMetrics.drillSucceeded, ({ drill }) => (drill === null ? null : drill.succeeded ? 1 : 0));
+  singleGauge(nodeMetrics.drillRecoveryPoint, ({ drill }) => drill?.rpo_seconds ?? null);
+  singleGauge(nodeMetrics.drillRecoveryTime, ({ drill }) => drill?.rto_seconds ?? null);
   metrics
     .gauge(nodeMetrics.checkpoints, (gauge) => {
       const kept = checkpoints();
@@ -85,6 +87,6 @@ export function registerBackupGauges(
   };
 }
 
-function secondsOf(time: string | null): number {
+function toEpochSeconds(time: string | null): number {
   return time === null ? 0 : Date.parse(time) / 1000;
 }

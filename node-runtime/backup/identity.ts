@@ -7,14 +7,14 @@ import type { Operation, Store } from "../store/store.ts";
 type IdentityStore = Pick<Store, "get" | "txn">;
 
 const timelineKey = "backups/life";
-const timelineForm = z.object({ id: z.string(), since: z.iso.datetime() });
+const timelineSchema = z.object({ id: z.string(), since: z.iso.datetime() });
 
 const originKey = "backups/origin";
-const originForm = z.object({ ancestors: z.array(z.string()), backup: z.string().nullable() });
-const mostAncestors = 32;
+const originSchema = z.object({ ancestors: z.array(z.string()), backup: z.string().nullable() });
+const maxAncestors = 32;
 
 /** The source of a restored cluster: its ancestor timelines, nearest first, and the last backup applied. */
-export type Origin = z.output<typeof originForm>;
+export type Origin = z.output<typeof originSchema>;
 
 export interface ClusterTimeline extends Origin {
   readonly id: string;
@@ -22,16 +22,16 @@ export interface ClusterTimeline extends Origin {
 }
 
 /** Ids that could not be stored yet. They stay the same for the life of the process. */
-const proposals = new WeakMap<IdentityStore, z.output<typeof timelineForm>>();
+const proposals = new WeakMap<IdentityStore, z.output<typeof timelineSchema>>();
 
 /** Reads the cluster's timeline, and creates it on first use. @throws StoreError */
-export async function clusterTimeline(store: IdentityStore, now: number): Promise<ClusterTimeline> {
+export async function ensureTimeline(store: IdentityStore, now: number): Promise<ClusterTimeline> {
   const [stored, origin] = await Promise.all([store.get(timelineKey), readOrigin(store)]);
-  const { id, since } = stored === null ? await create(store, now) : timelineForm.parse(JSON.parse(stored.value));
+  const { id, since } = stored === null ? await create(store, now) : timelineSchema.parse(JSON.parse(stored.value));
   return { id, since: new Date(since), ...origin };
 }
 
-async function create(store: IdentityStore, now: number): Promise<z.output<typeof timelineForm>> {
+async function create(store: IdentityStore, now: number): Promise<z.output<typeof timelineSchema>> {
   const proposal = proposals.get(store) ?? { id: randomBytes(8).toString("hex"), since: new Date(now).toISOString() };
   proposals.set(store, proposal);
   try {
@@ -42,7 +42,7 @@ async function create(store: IdentityStore, now: number): Promise<z.output<typeo
     });
     proposals.delete(store);
     const [found] = results;
-    return found?.operation === "get" && found.entry ? timelineForm.parse(JSON.parse(found.entry.value)) : proposal;
+    return found?.operation === "get" && found.entry ? timelineSchema.parse(JSON.parse(found.entry.value)) : proposal;
   } catch (error) {
     // A full store rejects writes but must still be backed up. The next call retries.
     if (error instanceof StoreUnavailableError && /no space|quota|full/i.test(error.message)) return proposal;
@@ -52,7 +52,7 @@ async function create(store: IdentityStore, now: number): Promise<z.output<typeo
 
 async function readOrigin(store: IdentityStore): Promise<Origin> {
   const entry = await store.get(originKey);
-  return entry === null ? { ancestors: [], backup: null } : originForm.parse(JSON.parse(entry.value));
+  return entry === null ? { ancestors: [], backup: null } : originSchema.parse(JSON.parse(entry.value));
 }
 
 /**
@@ -60,8 +60,8 @@ async function readOrigin(store: IdentityStore): Promise<Origin> {
  * StoreError
  */
 export async function branchTimeline(store: IdentityStore, origin?: Origin): Promise<void> {
-  const { ancestors, backup } = origin ?? (await ownOrigin(store));
-  const value = JSON.stringify({ ancestors: ancestors.slice(0, mostAncestors), backup });
+  const { ancestors, backup } = origin ?? (await getCurrentOrigin(store));
+  const value = JSON.stringify({ ancestors: ancestors.slice(0, maxAncestors), backup });
   const then: Operation[] = [
     { operation: "delete", key: timelineKey },
     { operation: "put", key: originKey, value },
@@ -69,7 +69,7 @@ export async function branchTimeline(store: IdentityStore, origin?: Origin): Pro
   await store.txn({ then });
 }
 
-async function ownOrigin(store: IdentityStore): Promise<Origin> {
-  const { id, ancestors, backup } = await clusterTimeline(store, Date.now());
+async function getCurrentOrigin(store: IdentityStore): Promise<Origin> {
+  const { id, ancestors, backup } = await ensureTimeline(store, Date.now());
   return { ancestors: [id, ...ancestors], backup };
 }

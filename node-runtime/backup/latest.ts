@@ -21,13 +21,13 @@ export const drillResult = z.object({
 export type DrillResult = z.output<typeof drillResult>;
 
 /** User keys are stored under `kv/`, so clients cannot access this key. */
-export const latestBackupKey = "backups/latest";
+export const backupStatusKey = "backups/latest";
 
 const time = z.iso.datetime().nullable();
 const byKind = z.object({ full: z.number().nullable(), delta: z.number().nullable() });
 
 /** Unreadable fields are treated as absent, because a different release may have written them. */
-const latestBackupRecord = z.object({
+const backupStatusSchema = z.object({
   /** Start time of the latest completed full backup; null before the first. */
   last_success: time,
   /** Id of that backup. */
@@ -54,9 +54,9 @@ const latestBackupRecord = z.object({
   drill: drillResult.nullable().catch(null),
 });
 
-export type LatestBackup = z.output<typeof latestBackupRecord>;
+export type BackupStatus = z.output<typeof backupStatusSchema>;
 
-export const noBackup: LatestBackup = {
+export const emptyBackupStatus: BackupStatus = {
   last_success: null,
   last_full: null,
   last_verified: null,
@@ -73,49 +73,49 @@ export const noBackup: LatestBackup = {
 };
 
 /** Reads this node's local copy, which needs no quorum. An unreadable record counts as absent. @throws StoreError */
-export async function readLatestBackup(store: Pick<Store, "get">): Promise<LatestBackup> {
-  return read(await store.get(latestBackupKey, { consistency: "stale" })) ?? noBackup;
+export async function readBackupStatus(store: Pick<Store, "get">): Promise<BackupStatus> {
+  return parseStatus(await store.get(backupStatusKey, { consistency: "stale" })) ?? emptyBackupStatus;
 }
 
 /** Returns the up-to-date record (null if there is none) and the store's revision. @throws StoreError */
-export async function currentLatestBackup(
+export async function readCurrentStatus(
   store: Pick<Store, "range">,
-): Promise<{ record: LatestBackup | null; revision: number }> {
-  const { entries, revision } = await store.range({ prefix: latestBackupKey, limit: 1 });
-  return { record: read(entries[0] ?? null) ?? null, revision };
+): Promise<{ record: BackupStatus | null; revision: number }> {
+  const { entries, revision } = await store.range({ prefix: backupStatusKey, limit: 1 });
+  return { record: parseStatus(entries[0] ?? null) ?? null, revision };
 }
 
 /** Updates the record with compare-and-swap, and retries after a concurrent update. @throws StoreError */
-export async function updateLatestBackup(
+export async function updateBackupStatus(
   store: Pick<Store, "get" | "txn">,
-  change: (before: LatestBackup) => LatestBackup,
-): Promise<LatestBackup> {
+  change: (before: BackupStatus) => BackupStatus,
+): Promise<BackupStatus> {
   for (;;) {
-    const entry = await store.get(latestBackupKey);
-    const after = change(read(entry) ?? noBackup);
+    const entry = await store.get(backupStatusKey);
+    const after = change(parseStatus(entry) ?? emptyBackupStatus);
     const { succeeded } = await store.txn({
-      compare: [{ key: latestBackupKey, target: "modRevision", operator: "=", value: entry?.modRevision ?? 0 }],
-      then: [{ operation: "put", key: latestBackupKey, value: JSON.stringify(after) }],
+      compare: [{ key: backupStatusKey, target: "modRevision", operator: "=", value: entry?.modRevision ?? 0 }],
+      then: [{ operation: "put", key: backupStatusKey, value: JSON.stringify(after) }],
     });
     if (succeeded) return after;
   }
 }
 
-function read(entry: Pick<Entry, "value"> | null): LatestBackup | undefined {
+function parseStatus(entry: Pick<Entry, "value"> | null): BackupStatus | undefined {
   if (entry === null) return undefined;
   // Fill in the fields that an older release did not write.
   const found = z.record(z.string(), z.unknown()).safeParse(parseJson(entry.value)).data;
-  return found && latestBackupRecord.safeParse({ ...noBackup, ...found }).data;
+  return found && backupStatusSchema.safeParse({ ...emptyBackupStatus, ...found }).data;
 }
 
 /** Records or clears a conflict at the backup location, so that every node reports it. @throws StoreError */
 export async function recordConflict(store: Pick<Store, "get" | "txn">, conflict: string | null): Promise<void> {
-  if ((await readLatestBackup(store)).conflict === conflict) return;
-  await updateLatestBackup(store, (before) => ({ ...before, conflict }));
+  if ((await readBackupStatus(store)).conflict === conflict) return;
+  await updateBackupStatus(store, (before) => ({ ...before, conflict }));
 }
 
 /** Changes to the status. Undefined fields stay unchanged. */
-interface News {
+interface StatusUpdate {
   readonly latest: Partial<Record<BackupKind, BackupRecord>>;
   readonly coverage?: Coverage;
   readonly stored?: Readonly<Record<BackupKind, number>>;
@@ -123,29 +123,29 @@ interface News {
   readonly storedRevision?: number;
 }
 
-interface LatestKeeperOptions {
+interface StatusWriterOptions {
   store: Pick<Store, "get" | "txn">;
   place: string;
   log: Pick<Logger, "debug">;
 }
 
 /** Keeps the status record up to date. An update that cannot be written is merged into the next one. */
-export class LatestKeeper {
-  readonly #options: LatestKeeperOptions;
-  #news: News = { latest: {} };
+export class StatusWriter {
+  readonly #options: StatusWriterOptions;
+  #pending: StatusUpdate = { latest: {} };
 
-  constructor(options: LatestKeeperOptions) {
+  constructor(options: StatusWriterOptions) {
     this.#options = options;
   }
 
   /** Merges `update` into the pending updates and writes them all. Never throws. */
-  async tell(news: Partial<News>): Promise<void> {
-    const told: News = { ...this.#news, ...news, latest: { ...this.#news.latest, ...news.latest } };
-    this.#news = told;
+  async update(update: Partial<StatusUpdate>): Promise<void> {
+    const merged: StatusUpdate = { ...this.#pending, ...update, latest: { ...this.#pending.latest, ...update.latest } };
+    this.#pending = merged;
     const { store, place, log } = this.#options;
     try {
-      await updateLatestBackup(store, (before) => withNews(before, place, told));
-      if (this.#news === told) this.#news = { latest: {} };
+      await updateBackupStatus(store, (before) => applyUpdate(before, place, merged));
+      if (this.#pending === merged) this.#pending = { latest: {} };
     } catch (error) {
       log.debug({ err: error }, "what is known of backups can't be written down now");
     }
@@ -158,11 +158,11 @@ const nothingCovered = { covered_until: null, covered_revision: null, stored_rev
  * Pure. The covered revision never decreases, because two nodes may briefly write at once. The covered time may decrease if
  * a fast clock is corrected. Coverage of a different location is discarded.
  */
-function withNews(
-  before: LatestBackup,
+function applyUpdate(
+  before: BackupStatus,
   place: string,
-  { latest, coverage, stored, storedRevision }: News,
-): LatestBackup {
+  { latest, coverage, stored, storedRevision }: StatusUpdate,
+): BackupStatus {
   const { full, delta } = latest;
   const known = before.place === place ? before : { ...before, ...nothingCovered };
   const ahead = coverage !== undefined && coverage.revision >= (known.covered_revision ?? 0);
@@ -172,35 +172,35 @@ function withNews(
     ...(full === undefined ? {} : { last_success: full.toTime.toISOString(), last_full: full.id }),
     ...(ahead ? { covered_until: coverage.at.toISOString(), covered_revision: coverage.revision } : {}),
     ...(storedRevision === undefined ? {} : { stored_revision: storedRevision }),
-    size_bytes: figures(known.size_bytes, full?.sizeBytes, delta?.sizeBytes),
-    took_ms: figures(known.took_ms, full?.tookMilliseconds, delta?.tookMilliseconds),
-    stored: figures(known.stored, stored?.full, stored?.delta),
+    size_bytes: mergeByKind(known.size_bytes, full?.sizeBytes, delta?.sizeBytes),
+    took_ms: mergeByKind(known.took_ms, full?.tookMilliseconds, delta?.tookMilliseconds),
+    stored: mergeByKind(known.stored, stored?.full, stored?.delta),
   };
 }
 
-function figures(before: LatestBackup["stored"], full: number | undefined, delta: number | undefined) {
+function mergeByKind(before: BackupStatus["stored"], full: number | undefined, delta: number | undefined) {
   return { full: full ?? before.full, delta: delta ?? before.delta };
 }
 
 interface DrillRecordOptions {
   store: Pick<Store, "get" | "txn">;
   nodeId: string;
-  note: (event: ClusterEvent) => void;
+  enqueueEvent: (event: ClusterEvent) => void;
   now?: () => number;
 }
 
 /** Records the result of a restore drill. Idempotent across callers. @throws StoreError */
 export async function recordDrill(
-  { store, nodeId, note, now = Date.now }: DrillRecordOptions,
+  { store, nodeId, enqueueEvent, now = Date.now }: DrillRecordOptions,
   result: DrillResult,
-): Promise<LatestBackup> {
-  const latest = await updateLatestBackup(store, (before) => withDrill(before, result, now()));
-  note(drillEvent(result, nodeId));
+): Promise<BackupStatus> {
+  const latest = await updateBackupStatus(store, (before) => applyDrill(before, result, now()));
+  enqueueEvent(drillEvent(result, nodeId));
   return latest;
 }
 
 /** Pure. Ignores a drill that is older than the recorded one, unless the recorded one is dated in the future. */
-function withDrill(before: LatestBackup, drill: DrillResult, now: number): LatestBackup {
+function applyDrill(before: BackupStatus, drill: DrillResult, now: number): BackupStatus {
   const known = before.drill === null ? 0 : Date.parse(before.drill.at);
   if (known > Date.parse(drill.at) && !isInFuture(known, now)) return before;
   return { ...before, drill, ...(drill.succeeded ? { last_verified: drill.at, verified: drill.backup } : {}) };
@@ -210,7 +210,7 @@ function drillEvent(
   { at, succeeded, backup, rpo_seconds: rpo, rto_seconds: rto, reason }: DrillResult,
   nodeId: string,
 ): ClusterEvent {
-  const figures = [
+  const measurements = [
     rpo === null ? [] : [`RPO ${rpo.toFixed(1)} s`],
     rto === null ? [] : [`RTO ${rto.toFixed(1)} s`],
   ].flat();
@@ -221,7 +221,7 @@ function drillEvent(
     written_by: nodeId,
     backup,
     detail: succeeded
-      ? `the restored state is that of the backup; ${figures.join(", ")}`
+      ? `the restored state is that of the backup; ${measurements.join(", ")}`
       : (reason ?? "no reason was given"),
   };
 }

@@ -6,11 +6,11 @@ import { nextSlot } from "../common/schedule.ts";
 import type { LiveConfig } from "../config/live-config.ts";
 import type { Store } from "../store/store.ts";
 import { Checkpoints } from "./making/checkpoints.ts";
-import { type DrillResult, type LatestBackup, readLatestBackup, recordDrill } from "./latest.ts";
+import { type DrillResult, type BackupStatus, readBackupStatus, recordDrill } from "./latest.ts";
 import type { RepositorySettings } from "./repository/location.ts";
 import type { LocationSurvey } from "./repository/survey.ts";
-import { type BackupOperation, Failures } from "./making/failures.ts";
-import { BackupKeeper } from "./making/keeper.ts";
+import { type BackupOperation, FailureTracker } from "./making/failures.ts";
+import { BackupScheduler } from "./making/keeper.ts";
 import type { RunningBackup } from "./making/session.ts";
 import { backupSettings } from "./settings.ts";
 import type { BackupListing, BackupRecord, BackupRepository, StateSource } from "./types.ts";
@@ -19,14 +19,14 @@ import type { BackupListing, BackupRecord, BackupRepository, StateSource } from 
  * Returns the node that creates backups: the leader or, with an external etcd (whose leader is not a node), the live member
  * with the lowest id.
  */
-function backupNode(cluster: Pick<Cluster, "standing" | "nodes">, external: boolean): string | null {
+function selectBackupNode(cluster: Pick<Cluster, "standing" | "nodes">, external: boolean): string | null {
   if (!external) return cluster.standing().leader;
   const up = cluster.nodes().filter(({ presence }) => presence !== null);
   const members = up.filter(({ presence }) => presence?.role !== "gateway");
   return [...(members.length > 0 ? members : up)].map(({ nodeId }) => nodeId).sort()[0] ?? null;
 }
 
-interface BackupsOptions {
+interface BackupServiceOptions {
   identity: { nodeId: string; system: string; cluster: string; version: string };
   config: Pick<LiveConfig, "current" | "subscribe">;
   cluster: () => Cluster;
@@ -46,27 +46,27 @@ interface BackupOverview extends BackupListing {
   readonly place: string;
   readonly encrypted: boolean;
   readonly timeline: string;
-  readonly latest: LatestBackup;
+  readonly latest: BackupStatus;
   /** When the next full backup is due. */
   readonly nextAt: Date | null;
   readonly running: RunningBackup | null;
 }
 
-export class Backups {
-  readonly #options: BackupsOptions;
-  readonly #failures: Failures;
-  readonly #note: Cluster["note"] = (event) => {
+export class BackupService {
+  readonly #options: BackupServiceOptions;
+  readonly #failures: FailureTracker;
+  readonly #enqueueEvent: Cluster["note"] = (event) => {
     this.#options.cluster().note(event);
   };
   #peers: Promise<PeerClient | undefined> | undefined;
-  #open: { keeper: BackupKeeper; checkpoints: Checkpoints; unsubscribe: () => void } | undefined;
+  #open: { keeper: BackupScheduler; checkpoints: Checkpoints; unsubscribe: () => void } | undefined;
 
-  constructor(options: BackupsOptions) {
+  constructor(options: BackupServiceOptions) {
     this.#options = options;
     const { identity, count, log, now } = options;
-    this.#failures = new Failures({
+    this.#failures = new FailureTracker({
       ...{ nodeId: identity.nodeId, log, count, now },
-      note: this.#note,
+      enqueueEvent: this.#enqueueEvent,
     });
   }
 
@@ -88,22 +88,22 @@ export class Backups {
       maker: { cluster, system, nodeId, version, now },
       failures: this.#failures,
     };
-    const keeper = new BackupKeeper({
-      ...{ ...common, drill, log, note: this.#note, settings: backupSettings, survey: surveyStorage },
-      hasDuty: () => this.maker === nodeId,
+    const keeper = new BackupScheduler({
+      ...{ ...common, drill, log, enqueueEvent: this.#enqueueEvent, settings: backupSettings, survey: surveyStorage },
+      isBackupNode: () => this.backupNode === nodeId,
       recordDrill: (result) => this.recordDrill(result),
     });
     const checkpoints = new Checkpoints(common);
     // Every node saves the password, because it may be the backup node by the time the password is rotated.
-    const remember = (): void => {
+    const savePassword = (): void => {
       if (!config.current.backup.enabled) return;
       backupSettings(config.current).catch((error: unknown) => {
         log.warn({ err: error }, "the password of the backups can't be kept");
       });
     };
-    remember();
+    savePassword();
     const unsubscribe = config.subscribe(() => {
-      remember();
+      savePassword();
       keeper.configChanged();
       checkpoints.configChanged();
     });
@@ -120,17 +120,17 @@ export class Backups {
   }
 
   /** The node that creates the cluster's backups; null if unknown. */
-  get maker(): string | null {
-    return backupNode(this.#options.cluster(), this.#options.config.current.consensus.mode === "external");
+  get backupNode(): string | null {
+    return selectBackupNode(this.#options.cluster(), this.#options.config.current.consensus.mode === "external");
   }
 
   get checkpoints(): number | undefined {
-    return this.#open?.checkpoints.kept;
+    return this.#open?.checkpoints.count;
   }
 
   /** Why full backups are currently failing; undefined if they are not. */
   get failure(): string | undefined {
-    return this.#failures.reasonOf("full");
+    return this.#failures.getReason("full");
   }
 
   /**
@@ -138,9 +138,9 @@ export class Backups {
    * @returns undefined if this is not the backup node
    * @throws BackupError, StoreError
    */
-  async makeFull(): Promise<BackupRecord | undefined> {
+  async createFull(): Promise<BackupRecord | undefined> {
     const session = await this.#open?.keeper.session();
-    return session?.makeFull();
+    return session?.createFull();
   }
 
   /**
@@ -151,7 +151,7 @@ export class Backups {
     const session = await this.#open?.keeper.session();
     if (session === undefined) return undefined;
     const { store, config, now } = this.#options;
-    const [listing, latest] = await Promise.all([session.list(), readLatestBackup(store)]);
+    const [listing, latest] = await Promise.all([session.list(), readBackupStatus(store)]);
     const { backup } = config.current;
     return {
       ...listing,
@@ -165,9 +165,9 @@ export class Backups {
   }
 
   /** @throws StoreError */
-  recordDrill(result: DrillResult): Promise<LatestBackup> {
+  recordDrill(result: DrillResult): Promise<BackupStatus> {
     const { store, identity, now } = this.#options;
-    return recordDrill({ store, nodeId: identity.nodeId, note: this.#note, now }, result);
+    return recordDrill({ store, nodeId: identity.nodeId, enqueueEvent: this.#enqueueEvent, now }, result);
   }
 }
 

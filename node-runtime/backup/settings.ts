@@ -12,7 +12,7 @@ import { storageDefaults, type RepositorySettings } from "./repository/location.
 export async function backupSettings(config: NodeConfig): Promise<RepositorySettings> {
   const { storage } = config.backup;
   const password = await readBackupPassword(storage);
-  const formerPasswords = password === undefined ? [] : await rememberPassword(config, password);
+  const formerPasswords = password === undefined ? [] : await recordPassword(config, password);
   const { dataDir: dataDirectory } = config.storage;
   const names = getWorkload(config.system).data.datasets.flatMap(({ name, backup }) => (backup ? [name] : []));
   const datasets = { directory: dataDirectory, names };
@@ -30,17 +30,17 @@ export async function backupSettings(config: NodeConfig): Promise<RepositorySett
 const passwords = z.object({ passwords: z.array(z.string()) });
 
 /** The password may be rotated several times before this node creates backups again. */
-const mostPasswords = 5;
+const maxPasswords = 5;
 
 /**
  * Saves a backup password, which is needed once more to open the backups after a rotation.
  * @returns the previous passwords
  * @throws EtcdError if the data directory is not writable
  */
-async function rememberPassword({ storage }: Pick<NodeConfig, "storage">, password: string): Promise<string[]> {
+async function recordPassword({ storage }: Pick<NodeConfig, "storage">, password: string): Promise<string[]> {
   const path = keptPath(storage.dataDir, "backup-passwords.json");
   const known = (await readKept(path, passwords))?.passwords ?? [];
-  const former = known.filter((each) => each !== password).slice(0, mostPasswords - 1);
+  const former = known.filter((each) => each !== password).slice(0, maxPasswords - 1);
   if (known[0] !== password) await writeDurably(path, { passwords: [password, ...former] });
   return former;
 }

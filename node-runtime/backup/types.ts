@@ -37,7 +37,7 @@ export interface StateChange {
 }
 
 /** The state changes of a batch of revisions that were observed together, encoded for a backup. */
-export interface SeenChanges {
+export interface ChangeBatch {
   /** All revisions up to this one have been observed. */
   readonly revision: number;
   /** Milliseconds since the epoch. */
@@ -60,7 +60,7 @@ export interface StateSource {
    * Streams every change starting at `fromRevision`, in revision order, until the signal aborts.
    * @throws RevisionCompactedError (from the iterator) if that revision has been compacted
    */
-  changes(fromRevision: number, signal: AbortSignal): AsyncIterable<SeenChanges>;
+  changes(fromRevision: number, signal: AbortSignal): AsyncIterable<ChangeBatch>;
 }
 
 /** Identifies the cluster that a state belongs to. */
@@ -164,7 +164,7 @@ export interface StoredCoverage extends StateOwner {
 }
 
 /** The cluster that writes backups to a location. A cluster restored from them has the same name and a new timeline. */
-export interface PlaceOwner extends StateOwner {
+export interface LocationOwner extends StateOwner {
   readonly timeline: string;
   /** When the cluster last renewed its claim. */
   readonly at: Date;
@@ -195,11 +195,11 @@ export interface BackupRepository {
   /** Records that nothing has changed, replacing the previous marker. @throws BackupError */
   markCovered(coverage: StoredCoverage): Promise<void>;
   /** Returns undefined if no cluster of that name has claimed the location. @throws BackupError */
-  ownerOf(owner: StateOwner): Promise<PlaceOwner | undefined>;
+  getOwner(owner: StateOwner): Promise<LocationOwner | undefined>;
   /** Claims the location for `owner`, replacing its previous claim. @throws BackupError */
-  markOwner(owner: PlaceOwner): Promise<void>;
+  markOwner(owner: LocationOwner): Promise<void>;
   /** Aborts uploads left behind by killed nodes. Only the backup node may call it. @throws BackupError */
-  endUnfinished(): Promise<void>;
+  abortUnfinished(): Promise<void>;
   /** Whether the backup exists. @throws BackupError */
   has(id: string): Promise<boolean>;
   /**
@@ -222,13 +222,13 @@ export interface BackupRepository {
   close(): Promise<void>;
 }
 
-export interface BackupMaker extends StateOwner {
+export interface BackupAuthor extends StateOwner {
   readonly nodeId: string;
   readonly version: string;
   readonly now: () => number;
 }
 
-export type BackupWriter = BackupMaker & Timeline;
+export type BackupWriter = BackupAuthor & Timeline;
 
 export type FullBackupLinks = Pick<BackupRecord, "parent" | "uncountedMilliseconds">;
 

@@ -1,7 +1,7 @@
 /** Commands that access backup storage without a running node: `backup-data --check`, `backups --identity`. */
 import type { NodeConfig } from "@quorumkit/schema";
 import { recordFields } from "../backup/repository/record.ts";
-import { checkPlace } from "../backup/repository/check.ts";
+import { checkLocation } from "../backup/repository/check.ts";
 import { readBackupPassword } from "../backup/repository/password.ts";
 import { storageDefaults } from "../backup/repository/location.ts";
 import { type BackupsCommand, describeStored } from "./backups.ts";
@@ -15,7 +15,7 @@ export async function checkStorageCommand(files: readonly string[], output: Outp
   const { storage } = config.backup;
   const { place, warnings, leftovers } = await tellingCodes(async () => {
     await readBackupPassword(storage);
-    return checkPlace({ storage, defaults: storageDefaults(config), dataDirectory: config.storage.dataDir });
+    return checkLocation({ storage, defaults: storageDefaults(config), dataDirectory: config.storage.dataDir });
   });
   for (const warning of warnings) output.err(output.style("yellow", warning));
   const parts = storage.type === "s3" ? ", also in parts" : "";

@@ -8,7 +8,7 @@ import { test } from "node:test";
 import { stringify } from "yaml";
 import { freePorts } from "../../test/support/ports.ts";
 import { openRepository } from "../backup/repository/open.ts";
-import { imageOf, testMaker } from "../backup/repository/testing/fixtures.ts";
+import { createImage, testWriter } from "../backup/repository/testing/fixtures.ts";
 import { temporaryDirectory } from "../node/testing/in-process-node.ts";
 import { main } from "./main.ts";
 
@@ -23,7 +23,7 @@ test("lists backups from the storage if no node responds", async (t) => {
   const storage = { type: "filesystem", encryption: false } as const;
   const defaults = { path: join(path, "backups"), prefix: "orders" };
   const repository = await openRepository({ storage, defaults, password: undefined, create: true });
-  const { id } = await repository.writeFull(imageOf(new Map([["kv/a", "1"]]), 7, new Date()), testMaker);
+  const { id } = await repository.writeFull(createImage(new Map([["kv/a", "1"]]), 7, new Date()), testWriter);
   const [port] = await freePorts(1);
   const file = join(path, "node.yaml");
   const config = {

@@ -4,7 +4,7 @@ import { timelineConflict } from "../backup/making/admission.ts";
 import { storageDefaults } from "../backup/repository/location.ts";
 import { surveyLocation } from "../backup/repository/survey.ts";
 import { planBootstrap } from "../backup/restore/bootstrap.ts";
-import { namesOf } from "../backup/restore/restore-data.ts";
+import { describePoint } from "../backup/restore/restore-data.ts";
 import { describeAge } from "./backups.ts";
 import { configOfNode } from "../command/node-client.ts";
 import { CommandError, exitCode, type Output, printResult } from "../command/output.ts";
@@ -25,7 +25,7 @@ export async function checkBootstrapCommand(
   const point = await tellingCodes(() => planBootstrap(config, restore));
   const { full, location, revision, at, warnings } = point;
   const summary =
-    `restores ${namesOf(point)} from ${location}: cluster ${full.cluster}, timeline ${full.timeline}, ` +
+    `restores ${describePoint(point)} from ${location}: cluster ${full.cluster}, timeline ${full.timeline}, ` +
     `revision ${revision}, the state of ${at.toISOString()} (${describeAge(at, Date.now())})`;
   const document = { ok: true, summary, warnings, backup: full.id, timeline: full.timeline, revision, at };
   printResult(output, document, [summary, ...warnings].join("\n"));

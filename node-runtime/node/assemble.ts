@@ -7,7 +7,7 @@ import { type AppDeps, getCluster } from "../api/deps.ts";
 import { NodeState } from "../api/node-state.ts";
 import { registerBackupGauges } from "../backup/gauges.ts";
 import type { DrillResult } from "../backup/latest.ts";
-import { Backups } from "../backup/service.ts";
+import { BackupService } from "../backup/service.ts";
 import type { Breakers } from "../cluster/breakers.ts";
 import { type Cluster, ClusterHandle } from "../cluster/cluster.ts";
 import { Formation } from "../cluster/formation/formation.ts";
@@ -182,7 +182,7 @@ export async function assemble(loaded: LoadedConfig, options: StartOptions): Pro
     cluster: () => joinedCluster(deps),
     quotaBytes: () => (engineOfNode(config) === "etcd" ? quotaOf(config) : null),
   });
-  const backups = new Backups({
+  const backups = new BackupService({
     ...{ identity, config: live, store, openPeers, log },
     // One member with a wrong clock must not misdate the cluster's backups.
     now: () => now() - Math.round(clockLead()),

@@ -1,6 +1,6 @@
 /** The node's startup phases. The API listens before the store opens, so that probes get a response immediately. */
 import { engineOfNode, isLoopback, parseDuration } from "@quorumkit/schema";
-import { dataPlacesOf, findData } from "../backup/restore/data-places.ts";
+import { getDataPaths, findData } from "../backup/restore/data-places.ts";
 import { markIfEmpty } from "../backup/restore/empty-store.ts";
 import { ownNamesOf } from "../common/own-names.ts";
 import type { StartPhase } from "../common/phases.ts";
@@ -45,7 +45,7 @@ function restorePhase(node: NodeParts): StartPhase {
       const config = node.deps.config.current;
       await prepareDataDirectory(node);
       if (config.restore === undefined || engineOfNode(config) === "etcd") return;
-      if ((await findData(dataPlacesOf(config))).length === 0) await restoreAtStart(node, config.restore);
+      if ((await findData(getDataPaths(config))).length === 0) await restoreAtStart(node, config.restore);
     },
     stop: () => Promise.resolve(),
   };

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
 import { setImmediate as turn } from "node:timers/promises";
 import { BackupError } from "../backup/errors.ts";
-import { only } from "../backup/repository/content.ts";
+import { singleChunk } from "../backup/repository/content.ts";
 import { TimeoutObjectStore } from "./timeout-store.ts";
 import type { ObjectStore } from "./object-store.ts";
 import { backupStoreOwner } from "../backup/repository/location.ts";
@@ -28,7 +28,7 @@ function hangingPlace(description: string): { place: ObjectStore; wake: () => vo
       taken += ".";
     },
     putIfAbsent: () => awake.then(() => true),
-    get: () => Promise.resolve(only(Buffer.from("stored"))),
+    get: () => Promise.resolve(singleChunk(Buffer.from("stored"))),
     list: () => awake.then(() => []),
     remove: () => awake,
     abortUploads: () => awake,
@@ -51,8 +51,8 @@ test("a hanging write fails, releases its content, and never appears complete af
   let released = false;
   async function* content(): AsyncGenerator<Uint8Array> {
     try {
-      yield* only(Buffer.from("one"));
-      yield* only(Buffer.from("two"));
+      yield* singleChunk(Buffer.from("one"));
+      yield* singleChunk(Buffer.from("two"));
     } finally {
       released = true;
     }
@@ -91,7 +91,7 @@ test("a slow operation does not fail while it progresses or while its content is
 test("a read that hangs fails", async (t) => {
   t.mock.timers.enable({ apis: ["setTimeout"] });
   async function* stuck(): AsyncGenerator<Uint8Array> {
-    yield* only(Buffer.from("one"));
+    yield* singleChunk(Buffer.from("one"));
     await new Promise(() => undefined);
   }
   const { place } = hangingPlace("/mnt/stuck");

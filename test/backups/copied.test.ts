@@ -5,7 +5,7 @@ import { join, relative } from "node:path";
 import { test } from "node:test";
 import { openRepository } from "../../node-runtime/backup/repository/open.ts";
 import { objectNames } from "../../node-runtime/backup/repository/record.ts";
-import { deltaOf, folderSettings, imageOf } from "../../node-runtime/backup/repository/testing/fixtures.ts";
+import { createDelta, folderSettings, createImage } from "../../node-runtime/backup/repository/testing/fixtures.ts";
 import type { BackupRecord } from "../../node-runtime/backup/types.ts";
 import { Random, testSeed } from "../support/random.ts";
 import { makePlace } from "../support/running-cluster.ts";
@@ -22,10 +22,10 @@ async function backUp(folder: string): Promise<BackupRecord[]> {
   const entry = (revision: number) => [`kv/${revision}`, "1"] as const;
   const full = (revision: number) => {
     const state = new Map(Array.from({ length: revision }, (_, index) => entry(index + 1)));
-    return repository.writeFull(imageOf(state, revision, timeOf(revision)), makerOf());
+    return repository.writeFull(createImage(state, revision, timeOf(revision)), makerOf());
   };
   const delta = (revision: number) =>
-    repository.writeDelta(deltaOf(revision, timeOf(revision - 1), [[entry(revision)]]), makerOf());
+    repository.writeDelta(createDelta(revision, timeOf(revision - 1), [[entry(revision)]]), makerOf());
   const records = [await full(1), await delta(2), await delta(3), await full(4), await delta(5), await delta(6)];
   await repository.close();
   return records;

@@ -8,21 +8,21 @@ import fc from "fast-check";
 import { type Cipher, noCipher } from "../../node-runtime/backup/repository/cipher.ts";
 import { toBlocks } from "../../node-runtime/backup/repository/lines.ts";
 import { BackupError, type BackupErrorCode } from "../../node-runtime/backup/errors.ts";
-import { only, writeContent } from "../../node-runtime/backup/repository/content.ts";
+import { singleChunk, writeContent } from "../../node-runtime/backup/repository/content.ts";
 import { FilesystemObjectStore } from "../../node-runtime/storage/filesystem-store.ts";
 import { readKey } from "../../node-runtime/backup/repository/key.ts";
 import { openRepository } from "../../node-runtime/backup/repository/open.ts";
 import { encodeRecord, objectNames } from "../../node-runtime/backup/repository/record.ts";
 import type { RepositorySettings } from "../../node-runtime/backup/repository/location.ts";
-import { sumOf } from "../../node-runtime/backup/repository/state-digest.ts";
+import { summarizeState } from "../../node-runtime/backup/repository/state-digest.ts";
 import {
-  deltaOf,
+  createDelta,
   folderSettings,
-  imageOf,
-  testMaker,
+  createImage,
+  testWriter,
   testPassword,
 } from "../../node-runtime/backup/repository/testing/fixtures.ts";
-import { requireOurs } from "../../node-runtime/backup/restore/restore-data.ts";
+import { requireSameOwner } from "../../node-runtime/backup/restore/restore-data.ts";
 import type { BackupRecord } from "../../node-runtime/backup/types.ts";
 import { temporaryFolder } from "../support/temporary.ts";
 import { testSeed } from "../support/random.ts";
@@ -54,11 +54,11 @@ function randomState(): Map<string, string> {
 async function store(folder: string, encrypted: boolean): Promise<Stored> {
   const repository = await openRepository(settingsOf({ folder, encrypted }, { create: true }));
   const change = (revision: number): [string, string][] => [[`kv/${revision}`, `changed ${pick(1e9)}`]];
-  const older = await repository.writeFull(imageOf(randomState(), 100, ago(60)), testMaker);
+  const older = await repository.writeFull(createImage(randomState(), 100, ago(60)), testWriter);
   const changes = Array.from({ length: 60 }, (_, index) => change(index));
-  const first = await repository.writeDelta(deltaOf(101, ago(60), changes), testMaker);
-  const second = await repository.writeDelta(deltaOf(161, ago(50), changes), testMaker);
-  const newer = await repository.writeFull(imageOf(randomState(), 300, ago(5)), testMaker);
+  const first = await repository.writeDelta(createDelta(101, ago(60), changes), testWriter);
+  const second = await repository.writeDelta(createDelta(161, ago(50), changes), testWriter);
+  const newer = await repository.writeFull(createImage(randomState(), 300, ago(5)), testWriter);
   await repository.close();
   return { folder, encrypted, older, first, second, newer };
 }
@@ -113,7 +113,7 @@ function swap(one: string, other: string): void {
 async function readBack(copy: Stored, backupId: string, at?: Date, settings = settingsOf(copy)): Promise<void> {
   const repository = await openRepository(settings);
   try {
-    await sumOf((await repository.open(await repository.find({ backupId, ...(at && { at }) }))).entries());
+    await summarizeState((await repository.open(await repository.find({ backupId, ...(at && { at }) }))).entries());
   } finally {
     await repository.close();
   }
@@ -139,7 +139,7 @@ async function rewrite(
   const stored =
     lines === undefined ? {} : await writeContent({ place, cipher }, names.content, toBlocks(Readable.from(lines)));
   if (keepRecord) return;
-  await place.put(names.record, cipher.encrypt(only(encodeRecord({ ...record, ...stored, ...changes }))));
+  await place.put(names.record, cipher.encrypt(singleChunk(encodeRecord({ ...record, ...stored, ...changes }))));
 }
 
 async function inFormat(copy: Stored, record: BackupRecord, format: number): Promise<void> {
@@ -148,7 +148,7 @@ async function inFormat(copy: Stored, record: BackupRecord, format: number): Pro
   const value = { ...(JSON.parse(encodeRecord(record).toString()) as object), format };
   await place.put(
     objectNames(record.id).record,
-    (cipher ?? noCipher).encrypt(only(Buffer.from(JSON.stringify(value)))),
+    (cipher ?? noCipher).encrypt(singleChunk(Buffer.from(JSON.stringify(value)))),
   );
 }
 
@@ -312,7 +312,7 @@ const damages: Damage[] = [
     read: async (copy) => {
       const repository = await openRepository(settingsOf(copy));
       const owner = { cluster: "payments", system: "coordinator" };
-      requireOurs(await repository.find({ backupId: copy.newer.id }), owner, false);
+      requireSameOwner(await repository.find({ backupId: copy.newer.id }), owner, false);
     },
     code: "backup-other-cluster",
     reason: /the cluster orders/,

@@ -2,7 +2,7 @@
 import { randomBytes } from "node:crypto";
 import { openRepository } from "../../node-runtime/backup/repository/open.ts";
 import type { RepositorySettings } from "../../node-runtime/backup/repository/location.ts";
-import { testMaker } from "../../node-runtime/backup/repository/testing/fixtures.ts";
+import { testWriter } from "../../node-runtime/backup/repository/testing/fixtures.ts";
 
 const repository = await openRepository(JSON.parse(process.argv[2] ?? "") as RepositorySettings);
 // Keeps the process alive.
@@ -19,5 +19,5 @@ await repository.writeFull(
     },
     close: () => Promise.resolve(),
   },
-  testMaker,
+  testWriter,
 );

@@ -6,7 +6,7 @@ import assert from "node:assert/strict";
 import { mkdir, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { test, type TestContext } from "node:test";
-import { encodedChanges, imageOf, type TestChange } from "../../node-runtime/backup/repository/testing/fixtures.ts";
+import { encodedChanges, createImage, type TestChange } from "../../node-runtime/backup/repository/testing/fixtures.ts";
 import { buildState, type BuiltState } from "../../node-runtime/backup/restore/build.ts";
 import { embeddedStateAt, etcdStateAt } from "../../node-runtime/backup/restore/read-back.ts";
 import { revisionBeyond } from "../../node-runtime/backup/restore/restore-data.ts";
@@ -119,7 +119,7 @@ async function makeHistory(t: TestContext, random: Generator): Promise<History> 
   let revision = 1 + random.below(1_000);
   let at = Date.now() - 24 * 3_600_000;
   for (let count = random.below(1_500); count > 0; count -= 1) state.set(random.key(), random.value());
-  await repository.writeFull(imageOf(state, revision, new Date(at)), maker);
+  await repository.writeFull(createImage(state, revision, new Date(at)), maker);
   const moments = [{ at, state: new Map(state) as State }];
   for (let segment = 1 + random.below(5); segment > 0; segment -= 1) {
     const fromRevision = revision + 1;
@@ -142,7 +142,7 @@ async function makeHistory(t: TestContext, random: Generator): Promise<History> 
     };
     await repository.writeDelta(content, maker);
     // Incremental backups continue across a full backup.
-    if (random.below(3) === 0) await repository.writeFull(imageOf(state, revision, new Date(at)), maker);
+    if (random.below(3) === 0) await repository.writeFull(createImage(state, revision, new Date(at)), maker);
   }
   return { repository, moments };
 }

@@ -6,15 +6,15 @@ import { mkdirSync, readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { BackupError } from "../../node-runtime/backup/errors.ts";
-import { gather } from "../../node-runtime/backup/repository/content.ts";
+import { readAll } from "../../node-runtime/backup/repository/content.ts";
 import { FilesystemObjectStore } from "../../node-runtime/storage/filesystem-store.ts";
 import { openRepository } from "../../node-runtime/backup/repository/open.ts";
 import { TimeoutObjectStore } from "../../node-runtime/storage/timeout-store.ts";
 import {
   allEntries,
   folderSettings,
-  imageOf,
-  testMaker,
+  createImage,
+  testWriter,
 } from "../../node-runtime/backup/repository/testing/fixtures.ts";
 import { askJson } from "../support/ask.ts";
 import { makePlace, spawnNode } from "../support/running-cluster.ts";
@@ -55,14 +55,14 @@ test("reports a full disk and leaves nothing in the folder", async () => {
     Array.from({ length: 8 }, (_, index) => [`kv/${index}`, randomBytes(1024 * 1024).toString("base64")] as const),
   );
   await assert.rejects(
-    repository.writeFull(imageOf(large, 10, noon), testMaker),
+    repository.writeFull(createImage(large, 10, noon), testWriter),
     refusedWith(
       "backup-storage-full",
       /^the backup folder .* has no room left: free some, or shorten backup\.retention/,
     ),
   );
   assert.deepEqual(readdirSync(join(small.path, "orders", "full")), []);
-  const { id } = await repository.writeFull(imageOf(new Map([["kv/a", "one"]]), 11, noon), testMaker);
+  const { id } = await repository.writeFull(createImage(new Map([["kv/a", "one"]]), 11, noon), testWriter);
   assert.deepEqual(
     (await repository.list()).backups.map((backup) => backup.id),
     [id],
@@ -72,11 +72,11 @@ test("reports a full disk and leaves nothing in the folder", async () => {
 test("reports a folder that became read-only, and still reads from it", async () => {
   using small = smallFileSystem();
   const repository = await openRepository(folderSettings(small.path));
-  const state = imageOf(new Map([["kv/a", "one"]]), 10, noon);
-  const { id } = await repository.writeFull(state, testMaker);
+  const state = createImage(new Map([["kv/a", "one"]]), 10, noon);
+  const { id } = await repository.writeFull(state, testWriter);
   small.remount("ro");
   const readOnly = refusedWith("backup-permission", /^the backup folder .* is read-only: mount it writable/);
-  await assert.rejects(repository.writeFull(state, testMaker), readOnly);
+  await assert.rejects(repository.writeFull(state, testWriter), readOnly);
   await assert.rejects(repository.remove([id]), readOnly);
   await assert.rejects(openRepository(folderSettings(join(small.path, "new"))), readOnly);
   const again = await openRepository(folderSettings(small.path, { create: false }));
@@ -97,14 +97,14 @@ test("a folder on the node's data disk leaves the node's disk reserve free", asy
       ),
     );
   await assert.rejects(
-    repository.writeFull(imageOf(stateOf(8), 10, noon), testMaker),
+    repository.writeFull(createImage(stateOf(8), 10, noon), testWriter),
     refusedWith(
       "backup-storage-full",
       /is on the disk of the node's data \(.*\), which has .* left, and 410 KiB stay free for the node: free some, name/,
     ),
   );
   assert.deepEqual(readdirSync(join(small.path, "data-backups", "orders", "full")), []);
-  const { id } = await repository.writeFull(imageOf(stateOf(2), 11, noon), testMaker);
+  const { id } = await repository.writeFull(createImage(stateOf(2), 11, noon), testWriter);
   assert.deepEqual(
     (await repository.list()).backups.map((backup) => backup.id),
     [id],
@@ -153,7 +153,7 @@ test("fails operations in progress if a folder hangs, and uses it again when it 
   const content = await place.get("key");
   assert.ok(content);
   const unavailable = (sentence: RegExp) => refusedWith("backup-storage-unavailable", sentence);
-  await assert.rejects(gather(content, 100), unavailable(/has moved nothing for 1 s: check that its server runs/));
+  await assert.rejects(readAll(content, 100), unavailable(/has moved nothing for 1 s: check that its server runs/));
   await assert.rejects(place.list("full"), unavailable(/has not answered yet what it was asked before/));
   writeFileSync(join(path, "key"), "");
   const listed = await until("it is asked again", 10_000, () => place.list("full").catch(() => undefined));

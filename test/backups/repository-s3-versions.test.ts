@@ -14,15 +14,15 @@ import {
 } from "@aws-sdk/client-s3";
 import { generateIdentity, identityToRecipient } from "age-encryption";
 import { BackupError } from "../../node-runtime/backup/errors.ts";
-import { checkPlace } from "../../node-runtime/backup/repository/check.ts";
+import { checkLocation } from "../../node-runtime/backup/repository/check.ts";
 import { openRepository } from "../../node-runtime/backup/repository/open.ts";
 import type { RepositorySettings } from "../../node-runtime/backup/repository/location.ts";
 import {
   allEntries,
-  deltaOf,
+  createDelta,
   folderSettings,
-  imageOf,
-  testMaker,
+  createImage,
+  testWriter,
 } from "../../node-runtime/backup/repository/testing/fixtures.ts";
 import { startBuckets } from "../support/versitygw.ts";
 
@@ -61,11 +61,11 @@ const advanceClock = (): Promise<void> => delay(10);
 /** Writes a full and an incremental backup, after removing an older backup as retention would. */
 async function backUp(prefix: string): Promise<void> {
   const repository = await openRepository(settings(prefix, { create: true }));
-  const old = await repository.writeFull(imageOf(new Map(), 1, new Date(0)), testMaker);
+  const old = await repository.writeFull(createImage(new Map(), 1, new Date(0)), testWriter);
   await repository.remove([old.id]);
   await advanceClock();
-  await repository.writeFull(imageOf(new Map([["kv/a", "one"]]), 10, noon), testMaker);
-  await repository.writeDelta(deltaOf(11, noon, [[["kv/b", "two"]]]), testMaker);
+  await repository.writeFull(createImage(new Map([["kv/a", "one"]]), 10, noon), testWriter);
+  await repository.writeDelta(createDelta(11, noon, [[["kv/b", "two"]]]), testWriter);
   await repository.close();
   await advanceClock();
 }
@@ -144,7 +144,7 @@ test("overwritten backups restore from an earlier time, also with a former passw
 });
 
 test("the check reports the few bytes that object lock retains", async () => {
-  const { warnings, leftovers = "" } = await checkPlace(settings("checked"));
+  const { warnings, leftovers = "" } = await checkLocation(settings("checked"));
   assert.deepEqual([warnings, await currentKeys("checked/")], [[], []]);
   assert.match(leftovers, /less than 1 KiB/);
   const { bytes } = await history("checked/");
@@ -156,7 +156,7 @@ test("the check leaves no version in a versioned bucket without object lock", as
   await client.send(
     new PutBucketVersioningCommand({ Bucket: "versioned", VersioningConfiguration: { Status: "Enabled" } }),
   );
-  assert.deepEqual(await checkPlace(settings("checked", {}, "versioned")), {
+  assert.deepEqual(await checkLocation(settings("checked", {}, "versioned")), {
     place: "s3://versioned/checked",
     warnings: [],
   });

@@ -9,20 +9,20 @@ import { after, test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { ListMultipartUploadsCommand, PutBucketPolicyCommand, S3Client } from "@aws-sdk/client-s3";
 import { openS3Store } from "../../node-runtime/storage/s3/s3-store.ts";
-import { checkPlace } from "../../node-runtime/backup/repository/check.ts";
+import { checkLocation } from "../../node-runtime/backup/repository/check.ts";
 import { isEncrypted } from "../../node-runtime/backup/repository/cipher.ts";
-import { only } from "../../node-runtime/backup/repository/content.ts";
+import { singleChunk } from "../../node-runtime/backup/repository/content.ts";
 import type { BackupError } from "../../node-runtime/backup/errors.ts";
 import { openRepository } from "../../node-runtime/backup/repository/open.ts";
 import { TimeoutObjectStore } from "../../node-runtime/storage/timeout-store.ts";
 import type { RepositorySettings } from "../../node-runtime/backup/repository/location.ts";
 import {
   allEntries,
-  deltaOf,
+  createDelta,
   folderSettings,
-  imageOf,
+  createImage,
   sortedEntries,
-  testMaker,
+  testWriter,
 } from "../../node-runtime/backup/repository/testing/fixtures.ts";
 import { freePorts } from "../support/ports.ts";
 import { temporaryFolder } from "../support/temporary.ts";
@@ -78,8 +78,8 @@ test("round-trips a state and stores it encrypted", async () => {
     ["kv/a", "one"],
     ["kv/b", "two"],
   ]);
-  const full = await repository.writeFull(imageOf(state, 10, noon), testMaker);
-  const delta = await repository.writeDelta(deltaOf(11, noon, [[["kv/a", null]], [["kv/c", "three"]]]), testMaker);
+  const full = await repository.writeFull(createImage(state, 10, noon), testWriter);
+  const delta = await repository.writeDelta(createDelta(11, noon, [[["kv/a", null]], [["kv/c", "three"]]]), testWriter);
   await repository.close();
 
   const again = await openRepository({ ...settings("round/trip"), create: false });
@@ -107,7 +107,7 @@ for (const checksums of [undefined, true])
     const state = new Map(
       Array.from({ length: 20 }, (_, index) => [`kv/${index}`, randomBytes(1024 * 1024).toString("base64")] as const),
     );
-    const full = await repository.writeFull(imageOf(state, 10, noon), testMaker);
+    const full = await repository.writeFull(createImage(state, 10, noon), testWriter);
     assert.ok(full.sizeBytes > 2 * 8 * 1024 * 1024, `only ${full.sizeBytes} bytes`);
     const point = await repository.find({ backupId: full.id });
     assert.deepEqual(await allEntries((await repository.open(point)).entries()), sortedEntries(state));
@@ -118,7 +118,7 @@ test("writers that create the key concurrently end up with the same key", async 
   const opened = await Promise.all(Array.from({ length: 4 }, () => openRepository(settings("race"))));
   const records = await Promise.all(
     opened.map((repository, index) =>
-      repository.writeFull(imageOf(new Map([["kv/a", String(index)]]), 10 + index, noon), testMaker),
+      repository.writeFull(createImage(new Map([["kv/a", String(index)]]), 10 + index, noon), testWriter),
     ),
   );
   const reader = await openRepository({ ...settings("race"), create: false });
@@ -168,7 +168,7 @@ test("reports service errors with a fix", async () => {
 
 test("a reader with the wrong region switches to the bucket's region", async () => {
   const writer = await openRepository(settings("elsewhere"));
-  const full = await writer.writeFull(imageOf(new Map([["kv/a", "one"]]), 10, noon), testMaker);
+  const full = await writer.writeFull(createImage(new Map([["kv/a", "one"]]), 10, noon), testWriter);
   await writer.close();
   const reader = await openRepository({ ...settings("elsewhere", { region: "eu-west-9" }), create: false });
   assert.deepEqual(await reader.list(), { backups: [full], problems: [] });
@@ -188,12 +188,12 @@ test("reports a full bucket and leaves nothing in it", async () => {
       const state = new Map(
         Array.from({ length: 16 }, (_, index) => [`kv/${index}`, randomBytes(1024 * 1024).toString("base64")] as const),
       );
-      const { code, message } = await refusal(() => repository.writeFull(imageOf(state, 10, noon), testMaker));
+      const { code, message } = await refusal(() => repository.writeFull(createImage(state, 10, noon), testWriter));
       assert.equal(code, "backup-storage-full", message);
       assert.match(message, /^the bucket of s3:\/\/backups\/full has no room left: .*backup\.retention/);
       assert.deepEqual(await repository.list(), { backups: [], problems: [] });
       // The partial upload has been removed, so a small backup fits.
-      await repository.writeFull(imageOf(new Map([["kv/a", "one"]]), 11, noon), testMaker);
+      await repository.writeFull(createImage(new Map([["kv/a", "one"]]), 11, noon), testWriter);
       await repository.close();
     } finally {
       await small.stop();
@@ -216,7 +216,7 @@ test("aborts uploads that a killed process left open, but not those of other clu
   };
   const endUnfinished = async (prefix: string): Promise<void> => {
     const repository = await openRepository(settings(prefix));
-    await repository.endUnfinished();
+    await repository.abortUnfinished();
     await repository.close();
   };
   await Promise.all([leave("killed"), leave("killed-too")]);
@@ -230,17 +230,17 @@ test("aborts uploads that a killed process left open, but not those of other clu
 test("fails operations in progress if the service hangs, and uses it again when it responds", async () => {
   const { bucket = "", ...storage } = settings("hangs").storage;
   const place = new TimeoutObjectStore(openS3Store(backupStoreOwner, { ...storage, bucket }, "hangs"), 1_000);
-  await place.put("full/before.data", only(Buffer.from("content")));
+  await place.put("full/before.data", singleChunk(Buffer.from("content")));
   await freeze(buckets.pid);
   try {
-    const { code, message } = await refusal(() => place.put("full/x.data", only(Buffer.from("content"))));
+    const { code, message } = await refusal(() => place.put("full/x.data", singleChunk(Buffer.from("content"))));
     assert.equal(code, "backup-storage-unavailable");
     assert.match(message, /^the backup storage s3:\/\/backups\/hangs has moved nothing for 1 s: check that its server/);
   } finally {
     process.kill(buckets.pid, "SIGCONT");
   }
   await until("it is asked again", 30_000, () =>
-    place.put("full/after.data", only(Buffer.from("content"))).then(
+    place.put("full/after.data", singleChunk(Buffer.from("content"))).then(
       () => true,
       () => undefined,
     ),
@@ -250,7 +250,7 @@ test("fails operations in progress if the service hangs, and uses it again when 
 
 test("a bucket check leaves nothing behind and names the missing permission", async () => {
   const place = "s3://backups/checked";
-  assert.deepEqual(await checkPlace(settings("checked")), { place, warnings: [] });
+  assert.deepEqual(await checkLocation(settings("checked")), { place, warnings: [] });
   assert.deepEqual(
     [readdirSync(buckets.bucketFolder("backups")).includes("checked"), await openUploads()],
     [false, []],
@@ -268,12 +268,12 @@ test("a bucket check leaves nothing behind and names the missing permission", as
     return client.send(new PutBucketPolicyCommand({ Bucket: "backups", Policy }));
   };
   await allow("s3:ListBucket", "s3:PutObject", "s3:DeleteObject");
-  const { code, message } = await refusal(() => checkPlace(trusted));
+  const { code, message } = await refusal(() => checkLocation(trusted));
   assert.equal(code, "backup-permission");
   assert.match(message, /\(reading check\/check-\S+ needs s3:GetObject: AccessDenied\)$/);
 
   await allow("s3:ListBucket", "s3:PutObject", "s3:GetObject", "s3:DeleteObject", "s3:AbortMultipartUpload");
-  const { warnings } = await checkPlace(trusted);
+  const { warnings } = await checkLocation(trusted);
   assert.match(
     warnings.join(),
     /^uploads that a killed node leaves open can't be ended.* needs s3:ListBucketMultipart/,

@@ -5,7 +5,7 @@ import { readdir, readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import type { TestContext } from "node:test";
 import { openRepository } from "../../node-runtime/backup/repository/open.ts";
-import { imageOf, testTimeline } from "../../node-runtime/backup/repository/testing/fixtures.ts";
+import { createImage, testTimeline } from "../../node-runtime/backup/repository/testing/fixtures.ts";
 import { embeddedSource } from "../../node-runtime/backup/making/embedded-source.ts";
 import { etcdSource } from "../../node-runtime/backup/making/etcd-source.ts";
 import type { BackupWriter, BackupRecord, BackupRepository, StateImage } from "../../node-runtime/backup/types.ts";
@@ -95,7 +95,7 @@ export async function backUpMap(
   state: ReadonlyMap<string, string>,
   { revision = 100, at = new Date(), maker = makerOf() } = {},
 ): Promise<BackupRecord> {
-  return writeImage(folder, imageOf(state, revision, at), maker);
+  return writeImage(folder, createImage(state, revision, at), maker);
 }
 
 async function writeImage(folder: BackupFolder, image: StateImage, maker = makerOf()): Promise<BackupRecord> {

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { parse, stringify } from "yaml";
 import { openRepository } from "../../node-runtime/backup/repository/open.ts";
-import { folderSettings, imageOf, testMaker } from "../../node-runtime/backup/repository/testing/fixtures.ts";
+import { folderSettings, createImage, testWriter } from "../../node-runtime/backup/repository/testing/fixtures.ts";
 import { stepClock, type Undo } from "../faults/clock-step.ts";
 import { attempt } from "../support/command.ts";
 import { nodeCommand, nodeEnvironment } from "../support/running-cluster.ts";
@@ -91,8 +91,8 @@ test("timelines and clocks", async (t) => {
     cause: async () => {
       const settings = { storage: { encryption: false, prefix: "lost" }, password: undefined };
       const repository = await openRepository(folderSettings(path, settings));
-      const writer = { ...testMaker, cluster: clusterName };
-      await repository.writeFull(imageOf(new Map([["kv/a", "1"]]), 10, new Date()), writer);
+      const writer = { ...testWriter, cluster: clusterName };
+      await repository.writeFull(createImage(new Map([["kv/a", "1"]]), 10, new Date()), writer);
       await repository.close();
       await setPrefix("lost");
     },

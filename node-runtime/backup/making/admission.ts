@@ -1,22 +1,22 @@
 /** Decides whether a cluster may write to a backup location, and which of the backups there are its own. */
 import type { Store } from "../../store/store.ts";
 import { TimelineConflictError } from "../errors.ts";
-import { branchTimeline, type ClusterTimeline, clusterTimeline } from "../identity.ts";
-import { currentLatestBackup, type LatestBackup } from "../latest.ts";
+import { branchTimeline, type ClusterTimeline, ensureTimeline } from "../identity.ts";
+import { readCurrentStatus, type BackupStatus } from "../latest.ts";
 import { legacyTimeline, parseRecordId } from "../repository/record.ts";
-import { describeHistory, hasOwner, historiesOf, isLegacy, nextGeneration } from "../repository/timelines.ts";
-import type { BackupListing, BackupMaker, BackupRecord, BackupRepository, BackupWriter } from "../types.ts";
+import { describeHistory, hasOwner, groupByTimeline, isLegacy, nextGeneration } from "../repository/timelines.ts";
+import type { BackupListing, BackupAuthor, BackupRecord, BackupRepository, BackupWriter } from "../types.ts";
 
 interface AdmissionOptions {
   store: Pick<Store, "get" | "range" | "txn">;
-  repository: Pick<BackupRepository, "list" | "ownerOf" | "place">;
-  maker: BackupMaker;
+  repository: Pick<BackupRepository, "list" | "getOwner" | "place">;
+  maker: BackupAuthor;
 }
 
 export interface Admission {
   readonly writer: BackupWriter;
   readonly listing: BackupListing;
-  readonly latest: LatestBackup | null;
+  readonly latest: BackupStatus | null;
   /** The backup that the cluster was restored from, if it was. */
   readonly restoredFrom: string | null;
 }
@@ -33,10 +33,10 @@ export function timelineConflict(location: string, finding: string): TimelineCon
 /** Writes nothing to the location. @throws TimelineConflictError, BackupError, StoreError */
 export async function admit({ store, repository, maker }: AdmissionOptions): Promise<Admission> {
   const { place } = repository;
-  const [listing, owner] = await Promise.all([repository.list(), repository.ownerOf(maker)]);
+  const [listing, owner] = await Promise.all([repository.list(), repository.getOwner(maker)]);
   // Read after the listing, so that the store's revision is not older than any backup of its own.
-  const timeline = await clusterTimeline(store, maker.now());
-  const { record: latest, revision } = await currentLatestBackup(store);
+  const timeline = await ensureTimeline(store, maker.now());
+  const { record: latest, revision } = await readCurrentStatus(store);
   const backups = listing.backups.filter((backup) => hasOwner(backup, maker));
   const own = backups.findLast((backup) => backup.timeline === timeline.id);
   if (own !== undefined && own.toRevision > revision) {
@@ -47,7 +47,7 @@ export async function admit({ store, repository, maker }: AdmissionOptions): Pro
   }
   const isOwner = owner?.timeline === timeline.id;
   const relative = own ?? backups.findLast((backup) => isAncestor(backup, timeline, latest, isOwner));
-  const [newest] = historiesOf(backups);
+  const [newest] = groupByTimeline(backups);
   const unreadable = listing.problems.find(({ id, code }) => code !== "backup-unfinished" && parseRecordId(id));
   if (relative === undefined && newest !== undefined) {
     throw timelineConflict(place, `holds the backups of another timeline, ${describeHistory(newest)}`);
@@ -64,7 +64,7 @@ export async function admit({ store, repository, maker }: AdmissionOptions): Pro
 function isAncestor(
   backup: BackupRecord,
   { ancestors, backup: restoredFrom }: ClusterTimeline,
-  latest: LatestBackup | null,
+  latest: BackupStatus | null,
   isOwner: boolean,
 ): boolean {
   if (!isLegacy(backup.timeline)) return ancestors.includes(backup.timeline);
@@ -76,7 +76,7 @@ function isAncestor(
  * Returns the backups that a cluster's retention applies to: those of its timeline and its ancestors. If format 1 has mixed
  * several histories at the location, the ancestor is ambiguous and all of them are kept.
  */
-export function lineageOf(backups: readonly BackupRecord[], writer: BackupWriter): BackupRecord[] {
+export function getLineage(backups: readonly BackupRecord[], writer: BackupWriter): BackupRecord[] {
   const ancestors = writer.ancestors.filter((id) => id === legacyTimeline || !isLegacy(id));
   return backups.filter(
     (backup) => hasOwner(backup, writer) && [writer.timeline, ...ancestors].includes(backup.timeline),

@@ -8,7 +8,7 @@ import { resolutionMilliseconds } from "../repository/point-in-time.ts";
 const busyMilliseconds = 20;
 const idleMilliseconds = 200;
 /** Limits memory while the watch is stalled. Fewer barriers only make the bounds wider. */
-const mostPending = 1_000;
+const maxPending = 1_000;
 
 export class ReadBarriers {
   readonly #readRevision: () => Promise<number>;
@@ -52,7 +52,7 @@ export class ReadBarriers {
     const revision = await this.#readRevision().catch(() => undefined);
     const last = this.#pending.at(-1);
     if (last !== undefined && last.revision === revision) last.at = at;
-    else if (revision !== undefined && this.#pending.length < mostPending) this.#pending.push({ revision, at });
+    else if (revision !== undefined && this.#pending.length < maxPending) this.#pending.push({ revision, at });
     this.#schedule();
   }
 

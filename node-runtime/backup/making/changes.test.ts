@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Entry, WatchBatch, WatchEvent } from "../../store/store.ts";
 import type { ChangeLines } from "../repository/lines.ts";
-import { changesIn } from "../repository/testing/fixtures.ts";
+import { decodeBatch } from "../repository/testing/fixtures.ts";
 import { addEvent, isExcluded, stateChanges } from "./changes.ts";
 
 function entry(key: string, value: string, more: Partial<Entry> = {}): Entry {
@@ -14,28 +14,33 @@ function put(key: string, value: string, more: Partial<Entry> = {}, previous: En
 }
 
 /** Returns the revision, the time and the backup lines of each batch. */
-async function seenOf(batches: WatchBatch[], now = () => 0) {
+async function collectBatches(batches: WatchBatch[], now = () => 0) {
   const all = [];
   const add = (events: readonly WatchEvent[], lines: ChangeLines) => {
     for (const event of events) addEvent(event, lines);
   };
   for await (const seen of stateChanges(ReadableStream.from(batches), add, now)) {
-    all.push({ revision: seen.revision, at: seen.at, lines: changesIn(seen) });
+    all.push({ revision: seen.revision, at: seen.at, lines: decodeBatch(seen) });
   }
   return all;
 }
 
 /** Returns the changes that these events of revision 1 produce. */
-async function changesOf(events: WatchEvent[]) {
-  const found = (await seenOf([{ revision: 1, events }])).flatMap(({ lines }) => lines);
+async function collectChanges(events: WatchEvent[]) {
+  const found = (await collectBatches([{ revision: 1, events }])).flatMap(({ lines }) => lines);
   assert.equal(found.length, 1);
   return found[0]?.changes;
 }
 
 test("excludes leased keys, and records a deletion if the key was in the state before", async () => {
-  const gone = (key: string, previous: Entry | null): WatchEvent => ({ type: "delete", key, modRevision: 1, previous });
+  const deleteEvent = (key: string, previous: Entry | null): WatchEvent => ({
+    type: "delete",
+    key,
+    modRevision: 1,
+    previous,
+  });
   assert.deepEqual(
-    await changesOf([
+    await collectChanges([
       put("node/first", "1"),
       put("kv/new", "1"),
       put("kv/leased", "1", { lease: "7" }),
@@ -43,11 +48,11 @@ test("excludes leased keys, and records a deletion if the key was in the state b
       put("kv/becomes-leased", "2", { lease: "7", version: 2 }, entry("kv/becomes-leased", "1")),
       put("kv/not-known", "2", { lease: "7", version: 2 }),
       put("kv/freed", "2", { version: 2 }, entry("kv/freed", "1", { lease: "7" })),
-      gone("kv/deleted", entry("kv/deleted", "1")),
-      gone("kv/expired", entry("kv/expired", "1", { lease: "7" })),
-      gone("kv/unknown", null),
+      deleteEvent("kv/deleted", entry("kv/deleted", "1")),
+      deleteEvent("kv/expired", entry("kv/expired", "1", { lease: "7" })),
+      deleteEvent("kv/unknown", null),
       put("node/id", "1"),
-      gone("backups/latest", entry("backups/latest", "1")),
+      deleteEvent("backups/latest", entry("backups/latest", "1")),
     ]),
     [
       { key: "kv/new", value: "1" },
@@ -68,7 +73,7 @@ test("times follow a clock that is set back", async () => {
     { revision: 20, events: [] },
   ];
   const clock = [5_000, 6_000, 4_000, 7_000];
-  assert.deepEqual(await seenOf(batches, () => clock.shift() ?? 0), [
+  assert.deepEqual(await collectBatches(batches, () => clock.shift() ?? 0), [
     { revision: 9, at: 5_000, lines: [] },
     {
       revision: 11,
@@ -92,7 +97,7 @@ test("splits a batch of several revisions", async () => {
     { revision: 11, at: 5_000, earliest: null, changes: [a, b] },
     { revision: 13, at: 5_000, earliest: null, changes: [c] },
   ];
-  assert.deepEqual(await seenOf(batches, () => 5_000), [
+  assert.deepEqual(await collectBatches(batches, () => 5_000), [
     { revision: 13, at: 5_000, lines },
     { revision: 15, at: 5_000, lines: [] },
   ]);

@@ -5,7 +5,7 @@ import { admittedPrefix, leadershipIntentKey, nodesPrefix, rejoinsPrefix, roster
 import type { WatchBatch, WatchEvent } from "../../store/store.ts";
 import { keyOf, revisionOf } from "../../store/watcher.ts";
 import { ChangeLines } from "../repository/lines.ts";
-import type { SeenChanges } from "../types.ts";
+import type { ChangeBatch } from "../types.ts";
 
 /** Keys that are valid only on the hosts of one cluster, and keyspaces that their workloads exclude from backups. */
 const prefixes = [
@@ -36,7 +36,7 @@ export async function* stateChanges<Event>(
   watch: AsyncIterable<WatchBatch<Event>>,
   add: (events: readonly Event[], lines: ChangeLines) => void,
   now: () => number,
-): AsyncGenerator<SeenChanges, void> {
+): AsyncGenerator<ChangeBatch, void> {
   for await (const { revision, events } of watch) {
     const lines = new ChangeLines(revision, now());
     add(events, lines);

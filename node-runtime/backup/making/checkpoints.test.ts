@@ -4,29 +4,29 @@ import { test } from "node:test";
 import { recordingLog, temporaryDirectory, testConfig } from "../../node/testing/in-process-node.ts";
 import { openEmbeddedStore } from "../../store/embedded/embedded-store.ts";
 import { BackupError } from "../errors.ts";
-import { clusterTimeline } from "../identity.ts";
+import { ensureTimeline } from "../identity.ts";
 import { openRepository } from "../repository/open.ts";
-import { imageOf, testMaker } from "../repository/testing/fixtures.ts";
+import { createImage, testWriter } from "../repository/testing/fixtures.ts";
 import { checkpointSettings } from "../settings.ts";
 import { Checkpoints } from "./checkpoints.ts";
-import { Failures } from "./failures.ts";
+import { FailureTracker } from "./failures.ts";
 
 test("prunes surplus checkpoints even if there is no space for a new one", async (t) => {
   const config = testConfig(await temporaryDirectory(t), { recovery: { enabled: true, max_checkpoints: 1 } });
   const store = await openEmbeddedStore({ directory: await temporaryDirectory(t) });
-  const { id: timeline } = await clusterTimeline(store, Date.now());
+  const { id: timeline } = await ensureTimeline(store, Date.now());
   const repository = await openRepository(checkpointSettings(config));
-  const image = (hour: number) => imageOf(new Map([["kv/a", "one"]]), hour, new Date(Date.UTC(2026, 10, 21, hour)));
-  for (const hour of [1, 2, 3]) await repository.writeFull(image(hour), { ...testMaker, timeline });
+  const image = (hour: number) => createImage(new Map([["kv/a", "one"]]), hour, new Date(Date.UTC(2026, 10, 21, hour)));
+  for (const hour of [1, 2, 3]) await repository.writeFull(image(hour), { ...testWriter, timeline });
   const failed = new EventTarget();
   const checkpoints = new Checkpoints({
     config: () => config,
     source: { image: () => Promise.reject(new BackupError("backup-storage-full", "there is no room")) },
     store,
     open: openRepository,
-    maker: testMaker,
-    failures: new Failures({
-      ...{ nodeId: "orders-1", log: recordingLog().log, note: () => undefined, now: Date.now },
+    maker: testWriter,
+    failures: new FailureTracker({
+      ...{ nodeId: "orders-1", log: recordingLog().log, enqueueEvent: () => undefined, now: Date.now },
       count: () => failed.dispatchEvent(new Event("failed")),
     }),
   });

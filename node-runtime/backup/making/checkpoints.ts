@@ -2,15 +2,15 @@
 import { parseDuration, type NodeConfig } from "@quorumkit/schema";
 import { Loop } from "../../common/loop.ts";
 import type { Store } from "../../store/store.ts";
-import { clusterTimeline } from "../identity.ts";
+import { ensureTimeline } from "../identity.ts";
 import type { RepositorySettings } from "../repository/location.ts";
 import { legacyTimeline } from "../repository/record.ts";
-import { historiesOf, nextGeneration } from "../repository/timelines.ts";
+import { groupByTimeline, nextGeneration } from "../repository/timelines.ts";
 import { checkpointSettings } from "../settings.ts";
-import type { BackupMaker, BackupRecord, BackupRepository, BackupWriter, StateSource } from "../types.ts";
-import { lineageOf } from "./admission.ts";
-import type { Failures } from "./failures.ts";
-import { makeFullBackup } from "./full-backup.ts";
+import type { BackupAuthor, BackupRecord, BackupRepository, BackupWriter, StateSource } from "../types.ts";
+import { getLineage } from "./admission.ts";
+import type { FailureTracker } from "./failures.ts";
+import { createFullBackup } from "./full-backup.ts";
 
 interface CheckpointOptions {
   config: () => NodeConfig;
@@ -18,8 +18,8 @@ interface CheckpointOptions {
   store: Pick<Store, "get" | "txn">;
   /** @throws BackupError */
   open: (settings: RepositorySettings) => Promise<BackupRepository>;
-  maker: BackupMaker;
-  failures: Failures;
+  maker: BackupAuthor;
+  failures: FailureTracker;
 }
 
 export class Checkpoints {
@@ -45,7 +45,7 @@ export class Checkpoints {
   }
 
   /** Number of checkpoints; undefined before the first listing and while they are disabled. */
-  get kept(): number | undefined {
+  get count(): number | undefined {
     return this.#kept;
   }
 
@@ -66,18 +66,18 @@ export class Checkpoints {
       return Infinity;
     }
     const interval = parseDuration(recovery.checkpointInterval);
-    const repository = await this.#opened();
+    const repository = await this.#getRepository();
     const listed = (await repository.list()).backups;
-    const writer = await this.#writerAmong(listed);
+    const writer = await this.#createWriter(listed);
     // Prune first, because a full disk may prevent the next checkpoint from ever being written.
-    const backups = await this.#keepNewest(repository, lineageOf(listed, writer));
+    const backups = await this.#keepNewest(repository, getLineage(listed, writer));
     const newest = backups.at(-1);
     const since = maker.now() - (newest?.toTime.getTime() ?? 0);
     // Not due yet. This happens after a restart or an early reload.
     if (since >= 0 && since < interval) return interval - since;
     const links = { parent: newest?.id ?? null, uncountedMilliseconds: 0 };
     const { source } = this.#options;
-    const record = await makeFullBackup({
+    const record = await createFullBackup({
       source,
       repository,
       maker: writer,
@@ -93,10 +93,10 @@ export class Checkpoints {
    * recovery.dir may outlive the data. Checkpoints of an unrelated timeline are kept and not superseded, so that a restore
    * from the directory requires an explicit timeline.
    */
-  async #writerAmong(listed: readonly BackupRecord[]): Promise<BackupWriter> {
+  async #createWriter(listed: readonly BackupRecord[]): Promise<BackupWriter> {
     const { store, maker } = this.#options;
-    const { id, ancestors } = await clusterTimeline(store, maker.now());
-    const [newest] = historiesOf(listed);
+    const { id, ancestors } = await ensureTimeline(store, maker.now());
+    const [newest] = groupByTimeline(listed);
     const lineage = [...ancestors, legacyTimeline];
     const isSuccessor = newest === undefined || listed.some(({ timeline }) => lineage.includes(timeline));
     const generation = isSuccessor ? nextGeneration(listed, id) : Math.max(newest.generation, 1);
@@ -116,7 +116,7 @@ export class Checkpoints {
     return kept;
   }
 
-  async #opened(): Promise<BackupRepository> {
+  async #getRepository(): Promise<BackupRepository> {
     const { config, open } = this.#options;
     const settings = checkpointSettings(config());
     const at = settings.defaults.path;

@@ -1,28 +1,28 @@
 /** Runs restore drills on their schedule, one at a time. */
 import { isDue } from "../../common/schedule.ts";
 import type { DrillResult } from "../latest.ts";
-import type { BackupMaker } from "../types.ts";
-import { Attempts, type Failures } from "./failures.ts";
-import { past } from "./full-backup.ts";
+import type { BackupAuthor } from "../types.ts";
+import { ScheduleBackoff, type FailureTracker } from "./failures.ts";
+import { unlessFuture } from "./full-backup.ts";
 
-export interface DrillsOptions {
+export interface DrillSchedulerOptions {
   /** Undefined if the node cannot run drills. */
   drill: ((signal: AbortSignal) => Promise<DrillResult>) | undefined;
   /** @throws StoreError */
   recordDrill: (result: DrillResult) => Promise<unknown>;
-  maker: BackupMaker;
-  failures: Failures;
+  maker: BackupAuthor;
+  failures: FailureTracker;
 }
 
-export class Drills {
-  readonly #options: DrillsOptions;
+export class DrillScheduler {
+  readonly #options: DrillSchedulerOptions;
   readonly #signal: AbortSignal;
-  readonly #attempts = new Attempts();
+  readonly #backoff = new ScheduleBackoff();
   #last: Date | null;
   #running: Promise<void> | null = null;
 
   /** @param last start time of the latest drill */
-  constructor(options: DrillsOptions, last: Date | null, signal: AbortSignal) {
+  constructor(options: DrillSchedulerOptions, last: Date | null, signal: AbortSignal) {
     this.#options = options;
     this.#last = last;
     this.#signal = signal;
@@ -33,7 +33,8 @@ export class Drills {
     const { drill, maker } = this.#options;
     const now = new Date(maker.now());
     if (drill === undefined || this.#running !== null) return;
-    if (!isDue(schedule, past(this.#last ?? oldestFull, now), now) || !this.#attempts.mayBegin(now.getTime())) return;
+    if (!isDue(schedule, unlessFuture(this.#last ?? oldestFull, now), now) || !this.#backoff.canStart(now.getTime()))
+      return;
     this.#running = this.#run(drill).finally(() => {
       this.#running = null;
     });
@@ -44,19 +45,19 @@ export class Drills {
     await this.#running;
   }
 
-  async #run(drill: NonNullable<DrillsOptions["drill"]>): Promise<void> {
+  async #run(drill: NonNullable<DrillSchedulerOptions["drill"]>): Promise<void> {
     const { maker, failures, recordDrill } = this.#options;
     try {
       const result = await drill(this.#signal);
       if (this.#signal.aborted) return;
       this.#last = new Date(result.at);
-      this.#attempts.succeeded();
+      this.#backoff.succeeded();
       if (result.succeeded) failures.succeeded("drill");
       else failures.failed("drill", result.reason ?? "no reason was given");
       await recordDrill(result);
     } catch (error) {
       if (this.#signal.aborted) return;
-      this.#attempts.failed(maker.now());
+      this.#backoff.failed(maker.now());
       failures.failed("drill", error);
     }
   }

@@ -35,7 +35,7 @@ export function embeddedSource({ store, file, now }: EmbeddedSourceOptions): Sta
 /** A commit is published before its writes are acknowledged, so that time is exact. */
 function addCommits(commits: readonly StoredRevisions[], lines: ChangeLines): void {
   for (const stored of commits) {
-    lines.stamp(stored.publishedAt ?? lines.at, stored.publishedAt ?? null);
+    lines.setTimes(stored.publishedAt ?? lines.at, stored.publishedAt ?? null);
     addRows(stored, lines);
   }
 }
@@ -79,14 +79,14 @@ class EmbeddedImage implements StateImage {
   }
 
   async *entries(): AsyncGenerator<readonly StateEntry[], void> {
-    const select = this.#opened().prepare("SELECT key, value FROM live WHERE lease IS NULL ORDER BY key");
+    const select = this.#requireOpen().prepare("SELECT key, value FROM live WHERE lease IS NULL ORDER BY key");
     select.setReturnArrays(true);
     const rows = select.iterate() as Iterator<unknown> as Iterator<[key: string, value: string], undefined>;
     for (let more = true; more;) {
       const page: StateEntry[] = [];
       let characters = 0;
       while (page.length < pageKeys && characters < pageCharacters) {
-        this.#opened();
+        this.#requireOpen();
         const row = readable(() => rows.next());
         if (row.done === true) {
           more = false;
@@ -110,7 +110,7 @@ class EmbeddedImage implements StateImage {
     return Promise.resolve();
   }
 
-  #opened(): DatabaseSync {
+  #requireOpen(): DatabaseSync {
     if (this.#database === null) throw new StoreClosedError();
     return this.#database;
   }

@@ -7,7 +7,7 @@ import type { RangeRequest, RangeResponse } from "../../store/etcd/generated/mes
 import type { Store, WatchEvent } from "../../store/store.ts";
 import { revisionOf } from "../../store/watcher.ts";
 import type { ChangeLines } from "../repository/lines.ts";
-import type { SeenChanges, StateEntry, StateImage, StateSource } from "../types.ts";
+import type { ChangeBatch, StateEntry, StateImage, StateSource } from "../types.ts";
 import { ReadBarriers } from "./barriers.ts";
 import { addEvent, isExcluded, stateChanges } from "./changes.ts";
 
@@ -38,11 +38,11 @@ async function* timedChanges(
   { store, client, now }: EtcdSourceOptions,
   fromRevision: number,
   signal: AbortSignal,
-): AsyncGenerator<SeenChanges, void> {
+): AsyncGenerator<ChangeBatch, void> {
   const barriers = new ReadBarriers(async () => Number((await client.range({ key: absentKey })).header.revision), now);
   const add = (events: readonly WatchEvent[], lines: ChangeLines): void => {
     const [first] = events;
-    if (first !== undefined) lines.stamp(lines.at, barriers.earliest(revisionOf(first)));
+    if (first !== undefined) lines.setTimes(lines.at, barriers.earliest(revisionOf(first)));
     for (const event of events) addEvent(event, lines);
   };
   try {

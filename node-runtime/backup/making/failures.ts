@@ -13,11 +13,11 @@ interface FailureSinks {
   nodeId: string;
   log: Pick<Logger, "error" | "info">;
   count: (operation: BackupOperation) => void;
-  note: (event: ClusterEvent) => void;
+  enqueueEvent: (event: ClusterEvent) => void;
   now: () => number;
 }
 
-const words: Readonly<Record<BackupOperation, string>> = {
+const operationLabels: Readonly<Record<BackupOperation, string>> = {
   full: "a full backup",
   delta: "a backup of changes",
   retention: "removing old backups",
@@ -26,7 +26,7 @@ const words: Readonly<Record<BackupOperation, string>> = {
 };
 
 /** Counts every failure, but logs and records an event only for the first of consecutive failures. */
-export class Failures {
+export class FailureTracker {
   readonly #sinks: FailureSinks;
   /** The latest failure reason of each operation that is currently failing. */
   readonly #failing = new Map<BackupOperation, string>();
@@ -36,50 +36,61 @@ export class Failures {
   }
 
   /** Returns why the last attempt failed, or undefined if it succeeded. */
-  reasonOf(operation: BackupOperation): string | undefined {
+  getReason(operation: BackupOperation): string | undefined {
     return this.#failing.get(operation);
   }
 
   failed(operation: BackupOperation, error: unknown): void {
-    const { log, count, note, now, nodeId } = this.#sinks;
+    const { log, count, enqueueEvent, now, nodeId } = this.#sinks;
     const reason = error instanceof Error ? error.message : String(error);
     count(operation);
     const isFirst = !this.#failing.has(operation);
     this.#failing.set(operation, reason);
     if (!isFirst) return;
-    log.error({ operation, reason, code: codeOf(error) }, `${words[operation]} failed; it is tried again`);
+    log.error(
+      { operation, reason, code: getErrorCode(error) },
+      `${operationLabels[operation]} failed; it is tried again`,
+    );
     // Checkpoints are local to a node, and a drill has its own, more detailed event.
     if (operation === "checkpoint" || operation === "drill") return;
     const at = new Date(now()).toISOString();
     const id = `backup-failed/${nodeId}/${operation}/${at}`;
-    note({ type: "backup-failed", id, at, written_by: nodeId, backup: null, detail: `${words[operation]}: ${reason}` });
+    enqueueEvent({
+      type: "backup-failed",
+      id,
+      at,
+      written_by: nodeId,
+      backup: null,
+      detail: `${operationLabels[operation]}: ${reason}`,
+    });
   }
 
   succeeded(operation: BackupOperation): void {
     if (!this.#failing.delete(operation)) return;
-    this.#sinks.log.info({ operation }, `${words[operation]} succeeded again`);
+    this.#sinks.log.info({ operation }, `${operationLabels[operation]} succeeded again`);
   }
 }
 
-function codeOf(error: unknown): string | undefined {
+function getErrorCode(error: unknown): string | undefined {
   return error instanceof Error && "code" in error ? String(error.code) : undefined;
 }
 
-const waits = { initialDelay: 30_000, maxDelay: 600_000 };
+const backoffLimits = { initialDelay: 30_000, maxDelay: 600_000 };
 
 /** Delays the next attempt of scheduled work after a failure. */
-export class Attempts {
+export class ScheduleBackoff {
   #backoff: ReturnType<ExponentialBackoff<unknown>["next"]> | undefined;
   #notBefore = 0;
 
   /** @param now milliseconds, as in the other methods */
-  mayBegin(now: number): boolean {
+  canStart(now: number): boolean {
     // A longer wait than any backoff means that the clock was set back.
-    return now >= this.#notBefore || this.#notBefore - now > waits.maxDelay;
+    return now >= this.#notBefore || this.#notBefore - now > backoffLimits.maxDelay;
   }
 
   failed(now: number): void {
-    this.#backoff = this.#backoff === undefined ? new ExponentialBackoff(waits).next() : this.#backoff.next(undefined);
+    this.#backoff =
+      this.#backoff === undefined ? new ExponentialBackoff(backoffLimits).next() : this.#backoff.next(undefined);
     this.#notBefore = now + this.#backoff.duration;
   }
 
@@ -90,31 +101,31 @@ export class Attempts {
 }
 
 /** fault_tolerance.max_retries and retry_backoff, for background work. */
-export interface RetryRules {
+export interface RetryPolicy {
   /** Retries after the first attempt. */
   readonly maxRetries: number;
   readonly backoffMilliseconds: number;
 }
 
-const longestMilliseconds = 60_000;
+const maxDelayMilliseconds = 60_000;
 
-export function retryRules({ faultTolerance }: Pick<NodeConfig, "faultTolerance">): RetryRules {
+export function getRetryPolicy({ faultTolerance }: Pick<NodeConfig, "faultTolerance">): RetryPolicy {
   return { maxRetries: faultTolerance.maxRetries, backoffMilliseconds: parseDuration(faultTolerance.retryBackoff) };
 }
 
 /** Retries if the storage is unreachable. Permanent errors (storage full, no permission, wrong key) fail immediately. */
-export function retried<Result>(
+export function withRetries<Result>(
   work: () => Promise<Result>,
-  { maxRetries, backoffMilliseconds }: RetryRules,
+  { maxRetries, backoffMilliseconds }: RetryPolicy,
   signal: AbortSignal,
 ): Promise<Result> {
-  const policy = retry(handleWhen(passesByItself), {
+  const policy = retry(handleWhen(isTransient), {
     maxAttempts: maxRetries,
-    backoff: new ExponentialBackoff({ initialDelay: backoffMilliseconds, maxDelay: longestMilliseconds }),
+    backoff: new ExponentialBackoff({ initialDelay: backoffMilliseconds, maxDelay: maxDelayMilliseconds }),
   });
   return policy.execute(work, signal);
 }
 
-function passesByItself(error: unknown): boolean {
+function isTransient(error: unknown): boolean {
   return error instanceof BackupError && error.code === "backup-storage-unavailable";
 }

@@ -13,7 +13,7 @@ import type {
 } from "../types.ts";
 
 /** Limits the attempts if the revision keeps being compacted before the backup completes. */
-const maximumBeginnings = 5;
+const maxAttempts = 5;
 
 interface FullBackupOptions {
   source: Pick<StateSource, "image">;
@@ -27,12 +27,12 @@ interface FullBackupOptions {
 }
 
 /** @throws BackupError, StoreError */
-export async function makeFullBackup(options: FullBackupOptions): Promise<BackupRecord> {
-  for (let beginning = 1; ; beginning += 1) {
+export async function createFullBackup(options: FullBackupOptions): Promise<BackupRecord> {
+  for (let attempt = 1; ; attempt += 1) {
     try {
       return await writeImage(options);
     } catch (error) {
-      if (!isCompacted(error) || beginning === maximumBeginnings) throw error;
+      if (!isCompacted(error) || attempt === maxAttempts) throw error;
     }
   }
 }
@@ -47,14 +47,14 @@ async function writeImage(options: FullBackupOptions): Promise<BackupRecord> {
   };
   signal.addEventListener("abort", close);
   try {
-    return await repository.writeFull({ ...counted(image, onProgress), began }, maker, links);
+    return await repository.writeFull({ ...withProgress(image, onProgress), began }, maker, links);
   } finally {
     signal.removeEventListener("abort", close);
     await image.close();
   }
 }
 
-function counted(image: StateImage, onProgress: (entries: number) => void): StateImage {
+function withProgress(image: StateImage, onProgress: (entries: number) => void): StateImage {
   let entries = 0;
   return {
     revision: image.revision,
@@ -76,7 +76,7 @@ function isCompacted(error: unknown): boolean {
 }
 
 /** Returns null for a time in the future. Otherwise nothing would become due after a clock error. */
-export function past(time: Date | null, now: Date): Date | null {
+export function unlessFuture(time: Date | null, now: Date): Date | null {
   return time !== null && time > now ? null : time;
 }
 
@@ -85,7 +85,7 @@ export function countKinds(backups: readonly BackupRecord[]): Record<BackupKind,
   return { full, delta: backups.length - full };
 }
 
-export function madeEvent({ id, toTime, nodeId, items, sizeBytes }: BackupRecord): ClusterEvent {
+export function backupCreatedEvent({ id, toTime, nodeId, items, sizeBytes }: BackupRecord): ClusterEvent {
   return {
     type: "backup-made",
     id: `backup-made/${id}`,

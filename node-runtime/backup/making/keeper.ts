@@ -3,24 +3,24 @@ import type { NodeConfig } from "@quorumkit/schema";
 import type { Logger } from "pino";
 import { Loop } from "../../common/loop.ts";
 import { BackupError, type BackupErrorCode, TimelineConflictError } from "../errors.ts";
-import { currentLatestBackup, recordConflict } from "../latest.ts";
+import { readCurrentStatus, recordConflict } from "../latest.ts";
 import type { RepositorySettings } from "../repository/location.ts";
 import type { LocationSurvey } from "../repository/survey.ts";
 import type { BackupRepository } from "../types.ts";
 import { admit, timelineConflict } from "./admission.ts";
-import type { Failures } from "./failures.ts";
+import type { FailureTracker } from "./failures.ts";
 import { BackupSession, type SessionOptions } from "./session.ts";
 
-interface KeeperOptions extends Omit<SessionOptions, "repository" | "config" | "failures" | "log"> {
+interface SchedulerOptions extends Omit<SessionOptions, "repository" | "config" | "failures" | "log"> {
   config: () => NodeConfig;
-  hasDuty: () => boolean;
+  isBackupNode: () => boolean;
   /** @throws BackupError */
   settings: (config: NodeConfig) => Promise<RepositorySettings>;
   /** @throws BackupError */
   open: (settings: RepositorySettings) => Promise<BackupRepository>;
   /** @throws BackupError */
   survey: (settings: RepositorySettings) => Promise<LocationSurvey>;
-  failures: Failures;
+  failures: FailureTracker;
   log: Logger;
 }
 
@@ -30,23 +30,23 @@ const lookMilliseconds = 1_000;
 /** Errors that indicate that the backups at a location were written with a different key, or without one. */
 const foreignKeyCodes: readonly BackupErrorCode[] = ["backup-wrong-key", "backup-config", "backup-damaged"];
 
-export class BackupKeeper {
-  readonly #options: KeeperOptions;
+export class BackupScheduler {
+  readonly #options: SchedulerOptions;
   readonly #loop: Loop;
   /** `of` is the settings that the session was opened with. It is reopened if they change. */
   #session: { of: string; config: NodeConfig; session: BackupSession } | undefined;
   /** The last conflict, with the settings and backups that caused it. Detecting it again would read every record. */
   #conflict: { cause: string; error: TimelineConflictError } | undefined;
-  #turn: Promise<unknown> = Promise.resolve();
+  #queue: Promise<unknown> = Promise.resolve();
   #closed = false;
 
   /** Starts immediately. No timer runs while backups are disabled. */
-  constructor(options: KeeperOptions) {
+  constructor(options: SchedulerOptions) {
     this.#options = options;
     const { failures, config } = options;
     this.#loop = new Loop({
       round: async () => {
-        const session = await this.#keep();
+        const session = await this.#reconcile();
         session?.tick();
         return config().backup.enabled ? lookMilliseconds : Infinity;
       },
@@ -72,40 +72,40 @@ export class BackupKeeper {
    * BackupError, StoreError
    */
   session(): Promise<BackupSession | undefined> {
-    return this.#keep();
+    return this.#reconcile();
   }
 
   async close(): Promise<void> {
     this.#closed = true;
     await this.#loop.close();
-    await this.#keep();
+    await this.#reconcile();
   }
 
   /** Serialized, because both the loop and API requests call it. */
-  #keep(): Promise<BackupSession | undefined> {
-    const mine = this.#turn.then(() => this.#keepNow());
-    this.#turn = mine.catch(() => undefined);
-    return mine;
+  #reconcile(): Promise<BackupSession | undefined> {
+    const result = this.#queue.then(() => this.#reconcileNow());
+    this.#queue = result.catch(() => undefined);
+    return result;
   }
 
-  async #keepNow(): Promise<BackupSession | undefined> {
-    const { config, hasDuty, settings: settingsOf, log } = this.#options;
-    const now = config();
-    if (this.#session?.session.lost === true) await this.#end();
-    if (this.#closed || !now.backup.enabled || !hasDuty()) {
-      await this.#end();
+  async #reconcileNow(): Promise<BackupSession | undefined> {
+    const { config, isBackupNode, settings: loadSettings, log } = this.#options;
+    const currentConfig = config();
+    if (this.#session?.session.lost === true) await this.#closeSession();
+    if (this.#closed || !currentConfig.backup.enabled || !isBackupNode()) {
+      await this.#closeSession();
       return undefined;
     }
-    if (this.#session?.config === now) return this.#session.session;
-    const settings = await settingsOf(now);
+    if (this.#session?.config === currentConfig) return this.#session.session;
+    const settings = await loadSettings(currentConfig);
     const of = JSON.stringify(settings);
     if (this.#session?.of === of) {
-      this.#session.config = now;
+      this.#session.config = currentConfig;
       return this.#session.session;
     }
-    await this.#end();
+    await this.#closeSession();
     const session = await this.#open(settings);
-    this.#session = { of, config: now, session };
+    this.#session = { of, config: currentConfig, session };
     log.info({ place: session.place, encrypted: settings.storage.encryption }, "this node makes the backups");
     return session;
   }
@@ -130,7 +130,7 @@ export class BackupKeeper {
   /** Opening a location for writing changes its keys, so one that is new to the cluster is first opened read-only. */
   async #checkNewLocation(settings: RepositorySettings): Promise<void> {
     const { store, maker, open, survey } = this.#options;
-    const [{ location, fullBackups }, { record }] = await Promise.all([survey(settings), currentLatestBackup(store)]);
+    const [{ location, fullBackups }, { record }] = await Promise.all([survey(settings), readCurrentStatus(store)]);
     const newest = fullBackups.at(-1);
     if (newest === undefined || record?.place === location) return;
     const cause = JSON.stringify([settings, fullBackups]);
@@ -150,7 +150,7 @@ export class BackupKeeper {
     }
   }
 
-  async #end(): Promise<void> {
+  async #closeSession(): Promise<void> {
     const ended = this.#session;
     this.#session = undefined;
     await ended?.session.close();

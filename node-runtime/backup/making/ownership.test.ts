@@ -3,19 +3,19 @@ import { join } from "node:path";
 import { test, type TestContext } from "node:test";
 import { temporaryDirectory } from "../../node/testing/in-process-node.ts";
 import { openEmbeddedStore } from "../../store/embedded/embedded-store.ts";
-import type { PlaceOwner } from "../types.ts";
+import type { LocationOwner } from "../types.ts";
 import { Ownership } from "./ownership.ts";
 
 const second = 1_000;
 
 /** Sets up clusters with the same name that share one backup location and one clock. */
-function sharedPlace(t: TestContext) {
+function sharedLocation(t: TestContext) {
   const clock = { now: Date.parse("2026-03-01T01:00:00Z") };
-  let owner: PlaceOwner | undefined;
+  let owner: LocationOwner | undefined;
   const repository = {
     place: "s3://bucket/orders",
-    ownerOf: () => Promise.resolve(owner),
-    markOwner: (told: PlaceOwner) => {
+    getOwner: () => Promise.resolve(owner),
+    markOwner: (told: LocationOwner) => {
       owner = told;
       return Promise.resolve();
     },
@@ -30,18 +30,18 @@ function sharedPlace(t: TestContext) {
 }
 
 test("a copy of a cluster cannot claim the original's backup location", async (t) => {
-  const { clock, cluster } = sharedPlace(t);
+  const { clock, cluster } = sharedLocation(t);
   const [original, copy] = [await cluster(), await cluster()];
-  const making = original();
-  await making.claim();
+  const ownership = original();
+  await ownership.claim();
   clock.now += 20 * second;
   await assert.rejects(copy().claim(), {
     code: "backup-storage-unavailable",
     message: /until 2026-03-01T01:00:00.000Z: this one goes on there when nothing has come of it for 90 s/,
   });
   clock.now += 20 * second;
-  making.tick();
-  await making.settled();
+  ownership.tick();
+  await ownership.settled();
   clock.now += 3_600 * second;
   await assert.rejects(copy().claim(), {
     code: "backup-config",
@@ -49,11 +49,11 @@ test("a copy of a cluster cannot claim the original's backup location", async (t
       /another cluster of this name makes its backups in s3:\/\/bucket\/orders.*set another backup\.storage\.prefix/,
   });
   await original().claim();
-  assert.equal(making.lost, false);
+  assert.equal(ownership.lost, false);
 });
 
 test("a restored cluster claims the location once the original is gone, and then locks the original out", async (t) => {
-  const { clock, cluster } = sharedPlace(t);
+  const { clock, cluster } = sharedLocation(t);
   const [original, restored] = [await cluster(), await cluster()];
   const old = original();
   await old.claim();

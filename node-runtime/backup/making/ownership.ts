@@ -4,17 +4,17 @@
  */
 import type { Store } from "../../store/store.ts";
 import { BackupError, TimelineConflictError } from "../errors.ts";
-import { clusterTimeline } from "../identity.ts";
-import type { BackupMaker, BackupRepository } from "../types.ts";
+import { ensureTimeline } from "../identity.ts";
+import type { BackupAuthor, BackupRepository } from "../types.ts";
 
 const renewMilliseconds = 30_000;
 /** A claim expires if it is not renewed for this long. */
-const silenceMilliseconds = 3 * renewMilliseconds;
+const claimTtlMilliseconds = 3 * renewMilliseconds;
 
 interface OwnershipOptions {
   store: Pick<Store, "get" | "txn">;
-  repository: Pick<BackupRepository, "ownerOf" | "markOwner" | "place">;
-  maker: BackupMaker;
+  repository: Pick<BackupRepository, "getOwner" | "markOwner" | "place">;
+  maker: BackupAuthor;
 }
 
 export class Ownership {
@@ -55,24 +55,24 @@ export class Ownership {
     const { store, repository, maker } = this.#options;
     const now = maker.now();
     this.#claimedAt = now;
-    const { id, since } = await clusterTimeline(store, now);
-    const found = await repository.ownerOf(maker);
-    if (found !== undefined && found.timeline !== id) refuse(found.at, since, now, repository.place);
+    const { id, since } = await ensureTimeline(store, now);
+    const found = await repository.getOwner(maker);
+    if (found !== undefined && found.timeline !== id) assertClaimExpired(found.at, since, now, repository.place);
     await repository.markOwner({ cluster: maker.cluster, system: maker.system, timeline: id, at: new Date(now) });
   }
 }
 
 /** Throws unless the other cluster's claim predates this timeline and has expired. */
-function refuse(seen: Date, since: Date, now: number, place: string): void {
-  if (seen > since) {
+function assertClaimExpired(lastSeen: Date, since: Date, now: number, location: string): void {
+  if (lastSeen > since) {
     throw new TimelineConflictError(
       "backup-config",
-      `another cluster of this name makes its backups in ${place} (last seen ${seen.toISOString()}), of which this one is a copy: set another backup.storage.prefix here, or stop the other one and remove the folder owners there`,
+      `another cluster of this name makes its backups in ${location} (last seen ${lastSeen.toISOString()}), of which this one is a copy: set another backup.storage.prefix here, or stop the other one and remove the folder owners there`,
     );
   }
-  if (now - seen.getTime() >= silenceMilliseconds) return;
+  if (now - lastSeen.getTime() >= claimTtlMilliseconds) return;
   throw new BackupError(
     "backup-storage-unavailable",
-    `another cluster of this name made its backups in ${place} until ${seen.toISOString()}: this one goes on there when nothing has come of it for ${silenceMilliseconds / 1000} s`,
+    `another cluster of this name made its backups in ${location} until ${lastSeen.toISOString()}: this one goes on there when nothing has come of it for ${claimTtlMilliseconds / 1000} s`,
   );
 }

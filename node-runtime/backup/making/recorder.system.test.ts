@@ -11,16 +11,16 @@ import type { Operation, Store } from "../../store/store.ts";
 import { BackupError } from "../errors.ts";
 import { openRepository } from "../repository/open.ts";
 import { chainEnd } from "../repository/chain.ts";
-import { testMaker } from "../repository/testing/fixtures.ts";
-import type { BackupWriter, BackupRepository, SeenChanges, StateEntry, StateSource } from "../types.ts";
+import { testWriter } from "../repository/testing/fixtures.ts";
+import type { BackupWriter, BackupRepository, ChangeBatch, StateEntry, StateSource } from "../types.ts";
 import { isExcluded } from "./changes.ts";
 import { embeddedSource } from "./embedded-source.ts";
 import { etcdSource } from "./etcd-source.ts";
-import { makeFullBackup } from "./full-backup.ts";
-import { Recorder } from "./recorder.ts";
+import { createFullBackup } from "./full-backup.ts";
+import { DeltaRecorder } from "./recorder.ts";
 
 /** Random numbers from a seed (mulberry32). */
-function randomOf(seed: number): (below: number) => number {
+function createRandom(seed: number): (below: number) => number {
   let state = seed >>> 0;
   return (below) => {
     state = (state + 0x6d2b79f5) >>> 0;
@@ -31,7 +31,7 @@ function randomOf(seed: number): (below: number) => number {
 }
 
 /** A source that exposes its progress. */
-class WatchedSource implements StateSource {
+class ObservedSource implements StateSource {
   readonly #source: StateSource;
   #seen = 0;
   #waiting: (() => void)[] = [];
@@ -44,7 +44,7 @@ class WatchedSource implements StateSource {
     return this.#source.image();
   }
 
-  async *changes(fromRevision: number, signal: AbortSignal): AsyncGenerator<SeenChanges, void> {
+  async *changes(fromRevision: number, signal: AbortSignal): AsyncGenerator<ChangeBatch, void> {
     for await (const changes of this.#source.changes(fromRevision, signal)) {
       yield changes;
       this.#seen = Math.max(this.#seen, changes.revision);
@@ -60,7 +60,7 @@ class WatchedSource implements StateSource {
 const keys = 30;
 const start = Date.parse("2026-03-01T00:00:00Z");
 
-interface LifeOptions {
+interface SimulationOptions {
   store: Store;
   repository: BackupRepository;
   seed: number;
@@ -69,9 +69,9 @@ interface LifeOptions {
 }
 
 /** A random sequence of writes, deltas, full backups and changes of the backup node. */
-class BackedUpLife {
-  readonly #options: LifeOptions;
-  readonly #source: WatchedSource;
+class BackupSimulation {
+  readonly #options: SimulationOptions;
+  readonly #source: ObservedSource;
   readonly #random: (below: number) => number;
   readonly #maker: BackupWriter;
   /** The state after each step, by its time. */
@@ -80,20 +80,20 @@ class BackedUpLife {
   #revision = 0;
   #state = new Map<string, string>();
   #leases: string[] = [];
-  #recorder: Recorder | undefined;
+  #recorder: DeltaRecorder | undefined;
   readonly errors: unknown[] = [];
   compacted = 0;
 
-  constructor(options: LifeOptions, sourceOf: (now: () => number) => StateSource) {
+  constructor(options: SimulationOptions, sourceOf: (now: () => number) => StateSource) {
     this.#options = options;
-    this.#random = randomOf(options.seed);
-    this.#source = new WatchedSource(sourceOf(() => this.#now));
-    this.#maker = { ...testMaker, now: () => this.#now };
+    this.#random = createRandom(options.seed);
+    this.#source = new ObservedSource(sourceOf(() => this.#now));
+    this.#maker = { ...testWriter, now: () => this.#now };
   }
 
   async run(steps: number): Promise<void> {
     await this.full();
-    await this.takeOver();
+    await this.failOver();
     for (let step = 0; step < steps; step += 1) {
       this.#now += 1_000;
       await this.#change();
@@ -101,7 +101,7 @@ class BackedUpLife {
       const dice = this.#random(20);
       if (dice < 3) await this.#recorder?.flush();
       if (dice === 3) await this.full();
-      if (dice === 4) await this.takeOver();
+      if (dice === 4) await this.failOver();
     }
     // Then the cluster is idle for an hour.
     this.#now += 3_600_000;
@@ -112,17 +112,23 @@ class BackedUpLife {
   async full(): Promise<void> {
     const { repository } = this.#options;
     const signal = new AbortController().signal;
-    await makeFullBackup({ source: this.#source, repository, maker: this.#maker, signal, onProgress: () => undefined });
+    await createFullBackup({
+      source: this.#source,
+      repository,
+      maker: this.#maker,
+      signal,
+      onProgress: () => undefined,
+    });
   }
 
   /** A different node continues the stored chain. The previous node may still write. */
-  async takeOver(): Promise<void> {
+  async failOver(): Promise<void> {
     const { repository, store, overlap } = this.#options;
     const before = this.#recorder;
     if (!overlap) await before?.close();
     const end = chainEnd((await repository.list()).backups);
     assert.ok(end !== undefined);
-    this.#recorder = new Recorder({
+    this.#recorder = new DeltaRecorder({
       source: this.#source,
       repository,
       maker: this.#maker,
@@ -188,47 +194,48 @@ class BackedUpLife {
 }
 
 /** Runs a simulation, restores it to a number of random times, and compares each key. */
-async function checkLife(
-  options: LifeOptions & {
+async function checkSimulation(
+  options: SimulationOptions & {
     sourceOf: (now: () => number) => StateSource;
     steps: number;
     looks: number;
     isEtcd?: boolean;
   },
 ): Promise<void> {
-  const life = new BackedUpLife(options, options.sourceOf);
-  await life.run(options.steps);
-  assert.deepEqual(life.errors, []);
-  assert.equal(life.compacted, 0);
-  const random = randomOf(options.seed + 1);
+  const simulation = new BackupSimulation(options, options.sourceOf);
+  await simulation.run(options.steps);
+  assert.deepEqual(simulation.errors, []);
+  assert.equal(simulation.compacted, 0);
+  const random = createRandom(options.seed + 1);
   for (let look = 0; look < options.looks; look += 1) {
     // The previous backup node may be the last to write the coverage marker.
-    const wanted = life.states[random(life.states.length - (options.overlap ? 4 : 0))];
+    const wanted = simulation.states[random(simulation.states.length - (options.overlap ? 4 : 0))];
     assert.ok(wanted !== undefined);
     const what = `seed ${options.seed}, at ${new Date(wanted.at).toISOString()}`;
     // After a failover, the new node replays changes without their times, and the test's clock outruns etcd's read barriers.
     // That may cause a rejection, but never a wrong state.
-    const mayRefuse = options.overlap || options.isEtcd === true;
-    const found = await life.restored(wanted.at).catch((error: unknown) => {
-      if (!(mayRefuse && error instanceof BackupError && error.code === "backup-uncertain-time")) throw error;
-      return life.restored(undefined, wanted.revision);
+    const mayReject = options.overlap || options.isEtcd === true;
+    const found = await simulation.restored(wanted.at).catch((error: unknown) => {
+      if (!(mayReject && error instanceof BackupError && error.code === "backup-uncertain-time")) throw error;
+      return simulation.restored(undefined, wanted.revision);
     });
-    assert.equal(textOf(found), textOf(wanted.state), what);
+    assert.equal(formatState(found), formatState(wanted.state), what);
   }
-  const last = life.states.at(-1);
+  const last = simulation.states.at(-1);
   assert.ok(last !== undefined);
-  if (!options.overlap) assert.equal(textOf(await life.restored(last.at)), textOf(last.state), "after the rest");
-  assert.equal(textOf(await life.restored()), textOf(last.state), `seed ${options.seed}, at the end`);
+  if (!options.overlap)
+    assert.equal(formatState(await simulation.restored(last.at)), formatState(last.state), "after the rest");
+  assert.equal(formatState(await simulation.restored()), formatState(last.state), `seed ${options.seed}, at the end`);
 }
 
-function textOf(state: ReadonlyMap<string, string>): string {
+function formatState(state: ReadonlyMap<string, string>): string {
   return [...state]
     .sort(([left], [right]) => (left < right ? -1 : 1))
     .map(([key, value]) => `${key}=${value.length > 20 ? `${value.slice(0, 8)}…${value.length}` : value}`)
     .join(" ");
 }
 
-const places = { storage: { type: "filesystem", encryption: false }, password: undefined, create: true } as const;
+const settings = { storage: { type: "filesystem", encryption: false }, password: undefined, create: true } as const;
 
 for (let round = 0; round < 4; round += 1) {
   test(`embedded store, seed ${testSeed + round}`, async (t) => {
@@ -236,11 +243,11 @@ for (let round = 0; round < 4; round += 1) {
     const store = await openEmbeddedStore({ directory: join(directory, "store") });
     t.after(() => store.close());
     const defaults = { path: join(directory, "backups"), prefix: "orders" };
-    const repository = await openRepository({ ...places, defaults });
+    const repository = await openRepository({ ...settings, defaults });
     const file = join(directory, "store", "store.sqlite");
     const sourceOf = (now: () => number) => embeddedSource({ store, file, now });
     const overlap = round % 2 === 1;
-    await checkLife({ store, repository, sourceOf, seed: testSeed + round, overlap, steps: 150, looks: 15 });
+    await checkSimulation({ store, repository, sourceOf, seed: testSeed + round, overlap, steps: 150, looks: 15 });
     await repository.close();
   });
 }
@@ -262,9 +269,9 @@ for (const [name, cacheBytes] of [
     t.after(() => opened.close());
     await store.txn({ then: [{ operation: "deleteRange", prefix: "" }] });
     const defaults = { path: join(directory, "backups"), prefix: "orders" };
-    const repository = await openRepository({ ...places, defaults });
+    const repository = await openRepository({ ...settings, defaults });
     const sourceOf = (now: () => number) => etcdSource({ store, client, now });
-    await checkLife({
+    await checkSimulation({
       store,
       repository,
       sourceOf,

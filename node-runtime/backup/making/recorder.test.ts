@@ -5,14 +5,14 @@ import { setImmediate as nextTurn } from "node:timers/promises";
 import { RevisionCompactedError } from "../../store/errors.ts";
 import { decodeChange } from "../repository/lines.ts";
 import { BackupError } from "../errors.ts";
-import type { BackupRecord, DeltaContent, SeenChanges, StateChange, StoredCoverage } from "../types.ts";
-import { asSeen, deltaRecord, type TestChange, testMaker } from "../repository/testing/fixtures.ts";
-import { Recorder, type Coverage } from "./recorder.ts";
+import type { BackupRecord, DeltaContent, ChangeBatch, StateChange, StoredCoverage } from "../types.ts";
+import { toChangeBatch, deltaRecord, type TestChange, testWriter } from "../repository/testing/fixtures.ts";
+import { DeltaRecorder, type Coverage } from "./recorder.ts";
 
 const start = Date.parse("2026-03-01T00:00:00Z");
 
 /** A recorder between a fake store and a fake repository that the test controls. */
-class Bench {
+class Harness {
   now = start;
   /** The store's history, in order. */
   readonly #history: TestChange[] = [];
@@ -31,12 +31,12 @@ class Bench {
   taken = 0;
   broken: Error | undefined;
   readonly #oldest: number;
-  readonly recorder: Recorder;
+  readonly recorder: DeltaRecorder;
 
   constructor(t: TestContext, { flushBytes = 1_000, maxRetries = 0, oldest = 1 } = {}) {
     this.#oldest = oldest;
-    const maker = { ...testMaker, now: () => this.now };
-    this.recorder = new Recorder({
+    const maker = { ...testWriter, now: () => this.now };
+    this.recorder = new DeltaRecorder({
       source: {
         changes: (fromRevision, signal) => this.#changes(fromRevision, signal),
       },
@@ -64,7 +64,7 @@ class Bench {
     t.after(() => this.recorder.close());
   }
 
-  async *#changes(fromRevision: number, signal: AbortSignal): AsyncGenerator<SeenChanges, void> {
+  async *#changes(fromRevision: number, signal: AbortSignal): AsyncGenerator<ChangeBatch, void> {
     if (fromRevision < this.#oldest) throw new RevisionCompactedError(fromRevision, this.#oldest);
     for (let next = fromRevision; !signal.aborted;) {
       const found = this.#history.find(({ revision }) => revision >= next);
@@ -74,7 +74,7 @@ class Bench {
       }
       next = found.revision + 1;
       this.taken = found.revision;
-      yield asSeen(found);
+      yield toChangeBatch(found);
     }
   }
 
@@ -105,27 +105,27 @@ class Bench {
 }
 
 test("writes new changes, and only advances the coverage if the state is unchanged", async (t) => {
-  const bench = new Bench(t);
-  await bench.recorder.flush();
-  bench.change(11, ["kv/a", "1"]);
-  bench.change(12);
-  bench.change(13, ["kv/b", null]);
-  await bench.recorder.flush();
-  bench.change(14);
-  bench.now += 5_000;
-  await bench.recorder.flush();
-  bench.change(15, ["kv/a", "2"]);
-  await bench.recorder.flush();
-  assert.deepEqual(bench.revisions, [[11, 13], [15]]);
+  const harness = new Harness(t);
+  await harness.recorder.flush();
+  harness.change(11, ["kv/a", "1"]);
+  harness.change(12);
+  harness.change(13, ["kv/b", null]);
+  await harness.recorder.flush();
+  harness.change(14);
+  harness.now += 5_000;
+  await harness.recorder.flush();
+  harness.change(15, ["kv/a", "2"]);
+  await harness.recorder.flush();
+  assert.deepEqual(harness.revisions, [[11, 13], [15]]);
   assert.deepEqual(
-    bench.written.map(({ fromRevision, toRevision }) => [fromRevision, toRevision]),
+    harness.written.map(({ fromRevision, toRevision }) => [fromRevision, toRevision]),
     [
       [11, 13],
       [14, 15],
     ],
     "without a gap between them",
   );
-  const last = bench.covered
+  const last = harness.covered
     .slice(-3)
     .map(({ revision, at, withBackup }) => [revision, at.getTime() - start, withBackup]);
   assert.deepEqual(last, [
@@ -133,101 +133,101 @@ test("writes new changes, and only advances the coverage if the state is unchang
     [14, 9_000, false],
     [15, 10_000, true],
   ]);
-  assert.deepEqual(bench.marked.at(-1), [13, 14, 9_000], "in the storage, too");
+  assert.deepEqual(harness.marked.at(-1), [13, 14, 9_000], "in the storage, too");
 });
 
 test("reuses a buffer only after its content is stored", async (t) => {
-  const bench = new Bench(t, { flushBytes: 10_000_000 });
+  const harness = new Harness(t, { flushBytes: 10_000_000 });
   const values: string[] = [];
-  const changeMuch = async (): Promise<void> => {
+  const writeManyChanges = async (): Promise<void> => {
     for (let count = 0; count < 20; count += 1) {
       values.push(`${values.length},`.repeat(5_000));
-      bench.change(10 + values.length, ["kv/a", values.at(-1) ?? ""]);
+      harness.change(10 + values.length, ["kv/a", values.at(-1) ?? ""]);
     }
-    while (bench.taken < 10 + values.length) await nextTurn();
+    while (harness.taken < 10 + values.length) await nextTurn();
     await nextTurn();
   };
-  await changeMuch();
-  await bench.recorder.flush();
-  await changeMuch();
-  bench.broken = new BackupError("backup-storage-unavailable", "it is away");
-  await assert.rejects(bench.recorder.flush(), bench.broken);
-  bench.broken = undefined;
-  await changeMuch();
+  await writeManyChanges();
+  await harness.recorder.flush();
+  await writeManyChanges();
+  harness.broken = new BackupError("backup-storage-unavailable", "it is away");
+  await assert.rejects(harness.recorder.flush(), harness.broken);
+  harness.broken = undefined;
+  await writeManyChanges();
   const slow = Promise.withResolvers<undefined>();
-  bench.ready = slow.promise;
-  const writing = bench.recorder.flush();
+  harness.ready = slow.promise;
+  const writing = harness.recorder.flush();
   await nextTurn();
-  await changeMuch();
+  await writeManyChanges();
   slow.resolve(undefined);
   await writing;
-  await changeMuch();
-  await bench.recorder.flush();
+  await writeManyChanges();
+  await harness.recorder.flush();
   assert.deepEqual(
-    bench.changes.flat().map(({ changes }) => changes[0]?.value),
+    harness.changes.flat().map(({ changes }) => changes[0]?.value),
     values,
   );
 });
 
 test("keeps changes after a failed write and stores them with the next ones", async (t) => {
-  const bench = new Bench(t);
-  await bench.recorder.flush();
-  bench.broken = new BackupError("backup-storage-full", "no room");
-  bench.change(11, ["kv/a", "1"]);
-  await assert.rejects(bench.recorder.flush(), /no room/);
-  bench.change(12, ["kv/b", "1"]);
-  await assert.rejects(bench.recorder.flush(), /no room/);
-  bench.broken = undefined;
-  await bench.recorder.flush();
-  assert.deepEqual(bench.revisions, [[11, 12]]);
+  const harness = new Harness(t);
+  await harness.recorder.flush();
+  harness.broken = new BackupError("backup-storage-full", "no room");
+  harness.change(11, ["kv/a", "1"]);
+  await assert.rejects(harness.recorder.flush(), /no room/);
+  harness.change(12, ["kv/b", "1"]);
+  await assert.rejects(harness.recorder.flush(), /no room/);
+  harness.broken = undefined;
+  await harness.recorder.flush();
+  assert.deepEqual(harness.revisions, [[11, 12]]);
 });
 
 test("retries within a round if the storage is unavailable, but not if it is full", async (t) => {
-  const bench = new Bench(t, { maxRetries: 3 });
-  await bench.recorder.flush();
-  bench.change(11, ["kv/a", "1"]);
-  bench.broken = new BackupError("backup-storage-unavailable", "gone");
-  const flushed = bench.recorder.flush();
+  const harness = new Harness(t, { maxRetries: 3 });
+  await harness.recorder.flush();
+  harness.change(11, ["kv/a", "1"]);
+  harness.broken = new BackupError("backup-storage-unavailable", "gone");
+  const flushed = harness.recorder.flush();
   setTimeout(() => {
-    bench.broken = undefined;
+    harness.broken = undefined;
   }, 1);
-  await flushed.catch(() => bench.recorder.flush());
-  assert.deepEqual(bench.revisions, [[11]]);
+  await flushed.catch(() => harness.recorder.flush());
+  assert.deepEqual(harness.revisions, [[11]]);
 });
 
 test("stops reading from the store at the memory limit, and loses no changes", async (t) => {
-  const bench = new Bench(t, { flushBytes: 1_000 });
-  await bench.recorder.flush();
-  bench.broken = new BackupError("backup-storage-full", "no room");
-  for (let revision = 11; revision <= 60; revision += 1) bench.change(revision, [`kv/${revision}`, "x".repeat(200)]);
-  await assert.rejects(bench.recorder.flush(), /no room/);
-  await assert.rejects(bench.recorder.flush(), /no room/);
-  assert.ok(bench.taken < 25, `${bench.taken} revisions were taken`);
-  bench.broken = undefined;
-  while (bench.revisions.flat().length < 50) await bench.recorder.flush();
+  const harness = new Harness(t, { flushBytes: 1_000 });
+  await harness.recorder.flush();
+  harness.broken = new BackupError("backup-storage-full", "no room");
+  for (let revision = 11; revision <= 60; revision += 1) harness.change(revision, [`kv/${revision}`, "x".repeat(200)]);
+  await assert.rejects(harness.recorder.flush(), /no room/);
+  await assert.rejects(harness.recorder.flush(), /no room/);
+  assert.ok(harness.taken < 25, `${harness.taken} revisions were taken`);
+  harness.broken = undefined;
+  while (harness.revisions.flat().length < 50) await harness.recorder.flush();
   assert.deepEqual(
-    bench.revisions.flat(),
+    harness.revisions.flat(),
     Array.from({ length: 50 }, (_, index) => index + 11),
   );
 });
 
 test("requests a full backup if the history was compacted", async (t) => {
-  const bench = new Bench(t, { oldest: 20 });
-  await bench.recorder.flush();
-  assert.equal(bench.compacted, 1);
+  const harness = new Harness(t, { oldest: 20 });
+  await harness.recorder.flush();
+  assert.equal(harness.compacted, 1);
 });
 
 test("detects unavailable storage even if nothing changes", async (t) => {
-  const bench = new Bench(t);
-  bench.broken = new BackupError("backup-storage-unavailable", "gone");
-  await assert.rejects(bench.recorder.flush(), /gone/);
-  assert.deepEqual(bench.covered, []);
+  const harness = new Harness(t);
+  harness.broken = new BackupError("backup-storage-unavailable", "gone");
+  await assert.rejects(harness.recorder.flush(), /gone/);
+  assert.deepEqual(harness.covered, []);
 });
 
 test("flushes the remaining changes on close", async (t) => {
-  const bench = new Bench(t);
-  await bench.recorder.flush();
-  bench.change(11, ["kv/a", "1"]);
-  await bench.recorder.close();
-  assert.deepEqual(bench.revisions, [[11]]);
+  const harness = new Harness(t);
+  await harness.recorder.flush();
+  harness.change(11, ["kv/a", "1"]);
+  await harness.recorder.close();
+  assert.deepEqual(harness.revisions, [[11]]);
 });

@@ -3,8 +3,8 @@ import { aborted } from "node:util";
 import { Loop } from "../../common/loop.ts";
 import { RevisionCompactedError } from "../../store/errors.ts";
 import { EncodedChanges } from "../repository/lines.ts";
-import type { BackupRecord, BackupRepository, BackupWriter, DeltaContent, SeenChanges, StateSource } from "../types.ts";
-import { retried, type RetryRules } from "./failures.ts";
+import type { BackupRecord, BackupRepository, BackupWriter, DeltaContent, ChangeBatch, StateSource } from "../types.ts";
+import { withRetries, type RetryPolicy } from "./failures.ts";
 
 /** The end of the stored backup chain. */
 export interface ChainEnd extends Coverage {
@@ -43,7 +43,7 @@ class ChangeBuffer {
   }
 
   /** Adds a batch from the watch, unless it was already added. */
-  add(changes: SeenChanges): void {
+  add(changes: ChangeBatch): void {
     const { revision, at, earliest, count } = changes;
     if (revision <= this.#seenRevision) return;
     this.#open.add(changes);
@@ -78,7 +78,7 @@ class ChangeBuffer {
   }
 
   /** Marks the latest {@link content} as stored. It must not be read afterwards. */
-  stored({ id, toRevision, toTime }: BackupRecord): void {
+  markStored({ id, toRevision, toTime }: BackupRecord): void {
     this.#stored = { backup: id, revision: toRevision, at: toTime };
     this.#spare.push(...this.#sealed.splice(0).flatMap((changes) => changes.release()));
     this.#recordedAt.sealed = 0;
@@ -96,7 +96,7 @@ export interface Coverage {
   readonly at: Date;
 }
 
-interface RecorderOptions {
+interface DeltaRecorderOptions {
   source: Pick<StateSource, "changes">;
   repository: Pick<BackupRepository, "writeDelta" | "markCovered">;
   maker: BackupWriter;
@@ -104,7 +104,7 @@ interface RecorderOptions {
   /** The state is unchanged up to this revision. Must be at least the revision of `stored`. */
   seenRevision: number;
   intervalMilliseconds: () => number;
-  retries: () => RetryRules;
+  retries: () => RetryPolicy;
   /** Returns the store's revision, which includes all previously acknowledged writes. @throws StoreError */
   currentRevision: () => Promise<number>;
   /** Called when coverage advances, with the new backup if one was written. Must not throw. */
@@ -114,44 +114,44 @@ interface RecorderOptions {
   /** Called if the required history has been compacted. Only a full backup can resume the chain. */
   onCompacted: () => void;
   /** Called if the watch fails; it is retried. The failure count starts at 1. */
-  onWatchError: (error: unknown, row: number) => void;
+  onWatchError: (error: unknown, consecutiveFailures: number) => void;
   /** Buffer size that triggers an immediate flush. Default: 8 MiB. The watch pauses at twice this size. */
   flushBytes?: number;
 }
 
-const usualFlushBytes = 8 * 1024 * 1024;
+const defaultFlushBytes = 8 * 1024 * 1024;
 /** How long a round waits for the watch to deliver the writes acknowledged before the round began. */
-const patienceMilliseconds = 5_000;
+const catchUpTimeoutMilliseconds = 5_000;
 /** Time limit for the final flush on close. */
-const farewellMilliseconds = 5_000;
+const finalFlushMilliseconds = 5_000;
 
-export class Recorder {
-  readonly #options: RecorderOptions;
+export class DeltaRecorder {
+  readonly #options: DeltaRecorderOptions;
   readonly #buffer: ChangeBuffer;
   readonly #stop = new AbortController();
   /** Aborts uploads, which get a grace period on close. */
-  readonly #cut = new AbortController();
-  readonly #watching: Loop;
-  readonly #writing: Loop;
+  readonly #abortUploads = new AbortController();
+  readonly #watchLoop: Loop;
+  readonly #writeLoop: Loop;
   readonly #flushBytes: number;
   /** Called when changes are received or written, or the recorder stops. */
-  #progress: (() => void)[] = [];
-  #writingNow: Promise<void> = Promise.resolve();
+  #waiters: (() => void)[] = [];
+  #currentWrite: Promise<void> = Promise.resolve();
   /** Whether an early flush was requested since the last successful one. None is requested while flushes fail. */
-  #urged = false;
+  #flushRequested = false;
 
   /** Starts immediately. */
-  constructor(options: RecorderOptions) {
+  constructor(options: DeltaRecorderOptions) {
     this.#options = options;
-    this.#flushBytes = options.flushBytes ?? usualFlushBytes;
+    this.#flushBytes = options.flushBytes ?? defaultFlushBytes;
     this.#buffer = new ChangeBuffer(options.stored, options.seenRevision);
-    this.#watching = new Loop({
+    this.#watchLoop = new Loop({
       round: () => this.#watch(),
-      onError: (error, row) => {
-        options.onWatchError(error, row);
+      onError: (error, consecutiveFailures) => {
+        options.onWatchError(error, consecutiveFailures);
       },
     });
-    this.#writing = new Loop({
+    this.#writeLoop = new Loop({
       round: async () => {
         await this.flush();
         return options.intervalMilliseconds();
@@ -165,31 +165,31 @@ export class Recorder {
 
   /** Call this when the interval has changed. */
   wake(): void {
-    this.#writing.wake();
+    this.#writeLoop.wake();
   }
 
   /** Writes the changes received so far. They stay buffered on failure. @throws BackupError */
   async flush(): Promise<void> {
-    const before = this.#writingNow;
-    const mine = before.catch(() => undefined).then(() => this.#write());
-    this.#writingNow = mine;
-    await mine;
+    const before = this.#currentWrite;
+    const write = before.catch(() => undefined).then(() => this.#write());
+    this.#currentWrite = write;
+    await write;
   }
 
   /** Stops after a final flush that is limited to a few seconds. */
   async close(): Promise<void> {
-    const cut = setTimeout(() => {
-      this.#cut.abort();
-    }, farewellMilliseconds);
+    const timer = setTimeout(() => {
+      this.#abortUploads.abort();
+    }, finalFlushMilliseconds);
     try {
-      await Promise.race([this.flush().catch(() => undefined), aborted(this.#cut.signal, this)]);
+      await Promise.race([this.flush().catch(() => undefined), aborted(this.#abortUploads.signal, this)]);
     } finally {
-      clearTimeout(cut);
+      clearTimeout(timer);
     }
-    this.#cut.abort();
+    this.#abortUploads.abort();
     this.#stop.abort();
-    this.#moved();
-    await Promise.all([this.#watching.close(), this.#writing.close()]);
+    this.#notifyProgress();
+    await Promise.all([this.#watchLoop.close(), this.#writeLoop.close()]);
   }
 
   async #watch(): Promise<number> {
@@ -198,8 +198,8 @@ export class Recorder {
     try {
       for await (const changes of source.changes(this.#buffer.seenRevision + 1, signal)) {
         this.#buffer.add(changes);
-        this.#moved();
-        if (this.#buffer.bytes >= this.#flushBytes) await this.#makeRoom();
+        this.#notifyProgress();
+        if (this.#buffer.bytes >= this.#flushBytes) await this.#applyBackpressure();
       }
     } catch (error) {
       if (!(error instanceof RevisionCompactedError)) throw error;
@@ -209,10 +209,10 @@ export class Recorder {
   }
 
   /** Pausing the watch is safe: the store keeps the history, and writers do not wait for the recorder. */
-  async #makeRoom(): Promise<void> {
-    if (!this.#urged) this.#writing.wake();
-    this.#urged = true;
-    while (this.#buffer.bytes >= 2 * this.#flushBytes && !this.#stop.signal.aborted) await this.#nextMove();
+  async #applyBackpressure(): Promise<void> {
+    if (!this.#flushRequested) this.#writeLoop.wake();
+    this.#flushRequested = true;
+    while (this.#buffer.bytes >= 2 * this.#flushBytes && !this.#stop.signal.aborted) await this.#waitForProgress();
   }
 
   async #write(): Promise<void> {
@@ -225,14 +225,14 @@ export class Recorder {
       this.#buffer.idleUntil(coverage.at);
       const { cluster, system, timeline } = maker;
       const stored = { ...coverage, cluster, system, timeline, storedRevision: content.fromRevision - 1 };
-      await retried(() => repository.markCovered(stored), retries(), this.#cut.signal);
+      await withRetries(() => repository.markCovered(stored), retries(), this.#abortUploads.signal);
       await onStored(coverage, null);
       return;
     }
-    const record = await retried(() => repository.writeDelta(content, maker), retries(), this.#cut.signal);
-    this.#buffer.stored(record);
-    this.#urged = false;
-    this.#moved();
+    const record = await withRetries(() => repository.writeDelta(content, maker), retries(), this.#abortUploads.signal);
+    this.#buffer.markStored(record);
+    this.#flushRequested = false;
+    this.#notifyProgress();
     await onStored(coverage, record);
   }
 
@@ -244,27 +244,31 @@ export class Recorder {
   async #catchUp(): Promise<number | undefined> {
     const { maker, currentRevision } = this.#options;
     const begin = maker.now();
-    const patience = AbortSignal.any([this.#stop.signal, this.#cut.signal, AbortSignal.timeout(patienceMilliseconds)]);
+    const deadline = AbortSignal.any([
+      this.#stop.signal,
+      this.#abortUploads.signal,
+      AbortSignal.timeout(catchUpTimeoutMilliseconds),
+    ]);
     const revision = await currentRevision().catch(() => undefined);
     if (revision === undefined) return undefined;
-    const late = aborted(patience, this);
+    const timedOut = aborted(deadline, this);
     while (this.#buffer.seenRevision < revision) {
-      if (patience.aborted || this.#buffer.bytes >= this.#flushBytes) return undefined;
-      await Promise.race([this.#nextMove(), late]);
+      if (deadline.aborted || this.#buffer.bytes >= this.#flushBytes) return undefined;
+      await Promise.race([this.#waitForProgress(), timedOut]);
     }
     return begin;
   }
 
-  #nextMove(): Promise<void> {
+  #waitForProgress(): Promise<void> {
     return new Promise((resolve) => {
-      this.#progress.push(resolve);
+      this.#waiters.push(resolve);
     });
   }
 
-  #moved(): void {
-    if (this.#progress.length === 0) return;
-    const waiting = this.#progress;
-    this.#progress = [];
+  #notifyProgress(): void {
+    if (this.#waiters.length === 0) return;
+    const waiting = this.#waiters;
+    this.#waiters = [];
     for (const resolve of waiting) resolve();
   }
 }

@@ -8,19 +8,19 @@ import { openEmbeddedStore } from "../../store/embedded/embedded-store.ts";
 import { until } from "../../../test/support/until.ts";
 import { BackupError } from "../errors.ts";
 import { branchTimeline } from "../identity.ts";
-import { type DrillResult, readLatestBackup, recordDrill, updateLatestBackup } from "../latest.ts";
+import { type DrillResult, readBackupStatus, recordDrill, updateBackupStatus } from "../latest.ts";
 import { openRepository } from "../repository/open.ts";
-import { folderSettings, imageOf, testMaker } from "../repository/testing/fixtures.ts";
+import { folderSettings, createImage, testWriter } from "../repository/testing/fixtures.ts";
 import type { BackupRepository } from "../types.ts";
 import { embeddedSource } from "./embedded-source.ts";
-import { Failures } from "./failures.ts";
+import { FailureTracker } from "./failures.ts";
 import { BackupSession } from "./session.ts";
 
 const hour = 3_600_000;
 const day = 24 * hour;
 
 /** Sets up backups for a single node with a fake clock. */
-async function bench(t: TestContext, backup: Record<string, unknown> = {}) {
+async function setUp(t: TestContext, backup: Record<string, unknown> = {}) {
   const directory = await temporaryDirectory(t);
   const store = await openEmbeddedStore({ directory: join(directory, "store") });
   t.after(() => store.close());
@@ -34,7 +34,13 @@ async function bench(t: TestContext, backup: Record<string, unknown> = {}) {
   const events: ClusterEvent[] = [];
   const note = (event: ClusterEvent) => events.push(event);
   const counted: string[] = [];
-  const failures = new Failures({ nodeId: "n1", log, count: (operation) => counted.push(operation), note, now });
+  const failures = new FailureTracker({
+    nodeId: "n1",
+    log,
+    count: (operation) => counted.push(operation),
+    enqueueEvent: note,
+    now,
+  });
   const storage: { broken?: Error } = {};
   const drills: DrillResult[] = [];
   const drill = () => {
@@ -54,10 +60,10 @@ async function bench(t: TestContext, backup: Record<string, unknown> = {}) {
     repository.writeFull = (...args) =>
       storage.broken === undefined ? writeFull(...args) : Promise.reject(storage.broken);
     const session = await BackupSession.open({
-      ...{ config: () => config, store, repository, failures, note, log, drill },
+      ...{ config: () => config, store, repository, failures, enqueueEvent: note, log, drill },
       source: embeddedSource({ store, file: join(directory, "store", "store.sqlite"), now }),
       maker: { cluster: "orders", system: "coordinator", nodeId: "n1", version: "1", now },
-      recordDrill: (result) => recordDrill({ store, nodeId: "n1", note }, result),
+      recordDrill: (result) => recordDrill({ store, nodeId: "n1", enqueueEvent: note }, result),
     });
     t.after(() => session.close());
     return session;
@@ -65,7 +71,7 @@ async function bench(t: TestContext, backup: Record<string, unknown> = {}) {
   /** Runs the work that is due. */
   const tick = async (session: BackupSession): Promise<void> => {
     session.tick();
-    if (session.running !== null) await session.makeFull().catch(() => undefined);
+    if (session.running !== null) await session.createFull().catch(() => undefined);
     await session.settled();
   };
   const fulls = async (session: BackupSession) =>
@@ -74,7 +80,7 @@ async function bench(t: TestContext, backup: Record<string, unknown> = {}) {
 }
 
 test("creates the first backup immediately, then follows the schedule and catches up on a missed run once", async (t) => {
-  const { clock, open, tick, fulls, store } = await bench(t);
+  const { clock, open, tick, fulls, store } = await setUp(t);
   const session = await open();
   await tick(session);
   await tick(session);
@@ -88,13 +94,13 @@ test("creates the first backup immediately, then follows the schedule and catche
   await tick(next);
   await tick(next);
   assert.deepEqual(await fulls(next), ["03-01T01:00", "03-01T02:00", "03-04T03:00"]);
-  const latest = await readLatestBackup(store);
+  const latest = await readBackupStatus(store);
   assert.equal(latest.last_success, "2026-03-04T03:00:00.000Z");
   assert.deepEqual(latest.stored, { full: 3, delta: 0 });
 });
 
 test("starts with a full backup at a new location, or if the cluster has no backup status", async (t) => {
-  const { open, tick, fulls, store, clock } = await bench(t);
+  const { open, tick, fulls, store, clock } = await setUp(t);
   const first = await open();
   await tick(first);
   const other = await open("elsewhere");
@@ -108,7 +114,7 @@ test("starts with a full backup at a new location, or if the cluster has no back
 });
 
 test("creates a new full backup if the base of the deltas is missing", async (t) => {
-  const { directory, open, tick, store, events } = await bench(t, { delta: { enabled: true } });
+  const { directory, open, tick, store, events } = await setUp(t, { delta: { enabled: true } });
   const session = await open();
   await tick(session);
   const [gone] = (await session.list()).backups;
@@ -125,15 +131,15 @@ test("creates a new full backup if the base of the deltas is missing", async (t)
 });
 
 test("concurrent calls share one backup", async (t) => {
-  const { open, fulls } = await bench(t);
+  const { open, fulls } = await setUp(t);
   const session = await open();
-  const [first, second] = await Promise.all([session.makeFull(), session.makeFull()]);
+  const [first, second] = await Promise.all([session.createFull(), session.createFull()]);
   assert.equal(first.id, second.id);
   assert.equal((await fulls(session)).length, 1);
 });
 
 test("logs consecutive failures once, counts each of them, and backs off", async (t) => {
-  const { open, tick, clock, counted, events, records, storage } = await bench(t);
+  const { open, tick, clock, counted, events, records, storage } = await setUp(t);
   const session = await open();
   storage.broken = new BackupError("backup-storage-full", "the storage has no room");
   for (let minute = 0; minute < 60; minute += 1) {
@@ -142,8 +148,8 @@ test("logs consecutive failures once, counts each of them, and backs off", async
   }
   assert.ok(counted.length >= 6 && counted.length <= 30, `${counted.length} attempts in an hour`);
   assert.deepEqual(new Set(counted), new Set(["full"]));
-  const said = () => records.filter(({ operation }) => operation === "full").map(({ msg }) => msg);
-  assert.deepEqual(said(), ["a full backup failed; it is tried again"]);
+  const messages = () => records.filter(({ operation }) => operation === "full").map(({ msg }) => msg);
+  assert.deepEqual(messages(), ["a full backup failed; it is tried again"]);
   assert.deepEqual(
     events.map(({ type }) => type),
     ["backup-failed"],
@@ -151,7 +157,7 @@ test("logs consecutive failures once, counts each of them, and backs off", async
   delete storage.broken;
   clock.now += hour;
   await tick(session);
-  assert.deepEqual(said(), ["a full backup failed; it is tried again", "a full backup succeeded again"]);
+  assert.deepEqual(messages(), ["a full backup failed; it is tried again", "a full backup succeeded again"]);
   assert.deepEqual(
     events.map(({ type }) => type),
     ["backup-failed", "backup-made"],
@@ -159,7 +165,7 @@ test("logs consecutive failures once, counts each of them, and backs off", async
 });
 
 test("removes old backups after each full backup but keeps the verified one", async (t) => {
-  const { open, tick, clock, fulls, store, storage } = await bench(t, {
+  const { open, tick, clock, fulls, store, storage } = await setUp(t, {
     retention: "10d",
     keep: { minimum: 1, daily: 2, weekly: 0, monthly: 0 },
     delta: { enabled: false, retention: "1h" },
@@ -167,7 +173,7 @@ test("removes old backups after each full backup but keeps the verified one", as
   const session = await open();
   await tick(session);
   const [oldest] = (await session.list()).backups;
-  await updateLatestBackup(store, (before) => ({ ...before, verified: oldest?.id ?? null }));
+  await updateBackupStatus(store, (before) => ({ ...before, verified: oldest?.id ?? null }));
   for (let passed = 0; passed < 6; passed += 1) {
     clock.now += day;
     await tick(session);
@@ -176,7 +182,7 @@ test("removes old backups after each full backup but keeps the verified one", as
   assert.equal(kept[0], "03-01T01:00");
   assert.equal(kept.at(-1), "03-07T01:00");
   assert.ok(kept.length <= 4, kept.join(" "));
-  assert.equal((await readLatestBackup(store)).stored.full, kept.length);
+  assert.equal((await readBackupStatus(store)).stored.full, kept.length);
 
   // Time without backups does not count as age, so no backups expire while the storage stays full.
   storage.broken = new BackupError("backup-storage-full", "the storage has no room");
@@ -186,7 +192,7 @@ test("removes old backups after each full backup but keeps the verified one", as
 });
 
 test("a clock that is 40 days ahead deletes nothing, and its timestamps do not outlast the correction", async (t) => {
-  const { open, tick, clock, fulls, store } = await bench(t, { keep: { minimum: 1 } });
+  const { open, tick, clock, fulls, store } = await setUp(t, { keep: { minimum: 1 } });
   const session = await open();
   for (let passed = 0; passed < 5; passed += 1) {
     await tick(session);
@@ -195,20 +201,20 @@ test("a clock that is 40 days ahead deletes nothing, and its timestamps do not o
   const before = await fulls(session);
   clock.now += 40 * day;
   await tick(session);
-  await session.makeFull();
+  await session.createFull();
   clock.now -= 40 * day;
   await tick(session);
   assert.deepEqual((await fulls(session)).slice(0, 5), before);
-  const { covered_until: covered, last_success: success } = await readLatestBackup(store);
+  const { covered_until: covered, last_success: success } = await readBackupStatus(store);
   assert.deepEqual([covered, success], Array(2).fill(new Date(clock.now).toISOString()));
 });
 
 test("a new cluster does not write to another timeline, but a restored cluster continues it", async (t) => {
-  const lost = await bench(t);
+  const lost = await setUp(t);
   const original = await lost.open();
-  const parent = await original.makeFull();
+  const parent = await original.createFull();
   await original.close();
-  const next = await bench(t);
+  const next = await setUp(t);
   next.clock.now += hour;
   const location = relative(next.directory, join(lost.directory, "backups"));
   await assert.rejects(next.open(location), {
@@ -216,19 +222,19 @@ test("a new cluster does not write to another timeline, but a restored cluster c
     message: new RegExp(`another timeline, ${parent.timeline}.*restore\\.from.*backup\\.storage\\.prefix`),
   });
   await branchTimeline(next.store, { ancestors: [parent.timeline], backup: parent.id });
-  const child = await (await next.open(location)).makeFull();
+  const child = await (await next.open(location)).createFull();
   assert.deepEqual([child.generation, child.ancestors, child.parent], [2, [parent.timeline], parent.id]);
   assert.notEqual(child.timeline, parent.timeline);
 });
 
 test("a cluster whose disk was rolled back does not continue its timeline, even once its revision has caught up", async (t) => {
-  const { open, store, directory } = await bench(t);
+  const { open, store, directory } = await setUp(t);
   const session = await open();
-  const { timeline, toRevision } = await session.makeFull();
+  const { timeline, toRevision } = await session.createFull();
   await session.close();
   const settings = folderSettings(join(directory, "backups"), { storage: { encryption: false } });
-  const ahead = imageOf(new Map(), toRevision + 20, new Date());
-  await (await openRepository(settings)).writeFull(ahead, { ...testMaker, timeline });
+  const ahead = createImage(new Map(), toRevision + 20, new Date());
+  await (await openRepository(settings)).writeFull(ahead, { ...testWriter, timeline });
   await assert.rejects(open(), /rolled back to revision/);
   for (let count = 0; count < 30; count += 1)
     await store.txn({ then: [{ operation: "put", key: "kv/a", value: "1" }] });
@@ -236,7 +242,7 @@ test("a cluster whose disk was rolled back does not continue its timeline, even 
 });
 
 test("runs drills on their schedule, counted from the first backup, and records the results", async (t) => {
-  const { open, tick, clock, drills, store, events } = await bench(t, {
+  const { open, tick, clock, drills, store, events } = await setUp(t, {
     drill: { enabled: true, schedule: "0 4 * * *" },
   });
   const session = await open();
@@ -246,7 +252,7 @@ test("runs drills on their schedule, counted from the first backup, and records 
   await tick(session);
   await tick(session);
   assert.equal(drills.length, 1);
-  const latest = await readLatestBackup(store);
+  const latest = await readBackupStatus(store);
   assert.deepEqual([latest.drill?.rto_seconds, latest.last_verified], [2, "2026-03-01T05:00:00.000Z"]);
   assert.equal(events.filter(({ type }) => type === "drill-passed").length, 1);
 });

@@ -5,31 +5,31 @@ import type { Logger } from "pino";
 import type { ClusterEvent } from "../../cluster/events/event.ts";
 import { isDue } from "../../common/schedule.ts";
 import type { Store } from "../../store/store.ts";
-import { currentLatestBackup, LatestKeeper } from "../latest.ts";
+import { readCurrentStatus, StatusWriter } from "../latest.ts";
 import { chainEnd } from "../repository/chain.ts";
 import { expiredBackups, retentionPolicy, uncountedUntil } from "../repository/retention.ts";
 import { isFull } from "../repository/timelines.ts";
 import { BackupError } from "../errors.ts";
 import type { BackupKind, BackupListing, BackupRecord, BackupRepository, BackupWriter, StateSource } from "../types.ts";
-import { type Admission, admit, lineageOf } from "./admission.ts";
-import { Drills, type DrillsOptions } from "./drills.ts";
-import { Attempts, retried, retryRules } from "./failures.ts";
-import { countKinds, madeEvent, makeFullBackup, past } from "./full-backup.ts";
+import { type Admission, admit, getLineage } from "./admission.ts";
+import { DrillScheduler, type DrillSchedulerOptions } from "./drills.ts";
+import { ScheduleBackoff, withRetries, getRetryPolicy } from "./failures.ts";
+import { countKinds, backupCreatedEvent, createFullBackup, unlessFuture } from "./full-backup.ts";
 import { Ownership } from "./ownership.ts";
-import { type ChainEnd, Recorder } from "./recorder.ts";
+import { type ChainEnd, DeltaRecorder } from "./recorder.ts";
 
-export interface SessionOptions extends DrillsOptions {
+export interface SessionOptions extends DrillSchedulerOptions {
   config: () => NodeConfig;
   source: StateSource;
   store: Pick<Store, "get" | "range" | "txn">;
   /** Closed with the session. */
   repository: BackupRepository;
-  note: (event: ClusterEvent) => void;
+  enqueueEvent: (event: ClusterEvent) => void;
   log: Logger;
 }
 
 /** Keeps unresponsive storage from blocking shutdown. */
-const farewellMilliseconds = 5_000;
+const closeTimeoutMilliseconds = 5_000;
 
 /** A full backup in progress. */
 export interface RunningBackup {
@@ -39,17 +39,17 @@ export interface RunningBackup {
 
 export class BackupSession {
   readonly #options: SessionOptions;
-  readonly #latest: LatestKeeper;
+  readonly #status: StatusWriter;
   readonly #ownership: Ownership;
   readonly #stop = new AbortController();
-  readonly #fullAttempts = new Attempts();
-  readonly #drills: Drills;
-  #recorder: Recorder | undefined;
+  readonly #fullBackoff = new ScheduleBackoff();
+  readonly #drills: DrillScheduler;
+  #recorder: DeltaRecorder | undefined;
   readonly #writer: BackupWriter;
   /** The parent of the timeline's first backup. */
   readonly #restoredFrom: string | null;
   /** The point that the next delta continues from; undefined before the first full backup. */
-  #end: (ChainEnd & { seenRevision: number }) | undefined;
+  #chainEnd: (ChainEnd & { seenRevision: number }) | undefined;
   /** Whether the stored chain cannot be continued. */
   #needsFull: boolean;
   /** Belongs to an ancestor timeline until this timeline has a full backup. */
@@ -58,28 +58,28 @@ export class BackupSession {
   #stored: Record<BackupKind, number>;
   #full: { since: Date; entries: number; record: Promise<BackupRecord> } | null = null;
   /** Serializes starting and stopping the recorder. */
-  #turn: Promise<void> = Promise.resolve();
+  #queue: Promise<void> = Promise.resolve();
 
   private constructor(options: SessionOptions, ownership: Ownership, admission: Admission) {
     const { repository, store, log } = options;
     const { writer, listing, latest, restoredFrom } = admission;
-    const backups = lineageOf(listing.backups, writer);
+    const backups = getLineage(listing.backups, writer);
     this.#options = options;
     this.#ownership = ownership;
     this.#writer = writer;
     this.#restoredFrom = restoredFrom;
-    this.#latest = new LatestKeeper({ store, place: repository.place, log });
+    this.#status = new StatusWriter({ store, place: repository.place, log });
     const end = chainEnd(backups.filter(({ timeline }) => timeline === writer.timeline));
     this.#needsFull = end?.generation !== writer.generation || latest?.place !== repository.place;
     if (end !== undefined) {
       // The recorded coverage is valid only if the stored chain still ends where it did when it was recorded.
       const idle = latest?.stored_revision === end.toRevision ? latest : undefined;
       const at = new Date(idle?.covered_until ?? end.toTime);
-      this.#end = { backup: end.id, revision: end.toRevision, at, seenRevision: idle?.covered_revision ?? 0 };
+      this.#chainEnd = { backup: end.id, revision: end.toRevision, at, seenRevision: idle?.covered_revision ?? 0 };
     }
     this.#newestFull = backups.findLast(isFull);
     this.#oldestFull = backups.find(isFull)?.toTime ?? null;
-    this.#drills = new Drills(options, latest?.drill ? new Date(latest.drill.at) : null, this.#stop.signal);
+    this.#drills = new DrillScheduler(options, latest?.drill ? new Date(latest.drill.at) : null, this.#stop.signal);
     this.#stored = countKinds(backups);
   }
 
@@ -93,7 +93,7 @@ export class BackupSession {
       const ownership = new Ownership(options);
       await ownership.claim();
       // A missing permission to abort uploads must not prevent backups.
-      await options.repository.endUnfinished().catch(() => undefined);
+      await options.repository.abortUnfinished().catch(() => undefined);
       const { problems } = admission.listing;
       if (problems.length > 0) options.log.warn({ problems }, "some of the backups in the storage can't be used");
       return new BackupSession(options, ownership, admission);
@@ -131,10 +131,10 @@ export class BackupSession {
     const { backup } = config();
     const now = new Date(maker.now());
     this.#ownership.tick();
-    this.#keepRecorder();
-    const fullDue = this.#needsFull || isDue(backup.schedule, past(this.#newestFull?.toTime ?? null, now), now);
-    if (this.#full === null && fullDue && this.#fullAttempts.mayBegin(now.getTime())) {
-      this.makeFull().catch(() => undefined);
+    this.#reconcileRecorder();
+    const fullDue = this.#needsFull || isDue(backup.schedule, unlessFuture(this.#newestFull?.toTime ?? null, now), now);
+    if (this.#full === null && fullDue && this.#fullBackoff.canStart(now.getTime())) {
+      this.createFull().catch(() => undefined);
     }
     if (backup.drill.enabled && this.#oldestFull !== null) this.#drills.tick(backup.drill.schedule, this.#oldestFull);
   }
@@ -145,18 +145,18 @@ export class BackupSession {
   }
 
   /** Creates a full backup, or joins the one in progress. @throws BackupError, StoreError */
-  makeFull(): Promise<BackupRecord> {
+  createFull(): Promise<BackupRecord> {
     if (this.#full !== null) return this.#full.record;
     const { maker, failures } = this.#options;
-    const record = this.#makeFull().then(
-      (made) => {
+    const record = this.#createFull().then(
+      (created) => {
         this.#full = null;
-        this.#fullAttempts.succeeded();
-        return made;
+        this.#fullBackoff.succeeded();
+        return created;
       },
       (error: unknown) => {
         this.#full = null;
-        this.#fullAttempts.failed(maker.now());
+        this.#fullBackoff.failed(maker.now());
         if (!this.#stop.signal.aborted) failures.failed("full", error);
         throw error;
       },
@@ -168,34 +168,34 @@ export class BackupSession {
   /** Resolves when the work in progress has succeeded or failed. */
   async settled(): Promise<void> {
     await Promise.allSettled([this.#full?.record, this.#drills.settled(), this.#ownership.settled()]);
-    await this.#turn;
+    await this.#queue;
   }
 
   /** Resolves when all work has stopped, without waiting for operations that hang. */
   async close(): Promise<void> {
     this.#stop.abort();
-    await Promise.race([this.settled(), delay(farewellMilliseconds, undefined, { ref: false })]);
+    await Promise.race([this.settled(), delay(closeTimeoutMilliseconds, undefined, { ref: false })]);
     await this.#recorder?.close();
     this.#recorder = undefined;
     await this.#options.repository.close();
   }
 
-  async #makeFull(): Promise<BackupRecord> {
-    const { source, repository, maker, config, failures, note } = this.#options;
+  async #createFull(): Promise<BackupRecord> {
+    const { source, repository, maker, config, failures, enqueueEvent } = this.#options;
     const { signal } = this.#stop;
     const onProgress = (entries: number): void => {
       if (this.#full !== null) this.#full.entries = entries;
     };
-    const make = (): Promise<BackupRecord> => {
+    const create = (): Promise<BackupRecord> => {
       const links = {
-        parent: this.#end?.backup ?? this.#restoredFrom ?? this.#newestFull?.id ?? null,
+        parent: this.#chainEnd?.backup ?? this.#restoredFrom ?? this.#newestFull?.id ?? null,
         uncountedMilliseconds: uncountedUntil(new Date(maker.now()), this.#newestFull, config().backup.schedule),
       };
-      return makeFullBackup({ source, repository, maker: this.#writer, links, signal, onProgress });
+      return createFullBackup({ source, repository, maker: this.#writer, links, signal, onProgress });
     };
-    const record = await retried(make, retryRules(config()), signal).catch(async (error: unknown) => {
+    const record = await withRetries(create, getRetryPolicy(config()), signal).catch(async (error: unknown) => {
       // Expired backups may be what fills the storage.
-      if (error instanceof BackupError && error.code === "backup-storage-full") await this.#tidy();
+      if (error instanceof BackupError && error.code === "backup-storage-full") await this.#applyRetention();
       throw error;
     });
     failures.succeeded("full");
@@ -205,29 +205,29 @@ export class BackupSession {
     const coverage = { revision: record.toRevision, at: record.toTime };
     if (this.#needsFull || this.#recorder === undefined) {
       this.#needsFull = false;
-      this.#end = { ...coverage, backup: record.id, seenRevision: record.toRevision };
-      this.#inTurn(async () => {
+      this.#chainEnd = { ...coverage, backup: record.id, seenRevision: record.toRevision };
+      this.#enqueue(async () => {
         await this.#recorder?.close();
         this.#recorder = undefined;
       });
     }
-    await this.#tell({ latest: { full: record }, coverage });
-    note(madeEvent(record));
-    this.#keepRecorder();
-    await this.#tidy();
+    await this.#updateStatus({ latest: { full: record }, coverage });
+    enqueueEvent(backupCreatedEvent(record));
+    this.#reconcileRecorder();
+    await this.#applyRetention();
     return record;
   }
 
   /** Starts or stops the delta recorder as needed. */
-  #keepRecorder(): void {
+  #reconcileRecorder(): void {
     const wanted = this.#options.config().backup.delta.enabled && !this.#needsFull && !this.#stopped();
     if (wanted === (this.#recorder !== undefined) || (this.#needsFull && this.#recorder !== undefined)) return;
-    this.#inTurn(async () => {
+    this.#enqueue(async () => {
       if (!wanted) {
         await this.#recorder?.close();
         this.#recorder = undefined;
-      } else if (this.#end !== undefined && !this.#stopped()) {
-        this.#recorder ??= this.#startRecorder(this.#end);
+      } else if (this.#chainEnd !== undefined && !this.#stopped()) {
+        this.#recorder ??= this.#startRecorder(this.#chainEnd);
       }
     });
   }
@@ -236,39 +236,40 @@ export class BackupSession {
     return this.#stop.signal.aborted;
   }
 
-  #startRecorder({ seenRevision, ...stored }: ChainEnd & { seenRevision: number }): Recorder {
+  #startRecorder({ seenRevision, ...stored }: ChainEnd & { seenRevision: number }): DeltaRecorder {
     const { source, repository, config, store, failures, log } = this.#options;
-    return new Recorder({
+    return new DeltaRecorder({
       ...{ source, repository, maker: this.#writer, stored, seenRevision },
       intervalMilliseconds: () => parseDuration(config().backup.delta.interval),
-      retries: () => retryRules(config()),
-      currentRevision: async () => (await currentLatestBackup(store)).revision,
+      retries: () => getRetryPolicy(config()),
+      currentRevision: async () => (await readCurrentStatus(store)).revision,
       onStored: async (coverage, record) => {
         failures.succeeded("delta");
         if (record !== null) this.#stored.delta += 1;
-        const before = this.#end ?? stored;
+        const before = this.#chainEnd ?? stored;
         // A newer full backup may have been created in the meantime.
         if (coverage.revision >= before.revision) {
           // If no delta was written, the state has not changed and the next delta starts where the last backup ended.
-          this.#end = {
+          this.#chainEnd = {
             ...(record === null ? before : { ...coverage, backup: record.id }),
             seenRevision: coverage.revision,
           };
         }
         const latest = record === null ? {} : { delta: record };
-        await this.#tell({ latest, coverage });
+        await this.#updateStatus({ latest, coverage });
         await this.#requireFull();
       },
       onFailure: (error) => {
         failures.failed("delta", error);
       },
       onCompacted: () => {
-        this.#beginAnew(
+        this.#restartChain(
           "the store has forgotten changes that are in no backup yet: times between the last ones and the next full backup can't be restored",
         );
       },
-      onWatchError: (error, row) => {
-        if (row === 1) log.warn({ err: error }, "changes can't be followed for backups now; it is tried again");
+      onWatchError: (error, consecutiveFailures) => {
+        if (consecutiveFailures === 1)
+          log.warn({ err: error }, "changes can't be followed for backups now; it is tried again");
       },
     });
   }
@@ -278,54 +279,54 @@ export class BackupSession {
     const { repository } = this.#options;
     const full = this.#newestFull;
     if (full === undefined || this.#needsFull || (await repository.has(full.id).catch(() => true))) return;
-    this.#beginAnew(
+    this.#restartChain(
       `the full backup ${full.id} is gone from ${repository.place}, without which the changes after it can't be used`,
     );
   }
 
   /** Forces a full backup because the stored chain cannot be continued. */
-  #beginAnew(reason: string): void {
+  #restartChain(reason: string): void {
     this.#options.failures.failed("delta", new BackupError("backup-gap", `${reason}; a full backup is made now`));
     this.#needsFull = true;
     this.tick();
   }
 
   /** Removes expired backups. Never throws. */
-  async #tidy(): Promise<void> {
+  async #applyRetention(): Promise<void> {
     const { repository, config, maker, store, failures, log } = this.#options;
     try {
-      const [{ backups, problems }, { record }] = await Promise.all([repository.list(), currentLatestBackup(store)]);
-      const own = lineageOf(backups, this.#writer);
-      const gone = expiredBackups(
+      const [{ backups, problems }, { record }] = await Promise.all([repository.list(), readCurrentStatus(store)]);
+      const own = getLineage(backups, this.#writer);
+      const expired = expiredBackups(
         { backups: own, problems },
         { policy: retentionPolicy(config().backup), now: new Date(maker.now()), verified: record?.verified ?? null },
       );
-      if (gone.length > 0) {
-        await repository.remove(gone);
-        log.info({ removed: gone }, "old backups were removed");
+      if (expired.length > 0) {
+        await repository.remove(expired);
+        log.info({ removed: expired }, "old backups were removed");
       }
       await repository.removeUnusedFiles(this.#writer);
       failures.succeeded("retention");
-      const kept = own.filter(({ id }) => !gone.includes(id));
+      const kept = own.filter(({ id }) => !expired.includes(id));
       this.#stored = countKinds(kept);
       this.#oldestFull = kept.find(isFull)?.toTime ?? this.#oldestFull;
-      await this.#tell({});
+      await this.#updateStatus({});
     } catch (error) {
       if (!this.#stop.signal.aborted) failures.failed("retention", error);
     }
   }
 
-  #tell(news: Parameters<LatestKeeper["tell"]>[0]): Promise<void> {
-    const storedRevision = this.#end?.revision;
-    return this.#latest.tell({
-      ...news,
+  #updateStatus(update: Parameters<StatusWriter["update"]>[0]): Promise<void> {
+    const storedRevision = this.#chainEnd?.revision;
+    return this.#status.update({
+      ...update,
       stored: { ...this.#stored },
       ...(storedRevision === undefined ? {} : { storedRevision }),
     });
   }
 
-  #inTurn(work: () => Promise<void>): void {
-    this.#turn = this.#turn.then(work).catch((error: unknown) => {
+  #enqueue(work: () => Promise<void>): void {
+    this.#queue = this.#queue.then(work).catch((error: unknown) => {
       this.#options.log.error({ err: error }, "recording of changes did not stop cleanly");
     });
   }

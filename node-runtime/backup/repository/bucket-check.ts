@@ -6,7 +6,7 @@ import { type S3ObjectStore, partBytes } from "../../storage/s3/s3-store.ts";
 import type { BucketClient } from "../../storage/s3/client.ts";
 import { download, readFrom } from "../../storage/s3/download.ts";
 import { listVersions } from "../../storage/s3/versions.ts";
-import { gather, only } from "./content.ts";
+import { readAll, singleChunk } from "./content.ts";
 
 export interface BucketFindings {
   readonly warnings: string[];
@@ -14,8 +14,8 @@ export interface BucketFindings {
 }
 
 /** Overwrites the test object `name` with a multipart upload, and reads it back. @throws BackupError if backups cannot work */
-export async function checkBucket(place: S3ObjectStore, name: string, bytes: number): Promise<BucketFindings> {
-  const { client } = place;
+export async function checkBucket(store: S3ObjectStore, name: string, bytes: number): Promise<BucketFindings> {
+  const { client } = store;
   const warnings: string[] = [];
   const warnIfFails = (consequence: string, work: () => Promise<unknown>): Promise<unknown> =>
     work().catch((error: unknown) => {
@@ -23,18 +23,18 @@ export async function checkBucket(place: S3ObjectStore, name: string, bytes: num
       warnings.push(`${consequence}: ${error.message}`);
     });
   const requireContent = async (stored: AsyncIterable<Uint8Array> | undefined, expected: Buffer): Promise<void> => {
-    if (stored !== undefined && expected.equals(await gather(stored, bytes))) return;
-    throw new BackupError("backup-damaged", `${place.description} does not return what was written to ${name}`);
+    if (stored !== undefined && expected.equals(await readAll(stored, bytes))) return;
+    throw new BackupError("backup-damaged", `${store.description} does not return what was written to ${name}`);
   };
 
   // The last part may have any size, so the completed upload is tiny. Object lock would retain a large one.
   const content = randomBytes(bytes);
-  await place.putMultipart(name, content);
-  await requireContent(await place.get(name), content);
-  await abortFullSizePart(place, name);
+  await store.putMultipart(name, content);
+  await requireContent(await store.get(name), content);
+  await abortFullSizePart(store, name);
   const folder = name.replace(/\/.*/s, "");
   await warnIfFails("uploads that a killed node leaves open can't be ended, and go on costing money", () =>
-    place.abortUploads(folder, `${folder}-`),
+    store.abortUploads(folder, `${folder}-`),
   );
 
   const { ETag = "", VersionId: versionId = "null" } = await client.run(`reading ${name}`, () =>
@@ -45,7 +45,7 @@ export async function checkBucket(place: S3ObjectStore, name: string, bytes: num
       requireContent(readFrom(client, { name }, ETag, 1), content.subarray(1)),
     ),
   );
-  if (!(await place.supportsConditionalWrites(name))) {
+  if (!(await store.supportsConditionalWrites(name))) {
     warnings.push(
       "the service does not support conditional writes (If-None-Match), so nodes use a lock object to create the encryption key. This is safe only if the service's listings are strongly consistent",
     );
@@ -61,13 +61,13 @@ export async function checkBucket(place: S3ObjectStore, name: string, bytes: num
 }
 
 /** Shows that the service and any proxy accept a part of the real size. An aborted upload leaves no version. */
-async function abortFullSizePart(place: S3ObjectStore, name: string): Promise<void> {
+async function abortFullSizePart(store: S3ObjectStore, name: string): Promise<void> {
   const abort = new Error("the check aborts this upload");
   async function* content(): AsyncGenerator<Uint8Array> {
-    yield* only(randomBytes(partBytes));
+    yield* singleChunk(randomBytes(partBytes));
     throw abort;
   }
-  await place.put(name, content()).catch((error: unknown) => {
+  await store.put(name, content()).catch((error: unknown) => {
     if (!(error instanceof BackupError && error.cause === abort)) throw error;
   });
 }

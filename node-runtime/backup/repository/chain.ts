@@ -36,7 +36,7 @@ export function longestChain(full: BackupRecord, backups: readonly BackupRecord[
   return { full, deltas: deltas.reverse() };
 }
 
-export function lastOf({ full, deltas }: Chain): BackupRecord {
+export function lastBackup({ full, deltas }: Chain): BackupRecord {
   return deltas.at(-1) ?? full;
 }
 
@@ -48,8 +48,8 @@ export function chainUpTo({ full, deltas }: Chain, revision: number): Chain {
 }
 
 /** Returns the backups that reach further than a chain but cannot be linked to it. */
-export function unreachable(chain: Chain, { backups, problems }: TimelineListing): TimelineListing {
-  const reached = lastOf(chain).toRevision;
+export function findUnreachable(chain: Chain, { backups, problems }: TimelineListing): TimelineListing {
+  const reached = lastBackup(chain).toRevision;
   return {
     backups: backups.filter(({ toRevision }) => toRevision > reached),
     problems: problems.filter(({ id }) => (parseRecordId(id)?.toRevision ?? 0) > reached),
@@ -58,9 +58,9 @@ export function unreachable(chain: Chain, { backups, problems }: TimelineListing
 
 /** Rejects a chain that stops before later backups, so that their writes are never dropped silently. @throws BackupError */
 export function requireNoGap(chain: Chain, listing: TimelineListing): void {
-  const { toRevision, toTime } = lastOf(chain);
+  const { toRevision, toTime } = lastBackup(chain);
   const covered = toTime.toISOString();
-  const { backups, problems } = unreachable(chain, listing);
+  const { backups, problems } = findUnreachable(chain, listing);
   // An unfinished backup was never reported as stored.
   const problem = problems.find(({ code }) => code !== "backup-unfinished");
   if (problem !== undefined) {
@@ -82,5 +82,5 @@ export function requireNoGap(chain: Chain, listing: TimelineListing): void {
 /** Returns the backup that the timeline's next delta follows, or undefined if there is no full backup. */
 export function chainEnd(backups: readonly BackupRecord[]): BackupRecord | undefined {
   const full = backups.findLast(isFull);
-  return full && lastOf(longestChain(full, backups));
+  return full && lastBackup(longestChain(full, backups));
 }

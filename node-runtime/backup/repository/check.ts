@@ -5,8 +5,8 @@ import { rmdir } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { exists } from "../../common/files.ts";
 import { BackupError } from "../errors.ts";
-import { gather, only } from "./content.ts";
-import { openPlace } from "./open.ts";
+import { readAll, singleChunk } from "./content.ts";
+import { openObjectStore } from "./open.ts";
 import { TimeoutObjectStore } from "../../storage/timeout-store.ts";
 import type { ObjectStore } from "../../storage/object-store.ts";
 import type { RepositorySettings } from "./location.ts";
@@ -17,7 +17,7 @@ const testBytes = 64;
 /** Later checks remove the leftovers of a killed check once they are this old. */
 const leftoverMilliseconds = 3_600_000;
 
-interface PlaceCheck {
+interface LocationCheck {
   /** Display name of the location. */
   readonly place: string;
   /** Problems that do not prevent backups. */
@@ -27,63 +27,63 @@ interface PlaceCheck {
 }
 
 /** @throws BackupError that names the missing option or permission */
-export async function checkPlace(
+export async function checkLocation(
   settings: Pick<RepositorySettings, "storage" | "defaults" | "dataDirectory">,
-): Promise<PlaceCheck> {
-  const storage = await openPlace({ ...settings, create: true });
-  const place = new TimeoutObjectStore(storage);
+): Promise<LocationCheck> {
+  const storage = await openObjectStore({ ...settings, create: true });
+  const store = new TimeoutObjectStore(storage);
   const isFolder = settings.storage.type === "filesystem";
-  const missing = isFolder ? await missingFolders(join(place.description, folder)) : [];
+  const missing = isFolder ? await missingFolders(join(store.description, folder)) : [];
   const name = newName();
   try {
-    await place.prepare(false);
-    await removeLeftovers(place);
-    if (!isFolder) return await checkS3(place, storage, name);
-    await withCleanup(place, name, () => checkObject(place, name));
-    return { place: place.description, warnings: [] };
+    await store.prepare(false);
+    await removeLeftovers(store);
+    if (!isFolder) return await checkS3(store, storage, name);
+    await withCleanup(store, name, () => checkObject(store, name));
+    return { place: store.description, warnings: [] };
   } finally {
     // The directories stay if another process has written to them in the meantime.
     for (const path of missing) await rmdir(path).catch(() => undefined);
-    await place.close();
+    await store.close();
   }
 }
 
 /** @param bucket the same location as `store`, without the timeout wrapper */
-async function checkS3(place: ObjectStore, bucket: ObjectStore, name: string): Promise<PlaceCheck> {
+async function checkS3(store: ObjectStore, bucket: ObjectStore, name: string): Promise<LocationCheck> {
   // Loaded on demand, like the SDK that they import.
   const { S3ObjectStore } = await import("../../storage/s3/s3-store.ts");
   const { checkBucket, removeVersions } = await import("./bucket-check.ts");
   assert(bucket instanceof S3ObjectStore);
-  const { warnings, versioned } = await withCleanup(place, name, async () => {
-    await checkObject(place, name);
+  const { warnings, versioned } = await withCleanup(store, name, async () => {
+    await checkObject(store, name);
     return checkBucket(bucket, name, testBytes);
   });
   const leftovers = versioned ? await removeVersions(bucket.client, name) : undefined;
-  return { place: place.description, warnings, ...(leftovers === undefined ? {} : { leftovers }) };
+  return { place: store.description, warnings, ...(leftovers === undefined ? {} : { leftovers }) };
 }
 
 /** Creates an object the way the key is created, then overwrites it the way backups are written. */
-async function checkObject(place: ObjectStore, name: string): Promise<void> {
+async function checkObject(store: ObjectStore, name: string): Promise<void> {
   const content = randomBytes(testBytes);
-  await place.putIfAbsent(name, randomBytes(testBytes));
-  await place.put(name, only(content));
-  const listed = (await place.list(folder)).find((object) => object.name === name);
-  const stored = await place.get(name);
-  const same = stored !== undefined && content.equals(await gather(stored, testBytes));
+  await store.putIfAbsent(name, randomBytes(testBytes));
+  await store.put(name, singleChunk(content));
+  const listed = (await store.list(folder)).find((object) => object.name === name);
+  const stored = await store.get(name);
+  const same = stored !== undefined && content.equals(await readAll(stored, testBytes));
   if (listed?.sizeBytes === testBytes && same) return;
   throw new BackupError(
     "backup-damaged",
-    `${place.description} doesn't give back what was written to it (${name}): name another place in backup.storage`,
+    `${store.description} doesn't give back what was written to it (${name}): name another place in backup.storage`,
   );
 }
 
 /** Removes the test object afterwards. If both steps fail, the first error is reported. */
-async function withCleanup<Result>(place: ObjectStore, name: string, work: () => Promise<Result>): Promise<Result> {
+async function withCleanup<Result>(store: ObjectStore, name: string, work: () => Promise<Result>): Promise<Result> {
   const result = await work().catch(async (error: unknown) => {
-    await place.remove(name).catch(() => undefined);
+    await store.remove(name).catch(() => undefined);
     throw error;
   });
-  await place.remove(name);
+  await store.remove(name);
   return result;
 }
 
@@ -91,10 +91,10 @@ function newName(): string {
   return `${folder}/${folder}-${Date.now()}-${randomBytes(4).toString("hex")}`;
 }
 
-async function removeLeftovers(place: ObjectStore): Promise<void> {
-  for (const { name } of await place.list(folder)) {
+async function removeLeftovers(store: ObjectStore): Promise<void> {
+  for (const { name } of await store.list(folder)) {
     const time = Number(/-(\d+)-[0-9a-f]{8}(?:\.|$)/.exec(name)?.[1]);
-    if (Date.now() - time > leftoverMilliseconds) await place.remove(name);
+    if (Date.now() - time > leftoverMilliseconds) await store.remove(name);
   }
 }
 

@@ -4,10 +4,10 @@ import type { Transform } from "node:stream";
 import { constants, createGunzip, createGzip } from "node:zlib";
 import { Decrypter, Encrypter } from "age-encryption";
 
-const ageStart = "age-encryption.org/v1\n";
+const ageHeader = "age-encryption.org/v1\n";
 
 export function isEncrypted(start: Uint8Array): boolean {
-  return Buffer.from(start.subarray(0, ageStart.length)).toString("latin1") === ageStart;
+  return Buffer.from(start.subarray(0, ageHeader.length)).toString("latin1") === ageHeader;
 }
 
 /** Encrypts and decrypts for one repository. */
@@ -21,26 +21,26 @@ export interface Cipher {
 export const noCipher: Cipher = { encrypt: (plain) => plain, decrypt: (stored) => stored };
 
 /** Generates a random 256-bit key. */
-export function newKey(): string {
+export function generateKey(): string {
   return randomBytes(32).toString("base64url");
 }
 
 /** The scrypt work factor, as an exponent. Key stretching adds nothing to a random key. */
-const leastWork = 1;
+const minWorkFactor = 1;
 
 /**
  * Uses the key as an age passphrase rather than an identity, to avoid Web Crypto's ECDH. After one ECDH operation in Node.js
  * 24.21, V8 permanently disables its promise fast path for the whole process (measured: an await takes 40% longer).
  */
-export function cipherOf(key: string): Cipher {
+export function createCipher(key: string): Cipher {
   const encrypter = new Encrypter();
   encrypter.setPassphrase(key);
-  encrypter.setScryptWorkFactor(leastWork);
+  encrypter.setScryptWorkFactor(minWorkFactor);
   const decrypter = new Decrypter();
   decrypter.addPassphrase(key);
   return {
-    encrypt: (plain) => deferred(() => encrypter.encrypt(streamOf(plain))),
-    decrypt: (stored) => deferred(() => decrypter.decrypt(streamOf(stored))),
+    encrypt: (plain) => deferred(() => encrypter.encrypt(toStream(plain))),
+    decrypt: (stored) => deferred(() => decrypter.decrypt(toStream(stored))),
   };
 }
 
@@ -48,7 +48,7 @@ async function* deferred(start: () => Promise<ReadableStream<Uint8Array>>): Asyn
   yield* await start();
 }
 
-function streamOf(blocks: AsyncIterable<Uint8Array>): ReadableStream<Uint8Array> {
+function toStream(blocks: AsyncIterable<Uint8Array>): ReadableStream<Uint8Array> {
   return ReadableStream.from(blocks);
 }
 

@@ -7,7 +7,7 @@ import fc from "fast-check";
 import { temporaryFolder } from "../../../test/support/temporary.ts";
 import type { BackupError } from "../errors.ts";
 import type { StateChange } from "../types.ts";
-import { cipherOf, gunzip, gzip, isEncrypted, newKey } from "./cipher.ts";
+import { createCipher, gunzip, gzip, isEncrypted, generateKey } from "./cipher.ts";
 import {
   ChangeLines,
   decodeChange,
@@ -19,8 +19,8 @@ import {
   toPages,
 } from "./lines.ts";
 import { readBackupPassword } from "./password.ts";
-import { StateDigest, StateOrderError, sumOf } from "./state-digest.ts";
-import { asSeen, changesIn, encodedChanges } from "./testing/fixtures.ts";
+import { StateDigest, StateOrderError, summarizeState } from "./state-digest.ts";
+import { toChangeBatch, decodeBatch, encodedChanges } from "./testing/fixtures.ts";
 
 async function* one<Item>(...items: readonly Item[]): AsyncGenerator<Item> {
   for (const item of items) yield await Promise.resolve(item);
@@ -45,15 +45,15 @@ test("the digest of a state is the SHA-256 of its framed entries", () => {
 test("the digest is independent of paging and works for values of any length", async () => {
   const long = { key: "b", value: "x".repeat(200_000) };
   const entries = [{ key: "a", value: "1" }, long, { key: "c", value: "é".repeat(60_000) }];
-  const { digest: whole } = await sumOf(one(entries));
-  assert.equal((await sumOf(one(...entries.map((entry) => [entry])))).digest, whole);
+  const { digest: expected } = await summarizeState(one(entries));
+  assert.equal((await summarizeState(one(...entries.map((entry) => [entry])))).digest, expected);
   const framed = createHash("sha256");
   for (const text of entries.flatMap(({ key, value }) => [key, value])) {
     const length = Buffer.alloc(4);
     length.writeUInt32BE(Buffer.byteLength(text));
     framed.update(length).update(text);
   }
-  assert.equal(whole, framed.digest("hex"));
+  assert.equal(expected, framed.digest("hex"));
 });
 
 test("moving a character from a key to its value changes the digest", async () => {
@@ -65,7 +65,7 @@ test("moving a character from a key to its value changes the digest", async () =
         { key: "a", value: "b" },
         { key: "c", value: "" },
       ],
-    ].map(async (entries) => (await sumOf(one(entries))).digest),
+    ].map(async (entries) => (await summarizeState(one(entries))).digest),
   );
   assert.equal(new Set(digests).size, 3);
 });
@@ -97,8 +97,8 @@ test("entries and changes round-trip through their line encoding", async () => {
       { key: "b", value: null },
     ],
   };
-  assert.deepEqual(asSeen(change).texts, ['[7,1700000000000,[["a","1"],["b",null]],25]\n']);
-  assert.deepEqual(changesIn(asSeen(change)), [change]);
+  assert.deepEqual(toChangeBatch(change).texts, ['[7,1700000000000,[["a","1"],["b",null]],25]\n']);
+  assert.deepEqual(decodeBatch(toChangeBatch(change)), [change]);
   for (const line of ['["a"]', '["a",1]', '{"a":"b"}', "", '["a","b","c"]'])
     assert.throws(() => decodeEntry(line), line);
   for (const line of ["[0,1,[]]", '[1,1,[["a",2]]]', "[1,1]"]) assert.throws(() => decodeChange(line), line);
@@ -135,8 +135,8 @@ test("pages stay small", async () => {
 });
 
 test("property: any bytes round-trip through gzip and age", async () => {
-  const cipher = cipherOf(newKey());
-  const other = cipherOf(newKey());
+  const cipher = createCipher(generateKey());
+  const other = createCipher(generateKey());
   const blocks = fc.array(fc.uint8Array({ maxLength: 200_000, size: "max" }), { maxLength: 5 });
   const property = fc.asyncProperty(blocks, async (parts) => {
     const stored = Buffer.concat(await collect(cipher.encrypt(gzip(one(...parts)))));
@@ -150,21 +150,21 @@ test("property: any bytes round-trip through gzip and age", async () => {
 });
 
 test("an error from the source is rethrown unchanged", async () => {
-  const mine = new Error("the store is gone");
+  const sourceError = new Error("the store is gone");
   async function* failing(): AsyncGenerator<Uint8Array> {
     yield await Promise.resolve(Buffer.from("x"));
-    throw mine;
+    throw sourceError;
   }
-  const cipher = cipherOf(newKey());
-  await assert.rejects(collect(gzip(failing())), mine);
-  await assert.rejects(collect(cipher.encrypt(gzip(failing()))), mine);
+  const cipher = createCipher(generateKey());
+  await assert.rejects(collect(gzip(failing())), sourceError);
+  await assert.rejects(collect(cipher.encrypt(gzip(failing()))), sourceError);
 });
 
 test("the password is the first line of its file", async () => {
   using folder = temporaryFolder();
   const passwordFile = join(folder.path, "password");
   const read = (): Promise<string | undefined> => readBackupPassword({ encryption: true, passwordFile });
-  const refusal = async (): Promise<string> => {
+  const rejection = async (): Promise<string> => {
     const error = await read().then(
       () => assert.fail("it was not refused"),
       (reason: unknown) => reason as BackupError,
@@ -172,9 +172,9 @@ test("the password is the first line of its file", async () => {
     assert.equal(error.code, "backup-config");
     return error.message;
   };
-  assert.match(await refusal(), /password_file .*password can't be read \(ENOENT\): make it readable/);
+  assert.match(await rejection(), /password_file .*password can't be read \(ENOENT\): make it readable/);
   writeFileSync(passwordFile, "\nsecret\n");
-  assert.match(await refusal(), /has no password in its first line: write one there/);
+  assert.match(await rejection(), /has no password in its first line: write one there/);
   writeFileSync(passwordFile, "two words \r\nsecond line");
   assert.equal(await read(), "two words ");
   mkdirSync(join(folder.path, "folder"));
@@ -185,14 +185,14 @@ test("the password is the first line of its file", async () => {
   );
 });
 
-const changeOf = (revision: number, value: string): StateChange => ({
+const createChange = (revision: number, value: string): StateChange => ({
   revision,
   at: 1_700_000_000_000 + revision,
   earliest: null,
   changes: [{ key: "kv/a", value }],
 });
 
-function linesOf(encoded: EncodedChanges): string[] {
+function toLineList(encoded: EncodedChanges): string[] {
   const text = new TextDecoder("utf-8", { fatal: true }).decode(Buffer.concat(encoded.blocks));
   return text === "" ? [] : text.replace(/\n$/, "").split("\n");
 }
@@ -205,16 +205,18 @@ test("round-trips every change, regardless of its characters and length", () => 
   );
   fc.assert(
     fc.property(fc.array(value, { maxLength: 40 }), fc.integer({ min: 1, max: 9 }), (values, step) => {
-      const changes = values.map(([text, times, unit], index) => changeOf(1 + index * step, text + unit.repeat(times)));
+      const changes = values.map(([text, times, unit], index) =>
+        createChange(1 + index * step, text + unit.repeat(times)),
+      );
       const encoded = encodedChanges(changes);
-      assert.deepEqual(linesOf(encoded).map(decodeChange), changes);
+      assert.deepEqual(toLineList(encoded).map(decodeChange), changes);
       assert.deepEqual(
         [encoded.count, encoded.firstRevision, encoded.lastRevision, encoded.bytes],
         [
           changes.length,
           changes[0]?.revision ?? 0,
           changes.at(-1)?.revision ?? 0,
-          Buffer.byteLength(changes.flatMap((change) => asSeen(change).texts).join("")),
+          Buffer.byteLength(changes.flatMap((change) => toChangeBatch(change).texts).join("")),
         ],
       );
     }),
@@ -231,7 +233,7 @@ test("a batch of changes produces format 2 lines, wherever its strings are split
       const encoded = new EncodedChanges();
       encoded.add(lines);
       assert.deepEqual(
-        linesOf(encoded),
+        toLineList(encoded),
         revisions.map((own, index) => JSON.stringify([10 + index, 5_000, own, null])),
       );
       const { length } = revisions;
@@ -241,18 +243,18 @@ test("a batch of changes produces format 2 lines, wherever its strings are split
 });
 
 test("a line that is longer than a block gets its own block", () => {
-  const changes = ["x", "é".repeat(400_000), "y"].map((value, index) => changeOf(index + 1, value));
+  const changes = ["x", "é".repeat(400_000), "y"].map((value, index) => createChange(index + 1, value));
   const encoded = encodedChanges(changes);
-  assert.deepEqual(linesOf(encoded).map(decodeChange), changes);
+  assert.deepEqual(toLineList(encoded).map(decodeChange), changes);
   assert.equal(encoded.blocks.length, 3);
 });
 
 test("rejects revisions that do not increase", () => {
-  const encoded = encodedChanges([changeOf(7, "a")]);
+  const encoded = encodedChanges([createChange(7, "a")]);
   for (const revision of [7, 6]) {
     assert.throws(
       () => {
-        encoded.add(asSeen(changeOf(revision, "b")));
+        encoded.add(toChangeBatch(createChange(revision, "b")));
       },
       new RangeError(`revision ${revision} is out of order: it comes after 7`),
     );
@@ -261,27 +263,27 @@ test("rejects revisions that do not increase", () => {
 });
 
 test("trim() frees the unused memory and still accepts more changes", () => {
-  const changes = [changeOf(1, "x"), changeOf(2, "é".repeat(30_000)), changeOf(3, "y")];
+  const changes = [createChange(1, "x"), createChange(2, "é".repeat(30_000)), createChange(3, "y")];
   const encoded = encodedChanges(changes.slice(0, 2));
   encoded.trim();
   assert.deepEqual(
     encoded.blocks.map(({ buffer }) => buffer.byteLength),
     [encoded.bytes],
   );
-  for (const change of changes.slice(2)) encoded.add(asSeen(change));
-  assert.deepEqual(linesOf(encoded).map(decodeChange), changes);
+  for (const change of changes.slice(2)) encoded.add(toChangeBatch(change));
+  assert.deepEqual(toLineList(encoded).map(decodeChange), changes);
 });
 
 test("release() prevents further reads and lets the next instance reuse the blocks", () => {
-  const changesOf = (letter: string) => [1, 2, 3].map((revision) => changeOf(revision, letter.repeat(160_000)));
-  const first = encodedChanges([...changesOf("a"), changeOf(4, "a".repeat(400_000)), changeOf(5, "a")]);
+  const createChanges = (letter: string) => [1, 2, 3].map((revision) => createChange(revision, letter.repeat(160_000)));
+  const first = encodedChanges([...createChanges("a"), createChange(4, "a".repeat(400_000)), createChange(5, "a")]);
   const memory = first.blocks.slice(0, 3).map(({ buffer }) => buffer);
   const spare = first.release();
   assert.equal(spare.length, 3, "not the one of a long line, which is of another size");
   assert.throws(() => first.blocks, new Error("the changes up to revision 5 were released"));
   const next = new EncodedChanges(spare);
-  for (const change of changesOf("b")) next.add(asSeen(change));
-  assert.deepEqual(linesOf(next).map(decodeChange), changesOf("b"));
+  for (const change of createChanges("b")) next.add(toChangeBatch(change));
+  assert.deepEqual(toLineList(next).map(decodeChange), createChanges("b"));
   assert.ok(next.blocks.every(({ buffer }) => memory.includes(buffer)));
   assert.deepEqual(spare, []);
 });

@@ -4,24 +4,24 @@ import { BackupError } from "../errors.ts";
 import type { BackupRecord, StoredBlob } from "../types.ts";
 import { gunzip, gzip } from "./cipher.ts";
 import { toLines } from "./lines.ts";
-import type { Source } from "./location.ts";
+import type { RepositoryContext } from "./location.ts";
 import { spooled } from "./spool.ts";
 import { objectNames } from "./record.ts";
 
-type Stored = Pick<BackupRecord, "sizeBytes" | "storedDigest">;
+type StoredDigest = Pick<BackupRecord, "sizeBytes" | "storedDigest">;
 
 /**
  * Stores blocks of lines. Errors from `blocks` are rethrown unchanged. @throws BackupError if the object store rejects the
  * write
  */
 export async function writeContent(
-  { place, cipher, spool }: Source,
+  { place, cipher, spool }: RepositoryContext,
   name: string,
   blocks: AsyncGenerator<Uint8Array>,
-): Promise<Stored> {
+): Promise<StoredDigest> {
   const failure: { error?: unknown } = {};
   const meter = new Meter();
-  const plain = watched(blocks, failure);
+  const plain = captureError(blocks, failure);
   try {
     const content = cipher.encrypt(gzip(plain));
     await place.put(name, meter.pass(spool === undefined ? content : spooled(content, spool)));
@@ -35,19 +35,26 @@ export async function writeContent(
  * Reads the object back, because a backup counts only if it is readable. @throws BackupError backup-damaged, object store
  * errors
  */
-export async function checkStored({ place }: Pick<Source, "place">, name: string, wanted: Stored): Promise<void> {
+export async function verifyStored(
+  { place }: Pick<RepositoryContext, "place">,
+  name: string,
+  expected: StoredDigest,
+): Promise<void> {
   const meter = new Meter();
   const stored = await place.get(name);
   if (stored !== undefined) await drain(meter.pass(stored));
-  if (meter.bytes === wanted.sizeBytes && meter.digest() === wanted.storedDigest) return;
+  if (meter.bytes === expected.sizeBytes && meter.digest() === expected.storedDigest) return;
   throw new BackupError(
     "backup-damaged",
-    `${place.description} does not give back what was written to ${name}: ${meter.bytes} bytes of ${wanted.sizeBytes}, or others; see what it does to files`,
+    `${place.description} does not give back what was written to ${name}: ${meter.bytes} bytes of ${expected.sizeBytes}, or others; see what it does to files`,
   );
 }
 
 /** Captures errors from the source itself, as distinct from those that a stopping reader throws into it. */
-async function* watched(blocks: AsyncGenerator<Uint8Array>, failure: { error?: unknown }): AsyncGenerator<Uint8Array> {
+async function* captureError(
+  blocks: AsyncGenerator<Uint8Array>,
+  failure: { error?: unknown },
+): AsyncGenerator<Uint8Array> {
   try {
     for (;;) {
       const next = await blocks.next().catch((error: unknown) => {
@@ -67,7 +74,7 @@ async function* watched(blocks: AsyncGenerator<Uint8Array>, failure: { error?: u
  * @throws BackupError during iteration: backup-damaged, object store errors
  */
 export async function* readContent(
-  source: Source,
+  source: RepositoryContext,
   record: BackupRecord,
   digest?: Hash,
 ): AsyncGenerator<readonly string[]> {
@@ -85,13 +92,13 @@ export async function* readContent(
  * @throws BackupError during iteration
  */
 export async function* readBlob(
-  { place, cipher }: Source,
+  { place, cipher }: RepositoryContext,
   id: string,
   subject: string,
   blob: StoredBlob,
 ): AsyncGenerator<Uint8Array> {
   const stored = await place.get(blob.name);
-  if (stored === undefined) throw damaged(id, `${subject} is missing`);
+  if (stored === undefined) throw corruptionError(id, `${subject} is missing`);
   const meter = new Meter();
   const blocks = meter.pass(stored);
   try {
@@ -103,26 +110,26 @@ export async function* readBlob(
     blocks.return(undefined).catch(() => undefined);
   }
   if (!meter.ended || meter.bytes !== blob.sizeBytes) {
-    throw damaged(id, `${subject} has not the ${blob.sizeBytes} bytes that were stored`);
+    throw corruptionError(id, `${subject} has not the ${blob.sizeBytes} bytes that were stored`);
   }
-  if (meter.digest() !== blob.storedDigest) throw damaged(id, `${subject} isn't the one that was stored`);
+  if (meter.digest() !== blob.storedDigest) throw corruptionError(id, `${subject} isn't the one that was stored`);
 }
 
 function asCorruption(id: string, subject: string, error: unknown): BackupError {
   if (error instanceof BackupError) return error;
-  return damaged(id, `${subject} was changed or cut off (${briefly(error)})`, error);
+  return corruptionError(id, `${subject} was changed or cut off (${firstLine(error)})`, error);
 }
 
-/** @param why a clause without final punctuation */
-export function damaged(id: string, why: string, cause?: unknown): BackupError {
+/** @param reason a clause without final punctuation */
+export function corruptionError(id: string, reason: string, cause?: unknown): BackupError {
   return new BackupError(
     "backup-damaged",
-    `backup ${id} is damaged: ${why}: restore another one, and see what its storage does to files`,
+    `backup ${id} is damaged: ${reason}: restore another one, and see what its storage does to files`,
     { cause },
   );
 }
 
-function briefly(error: unknown): string {
+function firstLine(error: unknown): string {
   return error instanceof Error ? (error.message.split("\n", 1)[0] ?? "") : String(error);
 }
 
@@ -149,7 +156,7 @@ class Meter {
 }
 
 /** Reads the stream into one buffer. @throws RangeError if it exceeds the limit */
-export async function gather(blocks: AsyncIterable<Uint8Array>, limit: number): Promise<Buffer> {
+export async function readAll(blocks: AsyncIterable<Uint8Array>, limit: number): Promise<Buffer> {
   const parts: Uint8Array[] = [];
   let bytes = 0;
   for await (const block of blocks) {
@@ -164,6 +171,6 @@ async function drain(blocks: AsyncGenerator): Promise<void> {
   while ((await blocks.next()).done !== true);
 }
 
-export async function* only(bytes: Uint8Array): AsyncGenerator<Uint8Array> {
+export async function* singleChunk(bytes: Uint8Array): AsyncGenerator<Uint8Array> {
   yield await Promise.resolve(bytes);
 }

@@ -10,9 +10,9 @@ import { ignoreMissing, syncDirectories } from "../../common/files.ts";
 import { readBlocks } from "../../storage/filesystem-store.ts";
 import { BackupError } from "../errors.ts";
 import type { BackupListing, BackupRecord, DatasetSnapshot, RestorePoint, StoredBlob } from "../types.ts";
-import { checkStored, damaged, readBlob, writeContent } from "./content.ts";
+import { verifyStored, corruptionError, readBlob, writeContent } from "./content.ts";
 import { toBlocks, toLines } from "./lines.ts";
-import type { DatasetDirectories, Source } from "./location.ts";
+import type { DatasetDirectories, RepositoryContext } from "./location.ts";
 import { parseRecordId } from "./record.ts";
 
 export const datasetFolder = "datasets";
@@ -43,7 +43,7 @@ interface SnapshotRequest {
 
 /** Stores the datasets of this node. */
 export class DatasetWriter {
-  readonly #source: Source;
+  readonly #source: RepositoryContext;
   readonly #local: DatasetDirectories;
   readonly #listBackups: () => Promise<BackupListing>;
   /** The latest stored version of each file, including those of failed backups, so that a retry can resume. */
@@ -51,7 +51,7 @@ export class DatasetWriter {
   #manifest: { digest: string; blob: StoredBlob } | undefined;
   #closed = false;
 
-  constructor(source: Source, local: DatasetDirectories, listBackups: () => Promise<BackupListing>) {
+  constructor(source: RepositoryContext, local: DatasetDirectories, listBackups: () => Promise<BackupListing>) {
     this.#source = { ...source, spool: undefined };
     this.#local = local;
     this.#listBackups = listBackups;
@@ -122,12 +122,12 @@ export class DatasetWriter {
   async #upload(blocks: AsyncGenerator<Uint8Array>, { timeline, now }: SnapshotRequest): Promise<StoredBlob> {
     const name = `${datasetFolder}/${datasetFolder}-${timeline}-${Math.round(now())}-${randomBytes(8).toString("hex")}`;
     const stored = await writeContent(this.#source, name, blocks);
-    await checkStored(this.#source, name, stored);
+    await verifyStored(this.#source, name, stored);
     return { name, ...stored };
   }
 
   async #isIntact(blob: StoredBlob): Promise<boolean> {
-    return (await checkStored(this.#source, blob.name, blob).then(() => true, ignoreUnreadable)) ?? false;
+    return (await verifyStored(this.#source, blob.name, blob).then(() => true, ignoreUnreadable)) ?? false;
   }
 }
 
@@ -137,7 +137,7 @@ export class DatasetWriter {
  * @throws BackupError backup-damaged, restore-mismatch; errors of the file system
  */
 export async function restoreDatasets(
-  source: Source,
+  source: RepositoryContext,
   { full, deltas }: RestorePoint,
   locate: (dataset: string) => string,
   signal?: AbortSignal,
@@ -174,7 +174,7 @@ export async function restoreDatasets(
  * @throws BackupError, also if a manifest is unreadable
  */
 export async function removeUnusedFiles(
-  source: Source,
+  source: RepositoryContext,
   { backups, problems }: BackupListing,
   options: { timelines: readonly string[]; inUse: () => readonly string[]; now: number },
 ): Promise<void> {
@@ -196,7 +196,7 @@ export async function removeUnusedFiles(
   for (const name of unused) await source.place.remove(name);
 }
 
-async function readManifest(source: Source, { id, datasets }: BackupRecord): Promise<StoredFile[]> {
+async function readManifest(source: RepositoryContext, { id, datasets }: BackupRecord): Promise<StoredFile[]> {
   if (datasets === undefined) return [];
   const files: StoredFile[] = [];
   try {
@@ -204,7 +204,7 @@ async function readManifest(source: Source, { id, datasets }: BackupRecord): Pro
       for (const line of lines) files.push(manifestEntry.parse(JSON.parse(line)));
     }
   } catch (error) {
-    throw error instanceof BackupError ? error : damaged(id, "its list of files is invalid", error);
+    throw error instanceof BackupError ? error : corruptionError(id, "its list of files is invalid", error);
   }
   return files;
 }

@@ -6,11 +6,11 @@ import type { ObjectVersion, ObjectStore } from "../../storage/object-store.ts";
 const incidentMilliseconds = 3_600_000;
 
 /** Returns advice for an error message, or undefined if nothing was deleted or the storage does not list versions. */
-export async function deletionAdvice(place: ObjectStore): Promise<string | undefined> {
+export async function deletionAdvice(store: ObjectStore): Promise<string | undefined> {
   const listings: (readonly ObjectVersion[])[] = [];
   try {
     for (const start of ["key", "full/", "delta/", "datasets/"])
-      listings.push((await place.listVersions?.(start)) ?? []);
+      listings.push((await store.listVersions?.(start)) ?? []);
   } catch (error) {
     if (error instanceof BackupError) return undefined;
     throw error;

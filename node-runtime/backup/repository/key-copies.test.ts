@@ -7,10 +7,10 @@ import { folderFor } from "../../../test/support/temporary.ts";
 import { openRepository } from "./open.ts";
 import { readIdentity } from "./password.ts";
 import type { Identity } from "./location.ts";
-import { allEntries, folderSettings, imageOf, testMaker } from "./testing/fixtures.ts";
+import { allEntries, folderSettings, createImage, testWriter } from "./testing/fixtures.ts";
 
 /** Generates a key pair and writes it to a file in the format of age-keygen. */
-async function makePair(t: TestContext): Promise<{ recipient: string; identity: Identity }> {
+async function createKeyPair(t: TestContext): Promise<{ recipient: string; identity: Identity }> {
   const key = await generateX25519Identity();
   const recipient = await identityToRecipient(key);
   const file = join(folderFor(t), "key.txt");
@@ -22,13 +22,13 @@ const at = new Date("2026-11-21T12:00:00Z");
 
 test("a recovery key opens the backups without the password while the config lists its recipient", async (t) => {
   const path = folderFor(t);
-  const [safe, other] = [await makePair(t), await makePair(t)];
-  const naming = (recipient: string) => folderSettings(path, { storage: { recoveryRecipients: [recipient] } });
+  const [safe, other] = [await createKeyPair(t), await createKeyPair(t)];
+  const settingsFor = (recipient: string) => folderSettings(path, { storage: { recoveryRecipients: [recipient] } });
   const openWith = (identity: Identity) =>
     openRepository({ ...folderSettings(path), password: undefined, identity, create: false });
 
-  const repository = await openRepository(naming(safe.recipient));
-  const { id } = await repository.writeFull(imageOf(new Map([["kv/a", "one"]]), 10, at), testMaker);
+  const repository = await openRepository(settingsFor(safe.recipient));
+  const { id } = await repository.writeFull(createImage(new Map([["kv/a", "one"]]), 10, at), testWriter);
   const opened = await openWith(safe.identity);
   const state = await opened.open(await opened.find({ backupId: id }));
   assert.deepEqual(await allEntries(state.entries()), [{ key: "kv/a", value: "one" }]);
@@ -43,7 +43,7 @@ test("a recovery key opens the backups without the password while the config lis
     message: new RegExp(`^the password doesn't open .*; the private key of ${mark} \\(--identity\\) opens them, too$`),
   });
 
-  await openRepository(naming(other.recipient));
+  await openRepository(settingsFor(other.recipient));
   assert.deepEqual((await (await openWith(other.identity)).list()).problems, []);
   await assert.rejects(openWith(safe.identity), { code: "backup-wrong-key" });
 });

@@ -6,7 +6,7 @@ import { test } from "node:test";
 import { temporaryFolder } from "../../../test/support/temporary.ts";
 import { BackupError } from "../errors.ts";
 import { addPassword, openRepository } from "./open.ts";
-import { folderSettings, imageOf, testMaker, testPassword } from "./testing/fixtures.ts";
+import { folderSettings, createImage, testWriter, testPassword } from "./testing/fixtures.ts";
 
 const noon = new Date("2026-11-20T12:00:00Z");
 
@@ -30,7 +30,7 @@ test("an added password opens the backups too, until a password is replaced", as
   const settings = (password: string, formerPasswords: string[] = []) =>
     folderSettings(folder.path, { password, formerPasswords });
   const repository = await openRepository(settings("old"));
-  const { id } = await repository.writeFull(imageOf(new Map([["kv/a", "1"]]), 10, noon), testMaker);
+  const { id } = await repository.writeFull(createImage(new Map([["kv/a", "1"]]), 10, noon), testWriter);
   await addPassword({ ...settings("old"), create: false }, "new");
   assert.equal((await (await openRepository(settings("new"))).list()).backups[0]?.id, id);
   await openRepository(settings("rotated", ["new"]));

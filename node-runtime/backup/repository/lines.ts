@@ -1,7 +1,7 @@
 /** The content format of a backup: one line of UTF-8 JSON per entry or change. */
 import type { Hash } from "node:crypto";
 import { z } from "zod";
-import type { SeenChanges, StateChange, StateEntry } from "../types.ts";
+import type { ChangeBatch, StateChange, StateEntry } from "../types.ts";
 
 /** Approximate size of a block of lines. Each block costs one pass through gzip and encryption. */
 const blockBytes = 64 * 1024;
@@ -9,7 +9,7 @@ const blockBytes = 64 * 1024;
 const pageEntries = 500;
 const pageCharacters = 256 * 1024;
 /** Far larger than any entry that a store accepts. */
-const longestLine = 256 * 1024 * 1024;
+const maxLineBytes = 256 * 1024 * 1024;
 
 const entryLine = z.tuple([z.string(), z.string()]);
 const changeLine = z.tuple([
@@ -32,7 +32,7 @@ const textCharacters = 16 * 1024;
  * Lines of a delta: `[revision,time in ms,[["key","value"],["gone",null]],lag]`. The revision was acknowledged at most `lag`
  * milliseconds before that time; null if the lag is not known.
  */
-export class ChangeLines implements SeenChanges {
+export class ChangeLines implements ChangeBatch {
   readonly revision: number;
   readonly at: number;
   earliest: number | null = null;
@@ -50,11 +50,11 @@ export class ChangeLines implements SeenChanges {
   constructor(revision: number, at: number) {
     this.revision = revision;
     this.at = at;
-    this.stamp(at, null);
+    this.setTimes(at, null);
   }
 
   /** Sets the times of the revisions that are added next (see {@link StateChange}). */
-  stamp(at: number, earliest: number | null): void {
+  setTimes(at: number, earliest: number | null): void {
     if (this.count === 0) this.earliest = earliest;
     this.#afterRevision = `,${at},[[`;
     this.#nextEnd = `]],${earliest === null ? "null" : at - earliest}]\n`;
@@ -126,13 +126,13 @@ export async function* toLines(blocks: AsyncIterable<Uint8Array>, digest?: Hash)
     if (end < 0) {
       rest.push(block);
       restBytes += block.length;
-      if (restBytes > longestLine) throw new Error("a line is too long");
+      if (restBytes > maxLineBytes) throw new Error("a line is too long");
       continue;
     }
-    const whole = Buffer.concat([...rest, block.subarray(0, end)]);
+    const complete = Buffer.concat([...rest, block.subarray(0, end)]);
     rest.splice(0, rest.length, block.subarray(end + 1));
     restBytes = block.length - end - 1;
-    yield decoder.decode(whole).split("\n");
+    yield decoder.decode(complete).split("\n");
   }
   if (restBytes > 0) throw new Error("the last line is cut off");
 }
@@ -158,7 +158,7 @@ export async function* toPages(
 }
 
 /** The maximum UTF-8 size of one UTF-16 code unit. */
-const mostBytesPerUnit = 3;
+const maxBytesPerCodeUnit = 3;
 /** Changes are buffered in memory anyway, so their blocks are larger, which saves gzip calls. */
 const changeBlockBytes = 256 * 1024;
 
@@ -180,7 +180,7 @@ export class EncodedChanges {
   }
 
   /** @throws RangeError if the revisions are out of order */
-  add({ count, firstRevision, lastRevision, texts }: SeenChanges): void {
+  add({ count, firstRevision, lastRevision, texts }: ChangeBatch): void {
     if (count === 0) return;
     if (firstRevision <= this.#last)
       throw new RangeError(`revision ${firstRevision} is out of order: it comes after ${this.#last}`);
@@ -233,13 +233,14 @@ export class EncodedChanges {
 
   #write(text: string): void {
     // Count the bytes only if the worst case does not fit.
-    if (mostBytesPerUnit * text.length > this.#block.length - this.#used) this.#makeRoom(Buffer.byteLength(text));
+    if (maxBytesPerCodeUnit * text.length > this.#block.length - this.#used)
+      this.#ensureCapacity(Buffer.byteLength(text));
     const bytes = this.#block.write(text, this.#used);
     this.#bytes += bytes;
     this.#used += bytes;
   }
 
-  #makeRoom(bytes: number): void {
+  #ensureCapacity(bytes: number): void {
     if (bytes <= this.#block.length - this.#used) return;
     if (this.#used > 0) this.#full.push(this.#block.subarray(0, this.#used));
     const spare = bytes <= changeBlockBytes ? this.#spare.pop() : undefined;

@@ -14,7 +14,7 @@ export const backupStoreOwner: StoreOwner = {
 };
 
 /** A repository's object store and cipher. */
-export interface Source {
+export interface RepositoryContext {
   readonly place: ObjectStore;
   readonly cipher: Cipher;
   /** Local directory through which uploads are spooled; undefined if they go directly to the object store. */

@@ -5,30 +5,37 @@
 import { checksumOf } from "@quorumkit/schema";
 import { z } from "zod";
 import { BackupError } from "../errors.ts";
-import type { PlaceOwner, StateOwner, StoredCoverage } from "../types.ts";
-import { gather, only } from "./content.ts";
-import type { Source } from "./location.ts";
+import type { LocationOwner, StateOwner, StoredCoverage } from "../types.ts";
+import { readAll, singleChunk } from "./content.ts";
+import type { RepositoryContext } from "./location.ts";
 import { isLegacy } from "./timelines.ts";
 
-const mostBytes = 4_096;
+const maxBytes = 4_096;
 const common = { format: z.literal(1), cluster: z.string(), system: z.string(), checksum: z.string() };
 
 /** @throws BackupError */
-async function write({ place, cipher }: Source, name: string, content: Record<string, unknown>): Promise<void> {
+async function write(
+  { place, cipher }: RepositoryContext,
+  name: string,
+  content: Record<string, unknown>,
+): Promise<void> {
   const fields = { format: 1, ...content };
-  await place.put(name, cipher.encrypt(only(Buffer.from(JSON.stringify({ ...fields, checksum: checksumOf(fields) })))));
+  await place.put(
+    name,
+    cipher.encrypt(singleChunk(Buffer.from(JSON.stringify({ ...fields, checksum: checksumOf(fields) })))),
+  );
 }
 
 /** @throws BackupError if the object store fails */
-async function read<Note extends { checksum: string }>(
-  { place, cipher }: Source,
+async function read<Marker extends { checksum: string }>(
+  { place, cipher }: RepositoryContext,
   name: string,
-  form: z.ZodType<Note>,
-): Promise<Note | undefined> {
+  schema: z.ZodType<Marker>,
+): Promise<Marker | undefined> {
   const stored = await place.get(name);
   if (stored === undefined) return undefined;
   try {
-    const { data } = form.safeParse(JSON.parse((await gather(cipher.decrypt(stored), mostBytes)).toString()));
+    const { data } = schema.safeParse(JSON.parse((await readAll(cipher.decrypt(stored), maxBytes)).toString()));
     return data !== undefined && checksumOf({ ...data, checksum: undefined }) === data.checksum ? data : undefined;
   } catch (error) {
     if (error instanceof BackupError) throw error;
@@ -41,7 +48,7 @@ function coverageName(timeline: string): string {
   return isLegacy(timeline) ? "covered" : `covered-${timeline}`;
 }
 
-const coverageForm = z.object({
+const coverageSchema = z.object({
   ...common,
   stored_revision: z.int().nonnegative(),
   revision: z.int().nonnegative(),
@@ -49,7 +56,7 @@ const coverageForm = z.object({
 });
 
 /** Rewritten in each round without changes, so that an idle cluster can also be restored to any time. */
-export function writeCoverage(source: Source, coverage: StoredCoverage): Promise<void> {
+export function writeCoverage(source: RepositoryContext, coverage: StoredCoverage): Promise<void> {
   const { cluster, system, timeline, storedRevision, revision, at } = coverage;
   return write(source, coverageName(timeline), {
     ...{ cluster, system, stored_revision: storedRevision, revision },
@@ -58,25 +65,25 @@ export function writeCoverage(source: Source, coverage: StoredCoverage): Promise
 }
 
 /** Without a marker, the backup records determine the coverage, which never overstates it. */
-export async function readCoverage(source: Source, timeline: string): Promise<StoredCoverage | undefined> {
-  const note = await read(source, coverageName(timeline), coverageForm);
-  if (note === undefined) return undefined;
-  const { cluster, system, stored_revision: storedRevision, revision, at } = note;
+export async function readCoverage(source: RepositoryContext, timeline: string): Promise<StoredCoverage | undefined> {
+  const marker = await read(source, coverageName(timeline), coverageSchema);
+  if (marker === undefined) return undefined;
+  const { cluster, system, stored_revision: storedRevision, revision, at } = marker;
   return { cluster, system, timeline, storedRevision, revision, at: new Date(at) };
 }
 
-const ownerForm = z.object({ ...common, life: z.string(), at: z.iso.datetime() });
+const ownerSchema = z.object({ ...common, life: z.string(), at: z.iso.datetime() });
 
 /** Clusters with different names may share a location. */
 function ownerName({ cluster, system }: StateOwner): string {
   return `owners/${encodeURIComponent(cluster)}.${system}`;
 }
 
-export function writeOwner(source: Source, { cluster, system, timeline, at }: PlaceOwner): Promise<void> {
+export function writeOwner(source: RepositoryContext, { cluster, system, timeline, at }: LocationOwner): Promise<void> {
   return write(source, ownerName({ cluster, system }), { cluster, system, life: timeline, at: at.toISOString() });
 }
 
-export async function readOwner(source: Source, owner: StateOwner): Promise<PlaceOwner | undefined> {
-  const note = await read(source, ownerName(owner), ownerForm);
-  return note && { cluster: note.cluster, system: note.system, timeline: note.life, at: new Date(note.at) };
+export async function readOwner(source: RepositoryContext, owner: StateOwner): Promise<LocationOwner | undefined> {
+  const marker = await read(source, ownerName(owner), ownerSchema);
+  return marker && { cluster: marker.cluster, system: marker.system, timeline: marker.life, at: new Date(marker.at) };
 }

@@ -2,17 +2,17 @@
 import { join } from "node:path";
 import { BackupError } from "../errors.ts";
 import type { BackupRepository } from "../types.ts";
-import { cipherOf, isEncrypted, noCipher } from "./cipher.ts";
-import { gather } from "./content.ts";
+import { createCipher, isEncrypted, noCipher } from "./cipher.ts";
+import { readAll } from "./content.ts";
 import { deletionAdvice } from "./deletions.ts";
 import { FilesystemObjectStore } from "../../storage/filesystem-store.ts";
 import { createKey, keyName, readKeyText, rekey, storePassword } from "./key.ts";
-import { keyHolders, readCopy, writeCopies } from "./key-copies.ts";
+import { describeRecipients, readKeyCopy, writeKeyCopies } from "./key-copies.ts";
 import { TimeoutObjectStore } from "../../storage/timeout-store.ts";
 import type { ObjectStore } from "../../storage/object-store.ts";
 import { backupStoreOwner, type RepositorySettings } from "./location.ts";
-import { PlacedRepository } from "./repository.ts";
-import { onOneDisk, Room } from "./room.ts";
+import { ObjectStoreRepository } from "./repository.ts";
+import { isSameDisk, DiskReserve } from "./room.ts";
 import { removeSpooled } from "./spool.ts";
 
 /**
@@ -28,15 +28,15 @@ export async function openRepository(settings: RepositorySettings): Promise<Back
       "encrypted backups need a password: name a file with it in backup.storage.password_file, or set backup.storage.encryption to false",
     );
   }
-  const place = new TimeoutObjectStore(await openPlace({ ...settings, create }));
+  const store = new TimeoutObjectStore(await openObjectStore({ ...settings, create }));
   try {
-    const existed = await place.prepare(create);
-    if (!create) await requireBackups(place, existed, settings);
-    const cipher = storage.encryption ? cipherOf(await openKey(place, { ...settings, create })) : noCipher;
-    const spool = create ? await spoolOf(place, settings) : undefined;
-    return new PlacedRepository({ place, cipher, spool }, Date.now, settings.datasets);
+    const existed = await store.prepare(create);
+    if (!create) await requireBackups(store, existed, settings);
+    const cipher = storage.encryption ? createCipher(await openKey(store, { ...settings, create })) : noCipher;
+    const spool = create ? await prepareSpool(store, settings) : undefined;
+    return new ObjectStoreRepository({ place: store, cipher, spool }, Date.now, settings.datasets);
   } catch (error) {
-    await place.close();
+    await store.close();
     throw error;
   }
 }
@@ -47,46 +47,46 @@ export async function openRepository(settings: RepositorySettings): Promise<Back
  * @throws BackupError backup-not-found if the location is empty, backup-wrong-key, object store errors
  */
 export async function addPassword(settings: RepositorySettings, password: string): Promise<void> {
-  const place = new TimeoutObjectStore(await openPlace(settings));
+  const store = new TimeoutObjectStore(await openObjectStore(settings));
   try {
-    if (!(await place.prepare(false))) throw nothingAt(place);
-    await storePassword(place, await openKey(place, settings), password);
+    if (!(await store.prepare(false))) throw noBackupsError(store);
+    await storePassword(store, await openKey(store, settings), password);
   } finally {
-    await place.close();
+    await store.close();
   }
 }
 
 /** @throws BackupError backup-not-found if the location is empty, or if delete markers hide all of its full backups */
 async function requireBackups(
-  place: ObjectStore,
+  store: ObjectStore,
   existed: boolean,
   { storage, versionsAt }: RepositorySettings,
 ): Promise<void> {
-  const names = new Set(storage.type === "s3" ? (await place.list("full")).map(({ name }) => name) : []);
+  const names = new Set(storage.type === "s3" ? (await store.list("full")).map(({ name }) => name) : []);
   if ([...names].some((name) => name.endsWith(".json") && names.has(name.replace(/json$/, "data")))) return;
   // The versions of a bucket may all be from a different time.
-  const hasObjects = versionsAt === undefined ? existed : names.size > 0 || (await place.list("delta")).length > 0;
-  const advice = await deletionAdvice(place);
+  const hasObjects = versionsAt === undefined ? existed : names.size > 0 || (await store.list("delta")).length > 0;
+  const advice = await deletionAdvice(store);
   if (hasObjects && advice === undefined) return;
-  if (versionsAt === undefined) throw nothingAt(place, advice);
+  if (versionsAt === undefined) throw noBackupsError(store, advice);
   throw new BackupError(
     "backup-not-found",
-    `there were no backups in ${place.description} at ${versionsAt.toISOString()}: ${advice ?? "check the time, and that the bucket is versioned and its lifecycle rule has not expired the versions"}`,
+    `there were no backups in ${store.description} at ${versionsAt.toISOString()}: ${advice ?? "check the time, and that the bucket is versioned and its lifecycle rule has not expired the versions"}`,
   );
 }
 
 /** A directory on the node's data disk needs no spool, because it is just as fast. */
-async function spoolOf(
+async function prepareSpool(
   { description }: ObjectStore,
   { storage, dataDirectory }: RepositorySettings,
 ): Promise<string | undefined> {
   if (dataDirectory === undefined) return undefined;
   await removeSpooled(dataDirectory);
-  return storage.type === "filesystem" && (await onOneDisk(description, dataDirectory)) ? undefined : dataDirectory;
+  return storage.type === "filesystem" && (await isSameDisk(description, dataDirectory)) ? undefined : dataDirectory;
 }
 
 /** Returns the bare object store, without timeouts. Sends no request. @throws BackupError backup-config */
-export async function openPlace(
+export async function openObjectStore(
   settings: Pick<RepositorySettings, "storage" | "defaults" | "dataDirectory" | "create" | "versionsAt">,
 ): Promise<ObjectStore> {
   const { storage, defaults, dataDirectory, create, versionsAt } = settings;
@@ -100,7 +100,7 @@ export async function openPlace(
   if (storage.type === "filesystem") {
     const path = join(storage.path ?? defaults.path, prefix);
     if (versionsAt === undefined)
-      return new FilesystemObjectStore(backupStoreOwner, path, (folder) => new Room(folder, dataDirectory));
+      return new FilesystemObjectStore(backupStoreOwner, path, (folder) => new DiskReserve(folder, dataDirectory));
     throw new BackupError(
       "backup-config",
       `--versions-at (restore.versions_at) requires a versioned S3 bucket, but ${path} is a directory: remove the option`,
@@ -127,40 +127,40 @@ function cleanPrefix(prefix: string): string {
   );
 }
 
-async function openKey(place: ObjectStore, settings: RepositorySettings): Promise<string> {
+async function openKey(store: ObjectStore, settings: RepositorySettings): Promise<string> {
   const { storage, password = "", formerPasswords = [], identity, create, versionsAt } = settings;
   if (identity !== undefined) {
-    const advice = (await keyHolders(place)) === undefined ? await deletionAdvice(place) : undefined;
-    if (advice === undefined) return readCopy(place, identity);
-    throw new BackupError("backup-damaged", `the recovery keys in ${place.description} are missing: ${advice}`);
+    const advice = (await describeRecipients(store)) === undefined ? await deletionAdvice(store) : undefined;
+    if (advice === undefined) return readKeyCopy(store, identity);
+    throw new BackupError("backup-damaged", `the recovery keys in ${store.description} are missing: ${advice}`);
   }
   const key =
-    (await readKeyText(place, password).catch((error: unknown) => {
+    (await readKeyText(store, password).catch((error: unknown) => {
       if (formerPasswords.length > 0 && error instanceof BackupError && error.code === "backup-wrong-key") {
-        return rekey(place, password, formerPasswords, versionsAt !== undefined);
+        return rekey(store, password, formerPasswords, versionsAt !== undefined);
       }
       throw error;
-    })) ?? (await firstKey(place, password, create));
-  if (create) await writeCopies(place, key, storage.recoveryRecipients ?? []);
+    })) ?? (await initializeKey(store, password, create));
+  if (create) await writeKeyCopies(store, key, storage.recoveryRecipients ?? []);
   return key;
 }
 
 /** Handles a location that has no key. */
-async function firstKey(place: ObjectStore, password: string, create: boolean): Promise<string> {
-  const newest = await newestRecord(place);
+async function initializeKey(store: ObjectStore, password: string, create: boolean): Promise<string> {
+  const newest = await newestRecord(store);
   // Creating a new key next to backups whose key was lost would hide the loss.
   if (newest?.encrypted === true) {
-    const advice = (await deletionAdvice(place)) ?? "put it back from a copy, or name another place";
+    const advice = (await deletionAdvice(store)) ?? "put it back from a copy, or name another place";
     throw new BackupError(
       "backup-damaged",
-      `the object ${keyName} in ${place.description} is missing, without which nothing opens ${newest.name} and the other backups there: ${advice}`,
+      `the object ${keyName} in ${store.description} is missing, without which nothing opens ${newest.name} and the other backups there: ${advice}`,
     );
   }
-  if (create) return createKey(place, password);
-  if (newest === undefined) throw nothingAt(place);
+  if (create) return createKey(store, password);
+  if (newest === undefined) throw noBackupsError(store);
   throw new BackupError(
     "backup-config",
-    `the backups in ${place.description} (${newest.name} and others) are not encrypted: set backup.storage.encryption to false to use them`,
+    `the backups in ${store.description} (${newest.name} and others) are not encrypted: set backup.storage.encryption to false to use them`,
   );
 }
 
@@ -169,17 +169,17 @@ const maxRecordsTried = 10;
 
 /** Skips unreadable records. @throws BackupError if none is readable, since it is then unknown whether a key was lost */
 async function newestRecord(
-  place: ObjectStore,
+  store: ObjectStore,
 ): Promise<{ readonly name: string; readonly encrypted: boolean } | undefined> {
-  const records = (await Promise.all(["full", "delta"].map((folder) => place.list(folder))))
+  const records = (await Promise.all(["full", "delta"].map((folder) => store.list(folder))))
     .flat()
     .filter(({ name }) => name.endsWith(".json"))
     .sort((one, other) => (one.name < other.name ? -1 : 1));
   let failure: BackupError | undefined;
   for (const { name, sizeBytes } of records.slice(-maxRecordsTried).reverse()) {
     try {
-      const stored = await place.get(name);
-      if (stored !== undefined) return { name, encrypted: isEncrypted(await gather(stored, sizeBytes)) };
+      const stored = await store.get(name);
+      if (stored !== undefined) return { name, encrypted: isEncrypted(await readAll(stored, sizeBytes)) };
     } catch (error) {
       if (!(error instanceof BackupError)) throw error;
       failure ??= error;
@@ -189,9 +189,9 @@ async function newestRecord(
   return undefined;
 }
 
-function nothingAt(
-  place: ObjectStore,
+function noBackupsError(
+  store: ObjectStore,
   advice = "check backup.storage, or make one with quorumkit-node backup-data",
 ): BackupError {
-  return new BackupError("backup-not-found", `there are no backups in ${place.description}: ${advice}`);
+  return new BackupError("backup-not-found", `there are no backups in ${store.description}: ${advice}`);
 }

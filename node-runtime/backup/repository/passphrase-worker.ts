@@ -1,7 +1,7 @@
 /** Worker thread for passphrase and key pair operations. Passphrase operations are CPU-intensive by design. */
 import { parentPort, workerData } from "node:worker_threads";
 import { Decrypter, Encrypter } from "age-encryption";
-import type { KeyAnswer, KeyTask } from "./password.ts";
+import type { KeyResponse, KeyTask } from "./password.ts";
 
 /** 2^16 takes 64 MiB and about 0.2 s. The age default, 2^18, takes 256 MiB, which small nodes cannot spare. */
 const workFactor = 16;
@@ -23,10 +23,10 @@ async function run(task: KeyTask): Promise<Uint8Array> {
   return decrypter.decrypt(task.bytes);
 }
 
-let answer: KeyAnswer;
+let response: KeyResponse;
 try {
-  answer = { bytes: await run(workerData as KeyTask) };
+  response = { bytes: await run(workerData as KeyTask) };
 } catch (error) {
-  answer = { error: error instanceof Error ? error.message : String(error) };
+  response = { error: error instanceof Error ? error.message : String(error) };
 }
-parentPort?.postMessage(answer);
+parentPort?.postMessage(response);

@@ -68,7 +68,7 @@ export type KeyTask =
   | { kind: "encrypt"; to: { passphrase: string } | { recipient: string }; bytes: Uint8Array }
   | { kind: "decrypt"; by: { passphrase: string } | { identities: readonly string[] }; bytes: Uint8Array };
 
-export type KeyAnswer = { bytes: Uint8Array } | { error: string };
+export type KeyResponse = { bytes: Uint8Array } | { error: string };
 
 const workerFile = workerUrl("./passphrase-worker", import.meta.url);
 
@@ -76,18 +76,18 @@ const workerFile = workerUrl("./passphrase-worker", import.meta.url);
  * Encrypts or decrypts in a worker thread, because scrypt would block the event loop and key pair operations slow down all
  * promises (see cipher.ts). @throws Error from age
  */
-export async function inThread(task: KeyTask): Promise<Uint8Array> {
+export async function runInWorker(task: KeyTask): Promise<Uint8Array> {
   const worker = new Worker(workerFile, { name: "passphrase", workerData: task });
   try {
-    const [answer] = (await once(worker, "message")) as [KeyAnswer];
-    if ("error" in answer) throw new Error(answer.error);
-    return answer.bytes;
+    const [response] = (await once(worker, "message")) as [KeyResponse];
+    if ("error" in response) throw new Error(response.error);
+    return response.bytes;
   } finally {
     await worker.terminate();
   }
 }
 
 /** Whether age reports that no passphrase or private key matches. A modified salt causes the same error. */
-export function isUnfitting(error: unknown): boolean {
+export function isWrongKeyError(error: unknown): boolean {
   return error instanceof Error && error.message.includes("no identity matched");
 }

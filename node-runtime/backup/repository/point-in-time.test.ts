@@ -15,7 +15,7 @@ function cut(target: number, writes: Write[], changes: Partial<BackupRecord> = {
     ...{ revision: 11 + index, at, earliest },
     changes: [{ key, value: "1" }],
   }));
-  const sources = { now: new Date(60_000), coverage: undefined, changesOf: () => ReadableStream.from(lines) };
+  const sources = { now: new Date(60_000), coverage: undefined, readChanges: () => ReadableStream.from(lines) };
   return revisionAt({ full, deltas: [delta] }, { backups: [full, delta], problems: [] }, new Date(target), sources);
 }
 

@@ -5,7 +5,7 @@
 import { eventIdsPrefix, isEventKey } from "../../cluster/keys.ts";
 import { BackupError } from "../errors.ts";
 import type { BackupRecord, RestorePoint, StateChange, StoredCoverage } from "../types.ts";
-import { type Chain, chainUpTo, lastOf, requireNoGap, type TimelineListing } from "./chain.ts";
+import { type Chain, chainUpTo, lastBackup, requireNoGap, type TimelineListing } from "./chain.ts";
 import { isFull, isInFuture } from "./timelines.ts";
 
 /**
@@ -20,7 +20,7 @@ const skewMilliseconds = 1_000;
 export interface TimeSources {
   readonly now: Date;
   readonly coverage: StoredCoverage | undefined;
-  readonly changesOf: (delta: BackupRecord) => AsyncIterable<StateChange>;
+  readonly readChanges: (delta: BackupRecord) => AsyncIterable<StateChange>;
 }
 
 export type Cut = Pick<RestorePoint, "revision" | "at" | "warnings">;
@@ -54,7 +54,7 @@ export async function revisionAt(chain: Chain, listing: TimelineListing, at: Dat
       !(isInFuture(backup.fromTime, now) && isInFuture(backup.toTime, now)),
   );
   const writes: Write[] = [];
-  for (const delta of spanning) for (const write of await writesOf(delta, listing, sources)) writes.push(write);
+  for (const delta of spanning) for (const write of await readWrites(delta, listing, sources)) writes.push(write);
 
   const committed = [
     ...later.map(({ toRevision, recordedAt }) => ({ revision: toRevision, at: Number(recordedAt) })),
@@ -66,42 +66,43 @@ export async function revisionAt(chain: Chain, listing: TimelineListing, at: Dat
       at: Math.min(target, Number(chain.full.recordedAt)),
     });
   const barriers = [
-    ...listing.backups.flatMap(barriersOf),
+    ...listing.backups.flatMap(getBarriers),
     ...writes.map(({ revision, earliest }) => ({ at: earliest, revision: revision - 1, upTo: revision - 1 })),
     ...(coverage ? [{ at: Number(coverage.at), revision: coverage.storedRevision, upTo: coverage.revision }] : []),
   ];
-  const limit = limitOf(
+  const limit = findRevisionLimit(
     barriers.filter((barrier) => isLater(barrier.at)),
     committed.revision,
     at,
   );
-  if (limit === undefined || limit > lastOf(chain).toRevision) requireNoGap(chain, listing);
-  if (limit === undefined || limit > lastOf(chain).toRevision) throw notReached(at, barriers, chain);
+  if (limit === undefined || limit > lastBackup(chain).toRevision) requireNoGap(chain, listing);
+  if (limit === undefined || limit > lastBackup(chain).toRevision) throw notReachedError(at, barriers, chain);
 
   const isOpen = ({ toRevision }: BackupRecord): boolean =>
     limit > committed.revision && toRevision > committed.revision;
   const misdated = chainUpTo(chain, limit).deltas.find((delta) => isOpen(delta) && !spanning.includes(delta));
-  if (misdated !== undefined) throw wrongClock(at, `${misdated.id} is dated in the future`, committed.revision, limit);
-  const open = writes.filter(
+  if (misdated !== undefined)
+    throw wrongClockError(at, `${misdated.id} is dated in the future`, committed.revision, limit);
+  const inFlight = writes.filter(
     ({ revision, byClient }) => byClient && revision > committed.revision && revision <= limit,
   );
-  if (open.length === 0) return { revision: committed.revision, at: new Date(committed.at), warnings: [] };
-  return roundUp(open, committed, at);
+  if (inFlight.length === 0) return { revision: committed.revision, at: new Date(committed.at), warnings: [] };
+  return roundUp(inFlight, committed, at);
 }
 
-function barriersOf(backup: BackupRecord): Barrier[] {
+function getBarriers(backup: BackupRecord): Barrier[] {
   const { fromRevision, toRevision, fromTime, toTime } = backup;
   const end = { at: Number(toTime), revision: toRevision, upTo: toRevision };
   return isFull(backup) ? [end] : [{ at: Number(fromTime), revision: fromRevision - 1, upTo: toRevision }, end];
 }
 
 /** Returns the highest revision that can have been acknowledged before the target, or undefined if no backup reaches it. */
-function limitOf(barriers: readonly Barrier[], committed: number, at: Date): number | undefined {
+function findRevisionLimit(barriers: readonly Barrier[], committed: number, at: Date): number | undefined {
   const contradiction = barriers.find((barrier) => barrier.upTo < committed && barrier.at > +at + skewMilliseconds);
   if (contradiction !== undefined) {
     const { upTo, at: dated } = contradiction;
     const cause = `revision ${upTo} is dated ${iso(dated)}, later than revision ${committed}`;
-    throw wrongClock(at, cause, upTo, committed);
+    throw wrongClockError(at, cause, upTo, committed);
   }
   if (barriers.length === 0) return undefined;
   return Math.max(
@@ -111,9 +112,9 @@ function limitOf(barriers: readonly Barrier[], committed: number, at: Date): num
 }
 
 /** Includes the writes that were in flight at the target, or throws if their times are too imprecise. */
-function roundUp(open: readonly Write[], committed: Pick<Write, "revision" | "at">, at: Date): Cut {
+function roundUp(inFlight: readonly Write[], committed: Pick<Write, "revision" | "at">, at: Date): Cut {
   // Two leaders may have recorded the same revision. The tighter bounds apply.
-  const bounds = [...Map.groupBy(open, ({ revision }) => revision)].map(([revision, copies]) => ({
+  const bounds = [...Map.groupBy(inFlight, ({ revision }) => revision)].map(([revision, copies]) => ({
     revision,
     from: Math.max(...copies.map(({ earliest }) => earliest)),
     to: Math.min(...copies.map((copy) => copy.at)),
@@ -134,11 +135,15 @@ function roundUp(open: readonly Write[], committed: Pick<Write, "revision" | "at
   return { revision, at: new Date(to), warnings: [warning] };
 }
 
-async function writesOf(delta: BackupRecord, listing: TimelineListing, { changesOf }: TimeSources): Promise<Write[]> {
+async function readWrites(
+  delta: BackupRecord,
+  listing: TimelineListing,
+  { readChanges }: TimeSources,
+): Promise<Write[]> {
   const fromTime = Number(delta.fromTime);
   const writes: Write[] = [];
   let hasElection = false;
-  for await (const { revision, at, earliest, changes } of changesOf(delta)) {
+  for await (const { revision, at, earliest, changes } of readChanges(delta)) {
     hasElection ||= changes.some(({ key }) => key.startsWith(`${eventIdsPrefix}election/`));
     const byClient = changes.some(({ key }) => !isEventKey(key));
     writes.push({ revision, at, earliest: earliest ?? fromTime, byClient });
@@ -150,8 +155,8 @@ async function writesOf(delta: BackupRecord, listing: TimelineListing, { changes
   return isReplay ? writes.map((write) => ({ ...write, earliest: fromTime })) : writes;
 }
 
-function notReached(at: Date, barriers: readonly Barrier[], chain: Chain): BackupError {
-  const last = lastOf(chain);
+function notReachedError(at: Date, barriers: readonly Barrier[], chain: Chain): BackupError {
+  const last = lastBackup(chain);
   const covered = barriers
     .filter((barrier) => barrier.at < +at && barrier.revision <= last.toRevision && barrier.upTo >= last.toRevision)
     .reduce((latest, barrier) => Math.max(latest, barrier.at), Number(chain.full.toTime));
@@ -161,7 +166,7 @@ function notReached(at: Date, barriers: readonly Barrier[], chain: Chain): Backu
   );
 }
 
-function wrongClock(at: Date, cause: string, fromRevision: number, toRevision: number): BackupError {
+function wrongClockError(at: Date, cause: string, fromRevision: number, toRevision: number): BackupError {
   return new BackupError(
     "backup-uncertain-time",
     `cannot restore to ${iso(at)}: a clock was wrong between revisions ${fromRevision} and ${toRevision} (${cause}). Restore to a revision instead`,

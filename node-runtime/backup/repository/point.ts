@@ -2,13 +2,13 @@
 import { createHash } from "node:crypto";
 import { compareKeys } from "../../store/keys.ts";
 import type { BackupRecord, RestoredState, RestorePoint, StateChange, StateEntry } from "../types.ts";
-import { damaged, readContent } from "./content.ts";
+import { corruptionError, readContent } from "./content.ts";
 import { decodeChange, decodeEntry, toPages } from "./lines.ts";
-import type { Source } from "./location.ts";
+import type { RepositoryContext } from "./location.ts";
 import { StateDigest, StateOrderError } from "./state-digest.ts";
 
 /** Reads the changes immediately, and the full backup during iteration. @throws BackupError */
-export async function readPoint(source: Source, point: RestorePoint): Promise<RestoredState> {
+export async function readRestorePoint(source: RepositoryContext, point: RestorePoint): Promise<RestoredState> {
   const changes = new CollapsedChanges(point.full.toRevision);
   for (const delta of point.deltas) {
     for await (const change of readChanges(source, delta)) {
@@ -68,51 +68,52 @@ class CollapsedChanges {
 }
 
 /** @throws BackupError backup-damaged if the content does not match the record */
-async function* readEntries(source: Source, record: BackupRecord): AsyncGenerator<StateEntry> {
+async function* readEntries(source: RepositoryContext, record: BackupRecord): AsyncGenerator<StateEntry> {
   const digest = new StateDigest();
   for await (const lines of readContent(source, record)) {
     for (const line of lines) {
-      const entry = understood(record, line, decodeEntry);
+      const entry = decodeLine(record, line, decodeEntry);
       try {
         digest.add(entry);
       } catch (error) {
-        if (error instanceof StateOrderError) throw damaged(record.id, error.message, error);
+        if (error instanceof StateOrderError) throw corruptionError(record.id, error.message, error);
         throw error;
       }
       yield entry;
     }
   }
-  check(record, digest.items, digest.finish());
+  verifyContent(record, digest.items, digest.finish());
 }
 
 /** @throws BackupError backup-damaged if the content does not match the record */
-export async function* readChanges(source: Source, record: BackupRecord): AsyncGenerator<StateChange> {
+export async function* readChanges(source: RepositoryContext, record: BackupRecord): AsyncGenerator<StateChange> {
   const digest = createHash("sha256");
   let items = 0;
   let previous = record.fromRevision - 1;
   for await (const lines of readContent(source, record, digest)) {
     for (const line of lines) {
-      const change = understood(record, line, decodeChange);
+      const change = decodeLine(record, line, decodeChange);
       if (change.revision <= previous || change.revision > record.toRevision) {
-        throw damaged(record.id, `revision ${change.revision} is not in its place`);
+        throw corruptionError(record.id, `revision ${change.revision} is not in its place`);
       }
       previous = change.revision;
       items += 1;
       yield change;
     }
   }
-  check(record, items, digest.digest("hex"));
+  verifyContent(record, items, digest.digest("hex"));
 }
 
-function understood<Line>(record: BackupRecord, line: string, decode: (line: string) => Line): Line {
+function decodeLine<Line>(record: BackupRecord, line: string, decode: (line: string) => Line): Line {
   try {
     return decode(line);
   } catch (error) {
-    throw damaged(record.id, "a line of its content is not what this release writes", error);
+    throw corruptionError(record.id, "a line of its content is not what this release writes", error);
   }
 }
 
-function check(record: BackupRecord, items: number, digest: string): void {
-  if (items !== record.items) throw damaged(record.id, `it has ${items} items, not the ${record.items} of its record`);
-  if (digest !== record.digest) throw damaged(record.id, "what it holds isn't what its record says (checksum)");
+function verifyContent(record: BackupRecord, items: number, digest: string): void {
+  if (items !== record.items)
+    throw corruptionError(record.id, `it has ${items} items, not the ${record.items} of its record`);
+  if (digest !== record.digest) throw corruptionError(record.id, "what it holds isn't what its record says (checksum)");
 }

@@ -6,11 +6,11 @@ import { folderFor } from "../../../test/support/temporary.ts";
 import type { BackupRecord, BackupRepository } from "../types.ts";
 import { openRepository } from "./open.ts";
 import { MockS3, sendError } from "./testing/mock-s3.ts";
-import { allEntries, folderSettings, imageOf, testMaker } from "./testing/fixtures.ts";
+import { allEntries, folderSettings, createImage, testWriter } from "./testing/fixtures.ts";
 
 function backUp(repository: BackupRepository, revision: number): Promise<BackupRecord> {
   const at = new Date(Date.UTC(2026, 0, revision));
-  return repository.writeFull(imageOf(new Map([["kv/a", String(revision)]]), revision, at), testMaker);
+  return repository.writeFull(createImage(new Map([["kv/a", String(revision)]]), revision, at), testWriter);
 }
 
 async function twoBackups(t: TestContext): Promise<{ s3: MockS3; older: BackupRecord; newer: BackupRecord }> {

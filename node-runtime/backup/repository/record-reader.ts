@@ -5,21 +5,21 @@
 import { BackupError, type BackupErrorCode } from "../errors.ts";
 import type { BackupListing, BackupProblem, BackupRecord } from "../types.ts";
 import { isEncrypted, noCipher } from "./cipher.ts";
-import { gather, only } from "./content.ts";
+import { readAll, singleChunk } from "./content.ts";
 import type { ObjectStore, StoredObject } from "../../storage/object-store.ts";
-import type { Source } from "./location.ts";
-import { decodeRecord, mostRecordBytes, objectNames, parseRecordId } from "./record.ts";
+import type { RepositoryContext } from "./location.ts";
+import { decodeRecord, maxRecordBytes, objectNames, parseRecordId } from "./record.ts";
 
-const readers = 16;
+const readConcurrency = 16;
 
-type Found = BackupRecord | BackupProblem;
+type ReadResult = BackupRecord | BackupProblem;
 
 /** Reads and caches records, which are immutable. */
 export class RecordReader {
-  readonly #source: Source;
-  readonly #known = new Map<string, { readonly tag: string; readonly found: Found }>();
+  readonly #source: RepositoryContext;
+  readonly #cache = new Map<string, { readonly tag: string; readonly found: ReadResult }>();
 
-  constructor(source: Source) {
+  constructor(source: RepositoryContext) {
     this.#source = source;
   }
 
@@ -29,16 +29,16 @@ export class RecordReader {
     for (const folder of ["full", "delta"]) {
       for (const object of await this.#source.place.list(folder)) objects.set(object.name, object);
     }
-    const ids = [...new Set([...objects.keys()].map(idOf))].sort();
+    const ids = [...new Set([...objects.keys()].map(toBackupId))].sort();
     const found = await this.#readAll(ids, objects);
-    for (const name of this.#known.keys()) if (!objects.has(name)) this.#known.delete(name);
+    for (const name of this.#cache.keys()) if (!objects.has(name)) this.#cache.delete(name);
     const backups = found.filter((one) => "kind" in one);
     const problems = found.filter((one) => "reason" in one);
     return { backups: backups.sort(byAge), problems };
   }
 
-  async #readAll(ids: readonly string[], objects: ReadonlyMap<string, StoredObject>): Promise<Found[]> {
-    const found: Found[] = [];
+  async #readAll(ids: readonly string[], objects: ReadonlyMap<string, StoredObject>): Promise<ReadResult[]> {
+    const found: ReadResult[] = [];
     const waiting = ids.values();
     const reader = async (): Promise<void> => {
       for (const id of waiting) {
@@ -46,12 +46,12 @@ export class RecordReader {
         if (one !== undefined) found.push(one);
       }
     };
-    await Promise.all(Array.from({ length: readers }, reader));
+    await Promise.all(Array.from({ length: readConcurrency }, reader));
     return found;
   }
 
   /** Reports a read error as a problem of this backup only. It is not cached, because the object may become readable. */
-  async #readOrReport(id: string, objects: ReadonlyMap<string, StoredObject>): Promise<Found | undefined> {
+  async #readOrReport(id: string, objects: ReadonlyMap<string, StoredObject>): Promise<ReadResult | undefined> {
     for (let attempt = 1; ; attempt += 1) {
       try {
         return await this.#read(id, objects);
@@ -66,7 +66,7 @@ export class RecordReader {
   }
 
   /** Returns undefined if the backup was removed in the meantime. */
-  async #read(id: string, objects: ReadonlyMap<string, StoredObject>): Promise<Found | undefined> {
+  async #read(id: string, objects: ReadonlyMap<string, StoredObject>): Promise<ReadResult | undefined> {
     if (parseRecordId(id) === undefined) return problem(id, `${id} is not a backup: remove it, or put it elsewhere`);
     const names = objectNames(id);
     const record = objects.get(names.record);
@@ -78,10 +78,10 @@ export class RecordReader {
         "backup-unfinished",
       );
     }
-    const known = this.#known.get(record.name);
-    const found = known?.tag === record.tag ? known.found : await this.#readRecord(id, record.name);
+    const cached = this.#cache.get(record.name);
+    const found = cached?.tag === record.tag ? cached.found : await this.#readRecord(id, record.name);
     if (found === undefined) return undefined;
-    this.#known.set(record.name, { tag: record.tag, found });
+    this.#cache.set(record.name, { tag: record.tag, found });
     if ("reason" in found) return found;
     if (content === undefined) return problem(id, `backup ${id} is damaged: its content is missing; it can't be used`);
     if (content.mayBeUnreadable === true) await readFirstBlock(this.#source.place, content.name);
@@ -92,14 +92,14 @@ export class RecordReader {
     return found;
   }
 
-  async #readRecord(id: string, name: string): Promise<Found | undefined> {
+  async #readRecord(id: string, name: string): Promise<ReadResult | undefined> {
     const { place, cipher } = this.#source;
     const stored = await place.get(name);
     if (stored === undefined) return undefined;
     try {
-      const bytes = await gather(stored, mostRecordBytes);
+      const bytes = await readAll(stored, maxRecordBytes);
       checkEncryption(id, bytes, cipher !== noCipher);
-      return decodeRecord(id, await gather(cipher.decrypt(only(bytes)), mostRecordBytes));
+      return decodeRecord(id, await readAll(cipher.decrypt(singleChunk(bytes)), maxRecordBytes));
     } catch (error) {
       if (error instanceof BackupError) {
         // An object store failure does not mean that the backup is bad, so it is rethrown.
@@ -120,14 +120,14 @@ export class RecordReader {
  * Distinguishes an outage from one bad object by reading a different object. "Not found" is a valid response. @throws
  * BackupError
  */
-async function requireReadableStorage(place: ObjectStore): Promise<void> {
-  await readFirstBlock(place, "key").catch((error: unknown) => {
+async function requireReadableStorage(store: ObjectStore): Promise<void> {
+  await readFirstBlock(store, "key").catch((error: unknown) => {
     if (!(error instanceof BackupError && error.code === "backup-archived")) throw error;
   });
 }
 
-async function readFirstBlock(place: ObjectStore, name: string): Promise<void> {
-  const blocks = (await place.get(name))?.[Symbol.asyncIterator]();
+async function readFirstBlock(store: ObjectStore, name: string): Promise<void> {
+  const blocks = (await store.get(name))?.[Symbol.asyncIterator]();
   await blocks?.next();
   await blocks?.return?.();
 }
@@ -151,7 +151,7 @@ function checkEncryption(id: string, bytes: Uint8Array, expected: boolean): void
 const openBrace = 0x7b;
 
 /** `full/x.data` and `full/x.json` belong to x. */
-function idOf(name: string): string {
+function toBackupId(name: string): string {
   return name.slice(name.indexOf("/") + 1).replace(/\.(data|json)$/, "");
 }
 

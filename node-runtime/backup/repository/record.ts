@@ -12,7 +12,7 @@ const recordFormat = 3;
 export const legacyTimeline = "legacy";
 
 /** Far larger than any stored record. */
-export const mostRecordBytes = 256 * 1024;
+export const maxRecordBytes = 256 * 1024;
 
 const hexDigest = z.string().regex(/^[0-9a-f]{64}$/, "a SHA-256 in hex");
 
@@ -110,13 +110,13 @@ function decodeDatasets({ names, bytes, manifest }: StoredDatasets): DatasetSnap
 
 /** @throws BackupError backup-damaged, backup-from-future */
 export function decodeRecord(id: string, bytes: Uint8Array): BackupRecord {
-  const damaged = (why: string, cause?: unknown): BackupError =>
-    new BackupError("backup-damaged", `the record of backup ${id} is damaged: ${why}`, { cause });
+  const corrupted = (reason: string, cause?: unknown): BackupError =>
+    new BackupError("backup-damaged", `the record of backup ${id} is damaged: ${reason}`, { cause });
   let value: unknown;
   try {
     value = JSON.parse(new TextDecoder("utf-8", { fatal: true }).decode(bytes));
   } catch (error) {
-    throw damaged(bytes.length === 0 ? "it is empty" : "it is not JSON", error);
+    throw corrupted(bytes.length === 0 ? "it is empty" : "it is not JSON", error);
   }
   const format = z.object({ format: z.number() }).safeParse(value).data?.format;
   if (format !== undefined && format > recordFormat) {
@@ -128,12 +128,12 @@ export function decodeRecord(id: string, bytes: Uint8Array): BackupRecord {
   const parsed = (format === 1 ? formatOne : format === 3 ? formatThree : formatTwo).safeParse(value);
   if (!parsed.success) {
     const issue = parsed.error.issues[0];
-    throw damaged(`${issue?.path.join(".") ?? ""}: ${issue?.message ?? "unknown"}`, parsed.error);
+    throw corrupted(`${issue?.path.join(".") ?? ""}: ${issue?.message ?? "unknown"}`, parsed.error);
   }
   const fields = parsed.data;
   if (checksumOf({ ...(value as object), checksum: undefined }) !== fields.checksum)
-    throw damaged("its checksum doesn't fit");
-  if (fields.id !== id) throw damaged(`it is that of ${fields.id}`);
+    throw corrupted("its checksum doesn't fit");
+  if (fields.id !== id) throw corrupted(`it is that of ${fields.id}`);
   const added = fields.format === 1 ? undefined : fields;
   return {
     id,

@@ -6,18 +6,18 @@ import fc from "fast-check";
 import { temporaryFolder } from "../../../test/support/temporary.ts";
 import { BackupError } from "../errors.ts";
 import { isEncrypted, noCipher } from "./cipher.ts";
-import { gather, only } from "./content.ts";
+import { readAll, singleChunk } from "./content.ts";
 import { FilesystemObjectStore } from "../../storage/filesystem-store.ts";
 import { openRepository } from "./open.ts";
-import { PlacedRepository } from "./repository.ts";
-import { sumOf } from "./state-digest.ts";
+import { ObjectStoreRepository } from "./repository.ts";
+import { summarizeState } from "./state-digest.ts";
 import {
   allEntries,
-  deltaOf,
+  createDelta,
   folderSettings,
-  imageOf,
+  createImage,
   sortedEntries,
-  testMaker,
+  testWriter,
   testTimeline,
 } from "./testing/fixtures.ts";
 import { backupStoreOwner } from "./location.ts";
@@ -33,7 +33,7 @@ test("restores the stored state, which is encrypted at rest", async () => {
     ["kv/\u{1f600}", 'a "quoted"\nvalue'],
     ["kv/\ufffd", ""],
   ]);
-  const full = await repository.writeFull(imageOf(state, 10, noon), testMaker);
+  const full = await repository.writeFull(createImage(state, 10, noon), testWriter);
   assert.match(full.id, /^full-20261120T120000Z-10-[0-9a-f]{4}$/);
   assert.deepEqual(
     { ...full, id: "", digest: "", storedDigest: "", sizeBytes: 0, tookMilliseconds: 0 },
@@ -60,7 +60,10 @@ test("restores the stored state, which is encrypted at rest", async () => {
       tookMilliseconds: 0,
     },
   );
-  await repository.writeDelta(deltaOf(11, noon, [[["kv/a", null]], [["kv/c", "three"]], [["kv/b", "2"]]]), testMaker);
+  await repository.writeDelta(
+    createDelta(11, noon, [[["kv/a", null]], [["kv/c", "three"]], [["kv/b", "2"]]]),
+    testWriter,
+  );
 
   const again = await openRepository(folderSettings(folder.path, { create: false }));
   const listing = await again.list();
@@ -75,7 +78,7 @@ test("restores the stored state, which is encrypted at rest", async () => {
   assert.deepEqual(listing.backups[0], full);
   const byId = await again.open(await again.find({ backupId: full.id }));
   assert.deepEqual(await allEntries(byId.entries()), sortedEntries(state));
-  assert.equal((await sumOf(imageOf(state, 10, noon).entries())).digest, full.digest);
+  assert.equal((await summarizeState(createImage(state, 10, noon).entries())).digest, full.digest);
 
   const latest = await again.find({ backupId: "latest" });
   assert.equal(latest.revision, 13);
@@ -137,7 +140,7 @@ test("property: restores any revision of any history, key by key", async (contex
       const history: [string, string | null][][] = [[]];
       const timeOf = (revision: number): Date => new Date(noon.getTime() + revision * 1_000);
       const writeFull = (): Promise<unknown> =>
-        repository.writeFull(imageOf(states.at(-1) ?? new Map(), states.length, timeOf(states.length)), testMaker);
+        repository.writeFull(createImage(states.at(-1) ?? new Map(), states.length, timeOf(states.length)), testWriter);
       await writeFull();
       for (const one of steps) {
         if (one.kind === "full") {
@@ -155,7 +158,7 @@ test("property: restores any revision of any history, key by key", async (contex
           history.push(changed);
         }
         if (states.length < from) continue;
-        await repository.writeDelta(deltaOf(from, timeOf(from - 1), history.slice(from - 1)), testMaker);
+        await repository.writeDelta(createDelta(from, timeOf(from - 1), history.slice(from - 1)), testWriter);
       }
       const newest = await repository.find({ backupId: "latest" });
       assert.equal(newest.revision, states.length);
@@ -175,11 +178,11 @@ test("property: restores any revision of any history, key by key", async (contex
 test("trusts a coverage marker only if it was written with the repository key", async () => {
   using folder = temporaryFolder();
   const repository = await openRepository(folderSettings(folder.path));
-  const full = await repository.writeFull(imageOf(new Map([["kv/a", "one"]]), 10, noon), testMaker);
+  const full = await repository.writeFull(createImage(new Map([["kv/a", "one"]]), 10, noon), testWriter);
   const later = { backupId: "latest", at: new Date("2026-11-20T13:00:00Z") };
   const refused = /everything up to 2026-11-20T12:00:00.000Z can be restored/;
   await assert.rejects(repository.find(later), refused);
-  const { cluster, system, timeline } = testMaker;
+  const { cluster, system, timeline } = testWriter;
   const coverage = { cluster, system, timeline, storedRevision: 10, revision: 12, at: later.at };
   await repository.markCovered(coverage);
   const found = await repository.find(later);
@@ -206,7 +209,7 @@ test("concurrent key creation ends with a single shared key", async () => {
   using folder = temporaryFolder();
   const opened = await Promise.all(Array.from({ length: 4 }, () => openRepository(folderSettings(folder.path))));
   for (const [index, repository] of opened.entries()) {
-    await repository.writeFull(imageOf(new Map([["kv/a", String(index)]]), 1 + index, noon), testMaker);
+    await repository.writeFull(createImage(new Map([["kv/a", String(index)]]), 1 + index, noon), testWriter);
   }
   const { backups, problems } = await (await openRepository(folderSettings(folder.path))).list();
   assert.deepEqual([backups.length, problems], [4, []]);
@@ -216,29 +219,32 @@ test("concurrent key creation ends with a single shared key", async () => {
 test("rethrows a store error unchanged and leaves no objects behind", async () => {
   using folder = temporaryFolder();
   const repository = await openRepository(folderSettings(folder.path));
-  const mine = new Error("the history is compacted");
+  const storeError = new Error("the history is compacted");
   const image = {
-    ...imageOf(new Map(), 10, noon),
+    ...createImage(new Map(), 10, noon),
     async *entries() {
       yield await Promise.resolve([{ key: "a", value: "1" }]);
-      throw mine;
+      throw storeError;
     },
   };
-  await assert.rejects(repository.writeFull(image, testMaker), mine);
+  await assert.rejects(repository.writeFull(image, testWriter), storeError);
   assert.deepEqual(readdirSync(join(folder.path, "orders", "full")), []);
   assert.deepEqual(await repository.list(), { backups: [], problems: [] });
 });
 
 test("fails a backup that the object store does not return intact", async () => {
   using folder = temporaryFolder();
-  class Forgetful extends FilesystemObjectStore {
+  class TruncatingStore extends FilesystemObjectStore {
     override async get(name: string): Promise<AsyncIterable<Uint8Array> | undefined> {
       const stored = await super.get(name);
-      return stored && only((await gather(stored, 1_000_000)).subarray(0, -1));
+      return stored && singleChunk((await readAll(stored, 1_000_000)).subarray(0, -1));
     }
   }
-  const repository = new PlacedRepository({ place: new Forgetful(backupStoreOwner, folder.path), cipher: noCipher });
-  await assert.rejects(repository.writeFull(imageOf(new Map([["kv/a", "1"]]), 10, noon), testMaker), {
+  const repository = new ObjectStoreRepository({
+    place: new TruncatingStore(backupStoreOwner, folder.path),
+    cipher: noCipher,
+  });
+  await assert.rejects(repository.writeFull(createImage(new Map([["kv/a", "1"]]), 10, noon), testWriter), {
     code: "backup-damaged",
     message: /does not give back what was written to full\/full-.*: \d+ bytes of \d+/,
   });
@@ -248,19 +254,19 @@ test("fails a backup that the object store does not return intact", async () => 
 test("rejects changes that are out of order", async () => {
   using folder = temporaryFolder();
   const repository = await openRepository(folderSettings(folder.path));
-  const content = deltaOf(10, noon, [[["a", "1"]], [["a", "2"]]]);
+  const content = createDelta(10, noon, [[["a", "1"]], [["a", "2"]]]);
   const wrong = { ...content, changes: [...content.changes, ...content.changes] };
   await assert.rejects(
-    repository.writeDelta(wrong, testMaker),
+    repository.writeDelta(wrong, testWriter),
     /revisions 10 to 11 of a backup of changes 10 to 11 are out of order/,
   );
-  await assert.rejects(repository.writeDelta({ ...content, toRevision: 10 }, testMaker), RangeError);
+  await assert.rejects(repository.writeDelta({ ...content, toRevision: 10 }, testWriter), RangeError);
 });
 
 test("reports an incomplete backup and can remove it", async (t) => {
   using folder = temporaryFolder();
   const repository = await openRepository(folderSettings(folder.path));
-  const { id } = await repository.writeFull(imageOf(new Map([["a", "1"]]), 10, noon), testMaker);
+  const { id } = await repository.writeFull(createImage(new Map([["a", "1"]]), 10, noon), testWriter);
   const base = join(folder.path, "orders");
   rmSync(join(base, "full", `${id}.json`));
   writeFileSync(join(base, "full", "notes.txt"), "");
@@ -275,11 +281,11 @@ test("reports an incomplete backup and can remove it", async (t) => {
     [id, "notes.txt"],
   );
   await repository.remove([id]);
-  const soon = await repository.writeFull(imageOf(new Map(), 10, noon), testMaker);
+  const soon = await repository.writeFull(createImage(new Map(), 10, noon), testWriter);
   await repository.remove([soon.id]);
   assert.ok(readdirSync(join(base, "full")).includes(".old.part"), "the folder isn't listed for each backup");
   t.mock.timers.enable({ apis: ["Date"], now: Date.now() + 3_600_000 });
-  const again = await repository.writeFull(imageOf(new Map([["a", "1"]]), 10, noon), testMaker);
+  const again = await repository.writeFull(createImage(new Map([["a", "1"]]), 10, noon), testWriter);
   assert.deepEqual(readdirSync(join(base, "full")).sort(), [
     ".new.part",
     `${again.id}.data`,
@@ -304,7 +310,7 @@ test("rejects invalid settings", async () => {
   await assert.rejects(openRepository(folderSettings(path)), code("backup-config"));
   const plain = folderSettings(path, { storage: { encryption: false, prefix: "plain" }, password: undefined });
   const repository = await openRepository(plain);
-  await repository.writeFull(imageOf(new Map([["a", "1"]]), 10, noon), testMaker);
+  await repository.writeFull(createImage(new Map([["a", "1"]]), 10, noon), testWriter);
   await assert.rejects(
     openRepository({ ...plain, storage: { ...plain.storage, encryption: true }, password: "x", create: false }),
     /are not encrypted: set backup\.storage\.encryption to false/,

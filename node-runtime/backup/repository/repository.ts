@@ -7,7 +7,7 @@ import type {
   BackupWriter,
   DeltaContent,
   FullBackupLinks,
-  PlaceOwner,
+  LocationOwner,
   RestoredState,
   RestorePoint,
   RestoreRequest,
@@ -15,14 +15,14 @@ import type {
   StateOwner,
   StoredCoverage,
 } from "../types.ts";
-import { checkStored, gather, only, writeContent } from "./content.ts";
+import { verifyStored, readAll, singleChunk, writeContent } from "./content.ts";
 import { datasetFolder, DatasetWriter, removeUnusedFiles, restoreDatasets } from "./datasets.ts";
 import { encodeEntry, toBlocks } from "./lines.ts";
 import { readCoverage, readOwner, writeCoverage, writeOwner } from "./notes.ts";
-import type { DatasetDirectories, Source } from "./location.ts";
-import { readChanges, readPoint } from "./point.ts";
+import type { DatasetDirectories, RepositoryContext } from "./location.ts";
+import { readChanges, readRestorePoint } from "./point.ts";
 import { RecordReader } from "./record-reader.ts";
-import { encodeRecord, mostRecordBytes, newRecordId, objectNames } from "./record.ts";
+import { encodeRecord, maxRecordBytes, newRecordId, objectNames } from "./record.ts";
 import { findRestorePoint } from "./restore-point.ts";
 import { StateDigest } from "./state-digest.ts";
 import { inTimelineOrder } from "./timelines.ts";
@@ -32,14 +32,14 @@ type Position = FullBackupLinks &
 
 const unlinked: FullBackupLinks = { parent: null, uncountedMilliseconds: 0 };
 
-export class PlacedRepository implements BackupRepository {
+export class ObjectStoreRepository implements BackupRepository {
   readonly place: string;
-  readonly #source: Source;
+  readonly #source: RepositoryContext;
   readonly #records: RecordReader;
   readonly #now: () => number;
   readonly #datasets: DatasetWriter | undefined;
 
-  constructor(source: Source, now: () => number = Date.now, datasets?: DatasetDirectories) {
+  constructor(source: RepositoryContext, now: () => number = Date.now, datasets?: DatasetDirectories) {
     this.place = source.place.description;
     this.#source = source;
     this.#records = new RecordReader(source);
@@ -74,22 +74,22 @@ export class PlacedRepository implements BackupRepository {
     return writeCoverage(this.#source, coverage);
   }
 
-  ownerOf(owner: StateOwner): Promise<PlaceOwner | undefined> {
+  getOwner(owner: StateOwner): Promise<LocationOwner | undefined> {
     return readOwner(this.#source, owner);
   }
 
-  markOwner(owner: PlaceOwner): Promise<void> {
+  markOwner(owner: LocationOwner): Promise<void> {
     return writeOwner(this.#source, owner);
   }
 
-  async endUnfinished(): Promise<void> {
+  async abortUnfinished(): Promise<void> {
     const folders = ["full", "delta", ...(this.#datasets === undefined ? [] : [datasetFolder])];
     for (const folder of folders) await this.#source.place.abortUploads(folder, `${folder}-`);
   }
 
   async has(id: string): Promise<boolean> {
     const record = await this.#source.place.get(objectNames(id).record);
-    if (record !== undefined) await gather(record, mostRecordBytes);
+    if (record !== undefined) await readAll(record, maxRecordBytes);
     return record !== undefined;
   }
 
@@ -101,13 +101,13 @@ export class PlacedRepository implements BackupRepository {
   async find(request: RestoreRequest): Promise<RestorePoint> {
     return findRestorePoint(await this.list(), request, {
       now: new Date(this.#now()),
-      changesOf: (delta) => readChanges(this.#source, delta),
-      coverageOf: (timeline) => readCoverage(this.#source, timeline),
+      readChanges: (delta) => readChanges(this.#source, delta),
+      readCoverage: (timeline) => readCoverage(this.#source, timeline),
     });
   }
 
   open(point: RestorePoint): Promise<RestoredState> {
-    return readPoint(this.#source, point);
+    return readRestorePoint(this.#source, point);
   }
 
   restoreDatasets(point: RestorePoint, locate: (dataset: string) => string, signal?: AbortSignal): Promise<void> {
@@ -153,7 +153,7 @@ export class PlacedRepository implements BackupRepository {
     const files = (await this.#datasets?.scan()) ?? [];
     const stored = await writeContent(source, names.content, blocks);
     try {
-      await checkStored(this.#source, names.content, stored);
+      await verifyStored(this.#source, names.content, stored);
       const datasets = await this.#datasets?.store(files, { timeline, verify: kind === "full", now });
       const tookMilliseconds = Math.max(0, now() - began);
       const owner = { cluster, system, timeline, generation, ancestors, nodeId, version };
@@ -167,7 +167,7 @@ export class PlacedRepository implements BackupRepository {
         ...stored,
         tookMilliseconds,
       };
-      await place.put(names.record, cipher.encrypt(only(encodeRecord(record))));
+      await place.put(names.record, cipher.encrypt(singleChunk(encodeRecord(record))));
       return record;
     } catch (error) {
       // Content without a record is not a backup. If it cannot be removed now, it is listed as a problem.

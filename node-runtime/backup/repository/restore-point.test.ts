@@ -29,8 +29,8 @@ function find(backups: BackupListing, request: RestoreRequest, coverage?: Stored
   });
   return findRestorePoint(backups, request, {
     now,
-    coverageOf: () => Promise.resolve(coverage),
-    changesOf: ({ fromRevision, toRevision, fromTime, toTime }) =>
+    readCoverage: () => Promise.resolve(coverage),
+    readChanges: ({ fromRevision, toRevision, fromTime, toTime }) =>
       ReadableStream.from([write(fromRevision, +fromTime + 1), write(toRevision, +toTime)]),
   });
 }
@@ -145,12 +145,12 @@ test("a time after the last change is covered if nothing has changed up to it", 
   const full = fullRecord(time("13:30"), 230);
   await assertChain(covered({}, listing(early, late, second, third, full)), full);
 
-  const refused = (until: string) => new RegExp(`everything up to 2026-11-21T${until}:00.000Z can be restored`);
-  await assert.rejects(covered({}, all, at("15:00")), refused("14:30"));
-  await assert.rejects(covered({ cluster: "other" }), refused("13:00"));
-  await assert.rejects(covered({ at: new Date(time("12:30")) }), refused("13:00"));
+  const notReached = (until: string) => new RegExp(`everything up to 2026-11-21T${until}:00.000Z can be restored`);
+  await assert.rejects(covered({}, all, at("15:00")), notReached("14:30"));
+  await assert.rejects(covered({ cluster: "other" }), notReached("13:00"));
+  await assert.rejects(covered({ at: new Date(time("12:30")) }), notReached("13:00"));
   await assert.rejects(covered({ revision: 219, storedRevision: 210 }), { code: "backup-uncertain-time" });
-  await assert.rejects(covered({}, listing(early, first, second, late)), refused("12:01"));
+  await assert.rejects(covered({}, listing(early, first, second, late)), notReached("12:01"));
 });
 
 test("rejects ids that do not name a full backup", async () => {

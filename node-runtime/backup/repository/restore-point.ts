@@ -4,18 +4,18 @@ import type { BackupListing, BackupRecord, RestorePoint, RestoreRequest, StoredC
 import {
   type Chain,
   chainUpTo,
-  lastOf,
+  lastBackup,
   longestChain,
   requireNoGap,
   type TimelineListing,
-  unreachable,
+  findUnreachable,
 } from "./chain.ts";
 import { type Cut, resolutionMilliseconds, revisionAt, type TimeSources } from "./point-in-time.ts";
 import { parseRecordId } from "./record.ts";
-import { describeHistory, hasOwner, historiesOf, type History, isFull, isInFuture } from "./timelines.ts";
+import { describeHistory, hasOwner, groupByTimeline, type History, isFull, isInFuture } from "./timelines.ts";
 
 interface Sources extends Omit<TimeSources, "coverage"> {
-  readonly coverageOf: (timeline: string) => Promise<StoredCoverage | undefined>;
+  readonly readCoverage: (timeline: string) => Promise<StoredCoverage | undefined>;
 }
 
 /**
@@ -34,12 +34,12 @@ export async function findRestorePoint(
   if (at !== undefined && revision !== undefined) {
     throw new BackupError("backup-config", "a restore takes a time or a revision, not both");
   }
-  const histories = historiesOf(listing.backups);
+  const histories = groupByTimeline(listing.backups);
   const full = backupId === "latest" ? newestBase(histories, listing, request) : namedBase(listing, request);
-  const own = listingOf(full, histories, listing, request);
-  const isAlone = backupId !== "latest" && at === undefined && revision === undefined;
-  const longest = isAlone ? { full, deltas: [] } : longestChain(full, own.backups);
-  const cut = await cutOf(longest, isAlone ? { backups: [], problems: [] } : own, request, sources);
+  const own = getTimelineListing(full, histories, listing, request);
+  const isFullOnly = backupId !== "latest" && at === undefined && revision === undefined;
+  const longest = isFullOnly ? { full, deltas: [] } : longestChain(full, own.backups);
+  const cut = await findCut(longest, isFullOnly ? { backups: [], problems: [] } : own, request, sources);
   const chain = chainUpTo(longest, cut.revision);
   const misdated = [full, ...chain.deltas].find(({ toTime }) => isInFuture(toTime, sources.now));
   const warnings = misdated
@@ -48,31 +48,36 @@ export async function findRestorePoint(
   return { cluster: full.cluster, system: full.system, ...chain, ...cut, warnings: [...cut.warnings, ...warnings] };
 }
 
-async function cutOf(chain: Chain, listing: TimelineListing, request: RestoreRequest, sources: Sources): Promise<Cut> {
+async function findCut(
+  chain: Chain,
+  listing: TimelineListing,
+  request: RestoreRequest,
+  sources: Sources,
+): Promise<Cut> {
   const { at, revision, copied } = request;
   if (at !== undefined || revision !== undefined) {
-    const note = await sources.coverageOf(chain.full.timeline);
-    const timed = { ...sources, coverage: note !== undefined && hasOwner(note, chain.full) ? note : undefined };
+    const marker = await sources.readCoverage(chain.full.timeline);
+    const timed = { ...sources, coverage: marker !== undefined && hasOwner(marker, chain.full) ? marker : undefined };
     if (at !== undefined) return revisionAt(chain, listing, at, timed);
     if (revision !== undefined) return cutAtRevision(chain, listing, revision, timed);
   }
   if (copied !== true) requireNoGap(chain, listing);
-  const { backups, problems } = unreachable(chain, listing);
+  const { backups, problems } = findUnreachable(chain, listing);
   const skipped = [
     ...problems.map(({ reason }) => reason),
     ...backups.map(({ id }) => `backup ${id} is whole, but changes before it are missing`),
   ];
   const warnings = skipped.map((reason) => (copied === true ? `passed over: ${reason}` : reason));
-  return { revision: lastOf(chain).toRevision, at: lastOf(chain).toTime, warnings };
+  return { revision: lastBackup(chain).toRevision, at: lastBackup(chain).toTime, warnings };
 }
 
 async function cutAtRevision(
   chain: Chain,
   listing: TimelineListing,
   revision: number,
-  { coverage, changesOf }: TimeSources,
+  { coverage, readChanges }: TimeSources,
 ): Promise<Cut> {
-  const last = lastOf(chainUpTo(chain, revision));
+  const last = lastBackup(chainUpTo(chain, revision));
   if (revision > last.toRevision) {
     // Revisions that did not change the state are not in any delta.
     const idleUntil = coverage !== undefined && coverage.storedRevision <= last.toRevision ? coverage.revision : 0;
@@ -84,7 +89,7 @@ async function cutAtRevision(
   }
   if (revision >= last.toRevision) return { revision, at: last.toTime, warnings: [] };
   let at = last.fromTime;
-  for await (const change of changesOf(last)) if (change.revision <= revision) at = new Date(change.at);
+  for await (const change of readChanges(last)) if (change.revision <= revision) at = new Date(change.at);
   return { revision, at, warnings: [] };
 }
 
@@ -114,12 +119,16 @@ function newestBase(all: readonly History[], { problems }: BackupListing, reques
   const broken = problems.find(({ id }) => parseRecordId(id)?.kind === "full");
   if (broken !== undefined) throw new BackupError(broken.code, broken.reason);
   const earliest = histories.findLast(({ backups }) => backups.some(isFull))?.backups.find(isFull);
-  throw new BackupError("backup-not-found", earliest ? tooEarly(earliest, newest, request) : noFullBackup);
+  throw new BackupError("backup-not-found", earliest ? tooEarlyMessage(earliest, newest, request) : noFullBackup);
 }
 
 const noFullBackup = "there is no full backup here: check where backups are stored, or make one";
 
-function tooEarly(earliest: BackupRecord, newest: History | undefined, { at, revision }: RestoreRequest): string {
+function tooEarlyMessage(
+  earliest: BackupRecord,
+  newest: History | undefined,
+  { at, revision }: RestoreRequest,
+): string {
   if (newest !== undefined) {
     return `the newest timeline, ${describeHistory(newest)}, has no full backup; choose an older one, such as ${earliest.timeline}, with --timeline or restore.timeline`;
   }
@@ -166,7 +175,7 @@ function namedBase({ backups, problems }: BackupListing, request: RestoreRequest
   );
 }
 
-function listingOf(
+function getTimelineListing(
   full: BackupRecord,
   histories: readonly History[],
   { problems }: BackupListing,

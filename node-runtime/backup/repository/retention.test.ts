@@ -161,20 +161,20 @@ test("property: keeps all protected backups, and every minute of the PITR window
     for (let age = 0; age * hour <= anyPolicy.deltaRetention; age += 1) {
       const at = new Date(Number(ago(age * hour)) - 1_000 * (pick % 3_600));
       if (Number(now) - Number(at) > anyPolicy.deltaRetention) continue;
-      const before = reached(backups, at);
+      const before = chainAt(backups, at);
       if (before === undefined) continue;
       const first = fulls
         .filter(({ toTime }) => toTime <= at)
         .reduce((one, other) => (one.toTime > other.toTime ? one : other));
       if (Number(first.toTime) < Number(now) - anyPolicy.retention) continue;
-      assert.deepEqual(reached(left, at), before, `${at.toISOString()} can't be restored as before`);
+      assert.deepEqual(chainAt(left, at), before, `${at.toISOString()} can't be restored as before`);
     }
   });
   fc.assert(property, { numRuns: 300 });
 });
 
 /** Returns the backups needed to restore a time, or undefined if it cannot be restored. */
-function reached(backups: readonly BackupRecord[], at: Date): string[] | undefined {
+function chainAt(backups: readonly BackupRecord[], at: Date): string[] | undefined {
   const ordered = listing(...backups).backups;
   const full = ordered.findLast(({ kind, toTime }) => kind === "full" && toTime <= at);
   if (full === undefined) return undefined;

@@ -62,22 +62,22 @@ export function expiredBackups({ backups, problems }: BackupListing, options: Re
   const { policy, now, verified } = options;
   const fulls = backups.filter(isFull);
   const uncounted = uncountedUntil(now, fulls.at(-1), policy.schedule);
-  const ageOf = (full: BackupRecord): number => +now - uncounted - (+full.toTime - full.uncountedMilliseconds);
+  const getAge = (full: BackupRecord): number => +now - uncounted - (+full.toTime - full.uncountedMilliseconds);
   // After a jump, backups with wrong dates would displace daily and weekly ones. Operators get a day to notice the alerts.
   const sinceJump = fulls.findLast((full) => full.uncountedMilliseconds !== uncounted);
-  if (sinceJump !== undefined && ageOf(sinceJump) < dayMilliseconds) return [];
+  if (sinceJump !== undefined && getAge(sinceJump) < dayMilliseconds) return [];
 
   const guaranteed = new Set(fulls.slice(-policy.minimum));
-  const young = fulls.filter((full) => ageOf(full) <= policy.retention);
+  const young = fulls.filter((full) => getAge(full) <= policy.retention);
   const dated = young.filter(({ toTime }) => !isInFuture(toTime, now));
   const periodic = new Set([
-    ...newestOfEach(dated, dayOf, policy.daily),
-    ...newestOfEach(dated, weekOf, policy.weekly),
-    ...newestOfEach(dated, monthOf, policy.monthly),
+    ...newestPerPeriod(dated, toDay, policy.daily),
+    ...newestPerPeriod(dated, toWeek, policy.weekly),
+    ...newestPerPeriod(dated, toMonth, policy.monthly),
   ]);
   // Recovery to the start of the window needs the last full backup before it.
-  const base = fulls.findLast((full) => ageOf(full) >= policy.deltaRetention);
-  const needed = young.filter((full) => full === base || ageOf(full) <= policy.deltaRetention || periodic.has(full));
+  const base = fulls.findLast((full) => getAge(full) >= policy.deltaRetention);
+  const needed = young.filter((full) => full === base || getAge(full) <= policy.deltaRetention || periodic.has(full));
   const kept = fulls.filter((full) => needed.includes(full) || guaranteed.has(full) || full.id === verified);
 
   const windowStart = base === undefined ? 0 : backups.indexOf(base);
@@ -96,40 +96,40 @@ export function expiredBackups({ backups, problems }: BackupListing, options: Re
         );
   return [
     ...backups.filter((backup, index) => !isKept(backup, index)).map(({ id }) => id),
-    ...abandoned(problems, now),
+    ...findAbandoned(problems, now),
   ];
 }
 
 /** Returns the uploads that a node left unfinished more than a day ago. */
-function abandoned(problems: BackupListing["problems"], now: Date): string[] {
+function findAbandoned(problems: BackupListing["problems"], now: Date): string[] {
   const left = problems.filter(({ code }) => code === "backup-unfinished").map(({ id }) => id);
   return left.filter((id) => Number(now) - Number(parseRecordId(id)?.toTime ?? now) > dayMilliseconds);
 }
 
 /** Returns the newest backup from each of the latest `count` periods that have a backup. */
-function newestOfEach(
+function newestPerPeriod(
   fulls: readonly BackupRecord[],
-  periodOf: (time: Date) => string,
+  toPeriod: (time: Date) => string,
   count: number,
 ): readonly BackupRecord[] {
   const newest = new Map<string, BackupRecord>();
   for (const full of fulls.toReversed()) {
-    const period = periodOf(full.toTime);
+    const period = toPeriod(full.toTime);
     if (!newest.has(period)) newest.set(period, full);
   }
   return [...newest.values()].slice(0, count);
 }
 
-function dayOf(time: Date): string {
+function toDay(time: Date): string {
   return time.toISOString().slice(0, 10);
 }
 
 /** Returns the week's Monday. */
-function weekOf(time: Date): string {
+function toWeek(time: Date): string {
   const sinceMonday = (time.getUTCDay() + 6) % 7;
-  return dayOf(new Date(Number(time) - sinceMonday * dayMilliseconds));
+  return toDay(new Date(Number(time) - sinceMonday * dayMilliseconds));
 }
 
-function monthOf(time: Date): string {
+function toMonth(time: Date): string {
   return time.toISOString().slice(0, 7);
 }

@@ -4,13 +4,13 @@ import { formatSize } from "../../common/format-size.ts";
 import { BackupError } from "../errors.ts";
 
 /** The reserve is a tenth of the disk, up to this limit. etcd alone preallocates 64 MB of WAL at a time. */
-const mostReserved = 1024 ** 3;
-const reservedShare = 0.1;
+const maxReservedBytes = 1024 ** 3;
+const reservedFraction = 0.1;
 /** Free space is rechecked after this many bytes, because the node is writing too. */
 const stepBytes = 8 * 1024 ** 2;
 
 /** Guards the reserve while one file is written. */
-export class Room {
+export class DiskReserve {
   readonly #folder: string;
   readonly #dataDirectory: string | undefined;
   #granted = 0;
@@ -27,9 +27,9 @@ export class Room {
   }
 
   async #grant(bytes: number): Promise<number> {
-    if (this.#dataDirectory === undefined || !(await onOneDisk(this.#folder, this.#dataDirectory))) return Infinity;
+    if (this.#dataDirectory === undefined || !(await isSameDisk(this.#folder, this.#dataDirectory))) return Infinity;
     const { bavail, bsize, blocks } = await statfs(this.#folder);
-    const [free, reserved] = [bavail * bsize, Math.min(mostReserved, blocks * bsize * reservedShare)];
+    const [free, reserved] = [bavail * bsize, Math.min(maxReservedBytes, blocks * bsize * reservedFraction)];
     if (free - reserved >= bytes) return Math.min(free - reserved, Math.max(stepBytes, bytes));
     throw new BackupError(
       "backup-storage-full",
@@ -38,7 +38,7 @@ export class Room {
   }
 }
 
-export async function onOneDisk(one: string, other: string): Promise<boolean> {
+export async function isSameDisk(one: string, other: string): Promise<boolean> {
   const [left, right] = await Promise.all([one, other].map((path) => stat(path).catch(() => undefined)));
   return left !== undefined && left.dev === right?.dev;
 }

@@ -7,7 +7,7 @@ import { open, readdir, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { BackupError } from "../errors.ts";
 import { readBlocks } from "../../storage/filesystem-store.ts";
-import { Room } from "./room.ts";
+import { DiskReserve } from "./room.ts";
 
 const prefix = "backup-on-its-way-";
 
@@ -19,12 +19,12 @@ const prefix = "backup-on-its-way-";
 export async function* spooled(
   content: AsyncIterable<Uint8Array>,
   directory: string,
-  room: Pick<Room, "take"> = new Room(directory, directory),
+  reserve: Pick<DiskReserve, "take"> = new DiskReserve(directory, directory),
 ): AsyncGenerator<Uint8Array> {
   const path = join(directory, prefix + randomBytes(6).toString("hex"));
   const rest = content[Symbol.asyncIterator]();
   try {
-    const surplus = await fill(path, rest, room);
+    const surplus = await fill(path, rest, reserve);
     yield* readBlocks(path);
     if (surplus === undefined) return;
     yield surplus;
@@ -39,12 +39,12 @@ export async function* spooled(
 async function fill(
   path: string,
   content: AsyncIterator<Uint8Array>,
-  room: Pick<Room, "take">,
+  reserve: Pick<DiskReserve, "take">,
 ): Promise<Uint8Array | undefined> {
   const file = await open(path, "wx", 0o600);
   try {
     for (let next = await content.next(); next.done !== true; next = await content.next()) {
-      if (!(await hasRoom(room, next.value.length))) return next.value;
+      if (!(await hasSpace(reserve, next.value.length))) return next.value;
       await file.writeFile(next.value);
     }
     return undefined;
@@ -53,9 +53,9 @@ async function fill(
   }
 }
 
-async function hasRoom(room: Pick<Room, "take">, bytes: number): Promise<boolean> {
+async function hasSpace(reserve: Pick<DiskReserve, "take">, bytes: number): Promise<boolean> {
   try {
-    await room.take(bytes);
+    await reserve.take(bytes);
     return true;
   } catch (error) {
     if (error instanceof BackupError) return false;

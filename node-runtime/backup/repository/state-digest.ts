@@ -45,8 +45,8 @@ export class StateDigest {
 
   #addText(text: string): void {
     // UTF-8 takes at most three bytes for one UTF-16 unit.
-    const most = lengthBytes + text.length * 3;
-    if (most > blockBytes) {
+    const maxBytes = lengthBytes + text.length * 3;
+    if (maxBytes > blockBytes) {
       this.#flush();
       const bytes = Buffer.from(text);
       const length = Buffer.allocUnsafe(lengthBytes);
@@ -54,7 +54,7 @@ export class StateDigest {
       this.#hash.update(length).update(bytes);
       return;
     }
-    if (this.#used + most > blockBytes) this.#flush();
+    if (this.#used + maxBytes > blockBytes) this.#flush();
     const length = this.#block.write(text, this.#used + lengthBytes);
     this.#block.writeUInt32BE(length, this.#used);
     this.#used += lengthBytes + length;
@@ -84,7 +84,7 @@ const sectionKeys = 512;
 const sectionBytes = 1024 * 1024;
 
 /** Equal for states with the same keys and values. */
-export interface StateSum {
+export interface StateSummary {
   readonly keys: number;
   /** UTF-8 bytes of keys and values. */
   readonly bytes: number;
@@ -104,7 +104,7 @@ interface Section {
 }
 
 /** Summarizes a state. Entries must be added in key order. */
-export class StateSummer {
+export class StateSummarizer {
   readonly #digest = new StateDigest();
   readonly #cuts: string[] = [];
   bytes = 0;
@@ -127,13 +127,13 @@ export class StateSummer {
     return this.#digest.items;
   }
 
-  finish(): StateSum {
+  finish(): StateSummary {
     return { keys: this.keys, bytes: this.bytes, digest: this.#digest.finish(), cuts: this.#cuts };
   }
 }
 
 /** Returns the sections between the cuts. They cover the entire keyspace, so unexpected keys are found too. */
-export function sectionsOf(cuts: readonly string[]): Section[] {
+export function toSections(cuts: readonly string[]): Section[] {
   return [...cuts, undefined].map((end, index) => ({
     start: cuts[index - 1] ?? "",
     ...(end === undefined ? {} : { end }),
@@ -145,11 +145,11 @@ export async function* allEntries(
   store: { range(options: RangeOptions): Promise<RangeResult> },
   cuts: readonly string[],
 ): AsyncGenerator<readonly StateEntry[], void> {
-  for (const section of sectionsOf(cuts)) yield (await store.range(section)).entries;
+  for (const section of toSections(cuts)) yield (await store.range(section)).entries;
 }
 
-export async function sumOf(pages: AsyncIterable<readonly StateEntry[]>): Promise<StateSum> {
-  const summer = new StateSummer();
-  for await (const entries of pages) summer.add(entries);
-  return summer.finish();
+export async function summarizeState(pages: AsyncIterable<readonly StateEntry[]>): Promise<StateSummary> {
+  const summarizer = new StateSummarizer();
+  for await (const entries of pages) summarizer.add(entries);
+  return summarizer.finish();
 }

@@ -1,5 +1,5 @@
 /** Inspects a backup location without its key. */
-import { openPlace } from "./open.ts";
+import { openObjectStore } from "./open.ts";
 import { TimeoutObjectStore } from "../../storage/timeout-store.ts";
 import type { RepositorySettings } from "./location.ts";
 import { parseRecordId } from "./record.ts";
@@ -15,13 +15,13 @@ export interface LocationSurvey {
 export async function surveyLocation(
   settings: Pick<RepositorySettings, "storage" | "defaults">,
 ): Promise<LocationSurvey> {
-  const place = new TimeoutObjectStore(await openPlace({ ...settings, create: false }));
+  const store = new TimeoutObjectStore(await openObjectStore({ ...settings, create: false }));
   try {
     // This follows a redirect to the bucket's region.
-    await place.prepare(false);
-    const ids = (await place.list("full")).flatMap(({ name }) => /^full\/(.+)\.json$/.exec(name)?.[1] ?? []);
-    return { location: place.description, fullBackups: ids.filter((id) => parseRecordId(id) !== undefined).sort() };
+    await store.prepare(false);
+    const ids = (await store.list("full")).flatMap(({ name }) => /^full\/(.+)\.json$/.exec(name)?.[1] ?? []);
+    return { location: store.description, fullBackups: ids.filter((id) => parseRecordId(id) !== undefined).sort() };
   } finally {
-    await place.close();
+    await store.close();
   }
 }

@@ -65,7 +65,7 @@ function splitLegacy(backups: readonly BackupRecord[]): BackupRecord[] {
 }
 
 /** Returns the newest timeline first. @param backups in timeline order */
-export function historiesOf(backups: readonly BackupRecord[]): History[] {
+export function groupByTimeline(backups: readonly BackupRecord[]): History[] {
   const groups = Map.groupBy(backups, ({ cluster, system, timeline }) => `${cluster} ${system} ${timeline}`);
   return [...groups.values()]
     .flatMap((group) =>
@@ -79,7 +79,7 @@ export function historiesOf(backups: readonly BackupRecord[]): History[] {
 
 /** Returns the generation that a timeline needs to be the newest among these backups, which is its own if it already is. */
 export function nextGeneration(backups: readonly BackupRecord[], timeline: string): number {
-  const [newest, second] = historiesOf(backups);
+  const [newest, second] = groupByTimeline(backups);
   if (newest === undefined) return 1;
   const isNewest = newest.timeline === timeline && second?.generation !== newest.generation;
   return newest.generation + (isNewest ? 0 : 1);

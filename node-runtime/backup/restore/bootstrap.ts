@@ -3,9 +3,9 @@ import type { NodeConfig } from "@quorumkit/schema";
 import { BackupError } from "../errors.ts";
 import { addPassword, openRepository } from "../repository/open.ts";
 import { parseIdentity, readBackupPassword } from "../repository/password.ts";
-import { describeHistory, hasOwner, historiesOf } from "../repository/timelines.ts";
+import { describeHistory, hasOwner, groupByTimeline } from "../repository/timelines.ts";
 import type { BackupRepository, RestorePoint, RestoreRequest } from "../types.ts";
-import { requireOurs, restoreData, type RestoreReport } from "./restore-data.ts";
+import { requireSameOwner, restoreData, type RestoreReport } from "./restore-data.ts";
 import { openSource, type RestoreSource, sourceSettings } from "./source.ts";
 
 type RestoreOption = NonNullable<NodeConfig["restore"]>;
@@ -49,7 +49,9 @@ async function withSource<Result>(
 ): Promise<Result> {
   const { from, region, versionsAt } = restore;
   const source = { from, region, versionsAt: versionsAt === undefined ? undefined : new Date(versionsAt) };
-  const repository = await openSource(config, { ...source, ...secretOf(restore) }).catch(explainPassword(restore));
+  const repository = await openSource(config, { ...source, ...getRestoreSecret(restore) }).catch(
+    explainPassword(restore),
+  );
   try {
     return await work(repository);
   } finally {
@@ -57,7 +59,7 @@ async function withSource<Result>(
   }
 }
 
-function secretOf({ password, recoveryKey }: RestoreOption): RestoreSource {
+function getRestoreSecret({ password, recoveryKey }: RestoreOption): RestoreSource {
   return recoveryKey === undefined ? { password } : { identity: parseIdentity("restore.recovery_key", recoveryKey) };
 }
 
@@ -87,8 +89,8 @@ async function findPoint(
   const request: RestoreRequest = { backupId: "latest", revision, timeline, copied, owner };
   const point = await repository.find(at === "latest" ? request : { ...request, at: new Date(at) });
   // A clone may have a different name.
-  requireOurs(point, { ...owner, cluster: point.cluster }, false);
-  if (timeline === undefined) await refuseRepeat(config, restore, point);
+  requireSameOwner(point, { ...owner, cluster: point.cluster }, false);
+  if (timeline === undefined) await rejectRepeatedRestore(config, restore, point);
   return point;
 }
 
@@ -96,12 +98,12 @@ async function findPoint(
  * `restore` tends to stay in a spec. If the restored cluster later loses its disks, the same option must not silently
  * bring back the old state and hide everything that was written since.
  */
-async function refuseRepeat(config: NodeConfig, restore: RestoreOption, point: RestorePoint): Promise<void> {
-  const repository = await openOwn(config, restore);
+async function rejectRepeatedRestore(config: NodeConfig, restore: RestoreOption, point: RestorePoint): Promise<void> {
+  const repository = await openOwnRepository(config, restore);
   if (repository === undefined) return;
   try {
     const owner = { cluster: config.cluster.name, system: config.system };
-    const [newest] = historiesOf((await repository.list()).backups.filter((backup) => hasOwner(backup, owner)));
+    const [newest] = groupByTimeline((await repository.list()).backups.filter((backup) => hasOwner(backup, owner)));
     if (newest === undefined || !newest.ancestors.includes(point.full.timeline)) return;
     throw new BackupError(
       "backup-other-timeline",
@@ -115,9 +117,9 @@ async function refuseRepeat(config: NodeConfig, restore: RestoreOption, point: R
 }
 
 /** Opens the cluster's own backup location. Returns undefined if it is empty or no available password opens it. */
-async function openOwn(config: NodeConfig, restore: RestoreOption): Promise<BackupRepository | undefined> {
+async function openOwnRepository(config: NodeConfig, restore: RestoreOption): Promise<BackupRepository | undefined> {
   if (!config.backup.enabled) return undefined;
-  for (const source of [secretOf(restore), {}]) {
+  for (const source of [getRestoreSecret(restore), {}]) {
     try {
       return await openRepository(await sourceSettings(config, source));
     } catch (error) {
@@ -133,7 +135,7 @@ async function openOwn(config: NodeConfig, restore: RestoreOption): Promise<Back
  * so that the cluster can continue them. The old password keeps working.
  */
 async function shareKey(config: NodeConfig, restore: RestoreOption, onProgress: (text: string) => void): Promise<void> {
-  const secret = secretOf(restore);
+  const secret = getRestoreSecret(restore);
   if (!config.backup.enabled || (secret.password ?? secret.identity) === undefined) return;
   try {
     const password = await readBackupPassword(config.backup.storage);

@@ -29,8 +29,8 @@ const outputBytes = 16 * 1024 * 1024;
  * @throws BackupError restore-failed if it is not found
  */
 async function locateEtcdutl(etcd: string, environment: Environment = process.env): Promise<string> {
-  const beside = join(dirname(etcd), "etcdutl");
-  if (await isProgram(beside)) return beside;
+  const sibling = join(dirname(etcd), "etcdutl");
+  if (await isProgram(sibling)) return sibling;
   const onPath = await findOnPath("etcdutl", environment);
   if (onPath !== undefined) return onPath;
   throw new BackupError(
@@ -60,7 +60,7 @@ interface SnapshotRestore {
 /** Creates an etcd data directory from a snapshot. @throws BackupError restore-failed with etcdutl's error */
 async function restoreSnapshot(request: SnapshotRestore): Promise<void> {
   const { etcdutl, snapshot, dataDirectory, walDirectory, name, peerUrl, token, bumpRevision, signal } = request;
-  const words = [
+  const args = [
     ...["snapshot", "restore", snapshot, "--data-dir", dataDirectory],
     ...(walDirectory === undefined ? [] : ["--wal-dir", walDirectory]),
     ...["--name", name, "--initial-cluster", `${name}=${peerUrl}`],
@@ -68,7 +68,7 @@ async function restoreSnapshot(request: SnapshotRestore): Promise<void> {
     ...(bumpRevision === undefined ? [] : ["--bump-revision", String(bumpRevision), "--mark-compacted"]),
   ];
   try {
-    await promisify(execFile)(etcdutl, words, {
+    await promisify(execFile)(etcdutl, args, {
       env: { PATH: process.env["PATH"] ?? "" },
       maxBuffer: outputBytes,
       ...(signal === undefined ? {} : { signal }),
@@ -106,21 +106,29 @@ export async function buildEtcd(request: EtcdBuildRequest): Promise<void> {
   await mkdir(work, { recursive: true, mode: 0o700 });
   const snapshot = join(work, "empty.db");
   const binary = await locateEtcd(config.consensus.binary);
-  const place = { binary, quotaBytes: quotaOf(config), directory: join(work, "empty"), signal };
-  const empty = await startPrivateEtcd(place);
+  const options = { binary, quotaBytes: quotaOf(config), directory: join(work, "empty"), signal };
+  const empty = await startPrivateEtcd(options);
   await empty.snapshotTo(snapshot).finally(() => empty.stop());
   const fill = async (store: Store): Promise<void> => {
-    for await (const batch of batchesOf(entries)) {
+    for await (const batch of toBatches(entries)) {
       signal?.throwIfAborted();
       await store.txn({ then: batch });
     }
     await finish(store);
   };
-  await foundOn({ config, directory, walDirectory, snapshot, raiseRevision: revisionBeyond, fill, signal });
+  await bootstrapFromSnapshot({
+    config,
+    directory,
+    walDirectory,
+    snapshot,
+    raiseRevision: revisionBeyond,
+    fill,
+    signal,
+  });
   await rm(work, { recursive: true });
 }
 
-interface FoundingRequest {
+interface SnapshotBootstrap {
   /** Config of the node that will start on the data. */
   readonly config: NodeConfig;
   /** The directory in which `etcd` and `formation.json` are created. */
@@ -137,20 +145,20 @@ interface FoundingRequest {
 }
 
 /** Bootstraps a new single-member cluster from a snapshot. @throws the same errors as {@link buildEtcd} */
-export async function foundOn(request: FoundingRequest): Promise<void> {
+export async function bootstrapFromSnapshot(request: SnapshotBootstrap): Promise<void> {
   const { config, directory, walDirectory, snapshot, raiseRevision, fill, signal } = request;
   const binary = await locateEtcd(config.consensus.binary);
   const etcdutl = await locateEtcdutl(binary.path);
   const work = join(directory, "founding");
-  const [place, filledSnapshot] = [join(work, "filled"), join(work, "filled.db")];
-  await mkdir(place, { recursive: true, mode: 0o700 });
+  const [filledDirectory, filledSnapshot] = [join(work, "filled"), join(work, "filled.db")];
+  await mkdir(filledDirectory, { recursive: true, mode: 0o700 });
   await restoreSnapshot({
-    ...{ etcdutl, signal, snapshot, dataDirectory: join(place, "etcd") },
+    ...{ etcdutl, signal, snapshot, dataDirectory: join(filledDirectory, "etcd") },
     ...{ name: "restore", peerUrl: "http://127.0.0.1:1", token: newToken() },
     bumpRevision: raiseRevision,
   });
   const filled = await startPrivateEtcd({
-    ...{ binary, quotaBytes: quotaOf(config), directory: place, signal },
+    ...{ binary, quotaBytes: quotaOf(config), directory: filledDirectory, signal },
   });
   try {
     await fill(await filled.openStore());
@@ -174,7 +182,7 @@ export async function foundOn(request: FoundingRequest): Promise<void> {
 }
 
 /** Splits entries into transactions within etcd's limits. A single value always fits, because the store rejects larger ones. */
-async function* batchesOf(entries: AsyncIterable<readonly StateEntry[]>): AsyncGenerator<PutOperation[], void> {
+async function* toBatches(entries: AsyncIterable<readonly StateEntry[]>): AsyncGenerator<PutOperation[], void> {
   let batch: PutOperation[] = [];
   let bytes = 0;
   for await (const page of entries) {

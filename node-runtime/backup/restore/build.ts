@@ -13,8 +13,8 @@ import { StoreError } from "../../store/errors.ts";
 import type { Store } from "../../store/store.ts";
 import { BackupError } from "../errors.ts";
 import { branchTimeline, type Origin } from "../identity.ts";
-import { lastOf } from "../repository/chain.ts";
-import { allEntries, type StateSum, StateSummer, sumOf } from "../repository/state-digest.ts";
+import { lastBackup } from "../repository/chain.ts";
+import { allEntries, type StateSummary, StateSummarizer, summarizeState } from "../repository/state-digest.ts";
 import type { RestoredState, StateEntry } from "../types.ts";
 import { buildEtcd } from "./build-etcd.ts";
 
@@ -35,9 +35,9 @@ export interface BuildRequest {
 
 /** Builds the embedded store in `<directory>/store`. @throws StoreError, and errors from SQLite and `finish` */
 async function buildEmbedded({ entries, directory, revisionBeyond, finish, signal }: BuildRequest): Promise<void> {
-  const place = join(directory, "store");
-  await mkdir(place, { recursive: true, mode: 0o700 });
-  const seed = new EmbeddedSeed(join(place, "store.sqlite"), revisionBeyond + 1);
+  const storeDirectory = join(directory, "store");
+  await mkdir(storeDirectory, { recursive: true, mode: 0o700 });
+  const seed = new EmbeddedSeed(join(storeDirectory, "store.sqlite"), revisionBeyond + 1);
   try {
     for await (const page of entries) {
       signal?.throwIfAborted();
@@ -47,7 +47,7 @@ async function buildEmbedded({ entries, directory, revisionBeyond, finish, signa
   } finally {
     seed.close();
   }
-  const store = await openEmbeddedStore({ directory: place });
+  const store = await openEmbeddedStore({ directory: storeDirectory });
   try {
     await finish(store);
   } finally {
@@ -59,7 +59,7 @@ async function buildEmbedded({ entries, directory, revisionBeyond, finish, signa
  * Starts a new timeline and appends the restore to the restored event log. Raft terms restart in a new cluster, so the old
  * election event ids are deleted. Otherwise new elections would be mistaken for old ones.
  */
-export async function noteRestore(store: Store, event: ClusterEvent, origin?: Origin): Promise<void> {
+export async function recordRestore(store: Store, event: ClusterEvent, origin?: Origin): Promise<void> {
   await branchTimeline(store, origin);
   await store.txn({ then: [{ operation: "deleteRange", prefix: `${eventIdsPrefix}election/` }] });
   await new EventLog({ store }).append([event]);
@@ -82,7 +82,7 @@ interface StateBuild {
   readonly signal?: AbortSignal | undefined;
 }
 
-export interface BuiltState extends StateSum {
+export interface BuiltState extends StateSummary {
   /** Revision of the restored state, before the restore event is recorded. */
   readonly revision: number;
 }
@@ -93,9 +93,9 @@ export interface BuiltState extends StateSum {
  */
 export async function buildState(build: StateBuild): Promise<BuiltState> {
   const { state, config, directory, walDirectory, revisionBeyond, signal } = build;
-  const { finish, result } = finisher(build);
+  const { finish, result } = createVerifier(build);
   try {
-    const entries = counted(state.entries(), build.onKeys ?? (() => undefined), finish.source);
+    const entries = withProgress(state.entries(), build.onKeys ?? (() => undefined), finish.source);
     const request = { entries, directory, revisionBeyond, finish: finish.run, signal };
     if (engineOfNode(config) === "etcd") await buildEtcd({ ...request, config, walDirectory });
     else await buildEmbedded(request);
@@ -104,32 +104,32 @@ export async function buildState(build: StateBuild): Promise<BuiltState> {
     await rm(directory, { recursive: true, force: true });
     if (walDirectory !== undefined) await rm(walDirectory, { recursive: true, force: true });
     signal?.throwIfAborted();
-    throw toBackupError(error);
+    throw toRestoreError(error);
   }
 }
 
-function finisher({ state: { point }, config, now, onVerify }: StateBuild) {
-  const source = new StateSummer();
+function createVerifier({ state: { point }, config, now, onVerify }: StateBuild) {
+  const source = new StateSummarizer();
   let built: BuiltState | undefined;
   return {
     finish: {
       source,
-      run: async (store: Parameters<typeof noteRestore>[0]): Promise<void> => {
+      run: async (store: Parameters<typeof recordRestore>[0]): Promise<void> => {
         onVerify?.();
-        const wanted = source.finish();
-        const found = await sumOf(allEntries(store, wanted.cuts));
-        if (found.digest !== wanted.digest) {
+        const expected = source.finish();
+        const found = await summarizeState(allEntries(store, expected.cuts));
+        if (found.digest !== expected.digest) {
           throw new BackupError(
             "restore-mismatch",
             `what was restored is not what ${point.full.id} holds: ${found.keys} keys (${found.digest.slice(0, 12)}) ` +
-              `came back of ${wanted.keys} (${wanted.digest.slice(0, 12)}); nothing was changed. Try again, and look at ` +
+              `came back of ${expected.keys} (${expected.digest.slice(0, 12)}); nothing was changed. Try again, and look at ` +
               "the disk and the memory of this machine if it stays so",
           );
         }
         const { revision } = await store.status();
-        built = { ...wanted, revision };
+        built = { ...expected, revision };
         const { timeline, ancestors } = point.full;
-        const origin = { ancestors: [timeline, ...ancestors], backup: lastOf(point).id };
+        const origin = { ancestors: [timeline, ...ancestors], backup: lastBackup(point).id };
         const event: ClusterEvent = {
           type: "backup-restored",
           id: `backup-restored/${randomBytes(8).toString("hex")}`,
@@ -138,7 +138,7 @@ function finisher({ state: { point }, config, now, onVerify }: StateBuild) {
           backup: point.full.id,
           detail: `${found.keys} keys as of ${point.at.toISOString()} (revision ${point.revision} then, ${revision} now)`,
         };
-        await noteRestore(store, event, origin);
+        await recordRestore(store, event, origin);
       },
     },
     result: (): BuiltState => {
@@ -148,10 +148,10 @@ function finisher({ state: { point }, config, now, onVerify }: StateBuild) {
   };
 }
 
-async function* counted(
+async function* withProgress(
   pages: AsyncIterable<readonly StateEntry[]>,
   onKeys: (keys: number) => void,
-  source: StateSummer,
+  source: StateSummarizer,
 ): AsyncGenerator<readonly StateEntry[], void> {
   for await (const page of pages) {
     source.add(page);
@@ -160,7 +160,7 @@ async function* counted(
   }
 }
 
-export function toBackupError(error: unknown): BackupError {
+export function toRestoreError(error: unknown): BackupError {
   if (error instanceof BackupError) return error;
   const reason = error instanceof Error ? error.message : String(error);
   const code = (error as NodeJS.ErrnoException).code;

@@ -12,7 +12,7 @@ import type { RestorePoint } from "../types.ts";
  * The directories that a restore changes. It keeps the node's peer id, checkpoints, and primary datasets that are not backed
  * up.
  */
-export interface DataPlaces {
+export interface DataPaths {
   readonly dataDirectory: string;
   /** etcd's WAL directory, if it is stored separately. */
   readonly walDirectory: string | undefined;
@@ -20,7 +20,7 @@ export interface DataPlaces {
   readonly recoveryDirectory: string;
 }
 
-export function dataPlacesOf(config: Pick<NodeConfig, "storage" | "recovery">): DataPlaces {
+export function getDataPaths(config: Pick<NodeConfig, "storage" | "recovery">): DataPaths {
   return {
     dataDirectory: config.storage.dataDir,
     walDirectory: config.storage.walDir,
@@ -37,7 +37,7 @@ export const stateNames = ["store", "etcd", "formation.json", "member.json"] as 
 export const walName = "etcd";
 
 /** Returns the paths that show that a node has data here. Empty if it has never run or only lock files exist. */
-export async function findData({ dataDirectory, walDirectory }: DataPlaces): Promise<string[]> {
+export async function findData({ dataDirectory, walDirectory }: DataPaths): Promise<string[]> {
   const found = await Promise.all(
     [
       join(dataDirectory, "store", "store.sqlite"),
@@ -51,11 +51,11 @@ export async function findData({ dataDirectory, walDirectory }: DataPlaces): Pro
 }
 
 /** Returns the paths left behind by interrupted restores. */
-export async function findLeftovers({ dataDirectory, walDirectory }: DataPlaces): Promise<string[]> {
+export async function findLeftovers({ dataDirectory, walDirectory }: DataPaths): Promise<string[]> {
   const directories = [dataDirectory, ...(walDirectory === undefined ? [] : [walDirectory])];
   const names = await Promise.all(
     directories.map(async (directory) =>
-      (await namesIn(directory)).filter((name) => name.startsWith(workPrefix)).map((name) => join(directory, name)),
+      (await listNames(directory)).filter((name) => name.startsWith(workPrefix)).map((name) => join(directory, name)),
     ),
   );
   return names.flat();
@@ -65,7 +65,7 @@ export async function exists(path: string): Promise<boolean> {
   return (await stat(path).catch(ignoreMissing)) !== undefined;
 }
 
-async function namesIn(directory: string): Promise<string[]> {
+async function listNames(directory: string): Promise<string[]> {
   return (await readdir(directory).catch(ignoreMissing)) ?? [];
 }
 
@@ -76,17 +76,17 @@ const inflation = 6;
  * Each engine's fixed overhead, and how many copies of the state are on disk during the build. etcd preallocates 64 MB WAL
  * files, and the private etcd, its snapshot and the new data exist at the same time.
  */
-const needs = {
+const spaceNeeds = {
   embedded: { fixedBytes: 4 * mebibyte, copies: 1.5 },
   etcd: { fixedBytes: 320 * mebibyte, copies: 3 },
 } as const;
 
-export type Engine = keyof typeof needs;
+export type Engine = keyof typeof spaceNeeds;
 
 /** Estimates the peak disk usage of a restore, in bytes. */
-export function roomFor(engine: Engine, { full, deltas }: RestorePoint): number {
+export function estimateSpace(engine: Engine, { full, deltas }: RestorePoint): number {
   const stored = [full, ...deltas].reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
-  const { fixedBytes, copies } = needs[engine];
+  const { fixedBytes, copies } = spaceNeeds[engine];
   return fixedBytes + stored * inflation * copies;
 }
 
@@ -94,24 +94,24 @@ export function roomFor(engine: Engine, { full, deltas }: RestorePoint): number 
  * @param option advice that names the option for this directory
  * @throws BackupError restore-no-room
  */
-export async function requireRoom(directory: string, wantedBytes: number, option: string): Promise<void> {
-  const place = await nearestExisting(directory);
-  const { bavail, bsize } = await statfs(place);
+export async function requireFreeSpace(directory: string, neededBytes: number, option: string): Promise<void> {
+  const existing = await nearestExisting(directory);
+  const { bavail, bsize } = await statfs(existing);
   const free = bavail * bsize;
-  if (free >= wantedBytes) return;
+  if (free >= neededBytes) return;
   throw new BackupError(
     "restore-no-room",
-    `${place} has ${inMebibytes(free)} free, and this takes about ${inMebibytes(wantedBytes)}; make space there, or ${option}`,
+    `${existing} has ${formatMebibytes(free)} free, and this takes about ${formatMebibytes(neededBytes)}; make space there, or ${option}`,
   );
 }
 
 /** Returns the directory, or its nearest existing ancestor. */
 export async function nearestExisting(directory: string): Promise<string> {
-  let place = directory;
-  while (!(await exists(place)) && dirname(place) !== place) place = dirname(place);
-  return place;
+  let existing = directory;
+  while (!(await exists(existing)) && dirname(existing) !== existing) existing = dirname(existing);
+  return existing;
 }
 
-export function inMebibytes(bytes: number): string {
+export function formatMebibytes(bytes: number): string {
   return `${Math.ceil(bytes / mebibyte)} MiB`;
 }

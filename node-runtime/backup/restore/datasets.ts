@@ -6,10 +6,10 @@ import { rm } from "node:fs/promises";
 import { join } from "node:path";
 import type { Dataset } from "@quorumkit/schema/internal/workloads.ts";
 import { BackupError } from "../errors.ts";
-import { lastOf } from "../repository/chain.ts";
+import { lastBackup } from "../repository/chain.ts";
 import { listDatasetEntries } from "../repository/datasets.ts";
 import type { RestorePoint } from "../types.ts";
-import type { SwitchNote } from "./switch.ts";
+import type { SwitchJournal } from "./switch.ts";
 
 interface DatasetPlan {
   /** The datasets in the backup, and all derived datasets. */
@@ -20,7 +20,7 @@ interface DatasetPlan {
 
 /** @throws BackupError if the backup has a dataset that the workload does not declare */
 export function planDatasets(datasets: readonly Dataset[], point: RestorePoint): DatasetPlan {
-  const { id, datasets: snapshot } = lastOf(point);
+  const { id, datasets: snapshot } = lastBackup(point);
   const stored = snapshot?.names ?? [];
   const unknown = stored.find((name) => !datasets.some((dataset) => dataset.name === name));
   if (unknown !== undefined) {
@@ -45,23 +45,23 @@ export async function discardStaged(dataDirectory: string, datasets: readonly Da
 
 /** Extends the switch of the store, so that keys and files change together. The old files of primary datasets are kept. */
 export async function addDatasetMoves(
-  note: SwitchNote,
+  journal: SwitchJournal,
   dataDirectory: string,
   datasets: readonly Dataset[],
   onProgress: (text: string) => void,
 ): Promise<void> {
   const moveEntries = async (from: string, to: string): Promise<number> => {
     const names = await listDatasetEntries(from);
-    for (const name of names) note.moves.push({ from: join(from, name), to: join(to, name) });
+    for (const name of names) journal.moves.push({ from: join(from, name), to: join(to, name) });
     return names.length;
   };
   for (const { name, kind } of datasets) {
     const [directory, staged] = [join(dataDirectory, name), stagingDirectory(dataDirectory, name)];
-    const old = join(directory, `.replaced-${note.at.replace(/[:.]/g, "-")}`);
+    const old = join(directory, `.replaced-${journal.at.replace(/[:.]/g, "-")}`);
     const moved = await moveEntries(directory, old);
     await moveEntries(staged, directory);
-    note.remove.push(staged);
-    if (kind === "derived") note.remove.push(old);
+    journal.remove.push(staged);
+    if (kind === "derived") journal.remove.push(old);
     else if (moved > 0) onProgress(`moving the old files of ${name} to ${old}`);
   }
 }

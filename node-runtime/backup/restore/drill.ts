@@ -9,17 +9,17 @@ import { tryReadText } from "../../common/files.ts";
 import { limitFiles, limitIn } from "../../metrics/memory.ts";
 import { BackupError } from "../errors.ts";
 import type { DrillResult } from "../latest.ts";
-import { lastOf } from "../repository/chain.ts";
-import { sumOf } from "../repository/state-digest.ts";
+import { lastBackup } from "../repository/chain.ts";
+import { summarizeState } from "../repository/state-digest.ts";
 import { isInFuture } from "../repository/timelines.ts";
 import { recoveryDirectory } from "../settings.ts";
 import type { BackupRepository, RestorePoint } from "../types.ts";
 import { buildState, type BuiltState } from "./build.ts";
-import { type Engine, inMebibytes, requireRoom, roomFor } from "./data-places.ts";
+import { type Engine, formatMebibytes, requireFreeSpace, estimateSpace } from "./data-places.ts";
 import { planDatasets } from "./datasets.ts";
 import { freePorts } from "./private-etcd.ts";
-import { compareSamples, embeddedStateAt, etcdStateAt, Samples } from "./read-back.ts";
-import { findOwnPoint, namesOf, revisionBeyond } from "./restore-data.ts";
+import { compareSamples, embeddedStateAt, etcdStateAt, KeySampler } from "./read-back.ts";
+import { findOwnPoint, describePoint, revisionBeyond } from "./restore-data.ts";
 import { lowerPriority, startThrowaway, throwawayConfig } from "./throwaway-node.ts";
 
 interface DrillOptions {
@@ -91,7 +91,7 @@ class Drill {
     const repository = await openRepository();
     const directory = join(base, `${prefix}${process.pid}-${randomBytes(4).toString("hex")}`);
     try {
-      await this.#try(repository, directory);
+      await this.#restoreAndVerify(repository, directory);
     } finally {
       await rm(directory, { recursive: true, force: true });
       await repository.close();
@@ -101,7 +101,7 @@ class Drill {
   report(reason: string | null): DrillReport {
     const { coveredUntil, backupId } = this.#options;
     const [startedAt, stateAt, isLatest] = [this.#startedAt, this.#point?.at, backupId === "latest"];
-    const rpo = stateAt && recoveryPointOf({ startedAt, stateAt, coveredUntil, isLatest }) / 1000;
+    const rpo = stateAt && computeRpo({ startedAt, stateAt, coveredUntil, isLatest }) / 1000;
     const rto = this.#readyMilliseconds === undefined ? null : this.#readyMilliseconds / 1000;
     return {
       result: {
@@ -118,7 +118,7 @@ class Drill {
     };
   }
 
-  async #try(repository: BackupRepository, directory: string): Promise<void> {
+  async #restoreAndVerify(repository: BackupRepository, directory: string): Promise<void> {
     const { config, backupId, timeline, copied, environment, onProgress, signal, now = Date.now } = this.#options;
     const listing = await repository.list();
     const point = await findOwnPoint(config, repository, { backupId, timeline, copied }, false);
@@ -129,20 +129,20 @@ class Drill {
     const [api = 0, client = 0, peer = 0] = await freePorts(3);
     const throwaway = throwawayConfig(config, point, directory, { api, client, peer });
     const engine = engineOfNode(throwaway.config);
-    await requireRoom(
+    await requireFreeSpace(
       directory,
-      roomFor(engine, point) + (lastOf(point).datasets?.bytes ?? 0),
+      estimateSpace(engine, point) + (lastBackup(point).datasets?.bytes ?? 0),
       "name another folder by --dir",
     );
     await requireMemory(engine);
 
-    onProgress(`restoring ${namesOf(point)} into ${directory}`);
+    onProgress(`restoring ${describePoint(point)} into ${directory}`);
     const { dataDir } = throwaway.config.storage;
     await mkdir(dataDir, { recursive: true, mode: 0o700 });
-    const samples = new Samples();
+    const samples = new KeySampler();
     const state = await repository.open(point);
     const built = await buildState({
-      state: { point, entries: () => samples.taking(state.entries()) },
+      state: { point, entries: () => samples.observe(state.entries()) },
       config: throwaway.config,
       directory: dataDir,
       revisionBeyond: revisionBeyond(listing, point),
@@ -162,8 +162,8 @@ class Drill {
       const url = `http://127.0.0.1:${api}`;
       const pages =
         engine === "etcd" ? etcdStateAt(`http://127.0.0.1:${client}`, built) : embeddedStateAt(dataDir, built.revision);
-      const found = await sumOf(pages);
-      if (found.digest !== built.digest) throw mismatch(point, built.keys, found.keys);
+      const found = await summarizeState(pages);
+      if (found.digest !== built.digest) throw mismatchError(point, built.keys, found.keys);
       await compareSamples(url, samples.taken, signal);
     } finally {
       await node.stop();
@@ -171,10 +171,10 @@ class Drill {
   }
 }
 
-function mismatch(point: RestorePoint, wanted: number, found: number): BackupError {
+function mismatchError(point: RestorePoint, expected: number, found: number): BackupError {
   return new BackupError(
     "restore-mismatch",
-    `the restored node does not hold what ${point.full.id} does: ${found} keys of ${wanted}, or other values; ` +
+    `the restored node does not hold what ${point.full.id} does: ${found} keys of ${expected}, or other values; ` +
       "make a new backup, and keep the old ones until a drill passes",
   );
 }
@@ -197,7 +197,7 @@ function isAlive(pid: number): boolean {
   }
 }
 
-interface Recovered {
+interface RpoInputs {
   /** Start of the drill, in milliseconds since the epoch. */
   readonly startedAt: number;
   /** Time of the newest change in the restored state. */
@@ -212,7 +212,7 @@ interface Recovered {
  * Returns the age of the restored state (RPO) in milliseconds. A cluster that has been idle since has no newer changes to
  * lose.
  */
-export function recoveryPointOf({ startedAt, stateAt, coveredUntil, isLatest }: Recovered): number {
+export function computeRpo({ startedAt, stateAt, coveredUntil, isLatest }: RpoInputs): number {
   const times = [stateAt, ...(isLatest && coveredUntil !== null ? [coveredUntil] : [])].map(Number);
   // A time in the future proves nothing and must not count as an RPO of zero.
   const ages = times.map((time) => (isInFuture(time, startedAt) ? time - startedAt : Math.max(0, startedAt - time)));
@@ -230,7 +230,7 @@ export async function requireMemory(engine: Engine, available = availableMemory)
   if (free >= needed) return;
   throw new BackupError(
     "restore-no-room",
-    `a drill takes about ${inMebibytes(needed)} of memory, and ${inMebibytes(Math.max(0, free))} are free; raise the memory limit, ` +
+    `a drill takes about ${formatMebibytes(needed)} of memory, and ${formatMebibytes(Math.max(0, free))} are free; raise the memory limit, ` +
       "or run quorumkit-node drill on another machine",
   );
 }
@@ -238,12 +238,12 @@ export async function requireMemory(engine: Engine, available = availableMemory)
 /** Returns the bytes of memory available on the host and under every cgroup limit of this process. */
 export async function availableMemory(): Promise<number> {
   const files = limitFiles((await tryReadText("/proc/self/cgroup")) ?? "");
-  const left = await Promise.all(files.map(leftInGroup));
+  const left = await Promise.all(files.map(availableInCgroup));
   return Math.min(freemem(), ...left.filter((bytes) => bytes !== undefined));
 }
 
 /** Inactive file cache counts as available, because the kernel reclaims it on demand. */
-async function leftInGroup(limitFile: string): Promise<number | undefined> {
+async function availableInCgroup(limitFile: string): Promise<number | undefined> {
   const limit = limitIn((await tryReadText(limitFile)) ?? "");
   if (limit === undefined) return undefined;
   const group = dirname(limitFile);

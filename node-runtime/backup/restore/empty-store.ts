@@ -8,14 +8,14 @@ import type { NodeConfig } from "@quorumkit/schema";
 import { writeDurably } from "../../cluster/durable-file.ts";
 import { isEventKey } from "../../cluster/keys.ts";
 import type { Store } from "../../store/store.ts";
-import { readLatestBackup } from "../latest.ts";
+import { readBackupStatus } from "../latest.ts";
 import { isExcluded } from "../making/changes.ts";
-import { dataPlacesOf, exists } from "./data-places.ts";
-import { planSwitch, switchData, workPlaces } from "./switch.ts";
+import { getDataPaths, exists } from "./data-places.ts";
+import { planSwitch, switchData, createWorkPaths } from "./switch.ts";
 import { syncDirectories } from "../../common/files.ts";
 
 /** Far more than the bookkeeping of an empty cluster. */
-const mostKeys = 5_000;
+const maxKeys = 5_000;
 
 function markerPath({ storage }: NodeConfig): string {
   return join(storage.dataDir, "empty.json");
@@ -23,8 +23,8 @@ function markerPath({ storage }: NodeConfig): string {
 
 /** Call it once the node has stopped accepting requests. Needs no quorum. @throws StoreError, EtcdError */
 export async function markIfEmpty(config: NodeConfig, store: Pick<Store, "get" | "range">): Promise<void> {
-  if (!config.backup.enabled || (await readLatestBackup(store)).conflict === null) return;
-  const { entries, more } = await store.range({ prefix: "", keysOnly: true, limit: mostKeys, consistency: "stale" });
+  if (!config.backup.enabled || (await readBackupStatus(store)).conflict === null) return;
+  const { entries, more } = await store.range({ prefix: "", keysOnly: true, limit: maxKeys, consistency: "stale" });
   if (more || entries.some(({ key, lease }) => lease === null && !isExcluded(key) && !isEventKey(key))) return;
   await writeDurably(markerPath(config), { at: new Date().toISOString() });
 }
@@ -43,8 +43,8 @@ export async function discardIfEmpty(config: NodeConfig, now: number): Promise<s
   await rm(markerPath(config));
   await syncDirectories([config.storage.dataDir]);
   if (config.restore === undefined) return null;
-  const places = dataPlacesOf(config);
-  const { note, replaced } = await planSwitch(places, workPlaces(places, "embedded"), now);
-  await switchData(places.dataDirectory, note);
+  const paths = getDataPaths(config);
+  const { note, replaced } = await planSwitch(paths, createWorkPaths(paths, "embedded"), now);
+  await switchData(paths.dataDirectory, note);
   return replaced;
 }

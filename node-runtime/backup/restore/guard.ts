@@ -15,9 +15,9 @@ import { notedProcess } from "../../process/process-identity.ts";
 import { processFile } from "../../etcd/leftover.ts";
 import { lockDirectory, type DirectoryLock } from "../../store/embedded/lock.ts";
 import { BackupError } from "../errors.ts";
-import { type DataPlaces, exists, findData, nearestExisting } from "./data-places.ts";
+import { type DataPaths, exists, findData, nearestExisting } from "./data-places.ts";
 
-const askMilliseconds = 2_000;
+const peerTimeoutMilliseconds = 2_000;
 
 /** @throws BackupError backup-config for a node that keeps no state */
 export function requireState({ consensus, node, cluster }: NodeConfig): void {
@@ -36,32 +36,32 @@ export function requireState({ consensus, node, cluster }: NodeConfig): void {
 }
 
 /** @throws BackupError restore-target-in-use */
-export async function requireStopped(places: DataPlaces): Promise<void> {
-  const { dataDirectory } = places;
+export async function requireStopped(paths: DataPaths): Promise<void> {
+  const { dataDirectory } = paths;
   for (const directory of [dataDirectory, join(dataDirectory, "store")]) {
     if (await isLocked(directory)) {
-      const holder = await holderOf(directory);
+      const holder = await readLockHolder(directory);
       throw new BackupError(
         "restore-target-in-use",
         `a node runs on ${dataDirectory}${holder === undefined ? "" : ` (process ${holder})`}; stop it first, and restore then`,
       );
     }
   }
-  const left = (await notedProcess(processFile(dataDirectory)))?.running;
-  if (left === undefined) return;
+  const orphan = (await notedProcess(processFile(dataDirectory)))?.running;
+  if (orphan === undefined) return;
   throw new BackupError(
     "restore-target-in-use",
-    `an etcd still runs on ${dataDirectory} (process ${left.pid}), though its node has ended; stop that process first`,
+    `an etcd still runs on ${dataDirectory} (process ${orphan.pid}), though its node has ended; stop that process first`,
   );
 }
 
 /** @throws BackupError restore-target-in-use */
-export async function requireNoData(places: DataPlaces): Promise<void> {
-  const [first] = await findData(places);
+export async function requireNoData(paths: DataPaths): Promise<void> {
+  const [first] = await findData(paths);
   if (first === undefined) return;
   throw new BackupError(
     "restore-target-in-use",
-    `there is data already (${first}); give --force to move it to ${places.recoveryDirectory} and put the restored data in its place`,
+    `there is data already (${first}); give --force to move it to ${paths.recoveryDirectory} and put the restored data in its place`,
   );
 }
 
@@ -71,8 +71,8 @@ export async function requirePeersStopped(config: NodeConfig, joinToken: string 
   const signer = new PeerSigner({ nodeId: config.node.id, cluster: config.cluster.name, token: joinToken });
   const client = new PeerClient(signer, await readPeerTls(config));
   try {
-    const answers = await askPeers(client, viewOf(config), { timeoutMilliseconds: askMilliseconds });
-    const running = answers.filter(({ outcome }) => outcome.kind === "answered" && outcome.report.state === "member");
+    const responses = await askPeers(client, viewOf(config), { timeoutMilliseconds: peerTimeoutMilliseconds });
+    const running = responses.filter(({ outcome }) => outcome.kind === "answered" && outcome.report.state === "member");
     if (running.length === 0) return;
     const [names, verb] = [running.map(({ id }) => id).join(", "), running.length === 1 ? "runs" : "run"];
     throw new BackupError(
@@ -86,18 +86,18 @@ export async function requirePeersStopped(config: NodeConfig, joinToken: string 
 }
 
 /** @throws BackupError backup-permission */
-export async function requireWritable({ dataDirectory, walDirectory }: DataPlaces): Promise<void> {
+export async function requireWritable({ dataDirectory, walDirectory }: DataPaths): Promise<void> {
   const { R_OK, W_OK, X_OK } = constants;
   for (const [option, directory] of [
     ["storage.data_dir", dataDirectory],
     ["storage.wal_dir", walDirectory],
   ] as const) {
     if (directory === undefined) continue;
-    const place = await nearestExisting(directory);
-    await access(place, R_OK | W_OK | X_OK).catch((error: unknown) => {
+    const existing = await nearestExisting(directory);
+    await access(existing, R_OK | W_OK | X_OK).catch((error: unknown) => {
       throw new BackupError(
         "backup-permission",
-        `${place} can't be written (${(error as NodeJS.ErrnoException).code ?? "unknown"}); give the user that runs this ` +
+        `${existing} can't be written (${(error as NodeJS.ErrnoException).code ?? "unknown"}); give the user that runs this ` +
           `(id ${process.getuid?.() ?? "?"}) the right to, or set ${option} to another directory`,
         { cause: error },
       );
@@ -108,11 +108,11 @@ export async function requireWritable({ dataDirectory, walDirectory }: DataPlace
 /** Locks out nodes and other restores until it is released. */
 interface DataLock extends DirectoryLock {
   /** @throws BackupError restore-target-in-use if a node has started on the empty directory in the meantime */
-  requireAlone(): Promise<void>;
+  requireExclusive(): Promise<void>;
 }
 
 /** @throws BackupError restore-target-in-use */
-export async function lockData({ dataDirectory }: DataPlaces): Promise<DataLock> {
+export async function lockData({ dataDirectory }: DataPaths): Promise<DataLock> {
   const store = join(dataDirectory, "store");
   const locks: DirectoryLock[] = [];
   const release = (): void => {
@@ -123,7 +123,7 @@ export async function lockData({ dataDirectory }: DataPlaces): Promise<DataLock>
     if (await exists(store)) locks.push(lockDirectory(store));
     return {
       release,
-      requireAlone: async () => {
+      requireExclusive: async () => {
         // Probing a lock that this process holds would release it.
         if (locks.length > 1 || !(await exists(store))) return;
         throw new BackupError(
@@ -157,6 +157,6 @@ async function isLocked(directory: string): Promise<boolean> {
 const holder = z.object({ process_id: z.int() });
 
 /** Returns the id of the process that holds or last held a directory's lock. */
-export async function holderOf(directory: string): Promise<number | undefined> {
+export async function readLockHolder(directory: string): Promise<number | undefined> {
   return holder.safeParse(await tryReadJson(join(directory, "holder.json"))).data?.process_id;
 }

@@ -94,10 +94,10 @@ export async function startPrivateEtcd(options: PrivateEtcdOptions): Promise<Pri
 
 /** Writes an etcd snapshot to a new file. */
 export function writeSnapshot(client: EtcdClient, path: string): Promise<void> {
-  return pipeline(blobsOf(client), createWriteStream(path, { flags: "wx", mode: 0o600, flush: true }));
+  return pipeline(snapshotChunks(client), createWriteStream(path, { flags: "wx", mode: 0o600, flush: true }));
 }
 
-async function* blobsOf(client: EtcdClient): AsyncGenerator<Buffer, void> {
+async function* snapshotChunks(client: EtcdClient): AsyncGenerator<Buffer, void> {
   for await (const { blob } of client.snapshot()) yield blob;
 }
 

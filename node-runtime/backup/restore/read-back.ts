@@ -12,7 +12,7 @@ import { toRangeRequest } from "../../store/etcd/convert.ts";
 import { compareKeys } from "../../store/keys.ts";
 import { BackupError } from "../errors.ts";
 import { toPages } from "../repository/lines.ts";
-import { sectionsOf } from "../repository/state-digest.ts";
+import { toSections } from "../repository/state-digest.ts";
 import type { StateEntry } from "../types.ts";
 
 const callMilliseconds = 30_000;
@@ -24,7 +24,7 @@ export async function* etcdStateAt(
 ): AsyncGenerator<readonly StateEntry[], void> {
   const client = new EtcdClient({ endpoints: [clientUrl], timeoutMilliseconds: callMilliseconds });
   try {
-    for (const section of sectionsOf(cuts)) {
+    for (const section of toSections(cuts)) {
       const { kvs } = await client.range({ ...toRangeRequest(section, {}), revision });
       yield kvs.map(({ key, value }) => ({ key: key.toString(), value: value.toString() }));
     }
@@ -50,13 +50,13 @@ export async function* embeddedStateAt(
       }
     }
     const live = database.prepare("SELECT key, value FROM live ORDER BY key").iterate();
-    yield* toPages(merged(live as Iterable<Record<string, unknown>>, before));
+    yield* toPages(mergePrevious(live as Iterable<Record<string, unknown>>, before));
   } finally {
     database.close();
   }
 }
 
-function* merged(
+function* mergePrevious(
   live: Iterable<Record<string, unknown>>,
   before: ReadonlyMap<string, string | null>,
 ): Generator<StateEntry, void> {
@@ -74,10 +74,10 @@ function* merged(
 }
 
 const userPrefix = "kv/";
-const mostSamples = 100;
+const maxSamples = 100;
 
 /** Samples user keys from a stream of entries, evenly spread regardless of the number of keys. */
-export class Samples {
+export class KeySampler {
   #taken: StateEntry[] = [];
   #seen = 0;
   #every = 1;
@@ -86,29 +86,29 @@ export class Samples {
     return this.#taken;
   }
 
-  async *taking(pages: AsyncIterable<readonly StateEntry[]>): AsyncGenerator<readonly StateEntry[], void> {
+  async *observe(pages: AsyncIterable<readonly StateEntry[]>): AsyncGenerator<readonly StateEntry[], void> {
     for await (const page of pages) {
-      for (const entry of page) if (entry.key.startsWith(userPrefix)) this.#look(entry);
+      for (const entry of page) if (entry.key.startsWith(userPrefix)) this.#sample(entry);
       yield page;
     }
   }
 
-  #look(entry: StateEntry): void {
+  #sample(entry: StateEntry): void {
     if (this.#seen % this.#every === 0) this.#taken.push(entry);
     this.#seen += 1;
-    if (this.#taken.length <= mostSamples) return;
+    if (this.#taken.length <= maxSamples) return;
     this.#taken = this.#taken.filter((_entry, index) => index % 2 === 0);
     this.#every *= 2;
   }
 }
 
 /** A node that has just become ready may have no leader for a moment. */
-const patience = retry(
-  handleWhenResult((answer) => (answer as Answer).status === 503),
+const retryPolicy = retry(
+  handleWhenResult((response) => (response as KeyResponse).status === 503),
   { maxAttempts: 8, backoff: new ExponentialBackoff({ initialDelay: 100, maxDelay: 2_000 }) },
 );
 
-interface Answer {
+interface KeyResponse {
   status: number;
   value: unknown;
 }
@@ -116,7 +116,7 @@ interface Answer {
 /** @throws BackupError restore-mismatch, restore-failed */
 export async function compareSamples(url: string, samples: readonly StateEntry[], signal: AbortSignal): Promise<void> {
   for (const { key, value } of samples) {
-    const { status, value: found } = await patience.execute(() => ask(url, key, signal), signal);
+    const { status, value: found } = await retryPolicy.execute(() => fetchKey(url, key, signal), signal);
     if (status === 200 && isDeepStrictEqual(found, JSON.parse(value))) continue;
     if (status === 503) {
       throw new BackupError("restore-failed", `the restored node does not serve: it answers 503 for the key ${key}`);
@@ -128,9 +128,9 @@ export async function compareSamples(url: string, samples: readonly StateEntry[]
   }
 }
 
-async function ask(url: string, key: string, signal: AbortSignal): Promise<Answer> {
+async function fetchKey(url: string, key: string, signal: AbortSignal): Promise<KeyResponse> {
   const path = key.slice(userPrefix.length).split("/").map(encodeURIComponent).join("/");
-  const answer = await fetch(`${url}/api/v1/kv/${path}`, { signal });
-  const { value } = (await answer.json()) as { value?: unknown };
-  return { status: answer.status, value };
+  const response = await fetch(`${url}/api/v1/kv/${path}`, { signal });
+  const { value } = (await response.json()) as { value?: unknown };
+  return { status: response.status, value };
 }

@@ -13,8 +13,8 @@ import type {
   StateEntry,
   StateOwner,
 } from "../types.ts";
-import { buildState, type BuiltState, toBackupError } from "./build.ts";
-import { type DataPlaces, dataPlacesOf, findLeftovers, requireRoom, roomFor } from "./data-places.ts";
+import { buildState, type BuiltState, toRestoreError } from "./build.ts";
+import { type DataPaths, getDataPaths, findLeftovers, requireFreeSpace, estimateSpace } from "./data-places.ts";
 import { addDatasetMoves, discardStaged, planDatasets, stagingDirectory } from "./datasets.ts";
 import {
   lockData,
@@ -24,13 +24,13 @@ import {
   requireStopped,
   requireWritable,
 } from "./guard.ts";
-import { discard, finishSwitch, planSwitch, switchData, workPlaces, type WorkPlaces } from "./switch.ts";
+import { discardWork, finishSwitch, planSwitch, switchData, createWorkPaths, type WorkPaths } from "./switch.ts";
 
 /** More revisions than a cluster creates between a backup and its loss. */
 export const revisionGap = 1_000_000_000;
 
 /** Describes a restore point for messages. */
-export function namesOf({ full, deltas }: RestorePoint): string {
+export function describePoint({ full, deltas }: RestorePoint): string {
   const changes = deltas.length === 1 ? "1 backup of changes" : `${deltas.length} backups of changes`;
   return deltas.length === 0 ? full.id : `${full.id} and ${changes}`;
 }
@@ -39,13 +39,13 @@ export function namesOf({ full, deltas }: RestorePoint): string {
 function requireKnown({ backups, problems }: BackupListing, id: string): void {
   if ([...backups, ...problems].some((backup) => backup.id === id)) return;
   const ids = backups.filter(({ kind }) => kind === "full").map((backup) => backup.id);
-  const close = nearest(id, ids);
-  if (close === undefined) return;
-  throw new BackupError("backup-not-found", `there is no backup ${id}; did you mean ${close}?`);
+  const suggestion = nearest(id, ids);
+  if (suggestion === undefined) return;
+  throw new BackupError("backup-not-found", `there is no backup ${id}; did you mean ${suggestion}?`);
 }
 
 /** @throws BackupError backup-other-cluster */
-export function requireOurs(point: RestorePoint, { cluster, system }: StateOwner, force: boolean): void {
+export function requireSameOwner(point: RestorePoint, { cluster, system }: StateOwner, force: boolean): void {
   if ((point.cluster === cluster && point.system === system) || force) return;
   if (point.cluster === cluster) {
     const message = `${point.full.id} is a backup of the system ${point.system}, and this cluster runs ${system}`;
@@ -68,7 +68,7 @@ export async function findOwnPoint(
   const owner = { cluster: config.cluster.name, system: config.system };
   if (request.backupId !== "latest") requireKnown(await repository.list(), request.backupId);
   const point = await repository.find({ ...request, owner });
-  requireOurs(point, owner, force);
+  requireSameOwner(point, owner, force);
   return point;
 }
 
@@ -113,11 +113,11 @@ export async function restoreData(options: RestoreDataOptions): Promise<RestoreR
   const { config, repository, joinToken, force, onProgress, now = Date.now, signal } = options;
   const begin = performance.now();
   requireState(config);
-  const places = dataPlacesOf(config);
-  await requireWritable(places);
-  await requireStopped(places);
+  const paths = getDataPaths(config);
+  await requireWritable(paths);
+  await requireStopped(paths);
   if (!force) {
-    await requireNoData(places);
+    await requireNoData(paths);
     await requirePeersStopped(config, joinToken);
   }
   onProgress(`looking for the backup in ${repository.place}`);
@@ -128,23 +128,23 @@ export async function restoreData(options: RestoreDataOptions): Promise<RestoreR
     datasets.incomplete === undefined ? [] : [`${datasets.incomplete}; this node keeps those that it has`];
   const point = { ...found, warnings: [...found.warnings, ...warnings] };
   const engine = engineOfNode(config);
-  await requireRoom(places.dataDirectory, roomFor(engine, point), "set storage.data_dir to a larger disk");
+  await requireFreeSpace(paths.dataDirectory, estimateSpace(engine, point), "set storage.data_dir to a larger disk");
   for (const warning of point.warnings) onProgress(warning);
-  onProgress(`restoring ${namesOf(point)}: the state of ${point.at.toISOString()}`);
+  onProgress(`restoring ${describePoint(point)}: the state of ${point.at.toISOString()}`);
 
-  const lock = await lockData(places);
+  const lock = await lockData(paths);
   let replaced: string | null = null;
   try {
-    await clean(places, onProgress);
-    await discardStaged(places.dataDirectory, datasets.replaced);
-    const work = workPlaces(places, engine);
+    await cleanUpPreviousRestore(paths, onProgress);
+    await discardStaged(paths.dataDirectory, datasets.replaced);
+    const work = createWorkPaths(paths, engine);
     await mkdir(work.directory, { mode: 0o700 });
     const state = await openState(repository, point, work);
     const built = await buildState({
       ...{ config, now, signal, ...work },
       state: { point, entries: () => observePages(state.entries(), options.onPage) },
       revisionBeyond: revisionBeyond(listing, point),
-      onKeys: everyNowAndThen((keys) => {
+      onKeys: throttle((keys) => {
         onProgress(`${keys} keys so far`);
       }),
       onVerify: () => {
@@ -154,25 +154,25 @@ export async function restoreData(options: RestoreDataOptions): Promise<RestoreR
     onProgress(`${built.keys} keys are the same (${built.digest.slice(0, 12)})`);
     signal?.throwIfAborted();
     try {
-      const locate = (name: string): string => stagingDirectory(places.dataDirectory, name);
+      const locate = (name: string): string => stagingDirectory(paths.dataDirectory, name);
       await repository.restoreDatasets(point, locate, signal).catch((error: unknown) => {
         signal?.throwIfAborted();
-        throw toBackupError(error);
+        throw toRestoreError(error);
       });
       await options.beforeSwitch?.();
-      await lock.requireAlone();
+      await lock.requireExclusive();
     } catch (error) {
-      await discard(work);
-      await discardStaged(places.dataDirectory, datasets.replaced);
+      await discardWork(work);
+      await discardStaged(paths.dataDirectory, datasets.replaced);
       throw error;
     }
-    const plan = await planSwitch(places, work, now());
-    await addDatasetMoves(plan.note, places.dataDirectory, datasets.replaced, onProgress);
-    await switchData(places.dataDirectory, plan.note);
+    const plan = await planSwitch(paths, work, now());
+    await addDatasetMoves(plan.note, paths.dataDirectory, datasets.replaced, onProgress);
+    await switchData(paths.dataDirectory, plan.note);
     replaced = plan.replaced;
     const tookMilliseconds = Math.round(performance.now() - begin);
     return {
-      ...{ point, built, engine, dataDirectory: places.dataDirectory },
+      ...{ point, built, engine, dataDirectory: paths.dataDirectory },
       ...{ replaced, tookMilliseconds },
     };
   } finally {
@@ -192,24 +192,24 @@ async function* observePages(
   }
 }
 
-async function openState(repository: BackupRepository, point: RestorePoint, work: WorkPlaces) {
+async function openState(repository: BackupRepository, point: RestorePoint, work: WorkPaths) {
   try {
     return await repository.open(point);
   } catch (error) {
-    await discard(work);
+    await discardWork(work);
     throw error;
   }
 }
 
 /** Cleans up after an interrupted restore: completes a committed switch and removes partially built data. */
-async function clean(places: DataPlaces, onProgress: (text: string) => void): Promise<void> {
+async function cleanUpPreviousRestore(paths: DataPaths, onProgress: (text: string) => void): Promise<void> {
   try {
-    if (await finishSwitch(places.dataDirectory)) onProgress("an earlier restore was brought to its end");
+    if (await finishSwitch(paths.dataDirectory)) onProgress("an earlier restore was brought to its end");
   } catch (error) {
     if (error instanceof ForeignDataError) throw new BackupError("restore-failed", error.message, { cause: error });
     throw error;
   }
-  for (const path of await findLeftovers(places)) {
+  for (const path of await findLeftovers(paths)) {
     await rm(path, { recursive: true, force: true });
     onProgress(`removed ${path}, which an earlier restore had left half-made`);
   }
@@ -217,11 +217,11 @@ async function clean(places: DataPlaces, onProgress: (text: string) => void): Pr
 
 const progressMilliseconds = 2_000;
 
-function everyNowAndThen(tell: (keys: number) => void): (keys: number) => void {
+function throttle(report: (keys: number) => void): (keys: number) => void {
   let last = performance.now();
   return (keys) => {
     if (performance.now() - last < progressMilliseconds) return;
     last = performance.now();
-    tell(keys);
+    report(keys);
   };
 }

@@ -40,12 +40,12 @@ export async function runScheduledDrill(options: ScheduledDrillOptions): Promise
   });
   const limit = AbortSignal.any([signal, AbortSignal.timeout(timeoutMilliseconds)]);
   const kills: NodeJS.Timeout[] = [];
-  const end = (): void => {
+  const terminate = (): void => {
     child.kill("SIGTERM");
     kills.push(setTimeout(() => child.kill("SIGKILL"), stopMilliseconds));
   };
-  limit.addEventListener("abort", end, { once: true });
-  if (limit.aborted) end();
+  limit.addEventListener("abort", terminate, { once: true });
+  if (limit.aborted) terminate();
   const problem = await new Promise<string | undefined>((resolve) => {
     child.once("error", (error) => {
       resolve(`the drill could not be started: ${error.message}`);
@@ -54,14 +54,14 @@ export async function runScheduledDrill(options: ScheduledDrillOptions): Promise
       resolve(undefined);
     });
   });
-  limit.removeEventListener("abort", end);
+  limit.removeEventListener("abort", terminate);
   for (const kill of kills) clearTimeout(kill);
   if (problem !== undefined) return failed(problem);
   if (signal.aborted) return failed("the node was stopped while the drill ran");
   if (limit.aborted) return failed(`it took longer than backup.drill.timeout (${timeoutMilliseconds / 1000} s)`);
-  return resultIn(out) ?? failed(failureReason(errors, child));
+  return parseResult(out) ?? failed(failureReason(errors, child));
 }
 
-function resultIn(text: string): DrillResult | undefined {
+function parseResult(text: string): DrillResult | undefined {
   return z.object({ result: drillResult }).safeParse(parseJson(text)).data?.result;
 }

@@ -11,8 +11,8 @@ import { z } from "zod";
 import { ForeignDataError } from "../../cluster/claim.ts";
 import { writeDurably } from "../../cluster/durable-file.ts";
 import {
-  type DataPlaces,
-  dataPlacesOf,
+  type DataPaths,
+  getDataPaths,
   exists,
   findData,
   findLeftovers,
@@ -22,33 +22,33 @@ import {
 } from "./data-places.ts";
 import { ignoreMissing, syncDirectories } from "../../common/files.ts";
 
-const noteFile = z.object({
+const journalSchema = z.object({
   at: z.iso.datetime(),
   moves: z.array(z.object({ from: z.string(), to: z.string() })),
   /** Paths to remove after all moves. */
   remove: z.array(z.string()),
 });
 
-export type SwitchNote = z.infer<typeof noteFile>;
+export type SwitchJournal = z.infer<typeof journalSchema>;
 
-function notePath(dataDirectory: string): string {
+function journalPath(dataDirectory: string): string {
   return join(dataDirectory, "restore.json");
 }
 
 export function isSwitchPending(dataDirectory: string): Promise<boolean> {
-  return exists(notePath(dataDirectory));
+  return exists(journalPath(dataDirectory));
 }
 
 /** Performs all moves or none. The data must not be in use. @throws EtcdError if the journal cannot be written */
-export async function switchData(dataDirectory: string, note: SwitchNote): Promise<void> {
-  await scheduleSwitch(dataDirectory, note);
+export async function switchData(dataDirectory: string, journal: SwitchJournal): Promise<void> {
+  await scheduleSwitch(dataDirectory, journal);
   await finishSwitch(dataDirectory);
 }
 
 /** Only records the moves. The node performs them at its next start, so it may still be running now. */
-export async function scheduleSwitch(dataDirectory: string, note: SwitchNote): Promise<void> {
-  for (const { to } of note.moves) await mkdir(dirname(to), { recursive: true, mode: 0o700 });
-  await writeDurably(notePath(dataDirectory), note);
+export async function scheduleSwitch(dataDirectory: string, journal: SwitchJournal): Promise<void> {
+  for (const { to } of journal.moves) await mkdir(dirname(to), { recursive: true, mode: 0o700 });
+  await writeDurably(journalPath(dataDirectory), journal);
 }
 
 /**
@@ -57,17 +57,17 @@ export async function scheduleSwitch(dataDirectory: string, note: SwitchNote): P
  * @throws ForeignDataError if the journal is corrupted
  */
 export async function finishSwitch(dataDirectory: string): Promise<boolean> {
-  const note = await readNote(dataDirectory);
-  if (note === undefined) return false;
-  for (const { from, to } of note.moves) {
+  const journal = await readJournal(dataDirectory);
+  if (journal === undefined) return false;
+  for (const { from, to } of journal.moves) {
     // Old data is moved to new names, so an existing target means that this move is already done.
     if ((await exists(to)) || !(await exists(from))) continue;
     // A restore and a starting node may finish the switch concurrently.
     await rename(from, to).catch(ignoreMissing);
     await syncDirectories([dirname(to), dirname(from)]);
   }
-  for (const path of note.remove) await rm(path, { recursive: true, force: true });
-  await rm(notePath(dataDirectory), { force: true });
+  for (const path of journal.remove) await rm(path, { recursive: true, force: true });
+  await rm(journalPath(dataDirectory), { force: true });
   await syncDirectories([dataDirectory]);
   return true;
 }
@@ -76,22 +76,24 @@ export async function finishSwitch(dataDirectory: string): Promise<boolean> {
  * Runs before a node starts. Completes a committed restore. If a restore was interrupted before its commit, prevents the
  * node from starting without the intended data. @throws ForeignDataError
  */
-export async function settleRestore(config: Pick<NodeConfig, "storage" | "recovery" | "restore">): Promise<void> {
-  const places = dataPlacesOf(config);
-  await finishSwitch(places.dataDirectory);
+export async function recoverPendingRestore(
+  config: Pick<NodeConfig, "storage" | "recovery" | "restore">,
+): Promise<void> {
+  const paths = getDataPaths(config);
+  await finishSwitch(paths.dataDirectory);
   // The node restores again, which removes the leftovers.
   if (config.restore !== undefined) return;
-  const [left] = await findLeftovers(places);
-  if (left === undefined || (await findData(places)).length > 0) return;
+  const [leftover] = await findLeftovers(paths);
+  if (leftover === undefined || (await findData(paths)).length > 0) return;
   throw new ForeignDataError(
-    `a restore to ${places.dataDirectory} has not come to its end, and there is no other data: run restore-data again, or remove ${left} to have the node begin without`,
+    `a restore to ${paths.dataDirectory} has not come to its end, and there is no other data: run restore-data again, or remove ${leftover} to have the node begin without`,
   );
 }
 
-async function readNote(dataDirectory: string): Promise<SwitchNote | undefined> {
-  const path = notePath(dataDirectory);
+async function readJournal(dataDirectory: string): Promise<SwitchJournal | undefined> {
+  const path = journalPath(dataDirectory);
   try {
-    return noteFile.parse(JSON.parse(await readFile(path, "utf8")));
+    return journalSchema.parse(JSON.parse(await readFile(path, "utf8")));
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === "ENOENT") return undefined;
     throw new ForeignDataError(
@@ -109,52 +111,52 @@ async function onSameDisk(left: string, right: string): Promise<boolean> {
 }
 
 /** The directories in which the new data is built. They are on the same disks as its final paths. */
-export interface WorkPlaces {
+export interface WorkPaths {
   readonly directory: string;
   readonly walDirectory: string | undefined;
 }
 
 /** Returns new, unused paths. */
-export function workPlaces({ dataDirectory, walDirectory }: DataPlaces, engine: "embedded" | "etcd"): WorkPlaces {
+export function createWorkPaths({ dataDirectory, walDirectory }: DataPaths, engine: "embedded" | "etcd"): WorkPaths {
   const name = workPrefix + randomBytes(6).toString("hex");
-  const ownLog = engine === "etcd" && walDirectory !== undefined;
+  const separateWal = engine === "etcd" && walDirectory !== undefined;
   return {
     directory: join(dataDirectory, name),
-    walDirectory: ownLog ? join(walDirectory, name) : undefined,
+    walDirectory: separateWal ? join(walDirectory, name) : undefined,
   };
 }
 
 /** @returns the moves, and the future path of the old data (null if there is none) */
 export async function planSwitch(
-  places: DataPlaces,
-  work: WorkPlaces,
+  paths: DataPaths,
+  work: WorkPaths,
   now: number,
-): Promise<{ note: SwitchNote; replaced: string | null }> {
-  const { dataDirectory, walDirectory, recoveryDirectory } = places;
+): Promise<{ note: SwitchJournal; replaced: string | null }> {
+  const { dataDirectory, walDirectory, recoveryDirectory } = paths;
   const at = new Date(now).toISOString();
   const name = `replaced-${at.replace(/[:.]/g, "-")}`;
   await mkdir(recoveryDirectory, { recursive: true, mode: 0o700 });
   // A rename cannot cross file systems.
-  const near = (await onSameDisk(dataDirectory, recoveryDirectory))
+  const parent = (await onSameDisk(dataDirectory, recoveryDirectory))
     ? recoveryDirectory
     : join(dataDirectory, "recovery");
-  const replaced = join(near, name);
-  const moves: SwitchNote["moves"] = [];
+  const replaced = join(parent, name);
+  const moves: SwitchJournal["moves"] = [];
   const add = async (from: string, to: string): Promise<void> => {
     if (await exists(from)) moves.push({ from, to });
   };
   for (const file of stateNames) await add(join(dataDirectory, file), join(replaced, file));
   if (walDirectory !== undefined) await add(join(walDirectory, walName), join(walDirectory, `${walName}-${name}`));
-  const any = moves.length > 0;
+  const hasOldData = moves.length > 0;
   for (const file of stateNames) await add(join(work.directory, file), join(dataDirectory, file));
   if (walDirectory !== undefined && work.walDirectory !== undefined) {
     await add(work.walDirectory, join(walDirectory, walName));
   }
-  return { note: { at, moves, remove: [work.directory] }, replaced: any ? replaced : null };
+  return { note: { at, moves, remove: [work.directory] }, replaced: hasOldData ? replaced : null };
 }
 
 /** Removes partially built data. */
-export async function discard({ directory, walDirectory }: WorkPlaces): Promise<void> {
+export async function discardWork({ directory, walDirectory }: WorkPaths): Promise<void> {
   await rm(directory, { recursive: true, force: true });
   if (walDirectory !== undefined) await rm(walDirectory, { recursive: true, force: true });
 }

@@ -21,7 +21,7 @@ export const nodeCommand = fileURLToPath(
   ),
 );
 const stopMilliseconds = 20_000;
-const keptErrors = 16_000;
+const maxStderrCharacters = 16_000;
 
 interface ThrowawayNode {
   /** Resolves when the node logs that it is ready. @throws BackupError restore-failed if it exits first */
@@ -35,15 +35,15 @@ export async function startThrowaway(
   environment: Readonly<Record<string, string | undefined>>,
 ): Promise<ThrowawayNode> {
   const prefix = await launcherFor(process.execPath, process.env);
-  const words = [...prefix, process.execPath, nodeCommand, "start", "--config", configFile];
-  const [program = process.execPath] = words;
-  const child = spawn(program, words.slice(1), {
+  const args = [...prefix, process.execPath, nodeCommand, "start", "--config", configFile];
+  const [program = process.execPath] = args;
+  const child = spawn(program, args.slice(1), {
     env: { PATH: environment["PATH"], HOME: environment["HOME"], QUORUMKIT_ETCD: environment["QUORUMKIT_ETCD"] },
     stdio: ["ignore", "pipe", "pipe"],
   });
   let errors = "";
   child.stderr.setEncoding("utf8").on("data", (text: string) => {
-    errors = (errors + text).slice(-keptErrors);
+    errors = (errors + text).slice(-maxStderrCharacters);
   });
   const lines = createInterface(child.stdout);
   const ready = new Promise<void>((resolve) => {
@@ -57,16 +57,16 @@ export async function startThrowaway(
     ready: async (signal) => {
       signal.throwIfAborted();
       const waiting = new AbortController();
-      const early = ended.then(() => {
+      const exitedEarly = ended.then(() => {
         throw new BackupError("restore-failed", `the restored node did not start: ${failureReason(errors, child)}`);
       });
-      const given = once(signal, "abort", { signal: waiting.signal }).then(() => {
+      const aborted = once(signal, "abort", { signal: waiting.signal }).then(() => {
         signal.throwIfAborted();
       });
       // Ignore rejections from the promises that lose the race.
-      for (const promise of [early, given]) promise.catch(() => undefined);
+      for (const promise of [exitedEarly, aborted]) promise.catch(() => undefined);
       try {
-        await Promise.race([ready, early, given]);
+        await Promise.race([ready, exitedEarly, aborted]);
       } finally {
         waiting.abort();
       }

@@ -1,7 +1,7 @@
 /** Applies the `restore` option during startup. The node is not ready and serves nothing until it completes. */
 import type { NodeConfig } from "@quorumkit/schema";
 import { discardIfEmpty, willDiscard } from "../../backup/restore/empty-store.ts";
-import { isSwitchPending, settleRestore } from "../../backup/restore/switch.ts";
+import { isSwitchPending, recoverPendingRestore } from "../../backup/restore/switch.ts";
 import type { NodeParts } from "../assemble.ts";
 
 /** Whether {@link prepareDataDirectory} is going to move the node's present data aside. */
@@ -11,7 +11,7 @@ export async function willReplaceData(config: NodeConfig): Promise<boolean> {
 
 /** Finishes an interrupted restore, and moves an empty store aside for a new one. @throws ForeignDataError */
 export async function prepareDataDirectory({ deps: { config, log, now } }: NodeParts): Promise<void> {
-  await settleRestore(config.current);
+  await recoverPendingRestore(config.current);
   const movedTo = await discardIfEmpty(config.current, now());
   if (movedTo !== null) log.warn({ moved_to: movedTo }, "the store has no data and restore is set; it was moved aside");
 }

@@ -9,7 +9,7 @@ test("the session token comes from the same source as the access key", async (t)
     const original = process.env;
     process.env = { AWS_EC2_METADATA_DISABLED: "true", ...environment };
     try {
-      await (await s3.place(storage)).prepare(false);
+      await (await s3.objectStore(storage)).prepare(false);
     } finally {
       process.env = original;
     }
@@ -33,7 +33,7 @@ test("a reader follows a region redirect once, and a writer does not follow it",
     redirects += 1;
     sendError(response.setHeader("x-amz-bucket-region", "us-east-2"), 301, "PermanentRedirect");
   };
-  const reader = await s3.place({ region: "us-west-2" }, { create: false });
+  const reader = await s3.objectStore({ region: "us-west-2" }, { create: false });
   assert.equal(await reader.prepare(false), true);
   assert.equal((await reader.list("full")).length, 1);
   assert.equal(redirects, 1);
@@ -47,7 +47,7 @@ test("a listing may omit KeyCount and start with an empty page", async (t) => {
     const more = "<IsTruncated>true</IsTruncated><NextContinuationToken>2</NextContinuationToken>";
     response.end(`<ListBucketResult>${more}</ListBucketResult>`);
   };
-  const place = await s3.place();
+  const place = await s3.objectStore();
   assert.equal(await place.prepare(false), false);
   s3.store("full/x.data", Buffer.from("x"));
   assert.equal(await place.prepare(false), true);
@@ -60,7 +60,7 @@ test("deleting a missing object succeeds, but deleting from a missing bucket fai
   s3.intercept = (_request, response) => {
     sendError(response, 404, code);
   };
-  const place = await s3.place();
+  const place = await s3.objectStore();
   await place.remove("full/x.json");
   code = "NoSuchBucket";
   await assert.rejects(place.remove("full/x.json"), { code: "backup-config" });

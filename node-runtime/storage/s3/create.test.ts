@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { checkPlace } from "../../backup/repository/check.ts";
+import { checkLocation } from "../../backup/repository/check.ts";
 import { MockS3, sendError } from "../../backup/repository/testing/mock-s3.ts";
-import { imageOf, testMaker } from "../../backup/repository/testing/fixtures.ts";
+import { createImage, testWriter } from "../../backup/repository/testing/fixtures.ts";
 
 const services = {
   supports: () => undefined,
@@ -16,7 +16,7 @@ for (const [behavior, intercept] of Object.entries(services)) {
   test(`exactly one concurrent writer creates an object if the service ${behavior} If-None-Match`, async (t) => {
     const s3 = await MockS3.start(t);
     s3.intercept = intercept;
-    const places = await Promise.all([0, 1, 2].map(() => s3.place()));
+    const places = await Promise.all([0, 1, 2].map(() => s3.objectStore()));
     const created = await Promise.all(places.map((place, index) => place.putIfAbsent("key", Buffer.from([index]))));
     assert.equal(created.filter(Boolean).length, 1);
     assert.deepEqual([...s3.objects.keys()], ["key"]);
@@ -26,7 +26,7 @@ for (const [behavior, intercept] of Object.entries(services)) {
   test(`the check passes and leaves nothing if the service ${behavior} If-None-Match`, async (t) => {
     const s3 = await MockS3.start(t);
     s3.intercept = intercept;
-    const { warnings, leftovers } = await checkPlace(s3.settings());
+    const { warnings, leftovers } = await checkLocation(s3.settings());
     assert.match(warnings.join("\n"), behavior === "supports" ? /^$/ : /^.*does not support conditional writes.*$/);
     assert.deepEqual([leftovers, s3.objects.size], [undefined, 0]);
     assert.ok(s3.requests.some(({ headers }) => "range" in headers && "if-match" in headers));
@@ -35,7 +35,7 @@ for (const [behavior, intercept] of Object.entries(services)) {
 
 test("a writer does not overwrite the key while a slow writer holds the lock", async (t) => {
   const s3 = await MockS3.start(t);
-  const [slow, fast] = [await s3.place(), await s3.place()];
+  const [slow, fast] = [await s3.objectStore(), await s3.objectStore()];
   const backedOff = Promise.withResolvers<undefined>();
   let second: Promise<boolean> | undefined;
   s3.intercept = async (request) => {
@@ -53,7 +53,7 @@ test("the lock of a crashed writer blocks others until it expires", async (t) =>
   const s3 = await MockS3.start(t);
   s3.intercept = services.rejects;
   t.mock.method(Math, "random", () => 0);
-  const place = await s3.place();
+  const place = await s3.objectStore();
   s3.store("key.lock-crashed", Buffer.from("lock"));
   await assert.rejects(place.putIfAbsent("key", Buffer.from("x")), {
     message: /^cannot lock key .* after 10 minutes$/,
@@ -66,7 +66,7 @@ test("encrypted backups work without conditional writes", async (t) => {
   const s3 = await MockS3.start(t);
   s3.intercept = services.rejects;
   const writer = await s3.repository({ encryption: true });
-  const full = await writer.writeFull(imageOf(new Map([["kv/a", "one"]]), 1, new Date()), testMaker);
+  const full = await writer.writeFull(createImage(new Map([["kv/a", "one"]]), 1, new Date()), testWriter);
   const reader = await s3.repository({ encryption: true }, { create: false });
   assert.deepEqual(await reader.list(), { backups: [full], problems: [] });
 });

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
 import type { ServerResponse } from "node:http";
 import { describe, test, type TestContext } from "node:test";
-import { etagOf, MockS3, type S3Request, sendError } from "../../backup/repository/testing/mock-s3.ts";
+import { computeEtag, MockS3, type S3Request, sendError } from "../../backup/repository/testing/mock-s3.ts";
 
 const name = "full/x.data";
 const content = randomBytes(10_000);
@@ -22,13 +22,13 @@ async function read(t: TestContext, { drops, onResume }: Scenario): Promise<{ by
   s3.intercept = (request, response) => {
     const start = (s3.requests.length - 1) * 1_000;
     if (s3.requests.length > drops) return onResume?.(request, response, s3);
-    const headers = { etag: etagOf(content), "content-length": content.length - start };
+    const headers = { etag: computeEtag(content), "content-length": content.length - start };
     const range = start === 0 ? {} : { "content-range": `bytes ${start}-9999/10000` };
     unfinished = response.writeHead(start === 0 ? 200 : 206, { ...headers, ...range });
     return response.write(content.subarray(start, start + 1_000));
   };
   let bytes = Buffer.alloc(0);
-  for await (const block of (await (await s3.place()).get(name)) ?? []) {
+  for await (const block of (await (await s3.objectStore()).get(name)) ?? []) {
     bytes = Buffer.concat([bytes, block]);
     if (bytes.length % 1_000 === 0) unfinished?.destroy();
   }

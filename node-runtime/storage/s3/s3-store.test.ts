@@ -5,7 +5,7 @@ import { createServer, type IncomingHttpHeaders } from "node:http";
 import type { AddressInfo } from "node:net";
 import { test, type TestContext } from "node:test";
 import { openS3Store } from "./s3-store.ts";
-import { only } from "../../backup/repository/content.ts";
+import { singleChunk } from "../../backup/repository/content.ts";
 import type { ObjectStore } from "../object-store.ts";
 import { backupStoreOwner } from "../../backup/repository/location.ts";
 
@@ -34,7 +34,7 @@ async function bucketAt(
 }
 
 const checksum = "x-amz-checksum-crc32";
-const write = (place: ObjectStore): Promise<void> => place.put("full/x.data", only(Buffer.from("content")));
+const write = (place: ObjectStore): Promise<void> => place.put("full/x.data", singleChunk(Buffer.from("content")));
 
 test("writes without checksums to a service that rejects them", async (t) => {
   const refuse = (headers: IncomingHttpHeaders): [number, string, string] | undefined =>

@@ -24,7 +24,7 @@ test("the view selects the version of its time, across pages and equal timestamp
     );
   const seen: string[] = [];
   for (const time of [9, 10, 20, 30, 40]) {
-    const view = await s3.place({}, { versionsAt: at(time) });
+    const view = await s3.objectStore({}, { versionsAt: at(time) });
     seen.push((await view.list("full")).map(({ tag }) => tag).join());
   }
   assert.deepEqual(seen, ["", "v1", "", "v3", ""]);

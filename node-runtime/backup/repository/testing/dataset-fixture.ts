@@ -5,10 +5,10 @@ import type { TestContext } from "node:test";
 import { folderFor } from "../../../../test/support/temporary.ts";
 import { FilesystemObjectStore } from "../../../storage/filesystem-store.ts";
 import type { BackupRecord, BackupRepository, BackupWriter } from "../../types.ts";
-import { cipherOf, newKey } from "../cipher.ts";
+import { createCipher, generateKey } from "../cipher.ts";
 import { backupStoreOwner } from "../location.ts";
-import { PlacedRepository } from "../repository.ts";
-import { deltaOf, imageOf, testMaker } from "./fixtures.ts";
+import { ObjectStoreRepository } from "../repository.ts";
+import { createDelta, createImage, testWriter } from "./fixtures.ts";
 
 export async function writeFiles(directory: string, files: Record<string, string>): Promise<void> {
   for (const [path, content] of Object.entries(files)) {
@@ -33,8 +33,8 @@ export class DatasetFixture {
   readonly data: string;
   readonly location: string;
   repository: BackupRepository;
-  writer: BackupWriter = testMaker;
-  readonly #cipher = cipherOf(newKey());
+  writer: BackupWriter = testWriter;
+  readonly #cipher = createCipher(generateKey());
   #revision = 10;
 
   constructor(t: TestContext) {
@@ -46,17 +46,17 @@ export class DatasetFixture {
   /** Opens the same location, as a restarted node does. */
   open(names: readonly string[] = ["blobs"]): BackupRepository {
     const place = new FilesystemObjectStore(backupStoreOwner, this.location);
-    return new PlacedRepository({ place, cipher: this.#cipher }, Date.now, { directory: this.data, names });
+    return new ObjectStoreRepository({ place, cipher: this.#cipher }, Date.now, { directory: this.data, names });
   }
 
   backUpFully(): Promise<BackupRecord> {
     this.#revision += 1;
-    return this.repository.writeFull(imageOf(new Map([["kv/a", "1"]]), this.#revision, new Date()), this.writer);
+    return this.repository.writeFull(createImage(new Map([["kv/a", "1"]]), this.#revision, new Date()), this.writer);
   }
 
   /** Covers two revisions. */
   backUpIncrementally(): Promise<BackupRecord> {
-    const delta = deltaOf(this.#revision + 1, new Date(Date.now() - 2_000), [[["kv/a", "2"]], [["kv/a", "3"]]]);
+    const delta = createDelta(this.#revision + 1, new Date(Date.now() - 2_000), [[["kv/a", "2"]], [["kv/a", "3"]]]);
     this.#revision += 2;
     return this.repository.writeDelta(delta, this.writer);
   }

@@ -5,7 +5,7 @@ import type {
   BackupRecord,
   BackupWriter,
   DeltaContent,
-  SeenChanges,
+  ChangeBatch,
   StateChange,
   StateEntry,
   StateImage,
@@ -17,7 +17,7 @@ import { inTimelineOrder } from "../timelines.ts";
 
 export const testTimeline = { timeline: "00000000000000a1", generation: 1, ancestors: [] };
 
-export const testMaker: BackupWriter = {
+export const testWriter: BackupWriter = {
   ...testTimeline,
   cluster: "orders",
   system: "coordinator",
@@ -46,7 +46,7 @@ export function folderSettings(
 }
 
 /** Returns an image of a map, in pages of a few entries. */
-export function imageOf(state: ReadonlyMap<string, string>, revision: number, at: Date): StateImage {
+export function createImage(state: ReadonlyMap<string, string>, revision: number, at: Date): StateImage {
   const entries = sortedEntries(state);
   return {
     revision,
@@ -67,26 +67,26 @@ export function sortedEntries(state: ReadonlyMap<string, string>): StateEntry[] 
 /** If `earliest` is omitted, the time is exact. */
 export type TestChange = Omit<StateChange, "earliest"> & Partial<StateChange>;
 
-export function asSeen({ revision, at, earliest = at, changes }: TestChange): SeenChanges {
+export function toChangeBatch({ revision, at, earliest = at, changes }: TestChange): ChangeBatch {
   const lines = new ChangeLines(revision, at);
-  lines.stamp(at, earliest);
+  lines.setTimes(at, earliest);
   for (const { key, value } of changes) lines.add(revision, key, value);
   return lines;
 }
 
 /** Decodes a batch the way a restore does. */
-export function changesIn({ texts }: SeenChanges): StateChange[] {
+export function decodeBatch({ texts }: ChangeBatch): StateChange[] {
   return texts.join("").split("\n").slice(0, -1).map(decodeChange);
 }
 
 export function encodedChanges(changes: Iterable<TestChange>): EncodedChanges {
   const encoded = new EncodedChanges();
-  for (const change of changes) encoded.add(change.changes.length > 0 ? asSeen(change) : emptyLine(change));
+  for (const change of changes) encoded.add(change.changes.length > 0 ? toChangeBatch(change) : emptyLine(change));
   return encoded;
 }
 
 /** The format allows a line without changes, although no node writes one. */
-function emptyLine({ revision, at }: TestChange): SeenChanges {
+function emptyLine({ revision, at }: TestChange): ChangeBatch {
   return {
     revision,
     at,
@@ -99,7 +99,7 @@ function emptyLine({ revision, at }: TestChange): SeenChanges {
 }
 
 /** Returns a delta of consecutive revisions, one per second. */
-export function deltaOf(
+export function createDelta(
   fromRevision: number,
   fromTime: Date,
   changes: readonly (readonly (readonly [string, string | null])[])[],
@@ -130,7 +130,7 @@ export async function allEntries(pages: AsyncIterable<readonly StateEntry[]>): P
   return entries;
 }
 
-const filler = {
+const recordDefaults = {
   format: 2 as const,
   ...testTimeline,
   parent: null,
@@ -150,7 +150,7 @@ export function fullRecord(time: string | Date, revision: number, changes: Parti
   const toTime = new Date(time);
   const id = newRecordId({ kind: "full", toTime, toRevision: revision });
   const span = { fromRevision: revision, toRevision: revision, fromTime: toTime, toTime, recordedAt: toTime };
-  return { id, kind: "full", ...filler, ...span, ...changes };
+  return { id, kind: "full", ...recordDefaults, ...span, ...changes };
 }
 
 export function deltaRecord(
@@ -160,7 +160,7 @@ export function deltaRecord(
 ): BackupRecord {
   const times = { fromTime: new Date(fromTime), toTime: new Date(toTime), recordedAt: new Date(toTime) };
   const id = newRecordId({ kind: "delta", toTime: times.toTime, toRevision });
-  return { id, kind: "delta", ...filler, fromRevision, toRevision, ...times, ...changes };
+  return { id, kind: "delta", ...recordDefaults, fromRevision, toRevision, ...times, ...changes };
 }
 
 export function listing(...backups: readonly BackupRecord[]): BackupListing {

@@ -5,7 +5,7 @@ import { createServer, type IncomingHttpHeaders, type ServerResponse } from "nod
 import type { AddressInfo } from "node:net";
 import { buffer } from "node:stream/consumers";
 import type { TestContext } from "node:test";
-import { openPlace, openRepository } from "../open.ts";
+import { openObjectStore, openRepository } from "../open.ts";
 import type { BackupRepository } from "../../types.ts";
 import type { ObjectStore } from "../../../storage/object-store.ts";
 import type { BackupStorage, RepositorySettings } from "../location.ts";
@@ -35,7 +35,7 @@ export function sendError(response: ServerResponse, status: number, code: string
   response.writeHead(status).end(`<Error><Code>${code}</Code><Message>${code}</Message></Error>`);
 }
 
-export function etagOf(body: Buffer): string {
+export function computeEtag(body: Buffer): string {
   return `"${createHash("md5").update(body).digest("hex")}"`;
 }
 
@@ -81,8 +81,8 @@ export class MockS3 {
     };
   }
 
-  async place(...settings: Parameters<MockS3["settings"]>): Promise<ObjectStore> {
-    const place = await openPlace(this.settings(...settings));
+  async objectStore(...settings: Parameters<MockS3["settings"]>): Promise<ObjectStore> {
+    const place = await openObjectStore(this.settings(...settings));
     this.#t.after(() => place.close());
     return place;
   }
@@ -114,14 +114,15 @@ export class MockS3 {
   #get({ name, headers }: S3Request, response: ServerResponse): void {
     const body = this.objects.get(name)?.body;
     if (body === undefined) sendError(response, 404, "NoSuchKey");
-    else if ((headers["if-match"] ?? etagOf(body)) !== etagOf(body)) sendError(response, 412, "PreconditionFailed");
+    else if ((headers["if-match"] ?? computeEtag(body)) !== computeEtag(body))
+      sendError(response, 412, "PreconditionFailed");
     else {
       const start = Number(/\d+/.exec(headers.range ?? "0")?.[0]);
       if (headers.range !== undefined) {
         response.statusCode = 206;
         response.setHeader("content-range", `bytes ${start}-${body.length - 1}/${body.length}`);
       }
-      response.setHeader("etag", etagOf(body)).end(body.subarray(start));
+      response.setHeader("etag", computeEtag(body)).end(body.subarray(start));
     }
   }
 
@@ -139,7 +140,7 @@ export class MockS3 {
       .filter(([name]) => (prefix + name).startsWith(query.get("prefix") ?? ""))
       .map(
         ([name, { body, modified, storageClass = "STANDARD" }]) =>
-          `<Contents><Key>${prefix}${name}</Key><Size>${body.length}</Size><ETag>${etagOf(body)}</ETag>` +
+          `<Contents><Key>${prefix}${name}</Key><Size>${body.length}</Size><ETag>${computeEtag(body)}</ETag>` +
           `<LastModified>${modified.toISOString()}</LastModified><StorageClass>${storageClass}</StorageClass></Contents>`,
       );
     return `<ListBucketResult>${contents.join("")}</ListBucketResult>`;

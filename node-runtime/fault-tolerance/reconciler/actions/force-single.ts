@@ -4,18 +4,18 @@ import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { parseDuration, type NodeConfig, writeYaml } from "@quorumkit/schema";
 import { parse } from "yaml";
-import { foundOn } from "../../../backup/restore/build-etcd.ts";
-import { dataPlacesOf, findLeftovers } from "../../../backup/restore/data-places.ts";
-import { noteRestore } from "../../../backup/restore/build.ts";
+import { bootstrapFromSnapshot } from "../../../backup/restore/build-etcd.ts";
+import { getDataPaths, findLeftovers } from "../../../backup/restore/data-places.ts";
+import { recordRestore } from "../../../backup/restore/build.ts";
 import { freePorts, writeSnapshot } from "../../../backup/restore/private-etcd.ts";
 import { lockData } from "../../../backup/restore/guard.ts";
 import {
-  discard,
+  discardWork,
   finishSwitch,
   planSwitch,
   switchData,
-  workPlaces,
-  type WorkPlaces,
+  createWorkPaths,
+  type WorkPaths,
 } from "../../../backup/restore/switch.ts";
 import { revisionGap } from "../../../backup/restore/restore-data.ts";
 import type { ClusterEvent } from "../../../cluster/events/event.ts";
@@ -58,9 +58,9 @@ export async function forceSingle(
     );
   }
   const plan = planEtcd(config, { initialCluster: [], state: "existing" });
-  const places = dataPlacesOf(config);
+  const places = getDataPaths(config);
   const lock = await lockData(places);
-  const work = workPlaces(places, "etcd");
+  const work = createWorkPaths(places, "etcd");
   try {
     // An interrupted run leaves its working copy behind, and this run may need the space.
     await finishSwitch(places.dataDirectory);
@@ -71,7 +71,7 @@ export async function forceSingle(
     tell(`${plan.name} is the only member now`);
     return { movedTo: replaced ?? places.dataDirectory, ...survived };
   } catch (error) {
-    await discard(work);
+    await discardWork(work);
     throw error;
   } finally {
     lock.release();
@@ -82,7 +82,7 @@ export async function forceSingle(
 async function buildAlone(
   config: NodeConfig,
   plan: EtcdPlan,
-  work: WorkPlaces,
+  work: WorkPaths,
   { tell, now }: { tell: (text: string) => void; now: () => number },
 ): Promise<Survived> {
   const { path: program } = await locateEtcd(config.consensus.binary);
@@ -95,8 +95,8 @@ async function buildAlone(
   const limit = parseDuration(config.faultTolerance.recoveryTimeout);
   const survived = await runAlone(copyOf(plan, copy), { program, folder: copy, snapshot, limit });
   tell(`${plan.name} alone has ${survived.keys} keys at revision ${survived.revision}`);
-  const fill = (store: Store): Promise<void> => noteRestore(store, eventOf(config, survived, now()));
-  await foundOn({ config, ...work, snapshot, raiseRevision: revisionGap, fill, signal: undefined });
+  const fill = (store: Store): Promise<void> => recordRestore(store, eventOf(config, survived, now()));
+  await bootstrapFromSnapshot({ config, ...work, snapshot, raiseRevision: revisionGap, fill, signal: undefined });
   await rm(copy, { recursive: true });
   return survived;
 }

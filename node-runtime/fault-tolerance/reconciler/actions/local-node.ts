@@ -3,7 +3,7 @@ import { spawn } from "node:child_process";
 import { appendFile, mkdir, open, readdir, realpath, rename } from "node:fs/promises";
 import { dirname, join, resolve } from "node:path";
 import { engineOfNode, type NodeConfig, parseDuration } from "@quorumkit/schema";
-import { holderOf } from "../../../backup/restore/guard.ts";
+import { readLockHolder } from "../../../backup/restore/guard.ts";
 import { recoveryDirectory } from "../../../backup/settings.ts";
 import { formationPath, memberPath } from "../../../cluster/formation/records.ts";
 import { exists } from "../../../common/files.ts";
@@ -112,7 +112,7 @@ export async function findNodeProcess(
   const wanted = await Promise.all(files.map((file) => realpath(file).catch(() => resolve(file))));
   const candidates = new Set<number>();
   const { dataDir } = config.storage;
-  const holder = await holderOf(engineOfNode(config) === "etcd" ? dataDir : join(dataDir, "store"));
+  const holder = await readLockHolder(engineOfNode(config) === "etcd" ? dataDir : join(dataDir, "store"));
   if (holder !== undefined) candidates.add(holder);
   // A node that is waiting for its cluster has not locked the data directory yet.
   if (process.platform === "linux") {

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { mkdir, readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { test } from "node:test";
-import { settleRestore } from "../../../backup/restore/switch.ts";
+import { recoverPendingRestore } from "../../../backup/restore/switch.ts";
 import { exists } from "../../../common/files.ts";
 import { temporaryDirectory, testConfig } from "../../../node/testing/in-process-node.ts";
 import { lockDirectory } from "../../../store/embedded/lock.ts";
@@ -21,7 +21,7 @@ test("a reset leaves a running member alone, and its next start moves everything
   assert.ok(await exists(join(directory, "etcd")));
   lock.release();
 
-  await settleRestore(config);
+  await recoverPendingRestore(config);
   assert.deepEqual(await inspectMemberData(config), { state: "empty" });
   assert.equal(await readFile(join(movedTo ?? "", "member.json"), "utf8"), "unreadable");
   assert.ok(await exists(join(movedTo ?? "", "restoring-1")));

@@ -2,9 +2,9 @@
 import { basename, join } from "node:path";
 import type { NodeConfig } from "@quorumkit/schema";
 import { BackupError } from "../../../backup/errors.ts";
-import { type DataPlaces, dataPlacesOf, findLeftovers } from "../../../backup/restore/data-places.ts";
+import { type DataPaths, getDataPaths, findLeftovers } from "../../../backup/restore/data-places.ts";
 import { requireStopped } from "../../../backup/restore/guard.ts";
-import { finishSwitch, planSwitch, scheduleSwitch, workPlaces } from "../../../backup/restore/switch.ts";
+import { finishSwitch, planSwitch, scheduleSwitch, createWorkPaths } from "../../../backup/restore/switch.ts";
 import { ForeignDataError } from "../../../cluster/claim.ts";
 import { type OwnData, readOwnData, restoredPrefix } from "../../../cluster/formation/records.ts";
 import { checkLog } from "../../../etcd/log/check.ts";
@@ -23,7 +23,7 @@ export type MemberData =
   | ({ state: "intact"; clusterId: string | null } & LogPosition);
 
 export async function inspectMemberData(config: NodeConfig): Promise<MemberData> {
-  const stopped = await finishSwitchIfStopped(dataPlacesOf(config));
+  const stopped = await finishSwitchIfStopped(getDataPaths(config));
   let own: OwnData;
   try {
     own = await readOwnData(config.storage);
@@ -51,9 +51,9 @@ export async function inspectMemberData(config: NodeConfig): Promise<MemberData>
  * @returns the directory that will contain the data; null if there is no data
  */
 export async function scheduleReset(config: NodeConfig, now: number): Promise<string | null> {
-  const places = dataPlacesOf(config);
+  const places = getDataPaths(config);
   await finishSwitchIfStopped(places);
-  const { note, replaced } = await planSwitch(places, workPlaces(places, "etcd"), now);
+  const { note, replaced } = await planSwitch(places, createWorkPaths(places, "etcd"), now);
   if (replaced === null) return null;
   // An empty node refuses to start next to the working copy of an interrupted restore.
   const leftovers = (await findLeftovers({ ...places, walDirectory: undefined })).map((from) => ({
@@ -68,7 +68,7 @@ export async function scheduleReset(config: NodeConfig, now: number): Promise<st
  * Completes moves that an earlier command recorded, as the next start of the node would.
  * @returns false if the data directory is in use
  */
-async function finishSwitchIfStopped(places: DataPlaces): Promise<boolean> {
+async function finishSwitchIfStopped(places: DataPaths): Promise<boolean> {
   try {
     await requireStopped(places);
   } catch (error) {
