@@ -12,14 +12,14 @@ import { Metrics } from "../metrics/metrics.ts";
 import { startMetricsServer } from "../metrics/server.ts";
 import { makeLogger } from "../node/logger.ts";
 import { CertificateFiles } from "../tls/certificates.ts";
-import { type BalancerMeter, listenForRequests, meterBalancer } from "./requests.ts";
+import { type BalancerMeter, listenForRequests, createBalancerMeter } from "./requests.ts";
 import { readBalancerConfig, type BalancerConfig } from "./config.ts";
-import { listenEverywhere, Nginx, NginxRefusedError, type NginxFiles } from "./nginx.ts";
+import { addIpv6Listeners, Nginx, NginxRefusedError, type NginxFiles } from "./nginx.ts";
 import type { NodeTls } from "./node-check.ts";
-import { NodeWatch } from "./node-watch.ts";
+import { NodeMonitor } from "./node-watch.ts";
 import { renderUpstreams } from "./upstreams.ts";
 
-const maximumNginxBytes = 1024 * 1024;
+const maxNginxConfigBytes = 1024 * 1024;
 
 /** The content of the balancer's config file and of nginx.conf. */
 interface Settings {
@@ -34,16 +34,16 @@ export class Balancer {
   readonly #nginx: Nginx;
   readonly #metrics = new Metrics("");
   readonly #meter: BalancerMeter;
-  readonly #closing: (() => Promise<void>)[] = [];
+  readonly #cleanups: (() => Promise<void>)[] = [];
   #settings: Settings;
-  #watch: NodeWatch;
+  #monitor: NodeMonitor;
   #certificates: CertificateFiles | undefined;
-  #applying: Loop | undefined;
+  #applyLoop: Loop | undefined;
   /** Set if nginx must reload even though its config is unchanged. */
-  #again = false;
-  readonly #reloads = new Turns();
+  #forceReload = false;
+  readonly #reloadMutex = new Turns();
   /** Serializes writes to nginx's files. */
-  readonly #writes = new Turns();
+  readonly #writeMutex = new Turns();
 
   /**
    * Reads the files, checks the nodes once, and starts nginx.
@@ -56,7 +56,7 @@ export class Balancer {
       await balancer.#start();
     } catch (error) {
       await balancer.#close();
-      throw error instanceof NginxRefusedError ? refused(settings.config, error) : error;
+      throw error instanceof NginxRefusedError ? toConfigError(settings.config, error) : error;
     }
     return balancer;
   }
@@ -73,16 +73,16 @@ export class Balancer {
       }),
     );
     this.#nginx = new Nginx(config.nginx, this.#log);
-    this.#meter = meterBalancer(this.#metrics, {
+    this.#meter = createBalancerMeter(this.#metrics, {
       nodes: () => this.#settings.config.nodes.map(({ id }) => id),
-      decision: () => this.#watch.decision,
-      certificateEnds: () => this.#certificates?.notAfter,
+      routing: () => this.#monitor.routing,
+      certificateExpiry: () => this.#certificates?.notAfter,
       withCertificate: config.certificate !== undefined,
     });
-    this.#watch = this.#makeWatch(settings);
-    this.#closing.push(
-      () => this.#watch.close(),
-      async () => this.#applying?.close(),
+    this.#monitor = this.#createMonitor(settings);
+    this.#cleanups.push(
+      () => this.#monitor.close(),
+      async () => this.#applyLoop?.close(),
     );
   }
 
@@ -96,16 +96,16 @@ export class Balancer {
   }
 
   /** Resolves with a description of how nginx exited, for whatever reason. */
-  get ended(): Promise<string> {
-    return this.#nginx.ended;
+  get exited(): Promise<string> {
+    return this.#nginx.exited;
   }
 
   /** Rereads the files. An invalid config is logged and nothing of it is applied. Never rejects. */
-  reload(steady: Steady = () => Promise.resolve(true)): Promise<void> {
-    return this.#reloads.take(async () => {
-      const reading = readSettings(this.#file);
-      await Promise.allSettled([reading]);
-      if (await steady()) await this.#takeOver(reading);
+  reload(isStable: Steady = () => Promise.resolve(true)): Promise<void> {
+    return this.#reloadMutex.take(async () => {
+      const pending = readSettings(this.#file);
+      await Promise.allSettled([pending]);
+      if (await isStable()) await this.#applySettings(pending);
     });
   }
 
@@ -120,92 +120,95 @@ export class Balancer {
   async #start(): Promise<void> {
     const { config } = this.#settings;
     const { certificate, metrics } = config;
-    if (certificate !== undefined) await this.#followCertificate(certificate);
-    this.#closing.push(
+    if (certificate !== undefined) await this.#watchCertificate(certificate);
+    this.#cleanups.push(
       await listenForRequests(config.requestsPort, getRouteClasses(config.system), (request) => {
-        this.#meter.answered(request);
+        this.#meter.recordRequest(request);
         // A node failed a request, so check now instead of at the next interval.
-        if (request.furtherNodes > 0) this.#watch.wake();
+        if (request.furtherNodes > 0) this.#monitor.wake();
       }),
     );
     const server = await startMetricsServer(this.#metrics, { ...metrics, further: () => Promise.resolve("") });
-    this.#closing.push(() => server.close());
-    await this.#watch.start();
+    this.#cleanups.push(() => server.close());
+    await this.#monitor.start();
     await this.#nginx.start(this.#files());
-    this.#applying = new Loop({
+    this.#applyLoop = new Loop({
       round: async () => {
-        await this.#writes.take(() => this.#apply());
+        await this.#writeMutex.take(() => this.#apply());
         return Infinity;
       },
-      onError: (error, row) => {
-        this.#meter.reloaded("refused");
-        if (row > 1) return;
+      onError: (error, failures) => {
+        this.#meter.recordReload("refused");
+        if (failures > 1) return;
         this.#log.error({ reason: reasonOf(error) }, "nginx does not take the nodes; it goes on with what it has");
       },
     });
-    this.#log.info({ nodes: config.nodes.length, ready: this.#watch.decision.ready.length }, "ready");
+    this.#log.info({ nodes: config.nodes.length, ready: this.#monitor.routing.ready.length }, "ready");
   }
 
-  #makeWatch({ config, tls }: Settings, after?: NodeWatch): NodeWatch {
-    return new NodeWatch({
+  #createMonitor({ config, tls }: Settings, after?: NodeMonitor): NodeMonitor {
+    return new NodeMonitor({
       after,
       config,
       tls,
       log: this.#log,
       onCheck: (node, outcome) => {
-        this.#meter.checked(node, outcome);
+        this.#meter.recordCheck(node, outcome);
       },
       onChange: () => {
-        this.#applying?.wake();
+        this.#applyLoop?.wake();
       },
     });
   }
 
-  #files({ main, config }: Settings = this.#settings, watch = this.#watch): NginxFiles {
-    return { main, upstreams: renderUpstreams(watch.decision, config) };
+  #files({ main, config }: Settings = this.#settings, monitor = this.#monitor): NginxFiles {
+    return { main, upstreams: renderUpstreams(monitor.routing, config) };
   }
 
   /** Reloads nginx if anything has changed since its last reload. */
   async #apply(): Promise<void> {
     const files = this.#files();
-    const again = this.#again;
-    if (!again && this.#nginx.has(files)) return;
+    const force = this.#forceReload;
+    if (!force && this.#nginx.isApplied(files)) return;
     await this.#nginx.reload(files);
-    if (again) this.#again = false;
-    this.#meter.reloaded("done");
-    this.#log.info({ ready: this.#watch.decision.ready.length, leader: this.#watch.decision.leader }, "nginx reloads");
+    if (force) this.#forceReload = false;
+    this.#meter.recordReload("done");
+    this.#log.info(
+      { ready: this.#monitor.routing.ready.length, leader: this.#monitor.routing.leader },
+      "nginx reloads",
+    );
   }
 
-  async #takeOver(reading: Promise<Settings>): Promise<void> {
-    let watch: NodeWatch | undefined;
+  async #applySettings(pending: Promise<Settings>): Promise<void> {
+    let monitor: NodeMonitor | undefined;
     try {
-      const settings = await reading;
-      refuseFixed(this.#file, this.#settings.config, settings.config);
-      const next = this.#makeWatch(settings, this.#watch);
-      watch = next;
+      const settings = await pending;
+      assertReloadable(this.#file, this.#settings.config, settings.config);
+      const next = this.#createMonitor(settings, this.#monitor);
+      monitor = next;
       await next.start();
-      const old = this.#watch;
-      await this.#writes.take(async () => {
+      const old = this.#monitor;
+      await this.#writeMutex.take(async () => {
         await this.#nginx.reload(this.#files(settings, next));
-        this.#watch = next;
+        this.#monitor = next;
         this.#settings = settings;
       });
       await old.close();
       // In a container, overwritten files raise no change events.
       await this.#certificates?.check();
       // Applies changes that the new monitor observed during the reload.
-      this.#applying?.wake();
-      this.#meter.reloaded("done");
+      this.#applyLoop?.wake();
+      this.#meter.recordReload("done");
       this.#log.info("config taken over");
     } catch (error) {
-      if (watch !== this.#watch) await watch?.close();
-      this.#meter.reloaded("refused");
+      if (monitor !== this.#monitor) await monitor?.close();
+      this.#meter.recordReload("refused");
       const reason = error instanceof ConfigError ? error.message : reasonOf(error);
       this.#log.error({ reason }, "changed config refused; the old one is kept");
     }
   }
 
-  async #followCertificate(paths: { certFile: string; keyFile: string }): Promise<void> {
+  async #watchCertificate(paths: { certFile: string; keyFile: string }): Promise<void> {
     const certificates = await CertificateFiles.open({
       use: "load balancer",
       option: "load_balancer.tls",
@@ -217,23 +220,23 @@ export class Balancer {
     });
     this.#certificates = certificates;
     certificates.onChange(() => {
-      this.#again = true;
-      this.#applying?.wake();
+      this.#forceReload = true;
+      this.#applyLoop?.wake();
     });
-    this.#closing.push(() => {
+    this.#cleanups.push(() => {
       certificates.close();
       return Promise.resolve();
     });
   }
 
   async #close(): Promise<void> {
-    await Promise.all(this.#closing.map((close) => close()));
+    await Promise.all(this.#cleanups.map((close) => close()));
   }
 }
 
 async function readSettings(file: string): Promise<Settings> {
   const config = await readBalancerConfig(file);
-  const main = listenEverywhere(await readText(config.nginx.configFile, maximumNginxBytes));
+  const main = addIpv6Listeners(await readText(config.nginx.configFile, maxNginxConfigBytes));
   const { nodeAuthority } = config;
   if (nodeAuthority === undefined) return { config, main, tls: {} };
   const certificate = await readFile(nodeAuthority.file, "utf8").catch((error: unknown) => {
@@ -248,14 +251,14 @@ async function readSettings(file: string): Promise<Settings> {
 }
 
 /** Rejects changes that require a new container. */
-function refuseFixed(file: string, before: BalancerConfig, after: BalancerConfig): void {
-  const fixed = ["nginx", "requestsPort", "metrics", "certificate", "system"] as const;
-  const changed = fixed.filter((key) => JSON.stringify(before[key]) !== JSON.stringify(after[key]));
+function assertReloadable(file: string, before: BalancerConfig, after: BalancerConfig): void {
+  const restartRequired = ["nginx", "requestsPort", "metrics", "certificate", "system"] as const;
+  const changed = restartRequired.filter((key) => JSON.stringify(before[key]) !== JSON.stringify(after[key]));
   if (changed.length === 0) return;
   throw new ConfigError([fileProblem(file, `needs a restart: ${changed.join(", ")}`, "the values of before")]);
 }
 
-function refused({ nginx }: BalancerConfig, error: NginxRefusedError): ConfigError {
+function toConfigError({ nginx }: BalancerConfig, error: NginxRefusedError): ConfigError {
   return new ConfigError([
     fileProblem(nginx.configFile, `nginx refuses it: ${error.message}`, "a configuration that `nginx -t` takes"),
   ]);

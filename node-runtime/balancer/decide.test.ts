@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
 import type { BalancedNode } from "./config.ts";
-import { decide, type NodeState, type Observation, observe, unknownNode } from "./decide.ts";
+import { computeRouting, type NodeState, type CheckResult, applyCheck, initialNodeState } from "./decide.ts";
 
 const nodes: BalancedNode[] = ["a", "b", "c"].map((id) => ({
   id,
@@ -15,7 +15,7 @@ const nodes: BalancedNode[] = ["a", "b", "c"].map((id) => ({
 
 type View = { leader: string | null | undefined; term: number } | undefined;
 
-function statesOf(views: readonly View[]): Map<string, NodeState> {
+function toStates(views: readonly View[]): Map<string, NodeState> {
   const thresholds = { failureThreshold: 1, recoveryThreshold: 1 };
   return new Map(
     nodes.map(({ id }, index) => {
@@ -24,28 +24,28 @@ function statesOf(views: readonly View[]): Map<string, NodeState> {
         view === undefined
           ? ({ outcome: "not-ready", reason: "" } as const)
           : ({ outcome: "ready", address: `10.0.0.${index}`, ...view } as const);
-      return [id, observe(unknownNode, observation, thresholds)];
+      return [id, applyCheck(initialNodeState, observation, thresholds)];
     }),
   );
 }
 
-const leaderOf = (...views: View[]) => decide(nodes, statesOf(views)).leader;
+const findLeader = (...views: View[]) => computeRouting(nodes, toStates(views)).leader;
 
 test("takes the leader from the highest term", () => {
-  assert.equal(leaderOf({ leader: "a", term: 1 }, { leader: "b", term: 2 }, { leader: "a", term: 1 }), "b");
-  assert.equal(leaderOf({ leader: "a", term: 1 }, { leader: null, term: 2 }, { leader: "a", term: 1 }), null);
-  assert.equal(leaderOf({ leader: null, term: 2 }, { leader: "b", term: 2 }, undefined), "b");
+  assert.equal(findLeader({ leader: "a", term: 1 }, { leader: "b", term: 2 }, { leader: "a", term: 1 }), "b");
+  assert.equal(findLeader({ leader: "a", term: 1 }, { leader: null, term: 2 }, { leader: "a", term: 1 }), null);
+  assert.equal(findLeader({ leader: null, term: 2 }, { leader: "b", term: 2 }, undefined), "b");
 });
 
 test("has no leader if the reported leader is not ready or unknown", () => {
-  assert.equal(leaderOf(undefined, { leader: "a", term: 1 }, { leader: "a", term: 1 }), null);
-  assert.equal(leaderOf({ leader: "z", term: 1 }, { leader: "z", term: 1 }, undefined), null);
-  assert.equal(leaderOf({ leader: undefined, term: 0 }, undefined, undefined), null);
-  assert.equal(leaderOf(undefined, undefined, undefined), null);
+  assert.equal(findLeader(undefined, { leader: "a", term: 1 }, { leader: "a", term: 1 }), null);
+  assert.equal(findLeader({ leader: "z", term: 1 }, { leader: "z", term: 1 }, undefined), null);
+  assert.equal(findLeader({ leader: undefined, term: 0 }, undefined, undefined), null);
+  assert.equal(findLeader(undefined, undefined, undefined), null);
 });
 
 test("a ready node has the address at which it responded", () => {
-  const { ready } = decide(nodes, statesOf([undefined, { leader: "a", term: 1 }, { leader: null, term: 0 }]));
+  const { ready } = computeRouting(nodes, toStates([undefined, { leader: "a", term: 1 }, { leader: null, term: 0 }]));
   assert.deepEqual(
     ready.map(({ id, address }) => [id, address]),
     [
@@ -62,24 +62,24 @@ test("the chosen leader is ready, and no ready node reports a later term", () =>
   );
   fc.assert(
     fc.property(fc.tuple(view, view, view), (views) => {
-      const { ready, leader } = decide(nodes, statesOf(views));
+      const { ready, leader } = computeRouting(nodes, toStates(views));
       if (leader === null) return;
       assert.ok(ready.some(({ id }) => id === leader));
-      const terms = views.flatMap((one) => (one?.leader === leader ? [one.term] : []));
-      const later = views.some((one) => one?.leader !== undefined && one.term > Math.max(...terms));
+      const terms = views.flatMap((result) => (result?.leader === leader ? [result.term] : []));
+      const later = views.some((result) => result?.leader !== undefined && result.term > Math.max(...terms));
       assert.equal(later, false);
     }),
   );
 });
 
 const thresholds = { failureThreshold: 3, recoveryThreshold: 2 };
-const ready: Observation = { outcome: "ready", address: "10.0.0.1", leader: "node-1", term: 1 };
-const notReady: Observation = { outcome: "not-ready", reason: "draining" };
-const silent: Observation = { outcome: "failed", refused: false, reason: "no answer" };
-const refused: Observation = { outcome: "failed", refused: true, reason: "nobody listens" };
+const ready: CheckResult = { outcome: "ready", address: "10.0.0.1", leader: "node-1", term: 1 };
+const notReady: CheckResult = { outcome: "not-ready", reason: "draining" };
+const timedOut: CheckResult = { outcome: "failed", refused: false, reason: "no answer" };
+const refused: CheckResult = { outcome: "failed", refused: true, reason: "nobody listens" };
 
-function after(...observations: Observation[]): NodeState {
-  return observations.reduce((state, one) => observe(state, one, thresholds), unknownNode);
+function after(...results: CheckResult[]): NodeState {
+  return results.reduce((state, result) => applyCheck(state, result, thresholds), initialNodeState);
 }
 
 test("marks a node up if its first check succeeds", () => {
@@ -88,9 +88,9 @@ test("marks a node up if its first check succeeds", () => {
 });
 
 test("tolerates several timeouts, but no not-ready response or refused connection", () => {
-  assert.equal(after(ready, silent, silent).up, true);
-  assert.equal(after(ready, silent, silent, silent).up, false);
-  assert.equal(after(ready, silent, silent, ready, silent, silent).up, true, "in a row");
+  assert.equal(after(ready, timedOut, timedOut).up, true);
+  assert.equal(after(ready, timedOut, timedOut, timedOut).up, false);
+  assert.equal(after(ready, timedOut, timedOut, ready, timedOut, timedOut).up, true, "in a row");
   assert.equal(after(ready, notReady).up, false);
   assert.equal(after(ready, refused).up, false);
   assert.equal(after(ready, refused).reason, "nobody listens");
@@ -99,27 +99,27 @@ test("tolerates several timeouts, but no not-ready response or refused connectio
 test("a node that was down needs several consecutive successes", () => {
   assert.equal(after(ready, refused, ready).up, false);
   assert.equal(after(ready, refused, ready, ready).up, true);
-  assert.equal(after(ready, refused, ready, silent, ready).up, false);
+  assert.equal(after(ready, refused, ready, timedOut, ready).up, false);
   assert.equal(after(notReady, ready).up, false);
 });
 
 test("a node is up exactly if it has a ready result, and the thresholds apply", () => {
-  const observations = fc.array(fc.constantFrom(ready, notReady, silent, refused), { maxLength: 40 });
+  const results = fc.array(fc.constantFrom(ready, notReady, timedOut, refused), { maxLength: 40 });
   const bounds = fc.record({
     failureThreshold: fc.integer({ min: 1, max: 5 }),
     recoveryThreshold: fc.integer({ min: 1, max: 5 }),
   });
   fc.assert(
-    fc.property(observations, bounds, (all, limits) => {
-      let state = unknownNode;
-      for (const [index, one] of all.entries()) {
-        state = observe(state, one, limits);
+    fc.property(results, bounds, (all, limits) => {
+      let state = initialNodeState;
+      for (const [index, result] of all.entries()) {
+        state = applyCheck(state, result, limits);
         assert.equal(state.up, state.answer !== undefined);
         const seen = all.slice(0, index + 1);
         const run = (outcome: string) => seen.length - 1 - seen.findLastIndex((other) => other.outcome !== outcome);
         if (run("ready") >= limits.recoveryThreshold) assert.equal(state.up, true);
         if (run("failed") >= limits.failureThreshold) assert.equal(state.up, false);
-        if (one.outcome === "not-ready") assert.equal(state.up, false);
+        if (result.outcome === "not-ready") assert.equal(state.up, false);
       }
     }),
   );

@@ -1,7 +1,7 @@
 /** Tracks the health of each node and derives where reads and writes go. Pure. */
 import type { BalancedNode } from "./config.ts";
 
-export type Observation =
+export type CheckResult =
   /** The node accepts requests. `leader` is null if it knows no leader, and undefined if it does not report one. */
   | { outcome: "ready"; address: string; leader: string | null | undefined; term: number }
   /** The node reports that it is not ready. */
@@ -19,7 +19,7 @@ export interface NodeState {
   /** Consecutive successes. */
   successes: number;
   /** The latest ready result; undefined while the node is down. */
-  answer: Extract<Observation, { outcome: "ready" }> | undefined;
+  answer: Extract<CheckResult, { outcome: "ready" }> | undefined;
   /** Why the node is down. */
   reason: string;
 }
@@ -29,7 +29,7 @@ interface Thresholds {
   recoveryThreshold: number;
 }
 
-export const unknownNode: NodeState = {
+export const initialNodeState: NodeState = {
   asked: false,
   up: false,
   failures: 0,
@@ -42,20 +42,20 @@ export const unknownNode: NodeState = {
  * Returns the state after a check. If a node's first check succeeds, it is up immediately. A not-ready response or a refused
  * connection marks it down immediately; other failures count towards the threshold.
  */
-export function observe(state: NodeState, observation: Observation, thresholds: Thresholds): NodeState {
-  if (observation.outcome === "ready") {
+export function applyCheck(state: NodeState, result: CheckResult, thresholds: Thresholds): NodeState {
+  if (result.outcome === "ready") {
     const successes = state.successes + 1;
     const up = state.up || !state.asked || successes >= thresholds.recoveryThreshold;
     return up
-      ? { asked: true, up, failures: 0, successes, answer: observation, reason: "" }
+      ? { asked: true, up, failures: 0, successes, answer: result, reason: "" }
       : { ...state, failures: 0, successes };
   }
   const failures = state.failures + 1;
-  const certain = observation.outcome === "not-ready" || observation.refused;
-  if (state.up && !certain && failures < thresholds.failureThreshold) {
+  const definitive = result.outcome === "not-ready" || result.refused;
+  if (state.up && !definitive && failures < thresholds.failureThreshold) {
     return { ...state, failures, successes: 0 };
   }
-  return { asked: true, up: false, failures, successes: 0, answer: undefined, reason: observation.reason };
+  return { asked: true, up: false, failures, successes: 0, answer: undefined, reason: result.reason };
 }
 
 /** A node that receives requests, with the address at which it responded. */
@@ -63,7 +63,7 @@ export interface ReadyNode extends BalancedNode {
   address: string;
 }
 
-export interface Decision {
+export interface Routing {
   ready: readonly ReadyNode[];
   /** ID of the ready node that is the leader, or null if none is known. */
   leader: string | null;
@@ -73,14 +73,14 @@ export interface Decision {
  * Nodes may disagree during a leader change. A term has at most one leader, so the highest term wins. If the leader is
  * unknown or not ready, writes go to any ready node, which forwards them.
  */
-export function decide(nodes: readonly BalancedNode[], states: ReadonlyMap<string, NodeState>): Decision {
+export function computeRouting(nodes: readonly BalancedNode[], states: ReadonlyMap<string, NodeState>): Routing {
   const ready: ReadyNode[] = [];
   let latest: { leader: string | null; term: number } = { leader: null, term: -1 };
   for (const node of nodes) {
-    const answer = states.get(node.id)?.answer;
-    if (answer === undefined) continue;
-    ready.push({ ...node, address: answer.address });
-    const { leader, term } = answer;
+    const lastReady = states.get(node.id)?.answer;
+    if (lastReady === undefined) continue;
+    ready.push({ ...node, address: lastReady.address });
+    const { leader, term } = lastReady;
     if (leader === undefined) continue;
     // Within a term, a node that knows the leader wins over one that does not yet.
     if (term > latest.term || (term === latest.term && latest.leader === null)) latest = { leader, term };

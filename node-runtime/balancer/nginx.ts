@@ -26,9 +26,9 @@ const levels: Readonly<Record<string, ErrorRecord["level"]>> = {
 };
 
 /** Removes query strings, because nginx logs the full request line of a failed request. */
-export function readErrorLine(line: string): ErrorRecord {
-  const words = /^(?:\S+ \S+ |nginx: )\[(\w+)\] (?:\d+#\d+: )?(.*)$/s.exec(line);
-  const [, level = "", message = line] = words ?? [];
+export function parseErrorLine(line: string): ErrorRecord {
+  const match = /^(?:\S+ \S+ |nginx: )\[(\w+)\] (?:\d+#\d+: )?(.*)$/s.exec(line);
+  const [, level = "", message = line] = match ?? [];
   return { level: levels[level] ?? "error", message: withoutQueries(message) };
 }
 
@@ -37,8 +37,8 @@ function withoutQueries(message: string): string {
 }
 
 /** Adds IPv6 listeners to nginx.conf if this host is reachable only over IPv6. */
-export function listenEverywhere(main: string, everywhere = listenHost("0.0.0.0")): string {
-  return everywhere === "::" ? main.replaceAll(/listen 0\.0\.0\.0(:.*;)/g, "$& listen [::]$1") : main;
+export function addIpv6Listeners(main: string, wildcard = listenHost("0.0.0.0")): string {
+  return wildcard === "::" ? main.replaceAll(/listen 0\.0\.0\.0(:.*;)/g, "$& listen [::]$1") : main;
 }
 
 export interface NginxFiles {
@@ -48,7 +48,7 @@ export interface NginxFiles {
   upstreams: string;
 }
 
-interface NginxPlace {
+interface NginxOptions {
   program: string;
   runDirectory: string;
 }
@@ -59,38 +59,38 @@ export class NginxRefusedError extends Error {
 }
 
 export class Nginx {
-  readonly #place: NginxPlace;
+  readonly #options: NginxOptions;
   readonly #log: Logger;
   #applied: NginxFiles | undefined;
   #child: ChildProcess | undefined;
-  #ended: Promise<string> | undefined;
+  #exit: Promise<string> | undefined;
 
-  constructor(place: NginxPlace, log: Logger) {
-    this.#place = place;
+  constructor(options: NginxOptions, log: Logger) {
+    this.#options = options;
     this.#log = log;
   }
 
-  has(files: NginxFiles): boolean {
+  isApplied(files: NginxFiles): boolean {
     return this.#applied?.main === files.main && this.#applied.upstreams === files.upstreams;
   }
 
   /** Resolves with a description of how nginx exited. */
-  get ended(): Promise<string> {
-    return this.#ended ?? Promise.reject(new Error("nginx was not started"));
+  get exited(): Promise<string> {
+    return this.#exit ?? Promise.reject(new Error("nginx was not started"));
   }
 
   /** @throws NginxRefusedError */
   async start(files: NginxFiles): Promise<void> {
-    await this.#put(files);
+    await this.#install(files);
     const child = this.#spawn([]);
     this.#child = child;
     createInterface(child.stderr as NonNullable<typeof child.stderr>).on("line", (line) => {
-      const { level, message } = readErrorLine(line);
+      const { level, message } = parseErrorLine(line);
       this.#log[level]({ program: "nginx" }, message);
     });
-    this.#ended = new Promise((resolve) => {
+    this.#exit = new Promise((resolve) => {
       child.once("exit", (code, signal) => {
-        endRemains(child);
+        killProcessGroup(child);
         resolve(code === null ? `by ${signal ?? "a signal"}` : `with code ${code}`);
       });
     });
@@ -103,7 +103,7 @@ export class Nginx {
    * @throws NginxRefusedError, in which case nginx keeps its current config
    */
   async reload(files: NginxFiles): Promise<void> {
-    await this.#put(files);
+    await this.#install(files);
     this.#child?.kill("SIGHUP");
   }
 
@@ -112,21 +112,21 @@ export class Nginx {
     if (this.#child === undefined) return;
     this.#child.kill("SIGQUIT");
     const timer = setTimeout(() => this.#child?.kill("SIGTERM"), limit);
-    await this.ended;
+    await this.exited;
     clearTimeout(timer);
   }
 
   /** Writes and validates the files. If nginx rejects them, restores the previous ones. */
-  async #put(files: NginxFiles): Promise<void> {
+  async #install(files: NginxFiles): Promise<void> {
     const before = this.#applied;
     await this.#write(files);
-    const refusal = await this.#test();
-    if (refusal === undefined) {
+    const error = await this.#test();
+    if (error === undefined) {
       this.#applied = files;
       return;
     }
     if (before !== undefined) await this.#write(before);
-    throw new NginxRefusedError(refusal);
+    throw new NginxRefusedError(error);
   }
 
   async #write({ main, upstreams }: NginxFiles): Promise<void> {
@@ -135,7 +135,7 @@ export class Nginx {
   }
 
   async #replace(name: string, text: string): Promise<void> {
-    const path = join(this.#place.runDirectory, name);
+    const path = join(this.#options.runDirectory, name);
     await writeFile(`${path}.new`, text);
     await rename(`${path}.new`, path);
   }
@@ -149,17 +149,17 @@ export class Nginx {
     });
     const code = await new Promise((resolve, reject) => {
       child.once("error", (error) => {
-        reject(new Error(`${this.#place.program} can't be started: ${reasonOf(error)}`, { cause: error }));
+        reject(new Error(`${this.#options.program} can't be started: ${reasonOf(error)}`, { cause: error }));
       });
       child.once("close", resolve);
     });
     if (code === 0) return undefined;
     const lines = text.split("\n").filter((line) => /\[(?:emerg|alert|crit|error)\]/.test(line));
-    return (lines.length > 0 ? lines : text.split("\n")).map((line) => readErrorLine(line).message).join("\n");
+    return (lines.length > 0 ? lines : text.split("\n")).map((line) => parseErrorLine(line).message).join("\n");
   }
 
   #spawn(args: readonly string[]): ChildProcess {
-    const { program, runDirectory } = this.#place;
+    const { program, runDirectory } = this.#options;
     // nginx writes the access log to the balancer's standard output.
     return spawn(program, ["-e", "stderr", "-p", runDirectory, "-c", join(runDirectory, "nginx.conf"), ...args], {
       cwd: runDirectory,
@@ -172,7 +172,7 @@ export class Nginx {
 }
 
 /** Workers whose master was killed would otherwise run forever and hold the ports. */
-function endRemains({ pid }: ChildProcess): void {
+function killProcessGroup({ pid }: ChildProcess): void {
   if (pid === undefined) return;
   try {
     process.kill(-pid, "SIGKILL");

@@ -7,7 +7,7 @@ import { parseJson } from "../common/calls.ts";
 import { within } from "../common/phases.ts";
 import { reasonOf } from "../config/file.ts";
 import type { BalancedNode } from "./config.ts";
-import type { Observation } from "./decide.ts";
+import type { CheckResult } from "./decide.ts";
 
 type Lookup = (host: string) => Promise<{ address: string }>;
 
@@ -16,60 +16,60 @@ type Lookup = (host: string) => Promise<{ address: string }>;
  * seconds and blocks one of the few threads that all lookups share. So each name has at most one pending lookup, and callers
  * do not wait if an address is cached.
  */
-export class Addresses {
+export class AddressCache {
   readonly #lookup: Lookup;
-  readonly #known = new Map<string, string>();
-  readonly #underWay = new Map<string, Promise<string>>();
+  readonly #cache = new Map<string, string>();
+  readonly #pending = new Map<string, Promise<string>>();
 
   constructor(find: Lookup = lookup) {
     this.#lookup = find;
   }
 
   /** Returns the latest address. Rejects if the name has never been resolved. */
-  of(host: string): Promise<string> {
-    const found = this.#underWay.get(host) ?? this.#resolve(host);
-    const known = this.#known.get(host);
-    if (known === undefined) return found;
+  get(host: string): Promise<string> {
+    const resolving = this.#pending.get(host) ?? this.#resolve(host);
+    const cached = this.#cache.get(host);
+    if (cached === undefined) return resolving;
     // Keep the cached address if the lookup fails. The health check determines whether the node is up.
-    found.catch(() => undefined);
-    return Promise.resolve(known);
+    resolving.catch(() => undefined);
+    return Promise.resolve(cached);
   }
 
   #resolve(host: string): Promise<string> {
-    const found = this.#lookup(host)
+    const resolving = this.#lookup(host)
       .then(({ address }) => {
-        this.#known.set(host, address);
+        this.#cache.set(host, address);
         return address;
       })
       .finally(() => {
-        this.#underWay.delete(host);
+        this.#pending.delete(host);
       });
-    this.#underWay.set(host, found);
-    return found;
+    this.#pending.set(host, resolving);
+    return resolving;
   }
 }
 
-const maximumBytes = 64 * 1024;
+const maxResponseBytes = 64 * 1024;
 
 /** Nothing listens at the address, or the name does not exist, so waiting will not help. */
-const refusals: ReadonlySet<unknown> = new Set(["ECONNREFUSED", "ENOTFOUND"]);
+const definitiveErrors: ReadonlySet<unknown> = new Set(["ECONNREFUSED", "ENOTFOUND"]);
 
 const leadership = { leader: z.string().nullable(), term: z.int() };
 /** A node may include its leader in the readiness response, which needs no credential and saves a request. */
-const readyAnswer = z.object({
+const readyResponse = z.object({
   ready: z.boolean(),
   node_id: z.string(),
   reasons: z.array(z.string()),
   ...z.object(leadership).partial().shape,
 });
-const leaderAnswer = z.object(leadership);
+const leaderResponse = z.object(leadership);
 
 export interface NodeTls {
   /** The CA certificate (PEM) and the name in the node certificates. Without it, any certificate is accepted. */
   authority?: { certificate: string; name: string };
 }
 
-interface Answer {
+interface JsonResponse {
   status: number;
   body: unknown;
 }
@@ -77,40 +77,38 @@ interface Answer {
 /** Checks nodes over keep-alive connections. */
 export class NodeChecker {
   readonly #timeout: number;
-  readonly #addresses = new Addresses();
+  readonly #addresses = new AddressCache();
   readonly #http = new HttpAgent({ keepAlive: true });
   readonly #https: HttpsAgent;
 
   /** @param timeout for all requests of one check together, in ms */
-  constructor(timeout: number, { authority }: NodeTls) {
+  constructor(timeout: number, { authority: ca }: NodeTls) {
     this.#timeout = timeout;
     this.#https = new HttpsAgent({
       keepAlive: true,
-      ...(authority === undefined
-        ? { rejectUnauthorized: false }
-        : { ca: authority.certificate, servername: authority.name }),
+      ...(ca === undefined ? { rejectUnauthorized: false } : { ca: ca.certificate, servername: ca.name }),
     });
   }
 
   /** Never rejects. */
-  async check(node: BalancedNode): Promise<Observation> {
+  async check(node: BalancedNode): Promise<CheckResult> {
     const signal = AbortSignal.timeout(this.#timeout);
     try {
       // nginx gets the checked address, because one unresolvable name would make it reject the entire config.
-      const address = await within(this.#addresses.of(node.host), this.#timeout);
-      const ready = await this.#ask(node, address, "/api/v1/ready", signal);
-      const answer = readyAnswer.safeParse(ready.body);
-      if (!answer.success) return failed(`its readiness is not one: status ${ready.status}`);
-      if (answer.data.node_id !== node.id) return failed(`${answer.data.node_id} answers in its place`);
-      if (ready.status !== 200 || !answer.data.ready) {
-        return { outcome: "not-ready", reason: answer.data.reasons.join("; ") };
+      const address = await within(this.#addresses.get(node.host), this.#timeout);
+      const ready = await this.#getJson(node, address, "/api/v1/ready", signal);
+      const parsed = readyResponse.safeParse(ready.body);
+      if (!parsed.success) return failed(`its readiness is not one: status ${ready.status}`);
+      if (parsed.data.node_id !== node.id) return failed(`${parsed.data.node_id} answers in its place`);
+      if (ready.status !== 200 || !parsed.data.ready) {
+        return { outcome: "not-ready", reason: parsed.data.reasons.join("; ") };
       }
-      const { leader, term } = answer.data;
+      const { leader, term } = parsed.data;
       if (leader !== undefined && term !== undefined) return { outcome: "ready", address, leader, term };
-      return { outcome: "ready", address, ...(await this.#leadership(node, address, signal)) };
+      return { outcome: "ready", address, ...(await this.#fetchLeadership(node, address, signal)) };
     } catch (error) {
       if (signal.aborted) return failed(`no answer within ${this.#timeout} ms`);
-      return failed(reasonOf(error), refusals.has((error as NodeJS.ErrnoException).code));
+      return failed(reasonOf(error), definitiveErrors.has((error as NodeJS.ErrnoException).code));
     }
   }
 
@@ -120,17 +118,17 @@ export class NodeChecker {
   }
 
   /** A node that does not reveal its leader to unauthenticated clients still counts as ready. */
-  async #leadership(
+  async #fetchLeadership(
     node: BalancedNode,
     address: string,
     signal: AbortSignal,
   ): Promise<{ leader: string | null | undefined; term: number }> {
-    const { status, body } = await this.#ask(node, address, "/api/v1/cluster/leader", signal);
-    const answer = leaderAnswer.safeParse(body);
-    return status === 200 && answer.success ? answer.data : { leader: undefined, term: 0 };
+    const { status, body } = await this.#getJson(node, address, "/api/v1/cluster/leader", signal);
+    const parsed = leaderResponse.safeParse(body);
+    return status === 200 && parsed.success ? parsed.data : { leader: undefined, term: 0 };
   }
 
-  #ask(node: BalancedNode, address: string, path: string, signal: AbortSignal): Promise<Answer> {
+  #getJson(node: BalancedNode, address: string, path: string, signal: AbortSignal): Promise<JsonResponse> {
     const options: RequestOptions = {
       host: address,
       port: node.port,
@@ -139,32 +137,32 @@ export class NodeChecker {
       signal,
     };
     return new Promise((resolve, reject) => {
-      const sent = node.secure
+      const request = node.secure
         ? httpsRequest({ ...options, agent: this.#https })
         : httpRequest({ ...options, agent: this.#http });
-      sent.on("error", (error: NodeJS.ErrnoException) => {
+      request.on("error", (error: NodeJS.ErrnoException) => {
         // The node had already closed this reused connection, which does not indicate a failure.
-        if (sent.reusedSocket && error.code === "ECONNRESET") resolve(this.#ask(node, address, path, signal));
+        if (request.reusedSocket && error.code === "ECONNRESET") resolve(this.#getJson(node, address, path, signal));
         else reject(error);
       });
-      sent.on("response", (response) => {
+      request.on("response", (response) => {
         const chunks: Buffer[] = [];
         let size = 0;
         response.on("error", reject);
         response.on("data", (chunk: Buffer) => {
           size += chunk.length;
-          if (size > maximumBytes) response.destroy(new Error("the answer is too large"));
+          if (size > maxResponseBytes) response.destroy(new Error("the answer is too large"));
           else chunks.push(chunk);
         });
         response.on("end", () => {
           resolve({ status: response.statusCode ?? 0, body: parseJson(Buffer.concat(chunks).toString()) });
         });
       });
-      sent.end();
+      request.end();
     });
   }
 }
 
-function failed(reason: string, refused = false): Observation {
+function failed(reason: string, refused = false): CheckResult {
   return { outcome: "failed", refused, reason };
 }

@@ -3,47 +3,54 @@ import { parseDuration } from "@quorumkit/schema";
 import type { Logger } from "pino";
 import { Loop } from "../common/loop.ts";
 import type { BalancedNode, BalancerConfig } from "./config.ts";
-import { decide, type Decision, type NodeState, type Observation, observe, unknownNode } from "./decide.ts";
+import {
+  computeRouting,
+  type Routing,
+  type NodeState,
+  type CheckResult,
+  applyCheck,
+  initialNodeState,
+} from "./decide.ts";
 import { NodeChecker, type NodeTls } from "./node-check.ts";
 
-interface WatchOptions {
+interface NodeMonitorOptions {
   config: BalancerConfig;
   tls: NodeTls;
   log: Logger;
   /** Called after each check. */
-  onCheck: (node: string, outcome: Observation["outcome"]) => void;
+  onCheck: (node: string, outcome: CheckResult["outcome"]) => void;
   /** Called after each check that changes {@link NodeMonitor.routing}. */
   onChange: () => void;
   /** The monitor that this one replaces. Remaining nodes keep their state, so one late response does not mark them down. */
-  after?: NodeWatch | undefined;
+  after?: NodeMonitor | undefined;
 }
 
-export class NodeWatch {
-  readonly #options: WatchOptions;
+export class NodeMonitor {
+  readonly #options: NodeMonitorOptions;
   readonly #checker: NodeChecker;
   readonly #states = new Map<string, NodeState>();
   #loops: Loop[] = [];
-  #decision: Decision = { ready: [], leader: null };
+  #routing: Routing = { ready: [], leader: null };
 
-  constructor(options: WatchOptions) {
+  constructor(options: NodeMonitorOptions) {
     this.#options = options;
     for (const node of options.config.nodes) {
-      const state = options.after?.stateOf(node);
+      const state = options.after?.getState(node);
       if (state !== undefined) this.#states.set(node.id, state);
     }
-    this.#decision = decide(options.config.nodes, this.#states);
+    this.#routing = computeRouting(options.config.nodes, this.#states);
     this.#checker = new NodeChecker(parseDuration(options.config.healthCheck.timeout), options.tls);
   }
 
   /** The routing derived from the latest checks. */
-  get decision(): Decision {
-    return this.#decision;
+  get routing(): Routing {
+    return this.#routing;
   }
 
   /** Returns undefined if the node is not monitored or its address has changed. */
-  stateOf(node: BalancedNode): NodeState | undefined {
-    const followed = this.#options.config.nodes.find(({ id }) => id === node.id);
-    const same = followed?.host === node.host && followed.port === node.port && followed.secure === node.secure;
+  getState(node: BalancedNode): NodeState | undefined {
+    const monitored = this.#options.config.nodes.find(({ id }) => id === node.id);
+    const same = monitored?.host === node.host && monitored.port === node.port && monitored.secure === node.secure;
     return same ? this.#states.get(node.id) : undefined;
   }
 
@@ -56,9 +63,9 @@ export class NodeWatch {
       (node) =>
         new Loop({
           round: async () => {
-            const begin = performance.now();
+            const start = performance.now();
             await this.#check(node);
-            return interval - (performance.now() - begin);
+            return interval - (performance.now() - start);
           },
           onError: (error) => {
             this.#options.log.error({ backend: node.id, err: error }, "a health check failed in itself");
@@ -79,25 +86,25 @@ export class NodeWatch {
 
   async #check(node: BalancedNode): Promise<void> {
     const { config, log, onCheck, onChange } = this.#options;
-    const observation = await this.#checker.check(node);
-    onCheck(node.id, observation.outcome);
-    const before = this.#states.get(node.id) ?? unknownNode;
-    const after = observe(before, observation, config.healthCheck);
+    const result = await this.#checker.check(node);
+    onCheck(node.id, result.outcome);
+    const before = this.#states.get(node.id) ?? initialNodeState;
+    const after = applyCheck(before, result, config.healthCheck);
     this.#states.set(node.id, after);
     if (after.up !== before.up || !before.asked) {
       if (after.up) log.info({ backend: node.id }, "the node gets requests");
       else log.warn({ backend: node.id, reason: after.reason }, "the node gets no requests");
     }
-    const decision = decide(config.nodes, this.#states);
-    const previous = this.#decision;
-    this.#decision = decision;
-    if (decision.leader !== previous.leader) log.info({ leader: decision.leader }, "writes go to another node");
-    if (!sameDecision(decision, previous)) onChange();
+    const routing = computeRouting(config.nodes, this.#states);
+    const previous = this.#routing;
+    this.#routing = routing;
+    if (routing.leader !== previous.leader) log.info({ leader: routing.leader }, "writes go to another node");
+    if (!isSameRouting(routing, previous)) onChange();
   }
 }
 
-function sameDecision(a: Decision, b: Decision): boolean {
-  const textOf = ({ ready, leader }: Decision) =>
+function isSameRouting(a: Routing, b: Routing): boolean {
+  const serialize = ({ ready, leader }: Routing) =>
     JSON.stringify([leader, ready.map(({ id, address }) => [id, address])]);
-  return textOf(a) === textOf(b);
+  return serialize(a) === serialize(b);
 }

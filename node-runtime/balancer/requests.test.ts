@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { getRouteClasses } from "@quorumkit/schema/internal/workloads.ts";
-import { readRequestLine } from "./requests.ts";
+import { parseRequestLine } from "./requests.ts";
 
-const read = (text: string) => readRequestLine(text, getRouteClasses("ollamamax"));
+const read = (text: string) => parseRequestLine(text, getRouteClasses("ollamamax"));
 const line = (words: string) => `<190>Nov 21 10:26:12 quorumkit_request: ${words}`;
 
 test("parses a request record", () => {

@@ -4,10 +4,10 @@ import { once } from "node:events";
 import { loadBalancerMetrics as registry } from "@quorumkit/schema";
 import type { RouteClass } from "@quorumkit/schema/internal/workloads.ts";
 import type { Metrics } from "../metrics/metrics.ts";
-import type { Decision, Observation } from "./decide.ts";
+import type { Routing, CheckResult } from "./decide.ts";
 
 /** A record in the `requests` log format of components/services/load-balancer/nginx-config.ts. */
-interface AnsweredRequest {
+interface CompletedRequest {
   kind: string;
   status: string;
   /** From the first request byte to the last response byte. Undefined for streams, whose duration is meaningless. */
@@ -28,12 +28,12 @@ const streams: ReadonlySet<string> = new Set(["stream", "regions"]);
 const tag = "quorumkit_request: ";
 
 /** Parses a syslog line. Returns undefined if it is not a request record. */
-export function readRequestLine(line: string, classes: ReadonlyMap<string, RouteClass>): AnsweredRequest | undefined {
+export function parseRequestLine(line: string, classes: ReadonlyMap<string, RouteClass>): CompletedRequest | undefined {
   const start = line.indexOf(tag);
   if (start === -1) return undefined;
-  const words = /^(\S*) (\S*) (\d{3}) (\d+(?:\.\d+)?) (\S*) ?(.*)$/s.exec(line.slice(start + tag.length).trimEnd());
-  if (words === null) return undefined;
-  const [, kind = "", route = "", status = "", seconds = "", limits = "", nodes = ""] = words;
+  const match = /^(\S*) (\S*) (\d{3}) (\d+(?:\.\d+)?) (\S*) ?(.*)$/s.exec(line.slice(start + tag.length).trimEnd());
+  if (match === null) return undefined;
+  const [, kind = "", route = "", status = "", seconds = "", limits = "", nodes = ""] = match;
   const routeClass = classes.get(route);
   return {
     kind: kinds.has(kind) || kind === routeClass?.kind ? kind : "other",
@@ -48,52 +48,52 @@ export function readRequestLine(line: string, classes: ReadonlyMap<string, Route
 interface MeterSources {
   /** The IDs of all nodes, and the current routing. */
   nodes: () => readonly string[];
-  decision: () => Decision;
+  routing: () => Routing;
   /** Whether there is a client-facing certificate, and when it expires. */
   withCertificate: boolean;
-  certificateEnds: () => Date | undefined;
+  certificateExpiry: () => Date | undefined;
 }
 
 export interface BalancerMeter {
-  checked: (node: string, outcome: Observation["outcome"]) => void;
-  reloaded: (outcome: "done" | "refused") => void;
-  answered: (request: AnsweredRequest) => void;
+  recordCheck: (node: string, outcome: CheckResult["outcome"]) => void;
+  recordReload: (outcome: "done" | "refused") => void;
+  recordRequest: (request: CompletedRequest) => void;
 }
 
-export function meterBalancer(metrics: Metrics, sources: MeterSources): BalancerMeter {
+export function createBalancerMeter(metrics: Metrics, sources: MeterSources): BalancerMeter {
   metrics.gauge(registry.backendReady, (gauge) => {
     gauge.reset();
-    const { ready } = sources.decision();
+    const { ready } = sources.routing();
     for (const node of sources.nodes()) gauge.set({ node_id: node }, ready.some(({ id }) => id === node) ? 1 : 0);
   });
   metrics.gauge(registry.backendLeads, (gauge) => {
     gauge.reset();
-    for (const node of sources.nodes()) gauge.set({ node_id: node }, sources.decision().leader === node ? 1 : 0);
+    for (const node of sources.nodes()) gauge.set({ node_id: node }, sources.routing().leader === node ? 1 : 0);
   });
   if (sources.withCertificate) {
     metrics.gauge(registry.certificateExpiry, (gauge) => {
-      const ends = sources.certificateEnds();
-      if (ends !== undefined) gauge.set(ends.getTime() / 1_000);
+      const expiry = sources.certificateExpiry();
+      if (expiry !== undefined) gauge.set(expiry.getTime() / 1_000);
     });
   }
   const checks = metrics.counter(registry.checks);
   const reloads = metrics.counter(registry.reloads);
   const requests = metrics.counter(registry.requests);
   const durations = metrics.histogram(registry.requestDuration);
-  const further = metrics.counter(registry.upstreamTries);
+  const retries = metrics.counter(registry.upstreamTries);
   const limited = metrics.counter(registry.limited);
   for (const outcome of ["done", "refused"]) reloads.inc({ outcome }, 0);
   return {
-    checked: (node, outcome) => {
+    recordCheck: (node, outcome) => {
       checks.inc({ node_id: node, outcome });
     },
-    reloaded: (outcome) => {
+    recordReload: (outcome) => {
       reloads.inc({ outcome });
     },
-    answered: (request) => {
+    recordRequest: (request) => {
       requests.inc({ kind: request.kind, status: request.status });
       if (request.seconds !== undefined) durations.observe({ kind: request.kind }, request.seconds);
-      if (request.furtherNodes > 0) further.inc(request.furtherNodes);
+      if (request.furtherNodes > 0) retries.inc(request.furtherNodes);
       if (request.limited) limited.inc();
     },
   };
@@ -109,11 +109,11 @@ const bufferBytes = 4 * 1024 * 1024;
 export async function listenForRequests(
   port: number,
   classes: ReadonlyMap<string, RouteClass>,
-  onRequest: (request: AnsweredRequest) => void,
+  onRequest: (request: CompletedRequest) => void,
 ): Promise<() => Promise<void>> {
   const socket = createSocket("udp4");
   socket.on("message", (message) => {
-    const request = readRequestLine(message.toString("latin1"), classes);
+    const request = parseRequestLine(message.toString("latin1"), classes);
     if (request !== undefined) onRequest(request);
   });
   socket.bind(port, "127.0.0.1");

@@ -20,7 +20,7 @@ const settings = {
   },
 };
 
-function nodeOf(number: number, more: Partial<ReadyNode> = {}): ReadyNode {
+function createNode(number: number, overrides: Partial<ReadyNode> = {}): ReadyNode {
   return {
     id: `node-${number}`,
     host: `node-${number}`,
@@ -29,7 +29,7 @@ function nodeOf(number: number, more: Partial<ReadyNode> = {}): ReadyNode {
     role: "member",
     weight: 1,
     address: `10.0.0.${number}`,
-    ...more,
+    ...overrides,
   };
 }
 
@@ -42,14 +42,14 @@ function group(text: string, name: string): string[] {
     .filter(Boolean);
 }
 
-const serversOf = (text: string, name: string) =>
+const getServers = (text: string, name: string) =>
   group(text, name)
     .filter((line) => line.startsWith("server ") && !line.includes("backup"))
     .map((line) => line.split(" ")[1]);
 
 test("sends reads to all nodes and writes to the leader, with followers as backups", () => {
-  const text = renderUpstreams({ ready: [nodeOf(1), nodeOf(2), nodeOf(3)], leader: "node-2" }, settings);
-  assert.deepEqual(serversOf(text, "readers"), ["10.0.0.1:8080", "10.0.0.2:8080", "10.0.0.3:8080"]);
+  const text = renderUpstreams({ ready: [createNode(1), createNode(2), createNode(3)], leader: "node-2" }, settings);
+  assert.deepEqual(getServers(text, "readers"), ["10.0.0.1:8080", "10.0.0.2:8080", "10.0.0.3:8080"]);
   assert.deepEqual(group(text, "leader"), [
     "zone leader 256k;",
     "least_conn;",
@@ -59,20 +59,20 @@ test("sends reads to all nodes and writes to the leader, with followers as backu
     "keepalive 64;",
     "keepalive_timeout 57000ms;",
   ]);
-  assert.deepEqual(serversOf(text, "followers"), ["10.0.0.1:8080", "10.0.0.3:8080"]);
+  assert.deepEqual(getServers(text, "followers"), ["10.0.0.1:8080", "10.0.0.3:8080"]);
   assert.match(text, /default 3;/);
 });
 
 test("sends writes to all ready nodes without a leader, and signals nginx if no node is ready", () => {
-  const unled = renderUpstreams({ ready: [nodeOf(1), nodeOf(3)], leader: null }, settings);
-  assert.deepEqual(serversOf(unled, "leader"), ["10.0.0.1:8080", "10.0.0.3:8080"]);
+  const leaderless = renderUpstreams({ ready: [createNode(1), createNode(3)], leader: null }, settings);
+  assert.deepEqual(getServers(leaderless, "leader"), ["10.0.0.1:8080", "10.0.0.3:8080"]);
   const none = renderUpstreams({ ready: [], leader: null }, settings);
   assert.match(none, /default 0;/);
-  assert.deepEqual(serversOf(none, "readers"), ["127.0.0.1:1"]);
+  assert.deepEqual(getServers(none, "readers"), ["127.0.0.1:1"]);
 });
 
 test("maps strategies to nginx directives; hashing groups have no backups and count no failures", () => {
-  const ready = [nodeOf(1, { weight: 5 }), nodeOf(2, { address: "fd00::2", role: "gateway" })];
+  const ready = [createNode(1, { weight: 5 }), createNode(2, { address: "fd00::2", role: "gateway" })];
   const render = (strategy: Parameters<typeof renderUpstreams>[1]["upstreams"]["strategy"]) =>
     renderUpstreams({ ready, leader: "node-1" }, { ...settings, upstreams: { ...settings.upstreams, strategy } });
   assert.deepEqual(
@@ -91,19 +91,19 @@ test("maps strategies to nginx directives; hashing groups have no backups and co
     ]);
     assert.equal(group(render(strategy), "leader")[1], "least_conn;");
   }
-  assert.deepEqual(serversOf(render("adaptive"), "readers"), ["[fd00::2]:8080"], "the gateways adapt");
+  assert.deepEqual(getServers(render("adaptive"), "readers"), ["[fd00::2]:8080"], "the gateways adapt");
 });
 
 test("is deterministic and never renders an empty group", () => {
   const ids = [1, 2, 3, 4, 5];
   fc.assert(
     fc.property(fc.subarray(ids), fc.option(fc.constantFrom(...ids)), (chosen, leading) => {
-      const ready = chosen.map((number) => nodeOf(number));
+      const ready = chosen.map((number) => createNode(number));
       const leader = leading !== null && chosen.includes(leading) ? `node-${leading}` : null;
       const text = renderUpstreams({ ready, leader }, settings);
       assert.equal(renderUpstreams({ ready: structuredClone(ready), leader }, settings), text);
-      for (const name of ["readers", "leader", "followers"]) assert.ok(serversOf(text, name).length > 0);
-      if (leader !== null) assert.deepEqual(serversOf(text, "leader"), [`10.0.0.${leading}:8080`]);
+      for (const name of ["readers", "leader", "followers"]) assert.ok(getServers(text, name).length > 0);
+      if (leader !== null) assert.deepEqual(getServers(text, "leader"), [`10.0.0.${leading}:8080`]);
     }),
   );
 });

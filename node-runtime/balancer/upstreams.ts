@@ -1,7 +1,7 @@
 /** Renders nginx's upstream groups. Pure and deterministic. */
 import { parseDuration } from "@quorumkit/schema";
 import type { BalancerConfig } from "./config.ts";
-import type { Decision, ReadyNode } from "./decide.ts";
+import type { Routing, ReadyNode } from "./decide.ts";
 
 type Settings = Pick<BalancerConfig, "upstreams" | "healthCheck">;
 type Strategy = BalancerConfig["upstreams"]["strategy"];
@@ -17,36 +17,36 @@ const methods: Readonly<Record<Strategy, string | undefined>> = {
 };
 
 /** The maximum number of nodes tried for one request. */
-const mostTries = 3;
+const maxTries = 3;
 
 /** nginx does not allow backup servers with these strategies. */
-const hashing: ReadonlySet<Strategy> = new Set(["ip_hash", "consistent_hash"]);
+const hashStrategies: ReadonlySet<Strategy> = new Set(["ip_hash", "consistent_hash"]);
 
 /** Returns the content of upstreams.conf. */
-export function renderUpstreams({ ready, leader }: Decision, settings: Settings): string {
-  const leading = ready.filter(({ id }) => id === leader);
-  const following = ready.filter(({ id }) => id !== leader);
+export function renderUpstreams({ ready, leader }: Routing, settings: Settings): string {
+  const leaders = ready.filter(({ id }) => id === leader);
+  const followers = ready.filter(({ id }) => id !== leader);
   const { strategy } = settings.upstreams;
   const gateways = ready.filter(({ role }) => role === "gateway");
   const readers = strategy === "adaptive" && gateways.length > 0 ? gateways : ready;
   // Any ready node can forward a write to the leader, so hashing would have no benefit.
-  const forwarding = hashing.has(strategy) ? "least_connections" : strategy;
+  const forwarding = hashStrategies.has(strategy) ? "least_connections" : strategy;
   return [
     "# Written by the balancer.",
     `map "" $ready_nodes {`,
     `    default ${ready.length};`,
     "}",
     // At most one try per node. Otherwise nginx would return 502 instead of the last node's response.
-    `proxy_next_upstream_tries ${Math.min(mostTries, Math.max(1, ready.length))};`,
-    ...group("readers", strategy, readers, ready, settings),
-    ...group(
+    `proxy_next_upstream_tries ${Math.min(maxTries, Math.max(1, ready.length))};`,
+    ...upstreamBlock("readers", strategy, readers, ready, settings),
+    ...upstreamBlock(
       "leader",
       forwarding,
-      leading.length > 0 ? leading : ready,
-      following.length > 0 ? following : ready,
+      leaders.length > 0 ? leaders : ready,
+      followers.length > 0 ? followers : ready,
       settings,
     ),
-    ...group("followers", forwarding, following.length > 0 ? following : ready, ready, settings),
+    ...upstreamBlock("followers", forwarding, followers.length > 0 ? followers : ready, ready, settings),
     "",
   ].join("\n");
 }
@@ -56,26 +56,26 @@ export function renderUpstreams({ ready, leader }: Decision, settings: Settings)
  * prevent a client from disabling all nodes, the ready nodes are also listed as backups whose failures do not count. A
  * hashing group cannot have backups, so it counts no failures and relies only on the balancer's health checks.
  */
-function group(
+function upstreamBlock(
   name: string,
   strategy: Strategy,
   nodes: readonly ReadyNode[],
-  spares: readonly ReadyNode[],
+  backups: readonly ReadyNode[],
   { upstreams, healthCheck }: Settings,
 ): string[] {
   const { keepAlive, keepAliveTimeout, connectionsPerNode } = upstreams;
   const { failureThreshold, failTimeout } = healthCheck;
   const method = methods[strategy];
-  const hashes = hashing.has(strategy);
-  const most = connectionsPerNode > 0 ? ` max_conns=${connectionsPerNode}` : "";
+  const hashes = hashStrategies.has(strategy);
+  const maxConns = connectionsPerNode > 0 ? ` max_conns=${connectionsPerNode}` : "";
   const failures = hashes
     ? "max_fails=0"
     : `max_fails=${failureThreshold} fail_timeout=${Math.max(1, Math.ceil(parseDuration(failTimeout) / 1_000))}s`;
   const lines = [
     `zone ${name} 256k;`,
     ...(method === undefined ? [] : [method]),
-    ...nodes.map((node) => `server ${placeOf(node)} weight=${node.weight} ${failures}${most};`),
-    ...(hashes ? [] : spares.map((node) => `server ${placeOf(node)} backup max_fails=0${most};`)),
+    ...nodes.map((node) => `server ${formatAddress(node)} weight=${node.weight} ${failures}${maxConns};`),
+    ...(hashes ? [] : backups.map((node) => `server ${formatAddress(node)} backup max_fails=0${maxConns};`)),
     // A group must not be empty. It is never used while no node is ready.
     ...(nodes.length === 0 ? ["server 127.0.0.1:1 down;"] : []),
     ...(keepAlive > 0
@@ -85,6 +85,6 @@ function group(
   return [`upstream ${name} {`, ...lines.map((line) => `    ${line}`), "}"];
 }
 
-function placeOf({ address, port }: ReadyNode): string {
+function formatAddress({ address, port }: ReadyNode): string {
   return `${address.includes(":") ? `[${address}]` : address}:${port}`;
 }

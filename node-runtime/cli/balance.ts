@@ -16,7 +16,7 @@ export async function balanceCommand({ config, watch }: { config: string; watch:
   const balancer = await Balancer.start(resolve(config));
   running.balancer = balancer;
   const watching = watch ? watchFiles(balancer) : undefined;
-  const end = await Promise.race([stopRequested, balancer.ended]);
+  const end = await Promise.race([stopRequested, balancer.exited]);
   await watching?.close();
   await balancer.stop();
   if (end !== undefined) throw new CommandError(`nginx ended ${end}`, exitCode.failure);
