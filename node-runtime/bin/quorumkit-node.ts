@@ -6,12 +6,12 @@ if (major < 24) {
   process.stderr.write(`quorumkit-node: needs Node.js 24 or later, this is ${process.version}\n`);
   process.exitCode = 1;
 } else {
-  const { becomeTunedProcess, keepCompiledCode, keepTicksFast } = await import("../cli/tuned-process.ts");
+  const { reexecWithTuning, useCompileCache, keepTicksFast } = await import("../cli/tuned-process.ts");
   if (args[0] === "start") {
-    becomeTunedProcess(args);
+    reexecWithTuning(args);
     keepTicksFast();
   }
-  keepCompiledCode();
+  useCompileCache();
   const { main } = await import("../cli/main.ts");
   process.exitCode = await main(args);
   // A pending connection to an unreachable host would keep the process alive for two minutes.

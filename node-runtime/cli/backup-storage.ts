@@ -7,13 +7,13 @@ import { storageDefaults } from "../backup/repository/location.ts";
 import { type BackupsCommand, describeStored } from "./backups.ts";
 import { configOfNode } from "../command/node-client.ts";
 import { count, type Output, printResult } from "../command/output.ts";
-import { openFlaggedSource, tellingCodes } from "./restore.ts";
+import { openFlaggedSource, withCommandErrors } from "./restore.ts";
 
 /** @throws ConfigError, or a CommandError that names the missing option or permission */
 export async function checkStorageCommand(files: readonly string[], output: Output): Promise<void> {
   const config = await configOfNode(files, output);
   const { storage } = config.backup;
-  const { place, warnings, leftovers } = await tellingCodes(async () => {
+  const { place, warnings, leftovers } = await withCommandErrors(async () => {
     await readBackupPassword(storage);
     return checkLocation({ storage, defaults: storageDefaults(config), dataDirectory: config.storage.dataDir });
   });
@@ -33,7 +33,7 @@ export async function storedBackupsCommand(
   { full, ...source }: BackupsCommand,
   output: Output,
 ): Promise<void> {
-  const { place, backups, problems } = await tellingCodes(async () => {
+  const { place, backups, problems } = await withCommandErrors(async () => {
     const repository = await openFlaggedSource(config, source);
     try {
       return { place: repository.place, ...(await repository.list()) };

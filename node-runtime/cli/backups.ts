@@ -15,12 +15,12 @@ export type BackupList = z.output<typeof backupsResponse>;
 const backupTimeoutMilliseconds = 6 * 3_600_000;
 const listTimeoutMilliseconds = 60_000;
 /** Maximum number of backups per response. */
-const mostListed = 400;
+const maxListed = 400;
 
 /** @param origin queried instead of the node in the config @throws CommandError */
 export function listBackups(
   config: NodeConfig,
-  { full = false, limit = mostListed, origin }: { full?: boolean; limit?: number; origin?: string | undefined } = {},
+  { full = false, limit = maxListed, origin }: { full?: boolean; limit?: number; origin?: string | undefined } = {},
 ): Promise<BackupList> {
   const path = `/api/v1/backups?limit=${limit}${full ? "&kind=full" : ""}`;
   const request = { path, peers: true, timeoutMilliseconds: listTimeoutMilliseconds, origin };
@@ -54,7 +54,7 @@ export async function backupsCommand(options: BackupsCommand, output: Output): P
     list = await listBackups(config, { full });
   } catch (error) {
     // An operator who restores a lost cluster still needs to see which backups exist.
-    if (!(error instanceof CommandError) || !(isAway(error) || isConflict(error))) throw error;
+    if (!(error instanceof CommandError) || !(isNodeUnavailable(error) || isConflict(error))) throw error;
     output.err(error.message);
     output.err("this is what the storage itself has:");
     return fromStorage().catch((cause: unknown) => {
@@ -65,7 +65,7 @@ export async function backupsCommand(options: BackupsCommand, output: Output): P
 }
 
 /** Whether the node is unreachable or responds with 503. */
-function isAway(error: CommandError): boolean {
+function isNodeUnavailable(error: CommandError): boolean {
   const { url, problem } = error.document as { url?: string; problem?: { status?: number } };
   return url !== undefined || problem?.status === 503;
 }
@@ -80,7 +80,7 @@ function describeBackups(list: BackupList, now: number, output: Pick<Output, "st
   return [
     ...describeStored(list, now, output),
     ...(list.failure === null ? [] : [output.style("red", `backups fail now: ${list.failure}`)]),
-    summaryOf(list, now),
+    formatSummary(list, now),
   ].join("\n");
 }
 
@@ -107,7 +107,7 @@ export function describeStored(
       ? `there are no backups in ${list.place}`
       : formatTable(
           columns,
-          backups.map((backup) => rowOf(backup, now)),
+          backups.map((backup) => formatBackupRow(backup, now)),
           output,
         );
   return [
@@ -118,7 +118,7 @@ export function describeStored(
   ];
 }
 
-function rowOf(backup: ListedBackup, now: number): string[] {
+function formatBackupRow(backup: ListedBackup, now: number): string[] {
   return [
     backup.id,
     backup.kind,
@@ -131,13 +131,13 @@ function rowOf(backup: ListedBackup, now: number): string[] {
   ];
 }
 
-function summaryOf(
-  { place, encrypted, made_by: maker, latest, next_at: next, total }: BackupList,
+function formatSummary(
+  { place, encrypted, made_by: writerId, latest, next_at: next, total }: BackupList,
   now: number,
 ): string {
   const covered = latest.covered_until;
   return [
-    `${count(total, "backup")} in ${place}, ${encrypted ? "encrypted" : "not encrypted"}, made by ${maker}`,
+    `${count(total, "backup")} in ${place}, ${encrypted ? "encrypted" : "not encrypted"}, made by ${writerId}`,
     covered === null ? undefined : `changes of up to ${describeAge(new Date(covered), now)} are stored`,
     latest.last_verified === null ? "none was restored to check it yet" : `last checked ${latest.last_verified}`,
     next === null ? undefined : `next full backup ${next}`,
@@ -171,46 +171,46 @@ export async function backupDataCommand(
   try {
     const request = { method: "POST", path: "/api/v1/backups", peers: true, origin } as const;
     const timeoutMilliseconds = backupTimeoutMilliseconds;
-    const ask = () => readFromNode(config, { ...request, timeoutMilliseconds }, backupResponse);
-    const made = await (origin === undefined ? ask() : patiently(ask));
+    const send = () => readFromNode(config, { ...request, timeoutMilliseconds }, backupResponse);
+    const backup = await (origin === undefined ? send() : retryUnreachable(send));
     const text = [
-      `${made.id}: ${count(made.items, "key")} as of revision ${made.to_revision} (${made.to_time})`,
-      `${formatSize(made.size_bytes)} stored in ${(made.took_ms / 1000).toFixed(1)} s by ${made.node_id}`,
+      `${backup.id}: ${count(backup.items, "key")} as of revision ${backup.to_revision} (${backup.to_time})`,
+      `${formatSize(backup.size_bytes)} stored in ${(backup.took_ms / 1000).toFixed(1)} s by ${backup.node_id}`,
     ].join("\n");
-    printResult(output, { ok: true, backup: made }, text);
+    printResult(output, { ok: true, backup }, text);
   } finally {
     await progress.close();
   }
 }
 
 /** Retries for a minute if there is no response: network policies take a few seconds to admit a new pod. */
-async function patiently<Answer>(ask: () => Promise<Answer>): Promise<Answer> {
-  const end = performance.now() + 60_000;
+async function retryUnreachable<Result>(send: () => Promise<Result>): Promise<Result> {
+  const deadline = performance.now() + 60_000;
   for (;;) {
     try {
-      return await ask();
+      return await send();
     } catch (error) {
-      const unanswered = error instanceof CommandError && error.document["url"] !== undefined;
-      if (!unanswered || performance.now() > end) throw error;
+      const isUnreachable = error instanceof CommandError && error.document["url"] !== undefined;
+      if (!isUnreachable || performance.now() > deadline) throw error;
       await delay(500);
     }
   }
 }
 
 /** Prints the progress to stderr every second. */
-function showProgress(look: () => Promise<BackupList>, output: Output): { close: () => Promise<void> } {
-  let looked = false;
-  let said = "";
+function showProgress(fetchBackups: () => Promise<BackupList>, output: Output): { close: () => Promise<void> } {
+  let hasWaited = false;
+  let lastMessage = "";
   return new Loop({
     round: async () => {
-      if (!looked) {
-        looked = true;
+      if (!hasWaited) {
+        hasWaited = true;
         return 1_000;
       }
-      const { running, made_by: maker } = await look();
-      const text = running === null ? "" : `${maker} has read ${count(running.entries, "key")}`;
-      if (text !== "" && text !== said) output.err(text);
-      said = text;
+      const { running, made_by: writerId } = await fetchBackups();
+      const text = running === null ? "" : `${writerId} has read ${count(running.entries, "key")}`;
+      if (text !== "" && text !== lastMessage) output.err(text);
+      lastMessage = text;
       return 1_000;
     },
     // The backup request itself reports errors.

@@ -15,9 +15,9 @@ export async function balanceCommand({ config, watch }: { config: string; watch:
   });
   const balancer = await Balancer.start(resolve(config));
   running.balancer = balancer;
-  const watching = watch ? watchFiles(balancer) : undefined;
+  const watcher = watch ? watchFiles(balancer) : undefined;
   const end = await Promise.race([stopRequested, balancer.exited]);
-  await watching?.close();
+  await watcher?.close();
   await balancer.stop();
   if (end !== undefined) throw new CommandError(`nginx ended ${end}`, exitCode.failure);
 }

@@ -8,7 +8,7 @@ import { describePoint } from "../backup/restore/restore-data.ts";
 import { describeAge } from "./backups.ts";
 import { configOfNode } from "../command/node-client.ts";
 import { CommandError, exitCode, type Output, printResult } from "../command/output.ts";
-import { tellingCodes } from "./restore.ts";
+import { withCommandErrors } from "./restore.ts";
 
 /** Read-only. @throws ConfigError; CommandError if the restore would fail or backups would be rejected */
 export async function checkBootstrapCommand(
@@ -18,11 +18,11 @@ export async function checkBootstrapCommand(
   const config = await configOfNode(files, output);
   const { restore } = config;
   if (restore === undefined) {
-    const summary = await tellingCodes(() => checkEmptyLocation(config));
+    const summary = await withCommandErrors(() => checkEmptyLocation(config));
     printResult(output, { ok: true, summary, warnings: [] }, summary);
     return;
   }
-  const point = await tellingCodes(() => planBootstrap(config, restore));
+  const point = await withCommandErrors(() => planBootstrap(config, restore));
   const { full, location, revision, at, warnings } = point;
   const summary =
     `restores ${describePoint(point)} from ${location}: cluster ${full.cluster}, timeline ${full.timeline}, ` +

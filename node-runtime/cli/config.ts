@@ -72,7 +72,7 @@ function describeChanges(changes: readonly Change[], output: Output): string {
   return [...lines, "", `${strongest}: ${effects[strongest]}`].join("\n");
 }
 
-interface ReloadAnswer {
+interface ReloadResponse {
   outcome: "applied" | "unchanged";
   changes: Change[];
   generation: number;
@@ -86,23 +86,23 @@ interface ReloadAnswer {
  * the node does not respond or rejects the reload
  */
 export async function reloadCommand({ config: files }: { config: readonly string[] }, output: Output): Promise<void> {
-  const answer = await reloadNode(await configOfNode(files, output), files);
-  const text = [describeChanges(answer.changes, output), `generation ${answer.generation}`].join("\n");
-  printResult(output, { ok: true, ...answer }, text);
+  const response = await reloadNode(await configOfNode(files, output), files);
+  const text = [describeChanges(response.changes, output), `generation ${response.generation}`].join("\n");
+  printResult(output, { ok: true, ...response }, text);
 }
 
 /** Asks the node to reload. @throws CommandError */
-async function reloadNode(config: NodeConfig, files: ConfigFiles): Promise<ReloadAnswer> {
+async function reloadNode(config: NodeConfig, files: ConfigFiles): Promise<ReloadResponse> {
   const body = await requireFromNode(config, { method: "POST", path: "/api/v1/config/reload" });
-  const answer = body as unknown as ReloadAnswer;
-  if (!(await sameFiles(listOf(answer.file), listOf(files)))) {
-    const message = `the node reads ${named(answer.file)}, not ${named(files)}; copy the new config there and reload again`;
-    throw new CommandError(message, exitCode.failure, { file: answer.file });
+  const response = body as unknown as ReloadResponse;
+  if (!(await sameFiles(listOf(response.file), listOf(files)))) {
+    const message = `the node reads ${formatFileList(response.file)}, not ${formatFileList(files)}; copy the new config there and reload again`;
+    throw new CommandError(message, exitCode.failure, { file: response.file });
   }
-  return answer;
+  return response;
 }
 
-function named(files: ConfigFiles): string {
+function formatFileList(files: ConfigFiles): string {
   return listOf(files).join(", ");
 }
 

@@ -75,15 +75,15 @@ const fleet = [
 ];
 
 /** Keyed by method and path. */
-type Answers = Readonly<Record<string, { status?: number; body: unknown }>>;
+type StubResponses = Readonly<Record<string, { status?: number; body: unknown }>>;
 
 /** Starts a stub node and writes its config file. */
-async function standIn(t: TestContext, answers: Answers) {
+async function startStubNode(t: TestContext, responses: StubResponses) {
   const asked: { call: string; authorization: string | undefined }[] = [];
   const server = createServer((request: IncomingMessage, response) => {
     const call = `${request.method ?? ""} ${request.url ?? ""}`;
     asked.push({ call, authorization: request.headers.authorization });
-    const { status = 200, body } = answers[call] ?? { status: 404, body: { detail: `no route ${call}` } };
+    const { status = 200, body } = responses[call] ?? { status: 404, body: { detail: `no route ${call}` } };
     response.writeHead(status, { "content-type": "application/json" }).end(JSON.stringify(body));
   });
   server.listen(0, "127.0.0.1");
@@ -101,10 +101,10 @@ async function standIn(t: TestContext, answers: Answers) {
   return { file, asked };
 }
 
-const listed: Answers = { "GET /api/v1/inference/backends": { body: { backends: fleet } } };
+const listed: StubResponses = { "GET /api/v1/inference/backends": { body: { backends: fleet } } };
 
 test("backends prints a table, or the API's document with --json", async (t) => {
-  const { file, asked } = await standIn(t, listed);
+  const { file, asked } = await startStubNode(t, listed);
   const { code, out, err } = await run("backends", "--config", file);
   assert.deepEqual([code, err], [0, ""]);
   assert.deepEqual(out.split("\n"), [
@@ -146,7 +146,7 @@ test("models shows the locations of copies and which are loaded, outdated or mis
     },
     { name: "gone\u001b[31m:latest", digest, size: 512, details: {}, copies: [], wanted_copies: 1 },
   ];
-  const { file } = await standIn(t, { "GET /api/v1/inference/models": { body: { models } } });
+  const { file } = await startStubNode(t, { "GET /api/v1/inference/models": { body: { models } } });
   const { code, out } = await run("models", "-c", file);
   assert.equal(code, 0);
   assert.deepEqual(out.split("\n"), [
@@ -161,7 +161,7 @@ test("models shows the locations of copies and which are loaded, outdated or mis
 });
 
 test("prints a message for an empty list", async (t) => {
-  const { file } = await standIn(t, {
+  const { file } = await startStubNode(t, {
     "GET /api/v1/inference/backends": { body: { backends: [] } },
     "GET /api/v1/inference/models": { body: { models: [] } },
   });
@@ -175,7 +175,7 @@ describe("drain", () => {
   const done = (id: string, draining: boolean) => ({ body: { id, draining } });
 
   test("drains one model server or all of a node's", async (t) => {
-    const { file, asked } = await standIn(t, {
+    const { file, asked } = await startStubNode(t, {
       ...listed,
       "POST /api/v1/inference/backends/models-1/local/drain": done("models-1/local", true),
       "POST /api/v1/inference/backends/models-1/gpu/drain": done("models-1/gpu", true),
@@ -209,7 +209,7 @@ describe("drain", () => {
   });
 
   test("suggests the closest match for an unknown name and changes nothing", async (t) => {
-    const { file, asked } = await standIn(t, listed);
+    const { file, asked } = await startStubNode(t, listed);
     const near = await run("drain", "models-1/locla", "--config", file);
     assert.deepEqual(near, {
       code: 1,
@@ -225,7 +225,7 @@ describe("drain", () => {
   });
 
   test("can be undone for a removed model server, and reports a name that the node does not know", async (t) => {
-    const { file } = await standIn(t, {
+    const { file } = await startStubNode(t, {
       ...listed,
       "POST /api/v1/inference/backends/models-9/local/undrain": done("models-9/local", false),
       "POST /api/v1/inference/backends/models-1/locla/undrain": {
@@ -243,7 +243,7 @@ describe("drain", () => {
   });
 
   test("reports the node's rejection and the drains already completed", async (t) => {
-    const { file } = await standIn(t, {
+    const { file } = await startStubNode(t, {
       ...listed,
       "POST /api/v1/inference/backends/models-1/local/drain": done("models-1/local", true),
       "POST /api/v1/inference/backends/models-1/gpu/drain": {
@@ -280,7 +280,7 @@ describe("the commands report a clear error if", () => {
   });
 
   test("the credential is rejected or the response is from a different version", async (t) => {
-    const { file } = await standIn(t, {
+    const { file } = await startStubNode(t, {
       "GET /api/v1/inference/backends": { status: 401, body: { detail: "the credential is not known" } },
       "GET /api/v1/inference/models": { body: { models: [{ name: 7 }] } },
     });

@@ -20,17 +20,17 @@ export async function main(
     await buildProgram(output).parseAsync([...args], { from: "user" });
     return exitCode.ok;
   } catch (error) {
-    return report(error, output, args[0] === "start");
+    return reportError(error, output, args[0] === "start");
   }
 }
 
-/** @param startedAgain whether a supervisor restarts the command after a failure that may be transient */
-function report(error: unknown, output: Output, startedAgain: boolean): number {
+/** @param isSupervised whether a supervisor restarts the command after a failure that may be transient */
+function reportError(error: unknown, output: Output, isSupervised: boolean): number {
   if (error instanceof CommanderError) return error.exitCode === 0 ? exitCode.ok : exitCode.usage;
   if (error instanceof ConfigError) {
     output.err(problemLines(output, error.problems));
     if (output.json) output.out(JSON.stringify({ ok: false, problems: error.problems.map(problemDocumentOf) }));
-    return startedAgain && error.problems.every(({ passing }) => passing) ? exitCode.failure : exitCode.badConfig;
+    return isSupervised && error.problems.every(({ passing }) => passing) ? exitCode.failure : exitCode.badConfig;
   }
   const message = error instanceof Error ? error.message : String(error);
   output.err(

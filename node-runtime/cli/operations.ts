@@ -3,11 +3,20 @@ import { type Command, InvalidArgumentError, Option } from "commander";
 import { z } from "zod";
 import type { BackupsCommand } from "./backups.ts";
 import type { MonitorOptions } from "./monitor/monitor.ts";
-import { addCommand, anyNode, configOption, duration, examples, further, httpOrigin, layered } from "./options.ts";
+import {
+  addCommand,
+  anyNodeConfigHelp,
+  configOption,
+  parseDurationArg,
+  examples,
+  collectValues,
+  parseHttpOrigin,
+  layeredConfigHelp,
+} from "./options.ts";
 import { CommandError, exitCode, type Output } from "../command/output.ts";
 import type { CommonOptions } from "./recovery/context.ts";
 import type { ForceSingleOptions, RestartOptions } from "./recovery/emergency.ts";
-import type { LookOptions } from "./recovery/look.ts";
+import type { RecoverOptions } from "./recovery/look.ts";
 import type { ReplaceOptions } from "./recovery/replace.ts";
 import type { DrillCommand, RestoreDataCommand } from "./restore.ts";
 
@@ -21,14 +30,18 @@ function withSource(command: Command): Command {
   return command
     .option("--from <place>", "a folder or s3://bucket/prefix with backups, in place of backup.storage")
     .option("--from-region <region>", "region of that bucket, if it is not backup.storage.region")
-    .option("--versions-at <time>", "read a versioned bucket as it was at this time, before objects were deleted", time)
+    .option(
+      "--versions-at <time>",
+      "read a versioned bucket as it was at this time, before objects were deleted",
+      parseTime,
+    )
     .option(...identity);
 }
 
 export function addBackupCommands(program: Command, output: Output): void {
   addCommand(program, "backup-data", {
     description: "Have the running cluster make a full backup now, and wait until it is stored.",
-    config: anyNode,
+    config: anyNodeConfigHelp,
     lines: ["backup-data --config node.yaml", "backup-data --config node.yaml --check"],
   })
     .addOption(
@@ -42,7 +55,7 @@ export function addBackupCommands(program: Command, output: Output): void {
     .option(
       "--url <origin>",
       "ask there instead: another node, or what stands before several, such as a Service",
-      httpOrigin,
+      parseHttpOrigin,
     )
     .action(async (options: { config: string[]; url?: string; check: boolean }) =>
       (await import("./backups.ts")).backupDataCommand(options, output),
@@ -50,7 +63,7 @@ export function addBackupCommands(program: Command, output: Output): void {
 
   const backups = addCommand(program, "backups", {
     description: "List the backups of the cluster, newest first, and those that can't be used.",
-    config: anyNode,
+    config: anyNodeConfigHelp,
     lines: ["backups --config node.yaml", "backups --config node.yaml --from s3://backups/orders --full --json"],
   });
   withSource(backups)
@@ -96,9 +109,9 @@ export function addRestoreCommands(program: Command, output: Output): void {
   });
   withSource(restore)
     .option(...backupId)
-    .option("--at <time>", "the state of this time instead, for example 2026-11-21T08:00:00Z", time)
+    .option("--at <time>", "the state of this time instead, for example 2026-11-21T08:00:00Z", parseTime)
     .addOption(
-      new Option("--revision <number>", "the state of this revision instead").argParser(revision).conflicts("at"),
+      new Option("--revision <number>", "the state of this revision instead").argParser(parseRevision).conflicts("at"),
     )
     .option(...timeline)
     .option(...copied)
@@ -120,12 +133,12 @@ export function addRestoreCommands(program: Command, output: Output): void {
     .action(async (options: DrillCommand) => (await import("./restore.ts")).drillCommand(options, output));
 }
 
-function revision(text: string): number {
+function parseRevision(text: string): number {
   if (/^[1-9]\d{0,14}$/.test(text)) return Number(text);
   throw new InvalidArgumentError("It must be a positive whole number.");
 }
 
-function time(text: string): Date {
+function parseTime(text: string): Date {
   const parsed = z.iso.datetime({ offset: true }).safeParse(text);
   if (parsed.success) return new Date(parsed.data);
   throw new InvalidArgumentError("It must be a time in ISO 8601 with its zone, for example 2026-11-21T08:00:00Z.");
@@ -137,9 +150,11 @@ export function addMonitorCommand(program: Command, output: Output): void {
     .description(
       "Watch the cluster: roles, terms, leader, lag, checksums, load, disks, what is wrong and what happened. A full screen on a terminal, plain text elsewhere.",
     )
-    .option("-c, --config <file>", `the config file of a node of the cluster${layered}`, further)
+    .option("-c, --config <file>", `the config file of a node of the cluster${layeredConfigHelp}`, collectValues)
     .option("--nodes <addresses...>", "nodes instead of a config: host:port or URL, with blanks or commas between them")
-    .addOption(new Option("--interval <duration>", "between two looks").argParser(duration).default(1_000, "1s"))
+    .addOption(
+      new Option("--interval <duration>", "between two looks").argParser(parseDurationArg).default(1_000, "1s"),
+    )
     .option("--once", "look once and end", false)
     .option("--output-dir <directory>", "write every look there as well, as JSON lines")
     .option("--json", "print one JSON document a look", false)
@@ -158,13 +173,13 @@ export function addMonitorCommand(program: Command, output: Output): void {
     .action(async (options: MonitorOptions) => (await import("./monitor/monitor.ts")).monitorCommand(options, output));
 }
 
-const ownNode = "the config file of this host's node";
+const localConfigHelp = "the config file of this host's node";
 
 export function addSpaceCommand(program: Command, output: Output): void {
   addCommand(program, "free-space", {
     description:
       "Make room in etcd's databases, so that the cluster takes writes again: drops old revisions, defragments one member after the other, and takes the alarm back.",
-    config: ownNode,
+    config: localConfigHelp,
     lines: ["free-space --config node.yaml"],
   }).action(async (options: CommonOptions) =>
     (await import("./recovery/free-space.ts")).freeSpaceCommand(options, output),
@@ -182,11 +197,13 @@ export function addRecoveryCommands(program: Command, output: Output): void {
     )
     .enablePositionalOptions()
     // Optional, because the subcommands have their own.
-    .addOption(configOption(ownNode).makeOptionMandatory(false))
+    .addOption(configOption(localConfigHelp).makeOptionMandatory(false))
     .option("--act", "do what is safe: at most one deed a look, within recovery.* of the config", false)
     .option("--daemon", "look again and again until it is ended; with --act", false)
     .addOption(
-      new Option("--interval <duration>", "between two looks of --daemon").argParser(duration).default(30_000, "30s"),
+      new Option("--interval <duration>", "between two looks of --daemon")
+        .argParser(parseDurationArg)
+        .default(30_000, "30s"),
     )
     .option("--supervised", "systemd, Docker or Kubernetes starts this host's node again: never start it from here")
     .option("--json", "print one JSON document a look", false)
@@ -202,14 +219,16 @@ export function addRecoveryCommands(program: Command, output: Output): void {
       "after",
       "\nExit codes: 0 nothing is wrong or it was mended, 1 something is left, 2 bad command line, 78 bad config file.",
     )
-    .action(async ({ config, ...options }: Partial<Pick<LookOptions, "config">> & Omit<LookOptions, "config">) => {
-      if (config === undefined) throw new CommandError("recover: --config <file> is missing", exitCode.usage);
-      const { lookCommand } = await import("./recovery/look.ts");
-      await lookCommand({ config, ...options }, output);
-    });
+    .action(
+      async ({ config, ...options }: Partial<Pick<RecoverOptions, "config">> & Omit<RecoverOptions, "config">) => {
+        if (config === undefined) throw new CommandError("recover: --config <file> is missing", exitCode.usage);
+        const { recoverCommand } = await import("./recovery/look.ts");
+        await recoverCommand({ config, ...options }, output);
+      },
+    );
 
   const add = (name: string, description: string, lines: readonly string[]): Command =>
-    addCommand(recover, name, { description, config: ownNode, lines }).option(
+    addCommand(recover, name, { description, config: localConfigHelp, lines }).option(
       "--yes",
       "do it without being asked",
       false,
@@ -254,7 +273,7 @@ export function addRecoveryCommands(program: Command, output: Output): void {
 
   addCommand(recover, "inspect", {
     description: "Show what this member's data directory contains: cluster ID, last Raft log entry, corruption.",
-    config: ownNode,
+    config: localConfigHelp,
     lines: ["recover inspect --config node.yaml"],
   }).action(async (options: CommonOptions) =>
     (await import("./recovery/member-data.ts")).inspectCommand(options, output),

@@ -6,7 +6,7 @@ import { type Command, InvalidArgumentError, Option } from "commander";
 export const programName = "quorumkit-node";
 
 /** Parses a duration into milliseconds. */
-export function duration(text: string): number {
+export function parseDurationArg(text: string): number {
   try {
     return parseDuration(text);
   } catch {
@@ -15,10 +15,10 @@ export function duration(text: string): number {
 }
 
 /** Help text suffix for a repeatable `--config`. */
-export const layered = "; given again, each file is laid over those before it";
+export const layeredConfigHelp = "; given again, each file is laid over those before it";
 
 /** Extracts a node's config files from its process's command line. @param line in the format of /proc */
-export function configFilesIn(line: string): readonly string[] | undefined {
+export function parseConfigFiles(line: string): readonly string[] | undefined {
   const args = line.split("\0");
   const start = args.indexOf("start");
   if (!args.slice(0, Math.max(0, start)).some((arg) => arg.includes(programName))) return undefined;
@@ -27,9 +27,9 @@ export function configFilesIn(line: string): readonly string[] | undefined {
 }
 
 /** Returns the config files of PID 1 if it is a node. Commands run in its container default to these. */
-function configFilesHere(): readonly string[] | undefined {
+function findContainerConfigFiles(): readonly string[] | undefined {
   try {
-    return configFilesIn(readFileSync("/proc/1/cmdline", "utf8"));
+    return parseConfigFiles(readFileSync("/proc/1/cmdline", "utf8"));
   } catch {
     // /proc may be missing or unreadable.
     return undefined;
@@ -38,21 +38,21 @@ function configFilesHere(): readonly string[] | undefined {
 
 /** Creates the `--config` option, which is optional inside a node's container. */
 export function configOption(description: string): Option {
-  const here = configFilesHere();
-  return new Option("-c, --config <file>", `${description}${layered}`)
-    .default(here)
+  const defaults = findContainerConfigFiles();
+  return new Option("-c, --config <file>", `${description}${layeredConfigHelp}`)
+    .default(defaults)
     .argParser((file: string, before: readonly string[] | undefined) =>
-      further(file, before === here ? undefined : before),
+      collectValues(file, before === defaults ? undefined : before),
     )
     .makeOptionMandatory();
 }
 
 /** Collects the values of a repeated option. */
-export function further(file: string, before: readonly string[] | undefined): readonly string[] {
+export function collectValues(file: string, before: readonly string[] | undefined): readonly string[] {
   return [...(before ?? []), file];
 }
 
-export function httpOrigin(text: string): string {
+export function parseHttpOrigin(text: string): string {
   const url = URL.canParse(text) ? new URL(text) : undefined;
   if (url === undefined || !/^https?:$/.test(url.protocol) || url.pathname !== "/" || url.search !== "") {
     throw new InvalidArgumentError("It must be like http://host:8080.");
@@ -61,7 +61,7 @@ export function httpOrigin(text: string): string {
 }
 
 /** Parses a non-negative integer. */
-export function wholeNumber(text: string): number {
+export function parseWholeNumber(text: string): number {
   if (!/^\d+$/.test(text)) throw new InvalidArgumentError("It must be a whole number.");
   return Number(text);
 }
@@ -81,7 +81,7 @@ export function addCommand(
 }
 
 /** Help text for `--config` if the config of any node works. */
-export const anyNode = "the config file of a node of the cluster, which also says where it listens";
+export const anyNodeConfigHelp = "the config file of a node of the cluster, which also says where it listens";
 
 /** Formats the examples at the end of a help text. */
 export function examples(lines: readonly string[]): string {

@@ -5,7 +5,7 @@ import { until } from "../../test/support/until.ts";
 import { preStop } from "./testing/pre-stop.ts";
 
 /** Nodes do not all learn of a new leader at the same time. */
-function leads(running: RunningCluster, id: string, ids?: readonly string[]): Promise<true> {
+function waitForLeader(running: RunningCluster, id: string, ids?: readonly string[]): Promise<true> {
   return until(`${id} leads`, 10_000, async () => ((await running.leader(ids)) === id ? true : undefined));
 }
 
@@ -19,7 +19,7 @@ test("transfers leadership to the lowest ID, blocks while a member is down, and 
       body: { target_node: "node-3" },
     });
   }
-  await leads(running, "node-3");
+  await waitForLeader(running, "node-3");
 
   const leading = preStop([file("node-3")]);
   assert.equal(await leading.code, 0, leading.said.join("\n"));
@@ -27,12 +27,12 @@ test("transfers leadership to the lowest ID, blocks while a member is down, and 
     "hands the leadership to node-1",
     "node-1 leads, and node-1, node-2 go on without node-3",
   ]);
-  await leads(running, "node-1");
+  await waitForLeader(running, "node-1");
 
   // The node with the lowest ID transfers to the next one.
   const lowest = preStop([file("node-1")]);
   assert.equal(await lowest.code, 0, lowest.said.join("\n"));
-  await leads(running, "node-2");
+  await waitForLeader(running, "node-2");
 
   await running.kill("node-3");
   const held = preStop([file("node-1")]);
@@ -46,7 +46,7 @@ test("transfers leadership to the lowest ID, blocks while a member is down, and 
     given.said.at(-1) ?? "",
     /^quorumkit-node: node-1 could not be spared within 2 s; it waited: .*node-3 is unreachable$/,
   );
-  await leads(running, "node-2", ["node-1", "node-2"]);
+  await waitForLeader(running, "node-2", ["node-1", "node-2"]);
 
   running.launch("node-3");
   assert.equal(await held.code, 0, held.said.join("\n"));

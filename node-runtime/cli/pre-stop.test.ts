@@ -7,7 +7,7 @@ import { withCredentials } from "../config/load.ts";
 import { assemble } from "../node/assemble.ts";
 import { phasesOf } from "../node/node-phases.ts";
 import { recordingLog, startTestNode, temporaryDirectory, testConfig } from "../node/testing/in-process-node.ts";
-import { decidePreStop, type ListedMember, timeoutWithin } from "./pre-stop.ts";
+import { decidePreStop, type ListedMember, computeHookTimeout } from "./pre-stop.ts";
 import { preStop } from "./testing/pre-stop.ts";
 
 test("does not delay a single node", async (t) => {
@@ -45,8 +45,8 @@ test("reserves part of the grace period for the drain and the later shutdown pha
     limits.reduce((sum, limit) => sum + limit),
     stopPhasesSeconds * 1_000,
   );
-  assert.equal(timeoutWithin(300_000, config), 115_000);
-  assert.equal(timeoutWithin(60_000, config), 5_000);
+  assert.equal(computeHookTimeout(300_000, config), 115_000);
+  assert.equal(computeHookTimeout(60_000, config), 5_000);
 });
 
 function voters(...states: [string, string][]): ListedMember[] {

@@ -76,7 +76,7 @@ export interface PreStopOptions {
 }
 
 /** If the node responds more slowly than this, the hook stops delaying its shutdown. */
-const answerMilliseconds = 3_000;
+const requestTimeoutMilliseconds = 3_000;
 /** Timeout for a leadership transfer. */
 const transferMilliseconds = 15_000;
 const pauseMilliseconds = 500;
@@ -85,7 +85,7 @@ const announceMilliseconds = 10_000;
 /** Longer than an election. A node that has been unready this long is not keeping a quorum alive. */
 const unreadyMilliseconds = 15_000;
 
-const membersAnswer = z.object({
+const membersResponse = z.object({
   leader: z.string().nullable(),
   members: z.array(
     z.object({ node_id: z.string().nullable(), voter: z.boolean(), status: z.string(), stopping: z.boolean() }),
@@ -101,49 +101,49 @@ export async function preStopCommand(
   output: Output,
 ): Promise<void> {
   const { config } = await checkConfig({ file: files, environment: process.env });
-  if (gracePeriod === undefined) return untilSpared(config, timeout, output);
+  if (gracePeriod === undefined) return waitUntilSafeToStop(config, timeout, output);
   // Services keep routing requests here until the termination has propagated to every Kubernetes node.
-  const heard = delay(leastStopSeconds * 1_000);
-  return untilSpared(config, timeoutWithin(gracePeriod, config), output).finally(() => heard);
+  const propagated = delay(leastStopSeconds * 1_000);
+  return waitUntilSafeToStop(config, computeHookTimeout(gracePeriod, config), output).finally(() => propagated);
 }
 
 /** Returns the part of the grace period that the node's own shutdown does not need, in milliseconds. */
-export function timeoutWithin(gracePeriod: number, { api }: Pick<NodeConfig, "api">): number {
+export function computeHookTimeout(gracePeriod: number, { api }: Pick<NodeConfig, "api">): number {
   const stop = parseDuration(api.drainTimeout) + stopPhasesSeconds * 1_000;
   return Math.max(gracePeriod - stop, leastStopSeconds * 1_000);
 }
 
-async function untilSpared(config: NodeConfig, timeout: number, output: Output): Promise<void> {
-  const end = performance.now() + timeout;
+async function waitUntilSafeToStop(config: NodeConfig, timeout: number, output: Output): Promise<void> {
+  const deadline = performance.now() + timeout;
   if (engineOfNode(config) !== "etcd" || config.node.role !== "member" || config.consensus.mode !== "managed") {
     output.out(`${config.node.id} has no vote in a cluster of its own: nothing to wait for`);
     return;
   }
-  const asker = await NodeAsker.ofNode(config);
-  const node = new OwnNode(config, asker, end);
-  let said = "";
-  const tell = (text: string): void => {
-    if (text !== said) output.out(text);
-    said = text;
+  const client = await NodeAsker.ofNode(config);
+  const node = new LocalNodeClient(config, client, deadline);
+  let lastMessage = "";
+  const log = (text: string): void => {
+    if (text !== lastMessage) output.out(text);
+    lastMessage = text;
   };
-  const spared = await hold(node, end, tell).finally(() => asker.close());
-  if (spared) return;
+  const canStop = await delayStop(node, deadline, log).finally(() => client.close());
+  if (canStop) return;
   throw new CommandError(
-    `${config.node.id} could not be spared within ${timeout / 1000} s; it ${said.replace(/^waits: /, "waited: ")}`,
+    `${config.node.id} could not be spared within ${timeout / 1000} s; it ${lastMessage.replace(/^waits: /, "waited: ")}`,
     exitCode.failure,
   );
 }
 
 /** @returns true if the node may stop, false on timeout */
-async function hold(node: OwnNode, end: number, tell: (text: string) => void): Promise<boolean> {
-  const held = await node.unready();
-  if (held !== undefined) {
-    tell(`nothing to hold: ${held}`);
+async function delayStop(node: LocalNodeClient, deadline: number, log: (text: string) => void): Promise<boolean> {
+  const skipReason = await node.getUnreadyReason();
+  if (skipReason !== undefined) {
+    log(`nothing to hold: ${skipReason}`);
     return true;
   }
   let announced = -Infinity;
   let lastReady = performance.now();
-  while (performance.now() < end) {
+  while (performance.now() < deadline) {
     if (performance.now() - announced > announceMilliseconds) {
       announced = performance.now();
       await node.announce();
@@ -151,45 +151,45 @@ async function hold(node: OwnNode, end: number, tell: (text: string) => void): P
     const step = await node.nextStep();
     if (step === undefined) return false;
     if (step.kind === "done") {
-      tell(step.reason);
+      log(step.reason);
       return true;
     }
     if (step.kind === "wait") {
-      tell(`waits: ${step.reason}`);
-      const unready = await node.unready();
+      log(`waits: ${step.reason}`);
+      const unready = await node.getUnreadyReason();
       if (unready === undefined) lastReady = performance.now();
       else if (performance.now() - lastReady > unreadyMilliseconds) {
-        tell(`nothing to hold: ${unready}`);
+        log(`nothing to hold: ${unready}`);
         return true;
       }
     } else {
-      tell(`hands the leadership to ${step.to}`);
-      const refused = await node.handOver(step.to);
-      if (refused === undefined) continue;
-      tell(`waits: the leadership was not handed to ${step.to}: ${refused}`);
+      log(`hands the leadership to ${step.to}`);
+      const rejection = await node.transferLeadership(step.to);
+      if (rejection === undefined) continue;
+      log(`waits: the leadership was not handed to ${step.to}: ${rejection}`);
     }
-    await delay(Math.min(pauseMilliseconds, Math.max(0, end - performance.now())));
+    await delay(Math.min(pauseMilliseconds, Math.max(0, deadline - performance.now())));
   }
   return false;
 }
 
 /** The node that is about to stop. */
-class OwnNode {
+class LocalNodeClient {
   readonly #config: NodeConfig;
-  readonly #asker: NodeAsker;
-  readonly #end: number;
+  readonly #client: NodeAsker;
+  readonly #deadline: number;
 
-  constructor(config: NodeConfig, asker: NodeAsker, end: number) {
+  constructor(config: NodeConfig, client: NodeAsker, deadline: number) {
     this.#config = config;
-    this.#asker = asker;
-    this.#end = end;
+    this.#client = client;
+    this.#deadline = deadline;
   }
 
   /** Returns undefined if the node is ready. */
-  async unready(): Promise<string | undefined> {
-    const answer = await this.#ask({ path: "/api/v1/ready" });
-    if (typeof answer === "string") return answer;
-    const { status, body } = answer;
+  async getUnreadyReason(): Promise<string | undefined> {
+    const response = await this.#request({ path: "/api/v1/ready" });
+    if (typeof response === "string") return response;
+    const { status, body } = response;
     if (status === 200) return undefined;
     const reasons = Array.isArray(body["reasons"]) ? body["reasons"].map(String).join("; ") : `it answers ${status}`;
     return `${this.#config.node.id} is not ready: ${reasons}`;
@@ -197,42 +197,42 @@ class OwnNode {
 
   /** Announces the stop to the other members. The result is visible in their responses. */
   async announce(): Promise<void> {
-    await this.#ask({ method: "POST", path: "/api/v1/cluster/announce-stop", peers: true });
+    await this.#request({ method: "POST", path: "/api/v1/cluster/announce-stop", peers: true });
   }
 
   /** Returns undefined if the hook's deadline passed before the response, which is not a node failure. */
   async nextStep(): Promise<PreStopStep | undefined> {
     const { id: nodeId } = this.#config.node;
-    const answer = await this.#ask({ path: "/api/v1/cluster/members", peers: true });
+    const response = await this.#request({ path: "/api/v1/cluster/members", peers: true });
     // There is no point in waiting if the node has exited or rejects the request.
-    if (typeof answer === "string") {
-      if (performance.now() >= this.#end) return undefined;
+    if (typeof response === "string") {
+      if (performance.now() >= this.#deadline) return undefined;
       return { kind: "done", reason: `nothing to hold: ${nodeId} does not answer any more` };
     }
-    if (answer.status === 503) return { kind: "wait", reason: detailOf(answer) };
-    const read = membersAnswer.safeParse(answer.body);
-    if (answer.status !== 200 || !read.success) {
-      return { kind: "done", reason: `${nodeId} does not say who the members are: ${detailOf(answer)}` };
+    if (response.status === 503) return { kind: "wait", reason: detailOf(response) };
+    const read = membersResponse.safeParse(response.body);
+    if (response.status !== 200 || !read.success) {
+      return { kind: "done", reason: `${nodeId} does not say who the members are: ${detailOf(response)}` };
     }
     const members = read.data.members.map(({ node_id: nodeId, ...rest }) => ({ nodeId, ...rest }));
     return decidePreStop({ nodeId, leader: read.data.leader, members });
   }
 
   /** @returns the reason for the failure, or undefined on success */
-  async handOver(to: string): Promise<string | undefined> {
+  async transferLeadership(to: string): Promise<string | undefined> {
     const path = "/api/v1/cluster/transfer-leadership";
-    const question = { method: "POST", path, body: { target_node: to }, peers: true } as const;
-    const answer = await this.#ask(question, transferMilliseconds);
-    if (typeof answer === "string") return "there was no answer";
-    return answer.status === 200 ? undefined : detailOf(answer);
+    const request = { method: "POST", path, body: { target_node: to }, peers: true } as const;
+    const response = await this.#request(request, transferMilliseconds);
+    if (typeof response === "string") return "there was no answer";
+    return response.status === 200 ? undefined : detailOf(response);
   }
 
   /** @returns the response, or an error message if there was none */
-  async #ask(question: Question, limitMilliseconds = answerMilliseconds): Promise<NodeAnswer | string> {
-    const left = Math.max(1, Math.ceil(this.#end - performance.now()));
+  async #request(request: Question, limitMilliseconds = requestTimeoutMilliseconds): Promise<NodeAnswer | string> {
+    const left = Math.max(1, Math.ceil(this.#deadline - performance.now()));
     const timeoutMilliseconds = Math.min(limitMilliseconds, left);
     try {
-      return await askSelf(this.#asker, { ...question, timeoutMilliseconds });
+      return await askSelf(this.#client, { ...request, timeoutMilliseconds });
     } catch (error) {
       if (error instanceof CommandError) return error.message;
       throw error;

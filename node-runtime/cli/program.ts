@@ -13,13 +13,13 @@ import {
 } from "./operations.ts";
 import {
   addCommand,
-  anyNode,
-  duration,
+  anyNodeConfigHelp,
+  parseDurationArg,
   examples,
-  further,
-  layered,
+  collectValues,
+  layeredConfigHelp,
   programName as name,
-  wholeNumber,
+  parseWholeNumber,
 } from "./options.ts";
 import { CommandError, exitCode, type Output } from "../command/output.ts";
 import type { PreStopOptions } from "./pre-stop.ts";
@@ -54,8 +54,8 @@ export function buildProgram(output: Output): Command {
     .description("Run the node until SIGTERM or SIGINT. SIGHUP reads the config files again.")
     .requiredOption(
       "-c, --config <file>",
-      `config file (YAML or JSON)${layered}; environment variables such as NODE_ID, PORT and DATA_DIR win over it`,
-      further,
+      `config file (YAML or JSON)${layeredConfigHelp}; environment variables such as NODE_ID, PORT and DATA_DIR win over it`,
+      collectValues,
     )
     .option("--watch", "take changed config and credential files over, as SIGHUP does", false)
     .addHelpText(
@@ -75,14 +75,14 @@ export function buildProgram(output: Output): Command {
     )
     .requiredOption(
       "-c, --config <file>",
-      `the node's config file, which also says where it listens${layered}`,
-      further,
+      `the node's config file, which also says where it listens${layeredConfigHelp}`,
+      collectValues,
     )
-    .option("--timeout <duration>", "after which it gives up, and says what it waited for", duration, 100_000)
+    .option("--timeout <duration>", "after which it gives up, and says what it waited for", parseDurationArg, 100_000)
     .option(
       "--grace-period <duration>",
       "in place of a timeout: how long the node's pod may take to stop. It leaves api.drain_timeout and the stop itself as much as they may need, and takes 5 s at least, in which requests still come",
-      duration,
+      parseDurationArg,
     )
     .addHelpText("after", examples(["pre-stop --config node.yaml --timeout 100s"]))
     .action(async (options: PreStopOptions) => (await import("./pre-stop.ts")).preStopCommand(options, output));
@@ -142,7 +142,7 @@ export function buildProgram(output: Output): Command {
     .command("import-config")
     .addHelpText("after", examples(["import-config --config node1_config.json > stacks/Pulumi.imported.yaml"]));
   defineImportCommand(importCommand, {
-    parseCount: wholeNumber,
+    parseCount: parseWholeNumber,
     readFile: (file) => readText(file, maximumFileBytes),
     note: (colour, word, text) => {
       output.err(`${name}: ${output.style(colour, word)}: ${text}`);
@@ -167,7 +167,7 @@ function addWorkloadCommands(program: Command, output: Output): void {
   for (const { name, description, examples: lines, argument, run } of workloadModules.flatMap(
     ({ commands = [] }) => commands,
   )) {
-    const command = addCommand(program, name, { description, config: anyNode, lines });
+    const command = addCommand(program, name, { description, config: anyNodeConfigHelp, lines });
     if (argument !== undefined) command.argument(argument.name, argument.description);
     command.action(() => run({ config: command.opts<{ config: string[] }>().config, args: command.args }, output));
   }

@@ -1,6 +1,6 @@
 /** Defines the `regions` subcommands. Their implementation is loaded lazily. */
 import { type Command, InvalidArgumentError } from "commander";
-import { examples, wholeNumber } from "./options.ts";
+import { examples, parseWholeNumber } from "./options.ts";
 import type { Output } from "../command/output.ts";
 import type { RegionsCommand, RegionsOptions } from "./regions.ts";
 
@@ -16,7 +16,7 @@ export function addRegionsCommands(program: Command, output: Output): void {
     regions
       .command(name)
       .description(description)
-      .requiredOption("--url <url>", "endpoint of any region; given several times, the first that answers", furtherUrl)
+      .requiredOption("--url <url>", "endpoint of any region; given several times, the first that answers", collectUrls)
       .option("--ca-file <file>", "authority of the regions' certificates: the output caCertificate")
       .option("--json", "print one JSON document", false)
       .addHelpText("after", examples([`regions ${name} ${url} ${more}`.trimEnd()]))
@@ -39,10 +39,10 @@ export function addRegionsCommands(program: Command, output: Output): void {
   ).requiredOption("--region <region>", "the region that has them");
   add("clear-set-aside", "Forget those writes.", "--region us-west --count 12")
     .requiredOption("--region <region>", "the region that has them")
-    .requiredOption("--count <number>", "how many you have seen; with more there, none is forgotten", wholeNumber);
+    .requiredOption("--count <number>", "how many you have seen; with more there, none is forgotten", parseWholeNumber);
 }
 
-function furtherUrl(text: string, before: string[] | undefined): string[] {
+function collectUrls(text: string, before: string[] | undefined): string[] {
   const url = URL.parse(text);
   if (url === null || !["http:", "https:"].includes(url.protocol) || url.username + url.password !== "") {
     throw new InvalidArgumentError("It must be an http or https URL without a user name.");

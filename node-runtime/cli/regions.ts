@@ -24,9 +24,9 @@ export interface RegionsOptions {
   count?: number;
 }
 
-type Place = Overview["regions"][number];
+type RegionOverview = Overview["regions"][number];
 
-interface Context {
+interface RegionsContext {
   options: RegionsOptions;
   output: Output;
   calls: Calls;
@@ -42,8 +42,8 @@ const commands = {
   "fail-over": failOver,
   "fail-back": failBack,
   drill,
-  "set-aside": listSetAside,
-  "clear-set-aside": clearSetAside,
+  "set-aside": listUnreplicated,
+  "clear-set-aside": clearUnreplicated,
 };
 
 export type RegionsCommand = keyof typeof commands;
@@ -51,10 +51,10 @@ export type RegionsCommand = keyof typeof commands;
 /** @throws CommandError */
 export async function regionsCommand(name: RegionsCommand, options: RegionsOptions, output: Output): Promise<void> {
   const { QUORUMKIT_ADMIN_TOKEN: given, QUORUMKIT_ADMIN_TOKEN_FILE: file } = process.env;
-  const token = given ?? (await textOf("QUORUMKIT_ADMIN_TOKEN_FILE", file))?.trim();
-  const calls = new Calls(await textOf("--ca-file", options.caFile));
+  const token = given ?? (await readOptionalFile("QUORUMKIT_ADMIN_TOKEN_FILE", file))?.trim();
+  const calls = new Calls(await readOptionalFile("--ca-file", options.caFile));
   try {
-    await commands[name]({ options, output, calls, token, overview: await overviewAt(calls, options.url, token) });
+    await commands[name]({ options, output, calls, token, overview: await fetchOverview(calls, options.url, token) });
   } catch (error) {
     throw error instanceof CallError ? failure(plain(error.message)) : error;
   } finally {
@@ -62,18 +62,18 @@ export async function regionsCommand(name: RegionsCommand, options: RegionsOptio
   }
 }
 
-async function textOf(source: string, file: string | undefined): Promise<string | undefined> {
+async function readOptionalFile(source: string, file: string | undefined): Promise<string | undefined> {
   if (file === undefined) return undefined;
   return readFile(file, "utf8").catch((error: unknown) => {
     throw new CommandError(`${source}: ${(error as Error).message}`, exitCode.usage);
   });
 }
 
-async function overviewAt(calls: Calls, urls: readonly string[], token: string | undefined): Promise<Overview> {
-  const asked = urls.map((url) =>
+async function fetchOverview(calls: Calls, urls: readonly string[], token: string | undefined): Promise<Overview> {
+  const requests = urls.map((url) =>
     calls.json({ url, path: regionsPath, token, answer: overviewForm, timeoutMilliseconds }),
   );
-  return Promise.any(asked).catch((error: unknown) => {
+  return Promise.any(requests).catch((error: unknown) => {
     const errors = (error as AggregateError).errors as CallError[];
     const fix = errors.some(({ status }) => status === 401 || status === 403)
       ? "put the admin token into QUORUMKIT_ADMIN_TOKEN"
@@ -83,32 +83,32 @@ async function overviewAt(calls: Calls, urls: readonly string[], token: string |
   });
 }
 
-function status({ overview, output }: Context): Promise<void> {
+function status({ overview, output }: RegionsContext): Promise<void> {
   const rows = overview.regions.map(({ name, status: own, round_trip_ms: trip }) => [
     name,
     own === null ? "no answer" : own.role === "primary" && !own.writable ? "primary, takes no writes" : own.role,
     String(own?.position?.epoch ?? "-"),
-    own === null ? "-" : seconds(own.lag_seconds),
+    own === null ? "-" : formatSeconds(own.lag_seconds),
     trip === null ? "-" : `${trip} ms`,
   ]);
   const columns = ["REGION", "ROLE", "EPOCH", "LAG", "ROUND TRIP"].map((title, index) => ({ title, right: index > 1 }));
-  const problems = problemsOf(overview);
+  const problems = findProblems(overview);
   const { drill: last } = overview;
   const drilled =
     last === null
       ? "none yet"
-      : `${last.at}, ${last.error ?? (last.ok === null ? "under way" : measured(overview, last.rto_seconds, last.rpo_seconds))}`;
+      : `${last.at}, ${last.error ?? (last.ok === null ? "under way" : formatRtoRpo(overview, last.rto_seconds, last.rpo_seconds))}`;
   const lines = [`automatic failover: ${overview.automated_failover ? "on" : "off"}`, `latest drill: ${drilled}`];
   report(output, overview, [formatTable(columns, rows, output), "", ...lines.map(plain)].join("\n"), problems);
   return Promise.resolve();
 }
 
-function problemsOf({ regions }: Overview): string[] {
-  const each = regions.flatMap(({ name, status: own, error, clock_lead_ms: lead }) =>
+function findProblems({ regions }: Overview): string[] {
+  const each = regions.flatMap(({ name, status: own, error, clock_lead_ms: clockOffset }) =>
     [
       error ?? own?.reason,
-      Math.abs(lead ?? 0) > clockLeewayMilliseconds &&
-        `its clock is ${seconds(Math.abs(lead ?? 0) / 1000)} off, and so is the lag that is shown. Fix: let NTP set the clocks`,
+      Math.abs(clockOffset ?? 0) > clockLeewayMilliseconds &&
+        `its clock is ${formatSeconds(Math.abs(clockOffset ?? 0) / 1000)} off, and so is the lag that is shown. Fix: let NTP set the clocks`,
       (own?.set_aside ?? 0) > 0 &&
         `${count(own?.set_aside ?? 0, "write")} set aside by a failover: quorumkit regions set-aside --region ${name}`,
     ].flatMap((problem) => (typeof problem === "string" ? [`${name}: ${problem}`] : [])),
@@ -121,21 +121,21 @@ function problemsOf({ regions }: Overview): string[] {
   ];
 }
 
-async function switchOver(context: Context): Promise<void> {
-  const { name: to } = placeOf(context, context.options.to);
-  const outcome = await run(context, primaryOf(context), "switch", { to });
+async function switchOver(context: RegionsContext): Promise<void> {
+  const { name: to } = getRegion(context, context.options.to);
+  const outcome = await run(context, getPrimary(context), "switch", { to });
   printResult(
     context.output,
     outcome,
-    `${to} is the primary. No write was lost; none was taken for ${seconds(outcome.seconds)}.`,
+    `${to} is the primary. No write was lost; none was taken for ${formatSeconds(outcome.seconds)}.`,
   );
 }
 
-async function failBack(context: Context): Promise<void> {
+async function failBack(context: RegionsContext): Promise<void> {
   await switchOver({ ...context, options: { ...context.options, to: context.overview.first_primary } });
 }
 
-async function failOver(context: Context): Promise<void> {
+async function failOver(context: RegionsContext): Promise<void> {
   const { options, overview, output } = context;
   const [newest] = overview.regions
     .flatMap(({ name, status: own }) =>
@@ -145,25 +145,27 @@ async function failOver(context: Context): Promise<void> {
   const to = options.to ?? newest?.name;
   if (to === undefined)
     throw failure("no standby with a whole copy answers. Fix: choose a region with --to and --force");
-  const outcome = await run(context, placeOf(context, to), "fail-over", { force: options.force === true });
+  const outcome = await run(context, getRegion(context, to), "fail-over", { force: options.force === true });
   const lacks =
-    outcome.lost_seconds === null ? "It may lack writes" : `It lacks writes of about ${seconds(outcome.lost_seconds)}`;
+    outcome.lost_seconds === null
+      ? "It may lack writes"
+      : `It lacks writes of about ${formatSeconds(outcome.lost_seconds)}`;
   printResult(output, outcome, `${to} is the primary. ${lacks}; the old primary lists them when it is back.`);
 }
 
-async function drill(context: Context): Promise<void> {
+async function drill(context: RegionsContext): Promise<void> {
   const { overview, output } = context;
-  const { primary, seconds: rto, lost_seconds: rpo } = await run(context, primaryOf(context), "drill", {});
+  const { primary, seconds: rto, lost_seconds: rpo } = await run(context, getPrimary(context), "drill", {});
   const kept = rto <= overview.rto_target_seconds && rpo !== null && rpo <= overview.rpo_target_seconds;
   const document = { taken_by: primary, rto_seconds: rto, rpo_seconds: rpo, kept };
-  const text = `${measured(overview, rto, rpo)}. DNS adds to the RTO of clients.`;
+  const text = `${formatRtoRpo(overview, rto, rpo)}. DNS adds to the RTO of clients.`;
   report(output, document, text, kept ? [] : ["the targets were not kept"]);
 }
 
 /** Always prints JSON lines, because the output is meant for programs that replay the writes. */
-async function listSetAside(context: Context): Promise<void> {
+async function listUnreplicated(context: RegionsContext): Promise<void> {
   const { calls, token, output } = context;
-  const { url } = placeOf(context, context.options.region);
+  const { url } = getRegion(context, context.options.region);
   let uncertain = 0;
   for (let cursor: string | null = ""; cursor !== null;) {
     const path: string = `${regionsPath}/set-aside?cursor=${encodeURIComponent(cursor)}`;
@@ -182,12 +184,12 @@ async function listSetAside(context: Context): Promise<void> {
   }
 }
 
-async function clearSetAside(context: Context): Promise<void> {
+async function clearUnreplicated(context: RegionsContext): Promise<void> {
   const { calls, token, output, options } = context;
-  const { name, url } = placeOf(context, options.region);
+  const { name, url } = getRegion(context, options.region);
   const call = { url, path: `${regionsPath}/set-aside?count=${options.count ?? 0}`, token, timeoutMilliseconds };
-  const answer = await calls.json({ ...call, method: "DELETE", answer: z.object({ cleared: z.int() }) });
-  printResult(output, answer, `${name} has forgotten ${count(answer.cleared, "write")}.`);
+  const response = await calls.json({ ...call, method: "DELETE", answer: z.object({ cleared: z.int() }) });
+  printResult(output, response, `${name} has forgotten ${count(response.cleared, "write")}.`);
 }
 
 /** Prints a result, and throws if there are problems. */
@@ -196,30 +198,35 @@ function report(output: Output, document: Record<string, unknown>, text: string,
   if (problems.length > 0) throw new CommandError(problems.map(plain).join("\n"), exitCode.failure, document);
 }
 
-function run({ calls, token, output }: Context, { url }: Place, procedure: string, body: object): Promise<Outcome> {
+function run(
+  { calls, token, output }: RegionsContext,
+  { url }: RegionOverview,
+  procedure: string,
+  body: object,
+): Promise<Outcome> {
   return runProcedure(calls, { url, path: `${regionsPath}/${procedure}`, token, body }, (step) => {
     output.err(plain(step));
   });
 }
 
-function placeOf({ overview: { regions } }: Context, name: string | undefined): Place {
+function getRegion({ overview: { regions } }: RegionsContext, name: string | undefined): RegionOverview {
   const found = regions.find((region) => region.name === name);
   if (found !== undefined) return found;
   const known = regions.map((region) => region.name).join(", ");
   throw new CommandError(`there is no region ${JSON.stringify(name)} with data; there are ${known}`, exitCode.usage);
 }
 
-function primaryOf({ overview }: Context): Place {
+function getPrimary({ overview }: RegionsContext): RegionOverview {
   const found = overview.regions.find(({ status: own }) => own?.writable);
   if (found !== undefined) return found;
   throw failure("no region that answers takes writes. Fix: quorumkit regions fail-over, if the primary is gone");
 }
 
-function measured(overview: Overview, rto: number | null, rpo: number | null): string {
-  return `RTO ${seconds(rto)} (target ${overview.rto_target_seconds} s), RPO ${seconds(rpo)} (target ${overview.rpo_target_seconds} s)`;
+function formatRtoRpo(overview: Overview, rto: number | null, rpo: number | null): string {
+  return `RTO ${formatSeconds(rto)} (target ${overview.rto_target_seconds} s), RPO ${formatSeconds(rpo)} (target ${overview.rpo_target_seconds} s)`;
 }
 
-function seconds(value: number | null): string {
+function formatSeconds(value: number | null): string {
   return value === null ? "unknown" : `${value.toFixed(1)} s`;
 }
 

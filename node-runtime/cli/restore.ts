@@ -17,7 +17,7 @@ import { CommandError, count, exitCode, type Output, printResult } from "../comm
 import { claimPrefix } from "../workloads/tasks/layout.ts";
 
 /** Converts a BackupError into a CommandError. */
-export async function tellingCodes<Result>(work: () => Promise<Result>): Promise<Result> {
+export async function withCommandErrors<Result>(work: () => Promise<Result>): Promise<Result> {
   try {
     return await work();
   } catch (error) {
@@ -35,7 +35,7 @@ export async function openFlaggedSource(config: NodeConfig, flags: SourceFlags):
 }
 
 /** Runs long work with a signal that aborts on SIGTERM or SIGINT, so that the work can clean up. */
-async function abortable<Result>(work: (signal: AbortSignal) => Promise<Result>): Promise<Result> {
+async function withAbortOnSignal<Result>(work: (signal: AbortSignal) => Promise<Result>): Promise<Result> {
   const abort = new AbortController();
   const onSignal = (name: NodeJS.Signals): void => {
     abort.abort(new Error(`stopped by ${name}; nothing was changed`));
@@ -55,19 +55,19 @@ export interface RestoreDataCommand extends SourceFlags, RestoreRequest {
   force: boolean;
 }
 
-const askMilliseconds = 2_000;
+const probeTimeoutMilliseconds = 2_000;
 
 /** @throws ConfigError, CommandError */
 export async function restoreDataCommand(options: RestoreDataCommand, output: Output): Promise<void> {
   const { config: files, backupId, at, revision, timeline, copied, force } = options;
   const { config, joinToken } = await loadConfig({ file: files, environment: process.env });
   let claimedTasks = 0;
-  const report = await tellingCodes(async () => {
+  const report = await withCommandErrors(async () => {
     requireState(config);
-    await requireSilent(config);
+    await requireStopped(config);
     const repository = await openFlaggedSource(config, options);
     try {
-      return await abortable((signal) =>
+      return await withAbortOnSignal((signal) =>
         restoreData({
           ...{ config, repository, joinToken, backupId, at, revision, timeline, copied, force, signal },
           onProgress: output.err,
@@ -80,21 +80,25 @@ export async function restoreDataCommand(options: RestoreDataCommand, output: Ou
       await repository.close();
     }
   });
-  printResult(output, documentOf(report, claimedTasks, config), restoredText(report, claimedTasks, config, files));
+  printResult(
+    output,
+    toRestoreDocument(report, claimedTasks, config),
+    formatRestoreReport(report, claimedTasks, config, files),
+  );
 }
 
 /** A node that is waiting for its peers has not locked its data yet. @throws BackupError restore-target-in-use */
-async function requireSilent(config: NodeConfig): Promise<void> {
-  const request = { path: "/api/v1/ready", timeoutMilliseconds: askMilliseconds };
-  const answer = await askNode(config, request).catch(() => undefined);
-  if (answer?.body["node_id"] !== config.node.id) return;
+async function requireStopped(config: NodeConfig): Promise<void> {
+  const request = { path: "/api/v1/ready", timeoutMilliseconds: probeTimeoutMilliseconds };
+  const response = await askNode(config, request).catch(() => undefined);
+  if (response?.body["node_id"] !== config.node.id) return;
   throw new BackupError(
     "restore-target-in-use",
     `${config.node.id} runs (it answers on port ${config.api.port}); stop it first, and restore then`,
   );
 }
 
-function documentOf(report: RestoreReport, claimedTasks: number, config: NodeConfig): Record<string, unknown> {
+function toRestoreDocument(report: RestoreReport, claimedTasks: number, config: NodeConfig): Record<string, unknown> {
   const { point, built, engine, dataDirectory, replaced, tookMilliseconds } = report;
   return {
     ok: true,
@@ -113,18 +117,18 @@ function documentOf(report: RestoreReport, claimedTasks: number, config: NodeCon
     data_directory: dataDirectory,
     replaced,
     took_ms: tookMilliseconds,
-    start_empty: othersOf(config),
+    start_empty: getOtherMembers(config),
   };
 }
 
-function restoredText(
+function formatRestoreReport(
   report: RestoreReport,
   claimedTasks: number,
   config: NodeConfig,
   files: readonly string[],
 ): string {
   const { point, built, dataDirectory, replaced, tookMilliseconds } = report;
-  const others = othersOf(config);
+  const others = getOtherMembers(config);
   const start = `${programName} start ${files.map((file) => `--config ${shellQuote(file)}`).join(" ")}`;
   return [
     `restored ${point.full.id} to ${dataDirectory} in ${(tookMilliseconds / 1000).toFixed(1)} s: ` +
@@ -144,7 +148,7 @@ function restoredText(
 }
 
 /** These members must rejoin empty, because their data belongs to the old cluster. */
-function othersOf({ cluster }: NodeConfig): string[] {
+function getOtherMembers({ cluster }: NodeConfig): string[] {
   return cluster.peers.filter(({ role }) => role === "member").map(({ id }) => id);
 }
 
@@ -163,7 +167,7 @@ const reportMilliseconds = 10_000;
 export async function drillCommand(options: DrillCommand, output: Output): Promise<void> {
   const { config: files, backupId, from, copied, dir } = options;
   const { config } = await loadConfig({ file: files, environment: process.env });
-  const running = await runningBackups(config);
+  const running = await fetchBackupStatus(config);
   const coveredUntil = from === undefined ? running.coveredUntil : null;
   // The cluster stores the result as proof that its own data can be restored.
   const timeline = options.timeline ?? (backupId === "latest" && from === undefined ? running.timeline : undefined);
@@ -173,24 +177,24 @@ export async function drillCommand(options: DrillCommand, output: Output): Promi
           new BackupError("backup-other-timeline", `${running.conflict}. To drill those backups, add --no-report`),
         )
       : openFlaggedSource(config, options);
-  const report = await abortable((signal) =>
+  const report = await withAbortOnSignal((signal) =>
     runDrill({
       ...{ config, backupId, timeline, copied, coveredUntil, openRepository, signal },
       ...{ directory: dir, environment: process.env, onProgress: output.err },
     }),
   );
   const { result } = report;
-  const reported = options.report ? await tell(config, result) : "not asked to";
+  const reported = options.report ? await reportDrillResult(config, result) : "not asked to";
   const document = { ...report, reported: reported === "yes" };
   if (options.report)
     output.err(reported === "yes" ? "the cluster knows of it" : `the cluster does not know of it: ${reported}`);
   if (!result.succeeded) {
     throw new CommandError(`the drill failed: ${result.reason ?? "no reason is known"}`, exitCode.failure, document);
   }
-  printResult(output, { ok: true, ...document }, drillText(report));
+  printResult(output, { ok: true, ...document }, formatDrillReport(report));
 }
 
-function drillText({ result, keys, digest, deltas }: DrillReport): string {
+function formatDrillReport({ result, keys, digest, deltas }: DrillReport): string {
   const { backup, rpo_seconds: rpo, rto_seconds: rto } = result;
   return [
     `${backup ?? ""} with ${count(deltas ?? 0, "backup")} of changes came back whole: ${keys ?? 0} keys, the same as in the backup (${digest ?? ""})`,
@@ -199,14 +203,14 @@ function drillText({ result, keys, digest, deltas }: DrillReport): string {
   ].join("\n");
 }
 
-interface RunningBackups {
+interface LiveBackupStatus {
   coveredUntil: Date | null;
   timeline?: string;
   conflict?: string;
 }
 
 /** Fetches the backup status from the cluster. The result is empty if the cluster is not running. */
-async function runningBackups(config: NodeConfig): Promise<RunningBackups> {
+async function fetchBackupStatus(config: NodeConfig): Promise<LiveBackupStatus> {
   try {
     const { latest, timeline } = await listBackups(config, { limit: 1 });
     return { coveredUntil: latest.covered_until === null ? null : new Date(latest.covered_until), timeline };
@@ -217,15 +221,15 @@ async function runningBackups(config: NodeConfig): Promise<RunningBackups> {
 }
 
 /** @returns `yes`, or the reason why the result was not reported */
-async function tell(config: NodeConfig, result: DrillResult): Promise<string> {
+async function reportDrillResult(config: NodeConfig, result: DrillResult): Promise<string> {
   try {
-    const answer = await askNode(config, {
+    const response = await askNode(config, {
       method: "POST",
       path: "/api/v1/backups/drill-results",
       body: result,
       timeoutMilliseconds: reportMilliseconds,
     });
-    return answer.status < 300 ? "yes" : detailOf(answer);
+    return response.status < 300 ? "yes" : detailOf(response);
   } catch (error) {
     return error instanceof Error ? error.message : String(error);
   }

@@ -31,7 +31,7 @@ export async function startCommand({ config, watch }: StartCommandOptions, outpu
   const content = watch ? await contentOf([...files, ...filesNamedIn(first.config)]) : "";
   // Load again, so that a change between the first load and the start of the watch is not missed.
   const loaded = watch ? await loadConfig(source) : first;
-  let watching: ConfigWatch | undefined;
+  let watcher: ConfigWatch | undefined;
   if (loaded.warnings.length > 0) output.err(problemLines(output, loaded.warnings));
   // A stop signal aborts a startup that is waiting for other members. Any other startup completes first.
   const stop = new AbortController();
@@ -51,11 +51,11 @@ export async function startCommand({ config, watch }: StartCommandOptions, outpu
           // The log and /api/v1/ready report the outcome.
           void live.reload();
         });
-        if (watch) watching = watchFiles(live, files, content, log);
+        if (watch) watcher = watchFiles(live, files, content, log);
       },
     });
   } catch (error) {
-    await watching?.close();
+    await watcher?.close();
     if (stop.signal.aborted) return;
     if (error instanceof StartError) {
       const { message, phase, code } = error;
@@ -67,7 +67,7 @@ export async function startCommand({ config, watch }: StartCommandOptions, outpu
   flushCompileCache();
   const failed = await Promise.race([stopRequested, failure, node.hopeless]);
   if (failed !== undefined) node.log.fatal({ err: failed }, "the node failed and stops");
-  await watching?.close();
+  await watcher?.close();
   await node.stop();
   if (failed !== undefined) {
     const reason = reasonOf(failed);

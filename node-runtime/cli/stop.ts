@@ -4,10 +4,10 @@ import { exitCode } from "../command/output.ts";
 /** Resolves on the first SIGTERM or SIGINT. A second signal exits the process immediately. */
 export function waitForStop(onStop?: () => void): Promise<undefined> {
   return new Promise((resolve) => {
-    let asked = false;
+    let isStopping = false;
     const onSignal = (): void => {
-      if (asked) process.exit(exitCode.failure);
-      asked = true;
+      if (isStopping) process.exit(exitCode.failure);
+      isStopping = true;
       onStop?.();
       resolve(undefined);
     };

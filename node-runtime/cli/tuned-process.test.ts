@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { test } from "node:test";
-import { settingsFor } from "./tuned-process.ts";
+import { getProcessSettings } from "./tuned-process.ts";
 
 const flags = (...own: string[]) => [
   "--max-semi-space-size=4",
@@ -26,12 +26,12 @@ const gateway = {
 };
 
 test("allows more heap growth for a gateway, in any config format", () => {
-  assert.deepEqual(settingsFor([]), memory);
-  assert.deepEqual(settingsFor(["system: coordinator\n", "node: { id: ollamamax }\n"]), memory);
-  assert.deepEqual(settingsFor(["# system: ollamamax\nsystem: maif\n"]), memory);
+  assert.deepEqual(getProcessSettings([]), memory);
+  assert.deepEqual(getProcessSettings(["system: coordinator\n", "node: { id: ollamamax }\n"]), memory);
+  assert.deepEqual(getProcessSettings(["# system: ollamamax\nsystem: maif\n"]), memory);
   for (const text of ["node: { id: a }\nsystem: ollamamax\n", "system: 'ollamamax'", '{\n  "system": "ollamamax" }'])
-    assert.deepEqual(settingsFor([text]), gateway, text);
-  assert.deepEqual(settingsFor(["node: { id: a }\n", '{"system":"ollamamax"}']), gateway);
+    assert.deepEqual(getProcessSettings([text]), gateway, text);
+  assert.deepEqual(getProcessSettings(["node: { id: a }\n", '{"system":"ollamamax"}']), gateway);
 });
 
 test("responses keep fast properties regardless of when the first full GCs run", () => {
@@ -41,6 +41,6 @@ test("responses keep fast properties regardless of when the first full GCs run",
     for (let n = 0; n < 3; n += 1) gc();
     answer();
     console.log(%HasFastProperties(answer()));`;
-  const words = [...settingsFor([]).flags, "--allow-natives-syntax", "--eval", script];
+  const words = [...getProcessSettings([]).flags, "--allow-natives-syntax", "--eval", script];
   assert.equal(execFileSync(process.execPath, words, { encoding: "utf8", env: {} }), "true\n");
 });

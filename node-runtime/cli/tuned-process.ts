@@ -22,7 +22,7 @@ function compileCacheFolder(): string | undefined {
 }
 
 /** Applies to modules loaded after this call. An unwritable directory only costs time. */
-export function keepCompiledCode(): void {
+export function useCompileCache(): void {
   const folder = compileCacheFolder();
   if (folder !== undefined) enableCompileCache(folder);
 }
@@ -43,13 +43,13 @@ const growthFlags = ["--heap-growing-percent=30"];
 const compilerFlags = ["--no-maglev", "--no-sparkplug"];
 
 /** V8 fails to start on an unknown flag, so uncommon flags apply only to the version they were tested with. */
-const rare = (...flags: string[]): string[] => (process.versions.v8.startsWith("13.6.") ? flags : []);
+const versionSpecific = (...flags: string[]): string[] => (process.versions.v8.startsWith("13.6.") ? flags : []);
 
 /**
  * Starts marking after a third of the allowed growth, which V8 keeps at 8 MB or more (measured: saves 5 MB), and maps V8's
  * builtins once instead of twice (2 MB).
  */
-const tightFlags = rare("--incremental-marking-hard-trigger=33", "--no-short-builtin-calls");
+const lowMemoryFlags = versionSpecific("--incremental-marking-hard-trigger=33", "--no-short-builtin-calls");
 
 /** Needed by the event loop guard thread. */
 const guardFlags = ["--expose-gc"];
@@ -61,7 +61,7 @@ const guardFlags = ["--expose-gc"];
 const gatewayFlags = ["--heap-growing-percent=100"];
 
 /** Otherwise V8 runs a full GC after each large image (measured at 20 MB/s: 5 GCs instead of 23). */
-const pictureFlags = rare("--external-memory-accounted-in-global-limit");
+const externalMemoryFlags = versionSpecific("--external-memory-accounted-in-global-limit");
 
 /**
  * Pretenuring allocates objects directly in the old generation if their kind has been long-lived. Here that hits requests
@@ -69,14 +69,14 @@ const pictureFlags = rare("--external-memory-accounted-in-global-limit");
  * without it: 13,000 writes/s instead of 9,200, 18,000 reads/s instead of 13,000, and 100 promoted bytes per request instead
  * of 4,300).
  */
-const agingFlags = ["--no-allocation-site-pretenuring"];
+const pretenuringFlags = ["--no-allocation-site-pretenuring"];
 
 /**
  * V8 fixes a class's instance size at the seventh instance. If a full GC runs just before that, for example between the
  * first probes, every later ServerResponse is in dictionary mode (seen in one process out of six; costs 10% of the main
  * thread).
  */
-const shapeFlags = rare("--fast-properties-soft-limit=64");
+const shapeFlags = versionSpecific("--fast-properties-soft-limit=64");
 
 /** Otherwise glibc allocates an arena per thread and rarely releases it. */
 const gatewayMalloc = { MALLOC_ARENA_MAX: "2" };
@@ -85,19 +85,24 @@ const gatewayMalloc = { MALLOC_ARENA_MAX: "2" };
  * An explicit threshold stays fixed. Otherwise glibc raises it after the first large block and retains all later ones when
  * they are freed.
  */
-const tightMalloc = { MALLOC_ARENA_MAX: "1", MALLOC_MMAP_THRESHOLD_: String(128 * 1024) };
+const lowMemoryMalloc = { MALLOC_ARENA_MAX: "1", MALLOC_MMAP_THRESHOLD_: String(128 * 1024) };
 
 /** Finds the system in YAML or JSON. A parser would slow down every start, because the process is replaced afterwards. */
 const systemLine = /^[\s{]*["']?system["']?\s*:\s*["']?([\w-]+)/gm;
 
 /** Returns the process settings for a node, given the contents of its config files. */
-export function settingsFor(configs: readonly string[]): { flags: string[]; environment: Record<string, string> } {
+export function getProcessSettings(configs: readonly string[]): {
+  flags: string[];
+  environment: Record<string, string>;
+} {
   const systems = configs.flatMap((text) => [...text.matchAll(systemLine)].map(([, system]) => system));
   const isGateway = workloadModules.some(({ system, largeBodies }) => largeBodies === true && systems.includes(system));
-  const own = isGateway ? [...gatewayFlags, ...pictureFlags] : [...growthFlags, ...compilerFlags, ...tightFlags];
+  const own = isGateway
+    ? [...gatewayFlags, ...externalMemoryFlags]
+    : [...growthFlags, ...compilerFlags, ...lowMemoryFlags];
   return {
-    flags: [...youngFlags, ...own, ...guardFlags, ...agingFlags, ...shapeFlags],
-    environment: isGateway ? gatewayMalloc : tightMalloc,
+    flags: [...youngFlags, ...own, ...guardFlags, ...pretenuringFlags, ...shapeFlags],
+    environment: isGateway ? gatewayMalloc : lowMemoryMalloc,
   };
 }
 
@@ -112,7 +117,7 @@ export function keepTicksFast(): void {
 }
 
 /** Ignores read errors, which the config loader reports later. */
-function configTexts(args: readonly string[]): string[] {
+function readConfigFiles(args: readonly string[]): string[] {
   return args.flatMap((word, index) => {
     const given = /^--config=(.+)$/.exec(word)?.[1];
     const file = given ?? (word === "--config" || word === "-c" ? args[index + 1] : undefined);
@@ -129,21 +134,21 @@ function configTexts(args: readonly string[]): string[] {
  * Re-executes this process with the tuned settings, keeping its PID and files. Returns only if the process is already tuned
  * or cannot be re-executed.
  */
-export function becomeTunedProcess(args: readonly string[]): void {
+export function reexecWithTuning(args: readonly string[]): void {
   const chosen = [...process.execArgv, process.env["NODE_OPTIONS"] ?? ""].join(" ");
   const script = process.argv[1];
   if (process.execve === undefined || process.platform === "win32" || script === undefined) return;
   if (/semi-space-size/.test(chosen)) return;
   const compiled = compileCacheFolder();
-  const { flags, environment } = settingsFor(configTexts(args));
+  const { flags, environment } = getProcessSettings(readConfigFiles(args));
   process.execve(process.execPath, [process.execPath, ...process.execArgv, ...flags, script, ...args], {
     ...environment,
-    ...definedOf(process.env),
+    ...omitUndefined(process.env),
     ...(compiled === undefined ? {} : { NODE_COMPILE_CACHE: compiled }),
   });
 }
 
-function definedOf(environment: NodeJS.ProcessEnv): Record<string, string> {
+function omitUndefined(environment: NodeJS.ProcessEnv): Record<string, string> {
   return Object.fromEntries(
     Object.entries(environment).flatMap(([name, value]) => (value === undefined ? [] : [[name, value]])),
   );

@@ -12,7 +12,7 @@ import { NodeAsker } from "../../cluster/ask.ts";
 import { CommandError, exitCode, type Output } from "../../command/output.ts";
 import { type Observation, Observer } from "./observe.ts";
 import { Screen } from "./screen.ts";
-import { lagsOf, render, stateCell } from "./view.ts";
+import { computeLags, render, stateCell } from "./view.ts";
 
 export interface MonitorOptions {
   config?: readonly string[];
@@ -28,7 +28,7 @@ const plainWidth = 120;
 
 /** @throws ConfigError, CommandError */
 export async function monitorCommand(options: MonitorOptions, output: Output): Promise<void> {
-  const { asker, config } = await openAsker(options);
+  const { asker, config } = await createClient(options);
   const history = options.outputDir === undefined ? undefined : await HistoryFile.open(options.outputDir);
   const stop = new AbortController();
   const end = (): void => {
@@ -50,7 +50,7 @@ export async function monitorCommand(options: MonitorOptions, output: Output): P
   }
 }
 
-interface Run {
+interface MonitorRun {
   asker: NodeAsker;
   config: NodeConfig | undefined;
   options: MonitorOptions;
@@ -60,17 +60,17 @@ interface Run {
   signal: AbortSignal;
 }
 
-async function run({ asker, config, options, output, history, screen, signal }: Run): Promise<void> {
+async function run({ asker, config, options, output, history, screen, signal }: MonitorRun): Promise<void> {
   const observer = new Observer(asker, config, options.config ?? []);
   let memory: Memory = noMemory;
   for (let first = true; !signal.aborted; first = false) {
     const begin = performance.now();
-    const seen = await observer.look();
-    const { findings, pending, memory: after } = diagnose(seen.facts, memory);
+    const snapshot = await observer.poll();
+    const { findings, pending, memory: after } = diagnose(snapshot.facts, memory);
     memory = after;
-    const observation: Observation = { ...seen, findings, pending };
-    await history?.write(documentOf(observation));
-    if (output.json) output.out(JSON.stringify(documentOf(observation)));
+    const observation: Observation = { ...snapshot, findings, pending };
+    await history?.write(toMonitorDocument(observation));
+    if (output.json) output.out(JSON.stringify(toMonitorDocument(observation)));
     else if (screen !== undefined)
       screen.show(({ columns, rows }) => render(observation, { columns, rows, colours: true, options }));
     else {
@@ -86,7 +86,7 @@ async function run({ asker, config, options, output, history, screen, signal }: 
   }
 }
 
-async function openAsker(options: MonitorOptions): Promise<{ asker: NodeAsker; config: NodeConfig | undefined }> {
+async function createClient(options: MonitorOptions): Promise<{ asker: NodeAsker; config: NodeConfig | undefined }> {
   const addresses = (options.nodes ?? []).flatMap((text) => text.split(",")).filter(Boolean);
   if ((options.config === undefined) === (addresses.length === 0)) {
     throw new CommandError("monitor: give either --config <file> or --nodes <host:port> …", exitCode.usage);
@@ -107,9 +107,9 @@ function requireAddress(address: string): void {
 }
 
 /** Converts an observation to its JSON form. */
-export function documentOf(seen: Observation): Record<string, unknown> {
-  const { facts, loads, findings, pending, backups } = seen;
-  const lags = lagsOf(seen);
+export function toMonitorDocument(snapshot: Observation): Record<string, unknown> {
+  const { facts, loads, findings, pending, backups } = snapshot;
+  const lags = computeLags(snapshot);
   const up = answering(facts);
   return {
     at: new Date(facts.at).toISOString(),
@@ -157,7 +157,7 @@ export function documentOf(seen: Observation): Record<string, unknown> {
             covered_until: backups.coveredUntil,
             last_verified: backups.lastVerified,
           },
-    events: seen.events.slice(0, 5),
+    events: snapshot.events.slice(0, 5),
   };
 }
 
@@ -165,7 +165,7 @@ const fileName = "monitor.jsonl";
 /** Size at which the file is rotated. */
 const maximumBytes = 10 * 1024 * 1024;
 /** Number of rotated files to keep. */
-const kept = 10;
+const retainedFiles = 10;
 
 /** Writes observations as JSON lines, with size-based rotation. */
 class HistoryFile {
@@ -213,7 +213,7 @@ class HistoryFile {
     const path = join(this.#directory, fileName);
     await rename(path, `${path}.${new Date().toISOString().replaceAll(/[-:]/g, "")}`);
     const old = (await readdir(this.#directory)).filter((name) => name.startsWith(`${fileName}.`)).sort();
-    for (const name of old.slice(0, -kept)) await rm(join(this.#directory, name));
+    for (const name of old.slice(0, -retainedFiles)) await rm(join(this.#directory, name));
     this.#stream = createWriteStream(path, { flags: "a", mode: 0o640 });
     await once(this.#stream, "open");
     this.#bytes = 0;

@@ -27,7 +27,7 @@ interface BackupLine {
   readonly lastVerified: string | null;
 }
 
-interface Seen {
+interface ClusterSnapshot {
   readonly facts: ClusterFacts;
   /** By URL. */
   readonly loads: ReadonlyMap<string, NodeLoad>;
@@ -37,28 +37,28 @@ interface Seen {
   readonly backups: BackupLine | null;
 }
 
-export interface Observation extends Seen {
+export interface Observation extends ClusterSnapshot {
   readonly findings: readonly Finding[];
   readonly pending: readonly Symptom[];
 }
 
 /** Computing a checksum reads the whole state, as does comparing all members. */
-const checksumMilliseconds = 15_000;
+const checksumIntervalMilliseconds = 15_000;
 const eventsShown = 50;
 
-const figures = z.array(z.number().nullable());
-const loadAnswer = z.object({
-  requests_per_second: figures,
-  error_share: figures,
-  latency_p95_ms: figures,
+const series = z.array(z.number().nullable());
+const loadResponse = z.object({
+  requests_per_second: series,
+  error_share: series,
+  latency_p95_ms: series,
 });
-const checksumAnswer = z.object({ checksum: z.string(), revision: z.number() });
-const eventsAnswer = z.object({ events: z.array(z.looseObject({ at: z.string(), type: z.string() })) });
+const checksumResponse = z.object({ checksum: z.string(), revision: z.number() });
+const eventsResponse = z.object({ events: z.array(z.looseObject({ at: z.string(), type: z.string() })) });
 const time = z
   .string()
   .nullish()
   .transform((value) => value ?? null);
-const backupsAnswer = z.object({
+const backupsResponse = z.object({
   latest: z.object({ last_success: time, covered_until: time, last_verified: time }).partial().nullish(),
 });
 
@@ -79,16 +79,16 @@ export class Observer {
   }
 
   /** Never throws. */
-  async look(): Promise<Seen> {
-    const due = performance.now() - this.#checkedAt > checksumMilliseconds;
+  async poll(): Promise<ClusterSnapshot> {
+    const due = performance.now() - this.#checkedAt > checksumIntervalMilliseconds;
     const config = this.#config === undefined ? {} : { config: this.#config, files: this.#files };
     const facts = await lookAtCluster({ asker: this.#asker, ...config });
     const up = answering(facts);
     const loads = await Promise.all(
       up.map(async ({ url }) => {
         const [load, checksum] = await Promise.all([
-          this.#ask(url, "/api/v1/load", loadAnswer),
-          due ? this.#ask(url, "/api/health/state_checksum", checksumAnswer) : undefined,
+          this.#query(url, "/api/v1/load", loadResponse),
+          due ? this.#query(url, "/api/health/state_checksum", checksumResponse) : undefined,
         ]);
         if (due) this.#checksums.set(url, checksum ?? null);
         const entry: NodeLoad = {
@@ -101,14 +101,14 @@ export class Observer {
       }),
     );
     if (due && up.length > 0) this.#checkedAt = performance.now();
-    const teller = up.find(({ role }) => role === "leader") ?? up.find(({ leader }) => leader !== null);
+    const source = up.find(({ role }) => role === "leader") ?? up.find(({ leader }) => leader !== null);
     const [events, backups] = await Promise.all([
-      teller === undefined
+      source === undefined
         ? undefined
-        : this.#ask(teller.url, `/api/v1/cluster/events?limit=${eventsShown}`, eventsAnswer),
-      teller === undefined || !due ? undefined : this.#ask(teller.url, "/api/v1/backups", backupsAnswer),
+        : this.#query(source.url, `/api/v1/cluster/events?limit=${eventsShown}`, eventsResponse),
+      source === undefined || !due ? undefined : this.#query(source.url, "/api/v1/backups", backupsResponse),
     ]);
-    if (events !== undefined) this.#events = events.events.map(lineOf);
+    if (events !== undefined) this.#events = events.events.map(toEventLine);
     if (backups?.latest != null) {
       const { last_success: success, covered_until: covered, last_verified: verified } = backups.latest;
       this.#backups = { lastSuccess: success ?? null, coveredUntil: covered ?? null, lastVerified: verified ?? null };
@@ -116,17 +116,17 @@ export class Observer {
     return { facts, loads: new Map(loads), events: this.#events, backups: this.#backups };
   }
 
-  async #ask<Answer>(url: string, path: string, schema: z.ZodType<Answer>): Promise<Answer | undefined> {
+  async #query<Body>(url: string, path: string, schema: z.ZodType<Body>): Promise<Body | undefined> {
     const target = this.#asker.targets.find((each) => each.url === url);
     return target === undefined ? undefined : askFor(this.#asker, target, { path }, schema);
   }
 }
 
-const described = new Set(["id", "at", "type", "written_by", "sequence", "member_id", "evidence"]);
+const omittedKeys = new Set(["id", "at", "type", "written_by", "sequence", "member_id", "evidence"]);
 
-function lineOf(event: Readonly<Record<string, unknown>> & { at: string; type: string }): EventLine {
+function toEventLine(event: Readonly<Record<string, unknown>> & { at: string; type: string }): EventLine {
   const text = Object.entries(event)
-    .filter(([key, value]) => !described.has(key) && value !== null && typeof value !== "object")
+    .filter(([key, value]) => !omittedKeys.has(key) && value !== null && typeof value !== "object")
     .map(([key, value]) => `${key} ${String(value)}`)
     .join(", ");
   return { at: event.at, type: event.type, text };

@@ -66,7 +66,7 @@ export class Screen {
 export type Colour = Parameters<typeof styleText>[0];
 
 /** `45s`, `12m`, `3h`, `8d`. */
-export function age(seconds: number): string {
+export function formatShortAge(seconds: number): string {
   if (seconds < 120) return `${Math.round(seconds)}s`;
   if (seconds < 7_200) return `${Math.round(seconds / 60)}m`;
   if (seconds < 172_800) return `${Math.round(seconds / 3_600)}h`;
@@ -75,7 +75,7 @@ export function age(seconds: number): string {
 
 export type Paint = (colour: Colour, text: string) => string;
 
-export function painterFor(colours: boolean): Paint {
+export function createPainter(colours: boolean): Paint {
   return colours ? (colour, text) => styleText(colour, text, { stream: process.stdout }) : (_colour, text) => text;
 }
 
@@ -98,7 +98,7 @@ export function wrap(sentence: string, columns: number, indent: number): string[
 }
 
 /** Truncates a line to the width and preserves its colours. */
-export function fit(line: string, columns: number): string {
+export function truncate(line: string, columns: number): string {
   if (width(line) <= columns) return line;
   let shown = 0;
   let result = "";
@@ -106,9 +106,9 @@ export function fit(line: string, columns: number): string {
   for (const part of line.split(/(\u001b\[[0-9;]*m)/)) {
     if (part.startsWith("\u001b")) result += part;
     else {
-      const room = Math.max(0, columns - 1 - shown);
-      result += shown < columns ? (part.length > room ? `${part.slice(0, room)}…` : part) : "";
-      shown += part.length > room ? columns : part.length;
+      const available = Math.max(0, columns - 1 - shown);
+      result += shown < columns ? (part.length > available ? `${part.slice(0, available)}…` : part) : "";
+      shown += part.length > available ? columns : part.length;
     }
   }
   return result;

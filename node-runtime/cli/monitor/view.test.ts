@@ -3,8 +3,8 @@ import { test } from "node:test";
 import { stripVTControlCharacters } from "node:util";
 import { clusterFacts, memberSeen, silent } from "../../fault-tolerance/reconciler/testing/facts.ts";
 import type { Observation } from "./observe.ts";
-import { documentOf } from "./monitor.ts";
-import { age } from "./screen.ts";
+import { toMonitorDocument } from "./monitor.ts";
+import { formatShortAge } from "./screen.ts";
 import { render } from "./view.ts";
 
 const ids = ["node-1", "node-2", "node-3"];
@@ -76,7 +76,7 @@ test("colours do not affect the layout", () => {
 });
 
 test("the JSON document lists every node, with null for unreported values", () => {
-  const document = documentOf(seen) as { nodes: Record<string, unknown>[]; alerts: unknown[] };
+  const document = toMonitorDocument(seen) as { nodes: Record<string, unknown>[]; alerts: unknown[] };
   assert.equal(document.nodes.length, 3);
   assert.equal(document.nodes[2]?.["ready"], null);
   assert.equal(document.nodes[1]?.["lag_entries"], 2_000);
@@ -84,5 +84,5 @@ test("the JSON document lists every node, with null for unreported values", () =
 });
 
 test("formats ages compactly", () => {
-  assert.deepEqual([0, 119, 120, 7_199, 7_200, 172_800].map(age), ["0s", "119s", "2m", "120m", "2h", "2d"]);
+  assert.deepEqual([0, 119, 120, 7_199, 7_200, 172_800].map(formatShortAge), ["0s", "119s", "2m", "120m", "2h", "2d"]);
 });

@@ -9,7 +9,7 @@ import {
 } from "../../fault-tolerance/reconciler/state/cluster-facts.ts";
 import { byNumber, formatTable, plain } from "../../command/output.ts";
 import type { Observation } from "./observe.ts";
-import { age, fit, painterFor, width, wrap, type Colour, type Paint } from "./screen.ts";
+import { formatShortAge, truncate, createPainter, width, wrap, type Colour, type Paint } from "./screen.ts";
 
 interface Frame {
   columns: number;
@@ -28,25 +28,25 @@ interface Column {
   right?: boolean;
   /** Narrow terminals drop the columns with the highest rank first. */
   rank: number;
-  cell: (node: NodeFacts, seen: Observation) => Cell;
+  cell: (node: NodeFacts, observation: Observation) => Cell;
 }
 
-export function render(seen: Observation, frame: Frame): string[] {
-  const paint = painterFor(frame.colours);
-  const head = headLines(seen, frame, paint);
-  const table = nodeTable(seen, frame, paint);
-  const alerts = alertLines(seen, frame, paint);
-  const foot = backupLines(seen);
+export function render(observation: Observation, frame: Frame): string[] {
+  const paint = createPainter(frame.colours);
+  const head = headLines(observation, frame, paint);
+  const table = nodeTable(observation, frame, paint);
+  const alerts = alertLines(observation, frame, paint);
+  const foot = backupLines(observation);
   const used = head.length + table.length + alerts.length + foot.length + 3;
-  const room = Math.max(0, Math.min(frame.options.once ? 8 : 20, frame.rows - used));
-  const events = eventLines(seen, paint, room);
+  const available = Math.max(0, Math.min(frame.options.once ? 8 : 20, frame.rows - used));
+  const events = eventLines(observation, paint, available);
   return [...head, "", ...table, "", ...alerts, ...foot, ...(events.length > 1 ? ["", ...events] : [])].map((line) =>
-    frame.columns > 0 ? fit(line, frame.columns) : line,
+    frame.columns > 0 ? truncate(line, frame.columns) : line,
   );
 }
 
-function headLines(seen: Observation, { columns, options }: Frame, paint: Paint): string[] {
-  const { facts } = seen;
+function headLines(observation: Observation, { columns, options }: Frame, paint: Paint): string[] {
+  const { facts } = observation;
   const up = answering(facts);
   const leader = ledNode(facts);
   const term = Math.max(0, ...up.map((node) => node.term ?? 0));
@@ -62,26 +62,26 @@ function headLines(seen: Observation, { columns, options }: Frame, paint: Paint)
   return gap >= 2 ? [`${left}${" ".repeat(gap)}${paint("dim", right)}`] : [left, paint("dim", right)];
 }
 
-function nodeTable(seen: Observation, { columns: room }: Frame, paint: Paint): string[] {
-  const nodes = [...seen.facts.nodes].sort((left, right) => byNumber(left.nodeId, right.nodeId));
-  let shown = columnsOf(seen);
-  const cellsOf = (column: Column): Cell[] => nodes.map((node) => column.cell(node, seen));
-  const widthOf = (column: Column): number =>
-    Math.max(column.title.length, ...cellsOf(column).map(({ text }) => width(text)));
-  const total = (list: readonly Column[]): number => list.reduce((sum, column) => sum + widthOf(column) + 2, -2);
-  while (shown.length > 3 && total(shown) > room) {
+function nodeTable(observation: Observation, { columns: available }: Frame, paint: Paint): string[] {
+  const nodes = [...observation.facts.nodes].sort((left, right) => byNumber(left.nodeId, right.nodeId));
+  let shown = getColumns(observation);
+  const getCells = (column: Column): Cell[] => nodes.map((node) => column.cell(node, observation));
+  const getWidth = (column: Column): number =>
+    Math.max(column.title.length, ...getCells(column).map(({ text }) => width(text)));
+  const total = (list: readonly Column[]): number => list.reduce((sum, column) => sum + getWidth(column) + 2, -2);
+  while (shown.length > 3 && total(shown) > available) {
     const last = Math.max(...shown.map(({ rank }) => rank));
     shown = shown.filter(({ rank }) => rank !== last);
   }
-  const rows = nodes.map((node) => shown.map((column) => column.cell(node, seen)));
+  const rows = nodes.map((node) => shown.map((column) => column.cell(node, observation)));
   return formatTable(shown, rows, { style: paint }).split("\n");
 }
 
 const none: Cell = { text: "-", colour: "dim" };
 
-function columnsOf(seen: Observation): Column[] {
-  const lags = lagsOf(seen);
-  const same = checksumsAgree(seen);
+function getColumns(observation: Observation): Column[] {
+  const lags = computeLags(observation);
+  const same = checksumsAgree(observation);
   const number = (value: number | null | undefined, digits = 0): Cell =>
     value == null ? none : { text: value.toFixed(digits) };
   return [
@@ -107,25 +107,30 @@ function columnsOf(seen: Observation): Column[] {
       title: "CHECKSUM",
       rank: 5,
       cell: ({ url, nodeId }) => {
-        const found = seen.loads.get(url)?.checksum;
-        if (seen.facts.integrity?.differing.includes(nodeId) === true) return { text: "differs", colour: "red" };
+        const found = observation.loads.get(url)?.checksum;
+        if (observation.facts.integrity?.differing.includes(nodeId) === true) return { text: "differs", colour: "red" };
         if (found == null) return none;
         return { text: `${found.checksum.slice(0, 8)}${same ? "" : `@${found.revision}`}` };
       },
     },
-    { title: "REQ/S", right: true, rank: 3, cell: ({ url }) => number(seen.loads.get(url)?.requestsPerSecond, 1) },
+    {
+      title: "REQ/S",
+      right: true,
+      rank: 3,
+      cell: ({ url }) => number(observation.loads.get(url)?.requestsPerSecond, 1),
+    },
     {
       title: "P95 MS",
       right: true,
       rank: 3,
-      cell: ({ url }) => number(seen.loads.get(url)?.latencyMilliseconds, 1),
+      cell: ({ url }) => number(observation.loads.get(url)?.latencyMilliseconds, 1),
     },
     {
       title: "ERRORS",
       right: true,
       rank: 7,
       cell: ({ url }) => {
-        const share = seen.loads.get(url)?.errorShare;
+        const share = observation.loads.get(url)?.errorShare;
         if (share == null) return none;
         return { text: `${(share * 100).toFixed(1)}%`, colour: share > 0.01 ? "red" : undefined };
       },
@@ -150,7 +155,7 @@ function columnsOf(seen: Observation): Column[] {
       title: "UP",
       right: true,
       rank: 9,
-      cell: ({ uptimeSeconds: seconds }) => (seconds === null ? none : { text: age(seconds) }),
+      cell: ({ uptimeSeconds: seconds }) => (seconds === null ? none : { text: formatShortAge(seconds) }),
     },
   ];
 }
@@ -166,7 +171,7 @@ export function stateCell({ contact, ready, phase, waitingForMembers }: NodeFact
 }
 
 /** Returns each member's lag in Raft entries, from a single poll by one node. */
-export function lagsOf({ facts }: Pick<Observation, "facts">): Map<string, number> {
+export function computeLags({ facts }: Pick<Observation, "facts">): Map<string, number> {
   const row = membersSeen(facts);
   const head = Math.max(0, ...row.map(({ raftIndex }) => raftIndex ?? 0));
   return new Map(
@@ -193,7 +198,7 @@ function alertLines({ findings, pending, facts }: Observation, { columns }: Fram
   return [
     `${paint("red", "alerts")}:`,
     ...findings.flatMap((finding) => [
-      `  ${paint("red", nameFinding(finding))}${finding.confidence < 1 ? ` (${Math.round(finding.confidence * 100)} % sure)` : ""}, for ${age(Math.round((facts.at - finding.since) / 1000))}`,
+      `  ${paint("red", nameFinding(finding))}${finding.confidence < 1 ? ` (${Math.round(finding.confidence * 100)} % sure)` : ""}, for ${formatShortAge(Math.round((facts.at - finding.since) / 1000))}`,
       ...finding.evidence.flatMap((sentence) => wrap(sentence, columns, 4)),
     ]),
     ...pending.flatMap((symptom) => {
@@ -207,16 +212,16 @@ function alertLines({ findings, pending, facts }: Observation, { columns }: Fram
 function backupLines({ backups, facts }: Observation): string[] {
   if (backups === null) return [];
   const ago = (at: string | null): string =>
-    at === null ? "never" : `${age(Math.max(0, Math.round((facts.at - Date.parse(at)) / 1000)))} ago`;
+    at === null ? "never" : `${formatShortAge(Math.max(0, Math.round((facts.at - Date.parse(at)) / 1000)))} ago`;
   return [
     `backups: full ${ago(backups.lastSuccess)}, changes ${ago(backups.coveredUntil)}, verified ${ago(backups.lastVerified)}`,
   ];
 }
 
-function eventLines({ events }: Observation, paint: Paint, room: number): string[] {
+function eventLines({ events }: Observation, paint: Paint, available: number): string[] {
   return [
     paint("dim", "LATEST EVENTS"),
-    ...events.slice(0, Math.max(0, room - 1)).map(({ at, type, text }) => {
+    ...events.slice(0, Math.max(0, available - 1)).map(({ at, type, text }) => {
       const time = at.slice(11, 19);
       return `${paint("dim", time)}  ${type.padEnd(16)}  ${plain(text)}`;
     }),

@@ -23,39 +23,48 @@ export async function withLocalNode<Value>(
 ): Promise<Value> {
   const { config } = await checkConfig({ file: files, environment: process.env });
   const asker = await NodeAsker.ofConfig(config);
-  const tell = (text: string): void => {
+  const report = (text: string): void => {
     output.err(text);
   };
   try {
-    return await work({ config, files, asker, tell, now: Date.now, program: [process.execPath, entry()] });
+    return await work({
+      config,
+      files,
+      asker,
+      tell: report,
+      now: Date.now,
+      program: [process.execPath, getEntryScript()],
+    });
   } finally {
     await asker.close();
   }
 }
 
 /** Returns the path of the running program, which is also used to start the node. */
-function entry(): string {
+function getEntryScript(): string {
   return realpathSync(process.argv[1] ?? "");
 }
 
 /** Prompts for confirmation. Without a terminal, `--yes` is required. @throws CommandError if not confirmed */
 export async function confirm(
-  what: string,
+  description: string,
   { yes = false }: Pick<CommonOptions, "yes">,
   output: Output,
 ): Promise<void> {
   if (yes) {
-    output.err(what);
+    output.err(description);
     return;
   }
   if (!process.stdin.isTTY || !process.stderr.isTTY || output.json) {
-    throw new CommandError(`${what}\nnothing has been done: say --yes to do it`, exitCode.failure, { planned: what });
+    throw new CommandError(`${description}\nnothing has been done: say --yes to do it`, exitCode.failure, {
+      planned: description,
+    });
   }
-  output.err(what);
+  output.err(description);
   const lines = createInterface({ input: process.stdin, output: process.stderr });
   try {
-    const answer = await lines.question("Type yes to do it: ");
-    if (answer.trim() === "yes") return;
+    const reply = await lines.question("Type yes to do it: ");
+    if (reply.trim() === "yes") return;
   } finally {
     lines.close();
   }
@@ -83,12 +92,12 @@ export function requireCluster(config: NodeConfig): void {
 }
 
 /** No poll starts after this time. */
-const patience = 15_000;
+const pollTimeoutMilliseconds = 15_000;
 
 /** Polls until `settled` returns true or the timeout expires, and returns the last result in either case. */
-export async function lookUntil(node: LocalNode, settled: (facts: ClusterFacts) => boolean): Promise<ClusterFacts> {
-  const end = performance.now() + patience;
-  const goesOn = handleWhenResult((facts) => !settled(facts as ClusterFacts) && performance.now() < end);
-  const looks = retry(goesOn, { maxAttempts: Infinity, backoff: new ConstantBackoff(1_000) });
-  return looks.execute(() => lookAtCluster(node));
+export async function pollUntil(node: LocalNode, settled: (facts: ClusterFacts) => boolean): Promise<ClusterFacts> {
+  const end = performance.now() + pollTimeoutMilliseconds;
+  const shouldRetry = handleWhenResult((facts) => !settled(facts as ClusterFacts) && performance.now() < end);
+  const policy = retry(shouldRetry, { maxAttempts: Infinity, backoff: new ConstantBackoff(1_000) });
+  return policy.execute(() => lookAtCluster(node));
 }

@@ -17,7 +17,7 @@ import {
 } from "../../fault-tolerance/reconciler/state/cluster-facts.ts";
 import { lookAtCluster } from "../../fault-tolerance/reconciler/state/gather.ts";
 import { byNumber, CommandError, exitCode, type Output, printResult } from "../../command/output.ts";
-import { type CommonOptions, confirm, lookUntil, requireCluster, withLocalNode } from "./context.ts";
+import { type CommonOptions, confirm, pollUntil, requireCluster, withLocalNode } from "./context.ts";
 
 export interface RestartOptions extends CommonOptions {
   /** Only stop the node. */
@@ -47,12 +47,12 @@ export async function restartCommand(options: RestartOptions, output: Output): P
     const { id } = node.config.node;
     const order = startOrder(node.config);
     const parts = options.stop === true ? "stops" : options.start === true ? "starts" : "stops and starts";
-    const what = [
+    const description = [
       `${parts} ${id} on this host; its data stays as it is.`,
       `An emergency restart of the whole cluster: --stop on every host, then --start on every host: ${order.join(", ")}.`,
       `Nothing is decided before ${majorityOf(order.length)} of ${order.length} run; each waits for the others until then.`,
     ].join("\n");
-    await confirm(what, options, output);
+    await confirm(description, options, output);
     let stopped: string | null = null;
     let state: string = "stopped";
     if (options.start !== true) stopped = (await stopLocal(node)) ?? "not running";
@@ -73,21 +73,25 @@ export async function splitBrainCommand(options: CommonOptions, output: Output):
     requireCluster(node.config);
     const facts = await lookAtCluster(node);
     const sides = sidesOf(facts);
-    const seen = facts.nodes.map(({ nodeId, contact, leader, term, clusterId }) =>
+    const lines = facts.nodes.map(({ nodeId, contact, leader, term, clusterId }) =>
       contact.kind === "answers"
         ? `  ${nodeId}: leader ${leader ?? "none"}, term ${term ?? 0}, cluster ${clusterId ?? "none"}`
         : `  ${nodeId}: ${contact.detail}`,
     );
     if (sides === undefined) {
-      printResult(output, { ok: true, split: false, changed: false }, ["there is no split brain:", ...seen].join("\n"));
+      printResult(
+        output,
+        { ok: true, split: false, changed: false },
+        ["there is no split brain:", ...lines].join("\n"),
+      );
       return;
     }
-    output.err(["split brain:", ...seen].join("\n"));
-    await mend(node, sides, options, output);
+    output.err(["split brain:", ...lines].join("\n"));
+    await resolveSplitBrain(node, sides, options, output);
   });
 }
 
-async function mend(node: LocalNode, sides: Sides, options: CommonOptions, output: Output): Promise<void> {
+async function resolveSplitBrain(node: LocalNode, sides: Sides, options: CommonOptions, output: Output): Promise<void> {
   const { id } = node.config.node;
   const { majority, minority } = sides;
   if (majority === undefined) {
@@ -103,10 +107,10 @@ async function mend(node: LocalNode, sides: Sides, options: CommonOptions, outpu
     printResult(output, { ...document, changed: false }, text);
     return;
   }
-  const what = sides.clusters
+  const description = sides.clusters
     ? `${id} belongs to another cluster than ${majority.join(", ")}: it is stopped, its data is moved aside (nothing is deleted), and it joins them empty. What only it has is in the data that is moved aside.`
     : `${id} is cut off from ${majority.join(", ")}: it is stopped, and started again; it joins them with its data.`;
-  await confirm(what, options, output);
+  await confirm(description, options, output);
   await stopLocal(node);
   const movedTo = sides.clusters ? await setAside(node.config, node.now()) : undefined;
   const state = await startLocal(node);
@@ -128,7 +132,7 @@ export async function forceSingleCommand(options: ForceSingleOptions, output: Ou
     const { config } = node;
     requireCluster(config);
     // A member keeps reporting a lost leader until an election timeout has passed.
-    const facts = await lookUntil(node, (seen) => hasQuorum(seen) || ledNode(seen) === undefined);
+    const facts = await pollUntil(node, (current) => hasQuorum(current) || ledNode(current) === undefined);
     const own = facts.nodes.find(({ nodeId }) => nodeId === config.node.id);
     if (own?.quorum?.ok === true && own.quorum.voters === 1) {
       printResult(
@@ -138,14 +142,14 @@ export async function forceSingleCommand(options: ForceSingleOptions, output: Ou
       );
       return;
     }
-    requireLost(facts, options, config.cluster.name);
+    requireQuorumLost(facts, options, config.cluster.name);
     const others = config.cluster.peers.filter(({ role }) => role === "member").map(({ id }) => id);
-    const what = [
+    const description = [
       `makes ${config.node.id} the whole cluster ${config.cluster.name}: ${others.join(", ")} are no members any more.`,
       "What only they have is lost. They must be down for good: an old member that comes back with its data would be a second cluster.",
       "The data of this host is moved aside as it is.",
     ].join("\n");
-    await confirm(what, options, output);
+    await confirm(description, options, output);
     await stopLocal(node);
     const result = await forceSingle(config, node);
     const state = options.start ? await startLocal(node) : "stopped";
@@ -168,7 +172,7 @@ function hasQuorum(facts: ClusterFacts): boolean {
 }
 
 /** @throws CommandError if the cluster has a quorum or other members are still running */
-function requireLost(facts: ClusterFacts, { force, cluster }: ForceSingleOptions, name: string): void {
+function requireQuorumLost(facts: ClusterFacts, { force, cluster }: ForceSingleOptions, name: string): void {
   if (force && cluster === name) return;
   if (force) {
     throw new CommandError(`--force takes the name of the cluster: --cluster ${name}`, exitCode.usage);

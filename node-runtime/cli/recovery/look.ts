@@ -6,7 +6,7 @@ import { RecoverySession, type Outcome, type Result } from "../../fault-toleranc
 import { CommandError, count, exitCode, type Output, painter, printResult } from "../../command/output.ts";
 import { withLocalNode, type CommonOptions } from "./context.ts";
 
-export interface LookOptions extends CommonOptions {
+export interface RecoverOptions extends CommonOptions {
   act: boolean;
   daemon: boolean;
   /** Milliseconds. */
@@ -15,7 +15,7 @@ export interface LookOptions extends CommonOptions {
 }
 
 /** @throws ConfigError; CommandError if a problem remains unresolved */
-export async function lookCommand(options: LookOptions, output: Output): Promise<void> {
+export async function recoverCommand(options: RecoverOptions, output: Output): Promise<void> {
   await withLocalNode(options, output, async (node) => {
     const supervised = options.supervised === true ? { supervised: true } : {};
     const session = new RecoverySession({ ...node, ...supervised });
@@ -25,7 +25,7 @@ export async function lookCommand(options: LookOptions, output: Output): Promise
 }
 
 /** Repeats the check until a stop signal arrives. */
-async function watch(session: RecoverySession, { interval, act }: LookOptions, output: Output): Promise<void> {
+async function watch(session: RecoverySession, { interval, act }: RecoverOptions, output: Output): Promise<void> {
   const stop = new AbortController();
   const end = (): void => {
     stop.abort();
@@ -34,32 +34,32 @@ async function watch(session: RecoverySession, { interval, act }: LookOptions, o
   let before = "";
   while (!stop.signal.aborted) {
     const result = await session.run({ act, signal: stop.signal });
-    const text = textOf(result, act, output);
+    const text = formatResult(result, act, output);
     // Text output is printed only if it has changed. JSON output has one document per check.
-    if (output.json) output.out(JSON.stringify(documentOf(result)));
-    else if (changeable(text) !== before) output.out(`${new Date(result.facts.at).toISOString()} ${text}`);
-    before = changeable(text);
+    if (output.json) output.out(JSON.stringify(toRecoveryDocument(result)));
+    else if (maskNumbers(text) !== before) output.out(`${new Date(result.facts.at).toISOString()} ${text}`);
+    before = maskNumbers(text);
     await delay(interval, undefined, { signal: stop.signal }).catch(() => undefined);
   }
   process.off("SIGINT", end).off("SIGTERM", end);
 }
 
 /** Masks numbers, which change on every check. */
-function changeable(text: string): string {
+function maskNumbers(text: string): string {
   return text.replaceAll(/\d+/g, "0");
 }
 
 function report(result: Result, act: boolean, output: Output): void {
-  const left = result.outcomes.filter(({ done }) => done?.ok !== true);
-  const names = left.map(({ step }) => nameFinding(step.finding)).join(", ");
-  const found = `${count(left.length, "condition")} found and not mended: ${names}`;
+  const unresolved = result.outcomes.filter(({ done }) => done?.ok !== true);
+  const names = unresolved.map(({ step }) => nameFinding(step.finding)).join(", ");
+  const found = `${count(unresolved.length, "condition")} found and not mended: ${names}`;
   // With --json, the error carries the document.
-  if (output.json && left.length > 0) throw new CommandError(found, exitCode.failure, documentOf(result));
-  printResult(output, { ok: true, ...documentOf(result) }, textOf(result, act, output));
-  if (left.length > 0) throw new CommandError(found, exitCode.failure);
+  if (output.json && unresolved.length > 0) throw new CommandError(found, exitCode.failure, toRecoveryDocument(result));
+  printResult(output, { ok: true, ...toRecoveryDocument(result) }, formatResult(result, act, output));
+  if (unresolved.length > 0) throw new CommandError(found, exitCode.failure);
 }
 
-function documentOf({ facts, outcomes, pending }: Result): Record<string, unknown> {
+function toRecoveryDocument({ facts, outcomes, pending }: Result): Record<string, unknown> {
   return {
     at: new Date(facts.at).toISOString(),
     cluster: facts.cluster,
@@ -89,7 +89,7 @@ function documentOf({ facts, outcomes, pending }: Result): Record<string, unknow
   };
 }
 
-function textOf({ facts, outcomes, pending }: Result, act: boolean, output: Output): string {
+function formatResult({ facts, outcomes, pending }: Result, act: boolean, output: Output): string {
   const up = answering(facts);
   const leader = ledNode(facts);
   const paint = painter(output);
@@ -117,13 +117,13 @@ function textOf({ facts, outcomes, pending }: Result, act: boolean, output: Outp
       ...waiting,
     ].join("\n");
   }
-  return [head, ...outcomes.flatMap((outcome) => linesOf(outcome, act, paint)), ...waiting].join("\n");
+  return [head, ...outcomes.flatMap((outcome) => formatOutcome(outcome, act, paint)), ...waiting].join("\n");
 }
 
-function linesOf({ step, done }: Outcome, act: boolean, paint: Output["style"]): string[] {
+function formatOutcome({ step, done }: Outcome, act: boolean, paint: Output["style"]): string[] {
   const { finding, action, reason, guide } = step;
-  const sure = finding.confidence >= 1 ? "" : ` (${Math.round(finding.confidence * 100)} % sure)`;
-  const what =
+  const confidence = finding.confidence >= 1 ? "" : ` (${Math.round(finding.confidence * 100)} % sure)`;
+  const status =
     done !== null
       ? done.ok
         ? `${paint("green", "done")}: ${done.detail}`
@@ -133,9 +133,9 @@ function linesOf({ step, done }: Outcome, act: boolean, paint: Output["style"]):
         : `${paint("yellow", "not done")}: ${reason}`;
   const steps = done?.ok === true ? [] : guide.map((line, index) => `    ${index + 1}. ${line}`);
   return [
-    `  ${paint("bold", nameFinding(finding))}${sure}`,
+    `  ${paint("bold", nameFinding(finding))}${confidence}`,
     ...finding.evidence.map((sentence) => `    ${sentence}`),
-    `    ${what}`,
+    `    ${status}`,
     ...steps,
   ];
 }

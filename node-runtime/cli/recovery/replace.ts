@@ -6,7 +6,7 @@ import { diagnose, noMemory } from "../../fault-tolerance/reconciler/diagnosis/d
 import { getRemainingVoters } from "../../fault-tolerance/reconciler/guards.ts";
 import { answering, votersOf, type ClusterFacts } from "../../fault-tolerance/reconciler/state/cluster-facts.ts";
 import { CommandError, exitCode, type Output, printResult } from "../../command/output.ts";
-import { type CommonOptions, confirm, lookUntil, requireCluster, requireNode, withLocalNode } from "./context.ts";
+import { type CommonOptions, confirm, pollUntil, requireCluster, requireNode, withLocalNode } from "./context.ts";
 
 export interface ReplaceOptions extends CommonOptions {
   /** The node's ID. */
@@ -27,35 +27,35 @@ export async function replaceCommand(
     const { config } = node;
     requireNode(config, options.node);
     requireCluster(config);
-    const facts = await lookUntil(node, (seen) => {
-      const { enough, couldBe } = othersOf(options.node, seen);
+    const facts = await pollUntil(node, (current) => {
+      const { enough, couldBe } = evaluateRemainingVoters(options.node, current);
       return enough || !couldBe;
     });
-    const problem = problemOf(why, options.node, facts);
+    const problem = findProblem(why, options.node, facts);
     if (problem === undefined && !options.force) {
-      const state = stateOf(options.node, facts);
+      const state = describeNodeState(options.node, facts);
       const text = `${state}: there is nothing to replace. --force replaces it all the same`;
       printResult(output, { ok: true, changed: false, node_id: options.node, detail: state }, text);
       return;
     }
-    requireOthers(options.node, facts);
+    requireRemainingQuorum(options.node, facts);
     await (options.node === config.node.id
-      ? replaceHere(node, problem, options, output)
-      : replaceThere(node, problem, options, output));
+      ? replaceLocal(node, problem, options, output)
+      : replaceRemote(node, problem, options, output));
   });
 }
 
-async function replaceHere(
+async function replaceLocal(
   node: LocalNode,
   problem: string | undefined,
   options: ReplaceOptions,
   output: Output,
 ): Promise<void> {
-  const what = [
+  const description = [
     ...(problem === undefined ? [] : [problem]),
     `takes ${options.node} out of the cluster, moves its data aside (nothing is deleted), and starts it empty: it takes the state of the others.`,
   ].join("\n");
-  await confirm(what, options, output);
+  await confirm(description, options, output);
   const { movedTo, state } = await replaceLocalData(node, { start: options.start });
   const text =
     state === "stopped"
@@ -64,17 +64,17 @@ async function replaceHere(
   printResult(output, { ok: true, changed: true, node_id: options.node, moved_to: movedTo ?? null, state }, text);
 }
 
-async function replaceThere(
+async function replaceRemote(
   node: LocalNode,
   problem: string | undefined,
   options: ReplaceOptions,
   output: Output,
 ): Promise<void> {
-  const what = [
+  const description = [
     ...(problem === undefined ? [] : [problem]),
     `takes ${options.node} out of the cluster. Its data can only be moved aside on its own host.`,
   ].join("\n");
-  await confirm(what, options, output);
+  await confirm(description, options, output);
   const removed = await removeNode(node.asker, options.node);
   const next = [
     `on the host of ${options.node}: quorumkit-node recover corrupted --config node.yaml --node ${options.node} --yes (moves the old data aside, and starts it empty)`,
@@ -89,7 +89,7 @@ async function replaceThere(
 }
 
 /** Returns the evidence for replacing the node, or undefined if it is healthy. */
-function problemOf(why: "corrupted" | "failed", nodeId: string, facts: ClusterFacts): string | undefined {
+function findProblem(why: "corrupted" | "failed", nodeId: string, facts: ClusterFacts): string | undefined {
   const { findings, pending } = diagnose(facts, noMemory);
   const data = ["database-corruption", "log-corruption", "state-divergence"];
   const found = [...findings, ...pending].find(
@@ -102,10 +102,10 @@ function problemOf(why: "corrupted" | "failed", nodeId: string, facts: ClusterFa
   // The node may have been removed already and still needs to rejoin.
   const member = votersOf(facts).includes(nodeId);
   if (answering(facts).some(({ members }) => members.length > 0) && !member) return `${nodeId} is no member`;
-  return why === "failed" && self?.ready !== true ? stateOf(nodeId, facts) : undefined;
+  return why === "failed" && self?.ready !== true ? describeNodeState(nodeId, facts) : undefined;
 }
 
-function stateOf(nodeId: string, facts: ClusterFacts): string {
+function describeNodeState(nodeId: string, facts: ClusterFacts): string {
   const node = facts.nodes.find((each) => each.nodeId === nodeId);
   if (node?.contact.kind !== "answers")
     return `${nodeId} does not answer: ${node?.contact.detail ?? "it is not known"}`;
@@ -114,27 +114,27 @@ function stateOf(nodeId: string, facts: ClusterFacts): string {
 }
 
 /** Enough remaining voters must be healthy, because the discarded copy may be the only other one. */
-function othersOf(nodeId: string, facts: ClusterFacts) {
+function evaluateRemainingVoters(nodeId: string, facts: ClusterFacts) {
   const { healthy, unhealthy } = getRemainingVoters(facts, nodeId);
   const others = [...healthy, ...unhealthy];
   const voters = others.length + 1;
   const needed = majorityOf(voters);
   const suffice = (count: number) => count >= needed || (count === others.length && count > 0);
   // A running node may be ready soon: it has just started or is too busy to respond in time.
-  const there = facts.nodes.filter(
+  const running = facts.nodes.filter(
     ({ nodeId: id, contact }) => others.includes(id) && (contact.kind !== "silent" || contact.way === "hangs"),
   );
-  return { healthy, unhealthy, voters, needed, enough: suffice(healthy.length), couldBe: suffice(there.length) };
+  return { healthy, unhealthy, voters, needed, enough: suffice(healthy.length), couldBe: suffice(running.length) };
 }
 
 /** @throws CommandError */
-function requireOthers(nodeId: string, facts: ClusterFacts): void {
-  const { healthy, unhealthy, voters, needed, enough } = othersOf(nodeId, facts);
+function requireRemainingQuorum(nodeId: string, facts: ClusterFacts): void {
+  const { healthy, unhealthy, voters, needed, enough } = evaluateRemainingVoters(nodeId, facts);
   if (enough) return;
-  const unwell = unhealthy.map((id) => stateOf(id, facts));
+  const problems = unhealthy.map((id) => describeNodeState(id, facts));
   throw new CommandError(
     `${nodeId} can't be replaced now: without it ${healthy.length} of ${voters} voters are well, and ${needed} have to agree ` +
-      `(${unwell.join("; ")}). ` +
+      `(${problems.join("; ")}). ` +
       "Bring the others back first; where they are gone for good: quorumkit-node recover force-single",
     exitCode.failure,
   );

@@ -3,12 +3,12 @@ import { main } from "../main.ts";
 
 export function preStop(files: readonly string[], timeout = "60s") {
   const said: string[] = [];
-  let told: (() => void) | undefined;
+  let onOutput: (() => void) | undefined;
   const output = {
     json: false,
     out: (text: string) => {
       said.push(text);
-      told?.();
+      onOutput?.();
     },
     err: (text: string) => said.push(text),
     style: (_format: unknown, text: string) => text,
@@ -16,7 +16,7 @@ export function preStop(files: readonly string[], timeout = "60s") {
   const code = main(["pre-stop", ...files.flatMap((file) => ["--config", file]), "--timeout", timeout], output);
   const saysNext = () =>
     new Promise<string>((resolve) => {
-      told = () => {
+      onOutput = () => {
         resolve(said.at(-1) ?? "");
       };
     });
