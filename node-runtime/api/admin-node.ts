@@ -54,7 +54,7 @@ export function adminNodeRoutes(parent: FastifyInstance, deps: AppDeps): void {
       const { engine, revision, keys, sizeBytes } = await store.status();
       return {
         node_id: identity.nodeId,
-        role: getCluster(deps).standing().role,
+        role: getCluster(deps).raftStatus().role,
         engine,
         revision,
         keys,

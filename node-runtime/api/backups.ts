@@ -7,7 +7,7 @@ import { recordFields } from "../backup/repository/record.ts";
 import type { BackupRecord } from "../backup/types.ts";
 import { BackupError, TimelineConflictError } from "../backup/errors.ts";
 import { PeerRefusedError, PeerUnreachableError } from "../cluster/peer-auth/peer-client.ts";
-import { apiUrlOfNode } from "../cluster/peer-auth/peer-tls.ts";
+import { resolveNodeApiUrl } from "../cluster/peer-auth/peer-tls.ts";
 import { ApiProblem, problemAnswers, type ProblemCode, problemCodes } from "../http/problem.ts";
 import { type AppDeps, getCluster } from "./deps.ts";
 import { timestamp } from "./shared.ts";
@@ -220,7 +220,7 @@ async function forwardToWriter<Body>(
     throw new ApiProblem("not-leader", detail, { members: { leader: backupNode } });
   }
   try {
-    const url = apiUrlOfNode(live.current, { nodeId: backupNode, address });
+    const url = resolveNodeApiUrl(live.current, { nodeId: backupNode, address });
     return (await peers.call({ url, ...request })).answer;
   } catch (error) {
     const { conflict } = await readBackupStatus(deps.store);

@@ -149,7 +149,7 @@ export function clusterChangeRoutes(parent: FastifyInstance, deps: AppDeps): voi
     async ({ body }) => {
       const cluster = getCluster(deps);
       const { moved, leader, previous } = await cluster.membership.transferLeadership(body?.target_node);
-      const { reports } = await cluster.rollCall();
+      const { reports } = await cluster.pollMembers();
       const detail = moved
         ? `${leader.nodeId ?? leader.id} leads now, ${previous.nodeId ?? previous.id} did before`
         : `${leader.nodeId ?? leader.id} leads already`;
@@ -188,6 +188,6 @@ function toChangeResponse(
   detail: string,
   warnings: readonly string[],
 ): z.input<typeof changeResponse> {
-  const { leader } = cluster.standing();
+  const { leader } = cluster.raftStatus();
   return { changed: true, detail, warnings: [...warnings], leader, members: toMemberResponses(cluster, members) };
 }

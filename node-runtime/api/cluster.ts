@@ -2,8 +2,8 @@
 import type { FastifyInstance } from "fastify";
 import type { ZodTypeProvider } from "fastify-type-provider-zod";
 import { z } from "zod";
-import { nameOf } from "../cluster/membership/members.ts";
-import { faultToleranceOf } from "../cluster/membership/quorum.ts";
+import { getMemberName } from "../cluster/membership/members.ts";
+import { computeFaultTolerance } from "../cluster/membership/quorum.ts";
 import { problemAnswers } from "../http/problem.ts";
 import { type AppDeps, getCluster } from "./deps.ts";
 import { consensusRole, memberResponse, toMemberResponses, quorumResponse, timestamp } from "./shared.ts";
@@ -80,8 +80,8 @@ export function clusterRoutes(parent: FastifyInstance, deps: AppDeps): void {
     },
     () => {
       const cluster = getCluster(deps);
-      const { clusterId, leader, term } = cluster.standing();
-      const voters = cluster.figures().members.voter;
+      const { clusterId, leader, term } = cluster.raftStatus();
+      const voters = cluster.stats().members.voter;
       const { enabled, features } = deps.faultTolerance.settings;
       return {
         cluster_id: clusterId,
@@ -99,7 +99,7 @@ export function clusterRoutes(parent: FastifyInstance, deps: AppDeps): void {
           predictive_detection: features.predictive_detection ? ("active" as const) : ("inactive" as const),
           self_healing: features.self_healing ? ("active" as const) : ("inactive" as const),
           redundancy_factor: voters,
-          failures_tolerated: faultToleranceOf(voters),
+          failures_tolerated: computeFaultTolerance(voters),
         },
       };
     },
@@ -115,7 +115,7 @@ export function clusterRoutes(parent: FastifyInstance, deps: AppDeps): void {
     },
     () => {
       const cluster = getCluster(deps);
-      const { leader, term } = cluster.standing();
+      const { leader, term } = cluster.raftStatus();
       const address = cluster.nodes().find((entry) => entry.nodeId === leader)?.presence?.address ?? null;
       return { leader, term, address, is_self: leader === nodeId, answered_by: nodeId };
     },
@@ -131,15 +131,15 @@ export function clusterRoutes(parent: FastifyInstance, deps: AppDeps): void {
     },
     async () => {
       const cluster = getCluster(deps);
-      const { quorum, reports, at } = await cluster.rollCall();
+      const { quorum, reports, at } = await cluster.pollMembers();
       const { status, reason } = cluster.quorumCheck();
       return {
         status,
         reason: reason ?? null,
-        leader: cluster.standing().leader,
+        leader: cluster.raftStatus().leader,
         quorum,
         members: reports.map(({ member, reachable, healthy, roundTripMilliseconds, complaints, error }) => ({
-          ...{ node_id: nameOf(member), reachable, healthy, voter: !member.learner },
+          ...{ node_id: getMemberName(member), reachable, healthy, voter: !member.learner },
           ...{ round_trip_ms: roundTripMilliseconds, complaints: [...complaints], error },
         })),
         checked_at: at.toISOString(),
@@ -158,8 +158,8 @@ export function clusterRoutes(parent: FastifyInstance, deps: AppDeps): void {
     },
     async () => {
       const cluster = getCluster(deps);
-      const { quorum, reports } = await cluster.rollCall();
-      const { clusterId, leader, term } = cluster.standing();
+      const { quorum, reports } = await cluster.pollMembers();
+      const { clusterId, leader, term } = cluster.raftStatus();
       const members = toMemberResponses(
         cluster,
         reports.map(({ member }) => member),

@@ -2,9 +2,9 @@
 import type { FastifyInstance } from "fastify";
 import type { ZodTypeProvider } from "fastify-type-provider-zod";
 import { z } from "zod";
-import { lagOf } from "../cluster/figures.ts";
-import { type Member, nameOf, shownId } from "../cluster/membership/members.ts";
-import type { MemberReport, RollCall } from "../cluster/membership/roll-call.ts";
+import { computeRaftLag } from "../cluster/figures.ts";
+import { type Member, getMemberName, formatEtcdId } from "../cluster/membership/members.ts";
+import type { MemberReport, MemberStatusPoll } from "../cluster/membership/roll-call.ts";
 import { problemAnswers } from "../http/problem.ts";
 import { type AppDeps, getCluster } from "./deps.ts";
 import { consensusRole, quorumResponse } from "./shared.ts";
@@ -79,17 +79,17 @@ export function consensusRoutes(parent: FastifyInstance, deps: AppDeps): void {
     },
     async () => {
       const cluster = getCluster(deps);
-      const poll = await cluster.rollCall();
-      const { role, leader, term, raftIndex, appliedIndex } = cluster.standing();
-      const nameById = new Map(poll.reports.map(({ member }) => [member.id, nameOf(member)]));
+      const poll = await cluster.pollMembers();
+      const { role, leader, term, raftIndex, appliedIndex } = cluster.raftStatus();
+      const nameById = new Map(poll.reports.map(({ member }) => [member.id, getMemberName(member)]));
       return {
         ...{ engine: cluster.engine, node_id: deps.identity.nodeId, role, leader, term },
         ...{ raft_index: raftIndex, applied_index: appliedIndex, quorum: poll.quorum },
         members: poll.reports.map(({ member, leaderId, ...report }) => ({
-          node_id: nameOf(member),
-          member_id: shownId(member.id),
+          node_id: getMemberName(member),
+          member_id: formatEtcdId(member.id),
           role: getRole(member, poll),
-          leader_seen: leaderId === null ? null : (nameById.get(leaderId) ?? shownId(leaderId)),
+          leader_seen: leaderId === null ? null : (nameById.get(leaderId) ?? formatEtcdId(leaderId)),
           term: report.term,
           raft_index: report.raftIndex,
           applied_index: report.appliedIndex,
@@ -111,15 +111,15 @@ export function consensusRoutes(parent: FastifyInstance, deps: AppDeps): void {
     },
     async () => {
       const cluster = getCluster(deps);
-      const poll = await cluster.rollCall();
-      const { leader, term } = cluster.standing();
+      const poll = await cluster.pollMembers();
+      const { leader, term } = cluster.raftStatus();
       const members = poll.reports.map((report) => ({
-        node_id: nameOf(report.member),
+        node_id: getMemberName(report.member),
         role: getRole(report.member, poll),
         state: replicationState(report, poll),
         raft_index: report.raftIndex,
         applied_index: report.appliedIndex,
-        lag_entries: lagOf(poll, report.raftIndex),
+        lag_entries: computeRaftLag(poll, report.raftIndex),
         revision: report.revision,
         size_bytes: report.sizeBytes,
       }));
@@ -138,7 +138,7 @@ export function consensusRoutes(parent: FastifyInstance, deps: AppDeps): void {
     },
     async () => {
       const cluster = getCluster(deps);
-      const poll = await cluster.rollCall();
+      const poll = await cluster.pollMembers();
       const reports = new Map(poll.reports.map((report) => [report.member.id, report]));
       const migrations = cluster.nodes().flatMap(({ nodeId, status, member, admission }) => {
         const report = member === null ? undefined : reports.get(member.id);
@@ -149,7 +149,7 @@ export function consensusRoutes(parent: FastifyInstance, deps: AppDeps): void {
           kind: replaces === null ? ("join" as const) : ("replace" as const),
           state: report === undefined ? ("joining" as const) : replicationState(report, poll),
           replaces,
-          lag_entries: lagOf(poll, report?.raftIndex ?? null),
+          lag_entries: computeRaftLag(poll, report?.raftIndex ?? null),
         };
       });
       const [state, detail] =
@@ -164,14 +164,14 @@ export function consensusRoutes(parent: FastifyInstance, deps: AppDeps): void {
 /** A follower in a busy cluster may lag by this many entries and still count as in sync. */
 const maxInFlightEntries = 1_000;
 
-function replicationState(report: MemberReport, poll: RollCall) {
+function replicationState(report: MemberReport, poll: MemberStatusPoll) {
   if (!report.member.started) return "joining" as const;
   if (!report.reachable) return "unreachable" as const;
-  const behind = (lagOf(poll, report.raftIndex) ?? 0) > maxInFlightEntries;
+  const behind = (computeRaftLag(poll, report.raftIndex) ?? 0) > maxInFlightEntries;
   return behind || report.member.learner ? ("catching-up" as const) : ("in-sync" as const);
 }
 
-function getRole(member: Member, poll: RollCall): z.output<typeof consensusRole> {
+function getRole(member: Member, poll: MemberStatusPoll): z.output<typeof consensusRole> {
   if (member.learner) return "learner";
   return member.id === poll.leaderId ? "leader" : "follower";
 }

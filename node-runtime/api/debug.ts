@@ -50,7 +50,7 @@ export function debugRoutes(parent: FastifyInstance, deps: AppDeps): void {
     },
     async ({ query }) => {
       const { revision, compactRevision, engine } = await deps.store.status();
-      const raftStatus = getCluster(deps).standing();
+      const raftStatus = getCluster(deps).raftStatus();
       const first = Math.max(compactRevision, 1);
       const from = query.from_index ?? Math.max(first, revision - query.limit + 1);
       return {

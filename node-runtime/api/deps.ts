@@ -15,8 +15,8 @@ import type { AuditLog } from "../http/audit-log.ts";
 import type { CertificateSet } from "../tls/certificates.ts";
 import type { BackupService } from "../backup/service.ts";
 import type { Cluster, ClusterHandle } from "../cluster/cluster.ts";
-import { LoneCluster } from "../cluster/lone-cluster.ts";
-import type { NodeKeys } from "../cluster/hand-over/hand-over.ts";
+import { SingleNodeCluster } from "../cluster/lone-cluster.ts";
+import type { NodeCredentials } from "../cluster/hand-over/hand-over.ts";
 import type { FormationDeps } from "../cluster/formation/routes.ts";
 import type { SlowRequests } from "../load/slow-requests.ts";
 import type { Store } from "../store/store.ts";
@@ -70,7 +70,7 @@ export interface AppDeps {
   audit: AuditLog;
   certificates: CertificateSet;
   /** The credentials that the node shares with other nodes. */
-  keys: NodeKeys;
+  keys: NodeCredentials;
   /** Undefined with the embedded engine, which runs as a single-node cluster. */
   cluster: ClusterHandle | undefined;
   slowRequests: SlowRequests;
@@ -102,7 +102,7 @@ export function getCluster(deps: AppDeps): Cluster {
     if (current !== undefined) return current;
     throw new ApiProblem("not-ready", "the node has not joined its cluster yet", { headers: { "retry-after": "1" } });
   }
-  const cluster = singleNodeClusters.get(deps.identity) ?? new LoneCluster(deps);
+  const cluster = singleNodeClusters.get(deps.identity) ?? new SingleNodeCluster(deps);
   singleNodeClusters.set(deps.identity, cluster);
   return cluster;
 }

@@ -1,7 +1,7 @@
 /** Hooks that run first for each request: they set the request ID header, record metrics, and admit or reject it. */
 import { parseDuration } from "@quorumkit/schema";
 import type { FastifyInstance, FastifyReply, FastifyRequest, RouteOptions } from "fastify";
-import { admitSignedRequests, isSigned } from "../cluster/peer-auth/peer-gate.ts";
+import { allowSignedRequests, isSigned } from "../cluster/peer-auth/peer-gate.ts";
 import { accessOf, type Guard } from "../http/access/guard.ts";
 import { limitsOf } from "../http/access/holder-limits.ts";
 import type { Holder } from "../http/access/keyring.ts";
@@ -153,7 +153,7 @@ function prepareRoute(route: RouteOptions, deps: AppDeps): void {
       ...(route.onRequest === undefined ? [] : [route.onRequest].flat()),
     ];
   }
-  if (route.config.peers === true) admitSignedRequests(route, deps.formation.gate);
+  if (route.config.peers === true) allowSignedRequests(route, deps.formation.gate);
 }
 
 /** Whether the caller was rejected rather than the request: bad or missing credentials, limits, or a foreign node. */

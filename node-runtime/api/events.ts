@@ -76,7 +76,7 @@ export function eventRoutes(parent: FastifyInstance, deps: AppDeps): void {
       },
     },
     async ({ query }) => {
-      const { leader, term } = getCluster(deps).standing();
+      const { leader, term } = getCluster(deps).raftStatus();
       const { events, next_before } = await readEventsPage(deps, { ...query, type: "election" });
       return { leader, term, elections: events, next_before };
     },
@@ -116,7 +116,7 @@ export function eventRoutes(parent: FastifyInstance, deps: AppDeps): void {
     },
     async ({ body: { events } }) => {
       const common = { type: "recovery", written_by: nodeId } as const;
-      await getCluster(deps).record(events.map((event) => ({ ...common, ...event })));
+      await getCluster(deps).recordEvents(events.map((event) => ({ ...common, ...event })));
       return { accepted: events.length };
     },
   );

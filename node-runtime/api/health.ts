@@ -125,7 +125,7 @@ export function healthRoutes(parent: FastifyInstance, deps: AppDeps): void {
         first_index: first,
         last_index: status.revision,
         entries: Math.max(0, status.revision - first + 1),
-        term: getCluster(deps).standing().term,
+        term: getCluster(deps).raftStatus().term,
         size_bytes: status.walBytes,
       };
     },

@@ -46,7 +46,7 @@ async function probeStore({ store, state }: Pick<HealthSources, "store" | "state
 
 /** Checks this host's clock offset. A single node has no other clock to compare with. */
 function checkClock({ cluster }: Pick<HealthSources, "cluster">): HealthCheck {
-  return clockCheck(cluster?.current?.clockLead() ?? 0);
+  return clockCheck(cluster?.current?.clockOffset() ?? 0);
 }
 
 /** Health is unauthenticated, so the reason names no location. */

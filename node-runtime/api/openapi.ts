@@ -2,7 +2,7 @@
 import swagger from "@fastify/swagger";
 import type { FastifyInstance, RouteOptions } from "fastify";
 import { jsonSchemaTransform, jsonSchemaTransformObject } from "fastify-type-provider-zod";
-import type { PeerGate } from "../cluster/peer-auth/peer-gate.ts";
+import type { PeerAuthenticator } from "../cluster/peer-auth/peer-gate.ts";
 import { accessOf } from "../http/access/guard.ts";
 import { permissionFor } from "../http/access/permissions.ts";
 import type { AppDeps } from "./deps.ts";
@@ -25,7 +25,7 @@ type Security = Record<string, string[]>[];
  * for every config, so routes that only `security.auth` protects also list anonymous access. The permission goes in the list
  * that OpenAPI 3.1 provides for role names.
  */
-function getSecurity({ url, method, config, preValidation }: RouteOptions, gate: PeerGate): Security {
+function getSecurity({ url, method, config, preValidation }: RouteOptions, gate: PeerAuthenticator): Security {
   if (preValidation === gate.hooks.preValidation) return [{ node: [] }];
   const needed = (auth: boolean): string | undefined =>
     permissionFor(accessOf(url, config?.access), [method].flat()[0] ?? "GET", auth);

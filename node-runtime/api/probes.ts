@@ -85,7 +85,7 @@ export function probeRoutes(parent: FastifyInstance, deps: AppDeps): void {
           system: identity.system,
           reasons,
           waiting_for_members: state.waitingForMembers,
-          handing_over: deps.keys.handingOver,
+          handing_over: deps.keys.pendingRotations,
           ...getLeadership(deps),
           config: {
             checksum,
@@ -121,6 +121,6 @@ export function probeRoutes(parent: FastifyInstance, deps: AppDeps): void {
 /** Returns the leader as this node sees it. Load balancers read it without a credential to route writes. */
 function getLeadership(deps: AppDeps): { leader: string | null; term: number } {
   if (deps.cluster !== undefined && deps.cluster.current === undefined) return { leader: null, term: 0 };
-  const { leader, term } = getCluster(deps).standing();
+  const { leader, term } = getCluster(deps).raftStatus();
   return { leader, term };
 }

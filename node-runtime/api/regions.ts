@@ -67,7 +67,7 @@ export function requirePrimaryRegion(app: FastifyInstance, { regions }: AppDeps)
 function dnsCheckRoutes(parent: FastifyInstance, deps: AppDeps): void {
   const response = z.object({ ok: z.boolean() });
   const standing = deps.regions?.region.standing;
-  const hasQuorum = () => getCluster(deps).standing().leader !== null;
+  const hasQuorum = () => getCluster(deps).raftStatus().leader !== null;
   const checks = [
     [regionChecks.primary, "Whether this region takes writes", () => !standing || standing.held() !== undefined],
     [regionChecks.readable, "Whether this region has all data", () => !standing || Boolean(standing.state?.position)],

@@ -6,9 +6,9 @@ import type { FastifyInstance } from "fastify";
 import type { ZodTypeProvider } from "fastify-type-provider-zod";
 import { z } from "zod";
 import type { IntegrityReport } from "../cluster/integrity.ts";
-import { nameOf } from "../cluster/membership/members.ts";
-import { lackingOf } from "../cluster/membership/quorum.ts";
-import type { RollCall } from "../cluster/membership/roll-call.ts";
+import { getMemberName } from "../cluster/membership/members.ts";
+import { computeQuorumShortfall } from "../cluster/membership/quorum.ts";
+import type { MemberStatusPoll } from "../cluster/membership/roll-call.ts";
 import { ApiProblem, problemAnswers } from "../http/problem.ts";
 import type { Checksum } from "../store/store.ts";
 import { type AppDeps, getCluster } from "./deps.ts";
@@ -142,7 +142,7 @@ export function repairRoutes(parent: FastifyInstance, deps: AppDeps): void {
         response: { 200: recoveryResponse, ...problemAnswers(400, 401, 403, 409, 415, 503) },
       },
     },
-    async () => recoveryBody(await getCluster(deps).rollCall(), deps.config.current.storage.dataDir),
+    async () => recoveryBody(await getCluster(deps).pollMembers(), deps.config.current.storage.dataDir),
   );
 }
 
@@ -201,7 +201,7 @@ const noMajoritySteps = [
 ];
 
 /** Returns the recovery procedure without running it. @throws ApiProblem `conflict` if there is a quorum */
-function recoveryBody(poll: RollCall, dataDirectory: string): z.input<typeof recoveryResponse> {
+function recoveryBody(poll: MemberStatusPoll, dataDirectory: string): z.input<typeof recoveryResponse> {
   const { quorum, reports } = poll;
   if (quorum.ok) {
     const detail = `${quorum.healthy} of ${quorum.voters} voters are healthy: the cluster has its quorum, and recovery would only lose data. Members that are gone are replaced with POST /admin/cluster/replace-node`;
@@ -209,13 +209,13 @@ function recoveryBody(poll: RollCall, dataDirectory: string): z.input<typeof rec
   }
   const voters = reports.filter(({ member }) => !member.learner);
   const unreachable = voters.filter(({ reachable }) => !reachable);
-  const getNames = (subset: typeof reports) => subset.map(({ member }) => nameOf(member));
-  const { count, among: missing } = lackingOf(getNames(voters), getNames(unreachable));
+  const getNames = (subset: typeof reports) => subset.map(({ member }) => getMemberName(member));
+  const { count, among: missing } = computeQuorumShortfall(getNames(voters), getNames(unreachable));
   const newest = reports.reduce<(typeof reports)[number] | undefined>(
     (best, report) => ((report.raftIndex ?? -1) > (best?.raftIndex ?? -1) ? report : best),
     undefined,
   );
-  const survivor = newest === undefined ? "the member whose log is longest" : nameOf(newest.member);
+  const survivor = newest === undefined ? "the member whose log is longest" : getMemberName(newest.member);
   const procedure = [
     `bring back ${count} of ${missing.join(", ")} with their data: the quorum comes back by itself and nothing is lost. The rest is only for members that are gone for good`,
     "stop every node of the cluster, also those that can't be reached: one that comes back later with its old data must not",

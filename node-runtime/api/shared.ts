@@ -1,7 +1,7 @@
 /** Schemas and helpers that several route files share. */
 import { z } from "zod";
 import type { Cluster } from "../cluster/cluster.ts";
-import { type Member, shownId } from "../cluster/membership/members.ts";
+import { type Member, formatEtcdId } from "../cluster/membership/members.ts";
 import type { AppDeps } from "./deps.ts";
 
 /** A decimal integer in a query string. */
@@ -46,7 +46,7 @@ export function toMemberResponses(cluster: Cluster, members: readonly Member[]):
     const entry = byMember.get(member.id);
     return {
       node_id: member.nodeId,
-      member_id: shownId(member.id),
+      member_id: formatEtcdId(member.id),
       status: entry?.status ?? (member.started ? "unreachable" : "joining"),
       role: entry?.consensusRole ?? (member.learner ? "learner" : "follower"),
       voter: !member.learner,

@@ -2,7 +2,7 @@
 import type { FastifyInstance } from "fastify";
 import type { ZodTypeProvider } from "fastify-type-provider-zod";
 import { z } from "zod";
-import { shownId } from "../cluster/membership/members.ts";
+import { formatEtcdId } from "../cluster/membership/members.ts";
 import type { NodeEntry } from "../cluster/presence/node-table.ts";
 import { problemAnswers } from "../http/problem.ts";
 import { type AppDeps, getCluster } from "./deps.ts";
@@ -86,7 +86,7 @@ export function statusRoutes(parent: FastifyInstance, deps: AppDeps): void {
     async () => {
       const [{ ready }, { revision, engine }] = await Promise.all([evaluateReadiness(deps), store.status()]);
       const cluster = getCluster(deps);
-      const { role, leader, term, raftIndex, appliedIndex } = cluster.standing();
+      const { role, leader, term, raftIndex, appliedIndex } = cluster.raftStatus();
       return {
         node_id: identity.nodeId,
         name: deps.config.current.node.name ?? identity.nodeId,
@@ -158,7 +158,7 @@ function nodeBody(entry: NodeEntry, selfId: string): z.input<typeof nodesRespons
     p2p_addresses: presence?.p2p_addresses ?? [],
     status,
     consensus_role: consensusRole,
-    member_id: member === null || member.clientUrls.length === 0 ? null : shownId(member.id),
+    member_id: member === null || member.clientUrls.length === 0 ? null : formatEtcdId(member.id),
     started_at: presence?.started_at ?? null,
   };
 }

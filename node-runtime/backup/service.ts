@@ -19,8 +19,8 @@ import type { BackupListing, BackupRecord, BackupRepository, StateSource } from 
  * Returns the node that creates backups: the leader or, with an external etcd (whose leader is not a node), the live member
  * with the lowest id.
  */
-function selectBackupNode(cluster: Pick<Cluster, "standing" | "nodes">, external: boolean): string | null {
-  if (!external) return cluster.standing().leader;
+function selectBackupNode(cluster: Pick<Cluster, "raftStatus" | "nodes">, external: boolean): string | null {
+  if (!external) return cluster.raftStatus().leader;
   const up = cluster.nodes().filter(({ presence }) => presence !== null);
   const members = up.filter(({ presence }) => presence?.role !== "gateway");
   return [...(members.length > 0 ? members : up)].map(({ nodeId }) => nodeId).sort()[0] ?? null;
@@ -55,8 +55,8 @@ interface BackupOverview extends BackupListing {
 export class BackupService {
   readonly #options: BackupServiceOptions;
   readonly #failures: FailureTracker;
-  readonly #enqueueEvent: Cluster["note"] = (event) => {
-    this.#options.cluster().note(event);
+  readonly #enqueueEvent: Cluster["enqueueEvent"] = (event) => {
+    this.#options.cluster().enqueueEvent(event);
   };
   #peers: Promise<PeerClient | undefined> | undefined;
   #open: { keeper: BackupScheduler; checkpoints: Checkpoints; unsubscribe: () => void } | undefined;

@@ -3,8 +3,8 @@ import { join } from "node:path";
 import type { NodeConfig } from "@quorumkit/schema";
 import { getWorkload } from "@quorumkit/schema/internal/workloads.ts";
 import { z } from "zod";
-import { writeDurably } from "../cluster/durable-file.ts";
-import { keptPath, readKept } from "../cluster/hand-over/shared-secret.ts";
+import { writeJsonDurably } from "../cluster/durable-file.ts";
+import { getCredentialPath, readStoredCredential } from "../cluster/hand-over/shared-secret.ts";
 import { readBackupPassword } from "./repository/password.ts";
 import { storageDefaults, type RepositorySettings } from "./repository/location.ts";
 
@@ -38,10 +38,10 @@ const maxPasswords = 5;
  * @throws EtcdError if the data directory is not writable
  */
 async function recordPassword({ storage }: Pick<NodeConfig, "storage">, password: string): Promise<string[]> {
-  const path = keptPath(storage.dataDir, "backup-passwords.json");
-  const known = (await readKept(path, passwords))?.passwords ?? [];
+  const path = getCredentialPath(storage.dataDir, "backup-passwords.json");
+  const known = (await readStoredCredential(path, passwords))?.passwords ?? [];
   const former = known.filter((each) => each !== password).slice(0, maxPasswords - 1);
-  if (known[0] !== password) await writeDurably(path, { passwords: [password, ...former] });
+  if (known[0] !== password) await writeJsonDurably(path, { passwords: [password, ...former] });
   return former;
 }
 

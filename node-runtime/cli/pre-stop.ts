@@ -2,9 +2,9 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { engineOfNode, leastStopSeconds, type NodeConfig, parseDuration, stopPhasesSeconds } from "@quorumkit/schema";
 import { z } from "zod";
-import { majorityOf } from "../cluster/membership/quorum.ts";
+import { quorumSize } from "../cluster/membership/quorum.ts";
 import { checkConfig } from "../config/load.ts";
-import { detailOf, NodeAsker, type Question } from "../cluster/ask.ts";
+import { getErrorDetail, NodeApiClient, type NodeApiRequest } from "../cluster/ask.ts";
 import { askSelf, type NodeAnswer } from "../command/node-client.ts";
 import { byNumber, CommandError, exitCode, type Output } from "../command/output.ts";
 
@@ -46,10 +46,10 @@ export function decidePreStop({ nodeId, leader, members }: PreStopView): PreStop
   if (others.length === 0) return { kind: "done", reason: `${nodeId} is the only voter: nobody could take over` };
   const ready = others.flatMap((other) => (other.status === "ready" && other.nodeId !== null ? [other.nodeId] : []));
   // Two voters cannot tolerate a loss. Once the other voter is ready, waiting longer does not help.
-  const needed = Math.min(majorityOf(voters.length), others.length);
+  const needed = Math.min(quorumSize(voters.length), others.length);
   if (ready.length < needed) {
     const up = others.filter(({ status }) => status === "ready" || status === "not-ready");
-    if (up.length + 1 < majorityOf(voters.length)) {
+    if (up.length + 1 < quorumSize(voters.length)) {
       return { kind: "done", reason: "there is no majority any more that could be held together" };
     }
     if (up.every(({ stopping }) => stopping)) {
@@ -119,7 +119,7 @@ async function waitUntilSafeToStop(config: NodeConfig, timeout: number, output: 
     output.out(`${config.node.id} has no vote in a cluster of its own: nothing to wait for`);
     return;
   }
-  const client = await NodeAsker.ofNode(config);
+  const client = await NodeApiClient.forNode(config);
   const node = new LocalNodeClient(config, client, deadline);
   let lastMessage = "";
   const log = (text: string): void => {
@@ -176,10 +176,10 @@ async function delayStop(node: LocalNodeClient, deadline: number, log: (text: st
 /** The node that is about to stop. */
 class LocalNodeClient {
   readonly #config: NodeConfig;
-  readonly #client: NodeAsker;
+  readonly #client: NodeApiClient;
   readonly #deadline: number;
 
-  constructor(config: NodeConfig, client: NodeAsker, deadline: number) {
+  constructor(config: NodeConfig, client: NodeApiClient, deadline: number) {
     this.#config = config;
     this.#client = client;
     this.#deadline = deadline;
@@ -209,10 +209,10 @@ class LocalNodeClient {
       if (performance.now() >= this.#deadline) return undefined;
       return { kind: "done", reason: `nothing to hold: ${nodeId} does not answer any more` };
     }
-    if (response.status === 503) return { kind: "wait", reason: detailOf(response) };
+    if (response.status === 503) return { kind: "wait", reason: getErrorDetail(response) };
     const read = membersResponse.safeParse(response.body);
     if (response.status !== 200 || !read.success) {
-      return { kind: "done", reason: `${nodeId} does not say who the members are: ${detailOf(response)}` };
+      return { kind: "done", reason: `${nodeId} does not say who the members are: ${getErrorDetail(response)}` };
     }
     const members = read.data.members.map(({ node_id: nodeId, ...rest }) => ({ nodeId, ...rest }));
     return decidePreStop({ nodeId, leader: read.data.leader, members });
@@ -224,11 +224,14 @@ class LocalNodeClient {
     const request = { method: "POST", path, body: { target_node: to }, peers: true } as const;
     const response = await this.#request(request, transferMilliseconds);
     if (typeof response === "string") return "there was no answer";
-    return response.status === 200 ? undefined : detailOf(response);
+    return response.status === 200 ? undefined : getErrorDetail(response);
   }
 
   /** @returns the response, or an error message if there was none */
-  async #request(request: Question, limitMilliseconds = requestTimeoutMilliseconds): Promise<NodeAnswer | string> {
+  async #request(
+    request: NodeApiRequest,
+    limitMilliseconds = requestTimeoutMilliseconds,
+  ): Promise<NodeAnswer | string> {
     const left = Math.max(1, Math.ceil(this.#deadline - performance.now()));
     const timeoutMilliseconds = Math.min(limitMilliseconds, left);
     try {

@@ -9,7 +9,7 @@ import { restoreData, type RestoreReport } from "../backup/restore/restore-data.
 import { openSource } from "../backup/restore/source.ts";
 import type { BackupRepository, RestoreRequest } from "../backup/types.ts";
 import { loadConfig } from "../config/load.ts";
-import { detailOf } from "../cluster/ask.ts";
+import { getErrorDetail } from "../cluster/ask.ts";
 import { isConflict, listBackups, type SourceFlags } from "./backups.ts";
 import { askNode } from "../command/node-client.ts";
 import { programName } from "./options.ts";
@@ -229,7 +229,7 @@ async function reportDrillResult(config: NodeConfig, result: DrillResult): Promi
       body: result,
       timeoutMilliseconds: reportMilliseconds,
     });
-    return response.status < 300 ? "yes" : detailOf(response);
+    return response.status < 300 ? "yes" : getErrorDetail(response);
   } catch (error) {
     return error instanceof Error ? error.message : String(error);
   }

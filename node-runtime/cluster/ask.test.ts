@@ -3,7 +3,7 @@ import { once } from "node:events";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { test } from "node:test";
-import { NodeAsker } from "./ask.ts";
+import { NodeApiClient } from "./ask.ts";
 
 test("preserves the path prefix of a node's address", async (t) => {
   const paths: unknown[] = [];
@@ -16,7 +16,7 @@ test("preserves the path prefix of a node's address", async (t) => {
     server.close().closeAllConnections();
   });
   const host = `127.0.0.1:${(server.address() as AddressInfo).port}`;
-  const asker = NodeAsker.ofAddresses([host, `http://${host}/`, `http://${host}/orders/`]);
-  for (const target of asker.targets) await asker.ask(target, { path: "/api/v1/ready" });
+  const asker = NodeApiClient.forAddresses([host, `http://${host}/`, `http://${host}/orders/`]);
+  for (const target of asker.targets) await asker.request(target, { path: "/api/v1/ready" });
   assert.deepEqual(paths, ["/api/v1/ready", "/api/v1/ready", "/orders/api/v1/ready"]);
 });

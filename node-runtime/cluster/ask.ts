@@ -4,13 +4,13 @@ import { connect } from "node:net";
 import { tlsPortOf, type NodeConfig } from "@quorumkit/schema";
 import { Agent, request } from "undici";
 import { readCredentials, readJoinToken } from "../config/credentials.ts";
-import { apiUrlOf, readPeerTls } from "./peer-auth/peer-tls.ts";
-import { digestOf, PeerSigner } from "./peer-auth/signer.ts";
+import { getPeerApiUrl, readPeerTls } from "./peer-auth/peer-tls.ts";
+import { computeDigest, PeerSigner } from "./peer-auth/signer.ts";
 import { urlOf } from "../etcd/plan.ts";
 import { appendPath, connectionReason, parseJson, readLimited } from "../common/calls.ts";
 import { planListeners } from "../http/listeners.ts";
 
-export interface Target {
+export interface NodeTarget {
   /** Undefined if only an address was given. */
   readonly nodeId: string | undefined;
   readonly url: string;
@@ -18,7 +18,7 @@ export interface Target {
   readonly self: boolean;
 }
 
-export type Outcome =
+export type RequestOutcome =
   | {
       readonly kind: "answer";
       readonly status: number;
@@ -27,7 +27,7 @@ export type Outcome =
     }
   | { readonly kind: "silent"; readonly way: "nothing-listens" | "no-way" | "hangs"; readonly detail: string };
 
-export interface Question {
+export interface NodeApiRequest {
   readonly method?: "GET" | "POST";
   readonly path: string;
   readonly body?: unknown;
@@ -38,18 +38,18 @@ export interface Question {
 }
 
 /** The expected responses are small. */
-const maximumAnswerBytes = 8 * 1024 * 1024;
-const usualTimeout = 3_000;
+const maxResponseBytes = 8 * 1024 * 1024;
+const defaultTimeout = 3_000;
 const connectMilliseconds = 1_500;
 
-export class NodeAsker {
-  readonly targets: readonly Target[];
+export class NodeApiClient {
+  readonly targets: readonly NodeTarget[];
   readonly #agents: { peers: Agent; self: Agent };
   readonly #signer: PeerSigner | undefined;
   readonly #adminToken: string | undefined;
 
   private constructor(
-    targets: readonly Target[],
+    targets: readonly NodeTarget[],
     agents: { peers: Agent; self: Agent },
     signer?: PeerSigner,
     adminToken?: string,
@@ -61,19 +61,19 @@ export class NodeAsker {
   }
 
   /** Creates a client for the local node only. @throws ConfigError; Error if a credential or certificate is unreadable */
-  static async ofNode(config: NodeConfig): Promise<NodeAsker> {
+  static async forNode(config: NodeConfig): Promise<NodeApiClient> {
     const { node, cluster, security } = config;
     const { adminToken } = await readCredentials(security);
     const token = adminToken === undefined ? await readJoinToken(cluster) : undefined;
     const signer = token === undefined ? undefined : new PeerSigner({ nodeId: node.id, cluster: cluster.name, token });
-    const target = { nodeId: node.id, url: ownUrl(config), gateway: node.role === "gateway", self: true };
-    const agent = new Agent({ connect: await readOwnTls(config) });
-    return new NodeAsker([target], { peers: agent, self: agent }, signer, adminToken);
+    const target = { nodeId: node.id, url: getLocalUrl(config), gateway: node.role === "gateway", self: true };
+    const agent = new Agent({ connect: await readLocalTls(config) });
+    return new NodeApiClient([target], { peers: agent, self: agent }, signer, adminToken);
   }
 
   /** Creates a client for the local node and its peers. @throws the same errors as {@link ownerFlags} */
-  static async ofConfig(config: NodeConfig): Promise<NodeAsker> {
-    const own = await NodeAsker.ofNode(config);
+  static async forCluster(config: NodeConfig): Promise<NodeApiClient> {
+    const own = await NodeApiClient.forNode(config);
     const { ca, cert, key, minVersion } = await readPeerTls(config);
     const tls = {
       minVersion,
@@ -82,40 +82,40 @@ export class NodeAsker {
     };
     const peers = config.cluster.peers.map((peer) => ({
       nodeId: peer.id,
-      url: apiUrlOf(config, peer),
+      url: getPeerApiUrl(config, peer),
       gateway: peer.role === "gateway",
       self: false,
     }));
-    const agents = { peers: agentOf(tls), self: own.#agents.self };
-    return new NodeAsker([...own.targets, ...peers], agents, own.#signer, own.#adminToken);
+    const agents = { peers: createAgent(tls), self: own.#agents.self };
+    return new NodeApiClient([...own.targets, ...peers], agents, own.#signer, own.#adminToken);
   }
 
   /** Creates a client without a config. Each address is `host:port` or a URL. */
-  static ofAddresses(addresses: readonly string[], adminToken?: string): NodeAsker {
+  static forAddresses(addresses: readonly string[], adminToken?: string): NodeApiClient {
     const targets = addresses.map((address) => {
       const { origin, pathname } = new URL(address.includes("://") ? address : `http://${address}`);
       const url = origin + pathname.replace(/\/+$/, "");
       return { nodeId: undefined, url, gateway: false, self: false };
     });
-    const agent = agentOf({});
-    return new NodeAsker(targets, { peers: agent, self: agent }, undefined, adminToken);
+    const agent = createAgent({});
+    return new NodeApiClient(targets, { peers: agent, self: agent }, undefined, adminToken);
   }
 
   /** The local node. @throws Error if the client was created from addresses only */
-  get self(): Target {
+  get self(): NodeTarget {
     const self = this.targets.find((target) => target.self);
     if (self === undefined) throw new Error("no config says which node this host has");
     return self;
   }
 
   /** Never throws. */
-  async ask(target: Pick<Target, "url" | "self">, question: Question): Promise<Outcome> {
-    const { method = "GET", path, timeoutMilliseconds = usualTimeout } = question;
-    const text = question.body === undefined ? "" : JSON.stringify(question.body);
+  async request(target: Pick<NodeTarget, "url" | "self">, call: NodeApiRequest): Promise<RequestOutcome> {
+    const { method = "GET", path, timeoutMilliseconds = defaultTimeout } = call;
+    const text = call.body === undefined ? "" : JSON.stringify(call.body);
     const begin = performance.now();
     const timeout = AbortSignal.timeout(timeoutMilliseconds);
     try {
-      const token = await this.#tokenFor(question, text);
+      const token = await this.#getToken(call, text);
       const { statusCode, body } = await request(appendPath(target.url, path), {
         method,
         dispatcher: target.self ? this.#agents.self : this.#agents.peers,
@@ -129,21 +129,21 @@ export class NodeAsker {
         headersTimeout: 0,
         bodyTimeout: 0,
       });
-      const answer = parseJson(await readLimited(body, maximumAnswerBytes, () => new Error("its answer is too large")));
-      if (typeof answer !== "object" || answer === null) {
+      const parsed = parseJson(await readLimited(body, maxResponseBytes, () => new Error("its answer is too large")));
+      if (typeof parsed !== "object" || parsed === null) {
         return { kind: "silent", way: "hangs", detail: `what answers there (${statusCode}) is not a quorumkit node` };
       }
       const milliseconds = performance.now() - begin;
-      return { kind: "answer", status: statusCode, body: answer as Record<string, unknown>, milliseconds };
+      return { kind: "answer", status: statusCode, body: parsed as Record<string, unknown>, milliseconds };
     } catch (error) {
-      return timeout.aborted ? this.#afterTimeout(target.url, timeoutMilliseconds) : silenceOf(error);
+      return timeout.aborted ? this.#classifyTimeout(target.url, timeoutMilliseconds) : classifyError(error);
     }
   }
 
   /** Distinguishes an unreachable host from a process that accepts connections but hangs. */
-  async #afterTimeout(url: string, milliseconds: number): Promise<Outcome> {
+  async #classifyTimeout(url: string, milliseconds: number): Promise<RequestOutcome> {
     const { hostname, port, protocol } = new URL(url);
-    const reached = await connects(
+    const reached = await canConnect(
       hostname.replace(/^\[|\]$/g, ""),
       Number(port) || (protocol === "https:" ? 443 : 80),
     );
@@ -156,12 +156,12 @@ export class NodeAsker {
       : { kind: "silent", way: "no-way", detail: "no connection comes about" };
   }
 
-  async #tokenFor({ method = "GET", path, peers = false }: Question, text: string): Promise<string | undefined> {
+  async #getToken({ method = "GET", path, peers = false }: NodeApiRequest, text: string): Promise<string | undefined> {
     // This route is public, and the responder may not be a node.
     if (path === "/api/v1/ready") return undefined;
     if (this.#adminToken !== undefined) return this.#adminToken;
     if (!peers || this.#signer === undefined) return undefined;
-    return (await this.#signer.signRequest({ method, path, bodyDigest: digestOf(text) })).signature;
+    return (await this.#signer.signRequest({ method, path, bodyDigest: computeDigest(text) })).signature;
   }
 
   async close(): Promise<void> {
@@ -170,16 +170,16 @@ export class NodeAsker {
 }
 
 /** Returns the error message from a node's response. */
-export function detailOf({ status, body }: { status: number; body: Readonly<Record<string, unknown>> }): string {
+export function getErrorDetail({ status, body }: { status: number; body: Readonly<Record<string, unknown>> }): string {
   return typeof body["detail"] === "string" ? body["detail"] : `it answers ${status}`;
 }
 
 /** Uses a short connect timeout to detect unreachable hosts quickly. */
-function agentOf(connect: object): Agent {
+function createAgent(connect: object): Agent {
   return new Agent({ connect: { timeout: connectMilliseconds, ...connect }, keepAliveTimeout: 10_000 });
 }
 
-function silenceOf(error: unknown): Outcome {
+function classifyError(error: unknown): RequestOutcome {
   const cause = error instanceof AggregateError ? (error.errors[0] as unknown) : error;
   const { code, message } = cause as NodeJS.ErrnoException;
   const detail = connectionReason(cause) ?? (message || (code ?? "it can't be reached"));
@@ -189,7 +189,7 @@ function silenceOf(error: unknown): Outcome {
   return { kind: "silent", way: "no-way", detail };
 }
 
-function connects(host: string, port: number): Promise<boolean> {
+function canConnect(host: string, port: number): Promise<boolean> {
   return new Promise((resolve) => {
     const socket = connect({ host, port, timeout: connectMilliseconds });
     const end = (reached: boolean): void => {
@@ -209,7 +209,7 @@ function connects(host: string, port: number): Promise<boolean> {
 }
 
 /** Returns the URL at which this host reaches its own node. */
-function ownUrl(config: NodeConfig): string {
+function getLocalUrl(config: NodeConfig): string {
   const plan = planListeners(config, {}).find(({ kind }) => kind !== "redirect");
   const { host } = config.api;
   const callable = host === "0.0.0.0" ? "127.0.0.1" : host === "::" ? "::1" : host;
@@ -217,7 +217,7 @@ function ownUrl(config: NodeConfig): string {
 }
 
 /** Trusts the node's certificate as well as its CA, because a self-signed certificate has no separate CA. */
-async function readOwnTls({ api }: NodeConfig): Promise<object> {
+async function readLocalTls({ api }: NodeConfig): Promise<object> {
   if (tlsPortOf(api) === undefined) return {};
   const { certFile, keyFile, caFile, verifyPeer } = api.tls;
   const read = (names: readonly (string | undefined)[]) =>

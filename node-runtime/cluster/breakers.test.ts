@@ -1,16 +1,16 @@
 import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
-import { Breakers } from "./breakers.ts";
+import { PeerCircuitBreakers } from "./breakers.ts";
 
 class Unreachable extends Error {}
-class LeftAlone extends Error {}
+class CircuitOpen extends Error {}
 
 function setUp(t: TestContext) {
   t.mock.timers.enable({ apis: ["Date"], now: 1_000_000 });
   const settings = { enabled: true };
-  const breakers = new Breakers({
+  const breakers = new PeerCircuitBreakers({
     isFailure: (error) => error instanceof Unreachable,
-    refusal: (nodeId) => new LeftAlone(nodeId),
+    createOpenCircuitError: (nodeId) => new CircuitOpen(nodeId),
     enabled: () => settings.enabled,
     pause: { initialDelay: 5_000, maxDelay: 60_000 },
   });
@@ -43,14 +43,14 @@ test("opens after three consecutive failures, allows one trial call, then closes
   for (let failures = 0; failures < 3; failures += 1) await fail("node-2");
   assert.deepEqual(states(), { "api/node-2": true });
   const before = calls();
-  await assert.rejects(call("node-2"), LeftAlone);
+  await assert.rejects(call("node-2"), CircuitOpen);
   assert.equal(calls(), before, "the call was not made");
   assert.equal(await call("node-3"), "answer", "others are called");
   assert.deepEqual(states(), { "api/node-2": true, "api/node-3": false });
   wait();
   await fail("node-2");
   assert.deepEqual(states()["api/node-2"], true);
-  await assert.rejects(call("node-2"), LeftAlone, "one failed attempt is enough to leave it alone again");
+  await assert.rejects(call("node-2"), CircuitOpen, "one failed attempt is enough to leave it alone again");
   wait();
   const answer = call("node-2");
   assert.equal(states()["api/node-2"], true, "until the answer is there");

@@ -13,28 +13,28 @@ import {
 } from "cockatiel";
 import type { NodeConfig } from "@quorumkit/schema";
 
-export function breakersEnabled({ faultTolerance }: Pick<NodeConfig, "faultTolerance">): boolean {
+export function circuitBreakersEnabled({ faultTolerance }: Pick<NodeConfig, "faultTolerance">): boolean {
   return faultTolerance.enabled && faultTolerance.circuitBreakerEnabled;
 }
 
 const failuresToOpen = 3;
 
-interface BreakersOptions {
+interface PeerCircuitBreakersOptions {
   /** Returns true if the error means that the node is unreachable. */
   isFailure: (error: unknown) => boolean;
   /** Creates the error for a call that an open circuit rejects. */
-  refusal: (nodeId: string, cause: Error) => Error;
+  createOpenCircuitError: (nodeId: string, cause: Error) => Error;
   /** `fault_tolerance.circuit_breaker_enabled`, read on every call. */
   enabled: () => boolean;
   /** Initial and maximum time that a circuit stays open. Default 5 s to 1 min, with jitter. */
   pause?: { initialDelay: number; maxDelay: number };
 }
 
-export class Breakers {
-  readonly #options: BreakersOptions;
+export class PeerCircuitBreakers {
+  readonly #options: PeerCircuitBreakersOptions;
   readonly #breakers = new Map<string, CircuitBreakerPolicy>();
 
-  constructor(options: BreakersOptions) {
+  constructor(options: PeerCircuitBreakersOptions) {
     this.#options = options;
   }
 
@@ -54,9 +54,9 @@ export class Breakers {
       return work();
     }
     try {
-      return await this.#breakerOf(nodeId).execute(work);
+      return await this.#getBreaker(nodeId).execute(work);
     } catch (error) {
-      throw error instanceof BrokenCircuitError ? this.#options.refusal(nodeId, error) : error;
+      throw error instanceof BrokenCircuitError ? this.#options.createOpenCircuitError(nodeId, error) : error;
     }
   }
 
@@ -65,7 +65,7 @@ export class Breakers {
     for (const nodeId of this.#breakers.keys()) if (!nodeIds.has(nodeId)) this.#breakers.delete(nodeId);
   }
 
-  #breakerOf(nodeId: string): CircuitBreakerPolicy {
+  #getBreaker(nodeId: string): CircuitBreakerPolicy {
     const known = this.#breakers.get(nodeId);
     if (known !== undefined) return known;
     const { isFailure, pause = { initialDelay: 5_000, maxDelay: 60_000 } } = this.#options;

@@ -16,11 +16,11 @@ export const identityKey = "cluster/identity";
  * @throws ForeignDataError
  */
 export async function claimCluster(store: Store, { cluster, system, consensus }: NodeConfig): Promise<void> {
-  const mine = { cluster: cluster.name, system };
-  const entry = (await store.get(identityKey)) ?? (await writeIdentity(store, JSON.stringify(mine)));
+  const expected = { cluster: cluster.name, system };
+  const entry = (await store.get(identityKey)) ?? (await writeIdentity(store, JSON.stringify(expected)));
   if (entry === null) return;
   const identity = JSON.parse(entry.value) as Record<string, unknown>;
-  const differences = Object.entries(mine)
+  const differences = Object.entries(expected)
     .filter(([name, value]) => identity[name] !== value)
     .map(([name, value]) => `its ${name} is ${String(identity[name])}, the config says ${value}`);
   if (differences.length === 0) return;
@@ -56,11 +56,11 @@ const termKey = "node/term";
  * @throws ForeignDataError
  */
 export async function claimData(store: Store, config: NodeConfig): Promise<number> {
-  const mine = { cluster: config.cluster.name, node: config.node.id, system: config.system };
+  const expected = { cluster: config.cluster.name, node: config.node.id, system: config.system };
   const [owner, term] = await Promise.all([store.get(ownerKey), store.get(termKey)]);
   if (owner !== null) {
     const found = JSON.parse(owner.value) as Record<string, unknown>;
-    const foreign = Object.entries(mine).filter(([name, value]) => found[name] !== value);
+    const foreign = Object.entries(expected).filter(([name, value]) => found[name] !== value);
     if (foreign.length > 0) {
       const differences = foreign.map(
         ([name, value]) => `its ${name} is ${String(found[name])}, the config says ${value}`,
@@ -75,7 +75,7 @@ export async function claimData(store: Store, config: NodeConfig): Promise<numbe
   await store.txn({
     then: [
       { operation: "put", key: termKey, value: String(next) },
-      ...(owner === null ? ([{ operation: "put", key: ownerKey, value: JSON.stringify(mine) }] as const) : []),
+      ...(owner === null ? ([{ operation: "put", key: ownerKey, value: JSON.stringify(expected) }] as const) : []),
     ],
   });
   return next;

@@ -2,20 +2,26 @@
 import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
 import fc from "fast-check";
-import { Breakers } from "./breakers.ts";
-import { configOf, places, startNode, testDirectory, testToken } from "./formation/testing/forming-node.ts";
+import { PeerCircuitBreakers } from "./breakers.ts";
+import {
+  createTestConfig,
+  allocateEndpoints,
+  startNode,
+  createTestDirectory,
+  testToken,
+} from "./formation/testing/forming-node.ts";
 import { PeerClient, PeerUnreachableError } from "./peer-auth/peer-client.ts";
 import { PeerSigner } from "./peer-auth/signer.ts";
 import { until } from "./testing/etcd-members.ts";
-import { type AskClock, clockAsker, ClockWatch } from "./clock.ts";
-import { readClock } from "./peer-auth/clock-reading.ts";
+import { type QueryPeerClock, createClockQuery, ClockSkewMonitor } from "./clock.ts";
+import { computeClockReading } from "./peer-auth/clock-reading.ts";
 
 test("the error of a reading is at most half the round-trip time, however asymmetric the delays are", () => {
   const time = fc.integer({ min: 0, max: 10_000 });
   fc.assert(
     fc.property(fc.integer({ min: -100_000, max: 100_000 }), time, time, (ahead, there, back) => {
       const sentAt = 1_700_000_000_000;
-      const reading = readClock({
+      const reading = computeClockReading({
         sentAt,
         roundTripMilliseconds: there + back,
         peerTime: sentAt + there + ahead,
@@ -24,17 +30,17 @@ test("the error of a reading is at most half the round-trip time, however asymme
     }),
   );
   assert.equal(
-    readClock({ sentAt: 1_000, roundTripMilliseconds: 10, peerTime: 1_255 }).aheadMilliseconds,
+    computeClockReading({ sentAt: 1_000, roundTripMilliseconds: 10, peerTime: 1_255 }).aheadMilliseconds,
     250,
     "the same time both ways gives the very difference",
   );
 });
 
 /** Starts a node whose clock is ahead by the given time, and returns a query as node-1. Both clocks are frozen. */
-async function nodeAhead(t: TestContext, milliseconds: number): Promise<{ ask: AskClock; address: string }> {
-  const [own, place, third] = await places("node-1", "node-2", "node-3");
+async function startNodeAhead(t: TestContext, milliseconds: number): Promise<{ ask: QueryPeerClock; address: string }> {
+  const [own, place, third] = await allocateEndpoints("node-1", "node-2", "node-3");
   assert.ok(own !== undefined && place !== undefined && third !== undefined);
-  const peer = configOf(place, [own, third], await testDirectory(t));
+  const peer = createTestConfig(place, [own, third], await createTestDirectory(t));
   const time = Date.now();
   const { url } = await startNode(t, peer, { now: () => time + milliseconds });
   const now = () => time;
@@ -42,32 +48,32 @@ async function nodeAhead(t: TestContext, milliseconds: number): Promise<{ ask: A
   t.after(() => {
     client.close();
   });
-  const config = configOf(own, [place, third], await testDirectory(t));
-  const breakers = new Breakers({
+  const config = createTestConfig(own, [place, third], await createTestDirectory(t));
+  const breakers = new PeerCircuitBreakers({
     isFailure: (error) => error instanceof PeerUnreachableError,
-    refusal: (_nodeId, cause) => cause,
+    createOpenCircuitError: (_nodeId, cause) => cause,
     enabled: () => true,
   });
-  return { ask: clockAsker({ client, config: () => config, breakers }), address: new URL(url).host };
+  return { ask: createClockQuery({ client, config: () => config, breakers }), address: new URL(url).host };
 }
 
 const signal = new AbortController().signal;
-const anywhere = "127.0.0.1:1";
+const unusedAddress = "127.0.0.1:1";
 
 for (const milliseconds of [0, 1_500, -1_500, 60_000, -60_000]) {
   test(`measures a clock that is ${milliseconds} ms ahead`, async (t) => {
-    const { ask } = await nodeAhead(t, milliseconds);
+    const { ask } = await startNodeAhead(t, milliseconds);
     // The configured address of node-2 overrides the advertised one.
-    const reading = await ask({ nodeId: "node-2", address: anywhere }, signal);
+    const reading = await ask({ nodeId: "node-2", address: unusedAddress }, signal);
     const { aheadMilliseconds, roundTripMilliseconds } = reading;
     assert.ok(Math.abs(aheadMilliseconds + roundTripMilliseconds / 2 - milliseconds) < 1, JSON.stringify(reading));
   });
 }
 
 test("queries an unconfigured node at its advertised address and rejects a response from a different node", async (t) => {
-  const { ask, address } = await nodeAhead(t, 0);
+  const { ask, address } = await startNodeAhead(t, 0);
   await assert.rejects(ask({ nodeId: "node-9", address }, signal), /node-2 answers at .*, where node-9 should be/);
-  await assert.rejects(ask({ nodeId: "node-9", address: anywhere }, signal), PeerUnreachableError);
+  await assert.rejects(ask({ nodeId: "node-9", address: unusedAddress }, signal), PeerUnreachableError);
 });
 
 const reading = (aheadMilliseconds: number) => ({ aheadMilliseconds, roundTripMilliseconds: 0 });
@@ -76,9 +82,9 @@ test("keeps readings while nodes are up and retries nodes that did not respond",
   let up = ["node-2", "node-3"];
   const asked: string[] = [];
   let silent = true;
-  const watch = new ClockWatch({
-    peers: () => up.map((nodeId) => ({ nodeId, address: anywhere })),
-    ask: ({ nodeId }) => {
+  const watch = new ClockSkewMonitor({
+    peers: () => up.map((nodeId) => ({ nodeId, address: unusedAddress })),
+    queryClock: ({ nodeId }) => {
       asked.push(nodeId);
       if (nodeId === "node-3" && silent) return Promise.reject(new PeerUnreachableError("silent"));
       return Promise.resolve(reading(nodeId === "node-2" ? 250 : -40));
@@ -103,9 +109,9 @@ test("keeps readings while nodes are up and retries nodes that did not respond",
 
 test("does not report stale readings", async (t) => {
   let answers = true;
-  const watch = new ClockWatch({
-    peers: () => [{ nodeId: "node-2", address: anywhere }],
-    ask: () => (answers ? Promise.resolve(reading(5)) : Promise.reject(new PeerUnreachableError("silent"))),
+  const watch = new ClockSkewMonitor({
+    peers: () => [{ nodeId: "node-2", address: unusedAddress }],
+    queryClock: () => (answers ? Promise.resolve(reading(5)) : Promise.reject(new PeerUnreachableError("silent"))),
     intervalMilliseconds: 50,
     retryMilliseconds: 10,
   });
@@ -118,11 +124,11 @@ test("does not report stale readings", async (t) => {
 });
 
 /** Creates a monitor for clocks, including its own, that are ahead of true time by the given seconds. */
-async function clocksOf(t: TestContext, own: number, others: readonly number[]) {
+async function createSkewMonitor(t: TestContext, own: number, others: readonly number[]) {
   const state = { own, asks: 0 };
-  const watch = new ClockWatch({
-    peers: () => others.map((_, index) => ({ nodeId: `node-${index + 2}`, address: anywhere })),
-    ask: ({ nodeId }) => {
+  const watch = new ClockSkewMonitor({
+    peers: () => others.map((_, index) => ({ nodeId: `node-${index + 2}`, address: unusedAddress })),
+    queryClock: ({ nodeId }) => {
       state.asks += 1;
       return Promise.resolve(reading(((others[Number(nodeId.slice(5)) - 2] ?? 0) - state.own) * 1000));
     },
@@ -144,18 +150,18 @@ test("uses the median clock, and the slower of two", async (t) => {
     [45, [0], 45],
     [45, [], 0],
   ] as const) {
-    const { watch } = await clocksOf(t, own, others);
-    assert.equal(Math.round(watch.lead() / 1000), lead, JSON.stringify([own, others]));
+    const { watch } = await createSkewMonitor(t, own, others);
+    assert.equal(Math.round(watch.offset() / 1000), lead, JSON.stringify([own, others]));
   }
 });
 
 test("detects a clock step immediately and polls the peers again", async (t) => {
-  const { watch, state } = await clocksOf(t, 0, [0, 0]);
+  const { watch, state } = await createSkewMonitor(t, 0, [0, 0]);
   const { asks } = state;
   state.own = 45;
-  assert.equal(Math.round(watch.lead() / 1000), 45);
+  assert.equal(Math.round(watch.offset() / 1000), 45);
   await until(() => state.asks > asks);
-  assert.equal(Math.round(watch.lead() / 1000), 45);
+  assert.equal(Math.round(watch.offset() / 1000), 45);
   state.own = 0;
-  assert.equal(watch.lead(), 0);
+  assert.equal(watch.offset(), 0);
 });

@@ -5,12 +5,12 @@ import { z } from "zod";
 import type { HealthCheck } from "../common/health-check.ts";
 import { Loop } from "../common/loop.ts";
 import type { Retrier } from "../common/retrier.ts";
-import type { Breakers } from "./breakers.ts";
+import type { PeerCircuitBreakers } from "./breakers.ts";
 import { formationPaths } from "./formation/formation.ts";
 import type { ClockReading } from "./peer-auth/clock-reading.ts";
 import { type PeerClient, PeerRefusedError, PeerUnreachableError } from "./peer-auth/peer-client.ts";
 import { clockLeewayMilliseconds } from "./peer-auth/signer.ts";
-import { apiUrlOfNode } from "./peer-auth/peer-tls.ts";
+import { resolveNodeApiUrl } from "./peer-auth/peer-tls.ts";
 
 /** A node that is up. */
 interface ClockPeer {
@@ -19,12 +19,12 @@ interface ClockPeer {
   address: string;
 }
 
-export type AskClock = (peer: ClockPeer, signal: AbortSignal) => Promise<ClockReading>;
+export type QueryPeerClock = (peer: ClockPeer, signal: AbortSignal) => Promise<ClockReading>;
 
-interface ClockWatchOptions {
+interface ClockSkewMonitorOptions {
   /** The other nodes that are up now. */
   peers: () => readonly ClockPeer[];
-  ask: AskClock;
+  queryClock: QueryPeerClock;
   /** Default 30 s. Nodes that did not respond are retried after 5 s. */
   intervalMilliseconds?: number;
   retryMilliseconds?: number;
@@ -38,23 +38,23 @@ const stepMilliseconds = 1_000;
 /** Readings older than this many intervals are no longer reported. */
 const staleIntervals = 3;
 
-export class ClockWatch {
-  readonly #options: ClockWatchOptions;
+export class ClockSkewMonitor {
+  readonly #options: ClockSkewMonitorOptions;
   readonly #interval: number;
-  readonly #found = new Map<string, { seconds: number; at: number }>();
+  readonly #readings = new Map<string, { seconds: number; at: number }>();
   readonly #loop: Loop;
   readonly #now: () => number;
   /** Milliseconds by which this clock was ahead of cluster time at the last poll. */
-  #lead = 0;
+  #offset = 0;
   /** Wall clock minus monotonic clock at the last poll. */
   #origin: number;
 
   /** Starts polling immediately. */
-  constructor(options: ClockWatchOptions) {
+  constructor(options: ClockSkewMonitorOptions) {
     this.#options = options;
     this.#interval = options.intervalMilliseconds ?? 30_000;
     this.#now = options.now ?? Date.now;
-    this.#origin = this.#against();
+    this.#origin = this.#wallClockOrigin();
     // Peers are queried independently, so one failing peer does not fail the round.
     this.#loop = new Loop({ round: (signal) => this.#round(signal), onError: () => undefined });
   }
@@ -64,7 +64,7 @@ export class ClockWatch {
     const oldest = performance.now() - staleIntervals * this.#interval;
     const skews = new Map<string, number>();
     for (const { nodeId } of this.#options.peers()) {
-      const found = this.#found.get(nodeId);
+      const found = this.#readings.get(nodeId);
       if (found !== undefined && found.at >= oldest) skews.set(nodeId, found.seconds);
     }
     return skews;
@@ -74,12 +74,12 @@ export class ClockWatch {
    * Returns the milliseconds by which this clock is ahead of the median clock, including any step since the last poll.
    * Returns 0 while the offset is within the allowed leeway. With two clocks, both nodes use the slower one.
    */
-  lead(): number {
-    const step = this.#against() - this.#origin;
+  offset(): number {
+    const step = this.#wallClockOrigin() - this.#origin;
     const wasSet = Math.abs(step) > stepMilliseconds;
     if (wasSet) this.wake();
-    const lead = this.#lead + (wasSet ? step : 0);
-    return Math.abs(lead) > clockLeewayMilliseconds ? lead : 0;
+    const offsetMilliseconds = this.#offset + (wasSet ? step : 0);
+    return Math.abs(offsetMilliseconds) > clockLeewayMilliseconds ? offsetMilliseconds : 0;
   }
 
   /** Polls immediately, for example because a node came up. */
@@ -99,28 +99,28 @@ export class ClockWatch {
   async #round(signal: AbortSignal): Promise<number> {
     const peers = this.#options.peers();
     const up = new Set(peers.map(({ nodeId }) => nodeId));
-    for (const nodeId of this.#found.keys()) if (!up.has(nodeId)) this.#found.delete(nodeId);
-    const origin = this.#against();
-    const answered = await Promise.all(peers.map((peer) => this.#ask(peer, signal)));
+    for (const nodeId of this.#readings.keys()) if (!up.has(nodeId)) this.#readings.delete(nodeId);
+    const origin = this.#wallClockOrigin();
+    const responded = await Promise.all(peers.map((peer) => this.#queryPeer(peer, signal)));
     const clocks = [0, ...[...this.skews.values()].map((seconds) => seconds * 1000)].sort(
       (left, right) => left - right,
     );
-    this.#lead = -(clocks[Math.floor((clocks.length - 1) / 2)] ?? 0);
+    this.#offset = -(clocks[Math.floor((clocks.length - 1) / 2)] ?? 0);
     this.#origin = origin;
     // Poll sooner while a clock is out of sync (it may be corrected) or a peer has not responded.
-    const isCalm = answered.every(Boolean) && clocks.every((ahead) => Math.abs(ahead) <= clockLeewayMilliseconds);
-    return isCalm ? this.#interval : (this.#options.retryMilliseconds ?? 5_000);
+    const isInSync = responded.every(Boolean) && clocks.every((ahead) => Math.abs(ahead) <= clockLeewayMilliseconds);
+    return isInSync ? this.#interval : (this.#options.retryMilliseconds ?? 5_000);
   }
 
-  #against(): number {
+  #wallClockOrigin(): number {
     return this.#now() - performance.now();
   }
 
   /** @returns whether the peer responded. An unreachable peer shows up in its circuit breaker. */
-  async #ask(peer: ClockPeer, signal: AbortSignal): Promise<boolean> {
+  async #queryPeer(peer: ClockPeer, signal: AbortSignal): Promise<boolean> {
     try {
-      const { aheadMilliseconds } = await this.#options.ask(peer, signal);
-      this.#found.set(peer.nodeId, { seconds: aheadMilliseconds / 1000, at: performance.now() });
+      const { aheadMilliseconds } = await this.#options.queryClock(peer, signal);
+      this.#readings.set(peer.nodeId, { seconds: aheadMilliseconds / 1000, at: performance.now() });
       return true;
     } catch {
       return false;
@@ -130,56 +130,56 @@ export class ClockWatch {
 
 /**
  * The `clock` health check.
- * @param lead as returned by {@link ClockSkewMonitor.offset}
+ * @param offsetMilliseconds as returned by {@link ClockSkewMonitor.offset}
  */
-export function clockCheck(lead: number): HealthCheck {
-  const details = { ahead_ms: Math.round(lead) };
-  if (lead === 0) return { name: "clock", status: "healthy", details };
-  const seconds = (Math.abs(lead) / 1000).toFixed(1);
-  const way = lead > 0 ? "ahead of" : "behind";
-  const reason = `the clock of this machine is ${seconds} s ${way} the others': the node goes by theirs and leaves claims that run out to them. Set the clock right`;
+export function clockCheck(offsetMilliseconds: number): HealthCheck {
+  const details = { ahead_ms: Math.round(offsetMilliseconds) };
+  if (offsetMilliseconds === 0) return { name: "clock", status: "healthy", details };
+  const seconds = (Math.abs(offsetMilliseconds) / 1000).toFixed(1);
+  const direction = offsetMilliseconds > 0 ? "ahead of" : "behind";
+  const reason = `the clock of this machine is ${seconds} s ${direction} the others': the node goes by theirs and leaves claims that run out to them. Set the clock right`;
   return { name: "clock", status: "degraded", reason, details };
 }
 
 /** A slower request may have included connection setup, which invalidates the half-round-trip estimate. */
-const goodMilliseconds = 20;
+const maxReliableRoundTripMilliseconds = 20;
 
-interface ClockSources {
+interface ClockQueryOptions {
   client: Pick<PeerClient, "call">;
   config: () => NodeConfig;
-  breakers: Breakers;
+  breakers: PeerCircuitBreakers;
   /** Default: no retries. */
   retrier?: Retrier | undefined;
 }
 
 /** Reads a peer's clock through its formation status endpoint, which is always available and non-critical. */
-export function clockAsker({ client, config, breakers, retrier }: ClockSources): AskClock {
+export function createClockQuery({ client, config, breakers, retrier }: ClockQueryOptions): QueryPeerClock {
   return async (peer, signal) => {
-    const url = apiUrlOfNode(config(), peer);
-    const once = () => breakers.run(peer.nodeId, () => askOnce(client, { url, nodeId: peer.nodeId, signal }));
-    const call = { operation: "clock", kind: "foreground", passes, signal } as const;
-    const ask = () => (retrier === undefined ? once() : retrier.run(call, once));
-    const first = await ask();
-    if (first.roundTripMilliseconds <= goodMilliseconds) return first;
-    const second = await ask();
+    const url = resolveNodeApiUrl(config(), peer);
+    const once = () => breakers.run(peer.nodeId, () => queryClockOnce(client, { url, nodeId: peer.nodeId, signal }));
+    const call = { operation: "clock", kind: "foreground", passes: isRetryable, signal } as const;
+    const query = () => (retrier === undefined ? once() : retrier.run(call, once));
+    const first = await query();
+    if (first.roundTripMilliseconds <= maxReliableRoundTripMilliseconds) return first;
+    const second = await query();
     return second.roundTripMilliseconds < first.roundTripMilliseconds ? second : first;
   };
 }
 
 /** Calls rejected by an open circuit are not retried. */
-function passes(error: unknown): boolean {
+function isRetryable(error: unknown): boolean {
   return error instanceof PeerUnreachableError && !(error.cause instanceof BrokenCircuitError);
 }
 
-async function askOnce(
-  client: ClockSources["client"],
+async function queryClockOnce(
+  client: ClockQueryOptions["client"],
   { url, nodeId, signal }: { url: string; nodeId: string; signal: AbortSignal },
 ): Promise<ClockReading> {
   try {
     const path = formationPaths.formation;
-    const answer = await client.call({ url, method: "GET", path, answer: z.unknown(), signal });
-    if (answer.nodeId !== nodeId) throw new Error(`${answer.nodeId} answers at ${url}, where ${nodeId} should be`);
-    return answer.clock;
+    const response = await client.call({ url, method: "GET", path, answer: z.unknown(), signal });
+    if (response.nodeId !== nodeId) throw new Error(`${response.nodeId} answers at ${url}, where ${nodeId} should be`);
+    return response.clock;
   } catch (error) {
     // If the skew exceeds the limit for requests, the peer rejects the request and reports the difference.
     if (!(error instanceof PeerRefusedError) || error.code !== "clock-skew") throw error;

@@ -4,11 +4,11 @@ import type { ClusterEvent, NumberedEvent } from "./events/event.ts";
 import type { EventQuery } from "./events/event-log.ts";
 import type { IntegrityReport } from "./integrity.ts";
 import type { MembershipChanges } from "./membership/membership.ts";
-import type { RollCall } from "./membership/roll-call.ts";
+import type { MemberStatusPoll } from "./membership/roll-call.ts";
 import type { NodeEntry } from "./presence/node-table.ts";
 
 /** This node's Raft role and position. Served from memory. */
-export interface Standing {
+export interface RaftStatus {
   readonly clusterId: string;
   /** `candidate` means that the node knows of no leader. A gateway does not take part in consensus. */
   readonly role: "leader" | "follower" | "candidate" | "learner" | "gateway";
@@ -21,7 +21,7 @@ export interface Standing {
 }
 
 /** Values for metrics. Served from memory. */
-export interface ClusterFigures {
+export interface ClusterStats {
   /** Nodes that are up. */
   readonly size: number;
   /** Other nodes that are up. */
@@ -44,32 +44,32 @@ export interface ClusterFigures {
 
 export interface Cluster {
   readonly engine: "embedded" | "etcd";
-  standing(): Standing;
+  raftStatus(): RaftStatus;
   /** All nodes, this one first. */
   nodes(): readonly NodeEntry[];
   /**
    * Queries the status of every member.
    * @throws ApiProblem `no-quorum` if the members are not known yet
    */
-  rollCall(): Promise<RollCall>;
+  pollMembers(): Promise<MemberStatusPoll>;
   /** Newest first. */
   events(query: EventQuery): Promise<readonly NumberedEvent[]>;
   /** Writes an event as soon as possible, deduplicated by id. Never throws. */
-  note(event: ClusterEvent): void;
+  enqueueEvent(event: ClusterEvent): void;
   /**
    * Writes events immediately, deduplicated by id.
    * @throws StoreError, in which case they may not have been written
    */
-  record(events: readonly ClusterEvent[]): Promise<void>;
+  recordEvents(events: readonly ClusterEvent[]): Promise<void>;
   readonly integrity: { readonly last: IntegrityReport | null; check(): Promise<IntegrityReport> };
   readonly membership: MembershipChanges;
-  figures(): ClusterFigures;
+  stats(): ClusterStats;
   /** Publishes this node's presence record immediately. */
   refreshPresence(): void;
   /** The `quorum` health check. */
   quorumCheck(): HealthCheck;
   /** Milliseconds by which this node's clock is ahead of cluster time; 0 while it is in sync. */
-  clockLead(): number;
+  clockOffset(): number;
 }
 
 /** Holds the cluster of a starting node. It is set once the store is open. */

@@ -7,9 +7,9 @@ import fc from "fast-check";
 import { until } from "../../test/support/until.ts";
 import { openEmbeddedStore } from "../store/embedded/embedded-store.ts";
 import type { Store } from "../store/store.ts";
-import { type BudgetStore, DisruptionBudget, disruptionKey, quorumPermits } from "./disruption-budget.ts";
-import { quorumOf, votersAfter } from "./membership/quorum.ts";
-import type { MemberReport, RollCall } from "./membership/roll-call.ts";
+import { type BudgetStore, DisruptionBudget, disruptionKey, evaluateQuorumSafety } from "./disruption-budget.ts";
+import { computeQuorum, votersAfter } from "./membership/quorum.ts";
+import type { MemberReport, MemberStatusPoll } from "./membership/roll-call.ts";
 
 let store: Store;
 let directory: string;
@@ -25,44 +25,44 @@ after(async () => {
 
 const times = { holdMilliseconds: 60_000, restMilliseconds: 60_000 };
 const free = () => store.txn({ then: [{ operation: "delete", key: disruptionKey }] });
-const budgetOf = (nodeId: string) => new DisruptionBudget({ nodeId, now: Date.now });
+const createBudget = (nodeId: string) => new DisruptionBudget({ nodeId, now: Date.now });
 
 test("grants the budget to one node, then to the next after the cooldown", async () => {
   await free();
-  const first = await budgetOf("node-1").acquire(store, { target: "etcd", ...times, restMilliseconds: 300 });
+  const first = await createBudget("node-1").acquire(store, { target: "etcd", ...times, restMilliseconds: 300 });
   assert.ok(first.granted);
-  const refused = await budgetOf("node-2").acquire(store, { target: "leadership", ...times });
-  assert.ok(!refused.granted);
-  assert.deepEqual({ ...refused.holder, since: "" }, { state: "held", node: "node-1", target: "etcd", since: "" });
-  assert.equal(await first.hold.holds(), true);
+  const denied = await createBudget("node-2").acquire(store, { target: "leadership", ...times });
+  assert.ok(!denied.granted);
+  assert.deepEqual({ ...denied.holder, since: "" }, { state: "held", node: "node-1", target: "etcd", since: "" });
+  assert.equal(await first.hold.isHeld(), true);
   await first.hold.release();
-  assert.equal((await budgetOf("node-3").holder(store))?.state, "resting");
-  assert.equal(await first.hold.holds(), false);
+  assert.equal((await createBudget("node-3").holder(store))?.state, "resting");
+  assert.equal(await first.hold.isHeld(), false);
   await until("the rest is over", 5_000, async () =>
-    (await budgetOf("node-3").holder(store)) === null ? true : undefined,
+    (await createBudget("node-3").holder(store)) === null ? true : undefined,
   );
-  const next = await budgetOf("node-2").acquire(store, { target: "leadership", ...times });
+  const next = await createBudget("node-2").acquire(store, { target: "leadership", ...times });
   assert.ok(next.granted);
   assert.ok(next.hold.revision > first.hold.revision, "the revision fences the one before");
 });
 
 test("a crashed holder loses the budget when its lease expires and cannot release the next holder's", async () => {
   await free();
-  const lost = await budgetOf("node-1").acquire(store, { target: "etcd", ...times, holdMilliseconds: 200 });
+  const lost = await createBudget("node-1").acquire(store, { target: "etcd", ...times, holdMilliseconds: 200 });
   assert.ok(lost.granted);
   const next = await until("it is free", 5_000, async () => {
-    const result = await budgetOf("node-2").acquire(store, { target: "etcd", ...times });
+    const result = await createBudget("node-2").acquire(store, { target: "etcd", ...times });
     return result.granted ? result.hold : undefined;
   });
-  assert.equal(await lost.hold.holds(), false);
+  assert.equal(await lost.hold.isHeld(), false);
   await lost.hold.release().catch(() => undefined);
-  assert.equal(await next.holds(), true);
-  assert.equal((await budgetOf("node-3").holder(store))?.node, "node-2");
+  assert.equal(await next.isHeld(), true);
+  assert.equal((await createBudget("node-3").holder(store))?.node, "node-2");
 });
 
 test("treats an unparsable record as held", async () => {
   await store.txn({ then: [{ operation: "put", key: disruptionKey, value: "?" }] });
-  assert.equal((await budgetOf("node-1").acquire(store, { target: "etcd", ...times })).granted, false);
+  assert.equal((await createBudget("node-1").acquire(store, { target: "etcd", ...times })).granted, false);
   await free();
 });
 
@@ -84,8 +84,8 @@ test("racing nodes never hold the budget at once, and each gets a higher fencing
       const turn = () => new Promise((resolve) => setImmediate(resolve));
       await Promise.all(
         steps.map(async ({ node, turns, end, lost }, number) => {
-          const place = lost ? losing(store) : store;
-          const result = await budgetOf(`node-${node}`)
+          const place = lost ? withLostResponses(store) : store;
+          const result = await createBudget(`node-${node}`)
             .acquire(place, { target: "etcd", ...times, restMilliseconds: 60_000 })
             .catch(() => undefined);
           if (result?.granted !== true) return;
@@ -94,12 +94,12 @@ test("racing nodes never hold the budget at once, and each gets a higher fencing
           inside.add(number);
           most = Math.max(most, inside.size);
           for (let count = 0; count < turns; count += 1) await turn();
-          assert.equal(await result.hold.holds(), true);
+          assert.equal(await result.hold.isHeld(), true);
           inside.delete(number);
           if (end === "crash") return;
           if (end === "late-release") await turn();
           await result.hold.release();
-          assert.equal(await result.hold.holds(), false);
+          assert.equal(await result.hold.isHeld(), false);
           // End the cooldown.
           await free();
         }),
@@ -110,7 +110,7 @@ test("racing nodes never hold the budget at once, and each gets a higher fencing
 });
 
 /** Wraps a store so that acquisitions are applied but their responses are lost. */
-function losing(real: Store): BudgetStore {
+function withLostResponses(real: Store): BudgetStore {
   return {
     get: (key) => real.get(key),
     grantLease: (milliseconds) => real.grantLease(milliseconds),
@@ -122,33 +122,33 @@ function losing(real: Store): BudgetStore {
   };
 }
 
-function callOf(health: readonly boolean[]): Pick<RollCall, "reports" | "quorum"> {
+function createPoll(health: readonly boolean[]): Pick<MemberStatusPoll, "reports" | "quorum"> {
   const reports = health.map((healthy, number) => ({
     member: { id: String(number), nodeId: `node-${number}`, learner: false },
     healthy,
   })) as unknown as MemberReport[];
-  return { reports, quorum: quorumOf(health.map((healthy, number) => ({ id: String(number), healthy }))) };
+  return { reports, quorum: computeQuorum(health.map((healthy, number) => ({ id: String(number), healthy }))) };
 }
 
 test("permits restarting one of three members if the other two are healthy, even if it is unhealthy", () => {
-  assert.deepEqual(quorumPermits(callOf([true, true, true]), "node-0"), { permitted: true });
-  assert.deepEqual(quorumPermits(callOf([false, true, true]), "node-0"), { permitted: true });
-  const refused = quorumPermits(callOf([true, false, true]), "node-0");
-  assert.deepEqual(refused, {
+  assert.deepEqual(evaluateQuorumSafety(createPoll([true, true, true]), "node-0"), { permitted: true });
+  assert.deepEqual(evaluateQuorumSafety(createPoll([false, true, true]), "node-0"), { permitted: true });
+  const denied = evaluateQuorumSafety(createPoll([true, false, true]), "node-0");
+  assert.deepEqual(denied, {
     permitted: false,
     reason: "without node-0, 1 of 3 voters would be healthy (node-1 unwell), and 2 have to agree",
   });
-  assert.equal(quorumPermits(callOf([true]), "node-0").permitted, false);
-  assert.equal(quorumPermits(callOf([true, false, false]), null).permitted, false);
+  assert.equal(evaluateQuorumSafety(createPoll([true]), "node-0").permitted, false);
+  assert.equal(evaluateQuorumSafety(createPoll([true, false, false]), null).permitted, false);
 });
 
 test("every permitted disruption leaves a quorum", () => {
   fc.assert(
     fc.property(fc.array(fc.boolean(), { minLength: 1, maxLength: 9 }), fc.nat(), (health, place) => {
       const target = place % health.length;
-      const permit = quorumPermits(callOf(health), `node-${target}`);
+      const permit = evaluateQuorumSafety(createPoll(health), `node-${target}`);
       const down = health.map((healthy, number) => ({ id: String(number), healthy: healthy && number !== target }));
-      assert.equal(permit.permitted, quorumOf(votersAfter(down, { kind: "remove", id: "none" })).ok);
+      assert.equal(permit.permitted, computeQuorum(votersAfter(down, { kind: "remove", id: "none" })).ok);
     }),
   );
 });

@@ -6,8 +6,8 @@
 import { z } from "zod";
 import { LeaseNotFoundError } from "../store/errors.ts";
 import type { Entry, Store } from "../store/store.ts";
-import { nameOf } from "./membership/members.ts";
-import type { RollCall } from "./membership/roll-call.ts";
+import { getMemberName } from "./membership/members.ts";
+import type { MemberStatusPoll } from "./membership/roll-call.ts";
 
 export const disruptionKey = "fault-tolerance/disruption";
 
@@ -53,8 +53,8 @@ export class DisruptionBudget {
    */
   async acquire(store: BudgetStore, request: AcquireRequest): Promise<AcquireResult> {
     const { nodeId, now } = this.#options;
-    const busy = await this.holder(store);
-    if (busy !== null) return { granted: false, holder: busy };
+    const currentHolder = await this.holder(store);
+    if (currentHolder !== null) return { granted: false, holder: currentHolder };
     const { id: lease } = await store.grantLease(request.holdMilliseconds);
     const since = new Date(now()).toISOString();
     const record = { node: nodeId, target: request.target, since } as const;
@@ -69,17 +69,17 @@ export class DisruptionBudget {
         return { granted: true, hold };
       }
       const [found] = results;
-      await end(store, lease);
-      return { granted: false, holder: found?.operation === "get" ? readRecord(found.entry) : null };
+      await revokeLeaseIfExists(store, lease);
+      return { granted: false, holder: found?.operation === "get" ? parseDisruptionRecord(found.entry) : null };
     } catch (error) {
-      await end(store, lease).catch(() => undefined);
+      await revokeLeaseIfExists(store, lease).catch(() => undefined);
       throw error;
     }
   }
 
   /** Returns the current holder, or the previous one during the cooldown. Returns null if the budget is free. */
   async holder(store: Pick<BudgetStore, "get">): Promise<DisruptionRecord | null> {
-    return readRecord(await store.get(disruptionKey));
+    return parseDisruptionRecord(await store.get(disruptionKey));
   }
 }
 
@@ -108,7 +108,7 @@ export class DisruptionHold {
    * Checks that the budget is still held. Call it before every disruptive step.
    * @throws StoreError
    */
-  async holds(): Promise<boolean> {
+  async isHeld(): Promise<boolean> {
     const entry = await this.#options.store.get(disruptionKey);
     return entry?.modRevision === this.#options.revision;
   }
@@ -120,7 +120,7 @@ export class DisruptionHold {
   async release(): Promise<void> {
     const { store, lease, record, revision, rest } = this.#options;
     // Revoking the lease deletes the key.
-    if (rest === 0) return end(store, lease);
+    if (rest === 0) return revokeLeaseIfExists(store, lease);
     const { id: restLease } = await store.grantLease(rest);
     const { succeeded } = await store.txn({
       compare: [{ key: disruptionKey, target: "modRevision", operator: "=", value: revision }],
@@ -133,12 +133,12 @@ export class DisruptionHold {
         },
       ],
     });
-    await end(store, lease);
-    if (!succeeded) await end(store, restLease);
+    await revokeLeaseIfExists(store, lease);
+    if (!succeeded) await revokeLeaseIfExists(store, restLease);
   }
 }
 
-async function end(store: BudgetStore, lease: string): Promise<void> {
+async function revokeLeaseIfExists(store: BudgetStore, lease: string): Promise<void> {
   try {
     await store.revokeLease(lease);
   } catch (error) {
@@ -146,7 +146,7 @@ async function end(store: BudgetStore, lease: string): Promise<void> {
   }
 }
 
-function readRecord(entry: Entry | null): DisruptionRecord | null {
+function parseDisruptionRecord(entry: Entry | null): DisruptionRecord | null {
   if (entry === null) return null;
   try {
     return recordSchema.parse(JSON.parse(entry.value));
@@ -156,28 +156,32 @@ function readRecord(entry: Entry | null): DisruptionRecord | null {
   }
 }
 
-type QuorumPermit = { readonly permitted: true } | { readonly permitted: false; readonly reason: string };
+type QuorumDecision = { readonly permitted: true } | { readonly permitted: false; readonly reason: string };
 
 /**
  * Permits a disruption only if the other healthy voters form a quorum. Disrupting an already unhealthy member costs nothing
  * extra.
  * @param nodeId the node whose member is disrupted, or null if none is (as in a leadership transfer)
  */
-export function quorumPermits(call: Pick<RollCall, "reports" | "quorum">, nodeId: string | null): QuorumPermit {
-  const { needed, ok, healthy, voters } = call.quorum;
+export function evaluateQuorumSafety(
+  poll: Pick<MemberStatusPoll, "reports" | "quorum">,
+  nodeId: string | null,
+): QuorumDecision {
+  const { needed, ok, healthy, voters } = poll.quorum;
   if (nodeId === null) {
     return ok
       ? { permitted: true }
       : { permitted: false, reason: `${healthy} of ${voters} voters are healthy, ${needed} have to agree` };
   }
-  const others = call.reports.filter(
-    ({ member, healthy: well }) => !member.learner && member.nodeId !== nodeId && well,
+  const others = poll.reports.filter(
+    ({ member, healthy: isHealthy }) => !member.learner && member.nodeId !== nodeId && isHealthy,
   );
   if (others.length >= needed) return { permitted: true };
-  const missing = call.reports.filter(({ member, healthy: well }) => !well && member.nodeId !== nodeId);
-  const unwell = missing.length === 0 ? "" : ` (${missing.map(({ member }) => nameOf(member)).join(", ")} unwell)`;
+  const missing = poll.reports.filter(({ member, healthy: isHealthy }) => !isHealthy && member.nodeId !== nodeId);
+  const unhealthySuffix =
+    missing.length === 0 ? "" : ` (${missing.map(({ member }) => getMemberName(member)).join(", ")} unwell)`;
   return {
     permitted: false,
-    reason: `without ${nodeId}, ${others.length} of ${voters} voters would be healthy${unwell}, and ${needed} have to agree`,
+    reason: `without ${nodeId}, ${others.length} of ${voters} voters would be healthy${unhealthySuffix}, and ${needed} have to agree`,
   };
 }

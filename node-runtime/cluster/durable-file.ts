@@ -5,7 +5,7 @@ import { replaceFile } from "../common/files.ts";
 import { fileError } from "../etcd/errors.ts";
 
 /** Writes a value as JSON with {@link writeTextDurably}. */
-export function writeDurably(path: string, value: unknown): Promise<void> {
+export function writeJsonDurably(path: string, value: unknown): Promise<void> {
   return writeTextDurably(path, `${JSON.stringify(value, null, 2)}\n`);
 }
 

@@ -8,31 +8,31 @@ import { toEntry, toRequestOp, toResult } from "../store/etcd/convert.ts";
 import type { MemberMonitor } from "../store/etcd/monitor.ts";
 import type { Compare, Operation } from "../store/store.ts";
 import type { BudgetStore } from "./disruption-budget.ts";
-import { defragmentMilliseconds, freeSpace } from "./free-space.ts";
-import type { HistoryLimit } from "./history-limit.ts";
-import { nameOf } from "./membership/members.ts";
-import type { RollCall } from "./membership/roll-call.ts";
+import { defragmentTimeoutMilliseconds, freeSpace } from "./free-space.ts";
+import type { HistoryCompactor } from "./history-limit.ts";
+import { getMemberName } from "./membership/members.ts";
+import type { MemberStatusPoll } from "./membership/roll-call.ts";
 
-type Client = Pick<EtcdClient, "range" | "txn" | "leaseGrant" | "leaseRevoke">;
+type BudgetClient = Pick<EtcdClient, "range" | "txn" | "leaseGrant" | "leaseRevoke">;
 
 /** Accesses the disruption budget through other members. A node cannot use its store while its own etcd is unresponsive. */
-function etcdBudgetStore(client: Client): BudgetStore {
+function createEtcdBudgetStore(client: BudgetClient): BudgetStore {
   return {
     get: async (key) => {
       const { kvs } = await client.range({ key: Buffer.from(key) });
       return kvs[0] === undefined ? null : toEntry(kvs[0]);
     },
     txn: async ({ compare = [], then = [], else: otherwise = [] }) => {
-      const answer = await client.txn({
-        compare: compare.map(revisionCompare),
+      const response = await client.txn({
+        compare: compare.map(toRevisionCompare),
         success: then.map(toRequestOp),
         failure: otherwise.map(toRequestOp),
       });
-      const done: readonly Operation[] = answer.succeeded ? then : otherwise;
+      const done: readonly Operation[] = response.succeeded ? then : otherwise;
       return {
-        succeeded: answer.succeeded,
-        revision: Number(answer.header.revision),
-        results: done.map((operation, position) => toResult(operation, answer.responses[position])),
+        succeeded: response.succeeded,
+        revision: Number(response.header.revision),
+        results: done.map((operation, position) => toResult(operation, response.responses[position])),
       };
     },
     grantLease: async (milliseconds) => {
@@ -52,7 +52,7 @@ function etcdBudgetStore(client: Client): BudgetStore {
 }
 
 /** The disruption budget needs only mod revision comparisons. */
-function revisionCompare(compare: Compare) {
+function toRevisionCompare(compare: Compare) {
   if (compare.target !== "modRevision" || compare.operator !== "=") {
     throw new Error(`the budget's store compares mod revisions for being equal, not ${compare.target}`);
   }
@@ -64,13 +64,13 @@ function revisionCompare(compare: Compare) {
   };
 }
 
-interface EngineCareOptions {
+interface EtcdMaintenanceOptions {
   etcd: Pick<ManagedEtcd, "state" | "restart">;
   /** Client of the local etcd. */
   client: EtcdClient;
   monitor: MemberMonitor;
-  history: Pick<HistoryLimit, "dropBefore">;
-  call: () => RollCall | undefined;
+  history: Pick<HistoryCompactor, "compactBefore">;
+  latestPoll: () => MemberStatusPoll | undefined;
   nodeId: string;
   openClient: (endpoints: readonly string[]) => EtcdClient;
 }
@@ -82,31 +82,31 @@ interface DatabaseSize {
   readonly inUse: number;
 }
 
-export class EngineCare {
-  readonly #options: EngineCareOptions;
+export class EtcdMaintenance {
+  readonly #options: EtcdMaintenanceOptions;
   readonly #unsubscribe: () => void;
-  #silentSince: number | undefined;
-  #renewals = 0;
+  #unresponsiveSince: number | undefined;
+  #plannedRestarts = 0;
 
-  constructor(options: EngineCareOptions) {
+  constructor(options: EtcdMaintenanceOptions) {
     this.#options = options;
     const { monitor } = options;
-    this.#note(monitor.current === undefined);
+    this.#trackResponsiveness(monitor.current === undefined);
     this.#unsubscribe = monitor.subscribe((view) => {
-      this.#note(view === undefined);
+      this.#trackResponsiveness(view === undefined);
     });
   }
 
   /** `ended`: the supervisor will restart the process. `silent`: it is running but has been unresponsive for the given time. */
-  look(): { state: "answers" } | { state: "ended" } | { state: "silent"; milliseconds: number } {
+  probe(): { state: "answers" } | { state: "ended" } | { state: "silent"; milliseconds: number } {
     const { etcd } = this.#options;
     if (etcd.state.phase !== "running" || !etcd.state.serving) return { state: "ended" };
-    if (this.#silentSince === undefined) return { state: "answers" };
-    return { state: "silent", milliseconds: performance.now() - this.#silentSince };
+    if (this.#unresponsiveSince === undefined) return { state: "answers" };
+    return { state: "silent", milliseconds: performance.now() - this.#unresponsiveSince };
   }
 
   /** Whether this member reports the NOSPACE alarm, which blocks all writes. */
-  get noSpace(): boolean {
+  get hasNoSpaceAlarm(): boolean {
     return hasAlarm(this.#options.monitor.current?.errors ?? [], "NOSPACE");
   }
 
@@ -116,16 +116,16 @@ export class EngineCare {
   }
 
   /** Number of restarts of a healthy etcd. */
-  get renewals(): number {
-    return this.#renewals;
+  get plannedRestarts(): number {
+    return this.#plannedRestarts;
   }
 
   /**
    * Restarts a healthy etcd. This does not count as a failure.
    * @throws EtcdError, the signal's reason
    */
-  renew(reason: string, signal: AbortSignal): Promise<void> {
-    this.#renewals += 1;
+  restartPlanned(reason: string, signal: AbortSignal): Promise<void> {
+    this.#plannedRestarts += 1;
     return this.#options.etcd.restart(reason, signal, true);
   }
 
@@ -134,7 +134,7 @@ export class EngineCare {
    * @throws EtcdCallError
    */
   async databaseSize(): Promise<DatabaseSize> {
-    return sizeOf(this.#options.client);
+    return getDatabaseSize(this.#options.client);
   }
 
   /**
@@ -142,7 +142,7 @@ export class EngineCare {
    * @throws EtcdCallError, StoreUnavailableError
    */
   compact(revision: number): Promise<void> {
-    return this.#options.history.dropBefore(revision);
+    return this.#options.history.compactBefore(revision);
   }
 
   /**
@@ -150,41 +150,41 @@ export class EngineCare {
    * @throws EtcdCallError
    */
   async defragment(signal: AbortSignal): Promise<void> {
-    await this.#options.client.defragment({ timeoutMilliseconds: defragmentMilliseconds, signal });
+    await this.#options.client.defragment({ timeoutMilliseconds: defragmentTimeoutMilliseconds, signal });
     await this.#options.monitor.look();
   }
 
   /**
    * Frees space in every member's database and disarms the alarm.
-   * @param mayGoOn called before each member
+   * @param assertMayContinue called before each member
    * @throws Error explaining why no space could be freed; EtcdCallError
    */
-  async reclaimSpace(signal: AbortSignal, mayGoOn: () => void): Promise<string> {
-    const { call, monitor, openClient } = this.#options;
-    const members = (call()?.reports ?? []).map(({ member }) => ({
-      name: nameOf(member),
+  async reclaimSpace(signal: AbortSignal, assertMayContinue: () => void): Promise<string> {
+    const { latestPoll, monitor, openClient } = this.#options;
+    const members = (latestPoll()?.reports ?? []).map(({ member }) => ({
+      name: getMemberName(member),
       client: openClient(member.clientUrls),
     }));
-    const told: string[] = [];
+    const progress: string[] = [];
     try {
-      await freeSpace(members, { signal, mayGoOn, tell: (text) => told.push(text) });
+      await freeSpace(members, { signal, assertMayContinue, onProgress: (text) => progress.push(text) });
     } finally {
       for (const { client } of members) client.close();
     }
     await monitor.look();
-    return told.join("; ");
+    return progress.join("; ");
   }
 
   /** Opens a disruption budget store on the other members, for use while the local member is unresponsive. */
-  elsewhere(): { store: BudgetStore; close: () => void } | undefined {
-    const { call, nodeId, openClient } = this.#options;
-    const endpoints = (call()?.reports ?? [])
+  openRemoteBudgetStore(): { store: BudgetStore; close: () => void } | undefined {
+    const { latestPoll, nodeId, openClient } = this.#options;
+    const endpoints = (latestPoll()?.reports ?? [])
       .filter(({ member, healthy }) => healthy && member.nodeId !== nodeId)
       .flatMap(({ member }) => member.clientUrls);
     if (endpoints.length === 0) return undefined;
     const client = openClient(endpoints);
     return {
-      store: etcdBudgetStore(client),
+      store: createEtcdBudgetStore(client),
       close: () => {
         client.close();
       },
@@ -195,13 +195,13 @@ export class EngineCare {
     this.#unsubscribe();
   }
 
-  #note(silent: boolean): void {
-    if (!silent) this.#silentSince = undefined;
-    else this.#silentSince ??= performance.now();
+  #trackResponsiveness(unresponsive: boolean): void {
+    if (!unresponsive) this.#unresponsiveSince = undefined;
+    else this.#unresponsiveSince ??= performance.now();
   }
 }
 
-async function sizeOf(client: EtcdClient): Promise<DatabaseSize> {
+async function getDatabaseSize(client: EtcdClient): Promise<DatabaseSize> {
   const { dbSize, dbSizeInUse } = await client.status();
   return { size: Number(dbSize), inUse: Number(dbSizeInUse) };
 }

@@ -1,62 +1,62 @@
 /** The `Cluster` implementation for a node that uses etcd. */
-import type { Cluster, ClusterFigures, Standing } from "./cluster.ts";
+import type { Cluster, ClusterStats, RaftStatus } from "./cluster.ts";
 import type { ClusterEvent, NumberedEvent } from "./events/event.ts";
 import type { EventQuery } from "./events/event-log.ts";
-import { figuresOf } from "./figures.ts";
-import { noLeader, shownId } from "./membership/members.ts";
-import type { RollCall } from "./membership/roll-call.ts";
-import { nodeTable, type NodeEntry } from "./presence/node-table.ts";
+import { computeClusterStats } from "./figures.ts";
+import { createNoLeaderError, formatEtcdId } from "./membership/members.ts";
+import type { MemberStatusPoll } from "./membership/roll-call.ts";
+import { buildNodeTable, type NodeEntry } from "./presence/node-table.ts";
 import { quorumCheck } from "./membership/quorum.ts";
-import { makeClusterParts, type ClusterParts, type EtcdClusterOptions } from "./parts.ts";
+import { createClusterComponents, type ClusterComponents, type EtcdClusterOptions } from "./parts.ts";
 
 /** Timeout for the leadership transfer during shutdown. */
-const handOverLimitMilliseconds = 5_000;
+const leadershipTransferTimeoutMilliseconds = 5_000;
 
 /** Timeout for reading the peers' clocks during startup. */
-const firstClocksMilliseconds = 1_000;
+const initialClockPollTimeoutMilliseconds = 1_000;
 
 export class EtcdCluster implements Cluster {
   readonly engine = "etcd";
   readonly #options: EtcdClusterOptions;
-  readonly #parts: ClusterParts;
+  readonly #components: ClusterComponents;
 
   /** Starts the presence heartbeat and the background tasks. The store must be open. */
   constructor(options: EtcdClusterOptions) {
     this.#options = options;
-    this.#parts = makeClusterParts(options);
+    this.#components = createClusterComponents(options);
   }
 
   /** Starts and waits until the nodes and members are known. */
   static async start(options: EtcdClusterOptions): Promise<EtcdCluster> {
     const cluster = new EtcdCluster(options);
-    const { presence, admitted } = cluster.#parts;
-    await Promise.all([presence.ready, admitted.ready, cluster.#parts.rollCaller.take().catch(() => undefined)]);
+    const { presence, admitted } = cluster.#components;
+    await Promise.all([presence.ready, admitted.ready, cluster.#components.rollCaller.poll().catch(() => undefined)]);
     // Time-dependent work starts after this.
-    await cluster.#parts.clocks?.measure(AbortSignal.timeout(firstClocksMilliseconds));
+    await cluster.#components.clocks?.measure(AbortSignal.timeout(initialClockPollTimeoutMilliseconds));
     return cluster;
   }
 
   get membership() {
-    return this.#parts.membership;
+    return this.#components.membership;
   }
 
   /** Handles members that have lost their data. */
-  get lost() {
-    return this.#parts.lost;
+  get lostMembers() {
+    return this.#components.lost;
   }
 
   get integrity() {
-    return this.#parts.integrity;
+    return this.#components.integrity;
   }
 
-  standing(): Standing {
+  raftStatus(): RaftStatus {
     const { monitor, kind, clusterName } = this.#options;
     const view = monitor.current;
     const leaderId = view?.leaderId ?? null;
     return {
-      clusterId: view === undefined ? clusterName : shownId(view.clusterId),
-      role: kind === "member" ? roleOf(view) : "gateway",
-      leader: leaderId === null ? null : this.#parts.nodeOf(leaderId),
+      clusterId: view === undefined ? clusterName : formatEtcdId(view.clusterId),
+      role: kind === "member" ? getRaftRole(view) : "gateway",
+      leader: leaderId === null ? null : this.#components.nodeOf(leaderId),
       term: view?.term ?? 0,
       raftIndex: view?.raftIndex ?? null,
       appliedIndex: view?.appliedIndex ?? null,
@@ -64,10 +64,10 @@ export class EtcdCluster implements Cluster {
   }
 
   nodes(): readonly NodeEntry[] {
-    const { directory, presence, admitted, rollCaller } = this.#parts;
+    const { directory, presence, admitted, rollCaller } = this.#components;
     const { nodeId, kind, monitor } = this.#options;
     const reports = rollCaller.latest?.reports ?? [];
-    const entries = nodeTable({
+    const entries = buildNodeTable({
       // Members of an external etcd are not quorumkit nodes.
       members: kind === "external" ? [] : (directory.current?.members ?? []),
       leaderId: monitor.current?.leaderId ?? null,
@@ -79,34 +79,34 @@ export class EtcdCluster implements Cluster {
   }
 
   /** The cached result of the latest poll, or undefined before the first. */
-  get latestCall(): RollCall | undefined {
-    return this.#parts.rollCaller.latest;
+  get latestPoll(): MemberStatusPoll | undefined {
+    return this.#components.rollCaller.latest;
   }
 
-  async rollCall(): Promise<RollCall> {
+  async pollMembers(): Promise<MemberStatusPoll> {
     try {
-      return await this.#parts.rollCaller.take();
+      return await this.#components.rollCaller.poll();
     } catch {
-      throw noLeader("the members are not known yet");
+      throw createNoLeaderError("the members are not known yet");
     }
   }
 
   events(query: EventQuery): Promise<readonly NumberedEvent[]> {
-    return this.#parts.events.list(query);
+    return this.#components.events.list(query);
   }
 
-  note(event: ClusterEvent): void {
-    this.#parts.chronicle.note({ id: event.id, build: () => Promise.resolve({ event }) });
+  enqueueEvent(event: ClusterEvent): void {
+    this.#components.chronicle.enqueue({ id: event.id, build: () => Promise.resolve({ event }) });
   }
 
-  record(events: readonly ClusterEvent[]): Promise<void> {
-    return this.#parts.events.appendAll(events);
+  recordEvents(events: readonly ClusterEvent[]): Promise<void> {
+    return this.#components.events.appendAll(events);
   }
 
-  figures(): ClusterFigures {
-    const { rollCaller, elections, integrity, clocks, failures } = this.#parts;
-    return figuresOf({
-      standing: this.standing(),
+  stats(): ClusterStats {
+    const { rollCaller, elections, integrity, clocks, failures } = this.#components;
+    return computeClusterStats({
+      standing: this.raftStatus(),
       nodes: this.nodes(),
       selfId: this.#options.nodeId,
       call: rollCaller.latest,
@@ -119,36 +119,36 @@ export class EtcdCluster implements Cluster {
   }
 
   quorumCheck() {
-    return quorumCheck(this.standing(), this.#parts.rollCaller.latest);
+    return quorumCheck(this.raftStatus(), this.#components.rollCaller.latest);
   }
 
-  clockLead(): number {
-    return this.#parts.clocks?.lead() ?? 0;
+  clockOffset(): number {
+    return this.#components.clocks?.offset() ?? 0;
   }
 
   /** Recreates the clients after a certificate change. */
   renewClients(): void {
-    this.#parts.clients.renew();
+    this.#components.clients.renew();
   }
 
   /** Publishes the presence record immediately, when the node becomes ready or is about to stop. */
   refreshPresence(): void {
-    this.#parts.keeper.refresh();
+    this.#components.keeper.refresh();
   }
 
   /** Transfers leadership before a leader shuts down. Never throws, because etcd elects a new leader in any case. */
-  async handOver(): Promise<void> {
-    const { leadership, clients } = this.#parts;
+  async stepDown(): Promise<void> {
+    const { leadership, clients } = this.#components;
     const { logger, kind } = this.#options;
-    if (kind !== "member" || this.standing().role !== "leader" || this.figures().members.voter < 2) return;
-    const limit = AbortSignal.timeout(handOverLimitMilliseconds);
-    const late = new Promise<never>((_resolve, reject) => {
+    if (kind !== "member" || this.raftStatus().role !== "leader" || this.stats().members.voter < 2) return;
+    const limit = AbortSignal.timeout(leadershipTransferTimeoutMilliseconds);
+    const timedOut = new Promise<never>((_resolve, reject) => {
       limit.addEventListener("abort", () => {
-        reject(new Error(`it took longer than ${handOverLimitMilliseconds} ms`));
+        reject(new Error(`it took longer than ${leadershipTransferTimeoutMilliseconds} ms`));
       });
     });
     try {
-      await Promise.race([leadership.move({ kind: "leader-stopped" }), late]);
+      await Promise.race([leadership.transfer({ kind: "leader-stopped" }), timedOut]);
     } catch (error) {
       logger.warn(
         { err: error, open_clients: clients.size },
@@ -159,11 +159,11 @@ export class EtcdCluster implements Cluster {
 
   /** Withdraws the presence record and stops all background tasks. The store must still be open. */
   async close(): Promise<void> {
-    await this.#parts.close();
+    await this.#components.close();
   }
 }
 
-function roleOf(view: EtcdClusterOptions["monitor"]["current"]): Standing["role"] {
+function getRaftRole(view: EtcdClusterOptions["monitor"]["current"]): RaftStatus["role"] {
   if (view?.learner === true) return "learner";
   if (view === undefined || view.leaderId === null) return "candidate";
   return view.leaderId === view.memberId ? "leader" : "follower";

@@ -1,18 +1,18 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { loneFigures, registerClusterGauges } from "./figures.ts";
-import type { ClusterFigures } from "./cluster.ts";
+import { computeSingleNodeStats, registerClusterGauges } from "./figures.ts";
+import type { ClusterStats } from "./cluster.ts";
 import { Metrics } from "../metrics/metrics.ts";
 
 test("metrics track the cluster: learner series are added and removed, and counters only increase", async () => {
-  let figures: ClusterFigures | undefined;
+  let figures: ClusterStats | undefined;
   const metrics = new Metrics("test_");
-  registerClusterGauges(metrics, { nodeId: "node-1", figures: () => figures });
+  registerClusterGauges(metrics, { nodeId: "node-1", stats: () => figures });
   const scrape = () => metrics.text();
   assert.match(await scrape(), /^test_cluster_integrity_ok 1$/m, "nothing has been found yet");
   assert.match(await scrape(), /^test_cluster_quorum_ok 0$/m);
   figures = {
-    ...loneFigures({ leads: false, term: 7 }),
+    ...computeSingleNodeStats({ leads: false, term: 7 }),
     size: 4,
     connected: 3,
     elections: 2,

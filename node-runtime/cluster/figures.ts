@@ -1,52 +1,56 @@
 /** Cluster metrics from this node's point of view. */
 import { nodeMetrics } from "@quorumkit/schema";
 import type { Metrics, Unlabelled } from "../metrics/metrics.ts";
-import type { ClusterFigures, Standing } from "./cluster.ts";
-import { nameOf } from "./membership/members.ts";
-import type { RollCall } from "./membership/roll-call.ts";
+import type { ClusterStats, RaftStatus } from "./cluster.ts";
+import { getMemberName } from "./membership/members.ts";
+import type { MemberStatusPoll } from "./membership/roll-call.ts";
 import type { NodeEntry } from "./presence/node-table.ts";
 
 interface ClusterGaugeSources {
   nodeId: string;
   /** Undefined until the node has joined its cluster. */
-  figures: () => ClusterFigures | undefined;
+  stats: () => ClusterStats | undefined;
 }
 
 /** Registers the gauges. They are 0 until the node has joined, except where 0 would fire an alert. */
-export function registerClusterGauges(metrics: Metrics, { nodeId, figures }: ClusterGaugeSources): void {
-  const gaugeOf = (definition: Unlabelled<"gauge">, value: (figures: ClusterFigures) => number, before = 0): void => {
+export function registerClusterGauges(metrics: Metrics, { nodeId, stats }: ClusterGaugeSources): void {
+  const registerGauge = (
+    definition: Unlabelled<"gauge">,
+    value: (stats: ClusterStats) => number,
+    initial = 0,
+  ): void => {
     metrics.gauge(definition, (gauge) => {
-      const now = figures();
-      gauge.set(now === undefined ? before : value(now));
+      const now = stats();
+      gauge.set(now === undefined ? initial : value(now));
     });
   };
-  gaugeOf(nodeMetrics.clusterSize, ({ size }) => size);
-  gaugeOf(nodeMetrics.nodesConnected, ({ connected }) => connected);
-  gaugeOf(nodeMetrics.term, ({ term }) => term);
-  gaugeOf(nodeMetrics.quorumOk, ({ quorumOk }) => Number(quorumOk));
-  gaugeOf(nodeMetrics.integrityOk, ({ integrityOk }) => Number(integrityOk), 1);
+  registerGauge(nodeMetrics.clusterSize, ({ size }) => size);
+  registerGauge(nodeMetrics.nodesConnected, ({ connected }) => connected);
+  registerGauge(nodeMetrics.term, ({ term }) => term);
+  registerGauge(nodeMetrics.quorumOk, ({ quorumOk }) => Number(quorumOk));
+  registerGauge(nodeMetrics.integrityOk, ({ integrityOk }) => Number(integrityOk), 1);
   metrics.gauge(nodeMetrics.leaderStatus, (gauge) => {
-    gauge.set({ node_id: nodeId }, figures()?.leads === true ? 1 : 0);
+    gauge.set({ node_id: nodeId }, stats()?.leads === true ? 1 : 0);
   });
   metrics.gauge(nodeMetrics.clusterMembers, (gauge) => {
-    for (const [role, count] of Object.entries(figures()?.members ?? {})) gauge.set({ role }, count);
+    for (const [role, count] of Object.entries(stats()?.members ?? {})) gauge.set({ role }, count);
   });
   metrics.gauge(nodeMetrics.learnerLag, (gauge) => {
     // Drop the series of learners that have been promoted.
     gauge.reset();
-    for (const [learner, lag] of figures()?.learnerLag ?? []) gauge.set({ node_id: learner }, lag);
+    for (const [learner, lag] of stats()?.learnerLag ?? []) gauge.set({ node_id: learner }, lag);
   });
   metrics.gauge(nodeMetrics.clockSkew, (gauge) => {
     gauge.reset();
-    for (const [peer, seconds] of figures()?.clockSkew ?? []) gauge.set({ peer }, seconds);
+    for (const [peer, seconds] of stats()?.clockSkew ?? []) gauge.set({ peer }, seconds);
   });
-  counterOf(metrics, nodeMetrics.elections, () => figures()?.elections);
-  counterOf(metrics, nodeMetrics.leadershipChanges, () => figures()?.leadershipChanges);
-  counterOf(metrics, nodeMetrics.nodeFailures, () => figures()?.nodeFailures);
+  registerCounter(metrics, nodeMetrics.elections, () => stats()?.elections);
+  registerCounter(metrics, nodeMetrics.leadershipChanges, () => stats()?.leadershipChanges);
+  registerCounter(metrics, nodeMetrics.nodeFailures, () => stats()?.nodeFailures);
 }
 
 /** Registers a counter that tracks a monotonically increasing value. */
-function counterOf(metrics: Metrics, definition: Unlabelled<"counter">, read: () => number | undefined): void {
+function registerCounter(metrics: Metrics, definition: Unlabelled<"counter">, read: () => number | undefined): void {
   let counted = 0;
   metrics.counter(definition, (counter) => {
     const now = read() ?? counted;
@@ -55,11 +59,11 @@ function counterOf(metrics: Metrics, definition: Unlabelled<"counter">, read: ()
   });
 }
 
-interface FigureSources {
-  standing: Standing;
+interface ClusterStatsInput {
+  standing: RaftStatus;
   nodes: readonly NodeEntry[];
   selfId: string;
-  call: RollCall | undefined;
+  call: MemberStatusPoll | undefined;
   elections: number;
   leadershipChanges: number;
   clockSkew: ReadonlyMap<string, number>;
@@ -68,7 +72,7 @@ interface FigureSources {
 }
 
 /** Computes the stats for metrics. Pure. */
-export function figuresOf(sources: FigureSources): ClusterFigures {
+export function computeClusterStats(sources: ClusterStatsInput): ClusterStats {
   const { standing, nodes, selfId, call } = sources;
   const up = nodes.filter(({ status }) => status === "ready" || status === "not-ready" || status === "learner");
   const members = call?.reports ?? [];
@@ -87,8 +91,8 @@ export function figuresOf(sources: FigureSources): ClusterFigures {
     },
     learnerLag: new Map(
       learners.flatMap(({ member, raftIndex }) => {
-        const lag = lagOf(call, raftIndex);
-        return lag === null ? [] : [[nameOf(member), lag] as const];
+        const lag = computeRaftLag(call, raftIndex);
+        return lag === null ? [] : [[getMemberName(member), lag] as const];
       }),
     ),
     clockSkew: sources.clockSkew,
@@ -99,7 +103,7 @@ export function figuresOf(sources: FigureSources): ClusterFigures {
 }
 
 /** A single node is its own leader and counts one election, at startup. */
-export function loneFigures({ leads, term }: Pick<ClusterFigures, "leads" | "term">): ClusterFigures {
+export function computeSingleNodeStats({ leads, term }: Pick<ClusterStats, "leads" | "term">): ClusterStats {
   return {
     size: leads ? 1 : 0,
     connected: 0,
@@ -117,7 +121,10 @@ export function loneFigures({ leads, term }: Pick<ClusterFigures, "leads" | "ter
 }
 
 /** Returns the number of log entries by which a member lags the most advanced one, or null if it did not respond. */
-export function lagOf(call: Pick<RollCall, "reports"> | undefined, raftIndex: number | null): number | null {
-  if (raftIndex === null || call === undefined) return null;
-  return Math.max(0, ...call.reports.map((report) => (report.raftIndex ?? 0) - raftIndex));
+export function computeRaftLag(
+  poll: Pick<MemberStatusPoll, "reports"> | undefined,
+  raftIndex: number | null,
+): number | null {
+  if (raftIndex === null || poll === undefined) return null;
+  return Math.max(0, ...poll.reports.map((report) => (report.raftIndex ?? 0) - raftIndex));
 }

@@ -4,27 +4,27 @@ import { formatSize } from "../common/format-size.ts";
 import type { EtcdClient } from "../store/etcd/client.ts";
 import { isCompacted } from "../store/etcd/failures.ts";
 
-interface SpaceMember {
+interface FreeSpaceMember {
   readonly name: string;
   readonly client: Pick<EtcdClient, "status" | "compact" | "defragment" | "alarms" | "disarm">;
 }
 
-interface SpaceOptions {
+interface FreeSpaceOptions {
   readonly signal?: AbortSignal | undefined;
   /** Receives one sentence per completed step. */
-  readonly tell?: (text: string) => void;
+  readonly onProgress?: (text: string) => void;
   /** Called before each member. Throws to abort. */
-  readonly mayGoOn?: () => void;
+  readonly assertMayContinue?: () => void;
 }
 
 /** The alarm is disarmed only below this fraction of the quota. Above it, the alarm would fire again immediately. */
-const roomShare = 0.9;
+const maxQuotaRatioToDisarm = 0.9;
 /** Defragmentation reads and rewrites the entire database. */
-export const defragmentMilliseconds = 5 * 60_000;
+export const defragmentTimeoutMilliseconds = 5 * 60_000;
 /** etcd compacts in batches. Compaction counts as finished once no space has been freed for this long. */
-const quietMilliseconds = 1_000;
-const lookMilliseconds = 250;
-const droppingMilliseconds = 60_000;
+const settleMilliseconds = 1_000;
+const pollIntervalMilliseconds = 250;
+const compactionTimeoutMilliseconds = 60_000;
 
 /**
  * Compacts, defragments one member at a time (leader last), and disarms the alarm. An unreachable member is skipped and
@@ -32,35 +32,38 @@ const droppingMilliseconds = 60_000;
  * @throws Error with instructions if too little space was freed; EtcdCallError
  */
 export async function freeSpace(
-  members: readonly SpaceMember[],
-  { signal, tell = () => undefined, mayGoOn = () => undefined }: SpaceOptions = {},
+  members: readonly FreeSpaceMember[],
+  { signal, onProgress = () => undefined, assertMayContinue = () => undefined }: FreeSpaceOptions = {},
 ): Promise<void> {
-  const asked = await Promise.all(
+  const queried = await Promise.all(
     members.map(async (member) => ({ ...member, status: await member.client.status().catch(() => undefined) })),
   );
-  const there = asked.flatMap(({ status, ...member }) => (status === undefined ? [] : [{ ...member, status }]));
-  const silent = asked.filter(({ status }) => status === undefined).map(({ name }) => name);
-  const leads = ({ status }: (typeof there)[number]): number => Number(status.header.member_id === status.leader);
-  const ordered = there.sort((left, right) => leads(left) - leads(right));
+  const reachable = queried.flatMap(({ status, ...member }) => (status === undefined ? [] : [{ ...member, status }]));
+  const unreachable = queried.filter(({ status }) => status === undefined).map(({ name }) => name);
+  const leaderRank = ({ status }: (typeof reachable)[number]): number =>
+    Number(status.header.member_id === status.leader);
+  const ordered = reachable.sort((left, right) => leaderRank(left) - leaderRank(right));
   const last = ordered.at(-1);
-  if (last === undefined) throw new Error(`${silent.join(", ") || "no member"} can't be reached`);
+  if (last === undefined) throw new Error(`${unreachable.join(", ") || "no member"} can't be reached`);
   if (last.status.leader === "0") {
-    throw new Error(`the members that answer know no leader: bring ${silent.join(", ") || "the others"} back first`);
+    throw new Error(
+      `the members that answer know no leader: bring ${unreachable.join(", ") || "the others"} back first`,
+    );
   }
 
-  const revision = Math.max(...there.map(({ status }) => Number(status.header.revision)));
+  const revision = Math.max(...reachable.map(({ status }) => Number(status.header.revision)));
   await last.client.compact(revision, { signal }).catch((error: unknown) => {
     // Already compacted by another client.
     if (!isCompacted(error)) throw error;
   });
-  tell(`revisions before ${revision} are gone`);
+  onProgress(`revisions before ${revision} are gone`);
   for (const { name, client } of ordered) {
-    mayGoOn();
-    await untilDropped(client, signal);
-    await client.defragment({ timeoutMilliseconds: defragmentMilliseconds, signal });
+    assertMayContinue();
+    await waitForCompaction(client, signal);
+    await client.defragment({ timeoutMilliseconds: defragmentTimeoutMilliseconds, signal });
     const { dbSize, dbSizeQuota } = await client.status({ signal });
-    tell(`the database of ${name} has ${formatSize(Number(dbSize))} now`);
-    if (Number(dbSize) > Number(dbSizeQuota) * roomShare) {
+    onProgress(`the database of ${name} has ${formatSize(Number(dbSize))} now`);
+    if (Number(dbSize) > Number(dbSizeQuota) * maxQuotaRatioToDisarm) {
       throw new Error(
         `the database of ${name} still has ${formatSize(Number(dbSize))} of ${formatSize(Number(dbSizeQuota))}: delete keys, or raise consensus.quota on all members, and try again`,
       );
@@ -70,16 +73,16 @@ export async function freeSpace(
   for (const { memberID, alarm } of alarms) {
     if (alarm === "NOSPACE") await last.client.disarm(memberID, alarm, { signal });
   }
-  tell("the cluster takes writes");
-  if (silent.length > 0) tell(`${silent.join(", ")} did not answer: do it again when it is back`);
+  onProgress("the cluster takes writes");
+  if (unreachable.length > 0) onProgress(`${unreachable.join(", ")} did not answer: do it again when it is back`);
 }
 
-async function untilDropped(client: SpaceMember["client"], signal: AbortSignal | undefined): Promise<void> {
-  const end = performance.now() + droppingMilliseconds;
-  let [least, since] = [Number.POSITIVE_INFINITY, performance.now()];
-  while (performance.now() - since < quietMilliseconds && performance.now() < end) {
+async function waitForCompaction(client: FreeSpaceMember["client"], signal: AbortSignal | undefined): Promise<void> {
+  const deadline = performance.now() + compactionTimeoutMilliseconds;
+  let [minInUse, since] = [Number.POSITIVE_INFINITY, performance.now()];
+  while (performance.now() - since < settleMilliseconds && performance.now() < deadline) {
     const inUse = Number((await client.status({ signal })).dbSizeInUse);
-    if (inUse < least) [least, since] = [inUse, performance.now()];
-    await delay(lookMilliseconds, undefined, { signal });
+    if (inUse < minInUse) [minInUse, since] = [inUse, performance.now()];
+    await delay(pollIntervalMilliseconds, undefined, { signal });
   }
 }

@@ -1,10 +1,13 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { MemberView } from "../store/etcd/monitor.ts";
-import { HistoryLimit } from "./history-limit.ts";
+import { HistoryCompactor } from "./history-limit.ts";
 
 /** A fake etcd in which every revision takes `each` bytes and live data is never freed. */
-function engine(t: { after: (work: () => Promise<void>) => void }, { live = 0, each = 0, quotaBytes = 1_000_000 }) {
+function createFakeEtcd(
+  t: { after: (work: () => Promise<void>) => void },
+  { live = 0, each = 0, quotaBytes = 1_000_000 },
+) {
   const state = { revision: 0, compacted: 0, leads: true, keys: 100, now: 0 };
   const compactions: number[] = [];
   const view = (): MemberView => ({
@@ -13,7 +16,7 @@ function engine(t: { after: (work: () => Promise<void>) => void }, { live = 0, e
     revision: state.revision,
     sizeInUseBytes: live + (state.revision - state.compacted) * each,
   });
-  const limit = new HistoryLimit({
+  const limit = new HistoryCompactor({
     monitor: {
       get current() {
         return view();
@@ -34,11 +37,11 @@ function engine(t: { after: (work: () => Promise<void>) => void }, { live = 0, e
     intervalMilliseconds: 3_600_000,
   });
   t.after(() => limit.close());
-  return { state, compactions, look: () => limit.look(), inUse: () => view().sizeInUseBytes };
+  return { state, compactions, look: () => limit.check(), inUse: () => view().sizeInUseBytes };
 }
 
 test("does not compact if less than half of the quota is in use or another member is the leader", async (t) => {
-  const { state, compactions, look } = engine(t, { live: 0, each: 1_000 });
+  const { state, compactions, look } = createFakeEtcd(t, { live: 0, each: 1_000 });
   state.revision = 499;
   await look();
   state.leads = false;
@@ -48,7 +51,7 @@ test("does not compact if less than half of the quota is in use or another membe
 });
 
 test("compacts large revisions until enough space is free, and keeps the latest", async (t) => {
-  const { state, compactions, look, inUse } = engine(t, { live: 0, each: 10_000 });
+  const { state, compactions, look, inUse } = createFakeEtcd(t, { live: 0, each: 10_000 });
   state.revision = 60;
   await look();
   assert.deepEqual(compactions, [45]);
@@ -56,7 +59,7 @@ test("compacts large revisions until enough space is free, and keeps the latest"
 });
 
 test("compacts a large history in small steps, because each step blocks writes", async (t) => {
-  const { state, compactions, look, inUse } = engine(t, { each: 250_000, quotaBytes: 2e9 });
+  const { state, compactions, look, inUse } = createFakeEtcd(t, { each: 250_000, quotaBytes: 2e9 });
   state.revision = 4_200;
   await look();
   assert.deepEqual(compactions, [135, 270]);
@@ -64,7 +67,7 @@ test("compacts a large history in small steps, because each step blocks writes",
 });
 
 test("compacts some time after most keys were deleted, and keeps later revisions", async (t) => {
-  const { state, look } = engine(t, { each: 100_000, quotaBytes: 2e9 });
+  const { state, look } = createFakeEtcd(t, { each: 100_000, quotaBytes: 2e9 });
   const later = async (seconds: number, changes: Partial<typeof state>): Promise<number> => {
     Object.assign(state, changes, { now: state.now + seconds * 1_000 });
     await look();
@@ -78,7 +81,7 @@ test("compacts some time after most keys were deleted, and keeps later revisions
 });
 
 test("does not compact again until history has grown if live data exceeds the threshold", async (t) => {
-  const { state, compactions, look } = engine(t, { live: 600_000, each: 1_000 });
+  const { state, compactions, look } = createFakeEtcd(t, { live: 600_000, each: 1_000 });
   state.revision = 100;
   await look();
   assert.equal(state.compacted, 90);

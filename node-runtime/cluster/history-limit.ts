@@ -9,7 +9,7 @@ import type { EtcdClient } from "../store/etcd/client.ts";
 import { isCompacted, noAnswer } from "../store/etcd/failures.ts";
 import type { MemberMonitor, MemberView } from "../store/etcd/monitor.ts";
 
-interface HistoryLimitOptions {
+interface HistoryCompactorOptions {
   client: Pick<EtcdClient, "compact">;
   monitor: Pick<MemberMonitor, "current" | "look">;
   /** Revisions to retain while there is enough space. */
@@ -24,73 +24,73 @@ interface HistoryLimitOptions {
 }
 
 /** Fraction of the quota in use that triggers compaction. */
-const usualShare = 0.5;
+const compactionThresholdRatio = 0.5;
 /** If live data alone exceeds the threshold, compact again after usage has grown by this fraction of the quota. */
-const furtherShare = 0.05;
+const thresholdStepRatio = 0.05;
 /** Always retained, so that nodes can resume after a lost connection. */
-const fewestRevisions = 10;
+const minKeptRevisions = 10;
 /** Compaction blocks writes, so each step targets this many bytes and covers at most this fraction of the revisions. */
 const stepBytes = 32 * 1024 * 1024;
-const largestStep = 0.75;
+const maxStepRatio = 0.75;
 /** Bytes of quota per millisecond of check interval, capped at one second. Writes can fill a small quota faster than that. */
 const bytesPerMillisecond = 1024 * 1024;
 /** Minimum bytes in use at which compacting the values of deleted keys is worthwhile. */
-const notableBytes = 64 * 1024 * 1024;
-const countMilliseconds = 10_000;
+const minBytesForDeleteCompaction = 64 * 1024 * 1024;
+const keyCountIntervalMilliseconds = 10_000;
 /** Time for watchers to receive the delete events. */
 const graceMilliseconds = 30_000;
-const logMilliseconds = 60_000;
+const logIntervalMilliseconds = 60_000;
 /** etcd frees compacted pages at its next commit. */
-const commitMilliseconds = 200;
-const compactMilliseconds = 60_000;
+const commitDelayMilliseconds = 200;
+const compactTimeoutMilliseconds = 60_000;
 
-export class HistoryLimit {
-  readonly #options: HistoryLimitOptions;
+export class HistoryCompactor {
+  readonly #options: HistoryCompactorOptions;
   readonly #loop: Loop;
   /** Bytes in use that trigger compaction; 0 before the first check. */
-  #limit = 0;
+  #thresholdBytes = 0;
   #compacted = 0;
   #closed = false;
   /** The revision at the previous check. */
-  #seen = 0;
+  #lastRevision = 0;
   #loggedAt = -Infinity;
   #countedAt = -Infinity;
   /** Highest key count since the last compaction of deleted keys. */
-  #mostKeys = 0;
+  #peakKeyCount = 0;
   /** When the key count fell below half of its peak. */
   #halved: { readonly revision: number; readonly at: number } | undefined;
 
   /** Starts the checks. They run on every member, but only the leader compacts. */
-  constructor(options: HistoryLimitOptions) {
+  constructor(options: HistoryCompactorOptions) {
     this.#options = options;
     this.#loop = new Loop({
       round: async () => {
-        await this.look();
-        return options.intervalMilliseconds ?? pauseFor(options.monitor.current);
+        await this.check();
+        return options.intervalMilliseconds ?? computeCheckInterval(options.monitor.current);
       },
-      onError: (error, row) => {
-        if (row === 1) options.log.warn({ err: error }, "history can't be dropped now");
+      onError: (error, consecutiveFailures) => {
+        if (consecutiveFailures === 1) options.log.warn({ err: error }, "history can't be dropped now");
       },
     });
   }
 
   /** Compacts if usage is above the threshold or many keys were deleted. */
-  async look(): Promise<void> {
+  async check(): Promise<void> {
     const { monitor } = this.#options;
     let view = monitor.current;
     if (view === undefined || view.leaderId !== view.memberId || view.quotaBytes === 0) return;
     // While writes are arriving, the monitor's cached view may be stale.
-    if (view.revision !== this.#seen) view = (await monitor.look()) ?? view;
-    this.#seen = view.revision;
-    await this.#keepRoom(view);
-    await this.#forgetDeleted(view);
+    if (view.revision !== this.#lastRevision) view = (await monitor.look()) ?? view;
+    this.#lastRevision = view.revision;
+    await this.#compactIfOverThreshold(view);
+    await this.#compactAfterDeletes(view);
   }
 
   /** Compacts the history before a revision, in steps so that writes can proceed in between. */
-  async dropBefore(revision: number): Promise<void> {
+  async compactBefore(revision: number): Promise<void> {
     const view = await this.#options.monitor.look();
     if (view === undefined) throw noAnswer();
-    await this.#drop(view, revision, 0);
+    await this.#compactInSteps(view, revision, 0);
   }
 
   close(): Promise<void> {
@@ -98,47 +98,47 @@ export class HistoryLimit {
     return this.#loop.close();
   }
 
-  async #keepRoom(before: MemberView): Promise<void> {
-    const usual = before.quotaBytes * usualShare;
-    const further = before.quotaBytes * furtherShare;
-    this.#limit = Math.max(usual, Math.min(this.#limit, before.sizeInUseBytes + further));
-    if (before.sizeInUseBytes < this.#limit) return;
-    const after = await this.#drop(before, Infinity, usual);
-    this.#limit = Math.max(usual, after.sizeInUseBytes + further);
-    this.#tell(before, after, "history was dropped, since it filled the quota");
+  async #compactIfOverThreshold(before: MemberView): Promise<void> {
+    const baseThreshold = before.quotaBytes * compactionThresholdRatio;
+    const headroom = before.quotaBytes * thresholdStepRatio;
+    this.#thresholdBytes = Math.max(baseThreshold, Math.min(this.#thresholdBytes, before.sizeInUseBytes + headroom));
+    if (before.sizeInUseBytes < this.#thresholdBytes) return;
+    const after = await this.#compactInSteps(before, Infinity, baseThreshold);
+    this.#thresholdBytes = Math.max(baseThreshold, after.sizeInUseBytes + headroom);
+    this.#logCompaction(before, after, "history was dropped, since it filled the quota");
   }
 
   /** etcd does not distinguish history from live data. Without further writes it would keep deleted values forever. */
-  async #forgetDeleted(view: MemberView): Promise<void> {
+  async #compactAfterDeletes(view: MemberView): Promise<void> {
     const now = this.#now();
     if (this.#halved !== undefined && now - this.#halved.at >= graceMilliseconds) {
-      const after = await this.#drop(view, this.#halved.revision, 0);
+      const after = await this.#compactInSteps(view, this.#halved.revision, 0);
       this.#halved = undefined;
-      this.#tell(view, after, "history was dropped, since most keys were deleted");
+      this.#logCompaction(view, after, "history was dropped, since most keys were deleted");
     }
-    if (view.sizeInUseBytes < notableBytes) this.#mostKeys = 0;
-    else if (this.#mostKeys === 0 || now - this.#countedAt >= countMilliseconds) {
+    if (view.sizeInUseBytes < minBytesForDeleteCompaction) this.#peakKeyCount = 0;
+    else if (this.#peakKeyCount === 0 || now - this.#countedAt >= keyCountIntervalMilliseconds) {
       this.#countedAt = now;
       const keys = await this.#options.countKeys();
-      const halved = keys < this.#mostKeys / 2;
+      const halved = keys < this.#peakKeyCount / 2;
       if (halved) this.#halved = { revision: view.revision, at: now };
-      this.#mostKeys = halved ? keys : Math.max(keys, this.#mostKeys);
+      this.#peakKeyCount = halved ? keys : Math.max(keys, this.#peakKeyCount);
     }
   }
 
   /** Compacts in steps, up to revision `last` at most, until fewer than `bytes` bytes are in use. */
-  async #drop(first: MemberView, last: number, bytes: number): Promise<MemberView> {
+  async #compactInSteps(first: MemberView, last: number, bytes: number): Promise<MemberView> {
     let view = first;
     let kept = Math.min(view.revision - this.#compacted, this.#options.keptRevisions);
-    let aim = stepBytes;
-    while (kept > fewestRevisions && view.sizeInUseBytes >= bytes && this.#compacted < last && !this.#closed) {
+    let targetBytes = stepBytes;
+    while (kept > minKeptRevisions && view.sizeInUseBytes >= bytes && this.#compacted < last && !this.#closed) {
       const { revision, sizeInUseBytes } = view;
-      kept = Math.max(fewestRevisions, Math.floor(kept * (1 - Math.min(largestStep, aim / sizeInUseBytes))));
+      kept = Math.max(minKeptRevisions, Math.floor(kept * (1 - Math.min(maxStepRatio, targetBytes / sizeInUseBytes))));
       if (!(await this.#compact(Math.min(last, revision - kept)))) continue;
-      await delay(commitMilliseconds);
+      await delay(commitDelayMilliseconds);
       view = (await this.#options.monitor.look()) ?? view;
       // Each compaction scans all live data, so take larger steps if the revisions turn out to be small.
-      aim = sizeInUseBytes - view.sizeInUseBytes < stepBytes / 4 ? aim * 2 : stepBytes;
+      targetBytes = sizeInUseBytes - view.sizeInUseBytes < stepBytes / 4 ? targetBytes * 2 : stepBytes;
     }
     return view;
   }
@@ -147,7 +147,7 @@ export class HistoryLimit {
   async #compact(revision: number): Promise<boolean> {
     let done = true;
     try {
-      await this.#options.client.compact(revision, { physical: true, timeoutMilliseconds: compactMilliseconds });
+      await this.#options.client.compact(revision, { physical: true, timeoutMilliseconds: compactTimeoutMilliseconds });
     } catch (error) {
       if (!isCompacted(error)) throw error;
       done = false;
@@ -156,8 +156,8 @@ export class HistoryLimit {
     return done;
   }
 
-  #tell(before: MemberView, after: MemberView, message: string): void {
-    if (this.#now() - this.#loggedAt < logMilliseconds) return;
+  #logCompaction(before: MemberView, after: MemberView, message: string): void {
+    if (this.#now() - this.#loggedAt < logIntervalMilliseconds) return;
     this.#loggedAt = this.#now();
     const { revision, sizeInUseBytes: bytes, quotaBytes: quota } = after;
     const kept = revision - this.#compacted;
@@ -169,7 +169,7 @@ export class HistoryLimit {
   }
 }
 
-function pauseFor(view: MemberView | undefined): number {
+function computeCheckInterval(view: MemberView | undefined): number {
   if (view === undefined || view.leaderId !== view.memberId || view.quotaBytes === 0) return 1_000;
   return Math.min(1_000, view.quotaBytes / bytesPerMillisecond);
 }

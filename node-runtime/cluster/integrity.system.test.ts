@@ -31,13 +31,13 @@ test("identifies the member whose database file was corrupted", async (t) => {
   for (let at = bytes.indexOf(value); at >= 0; at = bytes.indexOf(value, at + 1)) bytes.write("THE", at);
   await writeFile(file, bytes);
   cluster.members.run(victim, cluster.members.all, "existing");
-  await cluster.members.untilLed({ name: victim });
+  await cluster.members.waitForLeader({ name: victim });
 
   const report = await asked.integrity.check();
   assert.equal(report.status, "divergent");
   assert.deepEqual(report.differing, [victim]);
   assert.equal(asked.integrity.last, report);
-  assert.equal(asked.figures().integrityOk, false);
+  assert.equal(asked.stats().integrityOk, false);
   await asked.integrity.check();
   await until(async () => (await asked.events({ limit: 10, types: ["integrity-failure"] })).length > 0);
   const failures = await asked.events({ limit: 10, types: ["integrity-failure"] });

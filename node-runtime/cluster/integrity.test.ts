@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
-import { judgeHashes, type MemberHash } from "./integrity.ts";
+import { evaluateHashes, type MemberHash } from "./integrity.ts";
 
 const member = (name: string, hash: number | null, compactRevision = 1): MemberHash => ({
   name,
@@ -13,46 +13,46 @@ const member = (name: string, hash: number | null, compactRevision = 1): MemberH
 });
 
 test("identifies the member that differs from the majority", () => {
-  const verdict = judgeHashes([member("a", 7), member("b", 9), member("c", 7)]);
+  const verdict = evaluateHashes([member("a", 7), member("b", 9), member("c", 7)]);
   assert.equal(verdict.status, "divergent");
   assert.deepEqual(verdict.differing, ["b"]);
   assert.deepEqual(verdict.states, ["equal", "different", "equal"]);
 });
 
 test("reports an unreachable member as unreachable, not as equal", () => {
-  const verdict = judgeHashes([member("a", 7), member("b", null), member("c", 7)]);
+  const verdict = evaluateHashes([member("a", 7), member("b", null), member("c", 7)]);
   assert.deepEqual(verdict.states, ["equal", "unreachable", "equal"]);
   assert.equal(verdict.status, "consistent");
   assert.equal(verdict.reason, "not compared: b");
-  assert.equal(judgeHashes([member("a", 7), member("b", null), member("c", null)]).status, "unknown");
+  assert.equal(evaluateHashes([member("a", 7), member("b", null), member("c", null)]).status, "unknown");
 });
 
 test("treats no member as correct if no majority agrees", () => {
-  const verdict = judgeHashes([member("a", 7), member("b", 9), member("c", null)]);
+  const verdict = evaluateHashes([member("a", 7), member("b", 9), member("c", null)]);
   assert.equal(verdict.status, "divergent");
   assert.deepEqual(verdict.differing, ["a", "b"]);
 });
 
 test("requires a majority of all voters, not of those that respond, to single out a member", () => {
   const gone = [member("d", null), member("e", null)];
-  const verdict = judgeHashes([member("a", 7), member("b", 7), member("c", 9), ...gone]);
+  const verdict = evaluateHashes([member("a", 7), member("b", 7), member("c", 9), ...gone]);
   assert.deepEqual([verdict.status, verdict.differing], ["divergent", ["a", "b", "c"]]);
 });
 
 test("reports a member with a CORRUPT alarm as different, unless it agrees with the majority and another member does not", () => {
   const accused = { ...member("a", 7), accused: true };
-  assert.deepEqual(judgeHashes([accused, member("b", 7), member("c", 7)]).differing, ["a"]);
-  assert.deepEqual(judgeHashes([accused, member("b", 7), member("c", 9)]).differing, ["c"]);
+  assert.deepEqual(evaluateHashes([accused, member("b", 7), member("c", 7)]).differing, ["a"]);
+  assert.deepEqual(evaluateHashes([accused, member("b", 7), member("c", 9)]).differing, ["c"]);
 });
 
 test("hashes over different history are not compared", () => {
-  const verdict = judgeHashes([member("a", 7, 5), member("b", 9, 4), member("c", 7, 5)]);
+  const verdict = evaluateHashes([member("a", 7, 5), member("b", 9, 4), member("c", 7, 5)]);
   assert.equal(verdict.status, "consistent");
   assert.deepEqual(verdict.states, ["equal", "incomparable", "equal"]);
 });
 
 test("a single member is always consistent", () => {
-  assert.equal(judgeHashes([member("a", 7)]).status, "consistent");
+  assert.equal(evaluateHashes([member("a", 7)]).status, "consistent");
 });
 
 test("the verdict doesn't depend on the order of the members", () => {
@@ -61,7 +61,7 @@ test("the verdict doesn't depend on the order of the members", () => {
     .map((hashes) => hashes.map((hash, index) => member(`node-${index}`, hash)));
   fc.assert(
     fc.property(anyMembers, (members) => {
-      const [forward, backward] = [judgeHashes(members), judgeHashes([...members].reverse())];
+      const [forward, backward] = [evaluateHashes(members), evaluateHashes([...members].reverse())];
       assert.equal(forward.status, backward.status);
       assert.deepEqual(forward.differing, [...backward.differing].reverse());
     }),

@@ -2,11 +2,11 @@
 import type { Logger } from "pino";
 import { hasAlarm } from "../store/etcd/alarms.ts";
 import { EtcdCallError } from "../store/etcd/grpc/status.ts";
-import type { Chronicle, EventLog } from "./events/event-log.ts";
-import { type EtcdAdmin, nobodysId } from "./membership/etcd-admin.ts";
+import type { EventRecorder, EventLog } from "./events/event-log.ts";
+import { type EtcdAdmin, noMemberId } from "./membership/etcd-admin.ts";
 import type { MemberClients } from "./membership/member-clients.ts";
-import { nameOf } from "./membership/members.ts";
-import type { MemberReport, RollCaller } from "./membership/roll-call.ts";
+import { getMemberName } from "./membership/members.ts";
+import type { MemberReport, MemberStatusPoller } from "./membership/roll-call.ts";
 
 interface IntegrityMember extends MemberHash {
   readonly state: MemberIntegrity;
@@ -24,19 +24,19 @@ export interface IntegrityReport {
 
 interface IntegrityCheckerOptions {
   client: Pick<EtcdAdmin, "alarms" | "raise" | "disarm">;
-  rollCaller: Pick<RollCaller, "fresh">;
+  rollCaller: Pick<MemberStatusPoller, "pollFresh">;
   clients: MemberClients;
   nodeId: string;
   events: Pick<EventLog, "list">;
-  chronicle: Pick<Chronicle, "note">;
+  chronicle: Pick<EventRecorder, "enqueue">;
   logger: Pick<Logger, "error">;
   now: () => number;
 }
 
 /** Members compact at slightly different times. Their hashes then cover different history, so the check is retried. */
-const attempts = 4;
+const maxAttempts = 4;
 /** The same members are not reported again within this time. */
-const quietMilliseconds = 3_600_000;
+const reportSuppressionMilliseconds = 3_600_000;
 
 export class IntegrityChecker {
   readonly #options: IntegrityCheckerOptions;
@@ -62,7 +62,7 @@ export class IntegrityChecker {
 
   async #check(): Promise<IntegrityReport> {
     let report = await this.#compare();
-    for (let attempt = 2; attempt <= attempts && needsAnother(report); attempt += 1) report = await this.#compare();
+    for (let attempt = 2; attempt <= maxAttempts && needsRetry(report); attempt += 1) report = await this.#compare();
     this.#last = report;
     if (report.status === "divergent") {
       this.#report(report);
@@ -78,15 +78,15 @@ export class IntegrityChecker {
    */
   async #correctAlarm({ members }: IntegrityReport): Promise<void> {
     const { client } = this.#options;
-    const right = members.filter(({ state }) => state === "equal").map(({ memberId }) => memberId);
-    const wrong = members.filter(({ state, hash }) => state === "different" && hash !== null);
-    if (wrong.length === 0 || right.length * 2 <= votersAmong(members)) return;
+    const agreeing = members.filter(({ state }) => state === "equal").map(({ memberId }) => memberId);
+    const diverged = members.filter(({ state, hash }) => state === "different" && hash !== null);
+    if (diverged.length === 0 || agreeing.length * 2 <= countVoters(members)) return;
     const { alarms } = await client.alarms();
     const misplaced = alarms.filter(
-      ({ alarm, memberID }) => alarm === "CORRUPT" && (memberID === nobodysId || right.includes(memberID)),
+      ({ alarm, memberID }) => alarm === "CORRUPT" && (memberID === noMemberId || agreeing.includes(memberID)),
     );
     if (misplaced.length === 0) return;
-    for (const { memberId } of wrong) await client.raise(memberId, "CORRUPT");
+    for (const { memberId } of diverged) await client.raise(memberId, "CORRUPT");
     for (const { memberID } of misplaced) await client.disarm(memberID, "CORRUPT");
   }
 
@@ -96,31 +96,31 @@ export class IntegrityChecker {
     logger.error({ nodes: differing, revision }, `the members hold different states: ${reason ?? ""}`);
     const nodes = [...differing].sort();
     const id = `integrity-failure/${revision ?? 0}/${nodes.join(",")}`;
-    chronicle.note({
+    chronicle.enqueue({
       id,
       build: async () => {
-        if (await this.#isKnown(nodes, checkedAt)) return undefined;
+        if (await this.#wasRecentlyReported(nodes, checkedAt)) return undefined;
         const at = checkedAt.toISOString();
         return { event: { type: "integrity-failure", id, at, written_by: nodeId, revision: revision ?? 0, nodes } };
       },
     });
   }
 
-  async #isKnown(nodes: readonly string[], at: Date): Promise<boolean> {
+  async #wasRecentlyReported(nodes: readonly string[], at: Date): Promise<boolean> {
     const [latest] = await this.#options.events.list({ limit: 1, types: ["integrity-failure"] });
     if (latest?.event.type !== "integrity-failure") return false;
     const same = latest.event.nodes.join(",") === nodes.join(",");
-    return same && Math.abs(at.getTime() - Date.parse(latest.event.at)) < quietMilliseconds;
+    return same && Math.abs(at.getTime() - Date.parse(latest.event.at)) < reportSuppressionMilliseconds;
   }
 
   async #compare(): Promise<IntegrityReport> {
-    const { reports } = await this.#options.rollCaller.fresh();
+    const { reports } = await this.#options.rollCaller.pollFresh();
     const revisions = reports
       .filter(({ reachable, member }) => reachable && !member.learner)
       .flatMap(({ revision }) => (revision === null ? [] : [revision]));
     const revision = revisions.length === 0 ? null : Math.min(...revisions);
-    const hashes = await Promise.all(reports.map((report) => this.#hashOf(report, revision)));
-    const { status, states, differing, reason } = judgeHashes(hashes, reports.length === 1);
+    const hashes = await Promise.all(reports.map((report) => this.#fetchHash(report, revision)));
+    const { status, states, differing, reason } = evaluateHashes(hashes, reports.length === 1);
     return {
       status,
       checkedAt: new Date(this.#options.now()),
@@ -131,9 +131,19 @@ export class IntegrityChecker {
     };
   }
 
-  async #hashOf({ member, reachable, complaints, error }: MemberReport, revision: number | null): Promise<MemberHash> {
+  async #fetchHash(
+    { member, reachable, complaints, error }: MemberReport,
+    revision: number | null,
+  ): Promise<MemberHash> {
     const accused = hasAlarm(complaints, "CORRUPT");
-    const base = { name: nameOf(member), memberId: member.id, hash: null, compactRevision: null, error, accused };
+    const base = {
+      name: getMemberName(member),
+      memberId: member.id,
+      hash: null,
+      compactRevision: null,
+      error,
+      accused,
+    };
     if (!member.started) return { ...base, missing: "not-started" };
     // etcd learners do not serve HashKV.
     if (member.learner) return { ...base, missing: "learner" };
@@ -141,10 +151,10 @@ export class IntegrityChecker {
     // A hash reads the whole state.
     const timeoutMilliseconds = 30_000;
     try {
-      const answer = await this.#options.clients.use(member, (client) =>
+      const response = await this.#options.clients.use(member, (client) =>
         client.hashKv(revision, { timeoutMilliseconds }),
       );
-      return { ...base, hash: answer.hash, compactRevision: Number(answer.compact_revision), missing: null };
+      return { ...base, hash: response.hash, compactRevision: Number(response.compact_revision), missing: null };
     } catch (failure) {
       const message = failure instanceof EtcdCallError ? failure.details : String(failure);
       return { ...base, missing: "unreachable", error: message };
@@ -153,7 +163,7 @@ export class IntegrityChecker {
 }
 
 /** Returns true if a compaction interfered with the comparison. */
-function needsAnother({ members }: IntegrityReport): boolean {
+function needsRetry({ members }: IntegrityReport): boolean {
   return members.some(({ state, error }) => state === "incomparable" || error?.includes("compacted") === true);
 }
 
@@ -188,13 +198,13 @@ interface IntegrityVerdict {
 
 /**
  * Determines from their hashes at one revision whether the members hold the same state.
- * @param alone true for a single-member cluster, which has nothing to compare and cannot diverge
+ * @param singleMember true for a single-member cluster, which has nothing to compare and cannot diverge
  */
-export function judgeHashes(hashes: readonly MemberHash[], alone = hashes.length === 1): IntegrityVerdict {
-  const asked = hashes.filter(({ hash }) => hash !== null);
-  const groups = groupBy(asked, ({ compactRevision }) => String(compactRevision));
-  const comparable = largest(groups) ?? [];
-  const majority = majorityIn(comparable, votersAmong(hashes));
+export function evaluateHashes(hashes: readonly MemberHash[], singleMember = hashes.length === 1): IntegrityVerdict {
+  const responded = hashes.filter(({ hash }) => hash !== null);
+  const groups = groupBy(responded, ({ compactRevision }) => String(compactRevision));
+  const comparable = findLargestGroup(groups) ?? [];
+  const majority = findMajority(comparable, countVoters(hashes));
   const othersDiffer = majority !== undefined && majority.length < comparable.length;
   const states = hashes.map((member): MemberIntegrity => {
     if (member.accused === true && !(othersDiffer && majority.includes(member))) return "different";
@@ -210,21 +220,21 @@ export function judgeHashes(hashes: readonly MemberHash[], alone = hashes.length
         : `${differing.join(", ")} ${differing.length === 1 ? "differs" : "differ"} from the majority`;
     return { status: "divergent", states, differing, reason };
   }
-  if (comparable.length < 2 && !alone) {
+  if (comparable.length < 2 && !singleMember) {
     return { status: "unknown", states, differing, reason: "fewer than two members could be compared" };
   }
-  const left = hashes.filter((_member, index) => states[index] !== "equal");
-  const reason = left.length === 0 ? null : `not compared: ${left.map(({ name }) => name).join(", ")}`;
+  const notCompared = hashes.filter((_member, index) => states[index] !== "equal");
+  const reason = notCompared.length === 0 ? null : `not compared: ${notCompared.map(({ name }) => name).join(", ")}`;
   return { status: "consistent", states, differing, reason };
 }
 
-function votersAmong(members: readonly MemberHash[]): number {
+function countVoters(members: readonly MemberHash[]): number {
   return members.filter(({ missing }) => missing !== "learner" && missing !== "not-started").length;
 }
 
 /** Returns all members if they agree, otherwise those whose hash a majority of voters shares, otherwise undefined. */
-function majorityIn(members: readonly MemberHash[], voters: number): readonly MemberHash[] | undefined {
-  const best = largest(groupBy(members, ({ hash }) => String(hash)));
+function findMajority(members: readonly MemberHash[], voters: number): readonly MemberHash[] | undefined {
+  const best = findLargestGroup(groupBy(members, ({ hash }) => String(hash)));
   if (best === undefined) return undefined;
   return best.length === members.length || best.length * 2 > voters ? best : undefined;
 }
@@ -233,7 +243,7 @@ function groupBy(members: readonly MemberHash[], key: (member: MemberHash) => st
   return [...Map.groupBy(members, key).values()];
 }
 
-function largest(groups: readonly MemberHash[][]): MemberHash[] | undefined {
+function findLargestGroup(groups: readonly MemberHash[][]): MemberHash[] | undefined {
   return groups.reduce<MemberHash[] | undefined>(
     (best, group) => (best === undefined || group.length > best.length ? group : best),
     undefined,

@@ -2,18 +2,18 @@
 import { LeaseNotFoundError } from "../store/errors.ts";
 import type { LeaseId, Store } from "../store/store.ts";
 
-interface KeptLeaseOptions {
+interface RenewableLeaseOptions {
   store: Pick<Store, "grantLease" | "keepAliveLease" | "revokeLease">;
   ttlMilliseconds: number;
   /** Called if the lease expired because the node was partitioned or stalled for longer than the TTL. */
   onLost: () => void;
 }
 
-export class KeptLease {
-  readonly #options: KeptLeaseOptions;
+export class RenewableLease {
+  readonly #options: RenewableLeaseOptions;
   #id: LeaseId | undefined;
 
-  constructor(options: KeptLeaseOptions) {
+  constructor(options: RenewableLeaseOptions) {
     this.#options = options;
   }
 
@@ -21,7 +21,7 @@ export class KeptLease {
    * @returns the lease, and whether it is new (no keys are attached to it yet)
    * @throws StoreError
    */
-  async keep(): Promise<{ id: LeaseId; isNew: boolean }> {
+  async renew(): Promise<{ id: LeaseId; isNew: boolean }> {
     const { store, ttlMilliseconds, onLost } = this.#options;
     if (this.#id !== undefined) {
       try {
@@ -41,12 +41,12 @@ export class KeptLease {
    * Runs `beforeRevoke`, then revokes the lease. An already expired lease is not an error.
    * @throws StoreError; the lease then expires a little later
    */
-  async release(lastWords: (id: LeaseId) => Promise<void>): Promise<void> {
+  async release(beforeRevoke: (id: LeaseId) => Promise<void>): Promise<void> {
     const id = this.#id;
     this.#id = undefined;
     if (id === undefined) return;
     try {
-      await lastWords(id);
+      await beforeRevoke(id);
       await this.#options.store.revokeLease(id);
     } catch (error) {
       if (!(error instanceof LeaseNotFoundError)) throw error;

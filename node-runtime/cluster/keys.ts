@@ -21,7 +21,7 @@ export function eventKey(sequence: number): string {
   return eventsPrefix + String(sequence).padStart(sequenceDigits, "0");
 }
 
-export function sequenceOf(key: string): number {
+export function parseEventSequence(key: string): number {
   return Number(key.slice(eventsPrefix.length));
 }
 

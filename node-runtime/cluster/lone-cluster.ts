@@ -7,19 +7,19 @@ import type { Logger } from "pino";
 import type { LiveConfig } from "../config/live-config.ts";
 import { ApiProblem } from "../http/problem.ts";
 import type { Store, StoreStatus } from "../store/store.ts";
-import type { Cluster, ClusterFigures, Standing } from "./cluster.ts";
+import type { Cluster, ClusterStats, RaftStatus } from "./cluster.ts";
 import type { ClusterEvent, NumberedEvent } from "./events/event.ts";
 import { EventLog, type EventQuery } from "./events/event-log.ts";
-import { loneFigures } from "./figures.ts";
+import { computeSingleNodeStats } from "./figures.ts";
 import type { IntegrityReport } from "./integrity.ts";
 import type { Member } from "./membership/members.ts";
 import type { MembershipChanges } from "./membership/membership.ts";
-import type { MemberReport, RollCall } from "./membership/roll-call.ts";
-import { presenceOf } from "./presence/keeper.ts";
+import type { MemberReport, MemberStatusPoll } from "./membership/roll-call.ts";
+import { createPresenceRecord } from "./presence/keeper.ts";
 import type { NodeEntry } from "./presence/node-table.ts";
 import { quorumCheck } from "./membership/quorum.ts";
 
-interface LoneClusterSources {
+interface SingleNodeClusterOptions {
   identity: { nodeId: string; cluster: string; version: string; startedAt: Date };
   config: Pick<LiveConfig, "current">;
   /** Number of times the node has started on this data. */
@@ -30,22 +30,22 @@ interface LoneClusterSources {
   now: () => number;
 }
 
-export class LoneCluster implements Cluster {
+export class SingleNodeCluster implements Cluster {
   readonly engine = "embedded";
   readonly integrity: Cluster["integrity"];
   readonly membership: MembershipChanges;
-  readonly #sources: LoneClusterSources;
+  readonly #options: SingleNodeClusterOptions;
   readonly #events: EventLog;
 
-  constructor(sources: LoneClusterSources) {
-    this.#sources = sources;
-    this.#events = new EventLog({ store: sources.store });
-    this.membership = refusals(sources);
-    this.integrity = loneIntegrity(sources);
+  constructor(options: SingleNodeClusterOptions) {
+    this.#options = options;
+    this.#events = new EventLog({ store: options.store });
+    this.membership = createRejectingMembership(options);
+    this.integrity = createSingleNodeIntegrity(options);
   }
 
-  standing(): Standing {
-    const { identity, term } = this.#sources;
+  raftStatus(): RaftStatus {
+    const { identity, term } = this.#options;
     return {
       clusterId: identity.cluster,
       role: "leader",
@@ -57,9 +57,9 @@ export class LoneCluster implements Cluster {
   }
 
   nodes(): readonly NodeEntry[] {
-    const { identity, config, state } = this.#sources;
+    const { identity, config, state } = this.#options;
     const ready = state.phase === "ready";
-    const presence = presenceOf({
+    const presence = createPresenceRecord({
       identity,
       config: config.current,
       memberId: null,
@@ -73,15 +73,15 @@ export class LoneCluster implements Cluster {
     return [{ nodeId, status, consensusRole: "leader", member: this.#member(), presence, admission: null }];
   }
 
-  async rollCall(): Promise<RollCall> {
-    const { identity, store, term, now } = this.#sources;
-    const report = reportOf(this.#member(), await store.status(), identity.version, term());
+  async pollMembers(): Promise<MemberStatusPoll> {
+    const { identity, store, term, now } = this.#options;
+    const report = toMemberReport(this.#member(), await store.status(), identity.version, term());
     const healthy = report.healthy ? 1 : 0;
     return {
       at: new Date(now()),
       clusterId: identity.cluster,
       reports: [report],
-      leaderId: loneMemberId,
+      leaderId: singleNodeMemberId,
       term: term(),
       quorum: { voters: 1, healthy, needed: 1, ok: report.healthy, spare: 0 },
     };
@@ -91,18 +91,18 @@ export class LoneCluster implements Cluster {
     return this.#events.list(query);
   }
 
-  note(event: ClusterEvent): void {
+  enqueueEvent(event: ClusterEvent): void {
     this.#events.append([event]).catch((error: unknown) => {
-      this.#sources.log.warn({ err: error, event: event.id }, "an event could not be written down");
+      this.#options.log.warn({ err: error, event: event.id }, "an event could not be written down");
     });
   }
 
-  record(events: readonly ClusterEvent[]): Promise<void> {
+  recordEvents(events: readonly ClusterEvent[]): Promise<void> {
     return this.#events.appendAll(events);
   }
 
-  figures(): ClusterFigures {
-    return loneFigures({ leads: this.#sources.state.phase === "ready", term: this.#sources.term() });
+  stats(): ClusterStats {
+    return computeSingleNodeStats({ leads: this.#options.state.phase === "ready", term: this.#options.term() });
   }
 
   refreshPresence(): void {
@@ -110,27 +110,27 @@ export class LoneCluster implements Cluster {
   }
 
   quorumCheck() {
-    return quorumCheck(this.standing(), undefined);
+    return quorumCheck(this.raftStatus(), undefined);
   }
 
-  clockLead(): number {
+  clockOffset(): number {
     return 0;
   }
 
   #member(): Member {
-    const { nodeId } = this.#sources.identity;
-    return { id: loneMemberId, nodeId, started: true, learner: false, peerUrls: [], clientUrls: [] };
+    const { nodeId } = this.#options.identity;
+    return { id: singleNodeMemberId, nodeId, started: true, learner: false, peerUrls: [], clientUrls: [] };
   }
 }
 
 /** A single node can hash its state but has no replica to compare it with. */
-function loneIntegrity({ identity, store, now }: LoneClusterSources): Cluster["integrity"] {
+function createSingleNodeIntegrity({ identity, store, now }: SingleNodeClusterOptions): Cluster["integrity"] {
   const integrity = {
     last: null as IntegrityReport | null,
     check: async (): Promise<IntegrityReport> => {
       const { revision, checksum } = await store.checksum();
       const hash = Number.parseInt(checksum.slice(0, 8), 16);
-      const member = { name: identity.nodeId, memberId: loneMemberId, hash, state: "equal" } as const;
+      const member = { name: identity.nodeId, memberId: singleNodeMemberId, hash, state: "equal" } as const;
       integrity.last = {
         ...{ status: "consistent", checkedAt: new Date(now()), revision, differing: [] },
         members: [{ ...member, compactRevision: null, missing: null, error: null }],
@@ -142,9 +142,9 @@ function loneIntegrity({ identity, store, now }: LoneClusterSources): Cluster["i
   return integrity;
 }
 
-const loneMemberId = "1";
+const singleNodeMemberId = "1";
 
-function reportOf(member: Member, status: StoreStatus, version: string, term: number): MemberReport {
+function toMemberReport(member: Member, status: StoreStatus, version: string, term: number): MemberReport {
   return {
     member,
     reachable: true,
@@ -162,11 +162,11 @@ function reportOf(member: Member, status: StoreStatus, version: string, term: nu
   };
 }
 
-function refusals({ identity, config }: LoneClusterSources): MembershipChanges {
-  const refuse = (): Promise<never> => {
+function createRejectingMembership({ identity, config }: SingleNodeClusterOptions): MembershipChanges {
+  const reject = (): Promise<never> => {
     const engine = engineOfNode(config.current);
     const detail = `${identity.nodeId} is a lone node on the ${engine} engine: it has no members to change. A cluster has 3, 5 or 7 of them, with consensus.engine: etcd`;
     return Promise.reject(new ApiProblem("lone-node", detail));
   };
-  return { addNode: refuse, removeNode: refuse, leave: refuse, replaceNode: refuse, transferLeadership: refuse };
+  return { addNode: reject, removeNode: reject, leave: reject, replaceNode: reject, transferLeadership: reject };
 }

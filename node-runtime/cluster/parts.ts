@@ -2,25 +2,25 @@
 import type { Logger } from "pino";
 import type { MemberMonitor } from "../store/etcd/monitor.ts";
 import type { Store } from "../store/store.ts";
-import { ClockWatch, type AskClock } from "./clock.ts";
+import { ClockSkewMonitor, type QueryPeerClock } from "./clock.ts";
 import { type EtcdAdmin, MemberDirectory } from "./membership/etcd-admin.ts";
-import { Chronicle, EventLog } from "./events/event-log.ts";
+import { EventRecorder, EventLog } from "./events/event-log.ts";
 import { ElectionRecorder } from "./events/elections.ts";
-import { presencePending, RosterKeeper } from "./events/roster.ts";
+import { toPresenceEvent, RosterReconciler } from "./events/roster.ts";
 import { IntegrityChecker } from "./integrity.ts";
 import { admittedPrefix, nodesPrefix } from "./keys.ts";
 import { Loop } from "../common/loop.ts";
-import { Admissions, Promoter } from "./membership/learners.ts";
+import { Admissions, LearnerPromoter } from "./membership/learners.ts";
 import { LostMembers, type LostMembersOptions } from "./membership/lost-members.ts";
-import { Leadership } from "./membership/leadership.ts";
+import { LeadershipTransferer } from "./membership/leadership.ts";
 import { MemberClients } from "./membership/member-clients.ts";
-import { Membership, Removal } from "./membership/membership.ts";
-import { shownId } from "./membership/members.ts";
-import { type RollCall, RollCaller } from "./membership/roll-call.ts";
+import { Membership, MemberRemover } from "./membership/membership.ts";
+import { formatEtcdId } from "./membership/members.ts";
+import { type MemberStatusPoll, MemberStatusPoller } from "./membership/roll-call.ts";
 import { PrefixMirror } from "./prefix-mirror.ts";
-import { NodeFailures } from "./presence/node-table.ts";
-import { PresenceKeeper } from "./presence/keeper.ts";
-import { admissionRecord, presenceRecord, readRecord, type PresenceRecord } from "./presence/records.ts";
+import { NodeFailureCounter } from "./presence/node-table.ts";
+import { PresencePublisher } from "./presence/keeper.ts";
+import { admissionRecord, presenceRecord, parseRecord, type PresenceRecord } from "./presence/records.ts";
 
 export interface EtcdClusterOptions {
   nodeId: string;
@@ -38,13 +38,13 @@ export interface EtcdClusterOptions {
   store: Store;
   logger: Logger;
   /** Returns this node's current presence record. */
-  describe: () => PresenceRecord;
+  getPresence: () => PresenceRecord;
   /** Returns the configured node at a peer address (`host:port`). Used for members that have not started. */
   peerAt: (address: string) => string | undefined;
   /** Reads a peer's clock. Undefined if this node has no join token to authenticate with. */
-  askClock?: AskClock | undefined;
+  queryClock?: QueryPeerClock | undefined;
   /** Awaited after the intent to transfer leadership is recorded and before the transfer. */
-  beforeMove?: ((call: RollCall) => Promise<void>) | undefined;
+  beforeTransfer?: ((poll: MemberStatusPoll) => Promise<void>) | undefined;
   now?: () => number;
   /** Timing overrides for tests. */
   timing?: Partial<ClusterTiming>;
@@ -67,7 +67,7 @@ export interface ClusterTiming {
   lost: Pick<LostMembersOptions, "silenceMilliseconds" | "pauseMilliseconds">;
 }
 
-const usualTiming: ClusterTiming = {
+const defaultTiming: ClusterTiming = {
   presenceTtlMilliseconds: 10_000,
   rollCallMilliseconds: 5_000,
   graceMilliseconds: 5_000,
@@ -77,18 +77,18 @@ const usualTiming: ClusterTiming = {
   lost: {},
 };
 
-export type ClusterParts = ReturnType<typeof makeClusterParts>;
+export type ClusterComponents = ReturnType<typeof createClusterComponents>;
 
-export function makeClusterParts(options: EtcdClusterOptions) {
-  const { nodeId, client, monitor, store, logger, kind, beforeMove, now = Date.now } = options;
-  const timing = { ...usualTiming, ...options.timing };
+export function createClusterComponents(options: EtcdClusterOptions) {
+  const { nodeId, client, monitor, store, logger, kind, beforeTransfer, now = Date.now } = options;
+  const timing = { ...defaultTiming, ...options.timing };
   const onError = (error: unknown): void => {
     logger.warn({ err: error }, "the nodes can't be watched now; what is known of them may be old");
   };
   const admitted = new PrefixMirror({
     store,
     prefix: admittedPrefix,
-    parse: (text) => readRecord(admissionRecord, text),
+    parse: (text) => parseRecord(admissionRecord, text),
     onChange: () => {
       promoter.wake();
     },
@@ -97,47 +97,52 @@ export function makeClusterParts(options: EtcdClusterOptions) {
   const nodeAt = (address: string): string | undefined =>
     options.peerAt(address) ?? [...admitted.values].find(([, { value }]) => value.address === address)?.[0];
   const directory = new MemberDirectory({ client, nodeAt });
-  const nodeOf = (memberId: string): string =>
-    directory.current?.members.find(({ id }) => id === memberId)?.nodeId ?? `member-${shownId(memberId)}`;
+  const getNodeId = (memberId: string): string =>
+    directory.current?.members.find(({ id }) => id === memberId)?.nodeId ?? `member-${formatEtcdId(memberId)}`;
   const clients = new MemberClients({ open: options.openClient });
-  const rollCaller = new RollCaller({ directory, clients, now });
-  const hasDuty = (): boolean => {
+  const rollCaller = new MemberStatusPoller({ directory, clients, now });
+  const isCoordinator = (): boolean => {
     if (kind === "gateway") return false;
     if (kind === "external") return [...presence.values.keys()].sort()[0] === nodeId;
     const view = monitor.current;
     return view !== undefined && view.leaderId === view.memberId;
   };
   const events = new EventLog({ store });
-  const chronicle = new Chronicle({ log: events, logger, hasDuty, graceMilliseconds: timing.graceMilliseconds });
+  const chronicle = new EventRecorder({
+    log: events,
+    logger,
+    isCoordinator,
+    graceMilliseconds: timing.graceMilliseconds,
+  });
   const presence: PrefixMirror<PresenceRecord> = new PrefixMirror({
     store,
     prefix: nodesPrefix,
-    parse: (text) => readRecord(presenceRecord, text),
+    parse: (text) => parseRecord(presenceRecord, text),
     onChange: (change) => {
-      failures.note(change);
+      failures.observe(change);
       if (change.before === undefined) clocks?.wake();
-      const pending = presencePending(change, { nodeId, at: new Date(now()) });
-      if (pending !== undefined && kind !== "gateway") chronicle.note(pending);
+      const pending = toPresenceEvent(change, { nodeId, at: new Date(now()) });
+      if (pending !== undefined && kind !== "gateway") chronicle.enqueue(pending);
       promoter.wake();
     },
     onError,
   });
-  const failures = new NodeFailures({ nodeId, members: () => directory.current?.members });
+  const failures = new NodeFailureCounter({ nodeId, members: () => directory.current?.members });
   const clocks =
-    options.askClock === undefined
+    options.queryClock === undefined
       ? undefined
-      : new ClockWatch({
+      : new ClockSkewMonitor({
           peers: () =>
             [...presence.values]
               .filter(([id]) => id !== nodeId)
               .map(([id, { value }]) => ({ nodeId: id, address: value.address })),
-          ask: options.askClock,
+          queryClock: options.queryClock,
           now: options.now,
         });
-  const keeper = new PresenceKeeper({
+  const keeper = new PresencePublisher({
     store,
     nodeId,
-    describe: options.describe,
+    getPresence: options.getPresence,
     log: logger,
     ttlMilliseconds: timing.presenceTtlMilliseconds,
   });
@@ -146,29 +151,29 @@ export function makeClusterParts(options: EtcdClusterOptions) {
     store,
     events,
     nodeId,
-    nodeOf: async (memberId) => {
+    getNodeId: async (memberId) => {
       if (directory.current?.members.some(({ id }) => id === memberId) !== true) await directory.latest();
-      return nodeOf(memberId);
+      return getNodeId(memberId);
     },
     now,
-    chronicle: kind === "gateway" ? { note: () => undefined } : chronicle,
+    chronicle: kind === "gateway" ? { enqueue: () => undefined } : chronicle,
     ownMember: kind === "member",
   });
-  const roster = new RosterKeeper({
+  const roster = new RosterReconciler({
     client,
     directory,
     store,
     events,
     nodeId,
-    hasDuty,
+    isCoordinator,
     logger,
     now,
     intervalMilliseconds: timing.rosterMilliseconds,
   });
   const integrity = new IntegrityChecker({ client, rollCaller, clients, nodeId, events, chronicle, logger, now });
-  const leadership = new Leadership({ nodeId, store, clients, rollCaller, monitor, now, beforeMove });
+  const leadership = new LeadershipTransferer({ nodeId, store, clients, rollCaller, monitor, now, beforeTransfer });
   const admissions = new Admissions(store, now);
-  const removal = new Removal({
+  const removal = new MemberRemover({
     nodeId,
     client,
     clients,
@@ -180,9 +185,9 @@ export function makeClusterParts(options: EtcdClusterOptions) {
   });
   const onChange = (): void => {
     promoter.wake();
-    rollCalls.wake();
+    memberPollLoop.wake();
     // The leader would write the event at its next check, but the node that made the change does not rely on that.
-    roster.compare().catch(() => {
+    roster.reconcile().catch(() => {
       roster.wake();
     });
   };
@@ -193,7 +198,7 @@ export function makeClusterParts(options: EtcdClusterOptions) {
     rollCaller,
     store,
     events,
-    leads: () => kind === "member" && hasDuty(),
+    isLeader: () => kind === "member" && isCoordinator(),
     isPresent: (id) => presence.values.has(id),
     logger,
     onChange,
@@ -210,55 +215,55 @@ export function makeClusterParts(options: EtcdClusterOptions) {
     admissions,
     onChange,
   });
-  const promoter = new Promoter({
+  const promoter = new LearnerPromoter({
     client,
     directory,
     rollCaller,
     admissions,
     removal,
-    hasDuty: () => kind === "member" && hasDuty(),
+    isCoordinator: () => kind === "member" && isCoordinator(),
     logger,
     onChange,
     intervalMilliseconds: timing.promotion,
   });
-  const rollCalls = new Loop({
+  const memberPollLoop = new Loop({
     round: async () => {
-      await rollCaller.take();
+      await rollCaller.poll();
       return timing.rollCallMilliseconds;
     },
-    onError: (error, row) => {
-      if (row === 1) logger.warn({ err: error }, "the members can't be asked now");
+    onError: (error, consecutiveFailures) => {
+      if (consecutiveFailures === 1) logger.warn({ err: error }, "the members can't be asked now");
     },
   });
   let startingUp = true;
-  const integrityRounds = new Loop({
+  const integrityLoop = new Loop({
     round: async () => {
       // Skip the first round: there is nothing new to compare at startup.
-      if (!startingUp && hasDuty()) await integrity.check();
+      if (!startingUp && isCoordinator()) await integrity.check();
       startingUp = false;
       return timing.integrityMilliseconds;
     },
-    onError: (error, row) => {
-      if (row === 1) logger.warn({ err: error }, "the states of the members can't be compared now");
+    onError: (error, consecutiveFailures) => {
+      if (consecutiveFailures === 1) logger.warn({ err: error }, "the states of the members can't be compared now");
     },
   });
   const unsubscribe = monitor.subscribe(() => {
-    for (const part of [promoter, roster, rollCalls]) part.wake();
+    for (const component of [promoter, roster, memberPollLoop]) component.wake();
   });
   keeper.start();
   const close = async (): Promise<void> => {
     unsubscribe();
     elections.close();
     await keeper.withdraw();
-    const parts = [promoter, roster, rollCalls, integrityRounds, chronicle, presence, admitted];
-    await Promise.all([...parts, ...(clocks === undefined ? [] : [clocks])].map((part) => part.close()));
+    const components = [promoter, roster, memberPollLoop, integrityLoop, chronicle, presence, admitted];
+    await Promise.all([...components, ...(clocks === undefined ? [] : [clocks])].map((component) => component.close()));
     clients.close();
   };
   return {
     admitted,
     presence,
     directory,
-    nodeOf,
+    nodeOf: getNodeId,
     clients,
     rollCaller,
     events,

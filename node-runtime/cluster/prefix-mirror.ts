@@ -9,11 +9,11 @@ import { Loop } from "../common/loop.ts";
 /** A changed key. `before` is undefined for a created key and `after` for a deleted one. */
 export interface MirrorChange<Value> {
   readonly key: string;
-  readonly before: Mirrored<Value> | undefined;
-  readonly after: Mirrored<Value> | undefined;
+  readonly before: MirroredEntry<Value> | undefined;
+  readonly after: MirroredEntry<Value> | undefined;
 }
 
-interface Mirrored<Value> {
+interface MirroredEntry<Value> {
   readonly value: Value;
   readonly createRevision: number;
   readonly modRevision: number;
@@ -33,37 +33,37 @@ interface PrefixMirrorOptions<Value> {
 export class PrefixMirror<Value> {
   readonly #options: PrefixMirrorOptions<Value>;
   readonly #loop: Loop;
-  readonly #first = Promise.withResolvers<undefined>();
-  #entries = new Map<string, Mirrored<Value>>();
+  readonly #firstList = Promise.withResolvers<undefined>();
+  #entries = new Map<string, MirroredEntry<Value>>();
   #listed = false;
 
   constructor(options: PrefixMirrorOptions<Value>) {
     this.#options = options;
-    this.#loop = new Loop({ round: (signal) => this.#follow(signal), onError: options.onError });
+    this.#loop = new Loop({ round: (signal) => this.#listAndWatch(signal), onError: options.onError });
   }
 
   /** The values, keyed without the prefix. */
-  get values(): ReadonlyMap<string, Mirrored<Value>> {
+  get values(): ReadonlyMap<string, MirroredEntry<Value>> {
     return this.#entries;
   }
 
   /** Resolves after the initial list. */
   get ready(): Promise<void> {
-    return this.#first.promise;
+    return this.#firstList.promise;
   }
 
   async close(): Promise<void> {
-    this.#first.resolve(undefined);
+    this.#firstList.resolve(undefined);
     await this.#loop.close();
   }
 
   /** Lists, then watches until the watch ends. */
-  async #follow(signal: AbortSignal): Promise<number> {
+  async #listAndWatch(signal: AbortSignal): Promise<number> {
     const { store, prefix } = this.#options;
     // A stale read is enough, because the watch delivers the missing changes.
     const { entries, revision } = await store.range({ prefix, consistency: "stale" });
     this.#replace(entries);
-    this.#first.resolve(undefined);
+    this.#firstList.resolve(undefined);
     try {
       for await (const { events } of store.watch({ prefix, fromRevision: revision + 1, signal })) {
         for (const event of events) {
@@ -80,24 +80,24 @@ export class PrefixMirror<Value> {
 
   #replace(entries: readonly Entry[]): void {
     const present = new Set(entries.map(({ key }) => key));
-    for (const rest of [...this.#entries.keys()]) {
-      if (!present.has(this.#options.prefix + rest)) this.#set(this.#options.prefix + rest, undefined);
+    for (const suffix of [...this.#entries.keys()]) {
+      if (!present.has(this.#options.prefix + suffix)) this.#set(this.#options.prefix + suffix, undefined);
     }
     for (const entry of entries) this.#set(entry.key, entry);
     this.#listed = true;
   }
 
   #set(key: string, entry: Entry | undefined): void {
-    const rest = key.slice(this.#options.prefix.length);
-    const before = this.#entries.get(rest);
+    const suffix = key.slice(this.#options.prefix.length);
+    const before = this.#entries.get(suffix);
     const value = entry === undefined ? undefined : this.#options.parse(entry.value);
     const after =
       entry === undefined || value === undefined
         ? undefined
         : { value, createRevision: entry.createRevision, modRevision: entry.modRevision };
     if (before?.modRevision === after?.modRevision) return;
-    if (after === undefined) this.#entries.delete(rest);
-    else this.#entries.set(rest, after);
-    if (this.#listed) this.#options.onChange?.({ key: rest, before, after });
+    if (after === undefined) this.#entries.delete(suffix);
+    else this.#entries.set(suffix, after);
+    if (this.#listed) this.#options.onChange?.({ key: suffix, before, after });
   }
 }

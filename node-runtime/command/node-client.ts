@@ -2,7 +2,7 @@
 import type { NodeConfig } from "@quorumkit/schema";
 import type { z } from "zod";
 import { checkConfig } from "../config/load.ts";
-import { detailOf, NodeAsker, type Question } from "../cluster/ask.ts";
+import { getErrorDetail, NodeApiClient, type NodeApiRequest } from "../cluster/ask.ts";
 import { CommandError, exitCode, type Output, problemLines } from "./output.ts";
 
 export interface NodeAnswer {
@@ -10,7 +10,7 @@ export interface NodeAnswer {
   readonly body: Record<string, unknown>;
 }
 
-export interface NodeRequest extends Question {
+export interface NodeRequest extends NodeApiRequest {
   /** Origin to query instead of the node itself, for example a Service in front of several nodes. */
   readonly origin?: string | undefined;
 }
@@ -26,7 +26,7 @@ export async function configOfNode(files: readonly string[], output: Output): Pr
 
 /** @throws CommandError if the node does not respond */
 export async function askNode(config: NodeConfig, request: NodeRequest): Promise<NodeAnswer> {
-  const asker = await NodeAsker.ofNode(config);
+  const asker = await NodeApiClient.forNode(config);
   try {
     return await askSelf(asker, request);
   } finally {
@@ -35,9 +35,9 @@ export async function askNode(config: NodeConfig, request: NodeRequest): Promise
 }
 
 /** @throws CommandError if the node does not respond */
-export async function askSelf(asker: NodeAsker, { origin, ...question }: NodeRequest): Promise<NodeAnswer> {
+export async function askSelf(asker: NodeApiClient, { origin, ...question }: NodeRequest): Promise<NodeAnswer> {
   const url = origin ?? asker.self.url;
-  const outcome = await asker.ask({ url, self: true }, { timeoutMilliseconds: limitMilliseconds, ...question });
+  const outcome = await asker.request({ url, self: true }, { timeoutMilliseconds: limitMilliseconds, ...question });
   if (outcome.kind === "answer") return outcome;
   const hint = outcome.way === "nothing-listens" ? "; is the node running?" : "";
   throw new CommandError(`no node answers at ${url}: ${outcome.detail}${hint}`, exitCode.failure, { url });
@@ -47,7 +47,7 @@ export async function askSelf(asker: NodeAsker, { origin, ...question }: NodeReq
 export async function requireFromNode(config: NodeConfig, request: NodeRequest): Promise<Record<string, unknown>> {
   const answer = await askNode(config, request);
   if (answer.status === 200) return answer.body;
-  throw new CommandError(detailOf(answer), exitCode.failure, { problem: answer.body });
+  throw new CommandError(getErrorDetail(answer), exitCode.failure, { problem: answer.body });
 }
 
 /** Like `requireFromNode`, but validates the body against a schema. @throws CommandError */

@@ -3,13 +3,13 @@ import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { test } from "node:test";
 import { ConfigError } from "./problems.ts";
-import { testDirectory } from "../cluster/formation/testing/forming-node.ts";
+import { createTestDirectory } from "../cluster/formation/testing/forming-node.ts";
 import { readJoinToken } from "./credentials.ts";
 
 const token = "a-join-token-of-tests-0123456789abcdef";
 
 test("reads the join token from the config or from its file", async (t) => {
-  const file = join(await testDirectory(t), "token");
+  const file = join(await createTestDirectory(t), "token");
   await writeFile(file, `  ${token}\n`, { mode: 0o600 });
   assert.equal(await readJoinToken({ joinToken: token }), token);
   assert.equal(await readJoinToken({ joinTokenFile: file }), token);
@@ -17,7 +17,7 @@ test("reads the join token from the config or from its file", async (t) => {
 });
 
 test("rejects a file without a token, naming the file and the fix but not the content", async (t) => {
-  const file = join(await testDirectory(t), "token");
+  const file = join(await createTestDirectory(t), "token");
   for (const text of ["", "too-short", `${token} ${token}`, "x".repeat(513)]) {
     await writeFile(file, text);
     await assert.rejects(readJoinToken({ joinTokenFile: file }), (error) => {

@@ -53,7 +53,7 @@ export class FaultTolerance {
     this.#settings = faultToleranceSettings(config.current);
     const settings = (): FaultToleranceSettings => this.#settings;
     this.#checkpoint = new CheckpointFile(dataDirectory, now);
-    this.#tell = eventWriter(nodeId, (event) => cluster()?.note(event), now);
+    this.#tell = eventWriter(nodeId, (event) => cluster()?.enqueueEvent(event), now);
     this.#detection = this.#makeDetection({});
     this.#reports = new DetectionReports({ metrics, tell: this.#tell, log, view: () => this.#detection.view() });
     this.watches = new Watches(sources, settings, log);
@@ -138,12 +138,12 @@ export class FaultTolerance {
   #makeDetection(baselines: ConstructorParameters<typeof Detection>[0]["baselines"] & object): Detection {
     const { nodeId, load, loop, store, dataDirectory, now, engine, config, p2p } = this.#sources;
     const elapsed = (): number => performance.now();
-    const rollCall = () => engine()?.cluster?.latestCall;
+    const rollCall = () => engine()?.cluster?.latestPoll;
     return new Detection({
       signals: {
         ...{ nodeId, load, loop, store, dataDirectory, now, elapsed, rollCall },
         enginePid: () => engine()?.pid(),
-        renewals: () => engine()?.care?.renewals ?? 0,
+        renewals: () => engine()?.care?.plannedRestarts ?? 0,
         quotaBytes: () => (engine()?.care === undefined ? null : quotaOf(config.current)),
       },
       suspicion: {
@@ -181,11 +181,11 @@ export class FaultTolerance {
       actions: new RemediationActions(this.#sources),
       settings: () => this.#settings,
       elapsed: () => performance.now(),
-      rollCall: () => cluster()?.rollCall() ?? Promise.reject(new Error("the node has not joined its cluster yet")),
+      rollCall: () => cluster()?.pollMembers() ?? Promise.reject(new Error("the node has not joined its cluster yet")),
       budgetStore: () => {
         // If the node's own etcd is unresponsive, the budget is acquired through the other members.
         const care = engine()?.care;
-        if (care?.look().state === "silent") return care.elsewhere();
+        if (care?.probe().state === "silent") return care.openRemoteBudgetStore();
         const opened = store();
         return opened === undefined ? undefined : { store: opened, close: () => undefined };
       },
@@ -275,7 +275,7 @@ export class FaultTolerance {
   }
 
   #stability(): StabilityFacts {
-    const failures = this.#sources.engine()?.cluster?.figures().nodeFailures ?? 0;
+    const failures = this.#sources.engine()?.cluster?.stats().nodeFailures ?? 0;
     const facts = {
       lowestScore: this.healing.takeLowest(),
       healingThreshold: this.#settings.healing.threshold,

@@ -4,7 +4,7 @@
  */
 import type { Logger } from "pino";
 import type { Cluster } from "../cluster/cluster.ts";
-import type { EngineCare } from "../cluster/engine-care.ts";
+import type { EtcdMaintenance } from "../cluster/engine-care.ts";
 import type { EtcdCluster } from "../cluster/etcd-cluster.ts";
 import type { ClusterEvent } from "../cluster/events/event.ts";
 import type { EventLoopMonitor } from "../common/event-loop.ts";
@@ -84,7 +84,7 @@ export type NoteEvent = (event: ClusterEvent) => void;
 /** The storage engine. */
 interface Engine {
   readonly cluster?: EtcdCluster;
-  readonly care?: EngineCare | undefined;
+  readonly care?: EtcdMaintenance | undefined;
   readonly pid: () => number | undefined;
 }
 

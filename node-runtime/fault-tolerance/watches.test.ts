@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { RollCall } from "../cluster/membership/roll-call.ts";
+import type { MemberStatusPoll } from "../cluster/membership/roll-call.ts";
 import { countCopies, wantedCopies } from "./watches.ts";
 
-function call(...voters: readonly boolean[]): Pick<RollCall, "reports"> {
+function call(...voters: readonly boolean[]): Pick<MemberStatusPoll, "reports"> {
   const reports = voters.map((healthy) => ({ member: { learner: false }, healthy }));
-  return { reports: [...reports, { member: { learner: true }, healthy: true }] } as unknown as RollCall;
+  return { reports: [...reports, { member: { learner: true }, healthy: true }] } as unknown as MemberStatusPoll;
 }
 
 const settings = { replicationFactor: 3, defaultFactor: 2, maxFactor: 5 };

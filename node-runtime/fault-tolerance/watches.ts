@@ -1,6 +1,6 @@
 /** Periodic checks that only report: copies of the state, desired gateways, and performance. */
 import type { Logger } from "pino";
-import type { RollCall } from "../cluster/membership/roll-call.ts";
+import type { MemberStatusPoll } from "../cluster/membership/roll-call.ts";
 import type { HealingResult } from "./reconciler/types.ts";
 import { PerformanceTracker } from "./performance.ts";
 import type { FaultToleranceSettings } from "./settings.ts";
@@ -45,7 +45,7 @@ export function wantedCopies({ replicationFactor, defaultFactor, maxFactor }: Re
  * copy
  */
 export function countCopies(
-  call: Pick<RollCall, "reports"> | undefined,
+  call: Pick<MemberStatusPoll, "reports"> | undefined,
   settings: RedundancySettings,
 ): readonly Component[] {
   const wanted = wantedCopies(settings);
@@ -89,7 +89,7 @@ export class Watches {
   async countCopies(): Promise<void> {
     const { cluster, engine } = this.#sources;
     const { redundancy, replicationFactor } = this.#settings();
-    const call = engine()?.cluster === undefined ? undefined : await cluster()?.rollCall();
+    const call = engine()?.cluster === undefined ? undefined : await cluster()?.pollMembers();
     const before = new Map(this.#redundancy.map(({ component, copies, wanted }) => [component, copies - wanted]));
     this.#redundancy = countCopies(call, { replicationFactor, ...redundancy });
     for (const { component, copies, wanted, detail } of this.#redundancy) {
@@ -107,7 +107,7 @@ export class Watches {
   /** Updates the desired number of gateways from the load of all reachable nodes. */
   countGateways(): void {
     const { load, p2p, engine } = this.#sources;
-    const figures = engine()?.cluster?.figures();
+    const figures = engine()?.cluster?.stats();
     const own = load.samples().at(-1)?.cpuShare ?? 0;
     const others = [...p2p.peersLoad().values()].map(({ cpu }) => cpu);
     const members = figures === undefined ? 1 : figures.members.voter + figures.members.learner;

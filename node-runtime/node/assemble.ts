@@ -8,13 +8,13 @@ import { NodeState } from "../api/node-state.ts";
 import { registerBackupGauges } from "../backup/gauges.ts";
 import type { DrillResult } from "../backup/latest.ts";
 import { BackupService } from "../backup/service.ts";
-import type { Breakers } from "../cluster/breakers.ts";
+import type { PeerCircuitBreakers } from "../cluster/breakers.ts";
 import { type Cluster, ClusterHandle } from "../cluster/cluster.ts";
 import { Formation } from "../cluster/formation/formation.ts";
 import type { MembershipPort } from "../cluster/formation/routes.ts";
-import { NodeKeys } from "../cluster/hand-over/hand-over.ts";
-import { apiBreakers, openPeerClient, type PeerClient } from "../cluster/peer-auth/peer-client.ts";
-import { PeerGate } from "../cluster/peer-auth/peer-gate.ts";
+import { NodeCredentials } from "../cluster/hand-over/hand-over.ts";
+import { createApiCircuitBreakers, openPeerClient, type PeerClient } from "../cluster/peer-auth/peer-client.ts";
+import { PeerAuthenticator } from "../cluster/peer-auth/peer-gate.ts";
 import { readPeerTls } from "../cluster/peer-auth/peer-tls.ts";
 import { PeerSigner } from "../cluster/peer-auth/signer.ts";
 import { EventLoopMonitor } from "../common/event-loop.ts";
@@ -92,7 +92,7 @@ export interface NodeParts {
   /** Opens the client for calls to peers. Resolves to undefined if the node has no join token. */
   openPeerClient: () => Promise<PeerClient | undefined>;
   /** Circuit breakers for non-critical requests to peers. */
-  breakers: Breakers;
+  breakers: PeerCircuitBreakers;
   healing: HealingMeter;
   /** Detects the same conditions as `recover`. */
   recovery: RecoveryWatch;
@@ -129,19 +129,19 @@ export async function assemble(loaded: LoadedConfig, options: StartOptions): Pro
   const watches = metrics.gauge(nodeMetrics.watches);
 
   const signer = token === undefined ? undefined : new PeerSigner({ nodeId, cluster: config.cluster.name, token, now });
-  const keys = await NodeKeys.open(live, signer);
+  const keys = await NodeCredentials.open(live, signer);
   const guard = guardOf(live, keys.adminToken, log, now);
   const certificates = new CertificateSet(log, now);
   const openPeers = () => openPeerClient(signer, live, certificates, log);
-  const breakers = apiBreakers(live);
+  const breakers = createApiCircuitBreakers(live);
   const formation = new Formation();
 
   const cluster = engineOfNode(config) === "etcd" ? new ClusterHandle() : undefined;
-  const clockLead = (): number => cluster?.current?.clockLead() ?? 0;
+  const clockLead = (): number => cluster?.current?.clockOffset() ?? 0;
   const quotas = new Quotas(store, now);
   // A single node is always the leader.
   const leads = (): boolean =>
-    parts.engine !== undefined && (parts.engine.cluster?.standing().role ?? "leader") === "leader";
+    parts.engine !== undefined && (parts.engine.cluster?.raftStatus().role ?? "leader") === "leader";
   const term = (): number => parts.engine?.term() ?? 0;
   const regions =
     config.multiRegion?.mode === "standby"
@@ -224,7 +224,7 @@ export async function assemble(loaded: LoadedConfig, options: StartOptions): Pro
     term,
     cluster,
     formation: {
-      ...{ formation, gate: new PeerGate(signer, now), version, now },
+      ...{ formation, gate: new PeerAuthenticator(signer, now), version, now },
       config: () => live.current,
       membership: () => parts.membership,
     },

@@ -2,8 +2,8 @@
 import { statfs } from "node:fs/promises";
 import { engineOfNode, nodeMetrics } from "@quorumkit/schema";
 import { evaluateReadiness } from "../api/judgement.ts";
-import type { ClusterFigures } from "../cluster/cluster.ts";
-import { loneFigures, registerClusterGauges } from "../cluster/figures.ts";
+import type { ClusterStats } from "../cluster/cluster.ts";
+import { computeSingleNodeStats, registerClusterGauges } from "../cluster/figures.ts";
 import { type DefinitionOf, type GaugeOf, type LabelOf, type Metrics, onceAScrape } from "../metrics/metrics.ts";
 import { registerMemoryGauges } from "../metrics/memory.ts";
 import type { StoreStatus } from "../store/store.ts";
@@ -21,11 +21,11 @@ export function registerNodeGauges(node: NodeParts): void {
     const { ready } = await evaluateReadiness({ ...deps, store: { opened: store.opened, status } });
     gauge.set({ node_id: nodeId }, ready ? 1 : 0);
   });
-  const figures = (): ClusterFigures | undefined =>
+  const figures = (): ClusterStats | undefined =>
     cluster === undefined
-      ? loneFigures({ leads: node.engine !== undefined, term: deps.term() })
-      : cluster.current?.figures();
-  registerClusterGauges(metrics, { nodeId, figures });
+      ? computeSingleNodeStats({ leads: node.engine !== undefined, term: deps.term() })
+      : cluster.current?.stats();
+  registerClusterGauges(metrics, { nodeId, stats: figures });
   metrics.gauge(nodeMetrics.configGeneration, (gauge) => {
     gauge.set(config.generation);
   });

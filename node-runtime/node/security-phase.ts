@@ -1,6 +1,6 @@
 /** The phase that opens the certificates and the audit log before anything listens. */
 import { engineOfNode, type NodeConfig } from "@quorumkit/schema";
-import { readOwnData } from "../cluster/formation/records.ts";
+import { readLocalData } from "../cluster/formation/records.ts";
 import { PeerCertificates } from "../cluster/hand-over/peer-certificates.ts";
 import { otherMembers } from "../etcd/plan.ts";
 import type { CertificatePaths } from "../tls/material.ts";
@@ -24,7 +24,7 @@ export function securityPhase({ deps }: NodeParts): StartPhase {
     const { consensus, storage, node } = config.current;
     if (use !== "p2p" || consensus.mode !== "managed" || paths.caFile === undefined) return paths;
     // A gateway has no data that shows membership. Unreadable data is rejected later, during discovery.
-    const isMember = await readOwnData(storage).then(
+    const isMember = await readLocalData(storage).then(
       ({ kind }) => kind === "member" || node.role === "gateway",
       () => true,
     );

@@ -3,7 +3,7 @@ import type { TestContext } from "node:test";
 import { parseDuration } from "@quorumkit/schema";
 import fastify from "fastify";
 import { serializerCompiler, validatorCompiler } from "fastify-type-provider-zod";
-import { admitSignedRequests, PeerGate } from "../../node-runtime/cluster/peer-auth/peer-gate.ts";
+import { allowSignedRequests, PeerAuthenticator } from "../../node-runtime/cluster/peer-auth/peer-gate.ts";
 import { PeerSigner } from "../../node-runtime/cluster/peer-auth/signer.ts";
 import { Metrics } from "../../node-runtime/metrics/metrics.ts";
 import { recordingLog, temporaryDirectory, testConfig } from "../../node-runtime/node/testing/in-process-node.ts";
@@ -55,9 +55,9 @@ export async function startModelNode(
     const app = fastify();
     app.setValidatorCompiler(validatorCompiler);
     app.setSerializerCompiler(serializerCompiler);
-    const gate = new PeerGate(signer, Date.now);
+    const gate = new PeerAuthenticator(signer, Date.now);
     app.addHook("onRoute", (route) => {
-      if (route.config?.peers === true) admitSignedRequests(route, gate);
+      if (route.config?.peers === true) allowSignedRequests(route, gate);
     });
     let url = "";
     const client = new BackendClient({

@@ -5,7 +5,7 @@
 import assert from "node:assert/strict";
 import { monitorEventLoopDelay } from "node:perf_hooks";
 import { parseSize } from "@quorumkit/schema";
-import type { RollCall } from "../../node-runtime/cluster/membership/roll-call.ts";
+import type { MemberStatusPoll } from "../../node-runtime/cluster/membership/roll-call.ts";
 import { loadConfig } from "../../node-runtime/config/load.ts";
 import { SignalReader, type TimedSample } from "../../node-runtime/fault-tolerance/detection/signals.ts";
 import { assemble } from "../../node-runtime/node/assemble.ts";
@@ -48,7 +48,7 @@ deps.load.stop();
 const histogram = monitorEventLoopDelay({ resolution });
 histogram.enable();
 let delay: LoopDelay = { meanMilliseconds: 0, maximumMilliseconds: 0 };
-let rollCall: RollCall | undefined;
+let rollCall: MemberStatusPoll | undefined;
 const reader = new SignalReader({
   nodeId: config.current.node.id,
   load: deps.load,
@@ -75,13 +75,13 @@ async function sample(): Promise<void> {
   const told: Told = {
     sample: await reader.read(60 * second),
     enginePid: engine?.pid() ?? null,
-    leads: engine?.cluster === undefined || engine.cluster.standing().role === "leader",
+    leads: engine?.cluster === undefined || engine.cluster.raftStatus().role === "leader",
   };
   tell(told);
 }
 
 setInterval(() => {
-  engine?.cluster?.rollCall().then(
+  engine?.cluster?.pollMembers().then(
     (call) => {
       rollCall = call;
     },

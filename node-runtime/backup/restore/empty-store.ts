@@ -5,7 +5,7 @@
 import { rm } from "node:fs/promises";
 import { join } from "node:path";
 import type { NodeConfig } from "@quorumkit/schema";
-import { writeDurably } from "../../cluster/durable-file.ts";
+import { writeJsonDurably } from "../../cluster/durable-file.ts";
 import { isEventKey } from "../../cluster/keys.ts";
 import type { Store } from "../../store/store.ts";
 import { readBackupStatus } from "../latest.ts";
@@ -26,7 +26,7 @@ export async function markIfEmpty(config: NodeConfig, store: Pick<Store, "get" |
   if (!config.backup.enabled || (await readBackupStatus(store)).conflict === null) return;
   const { entries, more } = await store.range({ prefix: "", keysOnly: true, limit: maxKeys, consistency: "stale" });
   if (more || entries.some(({ key, lease }) => lease === null && !isExcluded(key) && !isEventKey(key))) return;
-  await writeDurably(markerPath(config), { at: new Date().toISOString() });
+  await writeJsonDurably(markerPath(config), { at: new Date().toISOString() });
 }
 
 export async function willDiscard(config: NodeConfig): Promise<boolean> {

@@ -5,8 +5,8 @@ import { join } from "node:path";
 import { DatabaseSync } from "node:sqlite";
 import type { NodeConfig } from "@quorumkit/schema";
 import { z } from "zod";
-import { askPeers } from "../../cluster/formation/ask-peers.ts";
-import { isManagedMember, viewOf } from "../../cluster/formation/view.ts";
+import { queryPeers } from "../../cluster/formation/ask-peers.ts";
+import { isManagedMember, getFormationView } from "../../cluster/formation/view.ts";
 import { PeerClient } from "../../cluster/peer-auth/peer-client.ts";
 import { readPeerTls } from "../../cluster/peer-auth/peer-tls.ts";
 import { PeerSigner } from "../../cluster/peer-auth/signer.ts";
@@ -71,7 +71,9 @@ export async function requirePeersStopped(config: NodeConfig, joinToken: string 
   const signer = new PeerSigner({ nodeId: config.node.id, cluster: config.cluster.name, token: joinToken });
   const client = new PeerClient(signer, await readPeerTls(config));
   try {
-    const responses = await askPeers(client, viewOf(config), { timeoutMilliseconds: peerTimeoutMilliseconds });
+    const responses = await queryPeers(client, getFormationView(config), {
+      timeoutMilliseconds: peerTimeoutMilliseconds,
+    });
     const running = responses.filter(({ outcome }) => outcome.kind === "answered" && outcome.report.state === "member");
     if (running.length === 0) return;
     const [names, verb] = [running.map(({ id }) => id).join(", "), running.length === 1 ? "runs" : "run"];

@@ -9,7 +9,7 @@ import { dirname, join } from "node:path";
 import type { NodeConfig } from "@quorumkit/schema";
 import { z } from "zod";
 import { ForeignDataError } from "../../cluster/claim.ts";
-import { writeDurably } from "../../cluster/durable-file.ts";
+import { writeJsonDurably } from "../../cluster/durable-file.ts";
 import {
   type DataPaths,
   getDataPaths,
@@ -48,7 +48,7 @@ export async function switchData(dataDirectory: string, journal: SwitchJournal):
 /** Only records the moves. The node performs them at its next start, so it may still be running now. */
 export async function scheduleSwitch(dataDirectory: string, journal: SwitchJournal): Promise<void> {
   for (const { to } of journal.moves) await mkdir(dirname(to), { recursive: true, mode: 0o700 });
-  await writeDurably(journalPath(dataDirectory), journal);
+  await writeJsonDurably(journalPath(dataDirectory), journal);
 }
 
 /**

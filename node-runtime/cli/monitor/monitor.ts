@@ -8,7 +8,7 @@ import type { NodeConfig } from "@quorumkit/schema";
 import { checkConfig } from "../../config/load.ts";
 import { diagnose, type Memory, noMemory } from "../../fault-tolerance/reconciler/diagnosis/diagnosis.ts";
 import { answering, ledNode } from "../../fault-tolerance/reconciler/state/cluster-facts.ts";
-import { NodeAsker } from "../../cluster/ask.ts";
+import { NodeApiClient } from "../../cluster/ask.ts";
 import { CommandError, exitCode, type Output } from "../../command/output.ts";
 import { type Observation, Observer } from "./observe.ts";
 import { Screen } from "./screen.ts";
@@ -51,7 +51,7 @@ export async function monitorCommand(options: MonitorOptions, output: Output): P
 }
 
 interface MonitorRun {
-  asker: NodeAsker;
+  asker: NodeApiClient;
   config: NodeConfig | undefined;
   options: MonitorOptions;
   output: Output;
@@ -86,17 +86,19 @@ async function run({ asker, config, options, output, history, screen, signal }: 
   }
 }
 
-async function createClient(options: MonitorOptions): Promise<{ asker: NodeAsker; config: NodeConfig | undefined }> {
+async function createClient(
+  options: MonitorOptions,
+): Promise<{ asker: NodeApiClient; config: NodeConfig | undefined }> {
   const addresses = (options.nodes ?? []).flatMap((text) => text.split(",")).filter(Boolean);
   if ((options.config === undefined) === (addresses.length === 0)) {
     throw new CommandError("monitor: give either --config <file> or --nodes <host:port> …", exitCode.usage);
   }
   if (options.config === undefined) {
     for (const address of addresses) requireAddress(address);
-    return { asker: NodeAsker.ofAddresses(addresses, process.env["QUORUMKIT_ADMIN_TOKEN"]), config: undefined };
+    return { asker: NodeApiClient.forAddresses(addresses, process.env["QUORUMKIT_ADMIN_TOKEN"]), config: undefined };
   }
   const { config } = await checkConfig({ file: options.config, environment: process.env });
-  return { asker: await NodeAsker.ofConfig(config), config };
+  return { asker: await NodeApiClient.forCluster(config), config };
 }
 
 function requireAddress(address: string): void {

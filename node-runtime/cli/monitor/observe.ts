@@ -3,7 +3,7 @@ import type { NodeConfig } from "@quorumkit/schema";
 import { z } from "zod";
 import type { Finding } from "../../fault-tolerance/reconciler/diagnosis/diagnosis.ts";
 import { answering, type ClusterFacts } from "../../fault-tolerance/reconciler/state/cluster-facts.ts";
-import type { NodeAsker } from "../../cluster/ask.ts";
+import type { NodeApiClient } from "../../cluster/ask.ts";
 import { askFor, lookAtCluster } from "../../fault-tolerance/reconciler/state/gather.ts";
 import type { Symptom } from "../../fault-tolerance/reconciler/diagnosis/conditions.ts";
 
@@ -63,7 +63,7 @@ const backupsResponse = z.object({
 });
 
 export class Observer {
-  readonly #asker: NodeAsker;
+  readonly #asker: NodeApiClient;
   readonly #config: NodeConfig | undefined;
   readonly #files: readonly string[];
   readonly #checksums = new Map<string, NodeLoad["checksum"]>();
@@ -72,7 +72,7 @@ export class Observer {
   #events: readonly EventLine[] = [];
   #backups: BackupLine | null = null;
 
-  constructor(asker: NodeAsker, config: NodeConfig | undefined, files: readonly string[]) {
+  constructor(asker: NodeApiClient, config: NodeConfig | undefined, files: readonly string[]) {
     this.#asker = asker;
     this.#config = config;
     this.#files = files;

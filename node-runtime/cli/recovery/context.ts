@@ -6,7 +6,7 @@ import { ConstantBackoff, handleWhenResult, retry } from "cockatiel";
 import { checkConfig } from "../../config/load.ts";
 import type { LocalNode } from "../../fault-tolerance/reconciler/actions/local-node.ts";
 import type { ClusterFacts } from "../../fault-tolerance/reconciler/state/cluster-facts.ts";
-import { NodeAsker } from "../../cluster/ask.ts";
+import { NodeApiClient } from "../../cluster/ask.ts";
 import { lookAtCluster } from "../../fault-tolerance/reconciler/state/gather.ts";
 import { CommandError, exitCode, type Output } from "../../command/output.ts";
 
@@ -22,7 +22,7 @@ export async function withLocalNode<Value>(
   work: (node: LocalNode) => Promise<Value>,
 ): Promise<Value> {
   const { config } = await checkConfig({ file: files, environment: process.env });
-  const asker = await NodeAsker.ofConfig(config);
+  const asker = await NodeApiClient.forCluster(config);
   const report = (text: string): void => {
     output.err(text);
   };

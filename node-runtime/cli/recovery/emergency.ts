@@ -1,6 +1,6 @@
 /** The local host's part of the emergency procedures `recover restart`, `split-brain` and `force-single`. */
 import type { NodeConfig } from "@quorumkit/schema";
-import { majorityOf } from "../../cluster/membership/quorum.ts";
+import { quorumSize } from "../../cluster/membership/quorum.ts";
 import { forceSingle } from "../../fault-tolerance/reconciler/actions/force-single.ts";
 import {
   type LocalNode,
@@ -50,7 +50,7 @@ export async function restartCommand(options: RestartOptions, output: Output): P
     const description = [
       `${parts} ${id} on this host; its data stays as it is.`,
       `An emergency restart of the whole cluster: --stop on every host, then --start on every host: ${order.join(", ")}.`,
-      `Nothing is decided before ${majorityOf(order.length)} of ${order.length} run; each waits for the others until then.`,
+      `Nothing is decided before ${quorumSize(order.length)} of ${order.length} run; each waits for the others until then.`,
     ].join("\n");
     await confirm(description, options, output);
     let stopped: string | null = null;

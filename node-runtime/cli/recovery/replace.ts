@@ -1,5 +1,5 @@
 /** `recover corrupted` and `recover replace`: make a member rejoin without its data. */
-import { majorityOf } from "../../cluster/membership/quorum.ts";
+import { quorumSize } from "../../cluster/membership/quorum.ts";
 import { removeNode } from "../../fault-tolerance/reconciler/actions/cluster-calls.ts";
 import { replaceLocalData, type LocalNode } from "../../fault-tolerance/reconciler/actions/local-node.ts";
 import { diagnose, noMemory } from "../../fault-tolerance/reconciler/diagnosis/diagnosis.ts";
@@ -118,7 +118,7 @@ function evaluateRemainingVoters(nodeId: string, facts: ClusterFacts) {
   const { healthy, unhealthy } = getRemainingVoters(facts, nodeId);
   const others = [...healthy, ...unhealthy];
   const voters = others.length + 1;
-  const needed = majorityOf(voters);
+  const needed = quorumSize(voters);
   const suffice = (count: number) => count >= needed || (count === others.length && count > 0);
   // A running node may be ready soon: it has just started or is too busy to respond in time.
   const running = facts.nodes.filter(

@@ -1,14 +1,20 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
-import { causeOf, nothingSeen, observe, type LeadershipIntent, type SeenElection } from "./elections.ts";
+import {
+  determineElectionCause,
+  initialLeaderState,
+  observeLeader,
+  type LeadershipIntent,
+  type ObservedElection,
+} from "./elections.ts";
 
 /** Feeds the views to the observer and returns the elections. */
-function watch(views: ({ leaderId: string | null; term: number } | undefined)[]): SeenElection[] {
-  let seen = nothingSeen;
-  const elections: SeenElection[] = [];
+function observeAll(views: ({ leaderId: string | null; term: number } | undefined)[]): ObservedElection[] {
+  let seen = initialLeaderState;
+  const elections: ObservedElection[] = [];
   for (const [index, view] of views.entries()) {
-    const step = observe(seen, view, index * 100);
+    const step = observeLeader(seen, view, index * 100);
     seen = step.seen;
     if (step.election !== undefined) elections.push(step.election);
   }
@@ -16,7 +22,7 @@ function watch(views: ({ leaderId: string | null; term: number } | undefined)[])
 }
 
 test("reports an election once, with the previous leader and the leaderless time", () => {
-  const elections = watch([
+  const elections = observeAll([
     { leaderId: "1", term: 2 },
     { leaderId: "1", term: 2 },
     { leaderId: null, term: 2 },
@@ -41,7 +47,7 @@ test("reports an election once, with the previous leader and the leaderless time
 });
 
 test("waits for the term of a leader that is reported early, and counts the wait as leaderless time", () => {
-  const elections = watch([
+  const elections = observeAll([
     { leaderId: "1", term: 2 },
     { leaderId: null, term: 2 },
     { leaderId: "2", term: 2 },
@@ -62,7 +68,7 @@ test("reports no election if a partitioned member returns to the same leader", (
     { leaderId: null, term: 2 },
     { leaderId: "1", term: 2 },
   ];
-  assert.equal(watch(views).length, 1);
+  assert.equal(observeAll(views).length, 1);
 });
 
 test("the terms of observed elections only increase, for any sequence of views", () => {
@@ -72,7 +78,7 @@ test("the terms of observed elections only increase, for any sequence of views",
   );
   fc.assert(
     fc.property(fc.array(view), (views) => {
-      const terms = watch(views).map(({ term }) => term);
+      const terms = observeAll(views).map(({ term }) => term);
       assert.deepEqual(
         terms,
         [...new Set(terms)].sort((left, right) => left - right),
@@ -84,12 +90,16 @@ test("the terms of observed elections only increase, for any sequence of views",
 test("takes the cause from the intent, and otherwise infers it", () => {
   const election = { term: 5, leaderId: "2", previousId: "1", at: 100_000, tookMilliseconds: null, first: false };
   const intent: LeadershipIntent = { kind: "transfer", requestedBy: "node-3", term: 4, at: 99_000 };
-  assert.equal(causeOf(election, intent, true), "transfer");
-  assert.equal(causeOf(election, { ...intent, kind: "leader-stopped" }, false), "leader-stopped");
-  assert.equal(causeOf(election, { ...intent, term: 5 }, true), "leader-lost", "asked for after the election");
-  assert.equal(causeOf(election, { ...intent, at: 0 }, true), "leader-lost", "asked for long before");
-  assert.equal(causeOf(election, undefined, true), "leader-lost");
-  assert.equal(causeOf({ ...election, previousId: "2" }, undefined, true), "unknown");
-  assert.equal(causeOf({ ...election, previousId: null, first: true }, undefined, true), "start");
-  assert.equal(causeOf({ ...election, previousId: null, first: true }, undefined, false), "unknown");
+  assert.equal(determineElectionCause(election, intent, true), "transfer");
+  assert.equal(determineElectionCause(election, { ...intent, kind: "leader-stopped" }, false), "leader-stopped");
+  assert.equal(
+    determineElectionCause(election, { ...intent, term: 5 }, true),
+    "leader-lost",
+    "asked for after the election",
+  );
+  assert.equal(determineElectionCause(election, { ...intent, at: 0 }, true), "leader-lost", "asked for long before");
+  assert.equal(determineElectionCause(election, undefined, true), "leader-lost");
+  assert.equal(determineElectionCause({ ...election, previousId: "2" }, undefined, true), "unknown");
+  assert.equal(determineElectionCause({ ...election, previousId: null, first: true }, undefined, true), "start");
+  assert.equal(determineElectionCause({ ...election, previousId: null, first: true }, undefined, false), "unknown");
 });

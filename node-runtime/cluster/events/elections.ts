@@ -3,12 +3,12 @@ import { z } from "zod";
 import type { MemberMonitor, MemberView } from "../../store/etcd/monitor.ts";
 import type { Store } from "../../store/store.ts";
 import { leadershipIntentKey } from "../keys.ts";
-import { readRecord } from "../presence/records.ts";
-import type { Chronicle, EventLog, PendingEvent } from "./event-log.ts";
+import { parseRecord } from "../presence/records.ts";
+import type { EventRecorder, EventLog, PendingEvent } from "./event-log.ts";
 import type { ElectionCause } from "./event.ts";
 
 /** The outcome of the latest observed election. */
-interface Leadership {
+interface LeaderState {
   /** The last known leader. It is retained while there is no leader. */
   readonly leaderId: string | null;
   readonly term: number;
@@ -17,7 +17,7 @@ interface Leadership {
 }
 
 /** An election whose outcome this node observed. */
-export interface SeenElection {
+export interface ObservedElection {
   readonly term: number;
   readonly leaderId: string;
   readonly previousId: string | null;
@@ -27,18 +27,18 @@ export interface SeenElection {
   readonly first: boolean;
 }
 
-export const nothingSeen: Leadership = { leaderId: null, term: 0, lostAt: null };
+export const initialLeaderState: LeaderState = { leaderId: null, term: 0, lostAt: null };
 
 /** @param now milliseconds since the epoch */
-export function observe(
-  seen: Leadership,
+export function observeLeader(
+  seen: LeaderState,
   view: Pick<MemberView, "leaderId" | "term"> | undefined,
   now: number,
-): { seen: Leadership; election?: SeenElection } {
+): { seen: LeaderState; election?: ObservedElection } {
   // An unresponsive member provides no information about the leader.
   if (view === undefined) return { seen };
   if (view.leaderId === null) return { seen: { ...seen, lostAt: seen.lostAt ?? now } };
-  const after: Leadership = { leaderId: view.leaderId, term: view.term, lostAt: null };
+  const after: LeaderState = { leaderId: view.leaderId, term: view.term, lostAt: null };
   if (view.term <= seen.term) {
     // etcd reports a new leader slightly before its term. The term arrives with the next view.
     return { seen: view.leaderId === seen.leaderId ? { ...seen, lostAt: null } : seen };
@@ -66,20 +66,24 @@ export interface LeadershipIntent {
 }
 
 /** An older intent is not considered the cause of an election. */
-const intentLifeMilliseconds = 30_000;
+const intentTtlMilliseconds = 30_000;
 
-function intentBehind(
-  election: Pick<SeenElection, "term" | "at">,
+function findMatchingIntent(
+  election: Pick<ObservedElection, "term" | "at">,
   intent: LeadershipIntent | undefined,
 ): LeadershipIntent | undefined {
   if (intent === undefined || intent.term >= election.term) return undefined;
-  return Math.abs(election.at - intent.at) <= intentLifeMilliseconds ? intent : undefined;
+  return Math.abs(election.at - intent.at) <= intentTtlMilliseconds ? intent : undefined;
 }
 
 /** @param won whether the evaluating node is the new leader */
-export function causeOf(election: SeenElection, intent: LeadershipIntent | undefined, won: boolean): ElectionCause {
-  const behind = intentBehind(election, intent);
-  if (behind !== undefined) return behind.kind;
+export function determineElectionCause(
+  election: ObservedElection,
+  intent: LeadershipIntent | undefined,
+  won: boolean,
+): ElectionCause {
+  const matchingIntent = findMatchingIntent(election, intent);
+  if (matchingIntent !== undefined) return matchingIntent.kind;
   // A node that becomes leader right after starting found no existing leader.
   if (election.first) return won ? "start" : "unknown";
   return election.previousId === election.leaderId ? "unknown" : "leader-lost";
@@ -88,11 +92,11 @@ export function causeOf(election: SeenElection, intent: LeadershipIntent | undef
 interface ElectionRecorderOptions {
   monitor: Pick<MemberMonitor, "current" | "look" | "subscribe">;
   store: Pick<Store, "get">;
-  chronicle: Pick<Chronicle, "note">;
+  chronicle: Pick<EventRecorder, "enqueue">;
   events: Pick<EventLog, "list">;
   nodeId: string;
   /** Returns a member's node id. Fetches the member list if the member is unknown. */
-  nodeOf: (memberId: string) => Promise<string>;
+  getNodeId: (memberId: string) => Promise<string>;
   /** Whether the view comes from this node's own member. A gateway only observes. */
   ownMember: boolean;
   now: () => number;
@@ -105,7 +109,7 @@ const intentRecord = z.object({
   at: z.int(),
 });
 
-export function intentText({ kind, requestedBy, term, at }: LeadershipIntent): string {
+export function serializeIntent({ kind, requestedBy, term, at }: LeadershipIntent): string {
   return JSON.stringify({ kind, requested_by: requestedBy, term, at } satisfies z.input<typeof intentRecord>);
 }
 
@@ -113,16 +117,16 @@ export function intentText({ kind, requestedBy, term, at }: LeadershipIntent): s
 export class ElectionRecorder {
   readonly #options: ElectionRecorderOptions;
   readonly #unsubscribe: () => void;
-  #seen = nothingSeen;
+  #leaderState = initialLeaderState;
   #elections = 0;
   #changes = 0;
 
   constructor(options: ElectionRecorderOptions) {
     this.#options = options;
     this.#unsubscribe = options.monitor.subscribe((view) => {
-      this.#look(view);
+      this.#handleView(view);
     });
-    this.#look(options.monitor.current);
+    this.#handleView(options.monitor.current);
   }
 
   /** Elections that this process has seen. */
@@ -139,20 +143,20 @@ export class ElectionRecorder {
     this.#unsubscribe();
   }
 
-  #look(view: MemberView | undefined): void {
-    const { seen, election } = observe(this.#seen, view, this.#options.now());
-    this.#seen = seen;
+  #handleView(view: MemberView | undefined): void {
+    const { seen, election } = observeLeader(this.#leaderState, view, this.#options.now());
+    this.#leaderState = seen;
     if (election === undefined || view === undefined) return;
     this.#elections += 1;
     if (election.previousId !== null && election.previousId !== election.leaderId) this.#changes += 1;
     const won = this.#options.ownMember && view.memberId === view.leaderId;
     // An election that may predate this process is recorded by its winner.
     if (election.first && !won) return;
-    this.#options.chronicle.note(this.#pending(election, won));
+    this.#options.chronicle.enqueue(this.#createPendingEvent(election, won));
   }
 
-  #pending(election: SeenElection, won: boolean): PendingEvent {
-    const { store, nodeId, nodeOf, monitor } = this.#options;
+  #createPendingEvent(election: ObservedElection, won: boolean): PendingEvent {
+    const { store, nodeId, getNodeId, monitor } = this.#options;
     const id = `election/${election.term}`;
     // etcd reports a leader slightly before its term, so the view may have contained a later term's leader. Confirm now,
     // because the event may be queued for a long time. Refresh twice, because the first may already be in flight.
@@ -162,8 +166,8 @@ export class ElectionRecorder {
       build: async () => {
         if (((await confirmation)?.term ?? election.term) !== election.term) return undefined;
         const entry = await store.get(leadershipIntentKey);
-        const intent = entry === null ? undefined : readIntent(entry.value);
-        const behind = intentBehind(election, intent);
+        const intent = entry === null ? undefined : parseIntent(entry.value);
+        const matchingIntent = findMatchingIntent(election, intent);
         return {
           event: {
             type: "election",
@@ -171,13 +175,15 @@ export class ElectionRecorder {
             at: new Date(election.at).toISOString(),
             written_by: nodeId,
             term: election.term,
-            leader: await nodeOf(election.leaderId),
-            previous: election.previousId === null ? await this.#latestLeader() : await nodeOf(election.previousId),
-            cause: causeOf(election, intent, won),
-            requested_by: behind?.requestedBy ?? null,
+            leader: await getNodeId(election.leaderId),
+            previous: election.previousId === null ? await this.#latestLeader() : await getNodeId(election.previousId),
+            cause: determineElectionCause(election, intent, won),
+            requested_by: matchingIntent?.requestedBy ?? null,
             took_ms: election.tookMilliseconds,
           },
-          ...(behind === undefined ? {} : { alongside: { then: [{ operation: "delete", key: leadershipIntentKey }] } }),
+          ...(matchingIntent === undefined
+            ? {}
+            : { alongside: { then: [{ operation: "delete", key: leadershipIntentKey }] } }),
         };
       },
     };
@@ -191,8 +197,8 @@ export class ElectionRecorder {
 }
 
 /** Returns undefined if the string is not a valid intent. */
-export function readIntent(text: string): LeadershipIntent | undefined {
-  const found = readRecord(intentRecord, text);
+export function parseIntent(text: string): LeadershipIntent | undefined {
+  const found = parseRecord(intentRecord, text);
   return found === undefined
     ? undefined
     : { kind: found.kind, requestedBy: found.requested_by, term: found.term, at: found.at };

@@ -2,12 +2,12 @@
 import type { Logger } from "pino";
 import { Loop } from "../../common/loop.ts";
 import type { Compare, Operation, Store } from "../../store/store.ts";
-import { eventIdsPrefix, eventKey, eventsPrefix, sequenceOf } from "../keys.ts";
-import { readRecord } from "../presence/records.ts";
+import { eventIdsPrefix, eventKey, eventsPrefix, parseEventSequence } from "../keys.ts";
+import { parseRecord } from "../presence/records.ts";
 import { clusterEvent, type ClusterEvent, type EventType, type NumberedEvent } from "./event.ts";
 
 /** Conditions and operations that are committed atomically with the events. */
-interface Alongside {
+interface ExtraTxn {
   readonly compare?: readonly Compare[];
   readonly then?: readonly Operation[];
 }
@@ -28,7 +28,7 @@ interface EventLogOptions {
 const pageSize = 200;
 
 /** Each event needs up to six operations in a transaction. */
-const eventsOfTransaction = 20;
+const maxEventsPerTransaction = 20;
 
 export class EventLog {
   readonly #store: EventLogOptions["store"];
@@ -44,18 +44,18 @@ export class EventLog {
    * maxEventsPerTransaction} events.
    * @returns the number written, or undefined if a condition of `extraTxn` failed and nothing was written
    */
-  async append(events: readonly ClusterEvent[], alongside: Alongside = {}): Promise<number | undefined> {
+  async append(events: readonly ClusterEvent[], extraTxn: ExtraTxn = {}): Promise<number | undefined> {
     for (;;) {
-      const fresh = await this.#unknown(events);
-      const { compare = [], then = [] } = alongside;
+      const fresh = await this.#filterUnwritten(events);
+      const { compare = [], then = [] } = extraTxn;
       if (fresh.length === 0 && compare.length + then.length === 0) return 0;
       const last = await this.#lastSequence();
       const sequences = fresh.map((_event, index) => last + 1 + index);
       const { succeeded } = await this.#store.txn({
-        compare: [...fresh.flatMap((event, index) => absent(event, last + 1 + index)), ...compare],
+        compare: [...fresh.flatMap((event, index) => createAbsenceCompares(event, last + 1 + index)), ...compare],
         then: [
-          ...fresh.flatMap((event, index) => puts(event, last + 1 + index)),
-          ...(await this.#expired(sequences)),
+          ...fresh.flatMap((event, index) => createPutOperations(event, last + 1 + index)),
+          ...(await this.#getEvictionOperations(sequences)),
           ...then,
         ],
       });
@@ -66,8 +66,8 @@ export class EventLog {
 
   /** Writes any number of events in order. A retry after a failure skips those already written. */
   async appendAll(events: readonly ClusterEvent[]): Promise<void> {
-    for (let from = 0; from < events.length; from += eventsOfTransaction) {
-      await this.append(events.slice(from, from + eventsOfTransaction));
+    for (let from = 0; from < events.length; from += maxEventsPerTransaction) {
+      await this.append(events.slice(from, from + maxEventsPerTransaction));
     }
   }
 
@@ -86,16 +86,16 @@ export class EventLog {
       });
       for (const { key, value } of entries) {
         end = key;
-        const event = readRecord(clusterEvent, value);
+        const event = parseRecord(clusterEvent, value);
         if (event === undefined || wanted?.has(event.type) === false) continue;
-        found.push({ sequence: sequenceOf(key), event });
+        found.push({ sequence: parseEventSequence(key), event });
         if (found.length === limit) return found;
       }
       if (!more) return found;
     }
   }
 
-  async #unknown(events: readonly ClusterEvent[]): Promise<ClusterEvent[]> {
+  async #filterUnwritten(events: readonly ClusterEvent[]): Promise<ClusterEvent[]> {
     const marks = await Promise.all(events.map(({ id }) => this.#store.get(eventIdsPrefix + id)));
     return events.filter((_event, index) => marks[index] === null);
   }
@@ -107,16 +107,16 @@ export class EventLog {
       order: "descending",
       keysOnly: true,
     });
-    return entries[0] === undefined ? 0 : sequenceOf(entries[0].key);
+    return entries[0] === undefined ? 0 : parseEventSequence(entries[0].key);
   }
 
   /** Returns the deletes for the events, and their id markers, that these sequence numbers push out of the log. */
-  async #expired(sequences: readonly number[]): Promise<Operation[]> {
+  async #getEvictionOperations(sequences: readonly number[]): Promise<Operation[]> {
     const old = sequences.map((sequence) => sequence - this.#limit).filter((sequence) => sequence > 0);
     const entries = await Promise.all(old.map((sequence) => this.#store.get(eventKey(sequence))));
     return entries.flatMap((entry): Operation[] => {
       if (entry === null) return [];
-      const event = readRecord(clusterEvent, entry.value);
+      const event = parseRecord(clusterEvent, entry.value);
       return [
         { operation: "delete", key: entry.key },
         ...(event === undefined ? [] : ([{ operation: "delete", key: eventIdsPrefix + event.id }] as const)),
@@ -125,7 +125,7 @@ export class EventLog {
   }
 }
 
-function absent(event: ClusterEvent, sequence: number): Compare[] {
+function createAbsenceCompares(event: ClusterEvent, sequence: number): Compare[] {
   return [eventKey(sequence), eventIdsPrefix + event.id].map((key) => ({
     key,
     target: "createRevision",
@@ -134,7 +134,7 @@ function absent(event: ClusterEvent, sequence: number): Compare[] {
   }));
 }
 
-function puts(event: ClusterEvent, sequence: number): Operation[] {
+function createPutOperations(event: ClusterEvent, sequence: number): Operation[] {
   return [
     { operation: "put", key: eventKey(sequence), value: JSON.stringify(event) },
     { operation: "put", key: eventIdsPrefix + event.id, value: String(sequence) },
@@ -145,48 +145,49 @@ export interface PendingEvent {
   /** The event's id. A second event with the same id is dropped. */
   readonly id: string;
   /** Builds the event at write time, because some fields are not known earlier. Returns undefined to write nothing. */
-  readonly build: () => Promise<{ event: ClusterEvent; alongside?: Omit<Alongside, "compare"> } | undefined>;
+  readonly build: () => Promise<{ event: ClusterEvent; alongside?: Omit<ExtraTxn, "compare"> } | undefined>;
 }
 
-interface ChronicleOptions {
+interface EventRecorderOptions {
   log: Pick<EventLog, "append">;
   logger: Pick<Logger, "warn">;
   /** Whether this node is the primary writer of cluster events. */
-  hasDuty: () => boolean;
+  isCoordinator: () => boolean;
   /** How long other nodes wait before writing on the coordinator's behalf. Default 5 s. */
   graceMilliseconds?: number;
 }
 
 /** The oldest events are dropped beyond this. */
-const capacity = 1_000;
+const maxQueueLength = 1_000;
 
 /** Queues events and writes them: immediately on the coordinator, after a grace period on other nodes. */
-export class Chronicle {
-  readonly #options: ChronicleOptions;
+export class EventRecorder {
+  readonly #options: EventRecorderOptions;
   readonly #loop: Loop;
-  readonly #waiting = new Map<string, { pending: PendingEvent; due: number }>();
+  readonly #queue = new Map<string, { pending: PendingEvent; due: number }>();
 
-  constructor(options: ChronicleOptions) {
+  constructor(options: EventRecorderOptions) {
     this.#options = options;
     this.#loop = new Loop({
       round: () => this.#round(),
-      onError: (error, row) => {
-        if (row === 1) options.logger.warn({ err: error }, "events of the cluster can't be written now; they wait");
+      onError: (error, consecutiveFailures) => {
+        if (consecutiveFailures === 1)
+          options.logger.warn({ err: error }, "events of the cluster can't be written now; they wait");
       },
     });
   }
 
-  get waiting(): number {
-    return this.#waiting.size;
+  get queueLength(): number {
+    return this.#queue.size;
   }
 
   /** Queues an event. One node writes it as soon as possible. */
-  note(pending: PendingEvent): void {
-    if (this.#waiting.has(pending.id)) return;
-    const { hasDuty, graceMilliseconds = 5_000 } = this.#options;
-    this.#waiting.set(pending.id, { pending, due: performance.now() + (hasDuty() ? 0 : graceMilliseconds) });
-    const [oldest] = this.#waiting.keys();
-    if (this.#waiting.size > capacity && oldest !== undefined) this.#waiting.delete(oldest);
+  enqueue(pending: PendingEvent): void {
+    if (this.#queue.has(pending.id)) return;
+    const { isCoordinator, graceMilliseconds = 5_000 } = this.#options;
+    this.#queue.set(pending.id, { pending, due: performance.now() + (isCoordinator() ? 0 : graceMilliseconds) });
+    const [oldest] = this.#queue.keys();
+    if (this.#queue.size > maxQueueLength && oldest !== undefined) this.#queue.delete(oldest);
     this.#loop.wake();
   }
 
@@ -197,7 +198,7 @@ export class Chronicle {
 
   async #round(): Promise<number> {
     let next = Infinity;
-    for (const [id, { pending, due }] of [...this.#waiting]) {
+    for (const [id, { pending, due }] of [...this.#queue]) {
       const wait = due - performance.now();
       if (wait > 0) {
         next = Math.min(next, wait);
@@ -205,7 +206,7 @@ export class Chronicle {
       }
       const built = await pending.build();
       if (built !== undefined) await this.#options.log.append([built.event], built.alongside);
-      this.#waiting.delete(id);
+      this.#queue.delete(id);
     }
     return next;
   }

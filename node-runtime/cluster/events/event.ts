@@ -1,7 +1,7 @@
 /** Schemas of cluster events. They are stored as snake_case JSON under `cluster/events/`. */
 import { z } from "zod";
 
-const common = {
+const commonFields = {
   id: z.string().describe("What the event is about; no two events have the same"),
   at: z.iso.datetime(),
   written_by: z.string().describe("Node that wrote it down"),
@@ -12,7 +12,7 @@ export type ElectionCause = (typeof electionCauses)[number];
 
 const electionEvent = z.object({
   type: z.literal("election"),
-  ...common,
+  ...commonFields,
   term: z.int(),
   leader: z.string().describe("Node that won"),
   previous: z.string().nullable().describe("Node that led before; null where that is not known"),
@@ -27,30 +27,30 @@ const electionEvent = z.object({
 
 const memberEvent = z.object({
   type: z.enum(["member-added", "member-promoted", "member-removed"]),
-  ...common,
+  ...commonFields,
   node: z.string().nullable().describe("Null for a member that had not started"),
   member_id: z.string(),
 });
 
 const dataLostEvent = z.object({
   type: z.literal("member-data-lost"),
-  ...common,
+  ...commonFields,
   node: z.string().describe("It came back without its data, and joins anew"),
   member_id: z.string().describe("The member that it was"),
 });
 
-const nodeEvent = z.object({ type: z.enum(["node-up", "node-down"]), ...common, node: z.string() });
+const nodeEvent = z.object({ type: z.enum(["node-up", "node-down"]), ...commonFields, node: z.string() });
 
 const integrityEvent = z.object({
   type: z.literal("integrity-failure"),
-  ...common,
+  ...commonFields,
   revision: z.int(),
   nodes: z.array(z.string()).describe("Nodes whose state differs from that of the majority"),
 });
 
 const alarmEvent = z.object({
   type: z.literal("alarm"),
-  ...common,
+  ...commonFields,
   alarm: z.string().describe("NOSPACE or CORRUPT"),
   node: z.string().nullable(),
   member_id: z.string(),
@@ -58,7 +58,7 @@ const alarmEvent = z.object({
 
 const predictionEvent = z.object({
   type: z.literal("prediction"),
-  ...common,
+  ...commonFields,
   node: z.string(),
   signal: z.string().describe("What was measured, for example disk_used_share"),
   detector: z.enum(["statistical", "trend", "pattern"]),
@@ -68,7 +68,7 @@ const predictionEvent = z.object({
 
 const healingEvent = z.object({
   type: z.literal("healing"),
-  ...common,
+  ...commonFields,
   node: z.string().describe("Node that was healed, or that the healing was for"),
   target: z.string().describe("Part that was healed, for example etcd or leadership"),
   strategy: z.string().describe("service_restart, resource_reallocation, load_redistribution, failover or scaling"),
@@ -79,7 +79,7 @@ const healingEvent = z.object({
 
 const recoveryEvent = z.object({
   type: z.literal("recovery"),
-  ...common,
+  ...commonFields,
   condition: z.string().describe("What was found, for example slow-follower"),
   node: z.string().nullable().describe("Node that it was found on; null where it is the cluster's"),
   action: z.string().describe("What was done, or would have to be"),
@@ -89,14 +89,14 @@ const recoveryEvent = z.object({
 
 const backupEvent = z.object({
   type: z.enum(["backup-made", "backup-failed", "backup-restored", "drill-passed", "drill-failed"]),
-  ...common,
+  ...commonFields,
   backup: z.string().nullable().describe("Id of the backup; null where none came about"),
   detail: z.string(),
 });
 
 const adaptationEvent = z.object({
   type: z.literal("config-adapted"),
-  ...common,
+  ...commonFields,
   node: z.string(),
   option: z.string(),
   before: z.string(),
@@ -106,7 +106,7 @@ const adaptationEvent = z.object({
 
 const switchEvent = z.object({
   type: z.literal("fault-tolerance-switched"),
-  ...common,
+  ...commonFields,
   node: z.string(),
   enabled: z.boolean(),
 });

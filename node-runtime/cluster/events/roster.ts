@@ -5,10 +5,10 @@ import { Loop } from "../../common/loop.ts";
 import type { AlarmResponse } from "../../store/etcd/generated/messages.ts";
 import type { Store } from "../../store/store.ts";
 import { rosterKey } from "../keys.ts";
-import { disarmGone, type EtcdAdmin, type MemberDirectory } from "../membership/etcd-admin.ts";
-import { type Member, shownId } from "../membership/members.ts";
+import { disarmOrphanedAlarms, type EtcdAdmin, type MemberDirectory } from "../membership/etcd-admin.ts";
+import { type Member, formatEtcdId } from "../membership/members.ts";
 import type { MirrorChange } from "../prefix-mirror.ts";
-import { type PresenceRecord, readRecord } from "../presence/records.ts";
+import { type PresenceRecord, parseRecord } from "../presence/records.ts";
 import type { EventLog, PendingEvent } from "./event-log.ts";
 import type { ClusterEvent } from "./event.ts";
 
@@ -21,7 +21,7 @@ const rosterRecord = z.object({
 
 type Roster = z.output<typeof rosterRecord>;
 
-function rosterOf(members: readonly Member[], alarms: AlarmResponse["alarms"]): Roster {
+function toRoster(members: readonly Member[], alarms: AlarmResponse["alarms"]): Roster {
   return {
     members: Object.fromEntries(
       members
@@ -36,36 +36,40 @@ function rosterOf(members: readonly Member[], alarms: AlarmResponse["alarms"]): 
  * Returns events for the differences between two rosters.
  * @param round distinguishes a recurring alarm from its previous occurrence
  */
-function rosterEvents(before: Roster, after: Roster, source: { at: Date; by: string; round: number }): ClusterEvent[] {
+function diffRosters(before: Roster, after: Roster, source: { at: Date; by: string; round: number }): ClusterEvent[] {
   const common = { at: source.at.toISOString(), written_by: source.by };
   const events: ClusterEvent[] = [];
-  const note = (type: "member-added" | "member-promoted" | "member-removed", id: string, node: string | null): void => {
-    events.push({ type, id: `${type}/${shownId(id)}`, ...common, node, member_id: shownId(id) });
+  const addMemberEvent = (
+    type: "member-added" | "member-promoted" | "member-removed",
+    id: string,
+    node: string | null,
+  ): void => {
+    events.push({ type, id: `${type}/${formatEtcdId(id)}`, ...common, node, member_id: formatEtcdId(id) });
   };
   for (const [id, member] of Object.entries(after.members)) {
     const known = before.members[id];
-    if (known === undefined) note("member-added", id, member.node);
-    if (known?.learner === true && !member.learner) note("member-promoted", id, member.node);
+    if (known === undefined) addMemberEvent("member-added", id, member.node);
+    if (known?.learner === true && !member.learner) addMemberEvent("member-promoted", id, member.node);
   }
   for (const [id, member] of Object.entries(before.members)) {
-    if (after.members[id] === undefined) note("member-removed", id, member.node);
+    if (after.members[id] === undefined) addMemberEvent("member-removed", id, member.node);
   }
   for (const raised of after.alarms.filter((alarm) => !before.alarms.includes(alarm))) {
     const [alarm = "", id = "0"] = raised.split("/");
     const node = (after.members[id] ?? before.members[id])?.node ?? null;
-    const event = { type: "alarm" as const, id: `alarm/${alarm}/${shownId(id)}/${source.round}`, ...common };
-    events.push({ ...event, alarm, node, member_id: shownId(id) });
+    const event = { type: "alarm" as const, id: `alarm/${alarm}/${formatEtcdId(id)}/${source.round}`, ...common };
+    events.push({ ...event, alarm, node, member_id: formatEtcdId(id) });
   }
   return events;
 }
 
-interface RosterKeeperOptions {
+interface RosterReconcilerOptions {
   client: Pick<EtcdAdmin, "alarms" | "disarm">;
   directory: MemberDirectory;
   store: Pick<Store, "get">;
   events: EventLog;
   nodeId: string;
-  hasDuty: () => boolean;
+  isCoordinator: () => boolean;
   logger: Pick<Logger, "warn">;
   now: () => number;
   /** Interval between checks on the coordinator. Default 2 s. */
@@ -73,37 +77,38 @@ interface RosterKeeperOptions {
 }
 
 /** Compares the members with the stored roster, and writes events for the differences along with the new roster. */
-export class RosterKeeper {
-  readonly #options: RosterKeeperOptions;
+export class RosterReconciler {
+  readonly #options: RosterReconcilerOptions;
   readonly #loop: Loop;
 
-  constructor(options: RosterKeeperOptions) {
+  constructor(options: RosterReconcilerOptions) {
     this.#options = options;
     this.#loop = new Loop({
       round: async () => {
-        if (options.hasDuty()) await this.compare();
+        if (options.isCoordinator()) await this.reconcile();
         return options.intervalMilliseconds ?? 2_000;
       },
-      onError: (error, row) => {
-        if (row === 1) options.logger.warn({ err: error }, "the member list can't be compared with the roster now");
+      onError: (error, consecutiveFailures) => {
+        if (consecutiveFailures === 1)
+          options.logger.warn({ err: error }, "the member list can't be compared with the roster now");
       },
     });
   }
 
   /** Reconciles now, on any node. Concurrent calls write only one set of events, because each compares the roster's revision. */
-  async compare(): Promise<void> {
+  async reconcile(): Promise<void> {
     const { client, directory, store, events, nodeId, now } = this.#options;
     // Read the roster first, so that the member list is never older than it.
     const entry = await store.get(rosterKey);
     const { members } = await directory.read();
-    const alarms = await disarmGone(client, members);
-    const before = entry === null ? undefined : readRecord(rosterRecord, entry.value);
-    const after = rosterOf(members, alarms);
+    const alarms = await disarmOrphanedAlarms(client, members);
+    const before = entry === null ? undefined : parseRecord(rosterRecord, entry.value);
+    const after = toRoster(members, alarms);
     const value = JSON.stringify(after);
     if (value === entry?.value) return;
     const round = entry?.modRevision ?? 0;
     // The first roster describes the bootstrap, so no member counts as added.
-    const drafts = before === undefined ? [] : rosterEvents(before, after, { at: new Date(now()), by: nodeId, round });
+    const drafts = before === undefined ? [] : diffRosters(before, after, { at: new Date(now()), by: nodeId, round });
     await events.append(drafts.slice(0, 20), {
       compare: [{ key: rosterKey, target: "modRevision", operator: "=", value: round }],
       then: [{ operation: "put", key: rosterKey, value }],
@@ -124,19 +129,19 @@ export class RosterKeeper {
  * Returns the `node-up` or `node-down` event for a presence change, or undefined if it is neither. Every node derives the
  * same id from the same change.
  */
-export function presencePending(
+export function toPresenceEvent(
   { key, before, after }: MirrorChange<PresenceRecord>,
   source: { nodeId: string; at: Date },
 ): PendingEvent | undefined {
   const common = { at: source.at.toISOString(), written_by: source.nodeId, node: key };
-  const mark = ({ createRevision, value }: NonNullable<typeof after>): string =>
+  const incarnationId = ({ createRevision, value }: NonNullable<typeof after>): string =>
     `${createRevision}-${value.started_at}`;
   if (after !== undefined) {
-    if (before !== undefined && mark(before) === mark(after)) return undefined;
-    const id = `node-up/${key}/${mark(after)}`;
+    if (before !== undefined && incarnationId(before) === incarnationId(after)) return undefined;
+    const id = `node-up/${key}/${incarnationId(after)}`;
     return { id, build: () => Promise.resolve({ event: { type: "node-up", id, ...common } }) };
   }
   if (before === undefined) return undefined;
-  const id = `node-down/${key}/${mark(before)}`;
+  const id = `node-down/${key}/${incarnationId(before)}`;
   return { id, build: () => Promise.resolve({ event: { type: "node-down", id, ...common } }) };
 }

@@ -1,15 +1,21 @@
 /** Queries the formation status of peers and requests to join a cluster. */
 import type { EtcdStart } from "../../etcd/plan.ts";
 import { PeerRefusedError, PeerUnreachableError, type PeerClient } from "../peer-auth/peer-client.ts";
-import type { PeerAnswer, PeerOutcome } from "./decide.ts";
-import { formationAnswer, formationPaths, joinAnswer, type FormationAnswer, type JoinRequest } from "./formation.ts";
+import type { PeerResponse, PeerOutcome } from "./decide.ts";
+import {
+  formationResponse,
+  formationPaths,
+  joinResponse,
+  type FormationResponse,
+  type JoinRequest,
+} from "./formation.ts";
 import { restoredPrefix } from "./records.ts";
 import { formationProtocol, type FormationView } from "./view.ts";
 
 /** A join waits for the quorum that adds the member. */
 const joinTimeoutMilliseconds = 10_000;
 
-interface Patience {
+interface QueryOptions {
   /** Cancels the query with the signal's reason. */
   signal?: AbortSignal;
   /** A peer that takes longer counts as unreachable. */
@@ -17,27 +23,34 @@ interface Patience {
 }
 
 /** Queries all peers concurrently. */
-export function askPeers(client: PeerClient, { peers }: FormationView, patience: Patience): Promise<PeerAnswer[]> {
+export function queryPeers(
+  client: PeerClient,
+  { peers }: FormationView,
+  queryOptions: QueryOptions,
+): Promise<PeerResponse[]> {
   return Promise.all(
-    peers.map(async ({ id, apiUrl }) => ({ id, apiUrl, outcome: await ask(client, apiUrl, patience) })),
+    peers.map(async ({ id, apiUrl }) => ({ id, apiUrl, outcome: await queryPeer(client, apiUrl, queryOptions) })),
   );
 }
 
 /** Short, because a node with data should not wait for peers that may be gone. */
-const replacedMilliseconds = 1_000;
+const replacementCheckTimeoutMilliseconds = 1_000;
 
 /**
  * Returns the node on which a new cluster was restored, if this node's data belongs to the previous cluster. Together with
  * another such member, this node would form a quorum and revive the old cluster next to the new one.
  */
-export async function replacedBy(
+export async function findRestoredReplacement(
   client: PeerClient,
   view: FormationView,
   { clusterId }: { clusterId: string },
   signal: AbortSignal,
 ): Promise<string | undefined> {
-  const answers = await askPeers(client, view, { signal, timeoutMilliseconds: replacedMilliseconds });
-  const replacing = answers.find(
+  const responses = await queryPeers(client, view, {
+    signal,
+    timeoutMilliseconds: replacementCheckTimeoutMilliseconds,
+  });
+  const replacing = responses.find(
     ({ outcome }) =>
       outcome.kind === "answered" &&
       outcome.report.formationId?.startsWith(restoredPrefix) === true &&
@@ -46,21 +59,27 @@ export async function replacedBy(
   return replacing?.id;
 }
 
-async function ask(client: PeerClient, url: string, patience: Patience): Promise<PeerOutcome> {
+async function queryPeer(client: PeerClient, url: string, queryOptions: QueryOptions): Promise<PeerOutcome> {
   try {
     const path = formationPaths.formation;
-    const { answer, nodeId } = await client.call({ url, method: "GET", path, answer: formationAnswer, ...patience });
-    if (answer.node_id !== nodeId) {
-      return { kind: "refused", code: "join-token-wrong", detail: `${nodeId} signed an answer of ${answer.node_id}` };
+    const { answer: response, nodeId } = await client.call({
+      url,
+      method: "GET",
+      path,
+      answer: formationResponse,
+      ...queryOptions,
+    });
+    if (response.node_id !== nodeId) {
+      return { kind: "refused", code: "join-token-wrong", detail: `${nodeId} signed an answer of ${response.node_id}` };
     }
-    return { kind: "answered", report: reportOf(answer) };
+    return { kind: "answered", report: toPeerReport(response) };
   } catch (error) {
-    return outcomeOf(error);
+    return toFailureOutcome(error);
   }
 }
 
-function reportOf(answer: FormationAnswer) {
-  const { node_id: nodeId, cluster_id: clusterId, formation_id: formationId, members, ...rest } = answer;
+function toPeerReport(response: FormationResponse) {
+  const { node_id: nodeId, cluster_id: clusterId, formation_id: formationId, members, ...rest } = response;
   return {
     ...rest,
     nodeId,
@@ -75,7 +94,7 @@ type JoinOutcome =
   /** `reasons` has one sentence per address tried. `idTaken`: a cluster already has a member with this node's id. */
   | { kind: "refused"; reasons: readonly string[]; idTaken: boolean };
 
-interface JoinWords {
+interface JoinParameters {
   view: FormationView;
   peerUrl: string;
   version: string;
@@ -84,10 +103,10 @@ interface JoinWords {
 }
 
 /** Tries each address in turn until one accepts this node. */
-export async function askToJoin(
+export async function requestJoin(
   client: PeerClient,
-  through: readonly string[],
-  { view, peerUrl, version, dataLost = false }: JoinWords,
+  apiUrls: readonly string[],
+  { view, peerUrl, version, dataLost = false }: JoinParameters,
   signal: AbortSignal,
 ): Promise<JoinOutcome> {
   const { nodeId, cluster, system } = view;
@@ -102,21 +121,21 @@ export async function askToJoin(
   };
   const reasons: string[] = [];
   let idTaken = false;
-  for (const url of through) {
+  for (const url of apiUrls) {
     try {
-      const { answer } = await client.call({
+      const { answer: response } = await client.call({
         url,
         method: "POST",
         path: formationPaths.join,
         body,
-        answer: joinAnswer,
+        answer: joinResponse,
         timeoutMilliseconds: joinTimeoutMilliseconds,
         signal,
       });
-      const initialCluster = answer.initial_cluster.map(({ name, peer_url }) => ({ name, peerUrl: peer_url }));
-      return { kind: "joined", start: { initialCluster, state: answer.state } };
+      const initialCluster = response.initial_cluster.map(({ name, peer_url }) => ({ name, peerUrl: peer_url }));
+      return { kind: "joined", start: { initialCluster, state: response.state } };
     } catch (error) {
-      const outcome = outcomeOf(error);
+      const outcome = toFailureOutcome(error);
       if (outcome.kind === "refused" && outcome.code === "node-id-taken") idTaken = true;
       // Another node is the leader and gives the authoritative response.
       if (outcome.kind === "refused" && outcome.code === "not-leader") continue;
@@ -133,7 +152,7 @@ export async function askToJoin(
   return { kind: "refused", reasons, idTaken };
 }
 
-function outcomeOf(error: unknown): Exclude<PeerOutcome, { kind: "answered" }> {
+function toFailureOutcome(error: unknown): Exclude<PeerOutcome, { kind: "answered" }> {
   if (error instanceof PeerUnreachableError) return { kind: "unreachable", detail: error.message };
   if (error instanceof PeerRefusedError) return { kind: "refused", code: error.code, detail: error.message };
   throw error;

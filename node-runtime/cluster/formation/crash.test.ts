@@ -5,11 +5,11 @@ import { test, type TestContext } from "node:test";
 import { EtcdError } from "../../etcd/errors.ts";
 import { confirmMember } from "./form-cluster.ts";
 import {
-  configOf,
-  places,
-  pretendEtcdRan,
+  createTestConfig,
+  allocateEndpoints,
+  createFakeWal,
   startNode,
-  testDirectory,
+  createTestDirectory,
   type FormingNode,
 } from "./testing/forming-node.ts";
 
@@ -19,28 +19,28 @@ type Step = (typeof steps)[number];
 
 /** Starts three nodes. The first two proceed as far as they can, and the third stops after `step`. */
 async function stopAfter(t: TestContext, step: Step) {
-  const all = await places("node-1", "node-2", "node-3");
-  const directories = await Promise.all(all.map(() => testDirectory(t)));
+  const all = await allocateEndpoints("node-1", "node-2", "node-3");
+  const directories = await Promise.all(all.map(() => createTestDirectory(t)));
   const start = (index: number) => {
     const own = all[index];
     assert.ok(own !== undefined);
-    const others = all.filter((place) => place !== own);
-    return startNode(t, configOf(own, others, directories[index] ?? ""));
+    const others = all.filter((endpoint) => endpoint !== own);
+    return startNode(t, createTestConfig(own, others, directories[index] ?? ""));
   };
   const [first, second, third] = [await start(0), await start(1), await start(2)];
   // The second node responds but has not agreed yet.
-  second.formation.found({ kind: "fresh" });
+  second.formation.setFromDisk({ kind: "fresh" });
   const forming = [first, second].map((node) => ({ node, done: undefined as Promise<unknown> | undefined }));
   const go = (node: FormingNode) => {
     const entry = forming.find((each) => each.node === node);
     if (entry !== undefined) entry.done = node.form();
   };
-  if (step === "nothing") second.formation.found({ kind: "lost", member: lostMember });
+  if (step === "nothing") second.formation.setFromDisk({ kind: "lost", member: lostMember });
   go(first);
   const formed = third.form();
   if (step === "nothing" || step === "noted") {
     const words = step === "nothing" ? /node-2: it has only just been started/ : /node-2: it has not agreed/;
-    await third.untilItSays(words);
+    await third.waitForReason(words);
     const ended = assert.rejects(formed, { name: "AbortError" });
     await third.stop();
     await ended;
@@ -49,11 +49,11 @@ async function stopAfter(t: TestContext, step: Step) {
   }
   go(second);
   await Promise.all([formed, ...forming.map(({ done }) => done)]);
-  if (step === "data" || step === "marker") await pretendEtcdRan(third.config.storage.dataDir);
+  if (step === "data" || step === "marker") await createFakeWal(third.config.storage.dataDir);
   if (step === "marker") await confirmMember(third.config, third.formation, { clusterId: "7", memberId: "3" });
   await third.stop();
   for (const node of [first, second]) {
-    await pretendEtcdRan(node.config.storage.dataDir);
+    await createFakeWal(node.config.storage.dataDir);
     await confirmMember(node.config, node.formation, { clusterId: "7", memberId: "1" });
   }
   return { start, first, second, forming, directory: directories[2] ?? "" };
@@ -88,7 +88,7 @@ for (const step of steps) {
       for (const { done } of others) assert.deepEqual(await done, started);
       return;
     }
-    await again.untilItSays(/can't join through .*not-ready/);
+    await again.waitForReason(/can't join through .*not-ready/);
     assert.deepEqual(await readdir(directory).catch(() => []), []);
     const ended = assert.rejects(forming, { name: "AbortError" });
     await again.stop();
@@ -97,12 +97,12 @@ for (const step of steps) {
 }
 
 test("startup fails without agreeing to a bootstrap if the record cannot be written", async (t) => {
-  const [place] = await places("node-1");
-  assert.ok(place !== undefined);
+  const [endpoint] = await allocateEndpoints("node-1");
+  assert.ok(endpoint !== undefined);
   // Put a file at the directory's path.
-  const dataDirectory = join(await testDirectory(t), "data");
+  const dataDirectory = join(await createTestDirectory(t), "data");
   await writeFile(dataDirectory, "");
-  const node = await startNode(t, configOf(place, [], dataDirectory));
+  const node = await startNode(t, createTestConfig(endpoint, [], dataDirectory));
   await assert.rejects(node.form(), (error) => {
     assert.ok(error instanceof EtcdError);
     assert.equal(error.code, "etcd-permission");

@@ -1,18 +1,18 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
-import type { OwnData } from "./records.ts";
+import type { LocalData } from "./records.ts";
 import {
-  answered,
-  apiUrlOf,
+  toResponse,
+  getApiUrl,
   formationId,
-  founding,
+  bootstrapRecord,
   member,
   members,
-  reportOf,
-  viewFor,
+  createReport,
+  createView,
 } from "./testing/decision-fixtures.ts";
-import { decideStart, type PeerAnswer } from "./decide.ts";
+import { decideStart, type PeerResponse } from "./decide.ts";
 
 /** A node in the model: its disk, and the in-memory state of its current run. */
 interface ModelNode {
@@ -25,7 +25,7 @@ interface ModelNode {
   /** Whether etcd was started in the current run. */
   running: boolean;
   marker: boolean;
-  answers: Map<string, PeerAnswer>;
+  answers: Map<string, PeerResponse>;
 }
 
 interface Action {
@@ -50,7 +50,7 @@ const actions = fc.array(
 class Model {
   readonly nodes: ModelNode[] = members.map(() => ({
     ...{ up: true, prepared: false, dataSince: undefined, lost: [], running: false, marker: false },
-    answers: new Map<string, PeerAnswer>(),
+    answers: new Map<string, PeerResponse>(),
   }));
   founded = 0;
   wipedWithData = 0;
@@ -113,16 +113,16 @@ class Model {
     const peer = this.#node(index);
     const id = members[index]?.id ?? "";
     const state = peer.running || peer.dataSince !== undefined ? "member" : peer.prepared ? "founding" : "fresh";
-    const answer: PeerAnswer = peer.up
-      ? answered(reportOf(id, { state, formationId: state === "fresh" ? null : formationId }))
-      : { id, apiUrl: apiUrlOf(id), outcome: { kind: "unreachable", detail: "" } };
+    const answer: PeerResponse = peer.up
+      ? toResponse(createReport(id, { state, formationId: state === "fresh" ? null : formationId }))
+      : { id, apiUrl: getApiUrl(id), outcome: { kind: "unreachable", detail: "" } };
     node.answers.set(id, answer);
   }
 
   #decide(node: ModelNode, index: number): void {
-    const mine = viewFor(members[index]?.id ?? "");
-    const record = { ...founding, nodeId: mine.nodeId };
-    const own: OwnData = node.marker
+    const mine = createView(members[index]?.id ?? "");
+    const record = { ...bootstrapRecord, nodeId: mine.nodeId };
+    const own: LocalData = node.marker
       ? { kind: "member", member: { ...member, nodeId: mine.nodeId }, formation: record }
       : node.dataSince !== undefined
         ? { kind: "started", formation: record }
@@ -146,7 +146,7 @@ class Model {
 }
 
 test("no node bootstraps next to a cluster that it belonged to, under any crashes and disk losses", (t) => {
-  let founded = 0;
+  let bootstrapped = 0;
   let wiped = 0;
   const seed = Date.now() & 0x7fffffff;
   t.diagnostic(`seed ${seed}`);
@@ -154,12 +154,12 @@ test("no node bootstraps next to a cluster that it belonged to, under any crashe
     fc.property(actions, (list) => {
       const model = new Model();
       for (const action of list) model.run(action);
-      founded += model.founded;
+      bootstrapped += model.founded;
       wiped += model.wipedWithData;
     }),
     { seed, numRuns: 4_000 },
   );
-  assert.ok(founded > 500 && wiped > 50, `${founded} founded and ${wiped} wiped: the test looks at too few`);
+  assert.ok(bootstrapped > 500 && wiped > 50, `${bootstrapped} founded and ${wiped} wiped: the test looks at too few`);
 });
 
 test("all three nodes bootstrap in any query order if nothing fails", () => {

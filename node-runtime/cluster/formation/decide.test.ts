@@ -1,26 +1,26 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
-import type { OwnData } from "./records.ts";
+import type { LocalData } from "./records.ts";
 import {
-  answered,
-  apiUrlOf,
+  toResponse,
+  getApiUrl,
   at,
   formationId,
-  founding,
-  joining,
+  bootstrapRecord,
+  joinRecord,
   member,
   members,
   names,
-  reportOf,
+  createReport,
   view,
-  viewFor,
+  createView,
 } from "./testing/decision-fixtures.ts";
-import { decideStart, type PeerAnswer, type PeerReport } from "./decide.ts";
-import { formationProtocol, initialClusterOf } from "./view.ts";
+import { decideStart, type PeerResponse, type PeerReport } from "./decide.ts";
+import { formationProtocol, toInitialCluster } from "./view.ts";
 
 /** Arbitrary peer responses, mostly close to the expected one. */
-const outcomes = (id: string): fc.Arbitrary<PeerAnswer> => {
+const outcomes = (id: string): fc.Arbitrary<PeerResponse> => {
   const report = fc.record({
     nodeId: fc.constantFrom(id, id, id, "node-9"),
     cluster: fc.constantFrom("test", "test", "test", "other"),
@@ -37,40 +37,40 @@ const outcomes = (id: string): fc.Arbitrary<PeerAnswer> => {
     { weight: 1, arbitrary: fc.constant({ kind: "unreachable" as const, detail: "nothing listens there" }) },
     { weight: 1, arbitrary: fc.constant({ kind: "refused" as const, code: "clock-skew", detail: "3 h" }) },
   );
-  return outcome.map((each) => ({ id, apiUrl: apiUrlOf(id), outcome: each }));
+  return outcome.map((each) => ({ id, apiUrl: getApiUrl(id), outcome: each }));
 };
 
-const ownStates: fc.Arbitrary<OwnData> = fc.constantFrom<OwnData>(
+const ownStates: fc.Arbitrary<LocalData> = fc.constantFrom<LocalData>(
   { kind: "fresh" },
   { kind: "fresh" },
-  { kind: "prepared", formation: founding },
-  { kind: "prepared", formation: founding },
-  { kind: "prepared", formation: { ...founding, formationId: "another" } },
-  { kind: "prepared", formation: { ...founding, cluster: "other" } },
-  { kind: "joining", formation: joining },
-  { kind: "started", formation: founding },
-  { kind: "member", member, formation: founding },
+  { kind: "prepared", formation: bootstrapRecord },
+  { kind: "prepared", formation: bootstrapRecord },
+  { kind: "prepared", formation: { ...bootstrapRecord, formationId: "another" } },
+  { kind: "prepared", formation: { ...bootstrapRecord, cluster: "other" } },
+  { kind: "joining", formation: joinRecord },
+  { kind: "started", formation: bootstrapRecord },
+  { kind: "member", member, formation: bootstrapRecord },
   { kind: "member", member, formation: undefined },
-  { kind: "member", member: { ...member, nodeId: "node-2" }, formation: founding },
+  { kind: "member", member: { ...member, nodeId: "node-2" }, formation: bootstrapRecord },
   { kind: "lost", member },
   { kind: "removed", member: { ...member, removedAt: at } },
 );
 
 const inputs = fc.record({
   own: ownStates,
-  view: fc.constantFrom(view, view, view, viewFor("node-1", { joinAddress: "http://node-4:8080" })),
+  view: fc.constantFrom(view, view, view, createView("node-1", { joinAddress: "http://node-4:8080" })),
   answers: fc.tuple(outcomes("node-2"), outcomes("node-3")),
 });
 
 test("bootstraps only if every configured member has agreed, or a running member came from the same bootstrap", () => {
-  let founded = 0;
+  let bootstrapped = 0;
   let prepared = 0;
   fc.assert(
-    fc.property(inputs, ({ own, view: mine, answers }) => {
-      const decision = decideStart({ own, view: mine, answers });
+    fc.property(inputs, ({ own, view: ownView, answers: responses }) => {
+      const decision = decideStart({ own, view: ownView, answers: responses });
       if (decision.kind !== "found" && decision.kind !== "prepare") return;
-      assert.equal(mine.joinAddress, undefined);
-      const ours = answers.flatMap(({ id, outcome }) =>
+      assert.equal(ownView.joinAddress, undefined);
+      const ours = responses.flatMap(({ id, outcome }) =>
         outcome.kind === "answered" &&
         outcome.report.nodeId === id &&
         outcome.report.cluster === "test" &&
@@ -80,7 +80,7 @@ test("bootstraps only if every configured member has agreed, or a running member
           : [],
       );
       const sameLists = ours.every((report) => JSON.stringify(report.members) === JSON.stringify(members));
-      assert.deepEqual(decision.initialCluster, initialClusterOf(members));
+      assert.deepEqual(decision.initialCluster, toInitialCluster(members));
       if (decision.kind === "prepare") {
         prepared += 1;
         assert.ok(own.kind === "fresh" || own.kind === "prepared");
@@ -88,7 +88,7 @@ test("bootstraps only if every configured member has agreed, or a running member
         assert.ok(ours.every(({ state }) => state === "fresh" || state === "founding"));
         return;
       }
-      founded += 1;
+      bootstrapped += 1;
       assert.ok(own.kind === "prepared");
       const noted = own.formation.formationId;
       const agreed = ours.filter((report) => report.formationId === noted);
@@ -102,13 +102,13 @@ test("bootstraps only if every configured member has agreed, or a running member
     }),
     { numRuns: 30_000 },
   );
-  assert.ok(founded > 20 && prepared > 5, `${founded} and ${prepared}: the test looks at too few`);
+  assert.ok(bootstrapped > 20 && prepared > 5, `${bootstrapped} and ${prepared}: the test looks at too few`);
 });
 
 test("resumes only on the node's own data, and otherwise reports every difference", () => {
   fc.assert(
-    fc.property(inputs, ({ own, view: mine, answers }) => {
-      const decision = decideStart({ own, view: mine, answers });
+    fc.property(inputs, ({ own, view: ownView, answers: responses }) => {
+      const decision = decideStart({ own, view: ownView, answers: responses });
       const record = own.kind === "fresh" ? names : "member" in own ? own.member : own.formation;
       const matches = record.cluster === "test" && record.nodeId === "node-1" && record.system === "coordinator";
       assert.equal(decision.kind === "foreign", !matches);
@@ -125,41 +125,41 @@ test("resumes at a new address that is not in the initial member list", () => {
   const resume = (peerUrl: string) => {
     const moved = members.map((each) => (each.id === "node-1" ? { ...each, peerUrl } : each));
     return decideStart({
-      own: { kind: "member", member, formation: founding },
-      view: viewFor("node-1", { members: moved }),
+      own: { kind: "member", member, formation: bootstrapRecord },
+      view: createView("node-1", { members: moved }),
       answers: [],
     });
   };
-  assert.deepEqual(resume(members[0]?.peerUrl ?? ""), { kind: "resume", start: founding.start });
+  assert.deepEqual(resume(members[0]?.peerUrl ?? ""), { kind: "resume", start: bootstrapRecord.start });
   const start = { initialCluster: [], state: "existing" };
   assert.deepEqual(resume("http://elsewhere:2380"), { kind: "resume", start });
 });
 
 test("joins and never bootstraps if a member is running or a join address is set", () => {
-  const running = answered(reportOf("node-2", { state: "member", clusterId: "7", formationId }));
-  const fresh = answered(reportOf("node-3"));
-  const own: OwnData = { kind: "fresh" };
+  const running = toResponse(createReport("node-2", { state: "member", clusterId: "7", formationId }));
+  const fresh = toResponse(createReport("node-3"));
+  const own: LocalData = { kind: "fresh" };
   assert.deepEqual(decideStart({ own, view, answers: [running, fresh] }), {
     kind: "join",
-    through: [apiUrlOf("node-2")],
+    through: [getApiUrl("node-2")],
     knownByMajority: false,
   });
-  const joiner = viewFor("node-1", { joinAddress: "http://node-4:8080" });
-  const alone = decideStart({ own, view: joiner, answers: [fresh, answered(reportOf("node-2"))] });
+  const joiner = createView("node-1", { joinAddress: "http://node-4:8080" });
+  const alone = decideStart({ own, view: joiner, answers: [fresh, toResponse(createReport("node-2"))] });
   assert.deepEqual(alone, { kind: "join", through: ["http://node-4:8080"], knownByMajority: false });
 });
 
 test("allows removing the old member only if a majority of one running cluster knows the node", () => {
   const run = (nodeId: string, overrides: Partial<PeerReport> = {}) =>
-    answered(reportOf(nodeId, { state: "member", clusterId: "7", formationId, ...overrides }));
-  const known = (answers: PeerAnswer[], own: OwnData = { kind: "fresh" }) => {
-    const decision = decideStart({ own, view, answers });
+    toResponse(createReport(nodeId, { state: "member", clusterId: "7", formationId, ...overrides }));
+  const known = (responses: PeerResponse[], own: LocalData = { kind: "fresh" }) => {
+    const decision = decideStart({ own, view, answers: responses });
     assert.ok(decision.kind === "join");
     return decision.knownByMajority;
   };
   assert.equal(known([run("node-2"), run("node-3")]), true);
   // Cases: one running and one without data; one without a cluster id; two clusters; one without this node in its config.
-  assert.equal(known([run("node-2"), answered(reportOf("node-3"))]), false);
+  assert.equal(known([run("node-2"), toResponse(createReport("node-3"))]), false);
   assert.equal(known([run("node-2"), run("node-3", { clusterId: null })]), false);
   assert.equal(known([run("node-2"), run("node-3", { clusterId: "8" })]), false);
   assert.equal(known([run("node-2"), run("node-3", { members: members.slice(1) })]), false);
@@ -168,7 +168,7 @@ test("allows removing the old member only if a majority of one running cluster k
 });
 
 test("reports which peer it is waiting for, and why", () => {
-  const own: OwnData = { kind: "fresh" };
+  const own: LocalData = { kind: "fresh" };
   const cases: [Partial<PeerReport>, RegExp][] = [
     [{ state: "unknown" }, /waits for node-2: .*only just been started/],
     [{ state: "removed" }, /waits for node-2: it was removed/],
@@ -183,14 +183,14 @@ test("reports which peer it is waiting for, and why", () => {
     ],
   ];
   for (const [overrides, words] of cases) {
-    const answers = [answered(reportOf("node-2", overrides)), answered(reportOf("node-3"))];
-    const decision = decideStart({ own, view, answers });
+    const responses = [toResponse(createReport("node-2", overrides)), toResponse(createReport("node-3"))];
+    const decision = decideStart({ own, view, answers: responses });
     assert.ok(decision.kind === "wait");
     assert.equal(decision.reasons.length, 1);
     assert.match(decision.reasons[0] ?? "", words);
   }
-  const wrongHost: PeerAnswer = { ...answered(reportOf("node-3")), id: "node-2" };
-  const decision = decideStart({ own, view, answers: [wrongHost, answered(reportOf("node-3"))] });
+  const wrongHost: PeerResponse = { ...toResponse(createReport("node-3")), id: "node-2" };
+  const decision = decideStart({ own, view, answers: [wrongHost, toResponse(createReport("node-3"))] });
   assert.deepEqual(decision, {
     kind: "wait",
     reasons: ["waits for node-2: node-3 answers at its address; correct host and port of node-2 in cluster.peers"],
@@ -198,26 +198,39 @@ test("reports which peer it is waiting for, and why", () => {
 });
 
 test("a single node bootstraps immediately", () => {
-  const alone = viewFor("node-1", { members: members.slice(0, 1), peers: [] });
+  const alone = createView("node-1", { members: members.slice(0, 1), peers: [] });
   const first = decideStart({ own: { kind: "fresh" }, view: alone, answers: [] });
   assert.ok(first.kind === "prepare");
   const formation = {
-    ...founding,
+    ...bootstrapRecord,
     formationId: first.formationId,
-    start: { ...founding.start, initialCluster: first.initialCluster },
+    start: { ...bootstrapRecord.start, initialCluster: first.initialCluster },
   };
   const second = decideStart({ own: { kind: "prepared", formation }, view: alone, answers: [] });
-  assert.deepEqual(second, { kind: "found", initialCluster: initialClusterOf(members.slice(0, 1)) });
+  assert.deepEqual(second, { kind: "found", initialCluster: toInitialCluster(members.slice(0, 1)) });
 });
 
 test("with restore, only the first member restores, and only if every member reports that it has no data", () => {
-  const decide = (nodeView: typeof view, answers: PeerAnswer[]) =>
-    decideStart({ own: { kind: "fresh" }, view: nodeView, answers, restores: true }).kind;
-  const says = (id: string, state: PeerReport["state"]) => answered(reportOf(id, { state }));
+  const decide = (nodeView: typeof view, responses: PeerResponse[]) =>
+    decideStart({ own: { kind: "fresh" }, view: nodeView, answers: responses, restores: true }).kind;
+  const respondWithState = (id: string, state: PeerReport["state"]) => toResponse(createReport(id, { state }));
   const [first = "", second = "", third = ""] = members.map(({ id }) => id);
-  const silent: PeerAnswer = { id: third, apiUrl: apiUrlOf(third), outcome: { kind: "unreachable", detail: "down" } };
-  assert.equal(decide(viewFor(first), [says(second, "fresh"), says(third, "fresh")]), "restore");
-  assert.equal(decide(viewFor(second), [says(first, "fresh"), says(third, "fresh")]), "wait");
-  assert.equal(decide(viewFor(first), [says(second, "fresh"), silent]), "wait");
-  assert.equal(decide(viewFor(first), [says(second, "fresh"), says(third, "member")]), "join");
+  const silent: PeerResponse = {
+    id: third,
+    apiUrl: getApiUrl(third),
+    outcome: { kind: "unreachable", detail: "down" },
+  };
+  assert.equal(
+    decide(createView(first), [respondWithState(second, "fresh"), respondWithState(third, "fresh")]),
+    "restore",
+  );
+  assert.equal(
+    decide(createView(second), [respondWithState(first, "fresh"), respondWithState(third, "fresh")]),
+    "wait",
+  );
+  assert.equal(decide(createView(first), [respondWithState(second, "fresh"), silent]), "wait");
+  assert.equal(
+    decide(createView(first), [respondWithState(second, "fresh"), respondWithState(third, "member")]),
+    "join",
+  );
 });

@@ -6,12 +6,12 @@
  * join.
  */
 import type { EtcdStart, InitialMember } from "../../etcd/plan.ts";
-import { majorityOf } from "../membership/quorum.ts";
-import type { OwnData, RecordNames } from "./records.ts";
+import { quorumSize } from "../membership/quorum.ts";
+import type { LocalData, RecordIdentity } from "./records.ts";
 import {
-  formationIdOf,
+  computeFormationId,
   formationProtocol,
-  initialClusterOf,
+  toInitialCluster,
   type ConfiguredMember,
   type FormationView,
 } from "./view.ts";
@@ -39,7 +39,7 @@ export type PeerOutcome =
   | { kind: "refused"; code: string; detail: string };
 
 /** The result of querying one configured peer. */
-export interface PeerAnswer {
+export interface PeerResponse {
   id: string;
   apiUrl: string;
   outcome: PeerOutcome;
@@ -64,33 +64,34 @@ type StartDecision =
   | { kind: "foreign"; differences: readonly string[] };
 
 interface StartInputs {
-  own: OwnData;
+  own: LocalData;
   view: FormationView;
   /** One per peer in the view. */
-  answers: readonly PeerAnswer[];
+  answers: readonly PeerResponse[];
   /** Whether `restore` is set. If so, an empty cluster is never bootstrapped. */
   restores?: boolean;
 }
 
-export function decideStart({ own, view, answers, restores = false }: StartInputs): StartDecision {
-  const differences = own.kind === "fresh" ? [] : differencesOf(recordOf(own), view);
+export function decideStart({ own, view, answers: responses, restores = false }: StartInputs): StartDecision {
+  const differences = own.kind === "fresh" ? [] : describeIdentityDifferences(getIdentityRecord(own), view);
   if (differences.length > 0) return { kind: "foreign", differences };
   switch (own.kind) {
     case "member":
-      return { kind: "resume", start: resumedStart(own.formation?.start, view) };
+      return { kind: "resume", start: getResumeStart(own.formation?.start, view) };
     case "started":
       return { kind: "resume", start: own.formation.start };
     case "removed":
       return { kind: "wait", reasons: [removedReason(own.member.removedAt ?? own.member.at)] };
     case "lost":
-      return joinOnly(view, answers, "the log of its etcd is gone: it can only join its cluster anew");
+      return decideJoinOnly(view, responses, "the log of its etcd is gone: it can only join its cluster anew");
     case "joining":
-      return joinOnly(view, answers, "it has been let into a cluster that it can't find now");
+      return decideJoinOnly(view, responses, "it has been let into a cluster that it can't find now");
     case "fresh":
-      return decideFresh(view, answers, restores);
+      return decideFresh(view, responses, restores);
     case "prepared":
-      if (restores && runningOf(view, answers).length === 0) return { kind: "wait", reasons: [preparedReason] };
-      return decidePrepared(own.formation.formationId, own.formation.start, view, answers);
+      if (restores && findRunningPeers(view, responses).length === 0)
+        return { kind: "wait", reasons: [preparedReason] };
+      return decidePrepared(own.formation.formationId, own.formation.start, view, responses);
   }
 }
 
@@ -98,7 +99,7 @@ export function decideStart({ own, view, answers, restores = false }: StartInput
  * Returns the original start parameters, which etcd ignores by now, unless the node's address has changed and is no longer
  * in that list.
  */
-function resumedStart(first: EtcdStart | undefined, { nodeId, members }: FormationView): EtcdStart {
+function getResumeStart(first: EtcdStart | undefined, { nodeId, members }: FormationView): EtcdStart {
   const now = members.find(({ id }) => id === nodeId)?.peerUrl;
   const then = first?.initialCluster.find(({ name }) => name === nodeId)?.peerUrl;
   return first === undefined || now !== then ? { initialCluster: [], state: "existing" } : first;
@@ -108,19 +109,19 @@ const preparedReason =
   "restore is set, but this node has already agreed to bootstrap an empty cluster; remove formation.json from " +
   "storage.data_dir on every member and restart them";
 
-function decideFresh(view: FormationView, answers: readonly PeerAnswer[], restores: boolean): StartDecision {
-  const running = runningOf(view, answers);
+function decideFresh(view: FormationView, responses: readonly PeerResponse[], restores: boolean): StartDecision {
+  const running = findRunningPeers(view, responses);
   if (view.joinAddress !== undefined || running.length > 0) {
-    return joinThrough(view, running, isKnownByMajority(view, running));
+    return createJoinDecision(view, running, isKnownByMajority(view, running));
   }
-  return restores ? decideRestore(view, answers) : decidePrepare(view, answers);
+  return restores ? decideRestore(view, responses) : decidePrepare(view, responses);
 }
 
 /** An unresponsive member may still have the cluster's data, so all members must confirm that they have none. */
-function decideRestore(view: FormationView, answers: readonly PeerAnswer[]): StartDecision {
+function decideRestore(view: FormationView, responses: readonly PeerResponse[]): StartDecision {
   const first = view.members[0]?.id ?? view.nodeId;
   if (first !== view.nodeId) return { kind: "wait", reasons: [`waits for ${first} to restore the backup`] };
-  const reasons = answers.flatMap((answer) => reasonAgainst(view, answer, ["fresh"], undefined));
+  const reasons = responses.flatMap((response) => getWaitReasons(view, response, ["fresh"], undefined));
   return reasons.length > 0 ? { kind: "wait", reasons } : { kind: "restore" };
 }
 
@@ -128,10 +129,10 @@ function decidePrepared(
   formationId: string | null,
   { initialCluster }: EtcdStart,
   view: FormationView,
-  answers: readonly PeerAnswer[],
+  responses: readonly PeerResponse[],
 ): StartDecision {
-  const running = runningOf(view, answers);
-  if (view.joinAddress !== undefined) return joinThrough(view, running, false);
+  const running = findRunningPeers(view, responses);
+  if (view.joinAddress !== undefined) return createJoinDecision(view, running, false);
   if (running.some(({ report }) => report.formationId === formationId)) return { kind: "found", initialCluster };
   if (running.length > 0) {
     const ids = running.map(({ id }) => id).join(", ");
@@ -141,26 +142,26 @@ function decidePrepared(
     return { kind: "wait", reasons: [reason] };
   }
   // The configured peers have changed since the intent was recorded.
-  if (formationIdOf(view) !== formationId) return decidePrepare(view, answers);
-  const reasons = answers.flatMap((answer) => reasonAgainst(view, answer, ["founding"], formationId));
+  if (computeFormationId(view) !== formationId) return decidePrepare(view, responses);
+  const reasons = responses.flatMap((response) => getWaitReasons(view, response, ["founding"], formationId));
   return reasons.length > 0 ? { kind: "wait", reasons } : { kind: "found", initialCluster };
 }
 
-function decidePrepare(view: FormationView, answers: readonly PeerAnswer[]): StartDecision {
-  const reasons = answers.flatMap((answer) => reasonAgainst(view, answer, ["fresh", "founding"], undefined));
+function decidePrepare(view: FormationView, responses: readonly PeerResponse[]): StartDecision {
+  const reasons = responses.flatMap((response) => getWaitReasons(view, response, ["fresh", "founding"], undefined));
   return reasons.length > 0
     ? { kind: "wait", reasons }
-    : { kind: "prepare", formationId: formationIdOf(view), initialCluster: initialClusterOf(view.members) };
+    : { kind: "prepare", formationId: computeFormationId(view), initialCluster: toInitialCluster(view.members) };
 }
 
-function joinOnly(view: FormationView, answers: readonly PeerAnswer[], why: string): StartDecision {
-  const running = runningOf(view, answers);
-  if (view.joinAddress !== undefined || running.length > 0) return joinThrough(view, running, false);
-  const reasons = answers.flatMap((answer) => reasonAgainst(view, answer, ["member"], undefined));
-  return { kind: "wait", reasons: [`${view.nodeId}: ${why}`, ...reasons] };
+function decideJoinOnly(view: FormationView, responses: readonly PeerResponse[], reason: string): StartDecision {
+  const running = findRunningPeers(view, responses);
+  if (view.joinAddress !== undefined || running.length > 0) return createJoinDecision(view, running, false);
+  const reasons = responses.flatMap((response) => getWaitReasons(view, response, ["member"], undefined));
+  return { kind: "wait", reasons: [`${view.nodeId}: ${reason}`, ...reasons] };
 }
 
-function joinThrough(
+function createJoinDecision(
   { joinAddress }: FormationView,
   running: readonly { apiUrl: string }[],
   knownByMajority: boolean,
@@ -177,37 +178,37 @@ function isKnownByMajority(
   const clusters = running.flatMap(({ report }) =>
     report.clusterId !== null && report.members.some(({ id }) => id === nodeId) ? [report.clusterId] : [],
   );
-  const needed = majorityOf(members.length);
+  const needed = quorumSize(members.length);
   // A single member reached through join_address does not count as a majority.
   return clusters.length > 1 && clusters.some((id) => clusters.filter((other) => other === id).length >= needed);
 }
 
 /** Returns the configured peers that belong to a cluster that may be this node's. */
-function runningOf(view: FormationView, answers: readonly PeerAnswer[]) {
-  return answers.flatMap(({ id, apiUrl, outcome }) =>
+function findRunningPeers(view: FormationView, responses: readonly PeerResponse[]) {
+  return responses.flatMap(({ id, apiUrl, outcome }) =>
     outcome.kind === "answered" &&
     outcome.report.state === "member" &&
-    strangeness(view, id, outcome.report) === undefined
+    describeIdentityMismatch(view, id, outcome.report) === undefined
       ? [{ id, apiUrl, report: outcome.report }]
       : [],
   );
 }
 
 /** Returns the reasons why a peer's response blocks progress, if any. */
-function reasonAgainst(
+function getWaitReasons(
   view: FormationView,
-  { id, outcome }: PeerAnswer,
+  { id, outcome }: PeerResponse,
   wanted: readonly FormationState[],
   formationId: string | null | undefined,
 ): string[] {
   if (outcome.kind === "unreachable") return [`waits for ${id}: ${outcome.detail}`];
   if (outcome.kind === "refused") return [`waits for ${id}: ${outcome.code}: ${outcome.detail}`];
   const { report } = outcome;
-  const strange = strangeness(view, id, report);
-  if (strange !== undefined) return [strange];
-  if (!wanted.includes(report.state)) return [stateReason(id, report.state)];
+  const mismatch = describeIdentityMismatch(view, id, report);
+  if (mismatch !== undefined) return [mismatch];
+  if (!wanted.includes(report.state)) return [describeState(id, report.state)];
   if (wanted.includes("member")) return [];
-  const difference = listDifference(view, report);
+  const difference = describeMemberListDifference(view, report);
   if (difference !== undefined) return [difference];
   return formationId !== undefined && report.formationId !== formationId
     ? [`waits for ${id}: it has not agreed to this founding yet`]
@@ -215,7 +216,7 @@ function reasonAgainst(
 }
 
 /** Returns why a report cannot come from the expected node of this cluster, or undefined if it can. */
-function strangeness(view: FormationView, id: string, report: PeerReport): string | undefined {
+function describeIdentityMismatch(view: FormationView, id: string, report: PeerReport): string | undefined {
   if (report.nodeId !== id) {
     return `waits for ${id}: ${report.nodeId} answers at its address; correct host and port of ${id} in cluster.peers`;
   }
@@ -231,19 +232,19 @@ function strangeness(view: FormationView, id: string, report: PeerReport): strin
   return undefined;
 }
 
-function stateReason(id: string, state: FormationState): string {
-  const words: Readonly<Record<FormationState, string>> = {
+function describeState(id: string, state: FormationState): string {
+  const descriptions: Readonly<Record<FormationState, string>> = {
     fresh: "it has not agreed to found yet",
     founding: "it is about to found a cluster",
     member: "it belongs to a running cluster",
     removed: "it was removed from a cluster; take it out of cluster.peers, or empty its storage.data_dir",
     unknown: "it has only just been started, or has lost data of its cluster",
   };
-  return `waits for ${id}: ${words[state]}`;
+  return `waits for ${id}: ${descriptions[state]}`;
 }
 
 /** Describes the first difference between the member lists of two configs, if any. */
-function listDifference(view: FormationView, report: PeerReport): string | undefined {
+function describeMemberListDifference(view: FormationView, report: PeerReport): string | undefined {
   const theirs = new Map(report.members.map(({ id, peerUrl }) => [id, peerUrl]));
   const mine = new Map(view.members.map(({ id, peerUrl }) => [id, peerUrl]));
   const about = `waits for ${report.nodeId}: the configs name different members`;
@@ -252,9 +253,8 @@ function listDifference(view: FormationView, report: PeerReport): string | undef
     if (other === undefined) return `${about}; it does not know ${id}: add it to its cluster.peers`;
     if (other !== peerUrl) return `${about}; it has ${id} at ${other}, this node at ${peerUrl}`;
   }
-  const further = [...theirs.keys()].find((id) => !mine.has(id));
-  if (further !== undefined)
-    return `${about}; it names ${further} too: add it to cluster.peers here, or take it out there`;
+  const extra = [...theirs.keys()].find((id) => !mine.has(id));
+  if (extra !== undefined) return `${about}; it names ${extra} too: add it to cluster.peers here, or take it out there`;
   return theirs.size === report.members.length ? undefined : `${about}; its list has a member twice`;
 }
 
@@ -265,11 +265,11 @@ function removedReason(since: string): string {
   );
 }
 
-function recordOf(own: Exclude<OwnData, { kind: "fresh" }>): RecordNames {
+function getIdentityRecord(own: Exclude<LocalData, { kind: "fresh" }>): RecordIdentity {
   return "member" in own ? own.member : own.formation;
 }
 
-function differencesOf(found: RecordNames, view: FormationView): string[] {
+function describeIdentityDifferences(found: RecordIdentity, view: FormationView): string[] {
   const pairs = [
     ["cluster.name", found.cluster, view.cluster],
     ["node.id", found.nodeId, view.nodeId],

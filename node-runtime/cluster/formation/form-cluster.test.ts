@@ -12,26 +12,31 @@ import { Formation } from "./formation.ts";
 import type { MembershipPort } from "./routes.ts";
 import { formationPath, writeFormation } from "./records.ts";
 import {
-  configOf,
+  createTestConfig,
   joinOnce,
-  places,
-  pretendEtcdRan,
+  allocateEndpoints,
+  createFakeWal,
   startNode,
-  testDirectory,
-  type Place,
+  createTestDirectory,
+  type NodeEndpoint,
   type TestNodeOptions,
 } from "./testing/forming-node.ts";
 
 type Overrides = Readonly<Record<string, unknown>>;
 
 /** Creates nodes that are each other's peers, each with a directory. None is started. */
-async function group(t: TestContext, ...ids: string[]) {
-  const all = await places(...ids);
-  const directories = await Promise.all(all.map(() => testDirectory(t)));
-  const config = (index: number, overrides: Overrides = {}, others?: readonly Place[]) => {
+async function createNodeGroup(t: TestContext, ...ids: string[]) {
+  const all = await allocateEndpoints(...ids);
+  const directories = await Promise.all(all.map(() => createTestDirectory(t)));
+  const config = (index: number, overrides: Overrides = {}, others?: readonly NodeEndpoint[]) => {
     const own = all[index];
     assert.ok(own !== undefined);
-    return configOf(own, others ?? all.filter((place) => place !== own), directories[index] ?? "", overrides);
+    return createTestConfig(
+      own,
+      others ?? all.filter((endpoint) => endpoint !== own),
+      directories[index] ?? "",
+      overrides,
+    );
   };
   const start = (index: number, overrides: Overrides = {}, options: TestNodeOptions = {}) =>
     startNode(t, config(index, overrides), options);
@@ -84,15 +89,15 @@ class FakeMembership implements MembershipPort {
 }
 
 /** Sets up three nodes: the first two are running members, and the third has lost its disk. */
-async function wipedThird(t: TestContext, options: TestNodeOptions = {}) {
-  const three = await group(t, "node-1", "node-2", "node-3");
+async function startWithWipedThirdNode(t: TestContext, options: TestNodeOptions = {}) {
+  const three = await createNodeGroup(t, "node-1", "node-2", "node-3");
   const nodes = await Promise.all([0, 1, 2].map((index) => three.start(index, {}, options)));
   const starts = await Promise.all(nodes.map((node) => node.form()));
   const [, , third] = nodes;
   await third?.stop();
   const membership = new FakeMembership(starts[0] ?? three.expected);
   for (const node of nodes.slice(0, 2)) {
-    await pretendEtcdRan(node.config.storage.dataDir);
+    await createFakeWal(node.config.storage.dataDir);
     await confirmMember(node.config, node.formation, { clusterId: "7", memberId: "1" });
     node.membership = membership;
   }
@@ -101,9 +106,9 @@ async function wipedThird(t: TestContext, options: TestNodeOptions = {}) {
 }
 
 test("a single node bootstraps immediately, even without a join token", async (t) => {
-  const [place] = await places("node-1");
-  assert.ok(place !== undefined);
-  const config = configOf(place, [], await testDirectory(t), { cluster: { join_token: undefined } });
+  const [endpoint] = await allocateEndpoints("node-1");
+  assert.ok(endpoint !== undefined);
+  const config = createTestConfig(endpoint, [], await createTestDirectory(t), { cluster: { join_token: undefined } });
   const options = {
     ...{ config: () => config, peers: undefined, formation: new Formation(), version: "0" },
     signal: new AbortController().signal,
@@ -113,7 +118,7 @@ test("a single node bootstraps immediately, even without a join token", async (t
   };
   const start = await formCluster(options);
   assert.deepEqual(start, {
-    initialCluster: [{ name: "node-1", peerUrl: `http://127.0.0.1:${place.peerPort}` }],
+    initialCluster: [{ name: "node-1", peerUrl: `http://127.0.0.1:${endpoint.peerPort}` }],
     state: "new",
   });
 });
@@ -124,23 +129,23 @@ test("three nodes bootstrap the same cluster, whether started together or in any
     [2, 0, 1],
     [1, 2, 0],
   ]) {
-    const three = await group(t, "node-1", "node-2", "node-3");
+    const three = await createNodeGroup(t, "node-1", "node-2", "node-3");
     const starts: Promise<EtcdStart>[] = [];
     for (const index of order) starts.push((await three.start(index)).form());
     for (const start of await Promise.all(starts)) assert.deepEqual(start, three.expected);
   }
-  const three = await group(t, "node-1", "node-2", "node-3");
+  const three = await createNodeGroup(t, "node-1", "node-2", "node-3");
   const nodes = await Promise.all([0, 1, 2].map((index) => three.start(index)));
   const starts = await Promise.all(nodes.map((node) => node.form()));
   for (const start of starts) assert.deepEqual(start, three.expected);
 });
 
 test("nodes wait for a missing peer, report which one, and continue when it starts", async (t) => {
-  const three = await group(t, "node-1", "node-2", "node-3");
+  const three = await createNodeGroup(t, "node-1", "node-2", "node-3");
   const [first, second] = await Promise.all([three.start(0), three.start(1)]);
   const starts = [first.form(), second.form()];
   // This must be the only reason.
-  for (const node of [first, second]) await node.untilItSays(/^waits for node-3: .*nothing listens there.*$/);
+  for (const node of [first, second]) await node.waitForReason(/^waits for node-3: .*nothing listens there.*$/);
   assert.equal(first.formation.status.state, "fresh");
   starts.push((await three.start(2)).form());
   for (const start of await Promise.all(starts)) assert.deepEqual(start, three.expected);
@@ -148,18 +153,18 @@ test("nodes wait for a missing peer, report which one, and continue when it star
 });
 
 test("a node with a different member list waits, reports the difference, and blocks the others from bootstrapping", async (t) => {
-  const three = await group(t, "node-1", "node-2", "node-3");
+  const three = await createNodeGroup(t, "node-1", "node-2", "node-3");
   const [one, two, stranger] = three.all;
   assert.ok(one !== undefined && two !== undefined && stranger !== undefined);
   const odd = await startNode(t, three.config(2, {}, [one, { ...two, peerPort: two.peerPort + 1 }]));
   const nodes = await Promise.all([three.start(0), three.start(1)]);
   for (const node of [odd, ...nodes]) void node.form().catch(() => undefined);
-  await odd.untilItSays(/waits for node-1: the configs name different members; it has node-2 at http/);
-  for (const node of nodes) await node.untilItSays(/waits for node-3: the configs name different members/);
+  await odd.waitForReason(/waits for node-1: the configs name different members; it has node-2 at http/);
+  for (const node of nodes) await node.waitForReason(/waits for node-3: the configs name different members/);
 });
 
 test("a wiped node rejoins automatically if the cluster removes its old member", async (t) => {
-  const { start, membership } = await wipedThird(t);
+  const { start, membership } = await startWithWipedThirdNode(t);
   membership.refusal = undefined;
   const wiped = await start(2);
   const { state, initialCluster } = await wiped.form();
@@ -173,10 +178,10 @@ test("a wiped node rejoins automatically if the cluster removes its old member",
 });
 
 test("a wiped node never bootstraps, and joins only after its old member is removed", async (t) => {
-  const { start, membership, all, directories } = await wipedThird(t);
+  const { start, membership, all, directories } = await startWithWipedThirdNode(t);
   const third = await start(2);
   const forming = third.form();
-  await third.untilItSays(/node-id-taken: node-3 is a voting member.*POST remove-node with node-3/);
+  await third.waitForReason(/node-id-taken: node-3 is a voting member.*POST remove-node with node-3/);
   membership.list.splice(2, 1);
   const started = await forming;
   assert.equal(started.state, "existing");
@@ -188,7 +193,7 @@ test("a wiped node never bootstraps, and joins only after its old member is remo
 });
 
 test("a node that was added but stopped before etcd ran gets the same response again", async (t) => {
-  const { start, membership } = await wipedThird(t);
+  const { start, membership } = await startWithWipedThirdNode(t);
   membership.list.splice(2, 1);
   const first = await start(2);
   const before = await first.form();
@@ -199,24 +204,24 @@ test("a node that was added but stopped before etcd ran gets the same response a
 });
 
 test("a node joins through its join address after add-node admits it, and waits while another learner is joining", async (t) => {
-  const { all, membership } = await wipedThird(t);
+  const { all, membership } = await startWithWipedThirdNode(t);
   membership.list.splice(2, 1);
-  const [fourth] = await places("node-4");
+  const [fourth] = await allocateEndpoints("node-4");
   assert.ok(fourth !== undefined);
   const join_address = `http://127.0.0.1:${all[0]?.apiPort ?? 0}`;
-  const config = configOf(fourth, [], await testDirectory(t), { cluster: { join_address } });
+  const config = createTestConfig(fourth, [], await createTestDirectory(t), { cluster: { join_address } });
   const node = await startNode(t, config);
   const forming = node.form();
-  await node.untilItSays(/unknown-node: node-4 .*POST add-node/);
+  await node.waitForReason(/unknown-node: node-4 .*POST add-node/);
   const { member: learner } = await membership.addLearner(["http://127.0.0.1:1"]);
   membership.allowed.add("node-4");
-  await node.untilItSays(/join-busy: member 66 \(http:\/\/127\.0\.0\.1:1\) is still joining/);
+  await node.waitForReason(/join-busy: member 66 \(http:\/\/127\.0\.0\.1:1\) is still joining/);
   membership.list.splice(membership.list.indexOf(learner), 1);
   assert.equal((await forming).state, "existing");
 });
 
 test("reports a wrong token, a different system and clock skew distinctly, and changes nothing", async (t) => {
-  const { membership, start } = await wipedThird(t);
+  const { membership, start } = await startWithWipedThirdNode(t);
   const before = [...membership.list];
   const cases: [Overrides, TestNodeOptions, RegExp][] = [
     [{}, { token: "another-token-of-tests-0123456789abcdef" }, /join-token-wrong: the request was signed with another/],
@@ -233,7 +238,7 @@ test("reports a wrong token, a different system and clock skew distinctly, and c
   for (const [overrides, options, words] of cases) {
     const node = await start(2, overrides, options);
     const forming = node.form();
-    await node.untilItSays(words);
+    await node.waitForReason(words);
     const ended = assert.rejects(forming, { name: "AbortError" });
     await node.stop();
     await ended;
@@ -242,21 +247,24 @@ test("reports a wrong token, a different system and clock skew distinctly, and c
 });
 
 test("reports an error if a node tries to join through itself", async (t) => {
-  const [place] = await places("node-1");
-  assert.ok(place !== undefined);
-  const join_address = `http://127.0.0.1:${place.apiPort}`;
-  const node = await startNode(t, configOf(place, [], await testDirectory(t), { cluster: { join_address } }));
+  const [endpoint] = await allocateEndpoints("node-1");
+  assert.ok(endpoint !== undefined);
+  const join_address = `http://127.0.0.1:${endpoint.apiPort}`;
+  const node = await startNode(
+    t,
+    createTestConfig(endpoint, [], await createTestDirectory(t), { cluster: { join_address } }),
+  );
   void node.form().catch(() => undefined);
-  await node.untilItSays(/invalid-request: .*node-1 asks itself.*join_address/);
+  await node.waitForReason(/invalid-request: .*node-1 asks itself.*join_address/);
 });
 
 test("a member resumes without querying peers, and rejects names that do not match its data without changing it", async (t) => {
-  const three = await group(t, "node-1", "node-2", "node-3");
+  const three = await createNodeGroup(t, "node-1", "node-2", "node-3");
   const nodes = await Promise.all([0, 1, 2].map((index) => three.start(index)));
   await Promise.all(nodes.map((node) => node.form()));
   await Promise.all(nodes.map((node) => node.stop()));
   const data = three.directories[0] ?? "";
-  await pretendEtcdRan(data);
+  await createFakeWal(data);
   const again = await three.start(0);
   assert.deepEqual(await again.form(), three.expected);
   await confirmMember(again.config, again.formation, { clusterId: "7", memberId: "1" });
@@ -286,24 +294,24 @@ test("a member resumes without querying peers, and rejects names that do not mat
 });
 
 test("a removed node stays out, reports when it was removed, and blocks others from bootstrapping", async (t) => {
-  const three = await group(t, "node-1", "node-2", "node-3");
+  const three = await createNodeGroup(t, "node-1", "node-2", "node-3");
   const nodes = await Promise.all([0, 1, 2].map((index) => three.start(index)));
   await Promise.all(nodes.map((node) => node.form()));
   const [first] = nodes;
   assert.ok(first !== undefined);
-  await pretendEtcdRan(first.config.storage.dataDir);
+  await createFakeWal(first.config.storage.dataDir);
   await confirmMember(first.config, first.formation, { clusterId: "7", memberId: "1" });
   await markRemoved(first.config.storage.dataDir, first.formation, Date.UTC(2026, 0, 1));
   assert.equal(first.formation.status.state, "removed");
   await first.stop();
   const again = await three.start(0);
   void again.form().catch(() => undefined);
-  await again.untilItSays(/removed from its cluster at 2026-01-01.*add-node/);
+  await again.waitForReason(/removed from its cluster at 2026-01-01.*add-node/);
   assert.equal(again.formation.status.state, "removed");
 });
 
 test("a node removed before it recorded its identity does not return through its old bootstrap", async (t) => {
-  const three = await group(t, "node-1", "node-2", "node-3");
+  const three = await createNodeGroup(t, "node-1", "node-2", "node-3");
   const nodes = await Promise.all([0, 1, 2].map((index) => three.start(index)));
   await Promise.all(nodes.map((node) => node.form()));
   const [first] = nodes;
@@ -312,15 +320,15 @@ test("a node removed before it recorded its identity does not return through its
   await first.stop();
   const again = await three.start(0);
   void again.form().catch(() => undefined);
-  await again.untilItSays(/removed from its cluster at 2026-01-01/);
+  await again.waitForReason(/removed from its cluster at 2026-01-01/);
 });
 
 test("rejects a config that cannot form a cluster before changing anything", async (t) => {
-  const [place] = await places("node-1");
-  assert.ok(place !== undefined);
-  const directory = await testDirectory(t);
+  const [endpoint] = await allocateEndpoints("node-1");
+  assert.ok(endpoint !== undefined);
+  const directory = await createTestDirectory(t);
   const tls = { enabled: true, cert_file: "/x", key_file: "/x", ca_file: "/x" };
-  const wildcard = configOf(place, [], directory, {
+  const wildcard = createTestConfig(endpoint, [], directory, {
     ...{ api: { host: "0.0.0.0" }, p2p: { tls } },
     security: { admin_token: "T6b1uJ0aVq8Zc3Xe", auth: { enabled: true } },
   });
@@ -334,7 +342,7 @@ test("rejects a config that cannot form a cluster before changing anything", asy
     assert.match(error.message, /node\.address: .*0\.0\.0\.0/);
     return true;
   });
-  const external = configOf(place, [], directory, {
+  const external = createTestConfig(endpoint, [], directory, {
     consensus: { engine: "etcd", mode: "external", endpoints: ["http://127.0.0.1:2379"] },
   });
   await assert.rejects(form(external), /only members with a managed etcd/);
@@ -343,10 +351,10 @@ test("rejects a config that cannot form a cluster before changing anything", asy
 test("rate-limits rejected joins of an unknown node by address", async (t) => {
   const time = Date.now();
   const now = () => time;
-  const { all } = await wipedThird(t, { now });
-  const [fourth] = await places("node-4");
+  const { all } = await startWithWipedThirdNode(t, { now });
+  const [fourth] = await allocateEndpoints("node-4");
   assert.ok(fourth !== undefined);
-  const node = await startNode(t, configOf(fourth, [], await testDirectory(t)), { now });
+  const node = await startNode(t, createTestConfig(fourth, [], await createTestDirectory(t)), { now });
   const codes: string[] = [];
   for (let count = 0; count < 24; count += 1)
     codes.push(await joinOnce(node, `http://127.0.0.1:${all[0]?.apiPort ?? 0}`));
@@ -355,16 +363,16 @@ test("rate-limits rejected joins of an unknown node by address", async (t) => {
 });
 
 test("a member with data from before a restore does not revive the old cluster", async (t) => {
-  const three = await group(t, "node-1", "node-2", "node-3");
+  const three = await createNodeGroup(t, "node-1", "node-2", "node-3");
   const [restored, old] = await Promise.all([0, 1].map((index) => three.start(index)));
   assert.ok(restored !== undefined && old !== undefined);
-  await pretendEtcdRan(old.config.storage.dataDir);
+  await createFakeWal(old.config.storage.dataDir);
   await confirmMember(old.config, old.formation, { clusterId: "7", memberId: "2" });
   const { dataDir } = restored.config.storage;
   const names = { cluster: restored.config.cluster.name, nodeId: "node-1", system: restored.config.system };
   const start = { ...three.expected, initialCluster: three.expected.initialCluster.slice(0, 1) };
   await writeFormation(dataDir, { ...names, formationId: "restored-1", start, at: new Date().toISOString() });
-  await pretendEtcdRan(dataDir);
+  await createFakeWal(dataDir);
   await restored.form();
   await confirmMember(restored.config, restored.formation, { clusterId: "8", memberId: "1" });
   await assert.rejects(old.form(), {

@@ -5,27 +5,27 @@ import { type NodeConfig, restoreFailure } from "@quorumkit/schema";
 import { EtcdError } from "../../etcd/errors.ts";
 import type { EtcdStart } from "../../etcd/plan.ts";
 import type { PeerClient } from "../peer-auth/peer-client.ts";
-import { askPeers, askToJoin, replacedBy } from "./ask-peers.ts";
+import { queryPeers, requestJoin, findRestoredReplacement } from "./ask-peers.ts";
 import {
   type FormationRecord,
-  type OwnData,
+  type LocalData,
   readFormation,
   readMember,
-  readOwnData,
-  refuseOtherEngine,
+  readLocalData,
+  assertNoOtherEngineData,
   restoredPrefix,
   writeFormation,
   writeMember,
 } from "./records.ts";
-import { decideStart, type PeerAnswer } from "./decide.ts";
+import { decideStart, type PeerResponse } from "./decide.ts";
 import { ForeignDataError } from "../claim.ts";
 import type { Formation } from "./formation.ts";
 import { admissionVariable, readAdmission, readmit } from "./readmission.ts";
-import { isManagedMember, ownPeerUrl, viewOf, type FormationView } from "./view.ts";
+import { isManagedMember, ownPeerUrl, getFormationView, type FormationView } from "./view.ts";
 
 /** The delay between rounds grows from 200–400 ms to 1–2 s. */
 const backoff = new ExponentialBackoff({ generator: halfJitterGenerator, initialDelay: 400, maxDelay: 2_000 });
-const shortestMilliseconds = 200;
+const minDelayMilliseconds = 200;
 const restoreRetryMilliseconds = 30_000;
 
 interface FormClusterOptions {
@@ -57,11 +57,11 @@ interface FormClusterOptions {
  */
 export async function formCluster(options: FormClusterOptions): Promise<EtcdStart> {
   const { config, formation, admissionFile = process.env[admissionVariable] } = options;
-  requireFormable(config());
-  await refuseOtherEngine(config());
+  assertFormable(config());
+  await assertNoOtherEngineData(config());
   await readmit(config().storage.dataDir, admissionFile);
-  formation.found(await readOwnData(config().storage));
-  const rounds = new Rounds(options);
+  formation.setFromDisk(await readLocalData(config().storage));
+  const rounds = new FormationRounds(options);
   try {
     for (;;) {
       const start = await rounds.next();
@@ -74,19 +74,19 @@ export async function formCluster(options: FormClusterOptions): Promise<EtcdStar
   }
 }
 
-class Rounds {
+class FormationRounds {
   readonly #options: FormClusterOptions;
   readonly #stopListening: () => void;
   /** Peers that were unreachable in the last round. */
   #absent = new Set<string>();
   #wake = new AbortController();
-  #pause: ReturnType<typeof backoff.next> | undefined;
-  #said = "";
+  #backoffState: ReturnType<typeof backoff.next> | undefined;
+  #lastReasons = "";
 
   constructor(options: FormClusterOptions) {
     this.#options = options;
     // A request from a previously unreachable peer shows that it is up. Peers that were already up do not wake each other.
-    this.#stopListening = options.formation.onAsked((nodeId) => {
+    this.#stopListening = options.formation.onPeerRequest((nodeId) => {
       if (this.#absent.delete(nodeId)) this.#wake.abort();
     });
   }
@@ -103,43 +103,48 @@ class Rounds {
     const { config, formation, signal, peers, version } = this.#options;
     signal.throwIfAborted();
     const { storage, restore } = config();
-    const own = await readOwnData(storage);
-    const view = viewOf(config());
+    const own = await readLocalData(storage);
+    const view = getFormationView(config());
     this.#wake = new AbortController();
-    const answers = needsAnswers(own) && peers !== undefined ? await askPeers(peers, view, { signal }) : [];
-    this.#absent = absentOf(answers);
-    const decision = decideStart({ own, view, answers: completed(view, answers), restores: restore !== undefined });
+    const responses = needsPeerResponses(own) && peers !== undefined ? await queryPeers(peers, view, { signal }) : [];
+    this.#absent = getUnreachableIds(responses);
+    const decision = decideStart({
+      own,
+      view,
+      answers: fillMissingResponses(view, responses),
+      restores: restore !== undefined,
+    });
     switch (decision.kind) {
       case "foreign":
-        throw foreignData(storage.dataDir, decision.differences);
+        throw createForeignDataError(storage.dataDir, decision.differences);
       case "resume":
-        if (own.kind === "member" && peers !== undefined) await this.#requireCurrent(own, view, peers);
-        formation.starting("formation" in own ? (own.formation?.formationId ?? null) : null);
+        if (own.kind === "member" && peers !== undefined) await this.#assertNotReplaced(own, view, peers);
+        formation.markStarting("formation" in own ? (own.formation?.formationId ?? null) : null);
         return decision.start;
       case "restore":
         return this.#restore(restore);
       case "found":
-        formation.starting("formation" in own ? (own.formation?.formationId ?? null) : null);
+        formation.markStarting("formation" in own ? (own.formation?.formationId ?? null) : null);
         return { initialCluster: decision.initialCluster, state: "new" };
       case "prepare": {
         const start: EtcdStart = { initialCluster: decision.initialCluster, state: "new" };
-        const record = this.#record(view, decision.formationId, start);
+        const record = this.#createRecord(view, decision.formationId, start);
         await writeFormation(storage.dataDir, record);
-        formation.found({ kind: "prepared", formation: record });
-        this.#pause = undefined;
+        formation.setFromDisk({ kind: "prepared", formation: record });
+        this.#backoffState = undefined;
         return undefined;
       }
       case "join": {
         if (peers === undefined) throw new Error("a node joins with a join token, and this one has none");
         await this.#options.beforeJoin?.();
-        const words = { view, peerUrl: ownPeerUrl(config()), version };
-        let joined = await askToJoin(peers, decision.through, words, signal);
+        const joinParameters = { view, peerUrl: ownPeerUrl(config()), version };
+        let joined = await requestJoin(peers, decision.through, joinParameters, signal);
         if (joined.kind === "refused" && joined.idTaken && decision.knownByMajority) {
-          joined = await askToJoin(peers, decision.through, { ...words, dataLost: true }, signal);
+          joined = await requestJoin(peers, decision.through, { ...joinParameters, dataLost: true }, signal);
         }
         if (joined.kind === "refused") return this.#waitFor(joined.reasons);
-        await writeFormation(storage.dataDir, this.#record(view, null, joined.start));
-        formation.starting(null);
+        await writeFormation(storage.dataDir, this.#createRecord(view, null, joined.start));
+        formation.markStarting(null);
         return joined.start;
       }
       case "wait":
@@ -151,30 +156,34 @@ class Rounds {
   async #restore(option: NodeConfig["restore"]): Promise<undefined> {
     const { config, formation, restore, signal, onWaiting } = this.#options;
     if (option === undefined || restore === undefined) throw new Error("this node cannot restore a backup");
-    const tried = config();
+    const attemptedConfig = config();
     try {
       await restore(option);
-      formation.found(await readOwnData(tried.storage));
+      formation.setFromDisk(await readLocalData(attemptedConfig.storage));
     } catch (error) {
-      if (signal.aborted || tried.cluster.peers.length === 0) throw error;
-      this.#said = `${restoreFailure}${error instanceof Error ? error.message : String(error)}`;
-      onWaiting([this.#said]);
-      for (let waited = 0; waited < restoreRetryMilliseconds && config() === tried; waited += shortestMilliseconds) {
-        await delay(shortestMilliseconds, undefined, { signal });
+      if (signal.aborted || attemptedConfig.cluster.peers.length === 0) throw error;
+      this.#lastReasons = `${restoreFailure}${error instanceof Error ? error.message : String(error)}`;
+      onWaiting([this.#lastReasons]);
+      for (
+        let waited = 0;
+        waited < restoreRetryMilliseconds && config() === attemptedConfig;
+        waited += minDelayMilliseconds
+      ) {
+        await delay(minDelayMilliseconds, undefined, { signal });
       }
     }
     return undefined;
   }
 
   /** @throws ForeignDataError */
-  async #requireCurrent(
-    { member, formation }: Extract<OwnData, { kind: "member" }>,
+  async #assertNotReplaced(
+    { member, formation }: Extract<LocalData, { kind: "member" }>,
     view: FormationView,
     peers: PeerClient,
   ): Promise<void> {
     if (formation?.formationId?.startsWith(restoredPrefix) === true) return;
     const { config, signal } = this.#options;
-    const other = await replacedBy(peers, view, member, signal);
+    const other = await findRestoredReplacement(peers, view, member, signal);
     if (other === undefined) return;
     const { dataDir } = config().storage;
     throw new ForeignDataError(
@@ -182,25 +191,29 @@ class Rounds {
     );
   }
 
-  #record({ cluster, nodeId, system }: FormationView, formationId: string | null, start: EtcdStart): FormationRecord {
+  #createRecord(
+    { cluster, nodeId, system }: FormationView,
+    formationId: string | null,
+    start: EtcdStart,
+  ): FormationRecord {
     const { now = Date.now } = this.#options;
     return { cluster, nodeId, system, formationId, start, at: new Date(now()).toISOString() };
   }
 
   async #waitFor(reasons: readonly string[]): Promise<undefined> {
     const { signal, onWaiting } = this.#options;
-    const said = reasons.join("\n");
-    if (said !== this.#said) {
-      this.#said = said;
+    const joinedReasons = reasons.join("\n");
+    if (joinedReasons !== this.#lastReasons) {
+      this.#lastReasons = joinedReasons;
       onWaiting(reasons);
     }
-    this.#pause = this.#pause === undefined ? backoff.next() : this.#pause.next(undefined);
-    await delay(shortestMilliseconds, undefined, { signal });
-    const rest = this.#pause.duration - shortestMilliseconds;
+    this.#backoffState = this.#backoffState === undefined ? backoff.next() : this.#backoffState.next(undefined);
+    await delay(minDelayMilliseconds, undefined, { signal });
+    const rest = this.#backoffState.duration - minDelayMilliseconds;
     const either = AbortSignal.any([signal, this.#wake.signal]);
     if (rest > 0) await delay(rest, undefined, { signal: either }).catch(() => undefined);
     signal.throwIfAborted();
-    if (this.#wake.signal.aborted) this.#pause = undefined;
+    if (this.#wake.signal.aborted) this.#backoffState = undefined;
     return undefined;
   }
 }
@@ -223,19 +236,19 @@ export async function confirmMember(
   formation: Formation,
   { clusterId, memberId, admissionFile = process.env[admissionVariable], now = Date.now }: RunningMember,
 ): Promise<void> {
-  const [before, noted, admittedAt] = await Promise.all([
+  const [before, formationRecord, admittedAt] = await Promise.all([
     readMember(storage.dataDir),
     readFormation(storage.dataDir),
-    admissionOf(admissionFile),
+    tryReadAdmissionTime(admissionFile),
   ]);
   if (before !== undefined && before.clusterId !== clusterId) {
-    throw foreignData(storage.dataDir, [
+    throw createForeignDataError(storage.dataDir, [
       `its etcd is of the cluster ${clusterId}, member.json says ${before.clusterId}`,
     ]);
   }
   if (before?.memberId === memberId) {
-    const noticed = admittedAt !== undefined && admittedAt !== before.admittedAt;
-    if (noticed) await writeMember(storage.dataDir, { ...before, admittedAt });
+    const hasNewAdmission = admittedAt !== undefined && admittedAt !== before.admittedAt;
+    if (hasNewAdmission) await writeMember(storage.dataDir, { ...before, admittedAt });
   } else {
     await writeMember(storage.dataDir, {
       cluster: cluster.name,
@@ -243,17 +256,17 @@ export async function confirmMember(
       system,
       clusterId,
       memberId,
-      origin: noted?.start.state === "new" ? "founded" : "joined",
+      origin: formationRecord?.start.state === "new" ? "founded" : "joined",
       at: new Date(now()).toISOString(),
       admittedAt,
       removedAt: null,
     });
   }
-  formation.running(clusterId);
+  formation.markRunning(clusterId);
 }
 
 /** Returns undefined if the file is missing or unreadable, because a member does not need it. */
-async function admissionOf(path: string | undefined): Promise<string | undefined> {
+async function tryReadAdmissionTime(path: string | undefined): Promise<string | undefined> {
   if (path === undefined || path === "") return undefined;
   const admittedAt = await readAdmission(path).catch(() => undefined);
   return admittedAt === undefined ? undefined : new Date(admittedAt).toISOString();
@@ -265,21 +278,21 @@ async function admissionOf(path: string | undefined): Promise<string | undefined
  * @throws EtcdError if the directory is not writable
  */
 export async function markRemoved(dataDirectory: string, formation: Formation, now: number): Promise<void> {
-  const [member, noted] = await Promise.all([readMember(dataDirectory), readFormation(dataDirectory)]);
+  const [member, formationRecord] = await Promise.all([readMember(dataDirectory), readFormation(dataDirectory)]);
   const removedAt = new Date(now).toISOString();
   if (member !== undefined) {
     if (member.removedAt === null) await writeMember(dataDirectory, { ...member, removedAt });
-  } else if (noted !== undefined) {
-    const { cluster, nodeId, system, at, start } = noted;
+  } else if (formationRecord !== undefined) {
+    const { cluster, nodeId, system, at, start } = formationRecord;
     // The node was removed before its etcd reported its ids.
     const ids = { clusterId: formation.status.clusterId ?? "0", memberId: "0" };
     const origin = start.state === "new" ? "founded" : "joined";
     await writeMember(dataDirectory, { cluster, nodeId, system, ...ids, origin, at, removedAt });
   }
-  formation.removed();
+  formation.markRemoved();
 }
 
-function requireFormable(config: NodeConfig): void {
+function assertFormable(config: NodeConfig): void {
   if (!isManagedMember(config)) throw new Error("only members with a managed etcd found or join");
   const { hostname } = new URL(ownPeerUrl(config));
   if (hostname !== "0.0.0.0" && hostname !== "[::]") return;
@@ -289,19 +302,19 @@ function requireFormable(config: NodeConfig): void {
   );
 }
 
-function needsAnswers({ kind }: OwnData): boolean {
+function needsPeerResponses({ kind }: LocalData): boolean {
   return kind !== "member" && kind !== "started" && kind !== "removed";
 }
 
-function absentOf(answers: readonly PeerAnswer[]): Set<string> {
-  return new Set(answers.filter(({ outcome }) => outcome.kind === "unreachable").map(({ id }) => id));
+function getUnreachableIds(responses: readonly PeerResponse[]): Set<string> {
+  return new Set(responses.filter(({ outcome }) => outcome.kind === "unreachable").map(({ id }) => id));
 }
 
 /** Treats peers that were not queried as unreachable, so that none is omitted. */
-function completed({ peers }: FormationView, answers: readonly PeerAnswer[]): PeerAnswer[] {
+function fillMissingResponses({ peers }: FormationView, responses: readonly PeerResponse[]): PeerResponse[] {
   return peers.map(
     ({ id, apiUrl }) =>
-      answers.find((answer) => answer.id === id) ?? {
+      responses.find((response) => response.id === id) ?? {
         id,
         apiUrl,
         outcome: { kind: "unreachable", detail: "this node has no join token to ask it with" },
@@ -309,7 +322,7 @@ function completed({ peers }: FormationView, answers: readonly PeerAnswer[]): Pe
   );
 }
 
-function foreignData(dataDirectory: string, differences: readonly string[]): ForeignDataError {
+function createForeignDataError(dataDirectory: string, differences: readonly string[]): ForeignDataError {
   return new ForeignDataError(
     `${dataDirectory} holds the data of another node: ${differences.join("; ")}. ` +
       "Give this node a storage.data_dir of its own, or put the names back",

@@ -1,7 +1,7 @@
 /** The status that this node reports to its peers during and after cluster formation. */
 import { z } from "zod";
 import type { FormationState } from "./decide.ts";
-import type { OwnData } from "./records.ts";
+import type { LocalData } from "./records.ts";
 
 interface FormationStatus {
   state: FormationState;
@@ -19,37 +19,37 @@ export class Formation {
   }
 
   /** Sets the status from the data on disk, before etcd is started. */
-  found(own: OwnData): void {
-    this.#status = statusOf(own);
+  setFromDisk(own: LocalData): void {
+    this.#status = toFormationStatus(own);
   }
 
   /** Call just before starting etcd. From then on this node may have data, whatever happens next. */
-  starting(formationId: string | null): void {
+  markStarting(formationId: string | null): void {
     this.#status = { state: "member", clusterId: this.#status.clusterId, formationId };
   }
 
   /** The local etcd is running, or the node uses a running one. */
-  running(clusterId: string): void {
+  markRunning(clusterId: string): void {
     this.#status = { ...this.#status, state: "member", clusterId };
   }
 
-  removed(): void {
+  markRemoved(): void {
     this.#status = { ...this.#status, state: "removed" };
   }
 
   /** Signals that a peer sent a request and is therefore up. */
-  asked(nodeId: string): void {
+  notifyPeerRequest(nodeId: string): void {
     for (const listener of this.#listeners) listener(nodeId);
   }
 
   /** @returns a function that unsubscribes */
-  onAsked(listener: (nodeId: string) => void): () => void {
+  onPeerRequest(listener: (nodeId: string) => void): () => void {
     this.#listeners.add(listener);
     return () => this.#listeners.delete(listener);
   }
 }
 
-function statusOf(own: OwnData): FormationStatus {
+function toFormationStatus(own: LocalData): FormationStatus {
   switch (own.kind) {
     case "fresh":
       return { state: "fresh", clusterId: null, formationId: null };
@@ -78,11 +78,11 @@ const url = z.string().min(1).max(400);
 const etcdId = z.string().regex(/^\d{1,20}$/, "a decimal id");
 
 /** More than any cluster has, including removed members that are still listed. */
-const mostMembers = 32;
+const maxMembers = 32;
 
 export const formationPaths = { formation: "/api/v1/cluster/formation", join: "/api/v1/cluster/join" } as const;
 
-export const formationAnswer = z
+export const formationResponse = z
   .object({
     node_id: name,
     cluster: name,
@@ -96,7 +96,7 @@ export const formationAnswer = z
     formation_id: z.string().max(128).nullable().describe("Names the founding that it agreed to or came from"),
     members: z
       .array(z.object({ id: name, peer_url: url }))
-      .max(mostMembers)
+      .max(maxMembers)
       .describe("As its config has them"),
     time: z.iso.datetime(),
   })
@@ -117,15 +117,15 @@ export const joinRequest = z
   })
   .meta({ id: "JoinRequest", description: "A node that asks to be let in" });
 
-export const joinAnswer = z
+export const joinResponse = z
   .object({
     cluster_id: etcdId,
     member_id: etcdId,
-    initial_cluster: z.array(z.object({ name: z.string().max(64), peer_url: url })).max(mostMembers),
+    initial_cluster: z.array(z.object({ name: z.string().max(64), peer_url: url })).max(maxMembers),
     state: z.literal("existing"),
   })
   .meta({ id: "JoinAnswer", description: "What the etcd of the new member is to be started with" });
 
-export type FormationAnswer = z.infer<typeof formationAnswer>;
+export type FormationResponse = z.infer<typeof formationResponse>;
 export type JoinRequest = z.infer<typeof joinRequest>;
-export type JoinAnswer = z.infer<typeof joinAnswer>;
+export type JoinResponse = z.infer<typeof joinResponse>;

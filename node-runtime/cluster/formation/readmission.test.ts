@@ -7,23 +7,23 @@ import { readmit } from "./readmission.ts";
 import { memberPath, readMember, writeFormation, writeMember } from "./records.ts";
 import { formCluster } from "./form-cluster.ts";
 import { Formation } from "./formation.ts";
-import { configOf, testDirectory } from "./testing/forming-node.ts";
+import { createTestConfig, createTestDirectory } from "./testing/forming-node.ts";
 
 const names = { cluster: "test", nodeId: "node-1", system: "coordinator" };
-const founded = "2026-01-01T00:00:00.000Z";
+const bootstrapped = "2026-01-01T00:00:00.000Z";
 const removed = "2026-02-01T00:00:00.000Z";
 const before = "2026-01-31T23:59:59.999Z";
 const later = "2026-02-01T00:00:00.001Z";
 
 /** Creates the directory of a current or removed member, with an admission file next to it. */
-async function place(
+async function createMemberDirectory(
   t: TestContext,
   { removedAt, admission }: { removedAt: string | null; admission?: string },
 ): Promise<{ data: string; file: string }> {
-  const [data, config] = [await testDirectory(t), await testDirectory(t)];
+  const [data, config] = [await createTestDirectory(t), await createTestDirectory(t)];
   const start = { initialCluster: [], state: "new" } as const;
-  await writeFormation(data, { ...names, formationId: "f", start, at: founded });
-  await writeMember(data, { ...names, clusterId: "7", memberId: "17", origin: "founded", at: founded, removedAt });
+  await writeFormation(data, { ...names, formationId: "f", start, at: bootstrapped });
+  await writeMember(data, { ...names, clusterId: "7", memberId: "17", origin: "founded", at: bootstrapped, removedAt });
   const file = join(config, "admission");
   if (admission !== undefined) await writeFile(file, admission);
   return { data, file };
@@ -33,12 +33,12 @@ function admittedAt(time: string): string {
   return JSON.stringify({ admitted_at: time });
 }
 
-async function unchanged(data: string): Promise<void> {
+async function assertUnchanged(data: string): Promise<void> {
   assert.deepEqual((await readdir(data)).sort(), ["formation.json", "member.json"]);
 }
 
 test("clears the removal marker of a node that was admitted after its removal", async (t) => {
-  const { data, file } = await place(t, { removedAt: removed, admission: admittedAt(later) });
+  const { data, file } = await createMemberDirectory(t, { removedAt: removed, admission: admittedAt(later) });
   assert.equal(await readmit(data, file), true);
   assert.deepEqual((await readdir(data)).sort(), ["formation-removed-17.json", "member-removed-17.json"]);
   assert.equal(await readMember(data), undefined);
@@ -46,14 +46,14 @@ test("clears the removal marker of a node that was admitted after its removal", 
 });
 
 test("repeats the steps after a crash between them", async (t) => {
-  const { data, file } = await place(t, { removedAt: removed, admission: admittedAt(later) });
+  const { data, file } = await createMemberDirectory(t, { removedAt: removed, admission: admittedAt(later) });
   await readmit(data, file);
   await writeMember(data, {
     ...names,
     clusterId: "7",
     memberId: "17",
     origin: "founded",
-    at: founded,
+    at: bootstrapped,
     removedAt: removed,
   });
   assert.equal(await readmit(data, file), true);
@@ -62,53 +62,53 @@ test("repeats the steps after a crash between them", async (t) => {
 
 test("changes nothing if the admission is missing or not newer than the removal", async (t) => {
   for (const time of [before, removed]) {
-    const { data, file } = await place(t, { removedAt: removed, admission: admittedAt(time) });
+    const { data, file } = await createMemberDirectory(t, { removedAt: removed, admission: admittedAt(time) });
     assert.equal(await readmit(data, file), false);
-    await unchanged(data);
+    await assertUnchanged(data);
   }
-  const { data, file } = await place(t, { removedAt: removed });
+  const { data, file } = await createMemberDirectory(t, { removedAt: removed });
   for (const none of [file, undefined, ""]) assert.equal(await readmit(data, none), false);
-  await unchanged(data);
+  await assertUnchanged(data);
 });
 
 test("leaves a current member and an empty directory unchanged, whatever the file contains", async (t) => {
-  const { data, file } = await place(t, { removedAt: null, admission: "{" });
+  const { data, file } = await createMemberDirectory(t, { removedAt: null, admission: "{" });
   assert.equal(await readmit(data, file), false);
-  await unchanged(data);
-  assert.equal(await readmit(await testDirectory(t), file), false);
+  await assertUnchanged(data);
+  assert.equal(await readmit(await createTestDirectory(t), file), false);
 });
 
 test("does not readmit if the admission file is invalid", async (t) => {
   const texts = ["", "{", "[]", "{}", '{"admitted_at":1}', '{"admitted_at":"tomorrow"}', '{"admitted_at":"2027"}'];
   for (const text of texts) {
-    const { data, file } = await place(t, { removedAt: removed, admission: text });
+    const { data, file } = await createMemberDirectory(t, { removedAt: removed, admission: text });
     await assert.rejects(readmit(data, file), (error) => {
       assert.ok(error instanceof ForeignDataError);
       assert.match(error.message, /QUORUMKIT_ADMISSION_FILE.*is damaged.*pulumi up writes it/s);
       return true;
     });
-    await unchanged(data);
+    await assertUnchanged(data);
   }
 });
 
 test("does not readmit if the removal marker is invalid", async (t) => {
-  const { data, file } = await place(t, { removedAt: "some day", admission: admittedAt(later) });
+  const { data, file } = await createMemberDirectory(t, { removedAt: "some day", admission: admittedAt(later) });
   await assert.rejects(readmit(data, file), /removed_at is no time: "some day"/);
-  await unchanged(data);
+  await assertUnchanged(data);
   await writeFile(memberPath(data), "{");
   await assert.rejects(readmit(data, file), /member\.json is damaged/);
-  await unchanged(data);
+  await assertUnchanged(data);
 });
 
 test("does not readmit if the admission path is a directory", async (t) => {
-  const { data } = await place(t, { removedAt: removed });
-  await assert.rejects(readmit(data, await testDirectory(t)), /EISDIR/);
-  await unchanged(data);
+  const { data } = await createMemberDirectory(t, { removedAt: removed });
+  await assert.rejects(readmit(data, await createTestDirectory(t)), /EISDIR/);
+  await assertUnchanged(data);
 });
 
 test("a removed node waits until it is admitted, then forms its cluster as a fresh node", async (t) => {
-  const { data, file } = await place(t, { removedAt: removed });
-  const config = configOf({ id: "node-1", apiPort: 8080, peerPort: 2380 }, [], data);
+  const { data, file } = await createMemberDirectory(t, { removedAt: removed });
+  const config = createTestConfig({ id: "node-1", apiPort: 8080, peerPort: 2380 }, [], data);
   const formation = new Formation();
   const form = (signal: AbortSignal, onWaiting: (reasons: readonly string[]) => void) =>
     formCluster({

@@ -15,13 +15,13 @@ import { confirmMember } from "./form-cluster.ts";
 import type { MembershipPort } from "./routes.ts";
 import { readMember } from "./records.ts";
 import {
-  configOf,
+  createTestConfig,
   joinOnce,
-  places,
+  allocateEndpoints,
   startNode,
-  testDirectory,
+  createTestDirectory,
   type FormingNode,
-  type Place,
+  type NodeEndpoint,
 } from "./testing/forming-node.ts";
 
 /** An etcd process started with the parameters that formation returned. */
@@ -59,11 +59,11 @@ function startEtcd(t: TestContext, { config }: FormingNode, clientPort: number, 
 }
 
 /** Records the identity that etcd reports, and lets other nodes join through this one. */
-async function serve(node: FormingNode, { client }: RunningEtcd, places: readonly Place[]): Promise<void> {
+async function serve(node: FormingNode, { client }: RunningEtcd, endpoints: readonly NodeEndpoint[]): Promise<void> {
   await until(async () => (await client.status({ timeoutMilliseconds: 500 })).leader !== "0");
   const { cluster_id: clusterId, member_id: memberId } = (await client.status()).header;
   await confirmMember(node.config, node.formation, { clusterId, memberId });
-  const nodeAt = (address: string) => places.find(({ peerPort }) => address === `127.0.0.1:${peerPort}`)?.id;
+  const nodeAt = (address: string) => endpoints.find(({ peerPort }) => address === `127.0.0.1:${peerPort}`)?.id;
   const directory = new MemberDirectory({ client, nodeAt });
   const port: MembershipPort = {
     members: () => directory.read(),
@@ -75,7 +75,7 @@ async function serve(node: FormingNode, { client }: RunningEtcd, places: readonl
   node.membership = port;
 }
 
-async function votersOf(client: EtcdClient): Promise<string[]> {
+async function listVoters(client: EtcdClient): Promise<string[]> {
   const { members } = await client.memberList(true);
   return members
     .filter(({ isLearner }) => !isLearner)
@@ -84,27 +84,27 @@ async function votersOf(client: EtcdClient): Promise<string[]> {
 }
 
 test("three nodes bootstrap, two more join as learners and are promoted, and a wiped node returns only as a new member", async (t) => {
-  const all = await places("node-1", "node-2", "node-3", "node-4", "node-5");
-  const clientPorts = (await places(...all.map(({ id }) => id))).map(({ apiPort }) => apiPort);
-  const directories = await Promise.all(all.map(() => testDirectory(t)));
-  const founders = all.slice(0, 3);
-  const startOf = (index: number) => {
+  const all = await allocateEndpoints("node-1", "node-2", "node-3", "node-4", "node-5");
+  const clientPorts = (await allocateEndpoints(...all.map(({ id }) => id))).map(({ apiPort }) => apiPort);
+  const directories = await Promise.all(all.map(() => createTestDirectory(t)));
+  const bootstrapMembers = all.slice(0, 3);
+  const startNodeAt = (index: number) => {
     const own = all[index];
     assert.ok(own !== undefined);
     const isFounder = index < 3;
     const join_address = `http://127.0.0.1:${all[0]?.apiPort ?? 0}`;
-    const others = isFounder ? founders.filter((place) => place !== own) : [];
+    const others = isFounder ? bootstrapMembers.filter((place) => place !== own) : [];
     return startNode(
       t,
-      configOf(own, others, directories[index] ?? "", isFounder ? {} : { cluster: { join_address } }),
+      createTestConfig(own, others, directories[index] ?? "", isFounder ? {} : { cluster: { join_address } }),
     );
   };
-  const etcdOf = (index: number, node: FormingNode, start: EtcdStart) =>
+  const startEtcdAt = (index: number, node: FormingNode, start: EtcdStart) =>
     startEtcd(t, node, clientPorts[index] ?? 0, start);
 
-  const nodes = await Promise.all([0, 1, 2].map(startOf));
+  const nodes = await Promise.all([0, 1, 2].map(startNodeAt));
   const starts = await Promise.all(nodes.map((node) => node.form()));
-  const etcds = starts.map((start, index) => etcdOf(index, nodes[index] as FormingNode, start));
+  const etcds = starts.map((start, index) => startEtcdAt(index, nodes[index] as FormingNode, start));
   await Promise.all(nodes.map((node, index) => serve(node, etcds[index] as RunningEtcd, all)));
   const [first] = etcds;
   const [firstNode, secondNode] = nodes;
@@ -115,52 +115,52 @@ test("three nodes bootstrap, two more join as learners and are promoted, and a w
   assert.ok(clusters.every((each) => each?.origin === "founded"));
 
   for (const index of [3, 4]) {
-    const node = await startOf(index);
+    const node = await startNodeAt(index);
     const start = await node.form();
     assert.equal(start.state, "existing");
     const id = all[index]?.id ?? "";
     if (index === 3) {
-      const late = await startOf(4);
+      const late = await startNodeAt(4);
       assert.equal(await joinOnce(late, firstNode.url), "join-busy");
       await late.stop();
     }
     // Until its etcd runs, it may repeat the request, even at another member.
     assert.equal(await joinOnce(node, secondNode.url), "joined");
-    const etcd = etcdOf(index, node, start);
+    const etcd = startEtcdAt(index, node, start);
     await serve(node, etcd, all);
     assert.equal(await joinOnce(node, firstNode.url), "node-id-taken");
     const { members } = await first.client.memberList(true);
     const learner = members.find(({ name }) => name === id);
     assert.ok(learner?.isLearner === true);
     await until(async () => (await first.client.memberPromote(learner.ID)).members.length > 0);
-    assert.ok((await votersOf(first.client)).includes(id));
+    assert.ok((await listVoters(first.client)).includes(id));
     assert.equal((await readMember(directories[index] ?? ""))?.origin, "joined");
   }
   assert.deepEqual(
-    await votersOf(first.client),
+    await listVoters(first.client),
     all.map(({ id }) => id),
   );
 
   // A killed member resumes on its data.
   await etcds[1]?.kill();
   await secondNode.stop();
-  const resumed = await startOf(1);
+  const resumed = await startNodeAt(1);
   assert.deepEqual(await resumed.form(), starts[1]);
-  const again = etcdOf(1, resumed, starts[1] as EtcdStart);
+  const again = startEtcdAt(1, resumed, starts[1] as EtcdStart);
   await serve(resumed, again, all);
 
   // A member that lost its disk neither resumes nor bootstraps. It returns as a new member once the old one is removed.
   await again.kill();
   await resumed.stop();
   await rm(directories[1] ?? "", { recursive: true });
-  const wiped = await startOf(1);
+  const wiped = await startNodeAt(1);
   const forming = wiped.form();
-  await wiped.untilItSays(/node-id-taken: node-2 is a voting member/);
+  await wiped.waitForReason(/node-id-taken: node-2 is a voting member/);
   const old = (await first.client.memberList(true)).members.find(({ name }) => name === "node-2");
   await first.client.memberRemove(old?.ID ?? "0");
   const start = await forming;
   assert.equal(start.state, "existing");
-  const etcd = etcdOf(1, wiped, start);
+  const etcd = startEtcdAt(1, wiped, start);
   await serve(wiped, etcd, all);
   assert.notEqual((await readMember(directories[1] ?? ""))?.memberId, old?.ID);
   assert.equal((await readMember(directories[1] ?? ""))?.clusterId, clusters[0]?.clusterId);

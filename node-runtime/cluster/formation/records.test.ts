@@ -8,14 +8,14 @@ import {
   type FormationRecord,
   memberPath,
   type MemberRecord,
-  memberUntil,
-  readOwnData,
-  refuseOtherEngine,
+  getLastMembershipTime,
+  readLocalData,
+  assertNoOtherEngineData,
   writeFormation,
   writeMember,
 } from "./records.ts";
 import { ForeignDataError } from "../claim.ts";
-import { configOf, pretendEtcdRan, testDirectory } from "./testing/forming-node.ts";
+import { createTestConfig, createFakeWal, createTestDirectory } from "./testing/forming-node.ts";
 
 const names = { cluster: "test", nodeId: "node-1", system: "coordinator" };
 const at = "2026-01-01T00:00:00.000Z";
@@ -24,60 +24,60 @@ const formation: FormationRecord = { ...names, formationId: "f", start, at };
 const member: MemberRecord = { ...names, clusterId: "7", memberId: "1", origin: "founded", at, removedAt: null };
 
 test("derives the state from the files on disk", async (t) => {
-  const dataDir = await testDirectory(t);
-  const kind = async () => (await readOwnData({ dataDir, walDir: undefined })).kind;
+  const dataDir = await createTestDirectory(t);
+  const kind = async () => (await readLocalData({ dataDir, walDir: undefined })).kind;
   assert.equal(await kind(), "fresh");
   await writeFormation(dataDir, formation);
-  assert.deepEqual(await readOwnData({ dataDir }), { kind: "prepared", formation });
+  assert.deepEqual(await readLocalData({ dataDir }), { kind: "prepared", formation });
   await writeFormation(dataDir, { ...formation, formationId: null, start: { ...start, state: "existing" } });
   assert.equal(await kind(), "joining");
   await writeMember(dataDir, member);
-  assert.deepEqual(await readOwnData({ dataDir }), { kind: "lost", member });
+  assert.deepEqual(await readLocalData({ dataDir }), { kind: "lost", member });
   await mkdir(join(dataDir, "etcd", "member", "wal.tmp"), { recursive: true });
   assert.equal(await kind(), "lost");
-  await pretendEtcdRan(dataDir);
+  await createFakeWal(dataDir);
   assert.equal(await kind(), "member");
   await writeMember(dataDir, { ...member, removedAt: at });
   assert.equal(await kind(), "removed");
 });
 
 test("falls back to formation.json without member.json, and fails if both are missing", async (t) => {
-  const dataDir = await testDirectory(t);
-  await pretendEtcdRan(dataDir);
-  await assert.rejects(readOwnData({ dataDir }), (error) => {
+  const dataDir = await createTestDirectory(t);
+  await createFakeWal(dataDir);
+  await assert.rejects(readLocalData({ dataDir }), (error) => {
     assert.ok(error instanceof ForeignDataError);
     assert.equal(error.code, "foreign-data");
     assert.match(error.message, /neither .*member\.json nor .*formation\.json says whose/);
     return true;
   });
   await writeFormation(dataDir, formation);
-  assert.deepEqual(await readOwnData({ dataDir }), { kind: "started", formation });
+  assert.deepEqual(await readLocalData({ dataDir }), { kind: "started", formation });
 });
 
 test("detects a WAL in a separate directory", async (t) => {
-  const [dataDir, walDir] = [await testDirectory(t), await testDirectory(t)];
+  const [dataDir, walDir] = [await createTestDirectory(t), await createTestDirectory(t)];
   await writeFormation(dataDir, formation);
-  assert.equal((await readOwnData({ dataDir, walDir })).kind, "prepared");
+  assert.equal((await readLocalData({ dataDir, walDir })).kind, "prepared");
   await mkdir(join(walDir, "etcd"));
   await writeFile(join(walDir, "etcd", "0.wal"), "");
-  assert.equal((await readOwnData({ dataDir, walDir })).kind, "started");
+  assert.equal((await readLocalData({ dataDir, walDir })).kind, "started");
 });
 
 test("the last membership time is the last WAL write or the admission that the node ran with", async (t) => {
-  const dataDir = await testDirectory(t);
-  assert.equal(await memberUntil({ dataDir }), undefined);
-  await pretendEtcdRan(dataDir);
+  const dataDir = await createTestDirectory(t);
+  assert.equal(await getLastMembershipTime({ dataDir }), undefined);
+  await createFakeWal(dataDir);
   const log = join(dataDir, "etcd", "member", "wal");
   for (const name of await readdir(log)) await utimes(join(log, name), 1_800_000_000, 1_800_000_000);
-  assert.equal(await memberUntil({ dataDir }), 1_800_000_000_000);
+  assert.equal(await getLastMembershipTime({ dataDir }), 1_800_000_000_000);
   await writeMember(dataDir, { ...member, admittedAt: new Date(1_700_000_000_000).toISOString() });
-  assert.equal(await memberUntil({ dataDir }), 1_800_000_000_000);
+  assert.equal(await getLastMembershipTime({ dataDir }), 1_800_000_000_000);
   await writeMember(dataDir, { ...member, admittedAt: new Date(1_900_000_000_000).toISOString() });
-  assert.equal(await memberUntil({ dataDir }), 1_900_000_000_000);
+  assert.equal(await getLastMembershipTime({ dataDir }), 1_900_000_000_000);
 });
 
 test("writes records atomically, readable only by their owner, and leaves no temporary files", async (t) => {
-  const dataDir = join(await testDirectory(t), "new");
+  const dataDir = join(await createTestDirectory(t), "new");
   await writeMember(dataDir, member);
   assert.equal((await stat(memberPath(dataDir))).mode & 0o777, 0o600);
   assert.deepEqual(await readdir(dataDir), ["member.json"]);
@@ -88,10 +88,10 @@ test("writes records atomically, readable only by their owner, and leaves no tem
 });
 
 test("rejects a corrupted record and an unwritable directory with instructions", async (t) => {
-  const dataDir = await testDirectory(t);
+  const dataDir = await createTestDirectory(t);
   for (const text of ["", "{", "[]", '{"cluster":"test"}']) {
     await writeFile(memberPath(dataDir), text);
-    await assert.rejects(readOwnData({ dataDir }), (error) => {
+    await assert.rejects(readLocalData({ dataDir }), (error) => {
       assert.ok(error instanceof ForeignDataError);
       assert.match(error.message, /member\.json is damaged.*remove-node.*empty storage\.data_dir/s);
       return true;
@@ -108,30 +108,30 @@ test("rejects a corrupted record and an unwritable directory with instructions",
 });
 
 test("does not ignore state that belongs to the other engine", async (t) => {
-  const place = { id: "node-1", apiPort: 8080, peerPort: 2380 };
+  const endpoint = { id: "node-1", apiPort: 8080, peerPort: 2380 };
   const embedded = (dataDir: string) => {
     const { value } = readNodeConfig({ system: "coordinator", node: { id: "node-1" }, storage: { data_dir: dataDir } });
     assert.ok(value !== undefined);
     return value;
   };
-  const first = await testDirectory(t);
+  const first = await createTestDirectory(t);
   await mkdir(join(first, "store"));
   await writeFile(join(first, "store", "lock.sqlite"), "");
-  await refuseOtherEngine(configOf(place, [], first));
+  await assertNoOtherEngineData(createTestConfig(endpoint, [], first));
   await writeFile(join(first, "store", "store.sqlite"), "");
-  await refuseOtherEngine(embedded(first));
-  await assert.rejects(refuseOtherEngine(configOf(place, [], first)), (error) => {
+  await assertNoOtherEngineData(embedded(first));
+  await assert.rejects(assertNoOtherEngineData(createTestConfig(endpoint, [], first)), (error) => {
     assert.ok(error instanceof ForeignDataError);
     assert.match(error.message, /embedded store .*Set consensus\.engine to embedded.*another storage\.data_dir/);
     return true;
   });
-  const second = await testDirectory(t);
-  await refuseOtherEngine(embedded(second));
-  await pretendEtcdRan(second);
+  const second = await createTestDirectory(t);
+  await assertNoOtherEngineData(embedded(second));
+  await createFakeWal(second);
   await writeMember(second, member);
-  await refuseOtherEngine(configOf(place, [], second));
+  await assertNoOtherEngineData(createTestConfig(endpoint, [], second));
   await assert.rejects(
-    refuseOtherEngine(embedded(second)),
+    assertNoOtherEngineData(embedded(second)),
     /member of the cluster test.*Set consensus\.engine to etcd/,
   );
 });

@@ -6,13 +6,13 @@ import { readdir, readFile, stat } from "node:fs/promises";
 import { join } from "node:path";
 import { engineOfNode, type NodeConfig } from "@quorumkit/schema";
 import { z } from "zod";
-import { writeDurably } from "../durable-file.ts";
+import { writeJsonDurably } from "../durable-file.ts";
 import { fileError } from "../../etcd/errors.ts";
 import { type EtcdStart, logDirectory } from "../../etcd/plan.ts";
 import { ForeignDataError } from "../claim.ts";
 
 /** Identifies the owner of a record. */
-export interface RecordNames {
+export interface RecordIdentity {
   cluster: string;
   nodeId: string;
   system: string;
@@ -22,7 +22,7 @@ export interface RecordNames {
 export const restoredPrefix = "restored-";
 
 /** Parameters for etcd's first start. */
-export interface FormationRecord extends RecordNames {
+export interface FormationRecord extends RecordIdentity {
   /** The bootstrap's id (see {@link computeFormationId}), or null for a joining node. */
   formationId: string | null;
   start: EtcdStart;
@@ -31,7 +31,7 @@ export interface FormationRecord extends RecordNames {
 }
 
 /** The node's identity in its cluster. */
-export interface MemberRecord extends RecordNames {
+export interface MemberRecord extends RecordIdentity {
   /** etcd's cluster id, in decimal. */
   clusterId: string;
   memberId: string;
@@ -82,7 +82,7 @@ export function writeFormation(dataDirectory: string, record: FormationRecord): 
     state: record.start.state,
     at: record.at,
   };
-  return writeDurably(formationPath(dataDirectory), value);
+  return writeJsonDurably(formationPath(dataDirectory), value);
 }
 
 /** @throws EtcdError if the write fails */
@@ -96,7 +96,7 @@ export function writeMember(dataDirectory: string, record: MemberRecord): Promis
     admitted_at: record.admittedAt,
     removed_at: record.removedAt,
   };
-  return writeDurably(memberPath(dataDirectory), value);
+  return writeJsonDurably(memberPath(dataDirectory), value);
 }
 
 /**
@@ -142,7 +142,7 @@ async function readRecord<Value>(path: string, schema: z.ZodType<Value>): Promis
   }
 }
 
-function toFile({ cluster, nodeId, system }: RecordNames) {
+function toFile({ cluster, nodeId, system }: RecordIdentity) {
   return { cluster, node_id: nodeId, system };
 }
 
@@ -154,14 +154,14 @@ function fromFile({
   cluster: string;
   node_id: string;
   system: string;
-}): RecordNames {
+}): RecordIdentity {
   return { cluster, nodeId, system };
 }
 
 // Inspection of the data directory: whether the node has been a member, and whether this engine may use the directory.
 
 /** The state of the node's own disk. */
-export type OwnData =
+export type LocalData =
   /** Empty: the node has never started, or its disk was replaced. */
   | { kind: "fresh" }
   /** The node agreed to bootstrap, and etcd has not run. */
@@ -176,12 +176,12 @@ export type OwnData =
   /** The node was removed from its cluster. */
   | { kind: "removed"; member: MemberRecord };
 
-type Place = Pick<NodeConfig["storage"], "dataDir" | "walDir">;
+type StorageDirectories = Pick<NodeConfig["storage"], "dataDir" | "walDir">;
 
 /** @throws ForeignDataError if the directory's contents are invalid; EtcdError if it is unreadable */
-export async function readOwnData(storage: Place): Promise<OwnData> {
+export async function readLocalData(storage: StorageDirectories): Promise<LocalData> {
   const { dataDir } = storage;
-  const [formation, member, log] = await Promise.all([readFormation(dataDir), readMember(dataDir), hasLog(storage)]);
+  const [formation, member, log] = await Promise.all([readFormation(dataDir), readMember(dataDir), hasWal(storage)]);
   if (member !== undefined) {
     if (member.removedAt !== null) return { kind: "removed", member };
     return log ? { kind: "member", member, formation } : { kind: "lost", member };
@@ -201,7 +201,7 @@ export async function readOwnData(storage: Place): Promise<OwnData> {
  * Rejects a directory that holds the other engine's state, which would appear empty.
  * @throws ForeignDataError
  */
-export async function refuseOtherEngine(config: NodeConfig): Promise<void> {
+export async function assertNoOtherEngineData(config: NodeConfig): Promise<void> {
   const { storage } = config;
   const { dataDir } = storage;
   if (engineOfNode(config) === "etcd") {
@@ -212,10 +212,10 @@ export async function refuseOtherEngine(config: NodeConfig): Promise<void> {
     );
   }
   const member = await readMember(dataDir);
-  if (member === undefined && !(await hasLog(storage))) return;
-  const whose = member === undefined ? "of an etcd" : `of a member of the cluster ${member.cluster}`;
+  if (member === undefined && !(await hasWal(storage))) return;
+  const owner = member === undefined ? "of an etcd" : `of a member of the cluster ${member.cluster}`;
   throw new ForeignDataError(
-    `${dataDir} holds the state ${whose}, which a node with the embedded store would not see. ` +
+    `${dataDir} holds the state ${owner}, which a node with the embedded store would not see. ` +
       "Set consensus.engine to etcd to go on with it, or give the node another storage.data_dir to start without it",
   );
 }
@@ -225,9 +225,9 @@ export async function refuseOtherEngine(config: NodeConfig): Promise<void> {
  * is the later of its last WAL write (etcd writes every entry that it acknowledges) and the admission that it last ran with.
  * @throws ForeignDataError if the directory's contents are invalid; EtcdError if it is unreadable
  */
-export async function memberUntil(storage: Place): Promise<number | undefined> {
+export async function getLastMembershipTime(storage: StorageDirectories): Promise<number | undefined> {
   const path = logDirectory(storage);
-  const [names, member] = await Promise.all([logFiles(storage), readMember(storage.dataDir)]);
+  const [names, member] = await Promise.all([listWalFiles(storage), readMember(storage.dataDir)]);
   if (names.length === 0) return undefined;
   const admitted = Date.parse(member?.admittedAt ?? "");
   try {
@@ -238,17 +238,17 @@ export async function memberUntil(storage: Place): Promise<number | undefined> {
   }
 }
 
-async function hasLog(storage: Place): Promise<boolean> {
-  return (await logFiles(storage)).length > 0;
+async function hasWal(storage: StorageDirectories): Promise<boolean> {
+  return (await listWalFiles(storage)).length > 0;
 }
 
 /** etcd creates the WAL directory atomically, by renaming it once it contains the first entries. */
-async function logFiles(storage: Place): Promise<string[]> {
+async function listWalFiles(storage: StorageDirectories): Promise<string[]> {
   const path = logDirectory(storage);
   try {
     return (await readdir(path)).filter((name) => name.endsWith(".wal"));
   } catch (error) {
-    if (isAbsent(error)) return [];
+    if (isNotFound(error)) return [];
     throw fileError(error, path, "storage.data_dir");
   }
 }
@@ -258,11 +258,11 @@ async function exists(path: string): Promise<boolean> {
     await stat(path);
     return true;
   } catch (error) {
-    if (isAbsent(error)) return false;
+    if (isNotFound(error)) return false;
     throw fileError(error, path, "storage.data_dir");
   }
 }
 
-function isAbsent(error: unknown): boolean {
+function isNotFound(error: unknown): boolean {
   return (error as NodeJS.ErrnoException).code === "ENOENT";
 }

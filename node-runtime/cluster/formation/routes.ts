@@ -6,18 +6,18 @@ import type { NodeConfig } from "@quorumkit/schema";
 import type { FastifyInstance } from "fastify";
 import type { ZodTypeProvider } from "fastify-type-provider-zod";
 import { ApiProblem, problemAnswers } from "../../http/problem.ts";
-import { type Member, type MemberList, nameOf, shownId } from "../membership/members.ts";
-import type { PeerGate } from "../peer-auth/peer-gate.ts";
+import { type Member, type MemberList, getMemberName, formatEtcdId } from "../membership/members.ts";
+import type { PeerAuthenticator } from "../peer-auth/peer-gate.ts";
 import {
   type Formation,
-  formationAnswer,
+  formationResponse,
   formationPaths,
-  type JoinAnswer,
-  joinAnswer,
+  type JoinResponse,
+  joinResponse,
   joinRequest,
   type JoinRequest,
 } from "./formation.ts";
-import { formationProtocol, viewOf } from "./view.ts";
+import { formationProtocol, getFormationView } from "./view.ts";
 
 /** The membership operations that a join needs. */
 export interface MembershipPort {
@@ -47,7 +47,7 @@ interface Joiner {
   dataLost?: boolean;
 }
 
-type JoinVerdict =
+type JoinDecision =
   | { kind: "add" }
   /** The node was already added but has not started. It gets the same response again. */
   | { kind: "repeat"; member: Member }
@@ -61,19 +61,19 @@ type JoinVerdict =
  * member is removed before its node is added.
  * @throws ApiProblem node-id-taken, conflict, join-busy
  */
-export function judgeJoin(
+export function evaluateJoin(
   { members }: Pick<MemberList, "members">,
   { nodeId, peerUrl, dataLost = false }: Joiner,
-): JoinVerdict {
+): JoinDecision {
   const atAddress = members.find(({ peerUrls }) => peerUrls.includes(peerUrl));
   const named = members.find((member) => member.nodeId === nodeId && member !== atAddress);
   const own = named ?? (atAddress?.nodeId === null || atAddress?.nodeId === nodeId ? atAddress : undefined);
   const used = own !== undefined && (hasRun(own) || !own.learner);
-  if (used && !dataLost) throw taken(nodeId, own);
+  if (used && !dataLost) throw createNodeIdTakenError(nodeId, own);
   if (atAddress !== undefined && own !== atAddress) {
     throw new ApiProblem(
       "conflict",
-      `${peerUrl} is the address of ${nameOf(atAddress)}; give ${nodeId} another node.address or consensus.peer_port`,
+      `${peerUrl} is the address of ${getMemberName(atAddress)}; give ${nodeId} another node.address or consensus.peer_port`,
     );
   }
   if (!used && own !== undefined && own === atAddress) return { kind: "repeat", member: own };
@@ -81,41 +81,41 @@ export function judgeJoin(
   if (learner === undefined) return used ? { kind: "replace", member: own } : { kind: "add" };
   throw new ApiProblem(
     "join-busy",
-    `${nameOf(learner)} (${learner.peerUrls.join(", ")}) is still joining, and one node joins at a time; ` +
+    `${getMemberName(learner)} (${learner.peerUrls.join(", ")}) is still joining, and one node joins at a time; ` +
       "wait until it votes, or take it out with POST remove-node if it does not come",
-    { headers: { "retry-after": "1" }, members: { joining: nameOf(learner) } },
+    { headers: { "retry-after": "1" }, members: { joining: getMemberName(learner) } },
   );
 }
 
 /** Serializes joins on this node. etcd itself rejects a second learner that another node adds concurrently. */
-export class Joins {
+export class JoinQueue {
   #last: Promise<unknown> = Promise.resolve();
 
   /** @throws ApiProblem from {@link evaluateJoin} or the port */
-  join(port: MembershipPort, joiner: Joiner): Promise<JoinAnswer & { added: boolean }> {
-    const mine = this.#last.then(() => letIn(port, joiner));
-    this.#last = mine.catch(() => undefined);
-    return mine;
+  join(port: MembershipPort, joiner: Joiner): Promise<JoinResponse & { added: boolean }> {
+    const result = this.#last.then(() => admitJoiner(port, joiner));
+    this.#last = result.catch(() => undefined);
+    return result;
   }
 }
 
-async function letIn(port: MembershipPort, joiner: Joiner): Promise<JoinAnswer & { added: boolean }> {
+async function admitJoiner(port: MembershipPort, joiner: Joiner): Promise<JoinResponse & { added: boolean }> {
   const list = await port.members();
-  const verdict = judgeJoin(list, joiner);
-  if (verdict.kind === "replace") await port.removeLost(joiner.nodeId, verdict.member);
-  if (verdict.kind === "repeat") return { ...answerOf(list, verdict.member, joiner), added: false };
+  const decision = evaluateJoin(list, joiner);
+  if (decision.kind === "replace") await port.removeLost(joiner.nodeId, decision.member);
+  if (decision.kind === "repeat") return { ...toJoinResponse(list, decision.member, joiner), added: false };
   const { member, members } = await port.addLearner([joiner.peerUrl]);
-  return { ...answerOf(members, member, joiner), added: true };
+  return { ...toJoinResponse(members, member, joiner), added: true };
 }
 
-function answerOf({ clusterId, members }: MemberList, own: Member, { nodeId }: Joiner): JoinAnswer {
+function toJoinResponse({ clusterId, members }: MemberList, own: Member, { nodeId }: Joiner): JoinResponse {
   return {
     cluster_id: clusterId,
     member_id: own.id,
     // etcd identifies members by address. A name is needed only if a member has none yet.
     initial_cluster: members.flatMap((member) =>
       member.peerUrls.map((peerUrl) => ({
-        name: member.id === own.id ? nodeId : (member.nodeId ?? shownId(member.id)),
+        name: member.id === own.id ? nodeId : (member.nodeId ?? formatEtcdId(member.id)),
         peer_url: peerUrl,
       })),
     ),
@@ -127,11 +127,11 @@ function hasRun({ clientUrls }: Member): boolean {
   return clientUrls.length > 0;
 }
 
-function taken(nodeId: string, member: Member): ApiProblem {
-  const what = member.learner ? "learner" : "voting member";
+function createNodeIdTakenError(nodeId: string, member: Member): ApiProblem {
+  const role = member.learner ? "learner" : "voting member";
   return new ApiProblem(
     "node-id-taken",
-    `${nodeId} is a ${what} of this cluster already (${shownId(member.id)}, ${member.peerUrls.join(", ")}), and the node ` +
+    `${nodeId} is a ${role} of this cluster already (${formatEtcdId(member.id)}, ${member.peerUrls.join(", ")}), and the node ` +
       `that asks has none of its data. If that data is lost, POST remove-node with ${nodeId} at another node, and this ` +
       "one joins anew; if it is not, start the node with the storage.data_dir that it had",
   );
@@ -139,7 +139,7 @@ function taken(nodeId: string, member: Member): ApiProblem {
 
 export interface FormationDeps {
   formation: Formation;
-  gate: PeerGate;
+  gate: PeerAuthenticator;
   config: () => NodeConfig;
   /** Undefined while the node has no etcd that others could join. */
   membership: () => MembershipPort | undefined;
@@ -154,7 +154,7 @@ const bodyLimit = 4096;
 export function formationRoutes(parent: FastifyInstance, deps: FormationDeps): void {
   const app = parent.withTypeProvider<ZodTypeProvider>();
   const { formation, gate } = deps;
-  const joins = new Joins();
+  const joins = new JoinQueue();
   app.get(
     formationPaths.formation,
     {
@@ -165,12 +165,12 @@ export function formationRoutes(parent: FastifyInstance, deps: FormationDeps): v
         summary: "What the node is in its cluster",
         description:
           "For other nodes: signed with the join token. Answered before the node has found its cluster, too.",
-        response: { 200: formationAnswer, ...problemAnswers(401, 409, 429) },
+        response: { 200: formationResponse, ...problemAnswers(401, 409, 429) },
       },
     },
     async (request, reply) => {
-      formation.asked(gate.peerOf(request).nodeId);
-      const { nodeId, cluster, system, members } = viewOf(deps.config());
+      formation.notifyPeerRequest(gate.getPeer(request).nodeId);
+      const { nodeId, cluster, system, members } = getFormationView(deps.config());
       const { state, clusterId, formationId } = formation.status;
       return reply.header("cache-control", "no-store").send({
         node_id: nodeId,
@@ -198,33 +198,33 @@ export function formationRoutes(parent: FastifyInstance, deps: FormationDeps): v
         description:
           "For other nodes: signed with the join token. The node becomes a learner, and votes once it has caught up. Asked again before it has started, the answer is the same. A node that says that its data is lost takes the place of the member that it was: only the leader does that, while every other voter is healthy, and once in a minute at most.",
         body: joinRequest,
-        response: { 200: joinAnswer, ...problemAnswers(400, 401, 403, 409, 429, 503) },
+        response: { 200: joinResponse, ...problemAnswers(400, 401, 403, 409, 429, 503) },
       },
     },
     async (request) => {
       try {
         const { node_id: nodeId, peer_url: peerUrl, data_lost: dataLost = false } = request.body;
-        requireSender(request.body, gate.peerOf(request).nodeId);
-        requireSame(request.body, deps.config());
+        assertSenderMatches(request.body, gate.getPeer(request).nodeId);
+        assertCompatible(request.body, deps.config());
         const port = requirePort(deps.membership(), deps.config());
-        await requireKnown(request.body, deps.config(), port);
-        const { added, ...answer } = await joins.join(port, { nodeId, peerUrl, dataLost });
-        const fields = { node: nodeId, peer_url: peerUrl, member_id: answer.member_id };
+        await assertKnownNode(request.body, deps.config(), port);
+        const { added, ...response } = await joins.join(port, { nodeId, peerUrl, dataLost });
+        const fields = { node: nodeId, peer_url: peerUrl, member_id: response.member_id };
         if (added) request.log.info(fields, "a node joins as a learner");
-        return answer;
+        return response;
       } catch (error) {
-        throw gate.refused(request, error);
+        throw gate.recordRejection(request, error);
       }
     },
   );
 }
 
-function requireSender({ node_id: nodeId }: JoinRequest, signedBy: string): void {
+function assertSenderMatches({ node_id: nodeId }: JoinRequest, signedBy: string): void {
   if (nodeId === signedBy) return;
   throw new ApiProblem("invalid-request", `body node_id: is ${nodeId}, and the request was signed by ${signedBy}`);
 }
 
-function requireSame(body: JoinRequest, { node, cluster, system }: NodeConfig): void {
+function assertCompatible(body: JoinRequest, { node, cluster, system }: NodeConfig): void {
   if (body.node_id === node.id) {
     const detail = `body node_id: ${node.id} asks itself, or has the id of another node; correct cluster.join_address or node.id`;
     throw new ApiProblem("invalid-request", detail);
@@ -248,12 +248,12 @@ function requirePort(port: MembershipPort | undefined, { node }: NodeConfig): Me
   throw new ApiProblem("not-ready", detail, { headers: { "retry-after": "1" } });
 }
 
-async function requireKnown(
+async function assertKnownNode(
   { node_id: nodeId, peer_url: peerUrl }: JoinRequest,
   nodeConfig: NodeConfig,
   port: MembershipPort,
 ): Promise<void> {
-  const configured = viewOf(nodeConfig).members.find(({ id }) => id === nodeId);
+  const configured = getFormationView(nodeConfig).members.find(({ id }) => id === nodeId);
   if (configured === undefined) {
     if (await port.isAllowed(nodeId)) return;
     throw new ApiProblem(

@@ -1,7 +1,7 @@
 /** The part of a config that bootstrap depends on: the members and their addresses. */
 import { checksumOf, defaultEnginePorts, engineOfNode, isLoopback, type NodeConfig } from "@quorumkit/schema";
 import { urlOf, type InitialMember } from "../../etcd/plan.ts";
-import { apiUrlOf } from "../peer-auth/peer-tls.ts";
+import { getPeerApiUrl } from "../peer-auth/peer-tls.ts";
 
 /** Version of the cluster formation protocol. */
 export const formationProtocol = 1;
@@ -29,10 +29,10 @@ export function isManagedMember(config: NodeConfig): boolean {
   return engineOfNode(config) === "etcd" && config.consensus.mode === "managed" && config.node.role === "member";
 }
 
-export function viewOf(config: NodeConfig): FormationView {
+export function getFormationView(config: NodeConfig): FormationView {
   const { node, cluster, system } = config;
   const peers = cluster.peers.filter(({ role }) => role === "member");
-  const scheme = schemeOf(config);
+  const scheme = getPeerScheme(config);
   const members = [
     ...(node.role === "member" ? [{ id: node.id, peerUrl: ownPeerUrl(config) }] : []),
     ...peers.map(({ id, host, peerPort }) => ({ id, peerUrl: urlOf(scheme, host, peerPort) })),
@@ -42,7 +42,7 @@ export function viewOf(config: NodeConfig): FormationView {
     cluster: cluster.name,
     system,
     members: members.sort((left, right) => (left.id < right.id ? -1 : left.id > right.id ? 1 : 0)),
-    peers: peers.map((peer) => ({ id: peer.id, apiUrl: apiUrlOf(config, peer) })),
+    peers: peers.map((peer) => ({ id: peer.id, apiUrl: getPeerApiUrl(config, peer) })),
     joinAddress: cluster.joinAddress,
   };
 }
@@ -51,11 +51,11 @@ export function viewOf(config: NodeConfig): FormationView {
 export function ownPeerUrl(config: NodeConfig): string {
   const { node, api, consensus, p2p } = config;
   const listenHost = p2p.tls.enabled || isLoopback(api.host) ? api.host : "127.0.0.1";
-  return urlOf(schemeOf(config), node.address ?? listenHost, consensus.peerPort ?? defaultEnginePorts.peer);
+  return urlOf(getPeerScheme(config), node.address ?? listenHost, consensus.peerPort ?? defaultEnginePorts.peer);
 }
 
 /** Identifies a bootstrap. Two ids are equal if and only if the cluster, the system and all members are. */
-export function formationIdOf({
+export function computeFormationId({
   cluster,
   system,
   members,
@@ -64,10 +64,10 @@ export function formationIdOf({
   return checksumOf({ cluster, system, members: list });
 }
 
-export function initialClusterOf(members: readonly ConfiguredMember[]): InitialMember[] {
+export function toInitialCluster(members: readonly ConfiguredMember[]): InitialMember[] {
   return members.map(({ id, peerUrl }) => ({ name: id, peerUrl }));
 }
 
-function schemeOf({ p2p }: NodeConfig): "http" | "https" {
+function getPeerScheme({ p2p }: NodeConfig): "http" | "https" {
   return p2p.tls.enabled ? "https" : "http";
 }

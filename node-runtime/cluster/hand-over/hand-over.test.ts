@@ -1,15 +1,15 @@
 import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
 import type { NodeEntry } from "../presence/node-table.ts";
-import type { HandedOver, Keys } from "./next-step.ts";
-import { HandOver, NodeKeys } from "./hand-over.ts";
+import type { RotatableCredential, CredentialSet } from "./next-step.ts";
+import { CredentialRotator, NodeCredentials } from "./hand-over.ts";
 
 const log = { info: () => undefined, warn: () => undefined };
-const old: Keys = { accepts: ["old"], shows: "old" };
-const wanted: Keys = { accepts: ["new"], shows: "new" };
+const old: CredentialSet = { accepts: ["old"], shows: "old" };
+const wanted: CredentialSet = { accepts: ["new"], shows: "new" };
 
 /** Credentials that consist only of names. */
-class Names implements HandedOver {
+class FakeCredential implements RotatableCredential {
   readonly name = "certificates";
   readonly disrupts = true;
   readonly waitsForAbsent = true;
@@ -32,17 +32,17 @@ class Names implements HandedOver {
   }
 }
 
-class NamedKeys extends NodeKeys {
-  readonly names = new Names();
+class FakeNodeCredentials extends NodeCredentials {
+  readonly names = new FakeCredential();
 
-  override get all(): readonly HandedOver[] {
+  override get all(): readonly RotatableCredential[] {
     return [this.names];
   }
 }
 
 /** Creates nodes that see each other. Those in `absent` are members that are down. */
 function cluster(t: TestContext, ids: readonly string[], absent: ReadonlySet<string>) {
-  const nodes = new Map(ids.map((id) => [id, new NamedKeys()]));
+  const nodes = new Map(ids.map((id) => [id, new FakeNodeCredentials()]));
   const finished = Promise.withResolvers<undefined>();
   const waits = Promise.withResolvers<undefined>();
   let restarting = 0;
@@ -54,7 +54,7 @@ function cluster(t: TestContext, ids: readonly string[], absent: ReadonlySet<str
       return { nodeId, member: { started: true }, presence } as unknown as NodeEntry;
     });
   for (const [nodeId, keys] of nodes) {
-    const handOver = new HandOver({
+    const handOver = new CredentialRotator({
       nodeId,
       keys,
       nodes: () => {
@@ -65,7 +65,7 @@ function cluster(t: TestContext, ids: readonly string[], absent: ReadonlySet<str
         if ([...nodes.values()].every(({ names }) => names.inUse === wanted)) finished.resolve(undefined);
         return Promise.resolve();
       },
-      takeTurn: () => {
+      acquireRestartPermit: () => {
         if (restarting > 0) return Promise.resolve("waits until another node is back");
         restarting += 1;
         return Promise.resolve({

@@ -5,13 +5,19 @@ import { Loop } from "../../common/loop.ts";
 import type { LiveConfig } from "../../config/live-config.ts";
 import type { PeerSigner } from "../peer-auth/signer.ts";
 import type { NodeEntry } from "../presence/node-table.ts";
-import { type HandedOver, isHandingOver, type Keys, nextStep, type OtherNode } from "./next-step.ts";
+import {
+  type RotatableCredential,
+  isRotating,
+  type CredentialSet,
+  computeNextStep,
+  type PeerCredentials,
+} from "./next-step.ts";
 import type { PeerCertificates } from "./peer-certificates.ts";
-import { keptPath, SharedSecret } from "./shared-secret.ts";
-import type { Turn } from "./turn.ts";
+import { getCredentialPath, SharedSecret } from "./shared-secret.ts";
+import type { RestartPermit } from "./turn.ts";
 
 /** All credentials that a node shares with its peers, and their rotation state. */
-export class NodeKeys {
+export class NodeCredentials {
   /** Undefined if nodes use no certificates or etcd is external. */
   certificates: PeerCertificates | undefined;
   joinToken: SharedSecret | undefined;
@@ -20,14 +26,14 @@ export class NodeKeys {
   readonly waits = new Map<string, string>();
 
   /** Loads the tokens from the config and tracks changes. Certificates are added in the `security` phase. */
-  static async open(live: LiveConfig, signer: PeerSigner | undefined): Promise<NodeKeys> {
-    const keys = new NodeKeys();
+  static async open(live: LiveConfig, signer: PeerSigner | undefined): Promise<NodeCredentials> {
+    const keys = new NodeCredentials();
     const common = { hasOthers: engineOfNode(live.current) === "etcd" };
-    const path = (name: string): string => keptPath(live.current.storage.dataDir, `${name}.json`);
+    const path = (name: string): string => getCredentialPath(live.current.storage.dataDir, `${name}.json`);
     if (signer !== undefined) {
       const options = { name: "join token", path: path("join-token"), secret: live.joinToken, isProven: true };
       keys.joinToken = await SharedSecret.open({ ...common, ...options });
-      keys.joinToken.follow((tokens) => {
+      keys.joinToken.subscribe((tokens) => {
         signer.useTokens(tokens);
       });
     }
@@ -35,25 +41,25 @@ export class NodeKeys {
     const options = { name: "admin token", path: path("admin-token"), secret, isProven: false };
     keys.adminToken = await SharedSecret.open({ ...common, ...options });
     live.subscribe(() => {
-      keys.joinToken?.want(live.joinToken);
-      keys.adminToken?.want(live.credentials.adminToken);
+      keys.joinToken?.setDesired(live.joinToken);
+      keys.adminToken?.setDesired(live.credentials.adminToken);
     });
     return keys;
   }
 
-  get all(): readonly HandedOver[] {
-    return this.#kinds;
+  get all(): readonly RotatableCredential[] {
+    return this.#credentials;
   }
 
   /** Returns the credential state for the presence record. */
   describe(): Record<string, { accepts: string[]; shows: string }> {
-    const copy = ({ accepts, shows }: Keys) => ({ accepts: [...accepts], shows });
-    return Object.fromEntries(this.#kinds.map(({ name, inUse }) => [name, copy(inUse)]));
+    const copy = ({ accepts, shows }: CredentialSet) => ({ accepts: [...accepts], shows });
+    return Object.fromEntries(this.#credentials.map(({ name, inUse }) => [name, copy(inUse)]));
   }
 
   /** One sentence per rotation in progress. Empty if only the configured credentials are accepted. */
-  get handingOver(): string[] {
-    const lines = this.#kinds.filter(isHandingOver).map(({ name }) => {
+  get pendingRotations(): string[] {
+    const lines = this.#credentials.filter(isRotating).map(({ name }) => {
       const reason = this.waits.get(name);
       return reason === undefined ? `${name}: taken over` : `${name}: ${reason}`;
     });
@@ -61,18 +67,18 @@ export class NodeKeys {
   }
 
   /** Call once the node is part of its cluster. */
-  async joined(): Promise<void> {
-    await Promise.all([this.joinToken?.joined(), this.adminToken?.joined()]);
+  async markJoined(): Promise<void> {
+    await Promise.all([this.joinToken?.markJoined(), this.adminToken?.markJoined()]);
   }
 
-  get #kinds() {
-    return [this.certificates, this.joinToken, this.adminToken].filter((kind) => kind !== undefined);
+  get #credentials() {
+    return [this.certificates, this.joinToken, this.adminToken].filter((credential) => credential !== undefined);
   }
 }
 
-interface HandOverOptions {
+interface CredentialRotatorOptions {
   nodeId: string;
-  keys: NodeKeys;
+  keys: NodeCredentials;
   nodes: () => readonly NodeEntry[];
   /** Called after each step. */
   onStep: () => Promise<void>;
@@ -80,24 +86,25 @@ interface HandOverOptions {
    * Requests permission to restart the local etcd.
    * @returns the permit, or the reason to wait
    */
-  takeTurn: () => Promise<Turn | string>;
+  acquireRestartPermit: () => Promise<RestartPermit | string>;
   log: Pick<Logger, "info" | "warn">;
 }
 
 /** Milliseconds between checks of the other nodes, during a rotation and otherwise. */
-const pause = { busy: 250, idle: 2_000 };
+const pollIntervals = { busy: 250, idle: 2_000 };
 
-export class HandOver {
-  readonly #options: HandOverOptions;
+export class CredentialRotator {
+  readonly #options: CredentialRotatorOptions;
   readonly #loop: Loop;
 
   /** Starts polling. */
-  constructor(options: HandOverOptions) {
+  constructor(options: CredentialRotatorOptions) {
     this.#options = options;
     this.#loop = new Loop({
-      round: (signal) => this.#look(signal),
-      onError: (error, row) => {
-        if (row === 1) options.log.warn({ err: error }, "keys can't be handed over now; the old ones stay in use");
+      round: (signal) => this.#poll(signal),
+      onError: (error, consecutiveFailures) => {
+        if (consecutiveFailures === 1)
+          options.log.warn({ err: error }, "keys can't be handed over now; the old ones stay in use");
       },
     });
   }
@@ -106,47 +113,51 @@ export class HandOver {
     return this.#loop.close();
   }
 
-  async #look(signal: AbortSignal): Promise<number> {
+  async #poll(signal: AbortSignal): Promise<number> {
     const { keys } = this.#options;
     let isBusy = false;
-    for (const kind of keys.all) isBusy = (await this.#advance(kind, signal)) || isBusy;
-    return isBusy ? pause.busy : pause.idle;
+    for (const credential of keys.all) isBusy = (await this.#advance(credential, signal)) || isBusy;
+    return isBusy ? pollIntervals.busy : pollIntervals.idle;
   }
 
   /**
    * Performs one step.
    * @returns whether more steps remain
    */
-  async #advance(kind: HandedOver, signal: AbortSignal): Promise<boolean> {
+  async #advance(credential: RotatableCredential, signal: AbortSignal): Promise<boolean> {
     const { keys, onStep, log } = this.#options;
-    const step = nextStep(kind.inUse, kind.wanted, this.#others(kind));
-    keys.waits.delete(kind.name);
+    const step = computeNextStep(credential.inUse, credential.wanted, this.#getPeerCredentials(credential));
+    keys.waits.delete(credential.name);
     if (step.kind === "done") return false;
     const reason =
-      step.kind === "wait" ? `waits for ${step.for.join(", ")}` : await this.#take(kind, step.kind, signal);
+      step.kind === "wait" ? `waits for ${step.for.join(", ")}` : await this.#applyStep(credential, step.kind, signal);
     if (reason === undefined) {
-      log.info({ keys: kind.name, step: step.kind, ...kind.inUse }, "keys handed over by a step");
+      log.info({ keys: credential.name, step: step.kind, ...credential.inUse }, "keys handed over by a step");
       await onStep();
-    } else keys.waits.set(kind.name, reason);
+    } else keys.waits.set(credential.name, reason);
     return true;
   }
 
   /** @returns the reason to wait, if any */
-  async #take(kind: HandedOver, step: "accept" | "show" | "drop", signal: AbortSignal): Promise<string | undefined> {
-    if (step === "show") return kind.show().then(() => undefined);
-    if (!kind.disrupts) return kind[step](() => Promise.resolve()).then(() => undefined);
-    const turn = await this.#options.takeTurn();
-    if (typeof turn === "string") return turn;
+  async #applyStep(
+    credential: RotatableCredential,
+    step: "accept" | "show" | "drop",
+    signal: AbortSignal,
+  ): Promise<string | undefined> {
+    if (step === "show") return credential.show().then(() => undefined);
+    if (!credential.disrupts) return credential[step](() => Promise.resolve()).then(() => undefined);
+    const permit = await this.#options.acquireRestartPermit();
+    if (typeof permit === "string") return permit;
     try {
-      await kind[step](() => turn.restart(`it is to ${step} ${kind.name}`, signal));
+      await credential[step](() => permit.restart(`it is to ${step} ${credential.name}`, signal));
     } finally {
-      await turn.end();
+      await permit.end();
     }
     return undefined;
   }
 
-  #others({ name, waitsForAbsent }: HandedOver): OtherNode[] {
-    return this.#options.nodes().flatMap(({ nodeId, presence, member }): OtherNode[] => {
+  #getPeerCredentials({ name, waitsForAbsent }: RotatableCredential): PeerCredentials[] {
+    return this.#options.nodes().flatMap(({ nodeId, presence, member }): PeerCredentials[] => {
       if (nodeId === this.#options.nodeId) return [];
       if (presence === null) {
         // A node that has never run has only the new credentials, so it cannot start until the others present theirs.

@@ -1,16 +1,16 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
-import { nextStep, type Keys } from "./next-step.ts";
+import { computeNextStep, type CredentialSet } from "./next-step.ts";
 
-const old: Keys = { accepts: ["old"], shows: "old" };
-const wanted: Keys = { accepts: ["new"], shows: "new" };
+const old: CredentialSet = { accepts: ["old"], shows: "old" };
+const wanted: CredentialSet = { accepts: ["new"], shows: "new" };
 
 /** Performs a node's next step and returns whether there was one. */
-function advance(nodes: Map<string, Keys>, id: string): boolean {
+function advance(nodes: Map<string, CredentialSet>, id: string): boolean {
   const own = nodes.get(id) ?? old;
   const others = [...nodes].filter(([other]) => other !== id).map(([other, keys]) => ({ id: other, keys }));
-  const { kind } = nextStep(own, wanted, others);
+  const { kind } = computeNextStep(own, wanted, others);
   if (kind === "accept") nodes.set(id, { ...own, accepts: [...new Set([...own.accepts, ...wanted.accepts])] });
   if (kind === "show") nodes.set(id, { ...own, shows: wanted.shows });
   if (kind === "drop") nodes.set(id, wanted);
@@ -20,9 +20,9 @@ function advance(nodes: Map<string, Keys>, id: string): boolean {
 test("in any order of steps, every node accepts what the others present, and all reach the new key", () => {
   const ids = ["a", "b", "c", "d"];
   fc.assert(
-    fc.property(fc.array(fc.constantFrom(...ids), { maxLength: 40 }), (turns) => {
+    fc.property(fc.array(fc.constantFrom(...ids), { maxLength: 40 }), (schedule) => {
       const nodes = new Map(ids.map((id) => [id, old]));
-      for (const id of turns) {
+      for (const id of schedule) {
         advance(nodes, id);
         const shown = [...nodes.values()].map(({ shows }) => shows);
         for (const { accepts } of nodes.values()) assert.ok(shown.every((key) => accepts.includes(key)));
@@ -37,13 +37,13 @@ test("in any order of steps, every node accepts what the others present, and all
 });
 
 test("waits for a node that does not report which keys it accepts", () => {
-  const both: Keys = { accepts: ["old", "new"], shows: "old" };
+  const both: CredentialSet = { accepts: ["old", "new"], shows: "old" };
   const others = [
     { id: "b", keys: both },
     { id: "c", keys: undefined },
   ];
-  assert.deepEqual(nextStep(both, wanted, others), { kind: "wait", for: ["c"] });
-  assert.deepEqual(nextStep({ ...both, shows: "new" }, wanted, others), { kind: "wait", for: ["b", "c"] });
-  assert.deepEqual(nextStep(old, wanted, others), { kind: "accept" });
-  assert.deepEqual(nextStep(wanted, wanted, others), { kind: "done" });
+  assert.deepEqual(computeNextStep(both, wanted, others), { kind: "wait", for: ["c"] });
+  assert.deepEqual(computeNextStep({ ...both, shows: "new" }, wanted, others), { kind: "wait", for: ["b", "c"] });
+  assert.deepEqual(computeNextStep(old, wanted, others), { kind: "accept" });
+  assert.deepEqual(computeNextStep(wanted, wanted, others), { kind: "done" });
 });

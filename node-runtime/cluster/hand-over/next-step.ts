@@ -4,7 +4,7 @@
  */
 
 /** Credentials of one kind, identified by non-secret names. */
-export interface Keys {
+export interface CredentialSet {
   /** The credentials accepted from peers. */
   readonly accepts: readonly string[];
   /** The credential that this node presents. */
@@ -12,45 +12,49 @@ export interface Keys {
 }
 
 /** A peer's credentials. `keys` is undefined if the peer does not currently report them. */
-export interface OtherNode {
+export interface PeerCredentials {
   readonly id: string;
-  readonly keys: Keys | undefined;
+  readonly keys: CredentialSet | undefined;
 }
 
-type Step =
+type RotationStep =
   | { readonly kind: "done" | "accept" | "show" | "drop" }
   /** Other nodes must advance first. */
   | { readonly kind: "wait"; readonly for: readonly string[] };
 
 /** Returns the node's next step from its current credentials towards the desired ones. */
-export function nextStep(own: Keys, wanted: Keys, others: readonly OtherNode[]): Step {
+export function computeNextStep(
+  own: CredentialSet,
+  wanted: CredentialSet,
+  others: readonly PeerCredentials[],
+): RotationStep {
   if (wanted.accepts.some((key) => !own.accepts.includes(key))) return { kind: "accept" };
   if (own.shows !== wanted.shows) {
-    return after(
+    return stepOrWait(
       others.filter(({ keys }) => keys?.accepts.includes(wanted.shows) !== true),
       "show",
     );
   }
   const surplus = own.accepts.filter((key) => !wanted.accepts.includes(key));
   if (surplus.length === 0) return { kind: "done" };
-  return after(
+  return stepOrWait(
     others.filter(({ keys }) => keys === undefined || surplus.includes(keys.shows)),
     "drop",
   );
 }
 
-function after(others: readonly OtherNode[], kind: "show" | "drop"): Step {
+function stepOrWait(others: readonly PeerCredentials[], kind: "show" | "drop"): RotationStep {
   return others.length === 0 ? { kind } : { kind: "wait", for: others.map(({ id }) => id) };
 }
 
 // A credential that nodes present to each other and that is rotated without downtime.
 
-export interface HandedOver {
+export interface RotatableCredential {
   /** Used in presence records and messages. */
   readonly name: string;
-  readonly inUse: Keys;
+  readonly inUse: CredentialSet;
   /** The desired state, from the config. */
-  readonly wanted: Keys;
+  readonly wanted: CredentialSet;
   /** Whether accepting and dropping restarts etcd. */
   readonly disrupts: boolean;
   /** Whether to wait for members that are down. Without an accepted credential they could not rejoin. */
@@ -62,10 +66,10 @@ export interface HandedOver {
   drop: (restartEtcd: () => Promise<void>) => Promise<void>;
 }
 
-export function isHandingOver({ inUse, wanted }: Pick<HandedOver, "inUse" | "wanted">): boolean {
-  return inUse.shows !== wanted.shows || !isSame(inUse.accepts, wanted.accepts);
+export function isRotating({ inUse, wanted }: Pick<RotatableCredential, "inUse" | "wanted">): boolean {
+  return inUse.shows !== wanted.shows || !isSameSet(inUse.accepts, wanted.accepts);
 }
 
-export function isSame(left: readonly string[], right: readonly string[]): boolean {
+export function isSameSet(left: readonly string[], right: readonly string[]): boolean {
   return left.length === right.length && left.every((key) => right.includes(key));
 }

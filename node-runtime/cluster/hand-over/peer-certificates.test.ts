@@ -5,17 +5,20 @@ import { copyFile, readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { test, type TestContext } from "node:test";
-import { testDirectory } from "../formation/testing/forming-node.ts";
-import { authority } from "../peer-auth/testing/certificates.ts";
-import { isHandingOver } from "./next-step.ts";
+import { createTestDirectory } from "../formation/testing/forming-node.ts";
+import { createCaAndCertificate } from "../peer-auth/testing/certificates.ts";
+import { isRotating } from "./next-step.ts";
 import { PeerCertificates } from "./peer-certificates.ts";
 
 const log = { warn: () => undefined, error: () => undefined };
 
 /** Creates the configured files, and certificates from two CAs. */
-async function files(t: TestContext) {
-  const directory = await testDirectory(t);
-  const [old, next] = await Promise.all([authority(directory, "old"), authority(directory, "next")]);
+async function createCertificateFiles(t: TestContext) {
+  const directory = await createTestDirectory(t);
+  const [old, next] = await Promise.all([
+    createCaAndCertificate(directory, "old"),
+    createCaAndCertificate(directory, "next"),
+  ]);
   const paths = {
     certFile: join(directory, "node.crt"),
     keyFile: join(directory, "node.key"),
@@ -37,13 +40,13 @@ async function files(t: TestContext) {
 }
 
 test("applies certificates from a different CA only step by step", async (t) => {
-  const { old, next, use, open } = await files(t);
+  const { old, next, use, open } = await createCertificateFiles(t);
   const certificates = await open();
   const before = await readFile(certificates.files.certFile, "utf8");
   assert.ok(before.startsWith(await readFile(old.certFile, "utf8")));
   await use(next);
   await certificates.check();
-  assert.ok(isHandingOver(certificates));
+  assert.ok(isRotating(certificates));
   assert.equal(await readFile(certificates.files.certFile, "utf8"), before);
   const trusted = async (): Promise<number> =>
     (await readFile(certificates.files.caFile, "utf8")).split("BEGIN CERTIFICATE").length - 1;
@@ -56,25 +59,28 @@ test("applies certificates from a different CA only step by step", async (t) => 
   assert.ok((await readFile(certificates.files.certFile, "utf8")).startsWith(await readFile(next.certFile, "utf8")));
   await certificates.drop(restart);
   assert.deepEqual(seen, [2, 1]);
-  assert.ok(!isHandingOver(certificates));
+  assert.ok(!isRotating(certificates));
 });
 
 test("a member that starts with new files keeps its previous certificate, but a new or removed node does not", async (t) => {
-  const { use, next, open } = await files(t);
+  const { use, next, open } = await createCertificateFiles(t);
   const { shows } = (await open()).inUse;
   await use(next);
-  const member = await open({ isKnown: true });
-  assert.equal(member.inUse.shows, shows);
-  assert.equal(member.inUse.accepts.length, 2);
-  assert.ok(isHandingOver(member));
-  assert.ok(!isHandingOver(await open()));
+  const startFakeMember = await open({ isKnown: true });
+  assert.equal(startFakeMember.inUse.shows, shows);
+  assert.equal(startFakeMember.inUse.accepts.length, 2);
+  assert.ok(isRotating(startFakeMember));
+  assert.ok(!isRotating(await open()));
 });
 
 /**
  * Stands in for a member's etcd that trusts one CA. Uses openssl because Node.js sends no alert when it rejects a
  * certificate.
  */
-async function member(t: TestContext, { caFile, certFile, keyFile }: Awaited<ReturnType<typeof authority>>) {
+async function startFakeMember(
+  t: TestContext,
+  { caFile, certFile, keyFile }: Awaited<ReturnType<typeof createCaAndCertificate>>,
+) {
   const server = spawn("openssl", [
     ...["s_server", "-www", "-accept", "127.0.0.1:0", "-cert", certFile, "-key", keyFile],
     ...["-Verify", "1", "-verify_return_error", "-CAfile", caFile],
@@ -88,10 +94,10 @@ async function member(t: TestContext, { caFile, certFile, keyFile }: Awaited<Ret
 }
 
 test("a member removed while it was down presents the new certificate once the others reject the old one", async (t) => {
-  const { use, old, next, open } = await files(t);
+  const { use, old, next, open } = await createCertificateFiles(t);
   const { shows } = (await open()).inUse;
   await use(next);
-  const [before, after, gone] = [await member(t, old), await member(t, next), "https://127.0.0.1:1"];
+  const [before, after, gone] = [await startFakeMember(t, old), await startFakeMember(t, next), "https://127.0.0.1:1"];
   assert.equal((await open({ isKnown: true, members: [gone] })).inUse.shows, shows);
   assert.equal((await open({ isKnown: true, members: [before, after, gone] })).inUse.shows, shows);
   const late = await open({ isKnown: true, members: [after, gone] });

@@ -15,27 +15,27 @@ import {
   joinBundles,
   readMaterial,
 } from "../../tls/material.ts";
-import { type HandedOver, isSame, type Keys } from "./next-step.ts";
-import { keptPath } from "./shared-secret.ts";
+import { type RotatableCredential, isSameSet, type CredentialSet } from "./next-step.ts";
+import { getCredentialPath } from "./shared-secret.ts";
 
 /** A certificate with its key and the trusted CAs. */
 type Certificate = Pick<CertificateMaterial, "cert" | "key" | "ca">;
 
-const limitMilliseconds = 2_000;
+const probeTimeoutMilliseconds = 2_000;
 
 /**
  * Returns true if all responding members reject the certificate. A node that was down may have missed that it was replaced.
  * Members reject it once they all present a newer one, which they then accept.
  * @param members their etcd URLs
  */
-async function isRefused(certificate: Certificate, members: readonly string[]): Promise<boolean> {
-  const answers = await Promise.all(members.map((url) => ask(url, certificate)));
-  return answers.includes("refused") && !answers.includes("accepted");
+async function isRejectedByMembers(certificate: Certificate, members: readonly string[]): Promise<boolean> {
+  const results = await Promise.all(members.map((url) => probeCertificate(url, certificate)));
+  return results.includes("refused") && !results.includes("accepted");
 }
 
-function ask(url: string, { cert, key, ca }: Certificate): Promise<"accepted" | "refused" | undefined> {
+function probeCertificate(url: string, { cert, key, ca }: Certificate): Promise<"accepted" | "refused" | undefined> {
   const { promise, resolve } = Promise.withResolvers<"accepted" | "refused" | undefined>();
-  const signal = AbortSignal.timeout(limitMilliseconds);
+  const signal = AbortSignal.timeout(probeTimeoutMilliseconds);
   request(new URL("/version", url), { cert, key, ca, agent: false, signal }, (response) => {
     response.destroy();
     resolve("accepted");
@@ -61,9 +61,9 @@ interface PeerCertificatesOptions {
 }
 
 /** CA name for a certificate that none of the node's own CAs issued. It is unknown which peers accept it. */
-const unknownAuthority = "unknown";
+const unknownCa = "unknown";
 
-export class PeerCertificates implements HandedOver {
+export class PeerCertificates implements RotatableCredential {
   readonly name = "certificates";
   readonly disrupts = true;
   readonly waitsForAbsent = true;
@@ -71,9 +71,9 @@ export class PeerCertificates implements HandedOver {
   readonly files: { certFile: string; keyFile: string; caFile: string };
   readonly #options: PeerCertificatesOptions;
   readonly #source: CertificateFiles;
-  #wanted: Keys;
-  #inUse: Keys;
-  #working: Promise<unknown> = Promise.resolve();
+  #wanted: CredentialSet;
+  #inUse: CredentialSet;
+  #pendingWork: Promise<unknown> = Promise.resolve();
   #checks = 0;
 
   /** @throws Error naming the option and the file; EtcdError if the copies cannot be written */
@@ -84,32 +84,32 @@ export class PeerCertificates implements HandedOver {
     const source = await CertificateFiles.open({ use: "p2p", option: "p2p.tls", paths, log: quiet, now });
     const certificates = new PeerCertificates(options, source);
     try {
-      await certificates.#begin();
+      await certificates.#initialize();
     } catch (error) {
       source.close();
       throw error;
     }
     source.onChange((material) => {
-      certificates.#wanted = keysOf(material);
-      void certificates.#inTurn(() => certificates.#renew()).catch(() => undefined);
+      certificates.#wanted = toCredentialSet(material);
+      void certificates.#runExclusive(() => certificates.#renew()).catch(() => undefined);
     });
     return certificates;
   }
 
   private constructor(options: PeerCertificatesOptions, source: CertificateFiles) {
-    const file = (name: string) => keptPath(options.dataDirectory, name);
+    const file = (name: string) => getCredentialPath(options.dataDirectory, name);
     this.#options = options;
     this.#source = source;
     this.files = { certFile: file("node.pem"), keyFile: file("node.pem"), caFile: file("ca.pem") };
-    this.#wanted = keysOf(source.current);
+    this.#wanted = toCredentialSet(source.current);
     this.#inUse = this.#wanted;
   }
 
-  get inUse(): Keys {
+  get inUse(): CredentialSet {
     return this.#inUse;
   }
 
-  get wanted(): Keys {
+  get wanted(): CredentialSet {
     return this.#wanted;
   }
 
@@ -122,26 +122,26 @@ export class PeerCertificates implements HandedOver {
   async check(): Promise<void> {
     this.#checks += 1;
     await this.#source.check();
-    await this.#working;
+    await this.#pendingWork;
     this.#checks -= 1;
   }
 
   accept(restartEtcd: () => Promise<void>): Promise<void> {
-    return this.#inTurn(async () => {
+    return this.#runExclusive(async () => {
       const { ca } = await readMaterial("p2p.tls", this.files);
-      const accepts = await this.#writeAuthorities(ca);
+      const accepts = await this.#writeCaBundle(ca);
       await restartEtcd();
       this.#inUse = { ...this.#inUse, accepts };
     });
   }
 
   show(): Promise<void> {
-    return this.#inTurn(() => this.#writeCertificate());
+    return this.#runExclusive(() => this.#writeCertificate());
   }
 
   drop(restartEtcd: () => Promise<void>): Promise<void> {
-    return this.#inTurn(async () => {
-      const accepts = await this.#writeAuthorities();
+    return this.#runExclusive(async () => {
+      const accepts = await this.#writeCaBundle();
       await restartEtcd();
       this.#inUse = { ...this.#inUse, accepts };
     });
@@ -152,64 +152,65 @@ export class PeerCertificates implements HandedOver {
   }
 
   /** A known node keeps its previous certificate and trusts the new CAs immediately, since etcd is about to start anyway. */
-  async #begin(): Promise<void> {
+  async #initialize(): Promise<void> {
     const { isKnown, now } = this.#options;
     const before = isKnown ? await readMaterial("p2p.tls", this.files).catch(() => undefined) : undefined;
     if (before?.ca === undefined) {
       await this.#writeCertificate();
-      await this.#writeAuthorities();
+      await this.#writeCaBundle();
       return;
     }
-    const accepts = await this.#writeAuthorities(before.ca);
+    const accepts = await this.#writeCaBundle(before.ca);
     const { shows } = this.#wanted;
-    const { shows: shown } = keysOf(before);
-    const isGood = before.notAfter.getTime() > now() && coversNamesOf(before, this.#source.current);
-    const stays = shown !== shows && shows !== unknownAuthority && isGood && !(await this.#isRefused());
-    if (!stays) await this.#writeCertificate();
-    this.#inUse = { accepts, shows: stays ? shown : shows };
+    const { shows: previouslyPresented } = toCredentialSet(before);
+    const isValid = before.notAfter.getTime() > now() && coversNamesOf(before, this.#source.current);
+    const keepsPrevious =
+      previouslyPresented !== shows && shows !== unknownCa && isValid && !(await this.#isCurrentRejected());
+    if (!keepsPrevious) await this.#writeCertificate();
+    this.#inUse = { accepts, shows: keepsPrevious ? previouslyPresented : shows };
   }
 
-  async #isRefused(): Promise<boolean> {
-    return isRefused(await readMaterial("p2p.tls", this.files), this.#options.members);
+  async #isCurrentRejected(): Promise<boolean> {
+    return isRejectedByMembers(await readMaterial("p2p.tls", this.files), this.#options.members);
   }
 
   /** Applies the changes that need no coordination with other members. */
   async #renew(): Promise<void> {
     const { accepts, shows } = this.#wanted;
-    const isFree = shows === unknownAuthority;
-    if (isFree || shows === this.#inUse.shows) await this.#writeCertificate();
-    if (!isFree && !isSame(accepts, this.#inUse.accepts)) return;
-    this.#inUse = { ...this.#inUse, accepts: await this.#writeAuthorities() };
+    const hasUnknownCa = shows === unknownCa;
+    if (hasUnknownCa || shows === this.#inUse.shows) await this.#writeCertificate();
+    if (!hasUnknownCa && !isSameSet(accepts, this.#inUse.accepts)) return;
+    this.#inUse = { ...this.#inUse, accepts: await this.#writeCaBundle() };
   }
 
   async #writeCertificate(): Promise<void> {
     const { current } = this.#source;
     const text = [current.cert, current.key].map((part) => `${part.toString().trimEnd()}\n`).join("");
     await writeTextDurably(this.files.certFile, text);
-    this.#inUse = { ...this.#inUse, shows: keysOf(current).shows };
+    this.#inUse = { ...this.#inUse, shows: toCredentialSet(current).shows };
   }
 
   /**
    * Writes the configured CAs and any extra ones.
    * @returns all CAs written, since the config may have changed in the meantime
    */
-  async #writeAuthorities(further?: Buffer): Promise<string[]> {
+  async #writeCaBundle(extraCas?: Buffer): Promise<string[]> {
     const { ca = Buffer.alloc(0) } = this.#source.current;
-    const text = further === undefined ? ca.toString() : joinBundles(ca, further);
+    const text = extraCas === undefined ? ca.toString() : joinBundles(ca, extraCas);
     await writeTextDurably(this.files.caFile, text);
     return anchorsIn(Buffer.from(text));
   }
 
-  #inTurn<Result>(work: () => Promise<Result>): Promise<Result> {
-    const result = this.#working.then(work);
-    this.#working = result.catch((error: unknown) => {
+  #runExclusive<Result>(work: () => Promise<Result>): Promise<Result> {
+    const result = this.#pendingWork.then(work);
+    this.#pendingWork = result.catch((error: unknown) => {
       this.#options.log.error({ err: error }, "certificates could not be taken over");
     });
     return result;
   }
 }
 
-function keysOf(material: CertificateMaterial): Keys {
+function toCredentialSet(material: CertificateMaterial): CredentialSet {
   const { ca } = material;
-  return { accepts: ca === undefined ? [] : anchorsIn(ca), shows: anchorOf(material) ?? unknownAuthority };
+  return { accepts: ca === undefined ? [] : anchorsIn(ca), shows: anchorOf(material) ?? unknownCa };
 }

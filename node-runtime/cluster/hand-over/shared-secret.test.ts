@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { test } from "node:test";
-import { testDirectory } from "../formation/testing/forming-node.ts";
+import { createTestDirectory } from "../formation/testing/forming-node.ts";
 import { SharedSecret, type SharedSecretOptions } from "./shared-secret.ts";
 
 const options = { name: "join token", secret: "old", isProven: true, hasOthers: true };
@@ -9,15 +9,15 @@ const options = { name: "join token", secret: "old", isProven: true, hasOthers: 
 async function open(changes: Partial<SharedSecretOptions> & { path: string }) {
   const secret = await SharedSecret.open({ ...options, ...changes });
   const told: (readonly string[])[] = [];
-  secret.follow((secrets) => told.push(secrets));
+  secret.subscribe((secrets) => told.push(secrets));
   return { secret, latest: () => told.at(-1) };
 }
 
 test("accepts a new secret immediately, uses it after the show step, and drops the old one last", async (t) => {
-  const { secret, latest } = await open({ path: join(await testDirectory(t), "secret.json") });
+  const { secret, latest } = await open({ path: join(await createTestDirectory(t), "secret.json") });
   assert.deepEqual(latest(), ["old"]);
-  await secret.joined();
-  secret.want("new");
+  await secret.markJoined();
+  secret.setDesired("new");
   assert.deepEqual(latest(), ["old", "new"]);
   await secret.show();
   assert.deepEqual(latest(), ["new", "old"]);
@@ -27,32 +27,32 @@ test("accepts a new secret immediately, uses it after the show step, and drops t
 });
 
 test("a member keeps its active secret across a restart, while a node that never joined uses the new one", async (t) => {
-  const path = join(await testDirectory(t), "secret.json");
+  const path = join(await createTestDirectory(t), "secret.json");
   await open({ path });
   assert.deepEqual((await open({ path, secret: "new" })).latest(), ["new"]);
-  await (await open({ path })).secret.joined();
+  await (await open({ path })).secret.markJoined();
   const { secret, latest } = await open({ path, secret: "new" });
-  await secret.joined();
+  await secret.markJoined();
   assert.deepEqual(latest(), ["old", "new"]);
 });
 
 test("a node outside the cluster uses its configured secret, because the others may accept no other", async (t) => {
-  const path = join(await testDirectory(t), "secret.json");
+  const path = join(await createTestDirectory(t), "secret.json");
   const corrected = await open({ path, secret: "mistaken" });
-  corrected.secret.want("new");
+  corrected.secret.setDesired("new");
   assert.deepEqual(corrected.latest(), ["new", "mistaken"]);
-  await (await open({ path })).secret.joined();
+  await (await open({ path })).secret.markJoined();
   assert.deepEqual((await open({ path, secret: "new" })).latest(), ["new", "old"]);
 });
 
 test("uses a secret that does not authenticate peers immediately, and drops the old one if there are no other nodes", async (t) => {
-  const path = join(await testDirectory(t), "secret.json");
+  const path = join(await createTestDirectory(t), "secret.json");
   const { secret, latest } = await open({ path, isProven: false });
-  secret.want("new");
+  secret.setDesired("new");
   assert.deepEqual(latest(), ["new", "old"]);
-  secret.want(undefined);
+  secret.setDesired(undefined);
   assert.deepEqual(latest(), []);
   const alone = await open({ path, hasOthers: false });
-  alone.secret.want("new");
+  alone.secret.setDesired("new");
   assert.deepEqual(alone.latest(), ["new"]);
 });

@@ -3,17 +3,17 @@ import { createHmac } from "node:crypto";
 import { join } from "node:path";
 import { z } from "zod";
 import { tryReadJson } from "../../common/files.ts";
-import { writeDurably } from "../durable-file.ts";
-import type { HandedOver, Keys } from "./next-step.ts";
+import { writeJsonDurably } from "../durable-file.ts";
+import type { RotatableCredential, CredentialSet } from "./next-step.ts";
 
 // A node stores its active credentials next to its data, because peers still know it by them after a restart.
 
-export function keptPath(dataDirectory: string, file: string): string {
+export function getCredentialPath(dataDirectory: string, file: string): string {
   return join(dataDirectory, "keys", file);
 }
 
 /** Returns the stored value, or undefined if it is missing or unreadable. */
-export async function readKept<Schema extends z.ZodType>(
+export async function readStoredCredential<Schema extends z.ZodType>(
   path: string,
   schema: Schema,
 ): Promise<z.output<Schema> | undefined> {
@@ -32,9 +32,9 @@ export interface SharedSecretOptions {
   hasOthers: boolean;
 }
 
-const record = z.object({ secrets: z.array(z.string()) });
+const storedSecretsSchema = z.object({ secrets: z.array(z.string()) });
 
-export class SharedSecret implements HandedOver {
+export class SharedSecret implements RotatableCredential {
   readonly name: string;
   readonly disrupts = false;
   readonly waitsForAbsent = false;
@@ -43,12 +43,12 @@ export class SharedSecret implements HandedOver {
   /** The active secret comes first. */
   #secrets: readonly string[];
   #hasJoined = false;
-  readonly #followers: ((secrets: readonly string[]) => void)[] = [];
+  readonly #listeners: ((secrets: readonly string[]) => void)[] = [];
 
   static async open(options: SharedSecretOptions): Promise<SharedSecret> {
-    const before = options.hasOthers ? await readKept(options.path, record) : undefined;
+    const before = options.hasOthers ? await readStoredCredential(options.path, storedSecretsSchema) : undefined;
     const secret = new SharedSecret(options, before?.secrets ?? []);
-    secret.want(options.secret);
+    secret.setDesired(options.secret);
     return secret;
   }
 
@@ -60,39 +60,39 @@ export class SharedSecret implements HandedOver {
   }
 
   /** Calls the listener with the accepted secrets, the active one first: immediately and on every change. */
-  follow(follower: (secrets: readonly string[]) => void): void {
-    this.#followers.push(follower);
-    follower(this.#accepted);
+  subscribe(listener: (secrets: readonly string[]) => void): void {
+    this.#listeners.push(listener);
+    listener(this.#accepted);
   }
 
   /** Sets the secret that the config now specifies. */
-  want(secret: string | undefined): void {
+  setDesired(secret: string | undefined): void {
     const { isProven, hasOthers } = this.#options;
     this.#wanted = secret;
     if (secret === undefined) {
-      this.#become([]);
+      this.#setSecrets([]);
       return;
     }
     const others = hasOthers ? this.#secrets.filter((each) => each !== secret) : [];
     // The previous secret stays active until all nodes accept the new one.
-    this.#become(
+    this.#setSecrets(
       isProven && others.length > 0 && this.#secrets[0] !== secret ? [...others, secret] : [secret, ...others],
     );
   }
 
-  get inUse(): Keys {
-    return keysOf(this.#secrets);
+  get inUse(): CredentialSet {
+    return toCredentialSet(this.#secrets);
   }
 
-  get wanted(): Keys {
-    return keysOf(this.#config);
+  get wanted(): CredentialSet {
+    return toCredentialSet(this.#configured);
   }
 
   /** Call once the node is part of its cluster. Peers then know it by its active secret. */
-  async joined(): Promise<void> {
+  async markJoined(): Promise<void> {
     this.#hasJoined = true;
-    this.#become(this.#secrets);
-    await this.#keep();
+    this.#setSecrets(this.#secrets);
+    await this.#persist();
   }
 
   accept(): Promise<void> {
@@ -100,21 +100,21 @@ export class SharedSecret implements HandedOver {
   }
 
   show(): Promise<void> {
-    this.#become(this.#newestFirst);
-    return this.#keep();
+    this.#setSecrets(this.#newestFirst);
+    return this.#persist();
   }
 
   drop(): Promise<void> {
-    this.#become(this.#config);
-    return this.#keep();
+    this.#setSecrets(this.#configured);
+    return this.#persist();
   }
 
-  get #config(): readonly string[] {
+  get #configured(): readonly string[] {
     return this.#wanted === undefined ? [] : [this.#wanted];
   }
 
   get #newestFirst(): readonly string[] {
-    return [...this.#config, ...this.#secrets.filter((each) => each !== this.#wanted)];
+    return [...this.#configured, ...this.#secrets.filter((each) => each !== this.#wanted)];
   }
 
   /** Until the node has joined it uses the configured secret, because the members that admit it may accept no other. */
@@ -122,22 +122,23 @@ export class SharedSecret implements HandedOver {
     return this.#hasJoined ? this.#secrets : this.#newestFirst;
   }
 
-  #become(secrets: readonly string[]): void {
+  #setSecrets(secrets: readonly string[]): void {
     this.#secrets = secrets;
-    for (const follower of this.#followers) follower(this.#accepted);
+    for (const listener of this.#listeners) listener(this.#accepted);
   }
 
-  async #keep(): Promise<void> {
-    if (this.#hasJoined && this.#options.hasOthers) await writeDurably(this.#options.path, { secrets: this.#secrets });
+  async #persist(): Promise<void> {
+    if (this.#hasJoined && this.#options.hasOthers)
+      await writeJsonDurably(this.#options.path, { secrets: this.#secrets });
   }
 }
 
 /** Returns a fingerprint that reveals only whether two nodes have the same secret. */
-function nameOf(secret: string): string {
+function computeFingerprint(secret: string): string {
   return createHmac("sha256", secret).update("quorumkit shared secret").digest("base64url").slice(0, 16);
 }
 
-function keysOf(secrets: readonly string[]): Keys {
-  const accepts = secrets.map(nameOf);
+function toCredentialSet(secrets: readonly string[]): CredentialSet {
+  const accepts = secrets.map(computeFingerprint);
   return { accepts, shows: accepts[0] ?? "none" };
 }

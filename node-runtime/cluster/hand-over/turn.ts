@@ -1,25 +1,25 @@
 /** Permission to restart the local etcd: one member at a time across the cluster, and only if the others form a quorum. */
 import { ConstantBackoff, handleAll, retry } from "cockatiel";
 import type { Logger } from "pino";
-import { type DisruptionBudget, type DisruptionHold, quorumPermits } from "../disruption-budget.ts";
-import type { EngineCare } from "../engine-care.ts";
+import { type DisruptionBudget, type DisruptionHold, evaluateQuorumSafety } from "../disruption-budget.ts";
+import type { EtcdMaintenance } from "../engine-care.ts";
 import type { Store } from "../../store/store.ts";
-import type { RollCall } from "../membership/roll-call.ts";
+import type { MemberStatusPoll } from "../membership/roll-call.ts";
 
-export interface Turn {
+export interface RestartPermit {
   /** Transfers leadership first. Resolves when etcd responds again. */
   restart: (reason: string, signal: AbortSignal) => Promise<void>;
   /** Lets the next node proceed. Never throws. */
   end: () => Promise<void>;
 }
 
-interface TurnOptions {
+interface RestartPermitOptions {
   nodeId: string;
   store: Store;
   budget: DisruptionBudget;
-  rollCall: () => Promise<RollCall>;
-  handOver: () => Promise<void>;
-  care: Pick<EngineCare, "renew">;
+  pollMembers: () => Promise<MemberStatusPoll>;
+  stepDown: () => Promise<void>;
+  care: Pick<EtcdMaintenance, "restartPlanned">;
   log: Pick<Logger, "warn">;
 }
 
@@ -27,36 +27,36 @@ interface TurnOptions {
 const holdMilliseconds = 60_000;
 
 /** @returns the permit, or the reason to wait */
-export async function takeTurn(options: TurnOptions): Promise<Turn | string> {
-  const { nodeId, store, budget, rollCall, handOver, care, log } = options;
-  const refusal = refusalOf(await rollCall(), nodeId);
-  if (refusal !== undefined) return refusal;
+export async function acquireRestartPermit(options: RestartPermitOptions): Promise<RestartPermit | string> {
+  const { nodeId, store, budget, pollMembers, stepDown, care, log } = options;
+  const blocker = findRestartBlocker(await pollMembers(), nodeId);
+  if (blocker !== undefined) return blocker;
   const acquired = await budget.acquire(store, { target: "etcd", holdMilliseconds, restMilliseconds: 0 });
   if (!acquired.granted) return `waits until ${acquired.holder?.node ?? "another node"} is back`;
   const { hold } = acquired;
-  const end = (): Promise<void> => giveBack(hold, log);
+  const release = (): Promise<void> => releaseHold(hold, log);
   try {
     // A member may have failed since the first check. From here on, no other node can start a disruption.
-    const late = refusalOf(await rollCall(), nodeId);
-    if (late !== undefined) {
-      await end();
-      return late;
+    const lateBlocker = findRestartBlocker(await pollMembers(), nodeId);
+    if (lateBlocker !== undefined) {
+      await release();
+      return lateBlocker;
     }
   } catch (error) {
-    await end();
+    await release();
     throw error;
   }
   return {
     restart: async (reason, signal) => {
-      await handOver();
-      await care.renew(reason, signal);
+      await stepDown();
+      await care.restartPlanned(reason, signal);
     },
-    end,
+    end: release,
   };
 }
 
 /** Retries because the store recovers shortly after etcd. Otherwise other nodes would wait needlessly. */
-async function giveBack(hold: DisruptionHold, log: TurnOptions["log"]): Promise<void> {
+async function releaseHold(hold: DisruptionHold, log: RestartPermitOptions["log"]): Promise<void> {
   const policy = retry(handleAll, { maxAttempts: 20, backoff: new ConstantBackoff(250) });
   await policy
     .execute(() => hold.release())
@@ -66,9 +66,9 @@ async function giveBack(hold: DisruptionHold, log: TurnOptions["log"]): Promise<
 }
 
 /** With one or two voters any restart loses quorum. They still need new credentials, so restart while all are healthy. */
-function refusalOf(call: RollCall, nodeId: string): string | undefined {
-  const { voters, healthy } = call.quorum;
+function findRestartBlocker(poll: MemberStatusPoll, nodeId: string): string | undefined {
+  const { voters, healthy } = poll.quorum;
   if (voters <= 2) return healthy === voters ? undefined : `waits until all ${voters} voters are healthy`;
-  const permit = quorumPermits(call, nodeId);
-  return permit.permitted ? undefined : permit.reason;
+  const decision = evaluateQuorumSafety(poll, nodeId);
+  return decision.permitted ? undefined : decision.reason;
 }

@@ -4,7 +4,7 @@ import { ApiProblem, type ProblemCode } from "../../http/problem.ts";
 import type { EtcdClient } from "../../store/etcd/client.ts";
 import { EtcdCallError, status as grpcStatus } from "../../store/etcd/grpc/status.ts";
 import type { AlarmMember, AlarmResponse, MemberListResponse } from "../../store/etcd/generated/messages.ts";
-import { type Member, type MemberList, membersOf } from "./members.ts";
+import { type Member, type MemberList, toMemberList as membersOf } from "./members.ts";
 
 export type EtcdAdmin = Pick<
   EtcdClient,
@@ -23,28 +23,28 @@ export type EtcdAdmin = Pick<
 
 /**
  * Converts a failed etcd call to the API problem that is returned to the client.
- * @param what for example `remove node-3`
+ * @param context for example `remove node-3`
  */
-export function etcdProblem(error: unknown, what: string): unknown {
+export function toApiProblem(error: unknown, context: string): unknown {
   if (!(error instanceof EtcdCallError)) return error;
-  const [code, fix] = meaningOf(error);
-  return new ApiProblem(code, `${what}: ${error.details.replace(/^etcdserver: /, "etcd says: ")}${fix}`, {
+  const [code, fix] = classifyEtcdError(error);
+  return new ApiProblem(code, `${context}: ${error.details.replace(/^etcdserver: /, "etcd says: ")}${fix}`, {
     cause: error,
     ...(code === "no-quorum" || code === "join-busy" ? { headers: { "retry-after": "1" } } : {}),
   });
 }
 
 /** Returns true if etcd rejected a change because members are not connected. A restarted member counts only after 5 s. */
-function isUnsettled(error: unknown): boolean {
+function isUnhealthyClusterError(error: unknown): boolean {
   return error instanceof EtcdCallError && error.details.includes("unhealthy cluster");
 }
 
 /** Returns true if a learner could not be promoted because it has not caught up. */
-export function isLagging(error: unknown): boolean {
+export function isLearnerNotReadyError(error: unknown): boolean {
   return error instanceof EtcdCallError && error.details.includes("in sync with leader");
 }
 
-function meaningOf({ code, details }: EtcdCallError): [ProblemCode, string] {
+function classifyEtcdError({ code, details }: EtcdCallError): [ProblemCode, string] {
   if (/no leader|request timed out/.test(details))
     return ["no-quorum", "; nothing may have been changed, look at the members"];
   if (details.includes("too many learner"))
@@ -68,26 +68,26 @@ function meaningOf({ code, details }: EtcdCallError): [ProblemCode, string] {
 }
 
 /** The member id of an alarm for which etcd found diverged states but no majority to single out a member. */
-export const nobodysId = "0";
+export const noMemberId = "0";
 
 /**
  * Disarms the alarms of removed members, which etcd would keep while rejecting writes indefinitely.
- * @param nobodys whether to also disarm an alarm that names no member, because the corrupted member has been identified
+ * @param includeUnattributed whether to also disarm an alarm that names no member, because the corrupted member has been identified
  * @returns the remaining alarms
  */
-export async function disarmGone(
+export async function disarmOrphanedAlarms(
   client: Pick<EtcdAdmin, "alarms" | "disarm">,
   members: readonly Pick<Member, "id">[],
-  nobodys = false,
+  includeUnattributed = false,
 ): Promise<AlarmResponse["alarms"]> {
   const { alarms } = await client.alarms();
-  const isGone = ({ memberID }: AlarmMember): boolean =>
-    memberID === nobodysId ? nobodys : !members.some(({ id }) => id === memberID);
-  for (const { memberID, alarm } of alarms.filter(isGone)) await client.disarm(memberID, alarm);
-  return alarms.filter((alarm) => !isGone(alarm));
+  const isOrphaned = ({ memberID }: AlarmMember): boolean =>
+    memberID === noMemberId ? includeUnattributed : !members.some(({ id }) => id === memberID);
+  for (const { memberID, alarm } of alarms.filter(isOrphaned)) await client.disarm(memberID, alarm);
+  return alarms.filter((alarm) => !isOrphaned(alarm));
 }
 
-interface DirectoryOptions {
+interface MemberDirectoryOptions {
   client: Pick<EtcdAdmin, "memberList">;
   /** @see toMemberList */
   nodeAt: (address: string) => string | undefined;
@@ -95,10 +95,10 @@ interface DirectoryOptions {
 
 /** Caches the last known member list. */
 export class MemberDirectory {
-  readonly #options: DirectoryOptions;
+  readonly #options: MemberDirectoryOptions;
   #current: MemberList | undefined;
 
-  constructor(options: DirectoryOptions) {
+  constructor(options: MemberDirectoryOptions) {
     this.#options = options;
   }
 
@@ -112,13 +112,13 @@ export class MemberDirectory {
    * @throws EtcdCallError without a quorum
    */
   async read(): Promise<MemberList> {
-    return this.accept(await this.#options.client.memberList(true));
+    return this.update(await this.#options.client.memberList(true));
   }
 
   /** Returns the local member's list, or the cached one if there is no leader. */
   async latest(): Promise<MemberList> {
     try {
-      return this.accept(await this.#options.client.memberList(false));
+      return this.update(await this.#options.client.memberList(false));
     } catch (error) {
       if (this.#current !== undefined) return this.#current;
       throw error;
@@ -126,11 +126,14 @@ export class MemberDirectory {
   }
 
   /** Updates the cache from the list in another response. */
-  accept(answer: MemberListResponse): MemberList {
-    this.#current = membersOf(answer, this.#options.nodeAt);
+  update(response: MemberListResponse): MemberList {
+    this.#current = membersOf(response, this.#options.nodeAt);
     return this.#current;
   }
 }
 
 /** Retries a change for 6 s if etcd rejects it because a member has been connected for less than 5 s. */
-export const settling = retry(handleWhen(isUnsettled), { maxAttempts: 12, backoff: new ConstantBackoff(500) });
+export const unhealthyClusterRetry = retry(handleWhen(isUnhealthyClusterError), {
+  maxAttempts: 12,
+  backoff: new ConstantBackoff(500),
+});

@@ -4,12 +4,18 @@ import { Loop } from "../../common/loop.ts";
 import { ApiProblem } from "../../http/problem.ts";
 import type { Store } from "../../store/store.ts";
 import { admittedPrefix } from "../keys.ts";
-import { admissionRecord, type AdmissionRecord, readRecord } from "../presence/records.ts";
-import { type EtcdAdmin, etcdProblem, isLagging, type MemberDirectory, settling } from "./etcd-admin.ts";
-import { type Member, type MemberList, memberOfNode, nameOf } from "./members.ts";
-import type { Removal } from "./membership.ts";
-import { judgeChange } from "./quorum.ts";
-import { type RollCaller, votersIn } from "./roll-call.ts";
+import { admissionRecord, type AdmissionRecord, parseRecord } from "../presence/records.ts";
+import {
+  type EtcdAdmin,
+  toApiProblem,
+  isLearnerNotReadyError,
+  type MemberDirectory,
+  unhealthyClusterRetry,
+} from "./etcd-admin.ts";
+import { type Member, type MemberList, findMemberByNodeId, getMemberName } from "./members.ts";
+import type { MemberRemover } from "./membership.ts";
+import { evaluateMembershipChange } from "./quorum.ts";
+import { type MemberStatusPoller, toVoters } from "./roll-call.ts";
 
 export interface NewNode {
   readonly nodeId: string;
@@ -31,12 +37,12 @@ export class Admissions {
   /** Returns a node's admission, or null if it has none. */
   async find(nodeId: string): Promise<AdmissionRecord | null> {
     const entry = await this.#store.get(admittedPrefix + nodeId);
-    return entry === null ? null : (readRecord(admissionRecord, entry.value) ?? null);
+    return entry === null ? null : (parseRecord(admissionRecord, entry.value) ?? null);
   }
 
   async all(): Promise<AdmissionRecord[]> {
     const { entries } = await this.#store.range({ prefix: admittedPrefix });
-    return entries.flatMap(({ value }) => readRecord(admissionRecord, value) ?? []);
+    return entries.flatMap(({ value }) => parseRecord(admissionRecord, value) ?? []);
   }
 
   /**
@@ -61,7 +67,7 @@ export class Admissions {
   }
 
   /** Marks the replacement as done. The record remains, with `replaces` cleared. */
-  async settled(record: AdmissionRecord): Promise<void> {
+  async markReplacementDone(record: AdmissionRecord): Promise<void> {
     const key = admittedPrefix + record.node_id;
     await this.#store.txn({
       compare: [{ key, target: "value", operator: "=", value: JSON.stringify(record) }],
@@ -86,25 +92,25 @@ export async function addLearner(
   directory: MemberDirectory,
   peerUrls: readonly string[],
 ): Promise<{ member: Member; members: MemberList }> {
-  const what = `no member can be added at ${peerUrls.join(", ")}`;
-  const answer = await settling
+  const context = `no member can be added at ${peerUrls.join(", ")}`;
+  const response = await unhealthyClusterRetry
     .execute(() => client.memberAdd(peerUrls, true))
     .catch((error: unknown) => {
-      throw etcdProblem(error, what);
+      throw toApiProblem(error, context);
     });
-  const members = directory.accept(answer);
-  const member = members.members.find(({ id }) => id === answer.member.ID);
-  if (member === undefined) throw new Error(`${what}: etcd's answer doesn't name it`);
+  const members = directory.update(response);
+  const member = members.members.find(({ id }) => id === response.member.ID);
+  if (member === undefined) throw new Error(`${context}: etcd's answer doesn't name it`);
   return { member, members };
 }
 
-interface PromoterOptions {
+interface LearnerPromoterOptions {
   client: Pick<EtcdAdmin, "memberPromote">;
   directory: MemberDirectory;
-  rollCaller: RollCaller;
+  rollCaller: MemberStatusPoller;
   admissions: Admissions;
-  removal: Removal;
-  hasDuty: () => boolean;
+  removal: MemberRemover;
+  isCoordinator: () => boolean;
   logger: Pick<Logger, "info" | "warn">;
   /** Called after each change. */
   onChange: () => void;
@@ -113,16 +119,16 @@ interface PromoterOptions {
 }
 
 /** Runs on every node, but only the coordinator acts. */
-export class Promoter {
-  readonly #options: PromoterOptions;
+export class LearnerPromoter {
+  readonly #options: LearnerPromoterOptions;
   readonly #loop: Loop;
 
-  constructor(options: PromoterOptions) {
+  constructor(options: LearnerPromoterOptions) {
     this.#options = options;
     this.#loop = new Loop({
       round: () => this.#round(),
-      onError: (error, row) => {
-        if (row === 1) options.logger.warn({ err: error }, "learners can't be looked after now");
+      onError: (error, consecutiveFailures) => {
+        if (consecutiveFailures === 1) options.logger.warn({ err: error }, "learners can't be looked after now");
       },
     });
   }
@@ -138,33 +144,33 @@ export class Promoter {
 
   async #round(): Promise<number> {
     const {
-      hasDuty,
+      isCoordinator,
       directory,
       intervalMilliseconds: { idle, learning } = { idle: 5_000, learning: 500 },
     } = this.#options;
-    if (!hasDuty()) return idle;
+    if (!isCoordinator()) return idle;
     const { members } = await directory.read();
     const learners = members.filter(({ learner, started }) => learner && started);
-    let left = 0;
-    for (const learner of learners) if (!(await this.#promote(learner))) left += 1;
+    let remaining = 0;
+    for (const learner of learners) if (!(await this.#promote(learner))) remaining += 1;
     await this.#finishReplacements();
-    return left > 0 || members.some(({ learner }) => learner) ? learning : idle;
+    return remaining > 0 || members.some(({ learner }) => learner) ? learning : idle;
   }
 
   /** @returns false if the learner has not caught up, is unreachable, or promoting it now would endanger quorum */
   async #promote(learner: Member): Promise<boolean> {
     const { client, directory, rollCaller, logger, onChange } = this.#options;
-    const { reports } = await rollCaller.fresh();
+    const { reports } = await rollCaller.pollFresh();
     const report = reports.find(({ member }) => member.id === learner.id);
     if (report?.reachable !== true) return false;
-    if (!judgeChange(votersIn(reports), { kind: "promote", id: learner.id }).allowed) return false;
+    if (!evaluateMembershipChange(toVoters(reports), { kind: "promote", id: learner.id }).allowed) return false;
     try {
-      directory.accept(await client.memberPromote(learner.id));
+      directory.update(await client.memberPromote(learner.id));
     } catch (error) {
-      if (isLagging(error)) return false;
+      if (isLearnerNotReadyError(error)) return false;
       throw error;
     }
-    logger.info({ node: nameOf(learner) }, "a learner has caught up and votes from now on");
+    logger.info({ node: getMemberName(learner) }, "a learner has caught up and votes from now on");
     onChange();
     return true;
   }
@@ -175,14 +181,14 @@ export class Promoter {
     for (const record of await admissions.all()) {
       if (record.replaces === null) continue;
       const list = await directory.read();
-      const successor = memberOfNode(list, record.node_id);
+      const successor = findMemberByNodeId(list, record.node_id);
       if (successor === undefined || successor.learner) continue;
-      if (memberOfNode(list, record.replaces) !== undefined) {
+      if (findMemberByNodeId(list, record.replaces) !== undefined) {
         await removal.remove(record.replaces, false);
         logger.info({ node: record.replaces, by: record.node_id }, "a node has been replaced");
         onChange();
       }
-      await admissions.settled(record);
+      await admissions.markReplacementDone(record);
     }
   }
 }

@@ -12,22 +12,22 @@ const timing = {
   lost: { silenceMilliseconds: 2_500, pauseMilliseconds: 60_000 },
 };
 
-async function memberOf(cluster: TestCluster, asked: string, nodeId: string): Promise<Member> {
-  const { members } = await cluster.node(asked).membership.members();
+async function fetchMember(cluster: TestCluster, via: string, nodeId: string): Promise<Member> {
+  const { members } = await cluster.node(via).membership.members();
   const member = members.find((each) => each.nodeId === nodeId);
   assert.ok(member !== undefined, `${nodeId} is no member`);
   return member;
 }
 
 /** Returns why a lost member was not removed, or undefined if it was. */
-async function refusal(
+async function tryRemove(
   cluster: TestCluster,
-  asked: string,
+  via: string,
   nodeId: string,
   member: Member,
 ): Promise<string | undefined> {
   try {
-    await cluster.node(asked).lost.remove(nodeId, member);
+    await cluster.node(via).lostMembers.remove(nodeId, member);
     return undefined;
   } catch (error) {
     assert.ok(error instanceof ApiProblem, String(error));
@@ -45,14 +45,14 @@ test("never removes a member that is up, and removes an unresponsive one at most
   const cluster = await startTestCluster(t, 3, { timing });
   const leader = await cluster.leader();
   const [lost = "", other = ""] = [...cluster.nodes.keys()].filter((name) => name !== leader);
-  const member = await memberOf(cluster, leader, lost);
-  assert.match((await refusal(cluster, other, lost, member)) ?? "", /^not-leader/);
-  assert.match((await refusal(cluster, leader, lost, member)) ?? "", /^node-id-taken: .* is up: its etcd answers/);
+  const member = await fetchMember(cluster, leader, lost);
+  assert.match((await tryRemove(cluster, other, lost, member)) ?? "", /^not-leader/);
+  assert.match((await tryRemove(cluster, leader, lost, member)) ?? "", /^node-id-taken: .* is up: its etcd answers/);
 
   await lose(cluster, lost);
   const said = new Set<string>();
   await until(async () => {
-    const reason = await refusal(cluster, leader, lost, member);
+    const reason = await tryRemove(cluster, leader, lost, member);
     if (reason !== undefined) said.add(reason.replace(/for \d+ s/, "for n s"));
     return reason === undefined;
   });
@@ -75,7 +75,7 @@ test("never removes a member that is up, and removes an unresponsive one at most
   // Its successor also starts without data, which must not be allowed to repeat.
   const reserved = await cluster.members.reserve(`${lost}-again`);
   const { member: second } = await cluster.node(leader).membership.addLearner([reserved.peerUrl]);
-  await until(async () => (await refusal(cluster, leader, lost, second))?.includes("less than 60 s ago") === true);
+  await until(async () => (await tryRemove(cluster, leader, lost, second))?.includes("less than 60 s ago") === true);
   assert.equal((await cluster.node(leader).membership.members()).members.length, 3);
 });
 
@@ -83,12 +83,12 @@ test("removes no member and changes nothing while another voter is down", async 
   const cluster = await startTestCluster(t, 5, { timing });
   const leader = await cluster.leader();
   const [lost = "", missing = ""] = [...cluster.nodes.keys()].filter((name) => name !== leader);
-  const member = await memberOf(cluster, leader, lost);
+  const member = await fetchMember(cluster, leader, lost);
   await lose(cluster, lost);
   await lose(cluster, missing);
   await until(
     async () =>
-      (await refusal(cluster, leader, lost, member)) ===
+      (await tryRemove(cluster, leader, lost, member)) ===
       `quorum-would-be-lost: ${lost} can't be replaced now: ${missing} can't be reached either; bring them back first`,
   );
   assert.equal((await cluster.node(leader).membership.members()).members.length, 5);

@@ -7,21 +7,21 @@
 import type { Logger } from "pino";
 import { ApiProblem } from "../../http/problem.ts";
 import type { Store } from "../../store/store.ts";
-import { type EtcdAdmin, etcdProblem, type MemberDirectory, settling } from "./etcd-admin.ts";
+import { type EtcdAdmin, toApiProblem, type MemberDirectory, unhealthyClusterRetry } from "./etcd-admin.ts";
 import type { EventLog } from "../events/event-log.ts";
 import { rejoinsPrefix } from "../keys.ts";
-import { type Member, type MemberList, nameOf, requireAllowed, shownId } from "./members.ts";
-import { judgeChange, type Voter } from "./quorum.ts";
-import type { RollCall, RollCaller } from "./roll-call.ts";
+import { type Member, type MemberList, getMemberName, requireAllowed, formatEtcdId } from "./members.ts";
+import { evaluateMembershipChange, type Voter } from "./quorum.ts";
+import type { MemberStatusPoll, MemberStatusPoller } from "./roll-call.ts";
 
 export interface LostMembersOptions {
   nodeId: string;
   client: Pick<EtcdAdmin, "memberRemove">;
-  directory: Pick<MemberDirectory, "accept">;
-  rollCaller: Pick<RollCaller, "fresh">;
+  directory: Pick<MemberDirectory, "update">;
+  rollCaller: Pick<MemberStatusPoller, "pollFresh">;
   store: Pick<Store, "get" | "grantLease" | "revokeLease">;
   events: Pick<EventLog, "append">;
-  leads: () => boolean;
+  isLeader: () => boolean;
   /** Whether the node has a presence record. */
   isPresent: (nodeId: string) => boolean;
   logger: Pick<Logger, "warn">;
@@ -35,14 +35,14 @@ export interface LostMembersOptions {
 }
 
 /** Since when a member has been unresponsive at every join request, and the time of the last request. */
-interface Silence {
+interface UnresponsivePeriod {
   since: number;
   asked: number;
 }
 
 export class LostMembers {
   readonly #options: LostMembersOptions;
-  readonly #silences = new Map<string, Silence>();
+  readonly #unresponsivePeriods = new Map<string, UnresponsivePeriod>();
 
   constructor(options: LostMembersOptions) {
     this.#options = options;
@@ -53,44 +53,44 @@ export class LostMembers {
    * @throws ApiProblem `not-leader`, `node-id-taken`, `quorum-would-be-lost`, `no-quorum`; nothing has changed in that case
    */
   async remove(nodeId: string, member: Member): Promise<MemberList> {
-    const { leads, rollCaller, client, directory, logger, onChange } = this.#options;
-    if (!leads()) throw new ApiProblem("not-leader", "only the leader replaces a member that has lost its data");
-    const call = await rollCaller.fresh();
-    this.#requireSilence(nodeId, member, call);
-    requireOthers(member, call);
-    const undo = await this.#mark(nodeId, member);
+    const { isLeader, rollCaller, client, directory, logger, onChange } = this.#options;
+    if (!isLeader()) throw new ApiProblem("not-leader", "only the leader replaces a member that has lost its data");
+    const poll = await rollCaller.pollFresh();
+    this.#assertUnresponsive(nodeId, member, poll);
+    assertOtherVotersHealthy(member, poll);
+    const undo = await this.#recordRejoin(nodeId, member);
     try {
-      const answer = await settling.execute(() => client.memberRemove(member.id));
-      this.#silences.delete(nodeId);
+      const response = await unhealthyClusterRetry.execute(() => client.memberRemove(member.id));
+      this.#unresponsivePeriods.delete(nodeId);
       logger.warn(
-        { node: nodeId, member_id: shownId(member.id) },
+        { node: nodeId, member_id: formatEtcdId(member.id) },
         "a node came back without its data: its old member was removed, and it joins anew",
       );
-      return directory.accept(answer);
+      return directory.update(response);
     } catch (error) {
       await undo();
-      throw etcdProblem(error, `the lost member of ${nodeId} can't be removed`);
+      throw toApiProblem(error, `the lost member of ${nodeId} can't be removed`);
     } finally {
       onChange();
     }
   }
 
-  #requireSilence(nodeId: string, member: Member, { reports }: RollCall): void {
+  #assertUnresponsive(nodeId: string, member: Member, { reports }: MemberStatusPoll): void {
     const { isPresent, silenceMilliseconds = 10_000 } = this.#options;
-    const asked = performance.now();
+    const requestedAt = performance.now();
     if (reports.find((report) => report.member.id === member.id)?.reachable === true) {
-      this.#silences.delete(nodeId);
-      throw isUp(nodeId, "its etcd answers");
+      this.#unresponsivePeriods.delete(nodeId);
+      throw createNodeIsUpError(nodeId, "its etcd answers");
     }
-    const known = this.#silences.get(nodeId);
+    const known = this.#unresponsivePeriods.get(nodeId);
     // After a long gap between requests, the member is not known to have been unresponsive in between.
-    const since = known === undefined || asked - known.asked > silenceMilliseconds ? asked : known.since;
-    this.#silences.set(nodeId, { since, asked });
-    if (isPresent(nodeId)) throw isUp(nodeId, "it has said so in the last seconds");
-    if (asked - since >= silenceMilliseconds) return;
+    const since = known === undefined || requestedAt - known.asked > silenceMilliseconds ? requestedAt : known.since;
+    this.#unresponsivePeriods.set(nodeId, { since, asked: requestedAt });
+    if (isPresent(nodeId)) throw createNodeIsUpError(nodeId, "it has said so in the last seconds");
+    if (requestedAt - since >= silenceMilliseconds) return;
     throw new ApiProblem(
       "node-id-taken",
-      `${nodeId} is a member, and has been silent for ${Math.floor((asked - since) / 1000)} s: after ` +
+      `${nodeId} is a member, and has been silent for ${Math.floor((requestedAt - since) / 1000)} s: after ` +
         `${silenceMilliseconds / 1000} s its data is taken for lost, and the node joins anew`,
       { headers: { "retry-after": "1" } },
     );
@@ -100,15 +100,15 @@ export class LostMembers {
    * Records the upcoming removal and starts the cooldown. Throws if the node rejoined recently.
    * @returns a function that cancels the cooldown
    */
-  async #mark(nodeId: string, member: Member): Promise<() => Promise<void>> {
+  async #recordRejoin(nodeId: string, member: Member): Promise<() => Promise<void>> {
     const { store, events, now, nodeId: self, pauseMilliseconds = 60_000 } = this.#options;
     const key = rejoinsPrefix + nodeId;
     const { id: lease } = await store.grantLease(pauseMilliseconds);
-    const giveBack = async (): Promise<void> => {
+    const clearCooldown = async (): Promise<void> => {
       // If this fails, the lease expires.
       await store.revokeLease(lease).catch(() => undefined);
     };
-    const memberId = shownId(member.id);
+    const memberId = formatEtcdId(member.id);
     const at = new Date(now()).toISOString();
     const event = { type: "member-data-lost", id: `member-data-lost/${memberId}`, at, written_by: self } as const;
     for (;;) {
@@ -116,10 +116,10 @@ export class LostMembers {
         compare: [{ key, target: "createRevision", operator: "=", value: 0 }],
         then: [{ operation: "put", key, value: at, lease }],
       });
-      if (written !== undefined) return giveBack;
+      if (written !== undefined) return clearCooldown;
       // The conflict may have been with another event.
       if ((await store.get(key)) === null) continue;
-      await giveBack();
+      await clearCooldown();
       throw new ApiProblem(
         "node-id-taken",
         `${nodeId} has come back without its data less than ${pauseMilliseconds / 1000} s ago: is its storage.data_dir ` +
@@ -130,23 +130,23 @@ export class LostMembers {
   }
 }
 
-function isUp(nodeId: string, how: string): ApiProblem {
-  const detail = `${nodeId} is up: ${how}. Two nodes can't have one id; correct node.id of one`;
+function createNodeIsUpError(nodeId: string, evidence: string): ApiProblem {
+  const detail = `${nodeId} is up: ${evidence}. Two nodes can't have one id; correct node.id of one`;
   return new ApiProblem("node-id-taken", detail);
 }
 
 /** No other voter may be down: with two replicas missing, the removed one could have held the last copy of a write. */
-function requireOthers(member: Member, { reports }: RollCall): void {
-  const what = `${nameOf(member)} can't be replaced now`;
+function assertOtherVotersHealthy(member: Member, { reports }: MemberStatusPoll): void {
+  const context = `${getMemberName(member)} can't be replaced now`;
   const voters = reports.filter((report) => !report.member.learner);
   const missing = voters.filter((report) => report.member.id !== member.id && !report.healthy);
   if (missing.length > 0) {
     throw new ApiProblem(
       "quorum-would-be-lost",
-      `${what}: ${missing.map((report) => nameOf(report.member)).join(", ")} can't be reached either; bring them back first`,
+      `${context}: ${missing.map((report) => getMemberName(report.member)).join(", ")} can't be reached either; bring them back first`,
     );
   }
   if (member.learner) return;
-  const judged = voters.map(({ member: { id }, healthy }): Voter => ({ id, healthy }));
-  requireAllowed(judgeChange(judged, { kind: "remove", id: member.id }), what);
+  const voterHealth = voters.map(({ member: { id }, healthy }): Voter => ({ id, healthy }));
+  requireAllowed(evaluateMembershipChange(voterHealth, { kind: "remove", id: member.id }), context);
 }

@@ -56,15 +56,15 @@ test("opens one client per member and closes it when idle", async (t) => {
 test("opens new connections after a certificate change, and lets in-flight calls finish", async () => {
   const { opened, open } = recorder();
   const clients = new MemberClients({ open });
-  const going = Promise.withResolvers<undefined>();
-  const use = clients.use(member("1"), () => going.promise);
+  const inFlight = Promise.withResolvers<undefined>();
+  const use = clients.use(member("1"), () => inFlight.promise);
   clients.renew();
   await clients.use(member("1"), () => Promise.resolve());
   assert.deepEqual(
     opened.map(({ closed }) => closed),
     [false, false],
   );
-  going.resolve(undefined);
+  inFlight.resolve(undefined);
   await use;
   assert.deepEqual(
     opened.map(({ closed }) => closed),

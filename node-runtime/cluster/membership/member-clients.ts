@@ -2,7 +2,7 @@
 import { ApiProblem } from "../../http/problem.ts";
 import { EtcdClient, type EtcdTls } from "../../store/etcd/client.ts";
 import type { EtcdAdmin } from "./etcd-admin.ts";
-import { nameOf, type Member } from "./members.ts";
+import { getMemberName, type Member } from "./members.ts";
 
 interface MemberClientsOptions {
   /**
@@ -15,7 +15,7 @@ interface MemberClientsOptions {
 }
 
 /** Returns a factory that opens clients with the current certificates. */
-export function openWith(
+export function createClientOpener(
   tls: () => EtcdTls | undefined,
   timeoutMilliseconds: number,
 ): (clientUrls: readonly string[]) => EtcdClient {
@@ -29,7 +29,7 @@ export function openWith(
   };
 }
 
-interface Kept {
+interface CachedClient {
   client: EtcdAdmin;
   uses: number;
   idle: NodeJS.Timeout | undefined;
@@ -37,7 +37,7 @@ interface Kept {
 
 export class MemberClients {
   readonly #options: MemberClientsOptions;
-  readonly #kept = new Map<string, Kept>();
+  readonly #cache = new Map<string, CachedClient>();
   #closed = false;
 
   constructor(options: MemberClientsOptions) {
@@ -46,7 +46,7 @@ export class MemberClients {
 
   /** Number of open clients. */
   get size(): number {
-    return this.#kept.size;
+    return this.#cache.size;
   }
 
   /**
@@ -56,49 +56,49 @@ export class MemberClients {
   async use<Result>(member: Member, work: (client: EtcdAdmin) => Promise<Result>): Promise<Result> {
     if (this.#closed) throw new ApiProblem("not-ready", "the node is stopping");
     if (member.clientUrls.length === 0) {
-      throw new ApiProblem("peer-unreachable", `${nameOf(member)} has not started yet: it has no client URL`);
+      throw new ApiProblem("peer-unreachable", `${getMemberName(member)} has not started yet: it has no client URL`);
     }
     const name = member.clientUrls.join(" ");
-    const kept = this.#kept.get(name) ?? { client: this.#options.open(member.clientUrls), uses: 0, idle: undefined };
-    this.#kept.set(name, kept);
-    clearTimeout(kept.idle);
-    kept.uses += 1;
+    const cached = this.#cache.get(name) ?? { client: this.#options.open(member.clientUrls), uses: 0, idle: undefined };
+    this.#cache.set(name, cached);
+    clearTimeout(cached.idle);
+    cached.uses += 1;
     try {
-      return await work(kept.client);
+      return await work(cached.client);
     } finally {
-      kept.uses -= 1;
-      if (kept.uses === 0) this.#closeLater(name, kept);
+      cached.uses -= 1;
+      if (cached.uses === 0) this.#closeLater(name, cached);
     }
   }
 
   /** Call after a certificate change. New calls use new connections, and in-flight calls keep theirs. */
   renew(): void {
-    for (const [name, kept] of this.#kept) {
-      this.#kept.delete(name);
-      clearTimeout(kept.idle);
-      if (kept.uses === 0) kept.client.close();
+    for (const [name, cached] of this.#cache) {
+      this.#cache.delete(name);
+      clearTimeout(cached.idle);
+      if (cached.uses === 0) cached.client.close();
     }
   }
 
   /** In-flight calls fail. */
   close(): void {
     this.#closed = true;
-    for (const { client, idle } of this.#kept.values()) {
+    for (const { client, idle } of this.#cache.values()) {
       clearTimeout(idle);
       client.close();
     }
-    this.#kept.clear();
+    this.#cache.clear();
   }
 
-  #closeLater(name: string, kept: Kept): void {
-    if (this.#kept.get(name) !== kept) {
-      kept.client.close();
+  #closeLater(name: string, cached: CachedClient): void {
+    if (this.#cache.get(name) !== cached) {
+      cached.client.close();
       return;
     }
-    kept.idle = setTimeout(() => {
-      this.#kept.delete(name);
-      kept.client.close();
+    cached.idle = setTimeout(() => {
+      this.#cache.delete(name);
+      cached.client.close();
     }, this.#options.idleMilliseconds ?? 60_000);
-    kept.idle.unref();
+    cached.idle.unref();
   }
 }

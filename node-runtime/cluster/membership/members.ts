@@ -24,19 +24,22 @@ export interface MemberList {
 }
 
 /** Formats an id in hexadecimal, as etcdctl and etcd's log do. */
-export function shownId(id: string): string {
+export function formatEtcdId(id: string): string {
   return BigInt(id).toString(16);
 }
 
 /** Returns a display name, even for a member that has no name yet. */
-export function nameOf(member: Pick<Member, "id" | "nodeId">): string {
-  return member.nodeId ?? `member ${shownId(member.id)}`;
+export function getMemberName(member: Pick<Member, "id" | "nodeId">): string {
+  return member.nodeId ?? `member ${formatEtcdId(member.id)}`;
 }
 
 /** @param nodeAt returns the node at a peer address (`host:port`), because a member that has not started has no name */
-export function membersOf(answer: MemberListResponse, nodeAt: (address: string) => string | undefined): MemberList {
-  const members = answer.members.map((member): Member => {
-    const known = member.peerURLs.map((url) => nodeAt(addressOf(url))).find((id) => id !== undefined);
+export function toMemberList(
+  response: MemberListResponse,
+  nodeAt: (address: string) => string | undefined,
+): MemberList {
+  const members = response.members.map((member): Member => {
+    const known = member.peerURLs.map((url) => nodeAt(getHostPort(url))).find((id) => id !== undefined);
     return {
       id: member.ID,
       nodeId: member.name === "" ? (known ?? null) : member.name,
@@ -46,25 +49,25 @@ export function membersOf(answer: MemberListResponse, nodeAt: (address: string) 
       clientUrls: member.clientURLs,
     };
   });
-  return { clusterId: answer.header.cluster_id, members: members.sort(byNode) };
+  return { clusterId: response.header.cluster_id, members: members.sort(compareByNodeId) };
 }
 
-export function memberOfNode({ members }: Pick<MemberList, "members">, nodeId: string): Member | undefined {
+export function findMemberByNodeId({ members }: Pick<MemberList, "members">, nodeId: string): Member | undefined {
   return members.find((member) => member.nodeId === nodeId);
 }
 
-function addressOf(url: string): string {
+function getHostPort(url: string): string {
   return URL.canParse(url) ? new URL(url).host : url;
 }
 
-function byNode(left: Member, right: Member): number {
+function compareByNodeId(left: Member, right: Member): number {
   if (left.nodeId === null || right.nodeId === null)
     return Number(left.nodeId === null) - Number(right.nodeId === null);
   return left.nodeId < right.nodeId ? -1 : left.nodeId > right.nodeId ? 1 : 0;
 }
 
 /** Maps rejection reasons to API problem codes. */
-const codes = {
+const problemCodes = {
   "unknown-member": "not-a-member",
   "last-member": "quorum-would-be-lost",
   "no-quorum": "no-quorum",
@@ -75,20 +78,22 @@ const codes = {
  * @returns the warnings
  * @throws ApiProblem if the change is rejected
  */
-export function requireAllowed(verdict: QuorumVerdict, what: string): readonly string[] {
+export function requireAllowed(verdict: QuorumVerdict, context: string): readonly string[] {
   if (verdict.allowed) return verdict.warnings;
-  throw new ApiProblem(codes[verdict.reason], `${what}: ${verdict.detail}`, { members: { reason: verdict.reason } });
+  throw new ApiProblem(problemCodes[verdict.reason], `${context}: ${verdict.detail}`, {
+    members: { reason: verdict.reason },
+  });
 }
 
 /** @param known ids of the existing nodes */
-export function notAMember(nodeId: string, known: readonly string[]): ApiProblem {
+export function createNotAMemberError(nodeId: string, known: readonly string[]): ApiProblem {
   return new ApiProblem("not-a-member", `${nodeId} is not a node of this cluster; there are ${known.join(", ")}`);
 }
 
-export function noLeader(what: string): ApiProblem {
+export function createNoLeaderError(context: string): ApiProblem {
   return new ApiProblem(
     "no-quorum",
-    `${what}: no member knows of a leader; bring a majority of the members back first`,
+    `${context}: no member knows of a leader; bring a majority of the members back first`,
     {
       headers: { "retry-after": "1" },
     },

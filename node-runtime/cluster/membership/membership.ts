@@ -1,24 +1,38 @@
 /** The membership changes behind the API routes. Any node can serve them. */
 import { ApiProblem } from "../../http/problem.ts";
-import type { PresenceKeeper } from "../presence/keeper.ts";
+import type { PresencePublisher } from "../presence/keeper.ts";
 import type { AdmissionRecord } from "../presence/records.ts";
-import { disarmGone, type EtcdAdmin, etcdProblem, type MemberDirectory, nobodysId, settling } from "./etcd-admin.ts";
-import type { Leadership, LeadershipMove } from "./leadership.ts";
+import {
+  disarmOrphanedAlarms,
+  type EtcdAdmin,
+  toApiProblem,
+  type MemberDirectory,
+  noMemberId,
+  unhealthyClusterRetry,
+} from "./etcd-admin.ts";
+import type { LeadershipTransferer, LeadershipTransferResult } from "./leadership.ts";
 import { addLearner, type Admissions, type NewNode } from "./learners.ts";
 import type { MemberClients } from "./member-clients.ts";
-import { type Member, type MemberList, memberOfNode, nameOf, notAMember, requireAllowed } from "./members.ts";
-import { judgeChange } from "./quorum.ts";
-import type { MemberReport, RollCaller } from "./roll-call.ts";
+import {
+  type Member,
+  type MemberList,
+  findMemberByNodeId,
+  getMemberName,
+  createNotAMemberError,
+  requireAllowed,
+} from "./members.ts";
+import { evaluateMembershipChange } from "./quorum.ts";
+import type { MemberReport, MemberStatusPoller } from "./roll-call.ts";
 
-interface RemovalOptions {
+interface MemberRemoverOptions {
   nodeId: string;
   client: Pick<EtcdAdmin, "memberRemove" | "alarms" | "disarm">;
   clients: MemberClients;
   directory: MemberDirectory;
-  rollCaller: RollCaller;
-  leadership: Leadership;
+  rollCaller: MemberStatusPoller;
+  leadership: LeadershipTransferer;
   admissions: Admissions;
-  presence: Pick<PresenceKeeper, "withdraw" | "start">;
+  presence: Pick<PresencePublisher, "withdraw" | "start">;
 }
 
 interface RemovalResult {
@@ -29,10 +43,10 @@ interface RemovalResult {
 }
 
 /** Removes members from the cluster, for remove-node and leave. */
-export class Removal {
-  readonly #options: RemovalOptions;
+export class MemberRemover {
+  readonly #options: MemberRemoverOptions;
 
-  constructor(options: RemovalOptions) {
+  constructor(options: MemberRemoverOptions) {
     this.#options = options;
   }
 
@@ -44,26 +58,26 @@ export class Removal {
   async remove(nodeId: string, force: boolean): Promise<RemovalResult> {
     const { client, directory, admissions } = this.#options;
     const list = await directory.read().catch((error: unknown) => {
-      throw etcdProblem(error, `${nodeId} can't be removed`);
+      throw toApiProblem(error, `${nodeId} can't be removed`);
     });
-    const member = memberOfNode(list, nodeId);
+    const member = findMemberByNodeId(list, nodeId);
     if (member === undefined) {
       if (await admissions.withdraw(nodeId)) return { removed: null, members: list, warnings: [] };
-      throw notAMember(nodeId, list.members.map(nameOf));
+      throw createNotAMemberError(nodeId, list.members.map(getMemberName));
     }
-    const warnings = await this.#clearTheWay(member, force);
+    const warnings = await this.#prepareRemoval(member, force);
     const { alarms } = await client.alarms();
-    const differs = alarms.some(
-      ({ alarm, memberID }) => alarm === "CORRUPT" && (memberID === member.id || memberID === nobodysId),
+    const isCorrupted = alarms.some(
+      ({ alarm, memberID }) => alarm === "CORRUPT" && (memberID === member.id || memberID === noMemberId),
     );
-    if (differs) return { ...(await this.#takeDiffering(member)), warnings };
+    if (isCorrupted) return { ...(await this.#removeCorrupted(member)), warnings };
     // Withdraw first, because the removed member's node loses its store.
     await admissions.withdraw(nodeId);
-    return { removed: member, members: await this.#take(member), warnings };
+    return { removed: member, members: await this.#removeMember(member), warnings };
   }
 
   /** Nothing can be written until the CORRUPT alarm is disarmed, and the alarm recurs while the member exists. */
-  async #takeDiffering(member: Member): Promise<Pick<RemovalResult, "removed" | "members">> {
+  async #removeCorrupted(member: Member): Promise<Pick<RemovalResult, "removed" | "members">> {
     const { client, admissions, nodeId } = this.#options;
     if (member.nodeId === nodeId) {
       throw new ApiProblem(
@@ -71,9 +85,9 @@ export class Removal {
         `${nodeId} can't leave by itself while its data differs: ask another node to remove it`,
       );
     }
-    const members = await this.#take(member);
-    await disarmGone(client, members.members, true);
-    await admissions.withdraw(nameOf(member));
+    const members = await this.#removeMember(member);
+    await disarmOrphanedAlarms(client, members.members, true);
+    await admissions.withdraw(getMemberName(member));
     return { removed: member, members };
   }
 
@@ -81,43 +95,49 @@ export class Removal {
    * Checks that a voter can be removed safely, and transfers leadership away from it.
    * @returns warnings
    */
-  async #clearTheWay(member: Member, force: boolean): Promise<readonly string[]> {
+  async #prepareRemoval(member: Member, force: boolean): Promise<readonly string[]> {
     if (member.learner) return [];
     const { rollCaller, leadership } = this.#options;
-    const { reports, leaderId } = await rollCaller.fresh();
+    const { reports, leaderId } = await rollCaller.pollFresh();
     const voters = reports
       .filter((report) => !report.member.learner)
-      .map((report) => ({ id: nameOf(report.member), healthy: report.healthy }));
-    const change = { kind: "remove", id: nameOf(member) } as const;
-    const warnings = requireAllowed(judgeChange(voters, change, force), `${nameOf(member)} can't be removed`);
-    if (leaderId === member.id) await leadership.move({ kind: "transfer" });
+      .map((report) => ({ id: getMemberName(report.member), healthy: report.healthy }));
+    const change = { kind: "remove", id: getMemberName(member) } as const;
+    const warnings = requireAllowed(
+      evaluateMembershipChange(voters, change, force),
+      `${getMemberName(member)} can't be removed`,
+    );
+    if (leaderId === member.id) await leadership.transfer({ kind: "transfer" });
     return warnings;
   }
 
-  async #take(member: Member): Promise<MemberList> {
+  async #removeMember(member: Member): Promise<MemberList> {
     const { client, clients, directory, nodeId, presence, rollCaller } = this.#options;
     try {
       if (member.nodeId !== nodeId) {
-        return directory.accept(await settling.execute(() => client.memberRemove(member.id)));
+        return directory.update(await unhealthyClusterRetry.execute(() => client.memberRemove(member.id)));
       }
       // A removed member stops immediately, so it may not respond, and its store is unusable afterwards.
-      const other = otherVoter((await rollCaller.fresh()).reports, member);
+      const other = requireOtherVoter((await rollCaller.pollFresh()).reports, member);
       await presence.withdraw();
-      return directory.accept(
-        await settling.execute(() => clients.use(other, (remote) => remote.memberRemove(member.id))),
+      return directory.update(
+        await unhealthyClusterRetry.execute(() => clients.use(other, (remote) => remote.memberRemove(member.id))),
       );
     } catch (error) {
       if (member.nodeId === nodeId) presence.start();
-      throw etcdProblem(error, `${nameOf(member)} can't be removed`);
+      throw toApiProblem(error, `${getMemberName(member)} can't be removed`);
     }
   }
 }
 
-function otherVoter(reports: readonly MemberReport[], member: Member): Member {
+function requireOtherVoter(reports: readonly MemberReport[], member: Member): Member {
   const others = reports.filter((report) => report.healthy && !report.member.learner && report.member.id !== member.id);
   const other = others.find((report) => report.leaderId === report.member.id) ?? others[0];
   if (other !== undefined) return other.member;
-  throw new ApiProblem("quorum-would-be-lost", `no healthy voter but ${nameOf(member)} is there to decide its removal`);
+  throw new ApiProblem(
+    "quorum-would-be-lost",
+    `no healthy voter but ${getMemberName(member)} is there to decide its removal`,
+  );
 }
 
 interface AdmissionResult {
@@ -136,16 +156,16 @@ export interface MembershipChanges {
   /** Admits `successor`. `nodeId` is removed once the successor is a voter, or immediately if it is unhealthy. */
   replaceNode(nodeId: string, successor: NewNode): Promise<AdmissionResult>;
   /** @param to node id. Default: the healthy voter with the most up-to-date log. */
-  transferLeadership(to?: string): Promise<LeadershipMove>;
+  transferLeadership(to?: string): Promise<LeadershipTransferResult>;
 }
 
 interface MembershipOptions {
   nodeId: string;
   client: Pick<EtcdAdmin, "memberAdd">;
   directory: MemberDirectory;
-  rollCaller: RollCaller;
-  leadership: Leadership;
-  removal: Removal;
+  rollCaller: MemberStatusPoller;
+  leadership: LeadershipTransferer;
+  removal: MemberRemover;
   admissions: Admissions;
   /** Called after each change. */
   onChange: () => void;
@@ -164,7 +184,7 @@ export class Membership implements MembershipChanges {
    */
   members(): Promise<MemberList> {
     return this.#options.directory.read().catch((error: unknown) => {
-      throw etcdProblem(error, "the members can't be read");
+      throw toApiProblem(error, "the members can't be read");
     });
   }
 
@@ -177,10 +197,10 @@ export class Membership implements MembershipChanges {
 
   async addNode(node: NewNode): Promise<AdmissionResult> {
     const members = await this.members();
-    if (memberOfNode(members, node.nodeId) !== undefined) {
+    if (findMemberByNodeId(members, node.nodeId) !== undefined) {
       throw new ApiProblem("conflict", `${node.nodeId} is a member already; give the new node another id`);
     }
-    const warnings = await this.#warningsOf(node);
+    const warnings = await this.#getJoinWarnings(node);
     return { admission: await this.#options.admissions.admit(node), members, warnings };
   }
 
@@ -196,21 +216,22 @@ export class Membership implements MembershipChanges {
 
   async replaceNode(nodeId: string, successor: NewNode): Promise<AdmissionResult> {
     const members = await this.members();
-    if (memberOfNode(members, nodeId) === undefined) throw notAMember(nodeId, members.members.map(nameOf));
+    if (findMemberByNodeId(members, nodeId) === undefined)
+      throw createNotAMemberError(nodeId, members.members.map(getMemberName));
     if (successor.role !== "member") {
       throw new ApiProblem("invalid-request", "body role: must be member, since the successor of a member votes");
     }
-    if (memberOfNode(members, successor.nodeId) !== undefined) {
+    if (findMemberByNodeId(members, successor.nodeId) !== undefined) {
       const detail =
         successor.nodeId === nodeId
           ? `a node can't replace itself under the same id: POST remove-node ${nodeId}, then add-node, then start it with an empty data directory`
           : `${successor.nodeId} is a member already; give the new node another id`;
       throw new ApiProblem("conflict", detail);
     }
-    const { reports } = await this.#options.rollCaller.fresh();
-    const sound = reports.find(({ member }) => member.nodeId === nodeId)?.healthy === true;
-    if (!sound) return this.#replaceDead(nodeId, successor);
-    const warnings = await this.#warningsOf(successor);
+    const { reports } = await this.#options.rollCaller.pollFresh();
+    const isHealthy = reports.find(({ member }) => member.nodeId === nodeId)?.healthy === true;
+    if (!isHealthy) return this.#replaceDead(nodeId, successor);
+    const warnings = await this.#getJoinWarnings(successor);
     return { admission: await this.#options.admissions.admit(successor, nodeId), members, warnings };
   }
 
@@ -220,20 +241,22 @@ export class Membership implements MembershipChanges {
     return { admission: await this.#options.admissions.admit(successor), members, warnings };
   }
 
-  async transferLeadership(to?: string): Promise<LeadershipMove> {
-    const move = await this.#options.leadership.move({ kind: "transfer", ...(to === undefined ? {} : { to }) });
+  async transferLeadership(to?: string): Promise<LeadershipTransferResult> {
+    const result = await this.#options.leadership.transfer({ kind: "transfer", ...(to === undefined ? {} : { to }) });
     this.#options.onChange();
-    return move;
+    return result;
   }
 
-  async #warningsOf({ role }: NewNode): Promise<string[]> {
+  async #getJoinWarnings({ role }: NewNode): Promise<string[]> {
     if (role === "gateway") return [];
-    const { quorum, reports } = await this.#options.rollCaller.fresh();
+    const { quorum, reports } = await this.#options.rollCaller.pollFresh();
     const warnings: string[] = [];
     if (!quorum.ok) warnings.push("the members have no quorum now: the node joins when they have one");
     const learner = reports.find(({ member }) => member.learner);
     if (learner !== undefined) {
-      warnings.push(`${nameOf(learner.member)} is still joining: one node joins at a time, this one waits its turn`);
+      warnings.push(
+        `${getMemberName(learner.member)} is still joining: one node joins at a time, this one waits its turn`,
+      );
     }
     if (quorum.voters % 2 === 1) {
       warnings.push(

@@ -1,8 +1,16 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
-import { faultToleranceOf, judgeChange, majorityOf, quorumCheck, quorumOf, type Voter, votersAfter } from "./quorum.ts";
-import { type MemberReport, type RollCall, votersIn } from "./roll-call.ts";
+import {
+  computeFaultTolerance,
+  evaluateMembershipChange,
+  quorumSize,
+  quorumCheck,
+  computeQuorum,
+  type Voter,
+  votersAfter,
+} from "./quorum.ts";
+import { type MemberReport, type MemberStatusPoll, toVoters } from "./roll-call.ts";
 
 const voters = (...healthy: boolean[]): Voter[] =>
   healthy.map((is, index) => ({ id: `node-${index + 1}`, healthy: is }));
@@ -12,22 +20,22 @@ const anyChange = fc
   .map(([kind, at]) => ({ kind, at }));
 
 /** Builds a case's change: removes an existing voter or promotes a new one. */
-const changeOf = (given: readonly Voter[], { kind, at }: { kind: "remove" | "promote"; at: number }) =>
+const toChange = (given: readonly Voter[], { kind, at }: { kind: "remove" | "promote"; at: number }) =>
   ({ kind, id: kind === "promote" ? "node-new" : `node-${(at % given.length) + 1}` }) as const;
 
 test("any two majorities share a voter, and no smaller size guarantees that", () => {
   for (let count = 1; count <= 9; count += 1) {
-    assert.ok(2 * majorityOf(count) > count);
-    assert.ok(2 * (majorityOf(count) - 1) <= count);
-    assert.equal(faultToleranceOf(count), Math.floor((count - 1) / 2));
+    assert.ok(2 * quorumSize(count) > count);
+    assert.ok(2 * (quorumSize(count) - 1) <= count);
+    assert.equal(computeFaultTolerance(count), Math.floor((count - 1) / 2));
   }
 });
 
 test("allows a change if and only if it leaves a healthy majority", () => {
   fc.assert(
     fc.property(anyVoters, anyChange, (given, choice) => {
-      const change = changeOf(given, choice);
-      const verdict = judgeChange(given, change);
+      const change = toChange(given, choice);
+      const verdict = evaluateMembershipChange(given, change);
       const after = votersAfter(given, change);
       const decides = (list: readonly Voter[]) => 2 * list.filter(({ healthy }) => healthy).length > list.length;
       assert.equal(verdict.allowed, after.length > 0 && decides(given) && decides(after));
@@ -37,11 +45,11 @@ test("allows a change if and only if it leaves a healthy majority", () => {
 
 test("an additional healthy voter never turns an allowed change into a rejected one, unless it is the one removed", () => {
   fc.assert(
-    fc.property(anyVoters, anyChange, fc.nat(8), (given, choice, cured) => {
-      const change = changeOf(given, choice);
-      const id = `node-${(cured % given.length) + 1}`;
+    fc.property(anyVoters, anyChange, fc.nat(8), (given, choice, recovered) => {
+      const change = toChange(given, choice);
+      const id = `node-${(recovered % given.length) + 1}`;
       const better = given.map((voter) => (voter.id === id ? { ...voter, healthy: true } : voter));
-      if (judgeChange(given, change).allowed) assert.ok(judgeChange(better, change).allowed);
+      if (evaluateMembershipChange(given, change).allowed) assert.ok(evaluateMembershipChange(better, change).allowed);
     }),
   );
 });
@@ -49,8 +57,8 @@ test("an additional healthy voter never turns an allowed change into a rejected 
 test("force allows every change that names a voter, except removing the last member", () => {
   fc.assert(
     fc.property(anyVoters, anyChange, (given, choice) => {
-      const change = changeOf(given, choice);
-      const verdict = judgeChange(given, change, true);
+      const change = toChange(given, choice);
+      const verdict = evaluateMembershipChange(given, change, true);
       assert.equal(verdict.allowed, given.length > 1 || change.kind === "promote");
     }),
   );
@@ -59,30 +67,30 @@ test("force allows every change that names a voter, except removing the last mem
 test("an unhealthy voter can be removed whenever there is a quorum", () => {
   fc.assert(
     fc.property(anyVoters, (given) => {
-      const sick = given.find(({ healthy }) => !healthy);
-      if (sick === undefined || !quorumOf(given).ok) return;
-      assert.ok(judgeChange(given, { kind: "remove", id: sick.id }).allowed);
+      const unhealthy = given.find(({ healthy }) => !healthy);
+      if (unhealthy === undefined || !computeQuorum(given).ok) return;
+      assert.ok(evaluateMembershipChange(given, { kind: "remove", id: unhealthy.id }).allowed);
     }),
   );
 });
 
 test("explains rejections and warnings", () => {
-  const reasonOf = (given: Voter[], id: string) => {
-    const verdict = judgeChange(given, { kind: "remove", id });
+  const getReason = (given: Voter[], id: string) => {
+    const verdict = evaluateMembershipChange(given, { kind: "remove", id });
     return verdict.allowed ? verdict.warnings.join(" ") : verdict.reason;
   };
-  assert.equal(reasonOf(voters(true), "node-1"), "last-member");
-  assert.equal(reasonOf(voters(true, true, true), "node-9"), "unknown-member");
-  assert.equal(reasonOf(voters(true, true, false), "node-1"), "quorum-would-be-lost");
-  assert.equal(reasonOf(voters(true, false, false), "node-2"), "no-quorum");
-  assert.match(reasonOf(voters(true, true, true), "node-1"), /2 voters can't lose any/);
-  assert.match(reasonOf(voters(true, true, false), "node-3"), /2 voters can't lose any/);
-  assert.match(reasonOf(voters(true, true, true, true, true), "node-1"), /4 voters survive no more failures than 3/);
-  assert.equal(reasonOf(voters(true, true, true, true), "node-1"), "");
-  assert.match(reasonOf(voters(true, true), "node-1"), /no other copy/);
+  assert.equal(getReason(voters(true), "node-1"), "last-member");
+  assert.equal(getReason(voters(true, true, true), "node-9"), "unknown-member");
+  assert.equal(getReason(voters(true, true, false), "node-1"), "quorum-would-be-lost");
+  assert.equal(getReason(voters(true, false, false), "node-2"), "no-quorum");
+  assert.match(getReason(voters(true, true, true), "node-1"), /2 voters can't lose any/);
+  assert.match(getReason(voters(true, true, false), "node-3"), /2 voters can't lose any/);
+  assert.match(getReason(voters(true, true, true, true, true), "node-1"), /4 voters survive no more failures than 3/);
+  assert.equal(getReason(voters(true, true, true, true), "node-1"), "");
+  assert.match(getReason(voters(true, true), "node-1"), /no other copy/);
 });
 
-function callOf(...healthy: boolean[]): RollCall {
+function createPoll(...healthy: boolean[]): MemberStatusPoll {
   const reports = healthy.map((is, index): MemberReport => ({
     member: {
       id: String(index + 1),
@@ -105,20 +113,20 @@ function callOf(...healthy: boolean[]): RollCall {
     roundTripMilliseconds: 1,
     error: null,
   }));
-  return { at: new Date(0), clusterId: "1", reports, leaderId: "1", term: 2, quorum: quorumOf(votersIn(reports)) };
+  return { at: new Date(0), clusterId: "1", reports, leaderId: "1", term: 2, quorum: computeQuorum(toVoters(reports)) };
 }
 
 test("healthy with all voters, degraded with one missing, unhealthy without a leader", () => {
   const led = { leader: "node-1", term: 2 };
-  assert.equal(quorumCheck(led, callOf(true, true, true)).status, "healthy");
+  assert.equal(quorumCheck(led, createPoll(true, true, true)).status, "healthy");
   assert.equal(quorumCheck(led, undefined).status, "healthy");
-  const degraded = quorumCheck(led, callOf(true, false, true));
+  const degraded = quorumCheck(led, createPoll(true, false, true));
   assert.equal(degraded.status, "degraded");
   assert.match(degraded.reason ?? "", /node-2 does not answer .*; 0 more may fail/);
-  const call = callOf(true, false, true);
+  const call = createPoll(true, false, true);
   const reports = call.reports.map((report, index) =>
     index === 1 ? { ...report, complaints: ["memberID:2 alarm:CORRUPT "] } : report,
   );
   assert.match(quorumCheck(led, { ...call, reports }).reason ?? "", /^node-2 holds other data than the others/);
-  assert.equal(quorumCheck({ leader: null, term: 2 }, callOf(true, true, true)).status, "unhealthy");
+  assert.equal(quorumCheck({ leader: null, term: 2 }, createPoll(true, true, true)).status, "unhealthy");
 });

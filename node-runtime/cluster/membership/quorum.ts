@@ -1,9 +1,9 @@
 /** Pure checks of whether a membership change preserves quorum, given the voters and their health. */
 import type { HealthCheck } from "../../common/health-check.ts";
 import { hasAlarm } from "../../store/etcd/alarms.ts";
-import type { Standing } from "../cluster.ts";
-import { nameOf } from "./members.ts";
-import type { MemberReport, RollCall } from "./roll-call.ts";
+import type { RaftStatus } from "../cluster.ts";
+import { getMemberName } from "./members.ts";
+import type { MemberReport, MemberStatusPoll } from "./roll-call.ts";
 
 export interface Voter {
   readonly id: string;
@@ -29,7 +29,7 @@ export type QuorumVerdict =
     };
 
 /** Returns the number of voters that form a majority. */
-export function majorityOf(voters: number): number {
+export function quorumSize(voters: number): number {
   return Math.floor(voters / 2) + 1;
 }
 
@@ -37,17 +37,20 @@ export function majorityOf(voters: number): number {
  * Returns how many voters must return to restore quorum, and the candidates. Without a leader no voter is healthy, but
  * reachable ones elect a leader as soon as there are enough of them.
  */
-export function lackingOf(
+export function computeQuorumShortfall(
   voters: readonly string[],
-  away: readonly string[],
+  unreachable: readonly string[],
 ): { readonly count: number; readonly among: readonly string[] } {
-  const answering = voters.length - away.length;
-  return { count: Math.max(1, majorityOf(voters.length) - answering), among: away.length > 0 ? away : voters };
+  const reachableCount = voters.length - unreachable.length;
+  return {
+    count: Math.max(1, quorumSize(voters.length) - reachableCount),
+    among: unreachable.length > 0 ? unreachable : voters,
+  };
 }
 
 /** Returns how many voters can fail without losing quorum. */
-export function faultToleranceOf(voters: number): number {
-  return voters === 0 ? 0 : voters - majorityOf(voters);
+export function computeFaultTolerance(voters: number): number {
+  return voters === 0 ? 0 : voters - quorumSize(voters);
 }
 
 export interface Quorum {
@@ -59,9 +62,9 @@ export interface Quorum {
   readonly spare: number;
 }
 
-export function quorumOf(voters: readonly Voter[]): Quorum {
+export function computeQuorum(voters: readonly Voter[]): Quorum {
   const healthy = voters.filter((voter) => voter.healthy).length;
-  const needed = majorityOf(voters.length);
+  const needed = quorumSize(voters.length);
   return { voters: voters.length, healthy, needed, ok: healthy >= needed, spare: Math.max(0, healthy - needed) };
 }
 
@@ -77,17 +80,21 @@ export function votersAfter(voters: readonly Voter[], change: MembershipChange):
  * two passes through it. `force` defers to etcd, which rejects changes that would stop it immediately. Even `force` cannot
  * remove the last member.
  */
-export function judgeChange(voters: readonly Voter[], change: MembershipChange, force = false): QuorumVerdict {
+export function evaluateMembershipChange(
+  voters: readonly Voter[],
+  change: MembershipChange,
+  force = false,
+): QuorumVerdict {
   if (change.kind === "remove" && !voters.some(({ id }) => id === change.id)) {
     return { allowed: false, reason: "unknown-member", detail: `${change.id} is no voter of this cluster` };
   }
-  const before = quorumOf(voters);
-  const after = quorumOf(votersAfter(voters, change));
+  const before = computeQuorum(voters);
+  const after = computeQuorum(votersAfter(voters, change));
   if (after.voters === 0) {
     const detail = `${change.id} is the last member: without it the state is gone. To end the cluster, stop the node`;
     return { allowed: false, reason: "last-member", detail };
   }
-  if (force) return { allowed: true, warnings: warningsOf(after) };
+  if (force) return { allowed: true, warnings: getQuorumWarnings(after) };
   if (!before.ok) {
     const detail = `${before.healthy} of ${before.voters} voters are healthy and ${before.needed} have to agree: no change can be decided. Bring members back first`;
     return { allowed: false, reason: "no-quorum", detail };
@@ -98,10 +105,10 @@ export function judgeChange(voters: readonly Voter[], change: MembershipChange, 
       "Bring the unhealthy members back, or remove one of those first";
     return { allowed: false, reason: "quorum-would-be-lost", detail };
   }
-  return { allowed: true, warnings: warningsOf(after) };
+  return { allowed: true, warnings: getQuorumWarnings(after) };
 }
 
-function warningsOf({ voters, spare }: Quorum): string[] {
+function getQuorumWarnings({ voters, spare }: Quorum): string[] {
   const warnings: string[] = [];
   if (voters === 2) {
     warnings.push(
@@ -120,26 +127,29 @@ function warningsOf({ voters, spare }: Quorum): string[] {
 
 /**
  * The `quorum` health check.
- * @param call the latest poll, or undefined before the first
+ * @param poll the latest poll, or undefined before the first
  */
-export function quorumCheck(standing: Pick<Standing, "leader" | "term">, call: RollCall | undefined): HealthCheck {
+export function quorumCheck(
+  raftStatus: Pick<RaftStatus, "leader" | "term">,
+  poll: MemberStatusPoll | undefined,
+): HealthCheck {
   const details = {
-    leader: standing.leader,
-    term: standing.term,
-    ...(call === undefined
+    leader: raftStatus.leader,
+    term: raftStatus.term,
+    ...(poll === undefined
       ? {}
-      : { voters: call.quorum.voters, healthy: call.quorum.healthy, needed: call.quorum.needed }),
+      : { voters: poll.quorum.voters, healthy: poll.quorum.healthy, needed: poll.quorum.needed }),
   };
   const base = { name: "quorum", details };
-  if (standing.leader === null) {
+  if (raftStatus.leader === null) {
     const reason =
       "this node knows of no leader: it can't reach a majority of the members, and serves stale reads only";
     return { ...base, status: "unhealthy", reason };
   }
-  const missing = (call?.reports ?? []).filter(({ member, healthy }) => !member.learner && !healthy);
+  const missing = (poll?.reports ?? []).filter(({ member, healthy }) => !member.learner && !healthy);
   if (missing.length === 0) return { ...base, status: "healthy" };
-  const whyOf = ({ complaints }: MemberReport): string =>
+  const describeProblem = ({ complaints }: MemberReport): string =>
     hasAlarm(complaints, "CORRUPT") ? "holds other data than the others" : "does not answer or knows no leader";
-  const reasons = missing.map((report) => `${nameOf(report.member)} ${whyOf(report)}`);
-  return { ...base, status: "degraded", reason: [...reasons, `${call?.quorum.spare ?? 0} more may fail`].join("; ") };
+  const reasons = missing.map((report) => `${getMemberName(report.member)} ${describeProblem(report)}`);
+  return { ...base, status: "degraded", reason: [...reasons, `${poll?.quorum.spare ?? 0} more may fail`].join("; ") };
 }

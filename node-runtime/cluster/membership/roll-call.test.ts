@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { StatusResponse } from "../../store/etcd/generated/messages.ts";
-import { RollCaller } from "./roll-call.ts";
+import { MemberStatusPoller } from "./roll-call.ts";
 
 const member = (id: string) => ({
   ...{ id, nodeId: `node-${id}`, started: true, learner: false, peerUrls: [], clientUrls: [] },
@@ -10,7 +10,7 @@ const status = { leader: "1", raftTerm: "1", header: { revision: "1" }, version:
 
 test("attributes each alarm to the member that it names, even if that member is unreachable", async () => {
   const alarms = ["memberID:2 alarm:CORRUPT ", "memberID:3 alarm:NOSPACE ", "alarm:CORRUPT "];
-  const call = await new RollCaller({
+  const poll = await new MemberStatusPoller({
     directory: { latest: () => Promise.resolve({ clusterId: "1", members: ["1", "2", "3"].map(member) }) } as never,
     clients: {
       use: ({ id }: { id: string }) =>
@@ -18,14 +18,14 @@ test("attributes each alarm to the member that it names, even if that member is 
           ? Promise.reject(new Error("gone"))
           : Promise.resolve({ ...status, errors: alarms } as unknown as StatusResponse),
     } as never,
-  }).take();
+  }).poll();
   assert.deepEqual(
-    call.reports.map(({ healthy, complaints }) => [healthy, complaints]),
+    poll.reports.map(({ healthy, complaints }) => [healthy, complaints]),
     [
       [true, []],
       [false, [alarms[0]]],
       [true, [alarms[1]]],
     ],
   );
-  assert.equal(call.quorum.healthy, 2);
+  assert.equal(poll.quorum.healthy, 2);
 });

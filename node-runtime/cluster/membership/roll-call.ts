@@ -4,7 +4,7 @@ import type { StatusResponse } from "../../store/etcd/generated/messages.ts";
 import type { MemberDirectory } from "./etcd-admin.ts";
 import type { MemberClients } from "./member-clients.ts";
 import type { Member } from "./members.ts";
-import { quorumOf, type Quorum, type Voter } from "./quorum.ts";
+import { computeQuorum, type Quorum, type Voter } from "./quorum.ts";
 
 /** One member's status. The values are null if it did not respond. */
 export interface MemberReport {
@@ -26,7 +26,7 @@ export interface MemberReport {
   readonly error: string | null;
 }
 
-export interface RollCall {
+export interface MemberStatusPoll {
   readonly at: Date;
   readonly clusterId: string;
   /** In the order of the member list. */
@@ -40,86 +40,86 @@ export interface RollCall {
 /** A member that takes longer is unreachable. */
 const timeoutMilliseconds = 1_000;
 
-interface RollCallerOptions {
+interface MemberStatusPollerOptions {
   directory: MemberDirectory;
   clients: MemberClients;
   now?: () => number;
 }
 
-export class RollCaller {
-  readonly #options: RollCallerOptions;
-  #latest: RollCall | undefined;
-  #running: Promise<RollCall> | undefined;
-  #next: Promise<RollCall> | undefined;
+export class MemberStatusPoller {
+  readonly #options: MemberStatusPollerOptions;
+  #latest: MemberStatusPoll | undefined;
+  #running: Promise<MemberStatusPoll> | undefined;
+  #next: Promise<MemberStatusPoll> | undefined;
 
-  constructor(options: RollCallerOptions) {
+  constructor(options: MemberStatusPollerOptions) {
     this.#options = options;
   }
 
   /** The latest poll, or undefined before the first. */
-  get latest(): RollCall | undefined {
+  get latest(): MemberStatusPoll | undefined {
     return this.#latest;
   }
 
   /** Queries all members concurrently. Concurrent callers share the result. */
-  take(): Promise<RollCall> {
-    this.#running ??= this.#take().finally(() => {
+  poll(): Promise<MemberStatusPoll> {
+    this.#running ??= this.#pollAll().finally(() => {
       this.#running = undefined;
     });
     return this.#running;
   }
 
   /** Like `poll`, but never shares a poll that started before the call. Use it for decisions, which need current data. */
-  fresh(): Promise<RollCall> {
-    if (this.#running === undefined) return this.take();
+  pollFresh(): Promise<MemberStatusPoll> {
+    if (this.#running === undefined) return this.poll();
     this.#next ??= this.#running
       .catch(() => undefined)
       .then(() => {
         this.#next = undefined;
-        return this.take();
+        return this.poll();
       });
     return this.#next;
   }
 
-  async #take(): Promise<RollCall> {
+  async #pollAll(): Promise<MemberStatusPoll> {
     const { clusterId, members } = await this.#options.directory.latest();
-    const reports = eachWithItsOwn(await Promise.all(members.map((member) => this.#ask(member))));
+    const reports = attributeAlarms(await Promise.all(members.map((member) => this.#queryMember(member))));
     const at = new Date((this.#options.now ?? Date.now)());
-    this.#latest = { at, clusterId, reports, ...leaderOf(reports), quorum: quorumOf(votersIn(reports)) };
+    this.#latest = { at, clusterId, reports, ...findLeader(reports), quorum: computeQuorum(toVoters(reports)) };
     return this.#latest;
   }
 
-  async #ask(member: Member): Promise<MemberReport> {
+  async #queryMember(member: Member): Promise<MemberReport> {
     const { clients } = this.#options;
-    const begin = performance.now();
+    const startedAt = performance.now();
     try {
       const status = await clients.use(member, (client) => client.status({ timeoutMilliseconds }));
-      return reportOf(member, status, performance.now() - begin);
+      return toMemberReport(member, status, performance.now() - startedAt);
     } catch (error) {
-      return silent(member, error instanceof Error ? error.message : String(error));
+      return createUnreachableReport(member, error instanceof Error ? error.message : String(error));
     }
   }
 }
 
 /** Every member reports all alarms. Attributes each to the member that it names, which may be unreachable. */
-function eachWithItsOwn(reports: readonly MemberReport[]): MemberReport[] {
-  const told = [...new Set(reports.flatMap((report) => report.complaints))];
+function attributeAlarms(reports: readonly MemberReport[]): MemberReport[] {
+  const allComplaints = [...new Set(reports.flatMap((report) => report.complaints))];
   return reports.map((report) => {
     const complaints = [
       ...report.complaints.filter((complaint) => alarmIn(complaint) === undefined),
-      ...told.filter((complaint) => alarmIn(complaint)?.memberId === report.member.id),
+      ...allComplaints.filter((complaint) => alarmIn(complaint)?.memberId === report.member.id),
     ];
     return { ...report, complaints, healthy: report.healthy && !hasAlarm(complaints, "CORRUPT") };
   });
 }
 
 /** Returns the voters of a poll, identified by member id. */
-export function votersIn(reports: readonly MemberReport[]): readonly Voter[] {
+export function toVoters(reports: readonly MemberReport[]): readonly Voter[] {
   return reports.filter(({ member }) => !member.learner).map(({ member: { id }, healthy }) => ({ id, healthy }));
 }
 
 /** Returns the best successor for a departing leader: the healthy voter with the most up-to-date log. */
-export function bestSuccessor(reports: readonly MemberReport[], leaving: string): MemberReport | undefined {
+export function findBestSuccessor(reports: readonly MemberReport[], leaving: string): MemberReport | undefined {
   return reports
     .filter(({ member, healthy }) => healthy && !member.learner && member.id !== leaving)
     .reduce<MemberReport | undefined>(
@@ -128,7 +128,7 @@ export function bestSuccessor(reports: readonly MemberReport[], leaving: string)
     );
 }
 
-function leaderOf(reports: readonly MemberReport[]): Pick<RollCall, "leaderId" | "term"> {
+function findLeader(reports: readonly MemberReport[]): Pick<MemberStatusPoll, "leaderId" | "term"> {
   const newest = reports.reduce<MemberReport | undefined>(
     (best, report) =>
       report.leaderId !== null && (best === undefined || (report.term ?? 0) > (best.term ?? 0)) ? report : best,
@@ -138,7 +138,7 @@ function leaderOf(reports: readonly MemberReport[]): Pick<RollCall, "leaderId" |
   return { leaderId: newest?.leaderId ?? null, term: Math.max(0, ...terms) };
 }
 
-function reportOf(member: Member, status: StatusResponse, roundTripMilliseconds: number): MemberReport {
+function toMemberReport(member: Member, status: StatusResponse, roundTripMilliseconds: number): MemberReport {
   const leaderId = status.leader === "0" ? null : status.leader;
   return {
     member,
@@ -157,7 +157,7 @@ function reportOf(member: Member, status: StatusResponse, roundTripMilliseconds:
   };
 }
 
-function silent(member: Member, error: string): MemberReport {
+function createUnreachableReport(member: Member, error: string): MemberReport {
   return {
     member,
     reachable: false,

@@ -14,6 +14,6 @@ interface ClockExchange {
 }
 
 /** Like NTP, this assumes that the peer read its clock halfway between the request and the response. */
-export function readClock({ sentAt, roundTripMilliseconds, peerTime }: ClockExchange): ClockReading {
+export function computeClockReading({ sentAt, roundTripMilliseconds, peerTime }: ClockExchange): ClockReading {
   return { aheadMilliseconds: peerTime - (sentAt + roundTripMilliseconds / 2), roundTripMilliseconds };
 }

@@ -6,11 +6,17 @@ import type { AddressInfo } from "node:net";
 import { test, type TestContext } from "node:test";
 import { z } from "zod";
 import { formationPaths } from "../formation/formation.ts";
-import { configOf, places, startNode, testDirectory, testToken } from "../formation/testing/forming-node.ts";
+import {
+  createTestConfig,
+  allocateEndpoints,
+  startNode,
+  createTestDirectory,
+  testToken,
+} from "../formation/testing/forming-node.ts";
 import { PeerClient, PeerRefusedError, PeerUnreachableError } from "./peer-client.ts";
 import { readPeerTls, type PeerTls } from "./peer-tls.ts";
-import { digestOf, PeerSigner } from "./signer.ts";
-import { authority } from "./testing/certificates.ts";
+import { computeDigest, PeerSigner } from "./signer.ts";
+import { createCaAndCertificate } from "./testing/certificates.ts";
 
 const signer = new PeerSigner({ nodeId: "node-1", cluster: "test", token: testToken });
 const request = {
@@ -19,7 +25,7 @@ const request = {
   answer: z.looseObject({ node_id: z.string() }),
 } as const;
 
-function clientOf(t: TestContext, signedBy = signer, tls?: PeerTls): PeerClient {
+function createClient(t: TestContext, signedBy = signer, tls?: PeerTls): PeerClient {
   const client = new PeerClient(signedBy, tls);
   t.after(() => {
     client.close();
@@ -38,10 +44,10 @@ async function serve(t: TestContext, listener: RequestListener): Promise<string>
 }
 
 test("reports no listener, a timeout and a foreign service as `unreachable`, each with a reason", async (t) => {
-  const client = clientOf(t);
-  const [nobody] = await places("nobody");
+  const client = createClient(t);
+  const [unused] = await allocateEndpoints("nobody");
   const cases: [url: string, words: RegExp, timeoutMilliseconds?: number][] = [
-    [`http://127.0.0.1:${nobody?.apiPort ?? 0}`, /nothing listens there/],
+    [`http://127.0.0.1:${unused?.apiPort ?? 0}`, /nothing listens there/],
     [await serve(t, () => undefined), /did not answer in time/, 200],
     [await serve(t, (_request, response) => response.writeHead(404).end("<html>")), /answers 404.*something else/],
     [await serve(t, (_request, response) => response.writeHead(308).end()), /sends on to HTTPS/],
@@ -62,13 +68,13 @@ test("a request keeps the path of the join address", async (t) => {
     paths.push(path);
     response.writeHead(404).end();
   });
-  await assert.rejects(clientOf(t).call({ ...request, url: `${url}/orders/` }), PeerUnreachableError);
+  await assert.rejects(createClient(t).call({ ...request, url: `${url}/orders/` }), PeerUnreachableError);
   assert.deepEqual(paths, [`/orders${request.path}`]);
 });
 
 test("rejects a valid response that no node signed", async (t) => {
   const url = await serve(t, (_request, response) => response.end('{"node_id":"node-2"}'));
-  await assert.rejects(clientOf(t).call({ ...request, url }), (error) => {
+  await assert.rejects(createClient(t).call({ ...request, url }), (error) => {
     assert.ok(error instanceof PeerRefusedError);
     assert.equal(error.code, "join-token-wrong");
     return true;
@@ -79,34 +85,34 @@ test("aborts an oversized response", async (t) => {
   const url = await serve(t, (_request, response) => {
     response.end(Buffer.alloc(1024 * 1024));
   });
-  await assert.rejects(clientOf(t).call({ ...request, url }), PeerUnreachableError);
+  await assert.rejects(createClient(t).call({ ...request, url }), PeerUnreachableError);
 });
 
 test("the caller's signal aborts a call with its reason", async (t) => {
   const url = await serve(t, () => undefined);
   const stop = new AbortController();
-  const call = clientOf(t).call({ ...request, url, signal: stop.signal });
+  const call = createClient(t).call({ ...request, url, signal: stop.signal });
   stop.abort(new Error("the node stops"));
   await assert.rejects(call, /the node stops/);
 });
 
 test("rejections carry a code and detail, including for a replayed request and a modified body", async (t) => {
-  const [place] = await places("node-2");
-  assert.ok(place !== undefined);
-  const node = await startNode(t, configOf(place, [], await testDirectory(t)));
+  const [endpoint] = await allocateEndpoints("node-2");
+  assert.ok(endpoint !== undefined);
+  const node = await startNode(t, createTestConfig(endpoint, [], await createTestDirectory(t)));
   const other = new PeerSigner({ nodeId: "node-1", cluster: "test", token: `${testToken}x` });
-  await assert.rejects(clientOf(t, other).call({ ...request, url: node.url }), (error) => {
+  await assert.rejects(createClient(t, other).call({ ...request, url: node.url }), (error) => {
     assert.ok(error instanceof PeerRefusedError);
     assert.deepEqual([error.code, error.status], ["join-token-wrong", 401]);
     return true;
   });
-  const { signature } = await signer.signRequest({ method: "GET", path: request.path, bodyDigest: digestOf("") });
+  const { signature } = await signer.signRequest({ method: "GET", path: request.path, bodyDigest: computeDigest("") });
   const send = () => fetch(`${node.url}${request.path}`, { headers: { authorization: `Bearer ${signature}` } });
   assert.equal((await send()).status, 200);
   const again = await send();
   assert.equal(again.status, 401);
   assert.equal(((await again.json()) as { code: string }).code, "request-replayed");
-  const join = await signer.signRequest({ method: "POST", path: formationPaths.join, bodyDigest: digestOf("{}") });
+  const join = await signer.signRequest({ method: "POST", path: formationPaths.join, bodyDigest: computeDigest("{}") });
   const changed = await fetch(`${node.url}${formationPaths.join}`, {
     method: "POST",
     headers: { authorization: `Bearer ${join.signature}`, "content-type": "application/json" },
@@ -116,27 +122,32 @@ test("rejections carry a code and detail, including for a replayed request and a
 });
 
 test("rate-limits detailed rejections per address, and still accepts valid requests", async (t) => {
-  const [place] = await places("node-2");
-  assert.ok(place !== undefined);
+  const [endpoint] = await allocateEndpoints("node-2");
+  assert.ok(endpoint !== undefined);
   const start = Date.now();
-  let passed = 0;
-  const node = await startNode(t, configOf(place, [], await testDirectory(t)), { now: () => start + passed });
+  let elapsed = 0;
+  const node = await startNode(t, createTestConfig(endpoint, [], await createTestDirectory(t)), {
+    now: () => start + elapsed,
+  });
   const codes: string[] = [];
   for (let count = 0; count < 22; count += 1) {
     const answer = await fetch(`${node.url}${request.path}`);
     codes.push(((await answer.json()) as { code: string }).code);
   }
   assert.deepEqual([codes[19], codes[20], codes[21]], ["join-token-wrong", "too-many-requests", "too-many-requests"]);
-  const now = () => start + passed;
-  const good = clientOf(t, new PeerSigner({ nodeId: "node-1", cluster: "test", token: testToken, now }));
+  const now = () => start + elapsed;
+  const good = createClient(t, new PeerSigner({ nodeId: "node-1", cluster: "test", token: testToken, now }));
   assert.equal((await good.call({ ...request, url: node.url })).nodeId, "node-2");
-  passed = 1_000;
+  elapsed = 1_000;
   assert.equal((await fetch(`${node.url}${request.path}`)).status, 401);
 });
 
 test("with certificates, trusts its own CA and presents its client certificate", async (t) => {
-  const directory = await testDirectory(t);
-  const [own, foreign] = await Promise.all([authority(directory, "own"), authority(directory, "foreign")]);
+  const directory = await createTestDirectory(t);
+  const [own, foreign] = await Promise.all([
+    createCaAndCertificate(directory, "own"),
+    createCaAndCertificate(directory, "foreign"),
+  ]);
   const [cert, key, ca] = await Promise.all([own.certFile, own.keyFile, own.caFile].map((file) => readFile(file)));
   assert.ok(cert !== undefined && key !== undefined && ca !== undefined);
   const server = createSecureServer(
@@ -146,7 +157,7 @@ test("with certificates, trusts its own CA and presents its client certificate",
       const claims = JSON.parse(Buffer.from(bearer?.split(".")[1] ?? "", "base64url").toString()) as { jti: string };
       const body = '{"node_id":"node-2"}';
       void new PeerSigner({ nodeId: "node-2", cluster: "test", token: testToken })
-        .signAnswer(claims.jti, 200, body)
+        .signResponse(claims.jti, 200, body)
         .then((signature) => response.writeHead(200, { "x-quorumkit-signature": signature }).end(body));
     },
   );
@@ -156,18 +167,18 @@ test("with certificates, trusts its own CA and presents its client certificate",
     server.close();
   });
   const url = `https://127.0.0.1:${(server.address() as AddressInfo).port}`;
-  const [place] = await places("node-1");
-  assert.ok(place !== undefined);
-  const tls = async (files: Awaited<ReturnType<typeof authority>>) => {
+  const [endpoint] = await allocateEndpoints("node-1");
+  assert.ok(endpoint !== undefined);
+  const tls = async (files: Awaited<ReturnType<typeof createCaAndCertificate>>) => {
     const names = { cert_file: files.certFile, key_file: files.keyFile, ca_file: files.caFile };
-    return readPeerTls(configOf(place, [], directory, { p2p: { tls: { enabled: true, ...names } } }));
+    return readPeerTls(createTestConfig(endpoint, [], directory, { p2p: { tls: { enabled: true, ...names } } }));
   };
-  const client = clientOf(t, signer, await tls(own));
+  const client = createClient(t, signer, await tls(own));
   assert.equal((await client.call({ ...request, url })).nodeId, "node-2");
-  const untrusting = clientOf(t, signer, await tls(foreign));
+  const untrusting = createClient(t, signer, await tls(foreign));
   await assert.rejects(untrusting.call({ ...request, url }), PeerUnreachableError);
   const { ca: authorities = [] } = await tls(own);
-  const nameless = clientOf(t, signer, { ca: authorities, minVersion: "TLSv1.2" });
+  const nameless = createClient(t, signer, { ca: authorities, minVersion: "TLSv1.2" });
   await assert.rejects(nameless.call({ ...request, url }), PeerUnreachableError);
   untrusting.useTls(await tls(own));
   assert.equal((await untrusting.call({ ...request, url })).nodeId, "node-2");

@@ -6,14 +6,14 @@ import type { z } from "zod";
 import { appendPath, connectionReason, parseJson, readLimited } from "../../common/calls.ts";
 import type { LiveConfig } from "../../config/live-config.ts";
 import type { CertificateSet } from "../../tls/certificates.ts";
-import { Breakers, breakersEnabled } from "../breakers.ts";
-import { readClock, type ClockReading } from "./clock-reading.ts";
-import { answerSignatureHeader } from "./peer-gate.ts";
+import { PeerCircuitBreakers, circuitBreakersEnabled } from "../breakers.ts";
+import { computeClockReading, type ClockReading } from "./clock-reading.ts";
+import { responseSignatureHeader } from "./peer-gate.ts";
 import { type PeerTls, readPeerTls } from "./peer-tls.ts";
-import { digestOf, type PeerSigner } from "./signer.ts";
+import { computeDigest, type PeerSigner } from "./signer.ts";
 
 /** Responses between nodes are small. A larger one comes from some other service. */
-const maximumAnswerBytes = 256 * 1024;
+const maxResponseBytes = 256 * 1024;
 const defaultTimeoutMilliseconds = 2_000;
 
 /** No node responded: nothing is listening, the call timed out, or another service responded. */
@@ -38,14 +38,14 @@ export class PeerRefusedError extends Error {
   }
 }
 
-interface PeerAnswer<Answer> {
-  answer: Answer;
+interface SignedPeerResponse<ResponseBody> {
+  answer: ResponseBody;
   /** The node that signed it. */
   nodeId: string;
   clock: ClockReading;
 }
 
-interface PeerRequest<Answer> {
+interface PeerRequest<ResponseBody> {
   /** The node's API URL, for example `https://node-2:8443`. */
   url: string;
   method: "GET" | "POST";
@@ -54,7 +54,7 @@ interface PeerRequest<Answer> {
   /** Sent as JSON. */
   body?: unknown;
   /** Schema of the response body. */
-  answer: z.ZodType<Answer>;
+  answer: z.ZodType<ResponseBody>;
   /** Default 2000. */
   timeoutMilliseconds?: number;
   signal?: AbortSignal;
@@ -67,13 +67,13 @@ export class PeerClient {
 
   constructor(signer: PeerSigner, tls: PeerTls = { minVersion: "TLSv1.2" }) {
     this.#signer = signer;
-    this.#secure = secureAgent(tls);
+    this.#secure = createHttpsAgent(tls);
   }
 
   /** New connections use these certificates. */
   useTls(tls: PeerTls): void {
     this.#secure.destroy();
-    this.#secure = secureAgent(tls);
+    this.#secure = createHttpsAgent(tls);
   }
 
   close(): void {
@@ -82,28 +82,28 @@ export class PeerClient {
   }
 
   /** @throws PeerUnreachableError, PeerRefusedError, or the abort reason of `signal` */
-  async call<Answer>(call: PeerRequest<Answer>): Promise<PeerAnswer<Answer>> {
+  async call<ResponseBody>(call: PeerRequest<ResponseBody>): Promise<SignedPeerResponse<ResponseBody>> {
     const { url, path, method } = call;
     const body = call.body === undefined ? "" : JSON.stringify(call.body);
-    const { signature, requestId } = await this.#signer.signRequest({ method, path, bodyDigest: digestOf(body) });
+    const { signature, requestId } = await this.#signer.signRequest({ method, path, bodyDigest: computeDigest(body) });
     const sentAt = this.#signer.now();
-    const begin = performance.now();
-    const { status, text, answerSignature } = await this.#send(call, body, signature);
-    const roundTripMilliseconds = performance.now() - begin;
+    const startedAt = performance.now();
+    const { status, text, answerSignature: responseSignature } = await this.#send(call, body, signature);
+    const roundTripMilliseconds = performance.now() - startedAt;
     const parsed = parseJson(text);
-    if (status < 200 || status >= 300) throw refusalOf(url, status, parsed);
-    const signed = await this.#signer.verifyAnswer(answerSignature, { requestId, status, body: text });
+    if (status < 200 || status >= 300) throw toResponseError(url, status, parsed);
+    const signed = await this.#signer.verifyResponse(responseSignature, { requestId, status, body: text });
     if (signed === undefined) {
       const detail = `what answers at ${url} did not sign its answer with the join token of this cluster`;
       throw new PeerRefusedError("join-token-wrong", status, detail);
     }
     const { nodeId, time: peerTime } = signed;
-    const answer = call.answer.safeParse(parsed);
-    if (!answer.success) {
-      const places = answer.error.issues.map((issue) => issue.path.join(".")).join(", ");
-      throw new PeerRefusedError("conflict", status, `${nodeId} at ${url} answers in another form (${places})`);
+    const validated = call.answer.safeParse(parsed);
+    if (!validated.success) {
+      const invalidPaths = validated.error.issues.map((issue) => issue.path.join(".")).join(", ");
+      throw new PeerRefusedError("conflict", status, `${nodeId} at ${url} answers in another form (${invalidPaths})`);
     }
-    return { answer: answer.data, nodeId, clock: readClock({ sentAt, roundTripMilliseconds, peerTime }) };
+    return { answer: validated.data, nodeId, clock: computeClockReading({ sentAt, roundTripMilliseconds, peerTime }) };
   }
 
   async #send({ url, path, method, ...options }: PeerRequest<unknown>, body: string, signature: string) {
@@ -122,19 +122,19 @@ export class PeerClient {
         const send = secure ? requestHttps : requestHttp;
         send(target, { method, headers, agent, signal }, resolve).once("error", reject).end(body);
       });
-      const answerSignature = response.headers[answerSignatureHeader];
+      const responseSignature = response.headers[responseSignatureHeader];
       return {
         status: response.statusCode ?? 0,
         text: await readLimited(
           response as AsyncIterable<Buffer>,
-          maximumAnswerBytes,
+          maxResponseBytes,
           () => new Error("its answer is larger than any node's"),
         ),
-        answerSignature: typeof answerSignature === "string" ? answerSignature : undefined,
+        answerSignature: typeof responseSignature === "string" ? responseSignature : undefined,
       };
     } catch (error) {
       options.signal?.throwIfAborted();
-      const reason = timeout.aborted ? "it did not answer in time" : reasonOf(error);
+      const reason = timeout.aborted ? "it did not answer in time" : describeError(error);
       throw new PeerUnreachableError(`${url}: ${reason}`, { cause: error });
     }
   }
@@ -163,16 +163,16 @@ export async function openPeerClient(
 }
 
 /** Creates the circuit breakers for calls to other nodes' APIs. */
-export function apiBreakers(live: LiveConfig): Breakers {
-  return new Breakers({
+export function createApiCircuitBreakers(live: LiveConfig): PeerCircuitBreakers {
+  return new PeerCircuitBreakers({
     isFailure: (error) => error instanceof PeerUnreachableError,
-    refusal: (nodeId, cause) =>
+    createOpenCircuitError: (nodeId, cause) =>
       new PeerUnreachableError(`${nodeId} failed several times in a row; it is asked again in a while`, { cause }),
-    enabled: () => breakersEnabled(live.current),
+    enabled: () => circuitBreakersEnabled(live.current),
   });
 }
 
-function secureAgent({ ca, cert, key, minVersion }: PeerTls): HttpsAgent {
+function createHttpsAgent({ ca, cert, key, minVersion }: PeerTls): HttpsAgent {
   return new HttpsAgent({
     keepAlive: true,
     minVersion,
@@ -181,7 +181,7 @@ function secureAgent({ ca, cert, key, minVersion }: PeerTls): HttpsAgent {
   });
 }
 
-function refusalOf(url: string, status: number, body: unknown): Error {
+function toResponseError(url: string, status: number, body: unknown): Error {
   const problem = (typeof body === "object" && body !== null ? body : {}) as Record<string, unknown>;
   const { code, detail, clock_difference_milliseconds: difference } = problem;
   if (typeof code === "string" && typeof detail === "string") {
@@ -193,7 +193,7 @@ function refusalOf(url: string, status: number, body: unknown): Error {
   return new PeerUnreachableError(`${url} answers ${status}, and not as a node does; is something else there?`);
 }
 
-function reasonOf(error: unknown): string {
+function describeError(error: unknown): string {
   const { code, message } = error as NodeJS.ErrnoException;
   return connectionReason(error) ?? (message || (code ?? "it can't be reached"));
 }

@@ -2,17 +2,22 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { call, startTestNode } from "../../node/testing/in-process-node.ts";
 import { formationProtocol } from "../formation/view.ts";
-import { digestOf, PeerSigner } from "./signer.ts";
+import { computeDigest, PeerSigner } from "./signer.ts";
 
 const joinToken = "TPnJZ0k3v8Qy1mXc5RfW7sLbHd2aGe4u";
 const security = { admin_token: "an-admin-token-of-a-test", auth: { enabled: true } };
 
-function signerWith(token: string): PeerSigner {
+function createSigner(token: string): PeerSigner {
   return new PeerSigner({ nodeId: "node-2", cluster: "default", token });
 }
 
-async function signed(signer: PeerSigner, method: string, path: string, body = ""): Promise<Record<string, string>> {
-  const { signature } = await signer.signRequest({ method, path, bodyDigest: digestOf(body) });
+async function createSignedHeaders(
+  signer: PeerSigner,
+  method: string,
+  path: string,
+  body = "",
+): Promise<Record<string, string>> {
+  const { signature } = await signer.signRequest({ method, path, bodyDigest: computeDigest(body) });
   return { authorization: `Bearer ${signature}` };
 }
 
@@ -21,11 +26,11 @@ const removal = "/api/v1/cluster/remove-node";
 
 test("accepts a request signed with the join token once, and only on routes that nodes may call", async (t) => {
   const { url, records } = await startTestNode(t, { security, cluster: { join_token: joinToken } });
-  const signer = signerWith(joinToken);
-  const headers = await signed(signer, "GET", members);
-  const answer = await call(url, members, { headers });
-  assert.equal(answer.status, 200);
-  assert.notEqual(answer.headers.get("x-quorumkit-signature"), null);
+  const signer = createSigner(joinToken);
+  const headers = await createSignedHeaders(signer, "GET", members);
+  const response = await call(url, members, { headers });
+  assert.equal(response.status, 200);
+  assert.notEqual(response.headers.get("x-quorumkit-signature"), null);
   const replayed = await call(url, members, { headers });
   assert.deepEqual([replayed.status, replayed.body["code"]], [401, "request-replayed"]);
 
@@ -33,7 +38,7 @@ test("accepts a request signed with the join token once, and only on routes that
   const removed = await call(url, removal, {
     method: "POST",
     body,
-    headers: { "content-type": "application/json", ...(await signed(signer, "POST", removal, body)) },
+    headers: { "content-type": "application/json", ...(await createSignedHeaders(signer, "POST", removal, body)) },
   });
   // The request was authenticated, but a single node has no member to remove.
   assert.deepEqual([removed.status, removed.body["code"]], [409, "lone-node"]);
@@ -48,29 +53,40 @@ test("accepts a request signed with the join token once, and only on routes that
   const turnedAway = await call(url, join, {
     method: "POST",
     body: joining,
-    headers: { "content-type": "application/json", ...(await signed(signer, "POST", join, joining)) },
+    headers: { "content-type": "application/json", ...(await createSignedHeaders(signer, "POST", join, joining)) },
   });
   const joined = records.find((record) => record["audit"] === true && record["path"] === join);
   assert.deepEqual([joined?.["holder"], joined?.["outcome"]], ["node node-2", "failed"], JSON.stringify(turnedAway));
 
   const elsewhere = "/api/v1/config";
-  const refused = await call(url, elsewhere, { headers: await signed(signer, "GET", elsewhere) });
+  const refused = await call(url, elsewhere, { headers: await createSignedHeaders(signer, "GET", elsewhere) });
   assert.deepEqual([refused.status, refused.body["code"]], [401, "unauthorized"]);
 });
 
 test("rejects a wrong signature, a different body or a different path", async (t) => {
   const { url } = await startTestNode(t, { security, cluster: { join_token: joinToken } });
-  const forged = await call(url, members, { headers: await signed(signerWith(`${joinToken}!`), "GET", members) });
+  const forged = await call(url, members, {
+    headers: await createSignedHeaders(createSigner(`${joinToken}!`), "GET", members),
+  });
   assert.deepEqual([forged.status, forged.body["code"]], [401, "join-token-wrong"]);
-  const headers = await signed(signerWith(joinToken), "POST", removal, JSON.stringify({ node_id: "node-1" }));
+  const headers = await createSignedHeaders(
+    createSigner(joinToken),
+    "POST",
+    removal,
+    JSON.stringify({ node_id: "node-1" }),
+  );
   const altered = await call(url, removal, { method: "POST", body: { node_id: "node-2" }, headers });
   assert.equal(altered.status, 401);
-  const moved = await call(url, `${members}?x=1`, { headers: await signed(signerWith(joinToken), "GET", members) });
+  const moved = await call(url, `${members}?x=1`, {
+    headers: await createSignedHeaders(createSigner(joinToken), "GET", members),
+  });
   assert.equal(moved.status, 401);
 });
 
 test("a node without a join token rejects every signed request", async (t) => {
   const { url } = await startTestNode(t, { security });
-  const answer = await call(url, members, { headers: await signed(signerWith(joinToken), "GET", members) });
-  assert.deepEqual([answer.status, answer.body["code"]], [401, "join-token-wrong"]);
+  const response = await call(url, members, {
+    headers: await createSignedHeaders(createSigner(joinToken), "GET", members),
+  });
+  assert.deepEqual([response.status, response.body["code"]], [401, "join-token-wrong"]);
 });

@@ -11,15 +11,15 @@ import type {
 } from "fastify";
 import { BucketTable, limitedAddress } from "../../http/access/rate-limits.ts";
 import { ApiProblem, type ProblemCode } from "../../http/problem.ts";
-import { digestOf, type PeerSigner, requestType, type VerifiedPeer } from "./signer.ts";
+import { computeDigest, type PeerSigner, requestType, type VerifiedPeer } from "./signer.ts";
 
-export const answerSignatureHeader = "x-quorumkit-signature";
+export const responseSignatureHeader = "x-quorumkit-signature";
 
 /** Rate limit for detailed rejections per address. A waiting node retries every two seconds. */
-const refusalLimits = { perSecond: 2, burst: 20 };
+const rejectionRateLimit = { perSecond: 2, burst: 20 };
 
 /** Non-transient rejections. A client that gets many of them is misconfigured or probing. */
-const limited: ReadonlySet<string> = new Set<ProblemCode>([
+const rateLimitedCodes: ReadonlySet<string> = new Set<ProblemCode>([
   "join-token-wrong",
   "request-replayed",
   "unknown-node",
@@ -35,12 +35,12 @@ interface PeerHooks {
   onSend: onSendAsyncHookHandler;
 }
 
-export class PeerGate {
+export class PeerAuthenticator {
   /** Verify the signature before the body is validated, and sign the response. */
   readonly hooks: PeerHooks;
   readonly #signer: PeerSigner | undefined;
   readonly #now: () => number;
-  readonly #refusals = new BucketTable(refusalLimits);
+  readonly #rejections = new BucketTable(rejectionRateLimit);
   readonly #digests = new WeakMap<FastifyRequest, () => string>();
   readonly #peers = new WeakMap<FastifyRequest, VerifiedPeer>();
 
@@ -56,7 +56,7 @@ export class PeerGate {
   }
 
   /** Returns the sender of a request that passed the hooks. */
-  peerOf(request: FastifyRequest): VerifiedPeer {
+  getPeer(request: FastifyRequest): VerifiedPeer {
     const peer = this.#peers.get(request);
     if (peer === undefined) throw new Error("the route is without the hooks of the peer gate");
     return peer;
@@ -66,9 +66,9 @@ export class PeerGate {
    * Logs a rejection and counts it against the client's address. The audit log records every rejection regardless.
    * @returns the error to respond with: the rejection, or `too-many-requests`
    */
-  refused(request: FastifyRequest, error: unknown): unknown {
-    if (!(error instanceof ApiProblem) || !limited.has(error.code)) return error;
-    const wait = this.#refusals.take(limitedAddress(request.ip), this.#now());
+  recordRejection(request: FastifyRequest, error: unknown): unknown {
+    if (!(error instanceof ApiProblem) || !rateLimitedCodes.has(error.code)) return error;
+    const wait = this.#rejections.take(limitedAddress(request.ip), this.#now());
     if (wait > 0) {
       const headers = { "retry-after": String(Math.ceil(wait / 1000)) };
       return new ApiProblem("too-many-requests", `too many refused requests came from ${request.ip}`, { headers });
@@ -109,13 +109,13 @@ export class PeerGate {
       }
       const signature = /^Bearer +(\S+) *$/i.exec(request.headers.authorization ?? "")?.[1];
       const { method, url: path } = request;
-      const bodyDigest = this.#digests.get(request)?.() ?? digestOf("");
+      const bodyDigest = this.#digests.get(request)?.() ?? computeDigest("");
       const peer = await this.#signer.verifyRequest(signature, { method, path, bodyDigest });
       this.#peers.set(request, peer);
       request.holder = `node ${peer.nodeId}`;
       request.credential = "join-token";
     } catch (error) {
-      throw this.refused(request, error);
+      throw this.recordRejection(request, error);
     }
   }
 
@@ -123,8 +123,8 @@ export class PeerGate {
     const peer = this.#peers.get(request);
     if (peer === undefined || this.#signer === undefined) return payload;
     if (typeof payload !== "string" && !(payload instanceof Uint8Array)) return payload;
-    const signature = await this.#signer.signAnswer(peer.requestId, reply.statusCode, payload, peer.key);
-    void reply.header(answerSignatureHeader, signature);
+    const signature = await this.#signer.signResponse(peer.requestId, reply.statusCode, payload, peer.key);
+    void reply.header(responseSignatureHeader, signature);
     return payload;
   }
 }
@@ -144,8 +144,8 @@ export function isSigned(request: FastifyRequest): boolean {
 }
 
 /** Verifies a route's signed requests with the authenticator. All other requests go to the auth guard. */
-export function admitSignedRequests(route: RouteOptions, gate: PeerGate): void {
-  const { preParsing, preValidation, onSend } = gate.hooks;
+export function allowSignedRequests(route: RouteOptions, authenticator: PeerAuthenticator): void {
+  const { preParsing, preValidation, onSend } = authenticator.hooks;
   const signsBody = route.config?.unsignedBody !== true;
   route.preParsing = async function hashSigned(request, reply, payload) {
     return signsBody && isSigned(request) ? preParsing.call(this, request, reply, payload) : payload;
@@ -153,7 +153,7 @@ export function admitSignedRequests(route: RouteOptions, gate: PeerGate): void {
   route.preValidation = async function verifySigned(request: FastifyRequest, reply: FastifyReply) {
     if (isSigned(request)) await preValidation.call(this, request, reply);
   };
-  route.onSend = function signAnswer(request: FastifyRequest, reply: FastifyReply, payload: unknown) {
+  route.onSend = function signResponse(request: FastifyRequest, reply: FastifyReply, payload: unknown) {
     return isSigned(request) ? onSend.call(this, request, reply, payload) : Promise.resolve(payload);
   };
 }

@@ -13,15 +13,18 @@ export interface PeerTls {
 }
 
 /** Returns a peer's API URL. All nodes have the same API options. */
-export function apiUrlOf({ api }: NodeConfig, { host, port }: NodeConfig["cluster"]["peers"][number]): string {
+export function getPeerApiUrl({ api }: NodeConfig, { host, port }: NodeConfig["cluster"]["peers"][number]): string {
   const secure = api.plainHttp !== "serve" && tlsPortOf(api) !== undefined;
   return urlOf(secure ? "https" : "http", host, port);
 }
 
 /** Returns a running node's API URL: from this node's config if listed, otherwise from its advertised `host:port`. */
-export function apiUrlOfNode(config: NodeConfig, { nodeId, address }: { nodeId: string; address: string }): string {
+export function resolveNodeApiUrl(
+  config: NodeConfig,
+  { nodeId, address }: { nodeId: string; address: string },
+): string {
   const peer = config.cluster.peers.find(({ id }) => id === nodeId);
-  if (peer !== undefined) return apiUrlOf(config, peer);
+  if (peer !== undefined) return getPeerApiUrl(config, peer);
   return `${tlsPortOf(config.api) === undefined ? "http" : "https"}://${address}`;
 }
 
@@ -34,13 +37,13 @@ export async function readPeerTls({ p2p, api }: Pick<NodeConfig, "p2p" | "api">)
   const own = p2p.tls.enabled ? p2p.tls : undefined;
   const read = async (option: string, path: string | undefined) =>
     path === undefined ? undefined : readPem(option, path);
-  const [p2pAuthority, apiAuthority, cert, key] = await Promise.all([
+  const [p2pCa, apiCa, cert, key] = await Promise.all([
     read("p2p.tls.ca_file", own?.caFile),
     read("api.tls.ca_file", api.tls.caFile),
     read("p2p.tls.cert_file", own?.certFile),
     read("p2p.tls.key_file", own?.keyFile),
   ]);
-  const ca = [p2pAuthority, apiAuthority].filter((authority) => authority !== undefined);
+  const ca = [p2pCa, apiCa].filter((pem) => pem !== undefined);
   return {
     ...(ca.length === 0 ? {} : { ca }),
     ...(cert === undefined || key === undefined ? {} : { cert, key }),

@@ -3,17 +3,17 @@ import { test } from "node:test";
 import fc from "fast-check";
 import { SignJWT } from "jose";
 import { ApiProblem } from "../../http/problem.ts";
-import { digestOf, PeerSigner, ReplayCache, type RequestParts } from "./signer.ts";
+import { computeDigest, PeerSigner, ReplayCache, type RequestParts } from "./signer.ts";
 
 const token = "a-join-token-of-tests-0123456789abcdef";
 const epoch = Date.UTC(2026, 0, 1);
-const parts: RequestParts = { method: "POST", path: "/api/v1/cluster/join?a=1", bodyDigest: digestOf("{}") };
+const parts: RequestParts = { method: "POST", path: "/api/v1/cluster/join?a=1", bodyDigest: computeDigest("{}") };
 
-function signerOf(nodeId: string, { cluster = "test", secret = token, now = () => epoch } = {}): PeerSigner {
+function createSigner(nodeId: string, { cluster = "test", secret = token, now = () => epoch } = {}): PeerSigner {
   return new PeerSigner({ nodeId, cluster, token: secret, now });
 }
 
-async function refusal(work: Promise<unknown>): Promise<ApiProblem> {
+async function expectRejection(work: Promise<unknown>): Promise<ApiProblem> {
   const error = await work.then(
     () => undefined,
     (reason: unknown) => reason,
@@ -23,24 +23,30 @@ async function refusal(work: Promise<unknown>): Promise<ApiProblem> {
 }
 
 test("authenticates a node by the shared token without sending the token", async () => {
-  const { signature } = await signerOf("node-1").signRequest(parts);
-  const peer = await signerOf("node-2").verifyRequest(signature, parts);
+  const { signature } = await createSigner("node-1").signRequest(parts);
+  const peer = await createSigner("node-2").verifyRequest(signature, parts);
   assert.equal(peer.nodeId, "node-1");
   const sent = signature.split(".").map((part) => Buffer.from(part, "base64url").toString());
   assert.ok(!sent.join(" ").includes(token));
 });
 
 test("rejects a different token, a missing token and a user token with specific errors", async () => {
-  const other = await signerOf("node-1", { secret: `${token}x` }).signRequest(parts);
-  const wrong = await refusal(signerOf("node-2").verifyRequest(other.signature, parts));
+  const other = await createSigner("node-1", { secret: `${token}x` }).signRequest(parts);
+  const wrong = await expectRejection(createSigner("node-2").verifyRequest(other.signature, parts));
   assert.equal(wrong.code, "join-token-wrong");
   assert.match(wrong.message, /cluster\.join_token/);
-  assert.equal((await refusal(signerOf("node-2").verifyRequest(undefined, parts))).code, "join-token-wrong");
+  assert.equal(
+    (await expectRejection(createSigner("node-2").verifyRequest(undefined, parts))).code,
+    "join-token-wrong",
+  );
   const key = Buffer.from(token);
   const userToken = await new SignJWT({ sub: "ada" }).setProtectedHeader({ alg: "HS256", typ: "JWT" }).sign(key);
-  assert.equal((await refusal(signerOf("node-2").verifyRequest(userToken, parts))).code, "join-token-wrong");
+  assert.equal(
+    (await expectRejection(createSigner("node-2").verifyRequest(userToken, parts))).code,
+    "join-token-wrong",
+  );
   const unsigned = `${Buffer.from('{"alg":"none"}').toString("base64url")}.${userToken.split(".")[1] ?? ""}.`;
-  assert.equal((await refusal(signerOf("node-2").verifyRequest(unsigned, parts))).code, "join-token-wrong");
+  assert.equal((await expectRejection(createSigner("node-2").verifyRequest(unsigned, parts))).code, "join-token-wrong");
 });
 
 test("rejects any request that was modified in transit", async () => {
@@ -50,71 +56,81 @@ test("rejects any request that was modified in transit", async () => {
       fc.string({ minLength: 1 }),
       fc.constantFrom("method", "path", "bodyDigest"),
       async (request, added, part) => {
-        const { signature } = await signerOf("node-1").signRequest(request);
+        const { signature } = await createSigner("node-1").signRequest(request);
         const changed = { ...request, [part]: request[part] + added };
-        assert.equal((await refusal(signerOf("node-2").verifyRequest(signature, changed))).code, "join-token-wrong");
+        assert.equal(
+          (await expectRejection(createSigner("node-2").verifyRequest(signature, changed))).code,
+          "join-token-wrong",
+        );
       },
     ),
   );
 });
 
 test("rejects a node with a different cluster name, even with the same token", async () => {
-  const { signature } = await signerOf("node-1", { cluster: "other" }).signRequest(parts);
-  const error = await refusal(signerOf("node-2").verifyRequest(signature, parts));
+  const { signature } = await createSigner("node-1", { cluster: "other" }).signRequest(parts);
+  const error = await expectRejection(createSigner("node-2").verifyRequest(signature, parts));
   assert.equal(error.code, "foreign-data");
   assert.match(error.message, /node-1 belongs to the cluster other, node-2 to test/);
 });
 
 test("reports clock skew separately from a wrong token, with its size and direction", async () => {
-  for (const [hours, words] of [
+  for (const [hours, description] of [
     [3, "3 h ahead of"],
     [-3, "3 h behind"],
   ] as const) {
-    const { signature } = await signerOf("node-1", { now: () => epoch + hours * 3_600_000 }).signRequest(parts);
-    const error = await refusal(signerOf("node-2").verifyRequest(signature, parts));
+    const { signature } = await createSigner("node-1", { now: () => epoch + hours * 3_600_000 }).signRequest(parts);
+    const error = await expectRejection(createSigner("node-2").verifyRequest(signature, parts));
     assert.equal(error.code, "clock-skew");
-    assert.ok(error.message.includes(`the clock of node-1 is ${words} that of node-2`), error.message);
+    assert.ok(error.message.includes(`the clock of node-1 is ${description} that of node-2`), error.message);
   }
-  const near = await signerOf("node-1", { now: () => epoch + 4_900 }).signRequest(parts);
-  await signerOf("node-2").verifyRequest(near.signature, parts);
-  const off = await signerOf("node-1", { now: () => epoch - 6_000 }).signRequest(parts);
-  assert.match((await refusal(signerOf("node-2").verifyRequest(off.signature, parts))).message, /6 s behind/);
+  const near = await createSigner("node-1", { now: () => epoch + 4_900 }).signRequest(parts);
+  await createSigner("node-2").verifyRequest(near.signature, parts);
+  const off = await createSigner("node-1", { now: () => epoch - 6_000 }).signRequest(parts);
+  assert.match(
+    (await expectRejection(createSigner("node-2").verifyRequest(off.signature, parts))).message,
+    /6 s behind/,
+  );
 });
 
 test("a signature is valid for one request only", async () => {
-  const receiver = signerOf("node-2");
-  const { signature } = await signerOf("node-1").signRequest(parts);
+  const receiver = createSigner("node-2");
+  const { signature } = await createSigner("node-1").signRequest(parts);
   await receiver.verifyRequest(signature, parts);
-  assert.equal((await refusal(receiver.verifyRequest(signature, parts))).code, "request-replayed");
+  assert.equal((await expectRejection(receiver.verifyRequest(signature, parts))).code, "request-replayed");
 });
 
 test("accepts a response only for its own request", async () => {
-  const [asker, answerer] = [signerOf("node-1"), signerOf("node-2")];
-  const signature = await answerer.signAnswer("request-1", 200, "{}");
+  const [requester, responder] = [createSigner("node-1"), createSigner("node-2")];
+  const signature = await responder.signResponse("request-1", 200, "{}");
   const good = { requestId: "request-1", status: 200, body: "{}" };
-  assert.deepEqual(await asker.verifyAnswer(signature, good), { nodeId: "node-2", time: epoch });
+  assert.deepEqual(await requester.verifyResponse(signature, good), { nodeId: "node-2", time: epoch });
   for (const other of [{ requestId: "request-2" }, { status: 201 }, { body: "[]" }]) {
-    assert.equal(await asker.verifyAnswer(signature, { ...good, ...other }), undefined);
+    assert.equal(await requester.verifyResponse(signature, { ...good, ...other }), undefined);
   }
-  assert.equal(await asker.verifyAnswer(undefined, good), undefined);
-  const request = await answerer.signRequest(parts);
-  assert.equal(await asker.verifyAnswer(request.signature, good), undefined);
+  assert.equal(await requester.verifyResponse(undefined, good), undefined);
+  const request = await responder.signRequest(parts);
+  assert.equal(await requester.verifyResponse(request.signature, good), undefined);
 });
 
 test("accepts both tokens during a rotation, and signs a response with its request's token", async () => {
   const next = token.toUpperCase();
-  const [both, before, after] = [signerOf("node-1"), signerOf("node-2"), signerOf("node-3", { secret: next })];
+  const [both, before, after] = [
+    createSigner("node-1"),
+    createSigner("node-2"),
+    createSigner("node-3", { secret: next }),
+  ];
   both.useTokens([next, token]);
   for (const other of [before, after]) {
     const { signature, requestId } = await other.signRequest(parts);
     const { key } = await both.verifyRequest(signature, parts);
     const answer = { requestId, status: 200, body: "{}" };
-    const signed = await both.signAnswer(requestId, answer.status, answer.body, key);
-    assert.equal((await other.verifyAnswer(signed, answer))?.nodeId, "node-1");
+    const signed = await both.signResponse(requestId, answer.status, answer.body, key);
+    assert.equal((await other.verifyResponse(signed, answer))?.nodeId, "node-1");
   }
   both.useTokens([next]);
   const { signature } = await before.signRequest(parts);
-  assert.equal((await refusal(both.verifyRequest(signature, parts))).code, "join-token-wrong");
+  assert.equal((await expectRejection(both.verifyRequest(signature, parts))).code, "join-token-wrong");
 });
 
 test("accepts an id once within its TTL and forgets it afterwards", () => {

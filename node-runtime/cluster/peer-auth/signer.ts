@@ -5,36 +5,36 @@ import { z } from "zod";
 import { ApiProblem } from "../../http/problem.ts";
 
 /** Bounds memory use. Requests beyond this many unexpired ids cannot be tracked and are rejected. */
-const defaultSize = 50_000;
+const defaultCapacity = 50_000;
 
 /** Tracks used request ids until they would be rejected as expired anyway. */
 export class ReplayCache {
   readonly #size: number;
   /** In insertion order. All entries have about the same TTL, so the first ones expire first. */
-  readonly #ends = new Map<string, number>();
+  readonly #expirations = new Map<string, number>();
 
-  constructor(size = defaultSize) {
+  constructor(size = defaultCapacity) {
     this.#size = size;
   }
 
   get size(): number {
-    return this.#ends.size;
+    return this.#expirations.size;
   }
 
   /**
    * Marks an id as used. Times are milliseconds since the epoch.
    * @returns `full` if the cache has no capacity to track the id
    */
-  use(name: string, end: number, now: number): "first" | "used" | "full" {
-    for (const [known, knownEnd] of this.#ends) {
-      if (knownEnd > now) break;
-      this.#ends.delete(known);
+  use(name: string, expiresAt: number, now: number): "first" | "used" | "full" {
+    for (const [known, knownExpiresAt] of this.#expirations) {
+      if (knownExpiresAt > now) break;
+      this.#expirations.delete(known);
     }
-    const known = this.#ends.get(name);
+    const known = this.#expirations.get(name);
     if (known !== undefined && known > now) return "used";
-    if (this.#ends.size >= this.#size) return "full";
-    this.#ends.delete(name);
-    this.#ends.set(name, end);
+    if (this.#expirations.size >= this.#size) return "full";
+    this.#expirations.delete(name);
+    this.#expirations.set(name, expiresAt);
     return "first";
   }
 }
@@ -42,14 +42,14 @@ export class ReplayCache {
 /** Allowed clock skew between two nodes, including a request's transit time. */
 export const clockLeewayMilliseconds = 5_000;
 
-const lifeSeconds = 30;
+const ttlSeconds = 30;
 /** Loaded lazily, which saves memory on nodes without a join token. */
 const loadJose = () => import("jose");
 /** Distinct JWT types prevent a request, a response and a user token from being used as one another. */
 export const requestType = "quorumkit-request+jwt";
 const types = { request: requestType, answer: "quorumkit-answer+jwt" } as const;
 
-const common = {
+const commonClaims = {
   iss: z.string().min(1).max(63),
   aud: z.string().max(63),
   exp: z.number(),
@@ -59,8 +59,8 @@ const common = {
   /** SHA-256 of the body, base64url. */
   body: z.string(),
 };
-const requestClaims = z.object({ ...common, method: z.string(), path: z.string() });
-const answerClaims = z.object({ ...common, status: z.int() });
+const requestClaims = z.object({ ...commonClaims, method: z.string(), path: z.string() });
+const responseClaims = z.object({ ...commonClaims, status: z.int() });
 
 /** The parts of a request that a signature covers. */
 export interface RequestParts {
@@ -80,7 +80,7 @@ export interface VerifiedPeer {
   key: KeyObject;
 }
 
-interface VerifiedAnswer {
+interface VerifiedResponse {
   nodeId: string;
   /** Signing time, in milliseconds since the epoch on the responder's clock. */
   time: number;
@@ -97,19 +97,19 @@ interface SignerOptions {
 }
 
 /** SHA-256 in base64url. */
-export function digestOf(body: string | Uint8Array): string {
+export function computeDigest(body: string | Uint8Array): string {
   return createHash("sha256").update(body).digest("base64url");
 }
 
-const turnBytes = 256 * 1024;
+const digestChunkBytes = 256 * 1024;
 
 /** Like {@link computeDigest} for a body in parts, but yields to the event loop while hashing a large one. */
-export async function digestInTurns(parts: readonly Buffer[]): Promise<string> {
+export async function computeDigestInChunks(parts: readonly Buffer[]): Promise<string> {
   const hash = createHash("sha256");
   for (const part of parts) {
-    for (let start = 0; start < part.length; start += turnBytes) {
+    for (let start = 0; start < part.length; start += digestChunkBytes) {
       if (start > 0) await nextTurn();
-      hash.update(part.subarray(start, start + turnBytes));
+      hash.update(part.subarray(start, start + digestChunkBytes));
     }
   }
   return hash.digest("base64url");
@@ -121,12 +121,12 @@ export class PeerSigner {
   /** The first key signs. All keys are accepted. */
   #keys: readonly KeyObject[];
   readonly #now: () => number;
-  readonly #used = new ReplayCache();
+  readonly #replayCache = new ReplayCache();
 
   constructor({ nodeId, cluster, token, now = Date.now }: SignerOptions) {
     this.#nodeId = nodeId;
     this.#cluster = cluster;
-    this.#keys = keysOf([token]);
+    this.#keys = toSecretKeys([token]);
     this.#now = now;
   }
 
@@ -137,7 +137,7 @@ export class PeerSigner {
 
   /** Signs with the first of these join tokens from now on, and accepts signatures from any of them. */
   useTokens(tokens: readonly string[]): void {
-    this.#keys = keysOf(tokens);
+    this.#keys = toSecretKeys(tokens);
   }
 
   async signRequest({ method, path, bodyDigest }: RequestParts): Promise<{ signature: string; requestId: string }> {
@@ -149,16 +149,16 @@ export class PeerSigner {
   /** @throws ApiProblem join-token-wrong, foreign-data, clock-skew, request-replayed */
   async verifyRequest(signature: string | undefined, parts: RequestParts): Promise<VerifiedPeer> {
     if (signature === undefined) {
-      throw tokenWrong("requests between nodes are signed with the join token; this one is not");
+      throw createWrongTokenError("requests between nodes are signed with the join token; this one is not");
     }
-    const opened = await this.#open(types.request, signature, requestClaims);
-    if (opened === undefined) {
-      throw tokenWrong(
+    const verified = await this.#verifyClaims(types.request, signature, requestClaims);
+    if (verified === undefined) {
+      throw createWrongTokenError(
         "the request was signed with another join token; give every node of the cluster the same " +
           "cluster.join_token or cluster.join_token_file, and reload or restart those where it changed",
       );
     }
-    const { claims, key } = opened;
+    const { claims, key } = verified;
     if (claims.aud !== this.#cluster) {
       throw new ApiProblem(
         "foreign-data",
@@ -166,11 +166,11 @@ export class PeerSigner {
           "correct cluster.name, or the address that it called",
       );
     }
-    this.#requireTime(claims);
+    this.#assertClockInSync(claims);
     if (claims.method !== parts.method || claims.path !== parts.path || claims.body !== parts.bodyDigest) {
-      throw tokenWrong("the signature is for another request: something between the nodes changed this one");
+      throw createWrongTokenError("the signature is for another request: something between the nodes changed this one");
     }
-    const use = this.#used.use(claims.jti, claims.exp * 1000 + clockLeewayMilliseconds, this.#now());
+    const use = this.#replayCache.use(claims.jti, claims.exp * 1000 + clockLeewayMilliseconds, this.#now());
     if (use === "used") {
       throw new ApiProblem("request-replayed", "the signature has been used before; sign each request anew");
     }
@@ -181,19 +181,20 @@ export class PeerSigner {
   }
 
   /** @param key the request's key, because the caller may have no other */
-  signAnswer(requestId: string, status: number, body: string | Uint8Array, key?: KeyObject): Promise<string> {
-    return this.#sign(types.answer, requestId, { status, body: digestOf(body) }, key);
+  signResponse(requestId: string, status: number, body: string | Uint8Array, key?: KeyObject): Promise<string> {
+    return this.#sign(types.answer, requestId, { status, body: computeDigest(body) }, key);
   }
 
   /** @returns the responder and signing time, or undefined unless a node of this cluster signed this response to that request */
-  async verifyAnswer(
+  async verifyResponse(
     signature: string | undefined,
     { requestId, status, body }: { requestId: string; status: number; body: string | Uint8Array },
-  ): Promise<VerifiedAnswer | undefined> {
-    const opened = signature === undefined ? undefined : await this.#open(types.answer, signature, answerClaims);
-    const claims = opened?.claims;
+  ): Promise<VerifiedResponse | undefined> {
+    const verified =
+      signature === undefined ? undefined : await this.#verifyClaims(types.answer, signature, responseClaims);
+    const claims = verified?.claims;
     if (claims === undefined || claims.aud !== this.#cluster || claims.jti !== requestId) return undefined;
-    if (claims.status !== status || claims.body !== digestOf(body)) return undefined;
+    if (claims.status !== status || claims.body !== computeDigest(body)) return undefined;
     return { nodeId: claims.iss, time: claims.time };
   }
 
@@ -206,13 +207,13 @@ export class PeerSigner {
       .setIssuer(this.#nodeId)
       .setAudience(this.#cluster)
       .setIssuedAt(Math.floor(time / 1000))
-      .setExpirationTime(Math.floor(time / 1000) + lifeSeconds)
+      .setExpirationTime(Math.floor(time / 1000) + ttlSeconds)
       .setJti(id)
       .sign(key);
   }
 
   /** Returns the claims and the key if the signature matches an accepted token. The caller must check the time. */
-  async #open<Claims>(
+  async #verifyClaims<Claims>(
     type: string,
     signature: string,
     schema: z.ZodType<Claims>,
@@ -233,29 +234,29 @@ export class PeerSigner {
   }
 
   /** Runs after the signature was verified, so clock skew is reported separately from a wrong token. */
-  #requireTime({ iss, time }: { iss: string; time: number }): void {
+  #assertClockInSync({ iss, time }: { iss: string; time: number }): void {
     const ahead = time - this.#now();
     if (Math.abs(ahead) <= clockLeewayMilliseconds) return;
     throw new ApiProblem(
       "clock-skew",
-      `the clock of ${iss} is ${inWords(Math.abs(ahead))} ${ahead > 0 ? "ahead of" : "behind"} that of ${this.#nodeId}; ` +
+      `the clock of ${iss} is ${formatApproximateDuration(Math.abs(ahead))} ${ahead > 0 ? "ahead of" : "behind"} that of ${this.#nodeId}; ` +
         `nodes of a cluster may differ by ${clockLeewayMilliseconds / 1000} s: set both by NTP`,
       { members: { clock_difference_milliseconds: Math.round(ahead) } },
     );
   }
 }
 
-function keysOf(tokens: readonly string[]): KeyObject[] {
+function toSecretKeys(tokens: readonly string[]): KeyObject[] {
   return tokens.map((token) => createSecretKey(token, "utf8"));
 }
 
-function inWords(milliseconds: number): string {
+function formatApproximateDuration(milliseconds: number): string {
   const seconds = Math.round(milliseconds / 1000);
   if (seconds < 120) return `${seconds} s`;
   const minutes = Math.round(seconds / 60);
   return minutes < 120 ? `${minutes} min` : `${Math.round(minutes / 60)} h`;
 }
 
-function tokenWrong(detail: string): ApiProblem {
+function createWrongTokenError(detail: string): ApiProblem {
   return new ApiProblem("join-token-wrong", detail);
 }

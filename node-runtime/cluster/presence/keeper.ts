@@ -3,28 +3,28 @@ import { type NodeConfig, tlsPortOf } from "@quorumkit/schema";
 import type { Logger } from "pino";
 import { Loop } from "../../common/loop.ts";
 import type { Store } from "../../store/store.ts";
-import { KeptLease } from "../kept-lease.ts";
+import { RenewableLease } from "../kept-lease.ts";
 import { nodesPrefix } from "../keys.ts";
 import type { PresenceRecord } from "./records.ts";
 
-interface PresenceKeeperOptions {
+interface PresencePublisherOptions {
   store: Pick<Store, "grantLease" | "keepAliveLease" | "revokeLease" | "txn">;
   nodeId: string;
   /** Returns the current record. */
-  describe: () => PresenceRecord;
+  getPresence: () => PresenceRecord;
   log: Pick<Logger, "warn" | "info">;
   /** How long other nodes consider this one up after its last heartbeat. Default 10 s. */
   ttlMilliseconds?: number;
 }
 
-export class PresenceKeeper {
-  readonly #options: PresenceKeeperOptions;
+export class PresencePublisher {
+  readonly #options: PresencePublisherOptions;
   readonly #ttl: number;
   #loop: Loop | undefined;
-  readonly #lease: KeptLease;
+  readonly #lease: RenewableLease;
   #written: string | undefined;
 
-  constructor(options: PresenceKeeperOptions) {
+  constructor(options: PresencePublisherOptions) {
     this.#options = options;
     this.#ttl = options.ttlMilliseconds ?? 10_000;
     const { store, log } = options;
@@ -32,15 +32,15 @@ export class PresenceKeeper {
       this.#written = undefined;
       log.warn("the presence lease had ended: the node was cut off or stuck for longer than it lasts");
     };
-    this.#lease = new KeptLease({ store, ttlMilliseconds: this.#ttl, onLost });
+    this.#lease = new RenewableLease({ store, ttlMilliseconds: this.#ttl, onLost });
   }
 
   start(): void {
     const { log } = this.#options;
     this.#loop ??= new Loop({
       round: () => this.#round(),
-      onError: (error, row) => {
-        if (row === 1)
+      onError: (error, consecutiveFailures) => {
+        if (consecutiveFailures === 1)
           log.warn({ err: error }, "the presence of this node can't be kept up; others will take it for gone");
       },
     });
@@ -56,10 +56,10 @@ export class PresenceKeeper {
     await this.#loop?.close();
     this.#loop = undefined;
     this.#written = undefined;
-    const { store, nodeId, describe, log } = this.#options;
+    const { store, nodeId, getPresence, log } = this.#options;
     try {
       await this.#lease.release(async (lease) => {
-        const value = JSON.stringify({ ...describe(), leaving: true });
+        const value = JSON.stringify({ ...getPresence(), leaving: true });
         await store.txn({ then: [{ operation: "put", key: nodesPrefix + nodeId, value, lease }] });
       });
     } catch (error) {
@@ -68,10 +68,10 @@ export class PresenceKeeper {
   }
 
   async #round(): Promise<number> {
-    const { store, nodeId, describe } = this.#options;
-    const { id: lease, isNew } = await this.#lease.keep();
+    const { store, nodeId, getPresence } = this.#options;
+    const { id: lease, isNew } = await this.#lease.renew();
     if (isNew) this.#written = undefined;
-    const value = JSON.stringify(describe());
+    const value = JSON.stringify(getPresence());
     if (value !== this.#written) {
       await store.txn({ then: [{ operation: "put", key: nodesPrefix + nodeId, value, lease }] });
       this.#written = value;
@@ -93,7 +93,7 @@ interface PresenceSources {
   stopping: boolean;
 }
 
-export function presenceOf({
+export function createPresenceRecord({
   identity,
   config: { node, api },
   memberId,

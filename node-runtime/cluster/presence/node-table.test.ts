@@ -3,8 +3,8 @@ import { test } from "node:test";
 import fc from "fast-check";
 import type { Member } from "../membership/members.ts";
 import type { MirrorChange } from "../prefix-mirror.ts";
-import { describeNode } from "../testing/in-process-cluster.ts";
-import { NodeFailures, nodeTable, type NodeTableSources } from "./node-table.ts";
+import { createTestPresence } from "../testing/in-process-cluster.ts";
+import { NodeFailureCounter, buildNodeTable, type NodeTableSources } from "./node-table.ts";
 import type { AdmissionRecord, PresenceRecord } from "./records.ts";
 
 const member = (id: string, more: Partial<Member> = {}): Member => ({
@@ -31,7 +31,7 @@ const none: NodeTableSources = {
   silent: new Set(),
 };
 const statuses = (sources: Partial<NodeTableSources>) =>
-  Object.fromEntries(nodeTable({ ...none, ...sources }).map(({ nodeId, status }) => [nodeId, status]));
+  Object.fromEntries(buildNodeTable({ ...none, ...sources }).map(({ nodeId, status }) => [nodeId, status]));
 
 test("reports the status of each node", () => {
   const members = [
@@ -41,8 +41,8 @@ test("reports the status of each node", () => {
     member("5", { learner: true }),
     member("6", { learner: true, started: false }),
   ];
-  const up = (id: string, ready = true) => [id, { ...describeNode(id, "1"), ready }] as const;
-  const gateway = ["edge-1", { ...describeNode("edge-1", null), role: "gateway" as const }] as const;
+  const up = (id: string, ready = true) => [id, { ...createTestPresence(id, "1"), ready }] as const;
+  const gateway = ["edge-1", { ...createTestPresence("edge-1", null), role: "gateway" as const }] as const;
   const presence = new Map([up("node-1"), up("node-2", false), up("node-5"), up("node-9"), gateway]);
   const admitted = new Map([["node-4", admission]]);
   assert.deepEqual(statuses({ members, leaderId: "1", presence, admitted }), {
@@ -58,12 +58,12 @@ test("reports the status of each node", () => {
 });
 
 test("a member that did not respond is unreachable even if its presence has not expired", () => {
-  const presence = new Map([["node-1", describeNode("node-1", "1")]]);
+  const presence = new Map([["node-1", createTestPresence("node-1", "1")]]);
   assert.deepEqual(statuses({ members: [member("1")], presence, silent: new Set(["1"]) }), { "node-1": "unreachable" });
 });
 
 test("a node on an external etcd has no member and is up according to its presence record", () => {
-  const presence = new Map([["node-1", describeNode("node-1", null)]]);
+  const presence = new Map([["node-1", createTestPresence("node-1", null)]]);
   assert.deepEqual(statuses({ presence }), { "node-1": "ready" });
 });
 
@@ -71,10 +71,10 @@ test("lists every node exactly once", () => {
   const ids = fc.uniqueArray(fc.integer({ min: 1, max: 9 }).map(String));
   fc.assert(
     fc.property(ids, ids, ids, (members, present, admitted) => {
-      const table = nodeTable({
+      const table = buildNodeTable({
         ...none,
         members: members.map((id) => member(id)),
-        presence: new Map(present.map((id) => [`node-${id}`, describeNode(`node-${id}`, id)])),
+        presence: new Map(present.map((id) => [`node-${id}`, createTestPresence(`node-${id}`, id)])),
         admitted: new Map(admitted.map((id) => [`node-${id}`, { ...admission, node_id: `node-${id}` }])),
       });
       const all = new Set([...members, ...present, ...admitted].map((id) => `node-${id}`));
@@ -84,25 +84,25 @@ test("lists every node exactly once", () => {
 });
 
 const record = (more: Partial<PresenceRecord> = {}) => ({
-  value: { ...describeNode("node-2", "2"), ...more },
+  value: { ...createTestPresence("node-2", "2"), ...more },
   createRevision: 1,
   modRevision: 1,
 });
 const restarted = record({ started_at: "2026-01-02T00:00:00.000Z" });
 
 test("counts a node that disappears or restarts as failed, unless it announced leaving or was removed", () => {
-  const countOf = (change: Omit<MirrorChange<PresenceRecord>, "key">, key = "node-2", members = ["1", "2"]) => {
-    const failures = new NodeFailures({ nodeId: "node-1", members: () => members.map((id) => ({ id })) });
-    failures.note({ key, ...change });
+  const countFailures = (change: Omit<MirrorChange<PresenceRecord>, "key">, key = "node-2", members = ["1", "2"]) => {
+    const failures = new NodeFailureCounter({ nodeId: "node-1", members: () => members.map((id) => ({ id })) });
+    failures.observe({ key, ...change });
     return failures.count;
   };
-  assert.equal(countOf({ before: undefined, after: record() }), 0, "it came");
-  assert.equal(countOf({ before: record(), after: record({ ready: false }) }), 0, "it said something else");
-  assert.equal(countOf({ before: record(), after: undefined }), 1, "it went silent");
-  assert.equal(countOf({ before: record(), after: restarted }), 1, "it came back before its presence had ended");
-  assert.equal(countOf({ before: record({ leaving: true }), after: undefined }), 0, "it left");
-  assert.equal(countOf({ before: record({ leaving: true }), after: restarted }), 0, "it left and is back");
-  assert.equal(countOf({ before: record(), after: undefined }, "node-2", ["1"]), 0, "it was removed");
-  assert.equal(countOf({ before: record({ member_id: null }), after: undefined }), 1, "a gateway went silent");
-  assert.equal(countOf({ before: record(), after: undefined }, "node-1"), 0, "this node itself");
+  assert.equal(countFailures({ before: undefined, after: record() }), 0, "it came");
+  assert.equal(countFailures({ before: record(), after: record({ ready: false }) }), 0, "it said something else");
+  assert.equal(countFailures({ before: record(), after: undefined }), 1, "it went silent");
+  assert.equal(countFailures({ before: record(), after: restarted }), 1, "it came back before its presence had ended");
+  assert.equal(countFailures({ before: record({ leaving: true }), after: undefined }), 0, "it left");
+  assert.equal(countFailures({ before: record({ leaving: true }), after: restarted }), 0, "it left and is back");
+  assert.equal(countFailures({ before: record(), after: undefined }, "node-2", ["1"]), 0, "it was removed");
+  assert.equal(countFailures({ before: record({ member_id: null }), after: undefined }), 1, "a gateway went silent");
+  assert.equal(countFailures({ before: record(), after: undefined }, "node-1"), 0, "this node itself");
 });

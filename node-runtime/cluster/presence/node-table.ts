@@ -29,7 +29,7 @@ export interface NodeTableSources {
 }
 
 /** Lists every node once: members by id, then the others. */
-export function nodeTable({ members, leaderId, presence, admitted, silent }: NodeTableSources): NodeEntry[] {
+export function buildNodeTable({ members, leaderId, presence, admitted, silent }: NodeTableSources): NodeEntry[] {
   const named = members.map((member) => ({
     member,
     nodeId: member.nodeId ?? `member-${BigInt(member.id).toString(16)}`,
@@ -41,7 +41,7 @@ export function nodeTable({ members, leaderId, presence, admitted, silent }: Nod
       const record = presence.get(nodeId) ?? null;
       return {
         nodeId,
-        status: memberStatus(member, record, silent.has(member.id)),
+        status: getMemberStatus(member, record, silent.has(member.id)),
         consensusRole: member.learner ? "learner" : member.id === leaderId ? "leader" : "follower",
         member,
         presence: record,
@@ -53,7 +53,7 @@ export function nodeTable({ members, leaderId, presence, admitted, silent }: Nod
       const gateway = record?.role === "gateway";
       return {
         nodeId,
-        status: otherStatus(record),
+        status: getNonMemberStatus(record),
         consensusRole: gateway || admitted.get(nodeId)?.role === "gateway" ? "gateway" : "none",
         member: null,
         presence: record,
@@ -63,32 +63,32 @@ export function nodeTable({ members, leaderId, presence, admitted, silent }: Nod
   ];
 }
 
-function otherStatus(record: PresenceRecord | null): NodeStatus {
+function getNonMemberStatus(record: PresenceRecord | null): NodeStatus {
   if (record === null) return "joining";
   if (record.member_id !== null) return "removed";
   return record.ready ? "ready" : "not-ready";
 }
 
-function memberStatus(member: Member, record: PresenceRecord | null, isSilent: boolean): NodeStatus {
+function getMemberStatus(member: Member, record: PresenceRecord | null, isUnresponsive: boolean): NodeStatus {
   if (member.learner && !member.started) return "joining";
-  if (isSilent) return "unreachable";
+  if (isUnresponsive) return "unreachable";
   if (member.learner) return "learner";
   if (record === null) return "unreachable";
   return record.ready ? "ready" : "not-ready";
 }
 
-interface NodeFailuresOptions {
+interface NodeFailureCounterOptions {
   nodeId: string;
   /** Returns undefined until the members are known. */
   members: () => readonly Pick<Member, "id">[] | undefined;
 }
 
 /** Counts peers that disappeared without a graceful shutdown. */
-export class NodeFailures {
-  readonly #options: NodeFailuresOptions;
+export class NodeFailureCounter {
+  readonly #options: NodeFailureCounterOptions;
   #count = 0;
 
-  constructor(options: NodeFailuresOptions) {
+  constructor(options: NodeFailureCounterOptions) {
     this.#options = options;
   }
 
@@ -97,7 +97,7 @@ export class NodeFailures {
     return this.#count;
   }
 
-  note(change: MirrorChange<PresenceRecord>): void {
+  observe(change: MirrorChange<PresenceRecord>): void {
     if (change.key === this.#options.nodeId || !isFailure(change)) return;
     // A removed member also disappears, which is not a failure.
     const memberId = change.before?.value.member_id ?? null;

@@ -45,6 +45,6 @@ export const admissionRecord = z.object({
 export type AdmissionRecord = z.output<typeof admissionRecord>;
 
 /** Parses a record. Returns undefined for an invalid one, which another release may have written. */
-export function readRecord<Schema extends z.ZodType>(schema: Schema, text: string): z.output<Schema> | undefined {
+export function parseRecord<Schema extends z.ZodType>(schema: Schema, text: string): z.output<Schema> | undefined {
   return schema.safeParse(parseJson(text)).data;
 }

@@ -5,50 +5,50 @@
  */
 import type { MemberView } from "../../store/etcd/monitor.ts";
 import type { Member } from "../membership/members.ts";
-import type { RollCall } from "../membership/roll-call.ts";
+import type { MemberStatusPoll } from "../membership/roll-call.ts";
 
 /** Long enough that an ordinary election does not trigger rerouting. */
 export const leaderlessMilliseconds = 5_000;
 
-interface DetourOptions {
+interface StoreRerouterOptions {
   /** Returns the local member's view, or undefined while it is unresponsive. */
-  readonly own: () => Pick<MemberView, "leaderId" | "memberId"> | undefined;
-  readonly rollCall: () => Promise<RollCall>;
+  readonly getLocalView: () => Pick<MemberView, "leaderId" | "memberId"> | undefined;
+  readonly pollMembers: () => Promise<MemberStatusPoll>;
   /** Routes the store to a member, or to the local one if undefined. */
-  readonly use: (member: Member | undefined) => void;
+  readonly routeTo: (member: Member | undefined) => void;
   /** Monotonic clock, in milliseconds. */
   readonly elapsed: () => number;
 }
 
-export class Detour {
-  readonly #options: DetourOptions;
+export class StoreRerouter {
+  readonly #options: StoreRerouterOptions;
   #leaderlessSince: number | undefined;
-  #through: Member | undefined;
+  #currentTarget: Member | undefined;
 
-  constructor(options: DetourOptions) {
+  constructor(options: StoreRerouterOptions) {
     this.#options = options;
   }
 
-  async look(): Promise<void> {
-    const member = await this.#wanted();
-    if (member?.id === this.#through?.id) return;
-    this.#through = member;
-    this.#options.use(member);
+  async check(): Promise<void> {
+    const member = await this.#chooseTarget();
+    if (member?.id === this.#currentTarget?.id) return;
+    this.#currentTarget = member;
+    this.#options.routeTo(member);
   }
 
-  async #wanted(): Promise<Member | undefined> {
-    const { own, rollCall, elapsed } = this.#options;
-    const view = own();
+  async #chooseTarget(): Promise<Member | undefined> {
+    const { getLocalView, pollMembers, elapsed } = this.#options;
+    const view = getLocalView();
     if (view?.leaderId !== null) {
       this.#leaderlessSince = undefined;
       return undefined;
     }
     this.#leaderlessSince ??= elapsed();
     if (elapsed() - this.#leaderlessSince < leaderlessMilliseconds) return undefined;
-    const usable = (await rollCall()).reports
+    const usable = (await pollMembers()).reports
       .filter(({ member, healthy }) => healthy && !member.learner && member.id !== view.memberId)
       .sort((one, other) => (one.roundTripMilliseconds ?? 0) - (other.roundTripMilliseconds ?? 0))
       .map(({ member }) => member);
-    return usable.find(({ id }) => id === this.#through?.id) ?? usable[0];
+    return usable.find(({ id }) => id === this.#currentTarget?.id) ?? usable[0];
   }
 }

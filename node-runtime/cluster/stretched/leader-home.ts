@@ -1,20 +1,20 @@
 /** Keeps the leader in the configured region. A leader elsewhere transfers leadership once that region is stable. */
 import type { DisruptionRecord } from "../disruption-budget.ts";
-import type { RollCall } from "../membership/roll-call.ts";
+import type { MemberStatusPoll } from "../membership/roll-call.ts";
 import type { NodeEntry } from "../presence/node-table.ts";
 
 /** Longer than the gap between two members in a rolling update, so that a rollout keeps the leader that it chose. */
-export const calmMilliseconds = 30_000;
+export const stabilizationMilliseconds = 30_000;
 
 /** Maximum log entries by which a successor may lag. Writes are blocked while it catches up. */
-const lagLimit = 1_000;
+const maxSuccessorLag = 1_000;
 
-interface LeaderHomeOptions {
+interface LeaderRegionAffinityOptions {
   readonly nodeId: string;
   /** The leader's region, and how long a node is skipped after self-healing. */
   readonly settings: () => { readonly region: string; readonly recoveryMilliseconds: number };
   readonly nodes: () => readonly NodeEntry[];
-  readonly rollCall: () => Promise<RollCall>;
+  readonly pollMembers: () => Promise<MemberStatusPoll>;
   /** Returns the current or recent holder of the disruption budget. */
   readonly disruption: () => Promise<DisruptionRecord | null>;
   readonly transfer: (to: string) => Promise<unknown>;
@@ -22,14 +22,14 @@ interface LeaderHomeOptions {
   readonly elapsed: () => number;
 }
 
-export class LeaderHome {
-  readonly #options: LeaderHomeOptions;
+export class LeaderRegionAffinity {
+  readonly #options: LeaderRegionAffinityOptions;
   /** The state of the region's members and when it last changed. Undefined while no transfer is pending. */
-  #calm: { readonly state: string; readonly since: number } | undefined;
+  #stable: { readonly state: string; readonly since: number } | undefined;
   /** When each node was last seen self-healing. It may have given up leadership because it is unhealthy. */
   readonly #healedAt = new Map<string, number>();
 
-  constructor(options: LeaderHomeOptions) {
+  constructor(options: LeaderRegionAffinityOptions) {
     this.#options = options;
   }
 
@@ -37,35 +37,42 @@ export class LeaderHome {
    * Runs one check.
    * @returns the new leader, if leadership was transferred
    */
-  async look(): Promise<string | undefined> {
+  async reconcile(): Promise<string | undefined> {
     const { nodeId, settings, nodes, disruption, transfer, elapsed } = this.#options;
     const all = nodes();
-    const home = all.filter(({ member, presence }) => member !== null && presence?.region === settings().region);
-    const leads = all.some((node) => node.nodeId === nodeId && node.consensusRole === "leader");
+    const preferredNodes = all.filter(
+      ({ member, presence }) => member !== null && presence?.region === settings().region,
+    );
+    const isLeader = all.some((node) => node.nodeId === nodeId && node.consensusRole === "leader");
     // Any early exit, including an error, restarts the wait.
-    const before = this.#calm;
-    this.#calm = undefined;
-    if (!leads || home.length === 0 || home.some((node) => node.nodeId === nodeId)) return undefined;
+    const before = this.#stable;
+    this.#stable = undefined;
+    if (!isLeader || preferredNodes.length === 0 || preferredNodes.some((node) => node.nodeId === nodeId))
+      return undefined;
     const disrupting = await disruption();
     if (disrupting !== null) this.#healedAt.set(disrupting.node, elapsed());
-    if (disrupting !== null || home.some(isStopping)) return undefined;
-    const state = JSON.stringify(home.map((node) => [node.nodeId, node.status, node.presence?.started_at]));
+    if (disrupting !== null || preferredNodes.some(isStopping)) return undefined;
+    const state = JSON.stringify(preferredNodes.map((node) => [node.nodeId, node.status, node.presence?.started_at]));
     const since = before?.state === state ? before.since : elapsed();
-    const successor = elapsed() - since < calmMilliseconds ? undefined : await this.#successorAmong(home);
-    if (successor === undefined) this.#calm = { state, since };
+    const successor =
+      elapsed() - since < stabilizationMilliseconds ? undefined : await this.#chooseSuccessor(preferredNodes);
+    if (successor === undefined) this.#stable = { state, since };
     else await transfer(successor);
     return successor;
   }
 
-  async #successorAmong(home: readonly NodeEntry[]): Promise<string | undefined> {
-    const { settings, rollCall, elapsed } = this.#options;
-    const rested = (id: string) => elapsed() - (this.#healedAt.get(id) ?? -Infinity) >= settings().recoveryMilliseconds;
-    const willing = home.filter(({ nodeId, status }) => status === "ready" && rested(nodeId));
-    if (willing.length === 0) return undefined;
-    const { reports } = await rollCall();
+  async #chooseSuccessor(preferredNodes: readonly NodeEntry[]): Promise<string | undefined> {
+    const { settings, pollMembers, elapsed } = this.#options;
+    const hasRecovered = (id: string) =>
+      elapsed() - (this.#healedAt.get(id) ?? -Infinity) >= settings().recoveryMilliseconds;
+    const candidates = preferredNodes.filter(({ nodeId, status }) => status === "ready" && hasRecovered(nodeId));
+    if (candidates.length === 0) return undefined;
+    const { reports } = await pollMembers();
     const newest = Math.max(...reports.map(({ raftIndex }) => raftIndex ?? 0));
-    const able = reports.filter(({ healthy, appliedIndex }) => healthy && newest - (appliedIndex ?? 0) <= lagLimit);
-    return willing.find(({ nodeId }) => able.some(({ member }) => member.nodeId === nodeId))?.nodeId;
+    const caughtUp = reports.filter(
+      ({ healthy, appliedIndex }) => healthy && newest - (appliedIndex ?? 0) <= maxSuccessorLag,
+    );
+    return candidates.find(({ nodeId }) => caughtUp.some(({ member }) => member.nodeId === nodeId))?.nodeId;
   }
 }
 

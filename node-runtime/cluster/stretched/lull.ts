@@ -5,33 +5,33 @@
  */
 import { setTimeout as delay } from "node:timers/promises";
 import type { Store } from "../../store/store.ts";
-import { readIntent } from "../events/elections.ts";
+import { parseIntent } from "../events/elections.ts";
 import { leadershipIntentKey } from "../keys.ts";
-import type { RollCall } from "../membership/roll-call.ts";
+import type { MemberStatusPoll } from "../membership/roll-call.ts";
 import { PrefixMirror } from "../prefix-mirror.ts";
 
 /** Allowance for node and disk latency, on top of the network's. */
-const workMilliseconds = 200;
-const longestMilliseconds = 1_000;
+const processingMilliseconds = 200;
+const maxWaitMilliseconds = 1_000;
 
 /** Waits until the intent has reached every node and their earlier writes have completed. */
-export function untilLull({ reports }: RollCall): Promise<void> {
+export function waitForWritesToQuiesce({ reports }: MemberStatusPoll): Promise<void> {
   const roundTrip = Math.max(0, ...reports.map(({ roundTripMilliseconds }) => roundTripMilliseconds ?? 0));
-  return delay(Math.min(longestMilliseconds, workMilliseconds + 2 * roundTrip));
+  return delay(Math.min(maxWaitMilliseconds, processingMilliseconds + 2 * roundTrip));
 }
 
-interface LullOptions {
+interface QuiesceOptions {
   readonly store: Pick<Store, "range" | "watch"> & { holdWrites(): void };
   readonly term: () => number | undefined;
   readonly onError: (error: unknown) => void;
 }
 
 /** Holds back this node's writes whenever a leadership transfer is about to start. */
-export function keepLulls({ store, term, onError }: LullOptions): { close(): Promise<void> } {
+export function quiesceWritesOnTransfer({ store, term, onError }: QuiesceOptions): { close(): Promise<void> } {
   return new PrefixMirror({
     store,
     prefix: leadershipIntentKey,
-    parse: readIntent,
+    parse: parseIntent,
     onChange: ({ after }) => {
       if (after !== undefined && after.value.term === term()) store.holdWrites();
     },

@@ -34,7 +34,7 @@ export class EtcdMembers {
     });
     for (let index = 1; index <= count; index += 1) await members.reserve(`node-${index}`);
     for (const { name } of members.all) members.run(name, members.all, "new");
-    await Promise.all(members.all.map((member) => members.untilLed(member)));
+    await Promise.all(members.all.map((member) => members.waitForLeader(member)));
     return members;
   }
 
@@ -88,7 +88,7 @@ export class EtcdMembers {
   }
 
   /** Resolves when a member's process has exited on its own. */
-  async ended(name: string): Promise<void> {
+  async waitForExit(name: string): Promise<void> {
     const child = this.#processes.get(name);
     if (child === undefined || child.exitCode !== null || child.signalCode !== null) return;
     await once(child, "exit");
@@ -98,7 +98,7 @@ export class EtcdMembers {
     return new EtcdClient({ endpoints: [this.member(name).clientUrl], timeoutMilliseconds: 5_000 });
   }
 
-  async untilLed({ name }: Pick<TestMember, "name">): Promise<void> {
+  async waitForLeader({ name }: Pick<TestMember, "name">): Promise<void> {
     const client = this.client(name);
     try {
       await until(async () => (await client.status({ timeoutMilliseconds: 500 })).leader !== "0");
@@ -109,15 +109,15 @@ export class EtcdMembers {
 }
 
 /** Polls until the condition is true. An error counts as false. */
-export async function until(holds: () => Promise<boolean> | boolean, limitMilliseconds = 60_000): Promise<void> {
-  const end = performance.now() + limitMilliseconds;
+export async function until(condition: () => Promise<boolean> | boolean, timeoutMilliseconds = 60_000): Promise<void> {
+  const deadline = performance.now() + timeoutMilliseconds;
   for (;;) {
     const result = await Promise.resolve()
-      .then(holds)
+      .then(condition)
       .catch((error: unknown) => error);
     if (result === true) return;
-    if (performance.now() > end) {
-      throw new Error(`it did not come to be: ${holds.toString()}`, { cause: result });
+    if (performance.now() > deadline) {
+      throw new Error(`it did not come to be: ${condition.toString()}`, { cause: result });
     }
     await new Promise((resolve) => setTimeout(resolve, 50));
   }

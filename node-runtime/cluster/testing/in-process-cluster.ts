@@ -6,7 +6,7 @@ import { startMemberMonitor } from "../../store/etcd/monitor.ts";
 import { openEtcdStore } from "../../store/etcd/etcd-store.ts";
 import type { Store } from "../../store/store.ts";
 import { EtcdCluster } from "../etcd-cluster.ts";
-import { openWith } from "../membership/member-clients.ts";
+import { createClientOpener } from "../membership/member-clients.ts";
 import type { ClusterTiming, EtcdClusterOptions } from "../parts.ts";
 import type { PresenceRecord } from "../presence/records.ts";
 import { EtcdMembers, until } from "./etcd-members.ts";
@@ -60,7 +60,7 @@ export async function startTestCluster(
       return node.cluster;
     },
     leader: async (among = [...nodes.keys()]) => {
-      const seen = () => [...new Set(among.map((name) => cluster.node(name).standing().leader))];
+      const seen = () => [...new Set(among.map((name) => cluster.node(name).raftStatus().leader))];
       await until(() => seen().length === 1 && seen()[0] !== null);
       return seen()[0] ?? "";
     },
@@ -88,11 +88,11 @@ async function startNode(
     clusterName: "test",
     kind: "member",
     client,
-    openClient: openWith(() => undefined, 3_000),
+    openClient: createClientOpener(() => undefined, 3_000),
     monitor,
     store,
     logger: pino({ level: "silent" }),
-    describe: () => describeNode(name, monitor.current?.memberId ?? null),
+    getPresence: () => createTestPresence(name, monitor.current?.memberId ?? null),
     peerAt: (address) => members.all.find(({ peerUrl }) => peerUrl.endsWith(address))?.name,
     timing: quickTiming,
     ...overrides,
@@ -110,7 +110,7 @@ async function startNode(
   return { name, cluster, store, close };
 }
 
-export function describeNode(name: string, memberId: string | null): PresenceRecord {
+export function createTestPresence(name: string, memberId: string | null): PresenceRecord {
   return {
     node_id: name,
     name,

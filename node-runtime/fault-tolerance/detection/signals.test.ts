@@ -3,7 +3,7 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test, type TestContext } from "node:test";
-import type { MemberReport, RollCall } from "../../cluster/membership/roll-call.ts";
+import type { MemberReport, MemberStatusPoll } from "../../cluster/membership/roll-call.ts";
 import type { LoadSample } from "../../load/sampler.ts";
 import type { StoreStatus } from "../../store/store.ts";
 import { quietLoad } from "../testing/load.ts";
@@ -42,7 +42,7 @@ function fixture() {
     samples: [] as LoadSample[],
     delay: { meanMilliseconds: 0, maximumMilliseconds: 0 },
     status: undefined as StoreStatus | undefined,
-    call: undefined as Pick<RollCall, "reports" | "at"> | undefined,
+    call: undefined as Pick<MemberStatusPoll, "reports" | "at"> | undefined,
     pid: undefined as number | undefined,
     renewals: 0,
   };

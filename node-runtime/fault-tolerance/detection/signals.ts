@@ -1,5 +1,5 @@
 /** Samples all signals while predictive detection is enabled, and keeps one window of samples. */
-import type { RollCall } from "../../cluster/membership/roll-call.ts";
+import type { MemberStatusPoll } from "../../cluster/membership/roll-call.ts";
 import type { LoopDelay } from "../../common/event-loop.ts";
 import { Ring } from "../../common/series.ts";
 import type { LoadSample, LoadSampler } from "../../load/sampler.ts";
@@ -12,7 +12,7 @@ import { allowedMemory, cores, processorTime, residentMemory, usedShare } from "
  * Returns how far a member's applied index is behind the longest log in the same poll. On the leader, which can act on it,
  * this is the largest lag of any responding member. @returns null if the member did not respond or there is no poll
  */
-export function followerLag(call: Pick<RollCall, "reports"> | undefined, nodeId: string): number | null {
+export function followerLag(call: Pick<MemberStatusPoll, "reports"> | undefined, nodeId: string): number | null {
   if (call === undefined) return null;
   const own = call.reports.find(({ member }) => member.nodeId === nodeId);
   if (own === undefined || own.appliedIndex === null) return null;
@@ -30,7 +30,7 @@ export interface SignalSources {
   /** Undefined until the store is open. */
   store: () => Pick<Store, "status"> | undefined;
   /** The latest existing poll; undefined on a single node and before the first poll. */
-  rollCall: () => Pick<RollCall, "reports" | "at"> | undefined;
+  rollCall: () => Pick<MemberStatusPoll, "reports" | "at"> | undefined;
   /** Undefined while the engine is not running. */
   enginePid: () => number | undefined;
   /** Number of times that the engine was restarted while healthy. */

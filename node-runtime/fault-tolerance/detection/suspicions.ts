@@ -1,5 +1,5 @@
 /** Estimates whether peers have failed, from the heartbeats that this node already receives. Sends no requests. */
-import type { RollCall } from "../../cluster/membership/roll-call.ts";
+import type { MemberStatusPoll } from "../../cluster/membership/roll-call.ts";
 import type { Suspicion } from "../types.ts";
 
 /**
@@ -118,7 +118,7 @@ interface Peer {
 
 /** Extracts heartbeats from the latest member poll and the load gossip. */
 export function* signsOf(
-  call: Pick<RollCall, "reports" | "at"> | undefined,
+  call: Pick<MemberStatusPoll, "reports" | "at"> | undefined,
   load: ReadonlyMap<string, { readonly at: number }>,
 ): Generator<Sign> {
   for (const { member, reachable } of call?.reports ?? []) {

@@ -1,8 +1,8 @@
 /** The guards of the reconciler: retry limits, the quorum, and the cluster's disruption budget. */
 import type { Logger } from "pino";
-import { type BudgetStore, type DisruptionBudget, quorumPermits } from "../../cluster/disruption-budget.ts";
-import { majorityOf } from "../../cluster/membership/quorum.ts";
-import type { RollCall } from "../../cluster/membership/roll-call.ts";
+import { type BudgetStore, type DisruptionBudget, evaluateQuorumSafety } from "../../cluster/disruption-budget.ts";
+import { quorumSize } from "../../cluster/membership/quorum.ts";
+import type { MemberStatusPoll } from "../../cluster/membership/roll-call.ts";
 import { RefusedError } from "./reconciler.ts";
 import { type ClusterFacts, healthyVoters, votersOf } from "./state/cluster-facts.ts";
 import { type Candidate, getActionKind } from "./types.ts";
@@ -39,7 +39,7 @@ export function getRemainingVoters(facts: ClusterFacts, nodeId: string): Remaini
 /** @returns why the remaining voters are not a quorum; undefined if they are */
 export function checkQuorum({ healthy, unhealthy }: RemainingVoters): string | undefined {
   const voters = healthy.length + unhealthy.length + 1;
-  const needed = majorityOf(voters);
+  const needed = quorumSize(voters);
   return healthy.length >= needed
     ? undefined
     : `${healthy.length} of ${voters} voters would be well, and ${needed} have to agree`;
@@ -49,7 +49,7 @@ export interface DisruptionGuardOptions {
   readonly nodeId: string;
   readonly budget: DisruptionBudget;
   /** Polls all members. */
-  readonly rollCall: () => Promise<RollCall>;
+  readonly rollCall: () => Promise<MemberStatusPoll>;
   /** A store in which the budget can be written; undefined if none is reachable. */
   readonly budgetStore: () => { store: BudgetStore; close: () => void } | undefined;
   readonly log: Pick<Logger, "info" | "warn">;
@@ -94,7 +94,7 @@ export async function acquireDisruption(
     const latest = await rollCall();
     requireProblem(nodeId, candidate, latest);
     requireQuorum(nodeId, candidate, latest);
-    if (!(await result.hold.holds())) throw new RefusedError("budget", "the budget was lost before it could be used");
+    if (!(await result.hold.isHeld())) throw new RefusedError("budget", "the budget was lost before it could be used");
     return release;
   } catch (error) {
     await release();
@@ -103,15 +103,15 @@ export async function acquireDisruption(
 }
 
 /** If one cause stalled all members, it also ends for all of them at once, and no restart is needed. */
-function requireProblem(nodeId: string, { action }: Candidate, { reports }: RollCall): void {
+function requireProblem(nodeId: string, { action }: Candidate, { reports }: MemberStatusPoll): void {
   const own = reports.find(({ member }) => member.nodeId === nodeId);
   if (action === "restart-etcd" && own?.reachable === true)
     throw new RefusedError("cooldown", "its etcd answers again");
 }
 
-function requireQuorum(nodeId: string, { action, cause }: Candidate, call: RollCall): void {
+function requireQuorum(nodeId: string, { action, cause }: Candidate, call: MemberStatusPoll): void {
   // A single voter could otherwise never be defragmented, and a nearly empty database takes only a short pause.
   if (cause === "hollow" && call.quorum.voters === 1) return;
-  const permit = quorumPermits(call, getActionKind(action).costs === "member" ? nodeId : null);
+  const permit = evaluateQuorumSafety(call, getActionKind(action).costs === "member" ? nodeId : null);
   if (!permit.permitted) throw new RefusedError("quorum", permit.reason);
 }

@@ -4,7 +4,7 @@ import { dirname, join } from "node:path";
 import type { NodeConfig } from "@quorumkit/schema";
 import { z } from "zod";
 import { recoveryDirectory } from "../../backup/settings.ts";
-import { writeDurably } from "../../cluster/durable-file.ts";
+import { writeJsonDurably } from "../../cluster/durable-file.ts";
 import { tryReadJson } from "../../common/files.ts";
 import { nameFinding } from "./diagnosis/conditions.ts";
 import { type Finding } from "./diagnosis/diagnosis.ts";
@@ -77,5 +77,5 @@ export async function readJournal(path: string): Promise<Journal> {
 export async function writeJournal(path: string, journal: Journal): Promise<void> {
   await mkdir(dirname(path), { recursive: true, mode: 0o700 });
   const unsent: readonly RecoveryEvent[] = journal.unsent.slice(-mostUnsent);
-  await writeDurably(path, { ...journal, unsent });
+  await writeJsonDurably(path, { ...journal, unsent });
 }

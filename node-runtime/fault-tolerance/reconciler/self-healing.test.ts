@@ -3,8 +3,8 @@ import { test } from "node:test";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { readNodeConfig } from "@quorumkit/schema";
 import { type BudgetStore, DisruptionBudget } from "../../cluster/disruption-budget.ts";
-import { quorumOf } from "../../cluster/membership/quorum.ts";
-import type { RollCall } from "../../cluster/membership/roll-call.ts";
+import { computeQuorum } from "../../cluster/membership/quorum.ts";
+import type { MemberStatusPoll } from "../../cluster/membership/roll-call.ts";
 import { HealingMeter } from "../../metrics/healing-meter.ts";
 import { Metrics } from "../../metrics/metrics.ts";
 import { faultToleranceSettings } from "../settings.ts";
@@ -35,13 +35,13 @@ const healthy = { engine: { state: "answers" } } as const;
 const needsCompaction = { ...healthy, leads: true, signals: { quota_used_share: 0.95 } };
 const needsDefragmentation = { ...healthy, reclaimable: 0.5, signals: { quota_used_share: 0.95 } };
 
-function callOf(...health: boolean[]): RollCall {
+function callOf(...health: boolean[]): MemberStatusPoll {
   const reports = health.map((healthy, number) => ({
     member: { id: String(number), nodeId: `node-${number + 1}`, learner: false },
     healthy,
   }));
   const voters = health.map((healthy, number) => ({ id: String(number), healthy }));
-  return { reports, quorum: quorumOf(voters) } as unknown as RollCall;
+  return { reports, quorum: computeQuorum(voters) } as unknown as MemberStatusPoll;
 }
 
 /** A store of one key, as the budget uses it. */
@@ -72,7 +72,7 @@ function tinyStore(): BudgetStore & { value: string | null } {
 }
 
 interface Options {
-  calls?: RollCall[];
+  calls?: MemberStatusPoll[];
   run?: () => Promise<string>;
   store?: BudgetStore | null;
   recoveryTimeout?: number;
@@ -102,7 +102,8 @@ function setUp({ calls = [callOf(true, true, true)], run = () => Promise.resolve
       },
     },
     budget: new DisruptionBudget({ nodeId: "node-1", now: () => 0 }),
-    rollCall: () => Promise.resolve(calls.length > 1 ? (calls.shift() as RollCall) : (calls[0] as RollCall)),
+    rollCall: () =>
+      Promise.resolve(calls.length > 1 ? (calls.shift() as MemberStatusPoll) : (calls[0] as MemberStatusPoll)),
     budgetStore: () => (store === undefined ? undefined : { store, close: () => undefined }),
     meter,
     log: { info, warn: () => undefined } as never,

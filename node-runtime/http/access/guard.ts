@@ -263,7 +263,7 @@ function tokenProblem(error: unknown): unknown {
  */
 export function guardOf(
   live: LiveConfig,
-  adminToken: { follow: (take: (tokens: readonly string[]) => void) => void } | undefined,
+  adminToken: { subscribe: (take: (tokens: readonly string[]) => void) => void } | undefined,
   log: Pick<Logger, "warn">,
   now: () => number,
 ): Guard {
@@ -278,7 +278,7 @@ export function guardOf(
   const update = (): void => {
     guard.update(settings());
   };
-  adminToken?.follow((tokens) => {
+  adminToken?.subscribe((tokens) => {
     formerAdminTokens = tokens;
     update();
   });

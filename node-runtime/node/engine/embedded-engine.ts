@@ -5,7 +5,7 @@ import type { Logger } from "pino";
 import { keyspacePrefix } from "../../api/key-value/space.ts";
 import type { LiveConfig } from "../../config/live-config.ts";
 import { EventLog } from "../../cluster/events/event-log.ts";
-import { refuseOtherEngine } from "../../cluster/formation/records.ts";
+import { assertNoOtherEngineData } from "../../cluster/formation/records.ts";
 import { embeddedSource } from "../../backup/making/embedded-source.ts";
 import { openEmbeddedStore } from "../../store/embedded/embedded-store.ts";
 import type { Store } from "../../store/store.ts";
@@ -30,7 +30,7 @@ export async function openEmbeddedEngine({
 }: EmbeddedEngineOptions): Promise<Engine> {
   const config = live.current;
   const directory = join(config.storage.dataDir, "store");
-  await refuseOtherEngine(config);
+  await assertNoOtherEngineData(config);
   const store = await openEmbeddedStore({
     directory,
     historyLimit: config.consensus.maxLogSize,

@@ -2,7 +2,7 @@
 import type { EtcdCluster } from "../../cluster/etcd-cluster.ts";
 import type { StateSource } from "../../backup/types.ts";
 import type { Store } from "../../store/store.ts";
-import type { EngineCare } from "../../cluster/engine-care.ts";
+import type { EtcdMaintenance } from "../../cluster/engine-care.ts";
 
 export interface Engine {
   readonly store: Store;
@@ -11,7 +11,7 @@ export interface Engine {
   /** Undefined on the embedded engine, which is a single-node cluster. */
   readonly cluster?: EtcdCluster;
   /** Maintenance operations on the node's own etcd; undefined if it has none. */
-  readonly care?: EngineCare | undefined;
+  readonly care?: EtcdMaintenance | undefined;
   /** The Raft term. On the embedded engine, the number of times the node has started on its data. */
   readonly term: () => number;
   /** PID of the engine's process; undefined if there is none. */

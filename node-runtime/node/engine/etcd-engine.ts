@@ -5,19 +5,19 @@ import type { Logger } from "pino";
 import { etcdSource } from "../../backup/making/etcd-source.ts";
 import { DisruptionBudget } from "../../cluster/disruption-budget.ts";
 import { claimCluster } from "../../cluster/claim.ts";
-import { clockAsker } from "../../cluster/clock.ts";
-import { EngineCare } from "../../cluster/engine-care.ts";
+import { createClockQuery } from "../../cluster/clock.ts";
+import { EtcdMaintenance } from "../../cluster/engine-care.ts";
 import { EtcdCluster } from "../../cluster/etcd-cluster.ts";
-import { HistoryLimit } from "../../cluster/history-limit.ts";
+import { HistoryCompactor } from "../../cluster/history-limit.ts";
 import { confirmMember } from "../../cluster/formation/form-cluster.ts";
 import type { MembershipPort } from "../../cluster/formation/routes.ts";
-import { HandOver } from "../../cluster/hand-over/hand-over.ts";
-import { takeTurn } from "../../cluster/hand-over/turn.ts";
+import { CredentialRotator } from "../../cluster/hand-over/hand-over.ts";
+import { acquireRestartPermit } from "../../cluster/hand-over/turn.ts";
 import { admittedPrefix } from "../../cluster/keys.ts";
-import { openWith } from "../../cluster/membership/member-clients.ts";
+import { createClientOpener } from "../../cluster/membership/member-clients.ts";
 import type { PeerClient } from "../../cluster/peer-auth/peer-client.ts";
-import { presenceOf } from "../../cluster/presence/keeper.ts";
-import { untilLull } from "../../cluster/stretched/lull.ts";
+import { createPresenceRecord } from "../../cluster/presence/keeper.ts";
+import { waitForWritesToQuiesce } from "../../cluster/stretched/lull.ts";
 import { Closers } from "../../common/phases.ts";
 import { otherMembers, urlOf } from "../../etcd/plan.ts";
 import type { ManagedEtcd } from "../../etcd/supervisor.ts";
@@ -80,7 +80,7 @@ async function open(node: NodeParts, closers: Closers): Promise<Engine> {
   );
   closers.add(() => store.close());
   await patiently(node, () => claimCluster(store, config));
-  const openMember = openWith(() => etcdTlsOf(node, kind), parseDuration(config.consensus.requestTimeout));
+  const openMember = createClientOpener(() => etcdTlsOf(node, kind), parseDuration(config.consensus.requestTimeout));
   const cluster = await EtcdCluster.start({
     nodeId: config.node.id,
     clusterName: config.cluster.name,
@@ -90,8 +90,8 @@ async function open(node: NodeParts, closers: Closers): Promise<Engine> {
     monitor,
     store,
     logger: log,
-    describe: () =>
-      presenceOf({
+    getPresence: () =>
+      createPresenceRecord({
         identity: deps.identity,
         config: deps.config.current,
         memberId: kind === "member" ? (monitor.current?.memberId ?? null) : null,
@@ -104,16 +104,16 @@ async function open(node: NodeParts, closers: Closers): Promise<Engine> {
       deps.config.current.cluster.peers.find(
         ({ host, peerPort }) => new URL(urlOf("http", host, peerPort)).host === address,
       )?.id,
-    askClock:
+    queryClock:
       peers === undefined
         ? undefined
-        : clockAsker({
+        : createClockQuery({
             client: peers,
             config: () => deps.config.current,
             breakers: node.breakers,
             retrier: deps.faultTolerance.retrier,
           }),
-    beforeMove: stretched ? untilLull : undefined,
+    beforeTransfer: stretched ? waitForWritesToQuiesce : undefined,
     now: deps.now,
   });
   closers.add(() => cluster.close());
@@ -121,17 +121,17 @@ async function open(node: NodeParts, closers: Closers): Promise<Engine> {
   followCertificates(node, kind, new Set([client, stores.client]), cluster, closers);
   if (stretched) startStretched(node, { cluster, store, own, stores }, closers);
   if (kind === "member") node.membership = membershipPort(cluster, store);
-  let care: EngineCare | undefined;
+  let care: EtcdMaintenance | undefined;
   if (etcd !== undefined) {
-    const history = new HistoryLimit({
+    const history = new HistoryCompactor({
       ...{ client, monitor, log },
       keptRevisions: config.consensus.maxLogSize,
       countKeys: async () => (await store.status()).keys,
     });
     closers.add(() => history.close());
-    care = new EngineCare({
+    care = new EtcdMaintenance({
       ...{ etcd, client, monitor, history },
-      call: () => cluster.latestCall,
+      latestPoll: () => cluster.latestPoll,
       nodeId: config.node.id,
       openClient: openMember,
     });
@@ -139,8 +139,8 @@ async function open(node: NodeParts, closers: Closers): Promise<Engine> {
       care?.close();
     });
   }
-  await deps.keys.joined();
-  const handOver = new HandOver({
+  await deps.keys.markJoined();
+  const handOver = new CredentialRotator({
     nodeId: config.node.id,
     keys: deps.keys,
     nodes: () => cluster.nodes(),
@@ -148,19 +148,19 @@ async function open(node: NodeParts, closers: Closers): Promise<Engine> {
       await deps.certificates.check();
       cluster.refreshPresence();
     },
-    takeTurn: turnsOf(node, cluster, store, care),
+    acquireRestartPermit: turnsOf(node, cluster, store, care),
     log,
   });
   closers.add(() => handOver.close());
   return {
     store,
-    source: etcdSource({ store, client, now: () => deps.now() - Math.round(cluster.clockLead()) }),
+    source: etcdSource({ store, client, now: () => deps.now() - Math.round(cluster.clockOffset()) }),
     cluster,
     care,
     term: () => monitor.current?.term ?? 0,
     pid: () => etcd?.state.pid,
     metricsText: () => etcd?.etcdMetricsText() ?? Promise.resolve(""),
-    handOver: () => cluster.handOver(),
+    handOver: () => cluster.stepDown(),
     close: () => closers.closeAll(),
   };
 }
@@ -256,20 +256,21 @@ function followCertificates(
 }
 
 /** A node without its own etcd has nothing to restart. */
-function turnsOf({ deps }: NodeParts, cluster: EtcdCluster, store: Engine["store"], care: EngineCare | undefined) {
+function turnsOf({ deps }: NodeParts, cluster: EtcdCluster, store: Engine["store"], care: EtcdMaintenance | undefined) {
   const { log, now, identity } = deps;
   const nothing = { restart: () => Promise.resolve(), end: () => Promise.resolve() };
   if (care === undefined) return () => Promise.resolve(nothing);
   const budget = new DisruptionBudget({ nodeId: identity.nodeId, now });
   const options = { nodeId: identity.nodeId, store, budget, care, log };
-  return () => takeTurn({ ...options, rollCall: () => cluster.rollCall(), handOver: () => cluster.handOver() });
+  return () =>
+    acquireRestartPermit({ ...options, pollMembers: () => cluster.pollMembers(), stepDown: () => cluster.stepDown() });
 }
 
 function membershipPort(cluster: EtcdCluster, store: Engine["store"]): MembershipPort {
   return {
     members: () => cluster.membership.members(),
     addLearner: (peerUrls) => cluster.membership.addLearner(peerUrls),
-    removeLost: (nodeId, member) => cluster.lost.remove(nodeId, member),
+    removeLost: (nodeId, member) => cluster.lostMembers.remove(nodeId, member),
     isAllowed: async (nodeId) => (await store.get(admittedPrefix + nodeId)) !== null,
   };
 }

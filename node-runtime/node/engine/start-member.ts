@@ -1,5 +1,5 @@
 /** Bootstraps, joins or resumes a member's cluster, and starts its etcd. */
-import { memberUntil } from "../../cluster/formation/records.ts";
+import { getLastMembershipTime } from "../../cluster/formation/records.ts";
 import { formCluster, markRemoved } from "../../cluster/formation/form-cluster.ts";
 import type { PeerClient } from "../../cluster/peer-auth/peer-client.ts";
 import type { Closers } from "../../common/phases.ts";
@@ -30,7 +30,7 @@ export async function startMember(
   await locateEtcd(deps.config.current.consensus.binary);
   for (;;) {
     const { storage } = deps.config.current;
-    const until = await memberUntil(storage);
+    const until = await getLastMembershipTime(storage);
     const etcd = await startOnce(node, peers, onWaiting);
     try {
       if (!etcd.state.serving) onWaiting(["etcd waits for a majority of the members"]);

@@ -2,10 +2,10 @@
 import { parseDuration } from "@quorumkit/schema";
 import { DisruptionBudget } from "../../cluster/disruption-budget.ts";
 import type { EtcdCluster } from "../../cluster/etcd-cluster.ts";
-import { nameOf } from "../../cluster/membership/members.ts";
-import { Detour } from "../../cluster/stretched/detour.ts";
-import { LeaderHome } from "../../cluster/stretched/leader-home.ts";
-import { keepLulls } from "../../cluster/stretched/lull.ts";
+import { getMemberName } from "../../cluster/membership/members.ts";
+import { StoreRerouter } from "../../cluster/stretched/detour.ts";
+import { LeaderRegionAffinity } from "../../cluster/stretched/leader-home.ts";
+import { quiesceWritesOnTransfer } from "../../cluster/stretched/lull.ts";
 import { Loop } from "../../common/loop.ts";
 import type { Closers } from "../../common/phases.ts";
 import type { EtcdClient } from "../../store/etcd/client.ts";
@@ -35,7 +35,7 @@ const elapsed = (): number => performance.now();
 /** A gateway has no member to bypass and is never the leader, so it only takes part in write quiescing. */
 export function startStretched(node: NodeParts, parts: StretchedParts, closers: Closers): void {
   const { log } = node.deps;
-  const lulls = keepLulls({
+  const lulls = quiesceWritesOnTransfer({
     store: parts.store,
     term: () => parts.stores.monitor.current?.term,
     onError: (error) => {
@@ -58,36 +58,40 @@ export function startStretched(node: NodeParts, parts: StretchedParts, closers: 
 }
 
 function detourOf({ deps: { log } }: NodeParts, { cluster, own, stores }: StretchedParts): () => Promise<void> {
-  const detour = new Detour({
-    own: () => own.monitor.current,
-    rollCall: () => cluster.rollCall(),
-    use: (member) => {
+  const detour = new StoreRerouter({
+    getLocalView: () => own.monitor.current,
+    pollMembers: () => cluster.pollMembers(),
+    routeTo: (member) => {
       stores.client.redirect(member?.clientUrls ?? [own.client.endpoint]);
       if (member === undefined) log.info("requests go to this node's own member again");
-      else log.warn({ through: nameOf(member) }, "this node's member has no leader: requests go through one that has");
+      else
+        log.warn(
+          { through: getMemberName(member) },
+          "this node's member has no leader: requests go through one that has",
+        );
     },
     elapsed,
   });
-  return () => detour.look();
+  return () => detour.check();
 }
 
 function homecomingOf({ deps }: NodeParts, { cluster, store }: StretchedParts): () => Promise<void> {
   const { config, identity, log, now } = deps;
   const budget = new DisruptionBudget({ nodeId: identity.nodeId, now });
-  const home = new LeaderHome({
+  const home = new LeaderRegionAffinity({
     nodeId: identity.nodeId,
     settings: () => ({
       region: config.current.multiRegion?.primary ?? "",
       recoveryMilliseconds: parseDuration(config.current.faultTolerance.recoveryTimeout),
     }),
     nodes: () => cluster.nodes(),
-    rollCall: () => cluster.rollCall(),
+    pollMembers: () => cluster.pollMembers(),
     disruption: () => budget.holder(store),
     transfer: (to) => cluster.membership.transferLeadership(to),
     elapsed,
   });
   return async () => {
-    const leader = await home.look();
+    const leader = await home.reconcile();
     if (leader !== undefined) log.info({ leader }, "the leadership is back in the region of multi_region.primary");
   };
 }

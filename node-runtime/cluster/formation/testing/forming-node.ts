@@ -13,35 +13,35 @@ import { freePorts } from "../../../../test/support/ports.ts";
 import type { EtcdStart } from "../../../etcd/plan.ts";
 import { followRoutes, registerErrorHandlers } from "../../../http/error-handlers.ts";
 import { PeerClient, PeerRefusedError } from "../../peer-auth/peer-client.ts";
-import { PeerGate } from "../../peer-auth/peer-gate.ts";
+import { PeerAuthenticator } from "../../peer-auth/peer-gate.ts";
 import type { PeerTls } from "../../peer-auth/peer-tls.ts";
 import { PeerSigner } from "../../peer-auth/signer.ts";
 import { formCluster } from "../form-cluster.ts";
-import { Formation, formationPaths, joinAnswer } from "../formation.ts";
+import { Formation, formationPaths, joinResponse } from "../formation.ts";
 import { formationRoutes, type MembershipPort } from "../routes.ts";
-import { formationProtocol, ownPeerUrl, viewOf } from "../view.ts";
+import { formationProtocol, ownPeerUrl, getFormationView } from "../view.ts";
 
 export const testToken = "a-join-token-of-tests-0123456789abcdef";
 
 type Test = Pick<TestContext, "after">;
 
 /** The id and ports of a test node. */
-export interface Place {
+export interface NodeEndpoint {
   id: string;
   apiPort: number;
   peerPort: number;
 }
 
-export async function testDirectory(test: Test): Promise<string> {
+export async function createTestDirectory(test: Test): Promise<string> {
   const directory = await mkdtemp(join(tmpdir(), "quorumkit-formation-"));
   test.after(() => rm(directory, { recursive: true, force: true }));
   return directory;
 }
 
 /** Creates the config of a node that has `others` as peers. */
-export function configOf(
-  own: Place,
-  others: readonly Place[],
+export function createTestConfig(
+  own: NodeEndpoint,
+  others: readonly NodeEndpoint[],
   dataDirectory: string,
   overrides: Readonly<Record<string, unknown>> = {},
 ): NodeConfig {
@@ -64,7 +64,7 @@ export function configOf(
   return value;
 }
 
-export async function places(...ids: string[]): Promise<Place[]> {
+export async function allocateEndpoints(...ids: string[]): Promise<NodeEndpoint[]> {
   const ports = await freePorts(2 * ids.length);
   return ids.map((id, index) => ({ id, apiPort: ports[2 * index] ?? 0, peerPort: ports[2 * index + 1] ?? 0 }));
 }
@@ -105,7 +105,7 @@ export class FormingNode {
     registerErrorHandlers(this.#app);
     formationRoutes(this.#app, {
       formation: this.formation,
-      gate: new PeerGate(signer, now),
+      gate: new PeerAuthenticator(signer, now),
       config: () => this.config,
       membership: () => this.membership,
       version: "0.0.0-test",
@@ -139,8 +139,8 @@ export class FormingNode {
   }
 
   /** Resolves once the node's wait reasons match. On a busy host it may first report that a peer is late. */
-  async untilItSays(words: RegExp): Promise<void> {
-    while (!words.test((this.waits.at(-1) ?? []).join("\n"))) {
+  async waitForReason(pattern: RegExp): Promise<void> {
+    while (!pattern.test((this.waits.at(-1) ?? []).join("\n"))) {
       await new Promise<void>((resolve) => this.#onWait.push(resolve));
     }
   }
@@ -160,7 +160,7 @@ export async function startNode(test: Test, config: NodeConfig, options: TestNod
 }
 
 /** Creates the WAL file that etcd leaves after its first run. */
-export async function pretendEtcdRan(dataDirectory: string): Promise<void> {
+export async function createFakeWal(dataDirectory: string): Promise<void> {
   const directory = join(dataDirectory, "etcd", "member", "wal");
   await mkdir(directory, { recursive: true });
   await writeFile(join(directory, "0000000000000000-0000000000000000.wal"), "");
@@ -171,7 +171,7 @@ export async function pretendEtcdRan(dataDirectory: string): Promise<void> {
  * @returns `joined`, or the rejection code
  */
 export async function joinOnce({ client, config }: FormingNode, url: string): Promise<string> {
-  const { nodeId, cluster, system } = viewOf(config);
+  const { nodeId, cluster, system } = getFormationView(config);
   const body = {
     ...{ node_id: nodeId, peer_url: ownPeerUrl(config), cluster, system },
     ...{ version: "0.0.0-test", protocol: formationProtocol },
@@ -182,7 +182,7 @@ export async function joinOnce({ client, config }: FormingNode, url: string): Pr
       method: "POST",
       path: formationPaths.join,
       body,
-      answer: joinAnswer,
+      answer: joinResponse,
       timeoutMilliseconds: 60_000,
     });
     return "joined";

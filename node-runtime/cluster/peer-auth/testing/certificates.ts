@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { TestAuthority } from "../../../etcd/testing/managed-etcd.ts";
 
 /** Creates a CA and issues a certificate for the loopback address. */
-export async function authority(directory: string, name: string) {
+export async function createCaAndCertificate(directory: string, name: string) {
   const issuer = await TestAuthority.make(join(directory, name));
   const { ca_file: caFile, cert_file: certFile, key_file: keyFile } = await issuer.issue("node");
   return { caFile, certFile, keyFile };

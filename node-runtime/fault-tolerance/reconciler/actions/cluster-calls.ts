@@ -2,10 +2,10 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { engineOfNode, type NodeConfig, parseDuration } from "@quorumkit/schema";
 import { freeSpace } from "../../../cluster/free-space.ts";
-import { openWith } from "../../../cluster/membership/member-clients.ts";
+import { createClientOpener } from "../../../cluster/membership/member-clients.ts";
 import { readPeerTls } from "../../../cluster/peer-auth/peer-tls.ts";
 import { otherMembers, planEtcd } from "../../../etcd/plan.ts";
-import { detailOf, type NodeAsker, type Question, type Target } from "../../../cluster/ask.ts";
+import { getErrorDetail, type NodeApiClient, type NodeApiRequest, type NodeTarget } from "../../../cluster/ask.ts";
 
 /** An action failed. The message describes the fix. */
 export class ActionError extends Error {
@@ -16,15 +16,15 @@ const changeMilliseconds = 30_000;
 
 /** Tries each node in turn until one succeeds. @throws ActionError with the last error */
 export async function askAny(
-  asker: NodeAsker,
-  targets: readonly Target[],
-  question: Question,
+  asker: NodeApiClient,
+  targets: readonly NodeTarget[],
+  question: NodeApiRequest,
 ): Promise<Record<string, unknown>> {
   let last = "no other node could be asked";
   for (const target of targets) {
-    const outcome = await asker.ask(target, { ...question, peers: true, timeoutMilliseconds: changeMilliseconds });
+    const outcome = await asker.request(target, { ...question, peers: true, timeoutMilliseconds: changeMilliseconds });
     if (outcome.kind === "answer" && outcome.status < 300) return outcome.body;
-    const said = outcome.kind === "silent" ? outcome.detail : detailOf(outcome);
+    const said = outcome.kind === "silent" ? outcome.detail : getErrorDetail(outcome);
     last = `${target.nodeId ?? target.url}: ${said}`;
     // Every other node would give the same response.
     if (outcome.kind === "answer" && outcome.body["code"] === "not-a-member") throw new NotAMemberError(last);
@@ -38,7 +38,7 @@ class NotAMemberError extends ActionError {}
  * Removes a node through another member, which rejects a removal that would lose the quorum. @returns whether the node was a
  * member @throws ActionError
  */
-export async function removeNode(asker: NodeAsker, nodeId: string): Promise<boolean> {
+export async function removeNode(asker: NodeApiClient, nodeId: string): Promise<boolean> {
   const others = asker.targets.filter((target) => target.nodeId !== nodeId && !target.gateway);
   try {
     const question = { method: "POST", path: "/api/v1/cluster/remove-node", body: { node_id: nodeId } } as const;
@@ -51,7 +51,7 @@ export async function removeNode(asker: NodeAsker, nodeId: string): Promise<bool
 }
 
 /** @throws ActionError */
-export async function moveLeadership(asker: NodeAsker, to: string): Promise<void> {
+export async function moveLeadership(asker: NodeApiClient, to: string): Promise<void> {
   const targets = [...asker.targets].filter(({ gateway }) => !gateway);
   const question = { method: "POST", path: "/api/v1/cluster/transfer-leadership", body: { target_node: to } } as const;
   await askAny(asker, targets, question);
@@ -62,7 +62,7 @@ export async function moveLeadership(asker: NodeAsker, to: string): Promise<void
  * the last status
  */
 export async function untilReady(
-  asker: NodeAsker,
+  asker: NodeApiClient,
   limitMilliseconds: number,
   { enough, ended }: { enough: "ready" | "waiting"; ended?: Promise<string> },
 ): Promise<"ready" | "waiting"> {
@@ -73,7 +73,7 @@ export async function untilReady(
     over = how;
   });
   while (performance.now() < deadline) {
-    const outcome = await asker.ask(asker.self, { path: "/api/v1/ready" });
+    const outcome = await asker.request(asker.self, { path: "/api/v1/ready" });
     if (outcome.kind === "answer") {
       if (outcome.body["ready"] === true) return "ready";
       if (enough === "waiting" && outcome.body["waiting_for_members"] === true) return "waiting";
@@ -102,7 +102,7 @@ export async function freeEngineSpace(config: NodeConfig, tell: (text: string) =
       opened.push(client);
       return { name, client };
     });
-    await freeSpace(found, { tell });
+    await freeSpace(found, { onProgress: tell });
   } catch (error) {
     throw new ActionError(error instanceof Error ? error.message : String(error), { cause: error });
   } finally {
@@ -111,11 +111,11 @@ export async function freeEngineSpace(config: NodeConfig, tell: (text: string) =
 }
 
 /** Returns a function that opens clients with the node's certificates. */
-async function clientsOf(config: NodeConfig): Promise<ReturnType<typeof openWith>> {
+async function clientsOf(config: NodeConfig): Promise<ReturnType<typeof createClientOpener>> {
   const { ca: [ca] = [], cert, key } = await readPeerTls(config);
   const tls =
     config.p2p.tls.enabled && cert !== undefined && key !== undefined
       ? { cert, key, ...(ca === undefined ? {} : { ca }) }
       : undefined;
-  return openWith(() => tls, parseDuration(config.consensus.requestTimeout));
+  return createClientOpener(() => tls, parseDuration(config.consensus.requestTimeout));
 }

@@ -19,7 +19,7 @@ import {
 } from "../../../backup/restore/switch.ts";
 import { revisionGap } from "../../../backup/restore/restore-data.ts";
 import type { ClusterEvent } from "../../../cluster/events/event.ts";
-import { readOwnData } from "../../../cluster/formation/records.ts";
+import { readLocalData } from "../../../cluster/formation/records.ts";
 import { locateEtcd } from "../../../etcd/binary.ts";
 import { commitWholeLog } from "../../../etcd/log/commit.ts";
 import { etcdConfigYaml, type EtcdPlan, logDirectory, planEtcd } from "../../../etcd/plan.ts";
@@ -51,7 +51,7 @@ export async function forceSingle(
   config: NodeConfig,
   { tell, now }: { tell: (text: string) => void; now: () => number },
 ): Promise<SingleResult> {
-  const own = await readOwnData(config.storage);
+  const own = await readLocalData(config.storage);
   if (own.kind !== "member" && own.kind !== "started") {
     throw new ActionError(
       `${config.storage.dataDir} has no data of a member: restore a backup (quorumkit-node restore-data) instead`,

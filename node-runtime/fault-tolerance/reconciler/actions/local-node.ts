@@ -9,13 +9,13 @@ import { formationPath, memberPath } from "../../../cluster/formation/records.ts
 import { exists } from "../../../common/files.ts";
 import { identify, type ProcessIdentity, signalAndWait } from "../../../process/process-identity.ts";
 import { lockDirectory } from "../../../store/embedded/lock.ts";
-import type { NodeAsker } from "../../../cluster/ask.ts";
+import type { NodeApiClient } from "../../../cluster/ask.ts";
 import { removeNode, untilReady } from "./cluster-calls.ts";
 
 export interface LocalNode {
   config: NodeConfig;
   files: readonly string[];
-  asker: NodeAsker;
+  asker: NodeApiClient;
   /** The command that starts a node, up to but excluding `start`. */
   program: readonly string[];
   /** Prints a progress message for each step. */

@@ -6,7 +6,7 @@ import { type DataPaths, getDataPaths, findLeftovers } from "../../../backup/res
 import { requireStopped } from "../../../backup/restore/guard.ts";
 import { finishSwitch, planSwitch, scheduleSwitch, createWorkPaths } from "../../../backup/restore/switch.ts";
 import { ForeignDataError } from "../../../cluster/claim.ts";
-import { type OwnData, readOwnData, restoredPrefix } from "../../../cluster/formation/records.ts";
+import { type LocalData, readLocalData, restoredPrefix } from "../../../cluster/formation/records.ts";
 import { checkLog } from "../../../etcd/log/check.ts";
 import { type LogPosition, readLogPosition } from "../../../etcd/log/position.ts";
 import { logDirectory } from "../../../etcd/plan.ts";
@@ -24,9 +24,9 @@ export type MemberData =
 
 export async function inspectMemberData(config: NodeConfig): Promise<MemberData> {
   const stopped = await finishSwitchIfStopped(getDataPaths(config));
-  let own: OwnData;
+  let own: LocalData;
   try {
-    own = await readOwnData(config.storage);
+    own = await readLocalData(config.storage);
   } catch (error) {
     if (error instanceof ForeignDataError) return { state: "corrupted", detail: error.message };
     throw error;

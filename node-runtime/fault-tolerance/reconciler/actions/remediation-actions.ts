@@ -2,7 +2,7 @@
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 import type { Cluster } from "../../../cluster/cluster.ts";
-import type { EngineCare } from "../../../cluster/engine-care.ts";
+import type { EtcdMaintenance } from "../../../cluster/engine-care.ts";
 import type { Store } from "../../../store/store.ts";
 import type { SupervisedEngine } from "../../../workloads/workload.ts";
 import { type BuiltInAction, type Candidate, isBuiltIn, restartAction } from "../types.ts";
@@ -27,7 +27,7 @@ function collectGarbage(): number {
 interface ActionSources {
   store: () => Store | undefined;
   cluster: () => Cluster | undefined;
-  engine: () => { readonly care?: EngineCare | undefined } | undefined;
+  engine: () => { readonly care?: EtcdMaintenance | undefined } | undefined;
   restartP2p: (signal: AbortSignal) => Promise<void>;
   engines: readonly SupervisedEngine[];
 }
@@ -64,7 +64,8 @@ export class RemediationActions {
     },
     "reclaim-space": (_candidate, signal) =>
       this.#care().reclaimSpace(signal, () => {
-        if (this.#sources.cluster()?.standing().role !== "leader") throw new Error("this node does not lead any more");
+        if (this.#sources.cluster()?.raftStatus().role !== "leader")
+          throw new Error("this node does not lead any more");
       }),
     compact: () => this.#compact(keptRevisions),
     defragment: async (_candidate, signal) => {
@@ -97,7 +98,7 @@ export class RemediationActions {
     return `${leader.nodeId ?? leader.id} leads now`;
   }
 
-  #care(): EngineCare {
+  #care(): EtcdMaintenance {
     const care = this.#sources.engine()?.care;
     if (care === undefined) throw new Error("this node has no etcd of its own");
     return care;

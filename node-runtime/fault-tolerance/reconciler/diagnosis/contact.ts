@@ -1,5 +1,5 @@
 /** Derives symptoms from reachability and leadership: crashes, partitions, hangs, quorum loss, split brain. Pure. */
-import { majorityOf } from "../../../cluster/membership/quorum.ts";
+import { quorumSize } from "../../../cluster/membership/quorum.ts";
 import { answering, type ClusterFacts, type NodeFacts, votersOf } from "../state/cluster-facts.ts";
 import { patience, type Symptom } from "./conditions.ts";
 
@@ -147,7 +147,7 @@ export function consensusSymptoms(facts: ClusterFacts, before?: ClusterFacts): S
 
 function lostQuorum(facts: ClusterFacts): Symptom[] {
   const voters = votersOf(facts);
-  const needed = majorityOf(voters.length);
+  const needed = quorumSize(voters.length);
   const known = facts.nodes.filter(({ nodeId }) => voters.includes(nodeId));
   const up = known.filter(({ contact }) => contact.kind === "answers");
   if (up.some(({ leader, quorum }) => leader !== null || quorum?.ok === true)) return [];

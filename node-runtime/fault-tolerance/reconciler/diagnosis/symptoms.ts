@@ -1,5 +1,5 @@
 /** Derives symptoms of corruption, resource exhaustion, divergence and lag. Pure. */
-import { majorityOf } from "../../../cluster/membership/quorum.ts";
+import { quorumSize } from "../../../cluster/membership/quorum.ts";
 import { patience, type Symptom } from "./conditions.ts";
 import {
   answering,
@@ -113,7 +113,7 @@ function divergence(facts: ClusterFacts): Symptom[] {
   const why = integrity.reason ?? "the members hold different states";
   const voters = votersOf(facts).length;
   // The faulty members are known only if a majority agrees.
-  const known = integrity.differing.length > 0 && voters - integrity.differing.length >= majorityOf(voters);
+  const known = integrity.differing.length > 0 && voters - integrity.differing.length >= quorumSize(voters);
   const nodes: readonly (string | null)[] = known ? integrity.differing : [null];
   return nodes.map((node) => ({
     condition: "state-divergence",

@@ -2,11 +2,11 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Metrics } from "../../../metrics/metrics.ts";
 import type { Cluster } from "../../../cluster/cluster.ts";
-import type { MemberReport, RollCall } from "../../../cluster/membership/roll-call.ts";
-import { quorumOf } from "../../../cluster/membership/quorum.ts";
+import type { MemberReport, MemberStatusPoll } from "../../../cluster/membership/roll-call.ts";
+import { computeQuorum } from "../../../cluster/membership/quorum.ts";
 import { RecoveryWatch } from "./watch.ts";
 
-type Seen = Pick<Cluster, "engine" | "standing" | "nodes" | "integrity" | "rollCall">;
+type Seen = Pick<Cluster, "engine" | "raftStatus" | "nodes" | "integrity" | "pollMembers">;
 
 function report(name: string, changes: Partial<MemberReport> = {}): MemberReport {
   const member = { id: name, nodeId: name, started: true, learner: false, peerUrls: [], clientUrls: ["x"] };
@@ -29,17 +29,17 @@ function report(name: string, changes: Partial<MemberReport> = {}): MemberReport
 }
 
 function clusterOf(reports: readonly MemberReport[], leader: string | null = "node-1"): Seen {
-  const call: RollCall = {
+  const call: MemberStatusPoll = {
     at: new Date(),
     clusterId: "1",
     reports,
     leaderId: leader,
     term: 3,
-    quorum: quorumOf(reports.map(({ member, healthy }) => ({ id: member.id, healthy }))),
+    quorum: computeQuorum(reports.map(({ member, healthy }) => ({ id: member.id, healthy }))),
   };
   return {
     engine: "etcd",
-    standing: () => ({ clusterId: "1", role: "leader", leader, term: 3, raftIndex: 9_000, appliedIndex: 9_000 }),
+    raftStatus: () => ({ clusterId: "1", role: "leader", leader, term: 3, raftIndex: 9_000, appliedIndex: 9_000 }),
     nodes: () =>
       reports.map(({ member, reachable }) => ({
         nodeId: member.id,
@@ -50,7 +50,7 @@ function clusterOf(reports: readonly MemberReport[], leader: string | null = "no
         admission: null,
       })),
     integrity: { last: null, check: () => Promise.reject(new Error("not asked")) },
-    rollCall: () => Promise.resolve(call),
+    pollMembers: () => Promise.resolve(call),
   };
 }
 

@@ -63,14 +63,14 @@ export class RecoveryWatch {
     const { cluster: find, nodeId, now, quotaBytes, log } = this.#options;
     const cluster = find();
     if (cluster === undefined) return;
-    const { leader } = cluster.standing();
+    const { leader } = cluster.raftStatus();
     // Followers see no more than the leader. Without a leader, every node reports.
     if (leader !== null && leader !== nodeId) {
       this.#memory = noMemory;
       this.#findings = [];
       return;
     }
-    const call = cluster.engine === "embedded" ? undefined : await cluster.rollCall();
+    const call = cluster.engine === "embedded" ? undefined : await cluster.pollMembers();
     const facts = factsOfCluster({ cluster, call, nodeId, at: now(), quotaBytes: quotaBytes() });
     const { findings, memory } = diagnose(facts, this.#memory);
     this.#memory = memory;

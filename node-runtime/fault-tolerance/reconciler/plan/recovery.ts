@@ -1,5 +1,5 @@
 /** Plans the recovery steps for the findings, within the configured limits. Pure. */
-import { lackingOf } from "../../../cluster/membership/quorum.ts";
+import { computeQuorumShortfall } from "../../../cluster/membership/quorum.ts";
 import { nameFinding } from "../diagnosis/conditions.ts";
 import { gravity, type Finding } from "../diagnosis/diagnosis.ts";
 import { checkQuorum, checkRetryLimits, getRemainingVoters } from "../guards.ts";
@@ -113,7 +113,7 @@ function stepFor(finding: Finding, inputs: PlanInputs): Step {
 function lostQuorum(finding: Finding, facts: ClusterFacts): Step {
   const voters = votersOf(facts);
   const missing = voters.filter((id) => !answering(facts).some(({ nodeId }) => nodeId === id));
-  const { count, among } = lackingOf(voters, missing);
+  const { count, among } = computeQuorumShortfall(voters, missing);
   return refuse(finding, "what brings it back may cost data, which is never decided by a program", [
     `bring back ${count} of ${among.join(", ")} with their data: the quorum comes back by itself, and nothing is lost`,
     "only where a majority is gone for good, and one member with its data is left: quorumkit-node recover force-single --config node.yaml (on its host)",

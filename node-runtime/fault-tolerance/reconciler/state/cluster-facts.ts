@@ -1,8 +1,8 @@
 /** The observed state of a cluster at one moment, before any diagnosis. Plain data. */
 import type { Cluster } from "../../../cluster/cluster.ts";
-import { nameOf } from "../../../cluster/membership/members.ts";
-import { majorityOf, type Quorum } from "../../../cluster/membership/quorum.ts";
-import type { RollCall } from "../../../cluster/membership/roll-call.ts";
+import { getMemberName } from "../../../cluster/membership/members.ts";
+import { quorumSize, type Quorum } from "../../../cluster/membership/quorum.ts";
+import type { MemberStatusPoll } from "../../../cluster/membership/roll-call.ts";
 
 /** The result of a node's status request. */
 export type Contact =
@@ -156,9 +156,9 @@ export function healthyVoters(facts: ClusterFacts): readonly string[] {
 }
 
 interface OwnView {
-  cluster: Pick<Cluster, "engine" | "standing" | "nodes" | "integrity">;
+  cluster: Pick<Cluster, "engine" | "raftStatus" | "nodes" | "integrity">;
   /** Undefined on the embedded engine. */
-  call: RollCall | undefined;
+  call: MemberStatusPoll | undefined;
   nodeId: string;
   at: number;
   quotaBytes: number | null;
@@ -166,14 +166,14 @@ interface OwnView {
 
 /** Builds the facts from one node's own view, without calling other nodes' APIs. Pure. */
 export function factsOfCluster({ cluster, call, nodeId, at, quotaBytes }: OwnView): ClusterFacts {
-  const { leader, role, term } = cluster.standing();
+  const { leader, role, term } = cluster.raftStatus();
   const entries = cluster.nodes();
   const stopping = new Set(entries.filter(({ presence }) => presence?.stopping).map((entry) => entry.nodeId));
-  const names = new Map(call?.reports.map(({ member }) => [member.id, nameOf(member)]));
+  const names = new Map(call?.reports.map(({ member }) => [member.id, getMemberName(member)]));
   const members = (call?.reports ?? [])
     .filter(({ member }) => member.started)
     .map((report): MemberSeen => {
-      const name = nameOf(report.member);
+      const name = getMemberName(report.member);
       return {
         nodeId: name,
         reachable: report.reachable,
@@ -190,7 +190,7 @@ export function factsOfCluster({ cluster, call, nodeId, at, quotaBytes }: OwnVie
     .filter(({ nodeId: id, member }) => id === nodeId || member?.started === true)
     .map((entry): NodeFacts => {
       const self = entry.nodeId === nodeId;
-      const report = call?.reports.find(({ member }) => nameOf(member) === entry.nodeId);
+      const report = call?.reports.find(({ member }) => getMemberName(member) === entry.nodeId);
       const base = {
         ...unknownFacts,
         nodeId: entry.nodeId,
@@ -244,7 +244,7 @@ export function sidesOf(facts: ClusterFacts): Sides | undefined {
   const groups = clusters ? byCluster : Map.groupBy(up, ({ leader }) => leader);
   if (groups.size < 2) return undefined;
   const all = [...groups.values()].map((nodes) => nodes.map(({ nodeId }) => nodeId));
-  const needed = majorityOf(facts.nodes.filter(({ gateway }) => !gateway).length);
+  const needed = quorumSize(facts.nodes.filter(({ gateway }) => !gateway).length);
   const majority = all.find((side) => side.length >= needed);
   return { all, majority, minority: all.filter((side) => side !== majority).flat(), clusters };
 }

@@ -10,7 +10,13 @@ import {
   type NodeFacts,
   unknownFacts,
 } from "./cluster-facts.ts";
-import { detailOf, type NodeAsker, type Outcome, type Question, type Target } from "../../../cluster/ask.ts";
+import {
+  getErrorDetail,
+  type NodeApiClient,
+  type RequestOutcome,
+  type NodeApiRequest,
+  type NodeTarget,
+} from "../../../cluster/ask.ts";
 import { gatherLocal } from "./local.ts";
 
 // The response fields that recovery reads. A node of a different release may omit some of them.
@@ -97,8 +103,8 @@ const integrityAnswer = z.object({
 });
 
 /** Gathers one node's facts. Never throws: an unreachable node is also a fact. */
-async function gatherNode(asker: NodeAsker, target: Target): Promise<NodeFacts> {
-  const first = await asker.ask(target, { path: "/api/v1/ready" });
+async function gatherNode(asker: NodeApiClient, target: NodeTarget): Promise<NodeFacts> {
+  const first = await asker.request(target, { path: "/api/v1/ready" });
   const ready = read(first, readyAnswer);
   const contact = contactOf(first, ready !== undefined);
   const nodeId = ready?.node_id ?? target.nodeId ?? new URL(target.url).host;
@@ -144,24 +150,24 @@ async function gatherNode(asker: NodeAsker, target: Target): Promise<NodeFacts> 
   };
 }
 
-function contactOf(outcome: Outcome, understood: boolean): Contact {
+function contactOf(outcome: RequestOutcome, understood: boolean): Contact {
   if (outcome.kind === "silent") return outcome;
   if (understood) return { kind: "answers", milliseconds: outcome.milliseconds };
-  return { kind: "refuses", detail: detailOf(outcome) };
+  return { kind: "refuses", detail: getErrorDetail(outcome) };
 }
 
 /** Sends a request and parses the response. Returns undefined on any failure. */
 export async function askFor<Answer>(
-  asker: NodeAsker,
-  target: Target,
-  question: Question,
+  asker: NodeApiClient,
+  target: NodeTarget,
+  question: NodeApiRequest,
   schema: z.ZodType<Answer>,
 ): Promise<Answer | undefined> {
-  return read(await asker.ask(target, question), schema);
+  return read(await asker.request(target, question), schema);
 }
 
 /** Ignores the status code, because a not-ready response has the same schema. */
-function read<Answer>(outcome: Outcome, schema: z.ZodType<Answer>): Answer | undefined {
+function read<Answer>(outcome: RequestOutcome, schema: z.ZodType<Answer>): Answer | undefined {
   return outcome.kind === "silent" ? undefined : schema.safeParse(outcome.body).data;
 }
 
@@ -184,7 +190,7 @@ function seenOf(
 }
 
 interface LookOptions {
-  asker: NodeAsker;
+  asker: NodeApiClient;
   /** The local node's config; undefined if only addresses were given. */
   config?: NodeConfig;
   /** The config files, which identify the node's process. */
@@ -217,7 +223,7 @@ export async function lookAtCluster({ asker, config, files = [], now = Date.now 
 }
 
 /** The members run the comparison. Prefer the leader, which is known to reach the others. */
-async function askIntegrity(asker: NodeAsker, nodes: readonly NodeFacts[]): Promise<IntegrityFacts | null> {
+async function askIntegrity(asker: NodeApiClient, nodes: readonly NodeFacts[]): Promise<IntegrityFacts | null> {
   const able = nodes.filter(({ leader, gateway }) => leader !== null && !gateway);
   const best = able.find(({ role }) => role === "leader") ?? able[0];
   const target = asker.targets.find(({ url }) => url === best?.url);

@@ -1,5 +1,5 @@
 /** Reads the inputs of self-healing and computes the node's health score. */
-import type { EngineCare } from "../../../cluster/engine-care.ts";
+import type { EtcdMaintenance } from "../../../cluster/engine-care.ts";
 import { within } from "../../../common/phases.ts";
 import type { P2pView } from "../../../p2p/view.ts";
 import type { Store, StoreStatus } from "../../../store/store.ts";
@@ -40,14 +40,14 @@ export class FactsReader {
   async read(): Promise<HealthFacts> {
     const { nodeId, loop, detection, engines, now } = this.#sources;
     const { care: own, cluster } = this.#sources.engine() ?? {};
-    const engine = own?.look() ?? { state: "ended" };
+    const engine = own?.probe() ?? { state: "ended" };
     const [{ storeProblem, commitMilliseconds }, p2p, database] = await Promise.all([
       this.#store(),
       this.#p2p(),
       engine.state === "answers" ? this.#database(own) : unknownDatabase,
     ]);
     const view = detection();
-    const voters = cluster?.latestCall?.reports.filter(({ member }) => !member.learner) ?? [];
+    const voters = cluster?.latestPoll?.reports.filter(({ member }) => !member.learner) ?? [];
     return {
       at: now(),
       storeProblem,
@@ -62,9 +62,9 @@ export class FactsReader {
       ),
       loop: loop.delay,
       signals: latestOf(this.#sources.samples().slice(-recentSamples)),
-      noSpace: own?.noSpace === true,
+      noSpace: own?.hasNoSpaceAlarm === true,
       ...database,
-      leads: cluster?.standing().role === "leader",
+      leads: cluster?.raftStatus().role === "leader",
       otherVoters: voters.filter(({ member, healthy }) => healthy && member.nodeId !== nodeId).length,
       predictions: view.predictions,
       suspicions: view.suspicions,
@@ -114,7 +114,7 @@ export class FactsReader {
     return { state: "silent", milliseconds: performance.now() - since };
   }
 
-  async #database(care: EngineCare | undefined): Promise<Pick<HealthFacts, "reclaimable" | "hollow">> {
+  async #database(care: EtcdMaintenance | undefined): Promise<Pick<HealthFacts, "reclaimable" | "hollow">> {
     if (care === undefined) return unknownDatabase;
     try {
       const { size, inUse } = await within(care.databaseSize(), limitMilliseconds);

@@ -6,7 +6,7 @@ import { dirname, join } from "node:path";
 import { promisify } from "node:util";
 import { engineOfNode, type NodeConfig } from "@quorumkit/schema";
 import { exists } from "../../../common/files.ts";
-import { readOwnData } from "../../../cluster/formation/records.ts";
+import { readLocalData } from "../../../cluster/formation/records.ts";
 import { locateEtcd } from "../../../etcd/binary.ts";
 import { checkLog } from "../../../etcd/log/check.ts";
 import { logDirectory } from "../../../etcd/plan.ts";
@@ -26,7 +26,7 @@ export async function gatherLocal(config: NodeConfig, files: readonly string[]):
     const database = running || !hasData ? null : await checkDatabase("embedded", file);
     return { ...base, hasData, removed: false, crashed: log && !running, damage: { database, log: null } };
   }
-  const own = await readOwnData(config.storage).catch((error: unknown) => (error as Error).message);
+  const own = await readLocalData(config.storage).catch((error: unknown) => (error as Error).message);
   if (typeof own === "string") {
     return { ...base, hasData: true, removed: false, crashed: !running, damage: { database: own, log: null } };
   }

@@ -1,5 +1,5 @@
 /** Builds cluster facts for tests. */
-import { majorityOf } from "../../../cluster/membership/quorum.ts";
+import { quorumSize } from "../../../cluster/membership/quorum.ts";
 import { unknownFacts, type ClusterFacts, type MemberSeen, type NodeFacts } from "../state/cluster-facts.ts";
 
 /** A healthy member. */
@@ -20,7 +20,7 @@ export function memberSeen(nodeId: string, changes: Partial<MemberSeen> = {}): M
 
 /** A healthy node. node-1 is the leader. */
 function nodeFacts(nodeId: string, all: readonly string[], changes: Partial<NodeFacts> = {}): NodeFacts {
-  const needed = majorityOf(all.length);
+  const needed = quorumSize(all.length);
   return {
     nodeId,
     url: `http://${nodeId}:8080`,

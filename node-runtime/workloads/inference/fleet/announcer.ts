@@ -1,7 +1,7 @@
 /** Announces this node's backends in the store, under a lease that expires when the node goes down. */
 import type { Logger } from "pino";
 import { z } from "zod";
-import { KeptLease } from "../../../cluster/kept-lease.ts";
+import { RenewableLease } from "../../../cluster/kept-lease.ts";
 import { parseJson } from "../../../common/calls.ts";
 import { Loop } from "../../../common/loop.ts";
 import type { LeaseId, Operation, Store } from "../../../store/store.ts";
@@ -136,7 +136,7 @@ export class Announcer {
   readonly #options: AnnouncerOptions;
   readonly #ttl: number;
   #loop: Loop | undefined;
-  readonly #lease: KeptLease;
+  readonly #lease: RenewableLease;
   readonly #written = new Map<string, { text: string; at: number }>();
 
   constructor(options: AnnouncerOptions) {
@@ -148,7 +148,7 @@ export class Announcer {
         "the lease of the announced model servers had ended: the node was cut off or stuck for longer than it lasts",
       );
     };
-    this.#lease = new KeptLease({ store, ttlMilliseconds: this.#ttl, onLost });
+    this.#lease = new RenewableLease({ store, ttlMilliseconds: this.#ttl, onLost });
   }
 
   start(): void {
@@ -184,7 +184,7 @@ export class Announcer {
   }
 
   async #round(): Promise<number> {
-    const { id: lease, isNew } = await this.#lease.keep();
+    const { id: lease, isNew } = await this.#lease.renew();
     if (isNew) this.#written.clear();
     const now = this.#options.now();
     const texts = new Map(this.#options.backends().map((backend) => [backend.id, writeAnnouncement(backend)]));

@@ -6,7 +6,7 @@ import type { IncomingHttpHeaders } from "node:http";
 import { Readable } from "node:stream";
 import { type Dispatcher, Pool } from "undici";
 import type { PeerTls } from "../../../cluster/peer-auth/peer-tls.ts";
-import { digestInTurns, digestOf } from "../../../cluster/peer-auth/signer.ts";
+import { computeDigestInChunks, computeDigest } from "../../../cluster/peer-auth/signer.ts";
 import type { PeerWays } from "../../workload.ts";
 import type { Backend } from "../types.ts";
 import type { Attempt } from "./attempt.ts";
@@ -192,7 +192,7 @@ export class BackendClient {
   /** Sends a signed GET to another node's API. The caller must consume the body. @throws undici's errors */
   async getFromNode(nodeUrl: string, path: string, signal: AbortSignal): Promise<Dispatcher.ResponseData> {
     if (this.#peers === undefined) throw new NoWayError(`this node has no join token, so it cannot call ${nodeUrl}`);
-    const authorization = await this.#peers.authorize({ method: "GET", path, bodyDigest: digestOf("") });
+    const authorization = await this.#peers.authorize({ method: "GET", path, bodyDigest: computeDigest("") });
     const { control, basePath } = await this.#pools.peer(nodeUrl);
     return control.request({ method: "GET", path: basePath + path, signal, headers: { authorization } });
   }
@@ -240,7 +240,7 @@ export class BackendClient {
     // A blob's content is not signed. Its digest is in the path, and the model server verifies it.
     const streamed = body instanceof Readable;
     const path = `${forwardBase}/${backend.name}/${streamed ? "upload" : "forward"}${request.path}`;
-    const bodyDigest = await digestInTurns(streamed || body === null ? [] : [body].flat());
+    const bodyDigest = await computeDigestInChunks(streamed || body === null ? [] : [body].flat());
     const [destination, authorization] = await Promise.all([
       this.#pools.peer(backend.nodeUrl),
       this.#peers.authorize({ method, path, bodyDigest }),

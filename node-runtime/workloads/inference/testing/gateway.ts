@@ -6,7 +6,7 @@ import fastify, { LogController, type FastifyInstance, type FastifyServerOptions
 import { serializerCompiler, validatorCompiler } from "fastify-type-provider-zod";
 import { readNodeConfig, type NodeConfig } from "@quorumkit/schema";
 import { AuditLog } from "../../../http/audit-log.ts";
-import { PeerGate } from "../../../cluster/peer-auth/peer-gate.ts";
+import { PeerAuthenticator } from "../../../cluster/peer-auth/peer-gate.ts";
 import { PeerSigner } from "../../../cluster/peer-auth/signer.ts";
 import { Guard } from "../../../http/access/guard.ts";
 import { Quotas } from "../../../http/access/quotas.ts";
@@ -270,7 +270,7 @@ export async function startGateway(test: Pick<TestContext, "after">, options: Ga
     },
     guard: new Guard({ security: config.security, credentials, boundToLoopback: true }, now),
     audit: new AuditLog({ nodeId, settings: () => config.security.audit, log, now }),
-    formation: { gate: new PeerGate(signer, now) },
+    formation: { gate: new PeerAuthenticator(signer, now) },
   };
   registerRequestHooks(app, deps as unknown as AppDeps);
   const fleet = testFleet(options.backends);
