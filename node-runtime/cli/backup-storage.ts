@@ -5,13 +5,13 @@ import { checkLocation } from "../backup/repository/check.ts";
 import { readBackupPassword } from "../backup/repository/password.ts";
 import { storageDefaults } from "../backup/repository/location.ts";
 import { type BackupsCommand, describeStored } from "./backups.ts";
-import { configOfNode } from "../command/node-client.ts";
+import { loadNodeConfig } from "../command/node-client.ts";
 import { count, type Output, printResult } from "../command/output.ts";
 import { openFlaggedSource, withCommandErrors } from "./restore.ts";
 
 /** @throws ConfigError, or a CommandError that names the missing option or permission */
 export async function checkStorageCommand(files: readonly string[], output: Output): Promise<void> {
-  const config = await configOfNode(files, output);
+  const config = await loadNodeConfig(files, output);
   const { storage } = config.backup;
   const { place, warnings, leftovers } = await withCommandErrors(async () => {
     await readBackupPassword(storage);

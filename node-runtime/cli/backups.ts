@@ -6,7 +6,7 @@ import { formatSize } from "../common/format-size.ts";
 import { backupResponse, backupsResponse } from "../api/backups.ts";
 import { isInFuture } from "../backup/repository/timelines.ts";
 import { Loop } from "../common/loop.ts";
-import { configOfNode, readFromNode } from "../command/node-client.ts";
+import { loadNodeConfig, readFromNode } from "../command/node-client.ts";
 import { CommandError, count, formatTable, type Output, printResult } from "../command/output.ts";
 
 export type ListedBackup = z.output<typeof backupResponse>;
@@ -43,7 +43,7 @@ export interface BackupsCommand extends SourceFlags {
 /** @throws ConfigError, CommandError */
 export async function backupsCommand(options: BackupsCommand, output: Output): Promise<void> {
   const { config: files, full, from, fromRegion, versionsAt, identity } = options;
-  const config = await configOfNode(files, output);
+  const config = await loadNodeConfig(files, output);
   const fromStorage = async (): Promise<void> => {
     const { storedBackupsCommand } = await import("./backup-storage.ts");
     await storedBackupsCommand(config, options, output);
@@ -166,7 +166,7 @@ export async function backupDataCommand(
   output: Output,
 ): Promise<void> {
   if (check === true) return (await import("./backup-storage.ts")).checkStorageCommand(files, output);
-  const config = await configOfNode(files, output);
+  const config = await loadNodeConfig(files, output);
   const progress = showProgress(() => listBackups(config, { limit: 1, origin }), output);
   try {
     const request = { method: "POST", path: "/api/v1/backups", peers: true, origin } as const;

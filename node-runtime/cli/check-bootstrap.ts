@@ -6,7 +6,7 @@ import { surveyLocation } from "../backup/repository/survey.ts";
 import { planBootstrap } from "../backup/restore/bootstrap.ts";
 import { describePoint } from "../backup/restore/restore-data.ts";
 import { describeAge } from "./backups.ts";
-import { configOfNode } from "../command/node-client.ts";
+import { loadNodeConfig } from "../command/node-client.ts";
 import { CommandError, exitCode, type Output, printResult } from "../command/output.ts";
 import { withCommandErrors } from "./restore.ts";
 
@@ -15,7 +15,7 @@ export async function checkBootstrapCommand(
   { config: files }: { config: readonly string[] },
   output: Output,
 ): Promise<void> {
-  const config = await configOfNode(files, output);
+  const config = await loadNodeConfig(files, output);
   const { restore } = config;
   if (restore === undefined) {
     const summary = await withCommandErrors(() => checkEmptyLocation(config));

@@ -12,14 +12,14 @@ import {
 import { checkConfig, type ConfigFiles, listOf, namedFiles } from "../config/load.ts";
 import { ConfigError } from "../config/problems.ts";
 import { resetComponent } from "../config/reset.ts";
-import { configOfNode, requireFromNode } from "../command/node-client.ts";
+import { loadNodeConfig, requireFromNode } from "../command/node-client.ts";
 import {
   CommandError,
   exitCode,
   type Output,
   printResult,
-  problemDocumentOf,
-  problemLines,
+  toProblemDocument,
+  formatProblems,
 } from "../command/output.ts";
 
 /** `validate-config`: reports all problems in the files and the environment. @throws ConfigError */
@@ -28,11 +28,11 @@ export async function validateCommand(
   output: Output,
 ): Promise<void> {
   const { config, warnings } = await checkConfig({ file: files, environment: withoutEnvironment ? {} : process.env });
-  if (warnings.length > 0) output.err(problemLines(output, warnings));
+  if (warnings.length > 0) output.err(formatProblems(output, warnings));
   const checksum = configChecksum(config);
   printResult(
     output,
-    { ok: true, file: namedFiles(files), checksum, problems: warnings.map(problemDocumentOf) },
+    { ok: true, file: namedFiles(files), checksum, problems: warnings.map(toProblemDocument) },
     `${files.join(", ")} ${files.length > 1 ? "are" : "is"} valid: node ${config.node.id}, system ${config.system}, checksum ${checksum.slice(0, 12)}`,
   );
 }
@@ -54,7 +54,7 @@ const applyColours: Readonly<Record<Apply, "green" | "yellow" | "red">> = {
 /** `check-config`: lists the changes in a new file and the effect of each. @throws ConfigError */
 export async function checkCommand(files: { current: string; new: string }, output: Output): Promise<void> {
   const [current, next] = await Promise.all([checkConfig({ file: files.current }), checkConfig({ file: files.new })]);
-  if (next.warnings.length > 0) output.err(problemLines(output, next.warnings));
+  if (next.warnings.length > 0) output.err(formatProblems(output, next.warnings));
   const changes = listChanges(nodeConfigSchema, current.config, next.config);
   const apply = strongestApply(changes) ?? "none";
   printResult(output, { ok: true, apply, changes }, describeChanges(changes, output));
@@ -86,7 +86,7 @@ interface ReloadResponse {
  * the node does not respond or rejects the reload
  */
 export async function reloadCommand({ config: files }: { config: readonly string[] }, output: Output): Promise<void> {
-  const response = await reloadNode(await configOfNode(files, output), files);
+  const response = await reloadNode(await loadNodeConfig(files, output), files);
   const text = [describeChanges(response.changes, output), `generation ${response.generation}`].join("\n");
   printResult(output, { ok: true, ...response }, text);
 }

@@ -5,8 +5,8 @@ import {
   CommandError,
   exitCode,
   type Output,
-  problemDocumentOf,
-  problemLines,
+  toProblemDocument,
+  formatProblems,
   processOutput,
 } from "../command/output.ts";
 import { buildProgram } from "./program.ts";
@@ -28,8 +28,8 @@ export async function main(
 function reportError(error: unknown, output: Output, isSupervised: boolean): number {
   if (error instanceof CommanderError) return error.exitCode === 0 ? exitCode.ok : exitCode.usage;
   if (error instanceof ConfigError) {
-    output.err(problemLines(output, error.problems));
-    if (output.json) output.out(JSON.stringify({ ok: false, problems: error.problems.map(problemDocumentOf) }));
+    output.err(formatProblems(output, error.problems));
+    if (output.json) output.out(JSON.stringify({ ok: false, problems: error.problems.map(toProblemDocument) }));
     return isSupervised && error.problems.every(({ passing }) => passing) ? exitCode.failure : exitCode.badConfig;
   }
   const message = error instanceof Error ? error.message : String(error);

@@ -5,8 +5,8 @@ import { z } from "zod";
 import { quorumSize } from "../cluster/membership/quorum.ts";
 import { checkConfig } from "../config/load.ts";
 import { getErrorDetail, NodeApiClient, type NodeApiRequest } from "../cluster/ask.ts";
-import { askSelf, type NodeAnswer } from "../command/node-client.ts";
-import { byNumber, CommandError, exitCode, type Output } from "../command/output.ts";
+import { requestLocalNode, type NodeResponse } from "../command/node-client.ts";
+import { compareNatural, CommandError, exitCode, type Output } from "../command/output.ts";
 
 /** A Raft member, as listed by the node's API. */
 export interface ListedMember {
@@ -59,9 +59,9 @@ export function decidePreStop({ nodeId, leader, members }: PreStopView): PreStop
       .filter(({ status }) => status !== "ready")
       .map((other) => `${other.nodeId ?? "a member that has not started"} is ${other.status}`);
     const count = `${ready.length} of the ${others.length} other voters are ready, and ${needed} have to be`;
-    return { kind: "wait", reason: `${count}: ${missing.sort(byNumber).join(", ")}` };
+    return { kind: "wait", reason: `${count}: ${missing.sort(compareNatural).join(", ")}` };
   }
-  const [lowest] = ready.sort(byNumber);
+  const [lowest] = ready.sort(compareNatural);
   if (leader === null) return { kind: "wait", reason: "no leader is known" };
   if (leader === nodeId && lowest !== undefined) return { kind: "transfer", to: lowest };
   return { kind: "done", reason: `${leader} leads, and ${ready.join(", ")} go on without ${nodeId}` };
@@ -231,11 +231,11 @@ class LocalNodeClient {
   async #request(
     request: NodeApiRequest,
     limitMilliseconds = requestTimeoutMilliseconds,
-  ): Promise<NodeAnswer | string> {
+  ): Promise<NodeResponse | string> {
     const left = Math.max(1, Math.ceil(this.#deadline - performance.now()));
     const timeoutMilliseconds = Math.min(limitMilliseconds, left);
     try {
-      return await askSelf(this.#client, { ...request, timeoutMilliseconds });
+      return await requestLocalNode(this.#client, { ...request, timeoutMilliseconds });
     } catch (error) {
       if (error instanceof CommandError) return error.message;
       throw error;

@@ -13,7 +13,15 @@ import {
   setAsideForm,
 } from "../regions/forms.ts";
 import { runProcedure } from "../regions/others.ts";
-import { CommandError, count, exitCode, formatTable, type Output, plain, printResult } from "../command/output.ts";
+import {
+  CommandError,
+  count,
+  exitCode,
+  formatTable,
+  type Output,
+  stripControlChars,
+  printResult,
+} from "../command/output.ts";
 
 export interface RegionsOptions {
   url: string[];
@@ -56,7 +64,7 @@ export async function regionsCommand(name: RegionsCommand, options: RegionsOptio
   try {
     await commands[name]({ options, output, calls, token, overview: await fetchOverview(calls, options.url, token) });
   } catch (error) {
-    throw error instanceof CallError ? failure(plain(error.message)) : error;
+    throw error instanceof CallError ? failure(stripControlChars(error.message)) : error;
   } finally {
     await calls.close();
   }
@@ -99,7 +107,12 @@ function status({ overview, output }: RegionsContext): Promise<void> {
       ? "none yet"
       : `${last.at}, ${last.error ?? (last.ok === null ? "under way" : formatRtoRpo(overview, last.rto_seconds, last.rpo_seconds))}`;
   const lines = [`automatic failover: ${overview.automated_failover ? "on" : "off"}`, `latest drill: ${drilled}`];
-  report(output, overview, [formatTable(columns, rows, output), "", ...lines.map(plain)].join("\n"), problems);
+  report(
+    output,
+    overview,
+    [formatTable(columns, rows, output), "", ...lines.map(stripControlChars)].join("\n"),
+    problems,
+  );
   return Promise.resolve();
 }
 
@@ -195,7 +208,8 @@ async function clearUnreplicated(context: RegionsContext): Promise<void> {
 /** Prints a result, and throws if there are problems. */
 function report(output: Output, document: Record<string, unknown>, text: string, problems: readonly string[]): void {
   if (problems.length === 0 || !output.json) printResult(output, { ok: true, ...document }, text);
-  if (problems.length > 0) throw new CommandError(problems.map(plain).join("\n"), exitCode.failure, document);
+  if (problems.length > 0)
+    throw new CommandError(problems.map(stripControlChars).join("\n"), exitCode.failure, document);
 }
 
 function run(
@@ -205,7 +219,7 @@ function run(
   body: object,
 ): Promise<Outcome> {
   return runProcedure(calls, { url, path: `${regionsPath}/${procedure}`, token, body }, (step) => {
-    output.err(plain(step));
+    output.err(stripControlChars(step));
   });
 }
 

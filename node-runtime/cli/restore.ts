@@ -11,7 +11,7 @@ import type { BackupRepository, RestoreRequest } from "../backup/types.ts";
 import { loadConfig } from "../config/load.ts";
 import { getErrorDetail } from "../cluster/ask.ts";
 import { isConflict, listBackups, type SourceFlags } from "./backups.ts";
-import { askNode } from "../command/node-client.ts";
+import { requestNode } from "../command/node-client.ts";
 import { programName } from "./options.ts";
 import { CommandError, count, exitCode, type Output, printResult } from "../command/output.ts";
 import { claimPrefix } from "../workloads/tasks/layout.ts";
@@ -90,7 +90,7 @@ export async function restoreDataCommand(options: RestoreDataCommand, output: Ou
 /** A node that is waiting for its peers has not locked its data yet. @throws BackupError restore-target-in-use */
 async function requireStopped(config: NodeConfig): Promise<void> {
   const request = { path: "/api/v1/ready", timeoutMilliseconds: probeTimeoutMilliseconds };
-  const response = await askNode(config, request).catch(() => undefined);
+  const response = await requestNode(config, request).catch(() => undefined);
   if (response?.body["node_id"] !== config.node.id) return;
   throw new BackupError(
     "restore-target-in-use",
@@ -223,7 +223,7 @@ async function fetchBackupStatus(config: NodeConfig): Promise<LiveBackupStatus> 
 /** @returns `yes`, or the reason why the result was not reported */
 async function reportDrillResult(config: NodeConfig, result: DrillResult): Promise<string> {
   try {
-    const response = await askNode(config, {
+    const response = await requestNode(config, {
       method: "POST",
       path: "/api/v1/backups/drill-results",
       body: result,

@@ -9,7 +9,7 @@ import { ConfigWatch, contentOf, filesNamedIn } from "../config/watch.ts";
 import { startLoaded, type RunningNode } from "../node/start.ts";
 import { guardEventLoop } from "../common/loop-guard.ts";
 import { StartError } from "../common/phases.ts";
-import { CommandError, exitCode, type Output, problemLines } from "../command/output.ts";
+import { CommandError, exitCode, type Output, formatProblems } from "../command/output.ts";
 import { waitForStop } from "./stop.ts";
 
 /** Gives a load balancer time to see the failing readiness probe before the listeners close. */
@@ -32,7 +32,7 @@ export async function startCommand({ config, watch }: StartCommandOptions, outpu
   // Load again, so that a change between the first load and the start of the watch is not missed.
   const loaded = watch ? await loadConfig(source) : first;
   let watcher: ConfigWatch | undefined;
-  if (loaded.warnings.length > 0) output.err(problemLines(output, loaded.warnings));
+  if (loaded.warnings.length > 0) output.err(formatProblems(output, loaded.warnings));
   // A stop signal aborts a startup that is waiting for other members. Any other startup completes first.
   const stop = new AbortController();
   const stopRequested = waitForStop(() => {

@@ -3,9 +3,9 @@ import type { NodeConfig } from "@quorumkit/schema";
 import type { z } from "zod";
 import { checkConfig } from "../config/load.ts";
 import { getErrorDetail, NodeApiClient, type NodeApiRequest } from "../cluster/ask.ts";
-import { CommandError, exitCode, type Output, problemLines } from "./output.ts";
+import { CommandError, exitCode, type Output, formatProblems } from "./output.ts";
 
-export interface NodeAnswer {
+export interface NodeResponse {
   readonly status: number;
   readonly body: Record<string, unknown>;
 }
@@ -15,29 +15,35 @@ export interface NodeRequest extends NodeApiRequest {
   readonly origin?: string | undefined;
 }
 
-const limitMilliseconds = 30_000;
+const defaultTimeoutMilliseconds = 30_000;
 
 /** Loads a node's config with the environment applied, and prints any warnings. @throws ConfigError */
-export async function configOfNode(files: readonly string[], output: Output): Promise<NodeConfig> {
+export async function loadNodeConfig(files: readonly string[], output: Output): Promise<NodeConfig> {
   const { config, warnings } = await checkConfig({ file: files, environment: process.env });
-  if (warnings.length > 0) output.err(problemLines(output, warnings));
+  if (warnings.length > 0) output.err(formatProblems(output, warnings));
   return config;
 }
 
 /** @throws CommandError if the node does not respond */
-export async function askNode(config: NodeConfig, request: NodeRequest): Promise<NodeAnswer> {
-  const asker = await NodeApiClient.forNode(config);
+export async function requestNode(config: NodeConfig, request: NodeRequest): Promise<NodeResponse> {
+  const client = await NodeApiClient.forNode(config);
   try {
-    return await askSelf(asker, request);
+    return await requestLocalNode(client, request);
   } finally {
-    await asker.close();
+    await client.close();
   }
 }
 
 /** @throws CommandError if the node does not respond */
-export async function askSelf(asker: NodeApiClient, { origin, ...question }: NodeRequest): Promise<NodeAnswer> {
-  const url = origin ?? asker.self.url;
-  const outcome = await asker.request({ url, self: true }, { timeoutMilliseconds: limitMilliseconds, ...question });
+export async function requestLocalNode(
+  client: NodeApiClient,
+  { origin, ...request }: NodeRequest,
+): Promise<NodeResponse> {
+  const url = origin ?? client.self.url;
+  const outcome = await client.request(
+    { url, self: true },
+    { timeoutMilliseconds: defaultTimeoutMilliseconds, ...request },
+  );
   if (outcome.kind === "answer") return outcome;
   const hint = outcome.way === "nothing-listens" ? "; is the node running?" : "";
   throw new CommandError(`no node answers at ${url}: ${outcome.detail}${hint}`, exitCode.failure, { url });
@@ -45,17 +51,17 @@ export async function askSelf(asker: NodeApiClient, { origin, ...question }: Nod
 
 /** Returns the body of a 200 response. @throws CommandError with the node's error message otherwise */
 export async function requireFromNode(config: NodeConfig, request: NodeRequest): Promise<Record<string, unknown>> {
-  const answer = await askNode(config, request);
-  if (answer.status === 200) return answer.body;
-  throw new CommandError(getErrorDetail(answer), exitCode.failure, { problem: answer.body });
+  const response = await requestNode(config, request);
+  if (response.status === 200) return response.body;
+  throw new CommandError(getErrorDetail(response), exitCode.failure, { problem: response.body });
 }
 
 /** Like `requireFromNode`, but validates the body against a schema. @throws CommandError */
-export async function readFromNode<Answer>(
+export async function readFromNode<Body>(
   config: NodeConfig,
   request: NodeRequest,
-  schema: z.ZodType<Answer>,
-): Promise<Answer> {
+  schema: z.ZodType<Body>,
+): Promise<Body> {
   const read = schema.safeParse(await requireFromNode(config, request));
   if (read.success) return read.data;
   const message = `the answer to ${request.path} is not what this version expects; are node and command of the same version?`;

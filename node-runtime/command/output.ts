@@ -13,7 +13,7 @@ export interface Output {
 
 /** Returns the output of this process. `styleText` handles TTY detection, NO_COLOR and FORCE_COLOR. */
 export function processOutput(json: boolean): Output {
-  process.stdout.on("error", forgetReader);
+  process.stdout.on("error", ignoreBrokenPipe);
   // stderr errors cannot be reported anywhere. Its disk may be full, and the node must keep running.
   process.stderr.on("error", () => undefined);
   return {
@@ -25,7 +25,7 @@ export function processOutput(json: boolean): Output {
 }
 
 /** The command continues if the reader closes the pipe, as in `quorumkit-node … | head`. */
-function forgetReader(error: NodeJS.ErrnoException): void {
+function ignoreBrokenPipe(error: NodeJS.ErrnoException): void {
   if (error.code !== "EPIPE") throw error;
 }
 
@@ -35,7 +35,7 @@ export function printResult(output: Output, document: Readonly<Record<string, un
 }
 
 /** Formats one line per problem. */
-export function problemLines(output: Output, problems: readonly LocatedProblem[]): string {
+export function formatProblems(output: Output, problems: readonly LocatedProblem[]): string {
   return problems
     .map((problem) => {
       const word = problem.severity === "error" ? output.style("red", "error") : output.style("yellow", "warning");
@@ -44,7 +44,7 @@ export function problemLines(output: Output, problems: readonly LocatedProblem[]
     .join("\n");
 }
 
-export function problemDocumentOf(problem: LocatedProblem): Record<string, unknown> {
+export function toProblemDocument(problem: LocatedProblem): Record<string, unknown> {
   const { severity, where, path, message, want, rule, got } = problem;
   return { severity, where, path, message, want, rule, ...(got === undefined ? {} : { got: show(got) }) };
 }
@@ -57,17 +57,17 @@ export function formatTable(
   rows: readonly (readonly Cell[])[],
   output: Pick<Output, "style">,
 ): string {
-  const paint = painter(output);
-  const lines = [columns.map(({ title }) => title), ...rows.map((cells) => cells.map(textOf))];
+  const paint = getStdoutStyle(output);
+  const lines = [columns.map(({ title }) => title), ...rows.map((cells) => cells.map(getCellText))];
   const widths = columns.map((_column, index) => Math.max(...lines.map((line) => (line[index] ?? "").length)));
   return [columns.map(({ title }): Cell => ({ text: title, colour: "dim" })), ...rows]
     .map((cells) =>
       columns
         .map(({ right = false }, index) => {
           const cell = cells[index] ?? "";
-          const gap = " ".repeat((widths[index] ?? 0) - textOf(cell).length);
+          const gap = " ".repeat((widths[index] ?? 0) - getCellText(cell).length);
           const colour = typeof cell === "string" ? undefined : cell.colour;
-          const shown = colour === undefined ? textOf(cell) : paint(colour, textOf(cell));
+          const shown = colour === undefined ? getCellText(cell) : paint(colour, getCellText(cell));
           return right ? `${gap}${shown}` : `${shown}${gap}`;
         })
         .join("  ")
@@ -77,28 +77,28 @@ export function formatTable(
 }
 
 /** Returns the style function for stdout, which applies colours only on a terminal. */
-export function painter(output: Pick<Output, "style">): Output["style"] {
+export function getStdoutStyle(output: Pick<Output, "style">): Output["style"] {
   return process.stdout.isTTY ? output.style : (_format, text) => text;
 }
 
-function textOf(cell: Cell): string {
-  return plain(typeof cell === "string" ? cell : cell.text);
+function getCellText(cell: Cell): string {
+  return stripControlChars(typeof cell === "string" ? cell : cell.text);
 }
 
 /** Prevents text from remote nodes from moving the cursor. */
-export function plain(text: string): string {
+export function stripControlChars(text: string): string {
   return stripVTControlCharacters(text).replaceAll(/\p{Cc}+/gu, " ");
 }
 
 /** Sorts `orders-2` before `orders-10`. */
-export function byNumber(left: string, right: string): number {
+export function compareNatural(left: string, right: string): number {
   // A module-level collator would load 3 MB of ICU data into every node.
   return left.localeCompare(right, "en", { numeric: true });
 }
 
 /** `1 model`, `3 models`. */
-export function count(number: number, what: string): string {
-  return `${number} ${what}${number === 1 ? "" : "s"}`;
+export function count(number: number, noun: string): string {
+  return `${number} ${noun}${number === 1 ? "" : "s"}`;
 }
 
 export const exitCode = {

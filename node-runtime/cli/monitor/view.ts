@@ -7,7 +7,7 @@ import {
   membersSeen,
   type NodeFacts,
 } from "../../fault-tolerance/reconciler/state/cluster-facts.ts";
-import { byNumber, formatTable, plain } from "../../command/output.ts";
+import { compareNatural, formatTable, stripControlChars } from "../../command/output.ts";
 import type { Observation } from "./observe.ts";
 import { formatShortAge, truncate, createPainter, width, wrap, type Colour, type Paint } from "./screen.ts";
 
@@ -63,7 +63,7 @@ function headLines(observation: Observation, { columns, options }: Frame, paint:
 }
 
 function nodeTable(observation: Observation, { columns: available }: Frame, paint: Paint): string[] {
-  const nodes = [...observation.facts.nodes].sort((left, right) => byNumber(left.nodeId, right.nodeId));
+  const nodes = [...observation.facts.nodes].sort((left, right) => compareNatural(left.nodeId, right.nodeId));
   let shown = getColumns(observation);
   const getCells = (column: Column): Cell[] => nodes.map((node) => column.cell(node, observation));
   const getWidth = (column: Column): number =>
@@ -223,7 +223,7 @@ function eventLines({ events }: Observation, paint: Paint, available: number): s
     paint("dim", "LATEST EVENTS"),
     ...events.slice(0, Math.max(0, available - 1)).map(({ at, type, text }) => {
       const time = at.slice(11, 19);
-      return `${paint("dim", time)}  ${type.padEnd(16)}  ${plain(text)}`;
+      return `${paint("dim", time)}  ${type.padEnd(16)}  ${stripControlChars(text)}`;
     }),
   ];
 }

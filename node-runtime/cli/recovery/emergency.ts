@@ -16,7 +16,7 @@ import {
   sidesOf,
 } from "../../fault-tolerance/reconciler/state/cluster-facts.ts";
 import { lookAtCluster } from "../../fault-tolerance/reconciler/state/gather.ts";
-import { byNumber, CommandError, exitCode, type Output, printResult } from "../../command/output.ts";
+import { compareNatural, CommandError, exitCode, type Output, printResult } from "../../command/output.ts";
 import { type CommonOptions, confirm, pollUntil, requireCluster, withLocalNode } from "./context.ts";
 
 export interface RestartOptions extends CommonOptions {
@@ -32,7 +32,7 @@ export interface RestartOptions extends CommonOptions {
  */
 export function startOrder({ node, cluster }: NodeConfig): string[] {
   const members = [node, ...cluster.peers].filter(({ role }) => role === "member");
-  return members.map(({ id }) => id).sort(byNumber);
+  return members.map(({ id }) => id).sort(compareNatural);
 }
 
 /** @throws ConfigError, CommandError */

@@ -3,7 +3,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { nameFinding } from "../../fault-tolerance/reconciler/diagnosis/conditions.ts";
 import { answering, ledNode } from "../../fault-tolerance/reconciler/state/cluster-facts.ts";
 import { RecoverySession, type Outcome, type Result } from "../../fault-tolerance/reconciler/recovery-session.ts";
-import { CommandError, count, exitCode, type Output, painter, printResult } from "../../command/output.ts";
+import { CommandError, count, exitCode, type Output, getStdoutStyle, printResult } from "../../command/output.ts";
 import { withLocalNode, type CommonOptions } from "./context.ts";
 
 export interface RecoverOptions extends CommonOptions {
@@ -92,7 +92,7 @@ function toRecoveryDocument({ facts, outcomes, pending }: Result): Record<string
 function formatResult({ facts, outcomes, pending }: Result, act: boolean, output: Output): string {
   const up = answering(facts);
   const leader = ledNode(facts);
-  const paint = painter(output);
+  const paint = getStdoutStyle(output);
   const head = `${facts.cluster}: ${up.length} of ${count(facts.nodes.length, "node")} answer, ${
     leader === undefined ? "no leader is known" : `${leader.leader ?? ""} leads in term ${leader.term ?? 0}`
   }`;

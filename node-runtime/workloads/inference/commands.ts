@@ -3,7 +3,7 @@ import { nearest, type NodeConfig, show, systems } from "@quorumkit/schema";
 import { z } from "zod";
 import { formatSize } from "../../common/format-size.ts";
 import { checkConfig } from "../../config/load.ts";
-import { askNode, type NodeRequest } from "../../command/node-client.ts";
+import { requestNode, type NodeRequest } from "../../command/node-client.ts";
 import {
   type Cell,
   CommandError,
@@ -12,7 +12,7 @@ import {
   formatTable,
   type Output,
   printResult,
-  problemLines,
+  formatProblems,
 } from "../../command/output.ts";
 
 const model = z.looseObject({
@@ -91,7 +91,7 @@ class InferenceClient {
   }
 
   async #ask<Answer>(request: NodeRequest, answer: z.ZodType<Answer>): Promise<Answer> {
-    const { status, body } = await askNode(this.#config, request);
+    const { status, body } = await requestNode(this.#config, request);
     if (status !== 200) {
       const detail = typeof body["detail"] === "string" ? body["detail"] : `the node answered ${status}`;
       throw new CommandError(detail, exitCode.failure, { problem: body });
@@ -111,7 +111,7 @@ class InferenceClient {
  */
 async function inferenceClient(files: readonly string[], output: Output): Promise<InferenceClient> {
   const { config, warnings } = await checkConfig({ file: files, environment: process.env });
-  if (warnings.length > 0) output.err(problemLines(output, warnings));
+  if (warnings.length > 0) output.err(formatProblems(output, warnings));
   const { workload } = systems[config.system];
   if (workload !== "inference") {
     const message = `${config.node.id} is a node of system ${config.system}, whose workload is ${workload}: only nodes of system ollamamax have model servers`;
