@@ -105,7 +105,7 @@ export async function buildApp(deps: AppDeps, serverFactory?: FastifyServerFacto
   if (proxies !== undefined) followProxies(app, proxies);
   registerRequestHooks(app, deps);
   followSlowRequests(app, deps.slowRequests);
-  registerPressure(app, deps.pressure ?? (() => deps.loop.lateMilliseconds));
+  registerPressure(app, deps.pressure ?? (() => deps.loop.recentDelayMilliseconds));
   registerSecurityHeaders(app, api.tls.enabled);
   await registerOpenApi(app, deps);
   for (const scopeRoutes of scopes) {

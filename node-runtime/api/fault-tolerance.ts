@@ -3,7 +3,7 @@ import type { FastifyInstance } from "fastify";
 import type { ZodTypeProvider } from "fastify-type-provider-zod";
 import { z } from "zod";
 import type { DisruptionRecord } from "../cluster/disruption-budget.ts";
-import { within } from "../common/phases.ts";
+import { withTimeout } from "../common/phases.ts";
 import type { FaultTolerance } from "../fault-tolerance/fault-tolerance.ts";
 import { switchFaultTolerance } from "../fault-tolerance/switch.ts";
 import { problemAnswers } from "../http/problem.ts";
@@ -106,7 +106,7 @@ export function faultToleranceRoutes(parent: FastifyInstance, deps: AppDeps): vo
       },
     },
     async () => {
-      const holder = within(faultTolerance.budget.holder(deps.store), budgetReadTimeoutMs).catch(() => null);
+      const holder = withTimeout(faultTolerance.budget.holder(deps.store), budgetReadTimeoutMs).catch(() => null);
       return faultToleranceBody(identity.nodeId, faultTolerance, await holder);
     },
   );

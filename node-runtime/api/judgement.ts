@@ -11,7 +11,7 @@ import type { HealthCheck } from "../common/health-check.ts";
 import { stuckMilliseconds, type EventLoopMonitor } from "../common/event-loop.ts";
 import type { CertificateSet } from "../tls/certificates.ts";
 import type { LateStore } from "../store/late-store.ts";
-import { within } from "../common/phases.ts";
+import { withTimeout } from "../common/phases.ts";
 import type { NodeState } from "./node-state.ts";
 
 interface HealthSources {
@@ -37,7 +37,7 @@ async function probeStore({ store, state }: Pick<HealthSources, "store" | "state
   // The engine failure is more actionable than the store's connection error. The process restarts automatically.
   if (state.engineFailure !== undefined) return { state: "failed", reason: state.engineFailure, closed: false };
   try {
-    return { state: "open", status: await within(store.status(), checkTimeoutMs) };
+    return { state: "open", status: await withTimeout(store.status(), checkTimeoutMs) };
   } catch (error) {
     const reason = error instanceof Error ? error.message : String(error);
     return { state: "failed", reason, closed: error instanceof StoreClosedError };
@@ -52,7 +52,7 @@ function checkClock({ cluster }: Pick<HealthSources, "cluster">): HealthCheck {
 /** Health is unauthenticated, so the reason names no location. */
 async function backupCheck({ config, store }: Pick<HealthSources, "config" | "store">): Promise<HealthCheck[]> {
   if (!config.current.backup.enabled || store.opened === undefined) return [];
-  const latest = await within(readBackupStatus(store.opened), checkTimeoutMs).catch(() => undefined);
+  const latest = await withTimeout(readBackupStatus(store.opened), checkTimeoutMs).catch(() => undefined);
   return latest?.conflict == null ? [] : [{ name: "backups", status: "degraded", reason: backupConflict }];
 }
 
@@ -150,7 +150,7 @@ export async function runAllChecks(sources: HealthSources): Promise<HealthCheck[
   if (!slot.available) return [...checks, { name: slot.name, status: "degraded", reason: slot.reason }];
   if (sources.state.phase === "starting") return checks;
   try {
-    return [...checks, ...(await within(slot.workload.health(), checkTimeoutMs))];
+    return [...checks, ...(await withTimeout(slot.workload.health(), checkTimeoutMs))];
   } catch (error) {
     const reason = `its check failed: ${error instanceof Error ? error.message : String(error)}`;
     return [...checks, { name: slot.workload.name, status: "unhealthy", reason }];

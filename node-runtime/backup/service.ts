@@ -2,7 +2,7 @@
 import type { Logger } from "pino";
 import type { Cluster } from "../cluster/cluster.ts";
 import type { PeerClient } from "../cluster/peer-auth/peer-client.ts";
-import { nextSlot } from "../common/schedule.ts";
+import { getNextRunTime } from "../common/schedule.ts";
 import type { LiveConfig } from "../config/live-config.ts";
 import type { Store } from "../store/store.ts";
 import { Checkpoints } from "./making/checkpoints.ts";
@@ -159,7 +159,7 @@ export class BackupService {
       timeline: session.timeline,
       encrypted: backup.storage.encryption,
       latest,
-      nextAt: nextSlot(backup.schedule, new Date(now())),
+      nextAt: getNextRunTime(backup.schedule, new Date(now())),
       running: session.running,
     };
   }

@@ -4,7 +4,7 @@ import { nodeConfigSchema, parseDuration } from "@quorumkit/schema";
 import { getRouteClasses } from "@quorumkit/schema/internal/workloads.ts";
 import type { Logger } from "pino";
 import { Loop } from "../common/loop.ts";
-import { Turns } from "../common/turns.ts";
+import { Mutex } from "../common/turns.ts";
 import { readText, reasonOf } from "../config/file.ts";
 import { ConfigError, fileProblem } from "../config/problems.ts";
 import type { Steady } from "../config/watch.ts";
@@ -41,9 +41,9 @@ export class Balancer {
   #applyLoop: Loop | undefined;
   /** Set if nginx must reload even though its config is unchanged. */
   #forceReload = false;
-  readonly #reloadMutex = new Turns();
+  readonly #reloadMutex = new Mutex();
   /** Serializes writes to nginx's files. */
-  readonly #writeMutex = new Turns();
+  readonly #writeMutex = new Mutex();
 
   /**
    * Reads the files, checks the nodes once, and starts nginx.
@@ -102,7 +102,7 @@ export class Balancer {
 
   /** Rereads the files. An invalid config is logged and nothing of it is applied. Never rejects. */
   reload(isStable: Steady = () => Promise.resolve(true)): Promise<void> {
-    return this.#reloadMutex.take(async () => {
+    return this.#reloadMutex.runExclusive(async () => {
       const pending = readSettings(this.#file);
       await Promise.allSettled([pending]);
       if (await isStable()) await this.#applySettings(pending);
@@ -134,7 +134,7 @@ export class Balancer {
     await this.#nginx.start(this.#files());
     this.#applyLoop = new Loop({
       round: async () => {
-        await this.#writeMutex.take(() => this.#apply());
+        await this.#writeMutex.runExclusive(() => this.#apply());
         return Infinity;
       },
       onError: (error, failures) => {
@@ -188,7 +188,7 @@ export class Balancer {
       monitor = next;
       await next.start();
       const old = this.#monitor;
-      await this.#writeMutex.take(async () => {
+      await this.#writeMutex.runExclusive(async () => {
         await this.#nginx.reload(this.#files(settings, next));
         this.#monitor = next;
         this.#settings = settings;

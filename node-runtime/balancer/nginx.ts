@@ -5,7 +5,7 @@ import { rename, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import type { Logger } from "pino";
-import { listenHost } from "../common/networks.ts";
+import { resolveListenHost } from "../common/networks.ts";
 import { reasonOf } from "../config/file.ts";
 
 /** A parsed line of nginx's error log. */
@@ -37,7 +37,7 @@ function withoutQueries(message: string): string {
 }
 
 /** Adds IPv6 listeners to nginx.conf if this host is reachable only over IPv6. */
-export function addIpv6Listeners(main: string, wildcard = listenHost("0.0.0.0")): string {
+export function addIpv6Listeners(main: string, wildcard = resolveListenHost("0.0.0.0")): string {
   return wildcard === "::" ? main.replaceAll(/listen 0\.0\.0\.0(:.*;)/g, "$& listen [::]$1") : main;
 }
 

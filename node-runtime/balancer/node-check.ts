@@ -4,7 +4,7 @@ import { Agent as HttpAgent, request as httpRequest, type RequestOptions } from 
 import { Agent as HttpsAgent, request as httpsRequest } from "node:https";
 import { z } from "zod";
 import { parseJson } from "../common/calls.ts";
-import { within } from "../common/phases.ts";
+import { withTimeout } from "../common/phases.ts";
 import { reasonOf } from "../config/file.ts";
 import type { BalancedNode } from "./config.ts";
 import type { CheckResult } from "./decide.ts";
@@ -95,7 +95,7 @@ export class NodeChecker {
     const signal = AbortSignal.timeout(this.#timeout);
     try {
       // nginx gets the checked address, because one unresolvable name would make it reject the entire config.
-      const address = await within(this.#addresses.get(node.host), this.#timeout);
+      const address = await withTimeout(this.#addresses.get(node.host), this.#timeout);
       const ready = await this.#getJson(node, address, "/api/v1/ready", signal);
       const parsed = readyResponse.safeParse(ready.body);
       if (!parsed.success) return failed(`its readiness is not one: status ${ready.status}`);

@@ -7,7 +7,7 @@ import { readCredentials, readJoinToken } from "../config/credentials.ts";
 import { getPeerApiUrl, readPeerTls } from "./peer-auth/peer-tls.ts";
 import { computeDigest, PeerSigner } from "./peer-auth/signer.ts";
 import { urlOf } from "../etcd/plan.ts";
-import { appendPath, connectionReason, parseJson, readLimited } from "../common/calls.ts";
+import { appendPath, describeConnectionError, parseJson, readLimited } from "../common/calls.ts";
 import { planListeners } from "../http/listeners.ts";
 
 export interface NodeTarget {
@@ -182,7 +182,7 @@ function createAgent(connect: object): Agent {
 function classifyError(error: unknown): RequestOutcome {
   const cause = error instanceof AggregateError ? (error.errors[0] as unknown) : error;
   const { code, message } = cause as NodeJS.ErrnoException;
-  const detail = connectionReason(cause) ?? (message || (code ?? "it can't be reached"));
+  const detail = describeConnectionError(cause) ?? (message || (code ?? "it can't be reached"));
   if (code === "ECONNREFUSED") return { kind: "silent", way: "nothing-listens", detail };
   // A process that is killed mid-response resets the connection, which shows that its host is up.
   if (code === "ECONNRESET" || code === "UND_ERR_SOCKET") return { kind: "silent", way: "nothing-listens", detail };

@@ -157,7 +157,7 @@ export function createClockQuery({ client, config, breakers, retrier }: ClockQue
   return async (peer, signal) => {
     const url = resolveNodeApiUrl(config(), peer);
     const once = () => breakers.run(peer.nodeId, () => queryClockOnce(client, { url, nodeId: peer.nodeId, signal }));
-    const call = { operation: "clock", kind: "foreground", passes: isRetryable, signal } as const;
+    const call = { operation: "clock", kind: "foreground", isTransient: isRetryable, signal } as const;
     const query = () => (retrier === undefined ? once() : retrier.run(call, once));
     const first = await query();
     if (first.roundTripMilliseconds <= maxReliableRoundTripMilliseconds) return first;

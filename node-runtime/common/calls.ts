@@ -1,6 +1,6 @@
 /** Helpers for calling other services: connection error descriptions, size-limited bodies and lenient JSON parsing. */
 
-const reasons: Readonly<Record<string, string>> = {
+const connectionErrorReasons: Readonly<Record<string, string>> = {
   ECONNREFUSED: "nothing listens there",
   ENOTFOUND: "the name has no address",
   EAI_AGAIN: "the name can't be looked up now",
@@ -13,9 +13,9 @@ const reasons: Readonly<Record<string, string>> = {
 };
 
 /** Describes why a connection failed. Returns undefined if the error is not a known connection error. */
-export function connectionReason(error: unknown): string | undefined {
+export function describeConnectionError(error: unknown): string | undefined {
   const { code } = error as NodeJS.ErrnoException;
-  return code === undefined ? undefined : reasons[code];
+  return code === undefined ? undefined : connectionErrorReasons[code];
 }
 
 /** Reads a body of at most `maximumBytes`. @throws the error created by `tooLarge` if the body is larger */

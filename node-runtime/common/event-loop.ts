@@ -8,7 +8,7 @@ export interface LoopDelay {
 }
 
 const resolutionMilliseconds = 20;
-const lookMilliseconds = 1_000;
+const sampleMilliseconds = 1_000;
 const windowMilliseconds = 5_000;
 
 /** The loop counts as stuck if a window's mean delay reaches this value. Probes time out sooner than that. */
@@ -18,17 +18,17 @@ export class EventLoopMonitor {
   readonly #histogram = monitorEventLoopDelay({ resolution: resolutionMilliseconds });
   readonly #timer: NodeJS.Timeout;
   #latest: LoopDelay = { meanMilliseconds: 0, maximumMilliseconds: 0 };
-  #late = 0;
-  #windowBegan = performance.now();
-  #lookedAt = performance.now();
+  #recentDelay = 0;
+  #windowStartedAt = performance.now();
+  #sampledAt = performance.now();
   /** The histogram's iteration count at the last sample. */
-  #turns = 0;
+  #iterations = 0;
 
   constructor() {
     this.#histogram.enable();
     this.#timer = setInterval(() => {
-      this.#look();
-    }, lookMilliseconds);
+      this.#sample();
+    }, sampleMilliseconds);
     this.#timer.unref();
   }
 
@@ -37,8 +37,8 @@ export class EventLoopMonitor {
   }
 
   /** The mean delay of the latest second. */
-  get lateMilliseconds(): number {
-    return this.#late;
+  get recentDelayMilliseconds(): number {
+    return this.#recentDelay;
   }
 
   get stuck(): boolean {
@@ -50,33 +50,33 @@ export class EventLoopMonitor {
     this.#histogram.disable();
   }
 
-  #look(): void {
+  #sample(): void {
     const now = performance.now();
-    const turns = this.#histogram.count;
-    this.#late = meanDelay(now - this.#lookedAt, turns - this.#turns);
-    [this.#lookedAt, this.#turns] = [now, turns];
-    if (now - this.#windowBegan < windowMilliseconds - lookMilliseconds / 2) return;
-    this.#closeWindow(now - this.#windowBegan);
-    [this.#windowBegan, this.#turns] = [now, 0];
+    const iterations = this.#histogram.count;
+    this.#recentDelay = meanDelay(now - this.#sampledAt, iterations - this.#iterations);
+    [this.#sampledAt, this.#iterations] = [now, iterations];
+    if (now - this.#windowStartedAt < windowMilliseconds - sampleMilliseconds / 2) return;
+    this.#closeWindow(now - this.#windowStartedAt);
+    [this.#windowStartedAt, this.#iterations] = [now, 0];
   }
 
   #closeWindow(milliseconds: number): void {
     const { count, mean, max } = this.#histogram;
     // The histogram omits both the iteration in which it was reset and the current one. Either may have stalled.
-    const unseen = milliseconds - (count === 0 ? 0 : (count * mean) / 1e6) - resolutionMilliseconds;
+    const unrecorded = milliseconds - (count === 0 ? 0 : (count * mean) / 1e6) - resolutionMilliseconds;
     this.#latest = {
       meanMilliseconds: meanDelay(milliseconds, count + 1),
-      maximumMilliseconds: delayOf(Math.max(max / 1e6, unseen)),
+      maximumMilliseconds: computeDelay(Math.max(max / 1e6, unrecorded)),
     };
     this.#histogram.reset();
   }
 }
 
 /** Returns the delay of a loop iteration that took this long. */
-function delayOf(milliseconds: number): number {
+function computeDelay(milliseconds: number): number {
   return Math.max(0, milliseconds - resolutionMilliseconds);
 }
 
-function meanDelay(milliseconds: number, turns: number): number {
-  return delayOf(milliseconds / Math.max(1, turns));
+function meanDelay(milliseconds: number, iterations: number): number {
+  return computeDelay(milliseconds / Math.max(1, iterations));
 }

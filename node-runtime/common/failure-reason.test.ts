@@ -3,16 +3,19 @@ import { spawnSync } from "node:child_process";
 import { test } from "node:test";
 import { failureReason } from "./failure-reason.ts";
 
-function reasonOf(...args: string[]): string {
+function getFailureReason(...args: string[]): string {
   const { stderr, status, signal } = spawnSync(process.execPath, args, { encoding: "utf8" });
   return failureReason(stderr, { exitCode: status, signalCode: signal });
 }
 
 test("a crash is reported by its error, not by the version line that Node.js prints last", () => {
-  assert.equal(reasonOf("/missing/program.js"), "Error: Cannot find module '/missing/program.js'");
-  assert.equal(reasonOf("-e", "throw new TypeError('outer', { cause: new Error('inner') })"), "TypeError: outer");
-  assert.match(reasonOf("-e", "Buffer.alloc(-1)"), /^RangeError \[ERR_OUT_OF_RANGE\]: /);
-  assert.equal(reasonOf("-e", "throw 'a string'"), "the process exited with code 1: a string");
+  assert.equal(getFailureReason("/missing/program.js"), "Error: Cannot find module '/missing/program.js'");
+  assert.equal(
+    getFailureReason("-e", "throw new TypeError('outer', { cause: new Error('inner') })"),
+    "TypeError: outer",
+  );
+  assert.match(getFailureReason("-e", "Buffer.alloc(-1)"), /^RangeError \[ERR_OUT_OF_RANGE\]: /);
+  assert.equal(getFailureReason("-e", "throw 'a string'"), "the process exited with code 1: a string");
 });
 
 test("running out of heap is reported instead of the abort signal", () => {
@@ -28,6 +31,6 @@ test("every error that the command reports is kept, without its warnings and pro
 
 test("without an error message, the signal or the exit code is the reason", () => {
   const killed = "console.error('restoring'); process.kill(process.pid, 'SIGKILL')";
-  assert.equal(reasonOf("-e", killed), "the process was killed by SIGKILL");
-  assert.equal(reasonOf("-e", "process.exit(3)"), "the process exited with code 3");
+  assert.equal(getFailureReason("-e", killed), "the process was killed by SIGKILL");
+  assert.equal(getFailureReason("-e", "process.exit(3)"), "the process exited with code 3");
 });

@@ -52,7 +52,7 @@ export async function tryReadJson(path: string): Promise<unknown> {
 }
 
 /** Returns a `chown` hint that lets this process use a file or directory, or create it if it is missing. */
-export function howToOwn(path: string): string {
+export function formatChownHint(path: string): string {
   const owned = existsSync(path) ? path : dirname(path);
   const account = `${process.getuid?.() ?? "?"}:${process.getgid?.() ?? "?"}`;
   return `Give ${owned} to the account of the node (chown -R ${account} ${shellQuote(owned)})`;

@@ -108,7 +108,7 @@ export class GracefulShutdown {
     let busy = false;
     for (const connection of this.#connections.values()) {
       recordActivity(connection);
-      const response = responseOf(connection.socket);
+      const response = getPendingResponse(connection.socket);
       if (response !== undefined) {
         busy = true;
         if (!response.headersSent) response.setHeader("connection", "close");
@@ -123,11 +123,12 @@ export class GracefulShutdown {
 function recordActivity(connection: Connection): void {
   const { socket } = connection;
   const traffic = socket.bytesRead + socket.bytesWritten;
-  if (traffic !== connection.traffic || responseOf(socket) !== undefined) connection.activeAt = performance.now();
+  if (traffic !== connection.traffic || getPendingResponse(socket) !== undefined)
+    connection.activeAt = performance.now();
   connection.traffic = traffic;
 }
 
 /** The response that is not yet fully written. Node.js has no public accessor, and tracking it would cost every request. */
-function responseOf(socket: Socket): ServerResponse | undefined {
+function getPendingResponse(socket: Socket): ServerResponse | undefined {
   return (socket as { _httpMessage?: ServerResponse | null })._httpMessage ?? undefined;
 }

@@ -5,19 +5,19 @@
  */
 
 /** A node of the linked list. */
-export interface Place<Item> {
+export interface InFlightEntry<Item> {
   readonly item: Item;
   /** @internal Both links are cleared on removal, so that a removed entry retains no other entries. */
-  previous: Place<Item> | undefined;
+  previous: InFlightEntry<Item> | undefined;
   /** @internal */
-  next: Place<Item> | undefined;
+  next: InFlightEntry<Item> | undefined;
   /** @internal */
   isIn: boolean;
 }
 
-export class InFlight<Item> {
-  #first: Place<Item> | undefined;
-  #last: Place<Item> | undefined;
+export class InFlightList<Item> {
+  #first: InFlightEntry<Item> | undefined;
+  #last: InFlightEntry<Item> | undefined;
   #size = 0;
 
   get size(): number {
@@ -25,37 +25,37 @@ export class InFlight<Item> {
   }
 
   /** Undefined if the list is empty. */
-  get oldest(): Place<Item> | undefined {
+  get oldest(): InFlightEntry<Item> | undefined {
     return this.#first;
   }
 
   /** A snapshot of all items, oldest first. */
   get items(): Item[] {
     const items: Item[] = [];
-    for (let place = this.#first; place !== undefined; place = place.next) items.push(place.item);
+    for (let entry = this.#first; entry !== undefined; entry = entry.next) items.push(entry.item);
     return items;
   }
 
-  add(item: Item): Place<Item> {
-    const place: Place<Item> = { item, previous: this.#last, next: undefined, isIn: true };
-    if (this.#last === undefined) this.#first = place;
-    else this.#last.next = place;
-    this.#last = place;
+  add(item: Item): InFlightEntry<Item> {
+    const entry: InFlightEntry<Item> = { item, previous: this.#last, next: undefined, isIn: true };
+    if (this.#last === undefined) this.#first = entry;
+    else this.#last.next = entry;
+    this.#last = entry;
     this.#size += 1;
-    return place;
+    return entry;
   }
 
   /** Idempotent. */
-  remove(place: Place<Item>): void {
-    if (!place.isIn) return;
-    const { previous, next } = place;
+  remove(entry: InFlightEntry<Item>): void {
+    if (!entry.isIn) return;
+    const { previous, next } = entry;
     if (previous === undefined) this.#first = next;
     else previous.next = next;
     if (next === undefined) this.#last = previous;
     else next.previous = previous;
-    place.previous = undefined;
-    place.next = undefined;
-    place.isIn = false;
+    entry.previous = undefined;
+    entry.next = undefined;
+    entry.isIn = false;
     this.#size -= 1;
   }
 }

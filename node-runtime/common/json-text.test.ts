@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
-import { compactJson, comparableJson, jsonOf, type JsonText, jsonWith, splitJson } from "./json-text.ts";
+import { compactJson, comparableJson, toJsonText, type JsonText, buildJsonObject, splitJson } from "./json-text.ts";
 
 test("extracts a member at any position and reinserts it", () => {
   const blanks = fc.constantFrom("", " ", "\n\t");
@@ -14,7 +14,7 @@ test("extracts a member at any position and reinserts it", () => {
         assert.deepEqual(texts, { kept });
         assert.equal(rest.replace(/\s/g, ""), text.replace(members[1] ?? "", '"kept":null').replace(/\s/g, ""));
       }
-      assert.equal(jsonWith({ a: 1 }, { kept: kept as JsonText }), `{"a":1,"kept":${kept}}`);
+      assert.equal(buildJsonObject({ a: 1 }, { kept: kept as JsonText }), `{"a":1,"kept":${kept}}`);
     }),
   );
 });
@@ -28,7 +28,7 @@ test("decodes keys like a JSON parser and ignores brackets in strings when count
 test("compact output matches JSON.stringify except for numbers", () => {
   fc.assert(
     fc.property(fc.jsonValue(), (value) => {
-      assert.equal(compactJson(JSON.stringify(value, null, 2) as JsonText), jsonOf(value));
+      assert.equal(compactJson(JSON.stringify(value, null, 2) as JsonText), toJsonText(value));
     }),
   );
   assert.equal(compactJson(String.raw`[ 1e400, "\u00e9 " ]` as JsonText), '[1e400,"é "]');

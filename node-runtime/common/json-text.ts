@@ -6,24 +6,24 @@
 /** The text of one valid JSON value. */
 export type JsonText = string & { readonly isJson: unique symbol };
 
-export function jsonOf(value: unknown): JsonText {
+export function toJsonText(value: unknown): JsonText {
   return JSON.stringify(value) as JsonText;
 }
 
-export const jsonNull = jsonOf(null);
+export const jsonNull = toJsonText(null);
 
 /** Serializes `fields` with `JSON.stringify` and appends `texts` verbatim. The keys of `texts` must need no escaping. */
-export function jsonWith(fields: object, texts: Readonly<Record<string, JsonText>>): JsonText {
+export function buildJsonObject(fields: object, texts: Readonly<Record<string, JsonText>>): JsonText {
   let text = JSON.stringify(fields).slice(0, -1);
   for (const name in texts) text += `${text.length === 1 ? "" : ","}"${name}":${texts[name] ?? jsonNull}`;
   return `${text}}` as JsonText;
 }
 
-export function jsonList(texts: readonly JsonText[]): JsonText {
+export function buildJsonArray(texts: readonly JsonText[]): JsonText {
   return `[${texts.join(",")}]` as JsonText;
 }
 
-interface Split<Name extends string> {
+interface JsonSplit<Name extends string> {
   /** The text with each extracted value replaced by null. */
   rest: string;
   /** If a key is duplicated, the last value wins, as in `JSON.parse`. */
@@ -36,8 +36,8 @@ const [quote, backslash, colon, comma] = [0x22, 0x5c, 0x3a, 0x2c];
 const [openBrace, closeBrace, openBracket, closeBracket] = [0x7b, 0x7d, 0x5b, 0x5d];
 
 /** Extracts the values of the named top-level members in one pass. @param text valid JSON */
-export function splitJson<Name extends string>(text: string, names: readonly Name[]): Split<Name> {
-  const texts: Split<Name>["texts"] = {};
+export function splitJson<Name extends string>(text: string, names: readonly Name[]): JsonSplit<Name> {
+  const texts: JsonSplit<Name>["texts"] = {};
   let rest = "";
   let restUntil = 0;
   let level = 0;
@@ -50,7 +50,7 @@ export function splitJson<Name extends string>(text: string, names: readonly Nam
     const code = text.charCodeAt(at);
     if (code === quote) {
       open = at;
-      at = close = closingQuote(text, open);
+      at = close = findClosingQuote(text, open);
     } else if (code === openBrace || code === openBracket) {
       level += 1;
       if (level > depth) depth = level;
@@ -78,7 +78,7 @@ export function compactJson(text: JsonText): JsonText {
   let at = 0;
   for (let open = text.indexOf('"'); open !== -1; open = text.indexOf('"', at)) {
     compact += text.slice(at, open).replace(/\s+/g, "");
-    at = closingQuote(text, open) + 1;
+    at = findClosingQuote(text, open) + 1;
     compact += JSON.stringify(JSON.parse(text.slice(open, at)));
   }
   return (compact + text.slice(at).replace(/\s+/g, "")) as JsonText;
@@ -95,7 +95,7 @@ export function comparableJson(text: JsonText): unknown {
   });
 }
 
-function closingQuote(text: string, open: number): number {
+function findClosingQuote(text: string, open: number): number {
   for (let at = text.indexOf('"', open + 1); at !== -1; at = text.indexOf('"', at + 1)) {
     let before = at - 1;
     while (text.charCodeAt(before) === backslash) before -= 1;

@@ -4,7 +4,7 @@ import { closeSync, fstatSync, openSync, writeSync } from "node:fs";
 export class LineFile {
   readonly #file: number;
   /** Whether the last line was truncated because the disk was full. */
-  #cut = false;
+  #truncated = false;
   #size: number;
 
   /** Opens or creates the file. @throws the system error on failure */
@@ -22,11 +22,11 @@ export class LineFile {
    * @throws if the line could not be written completely
    */
   append(line: string): void {
-    const bytes = Buffer.from(this.#cut ? `\n${line}` : line);
+    const bytes = Buffer.from(this.#truncated ? `\n${line}` : line);
     const written = writeSync(this.#file, bytes);
     this.#size += written;
-    this.#cut = written < bytes.length;
-    if (this.#cut) throw new Error("the disk had no room for a whole line");
+    this.#truncated = written < bytes.length;
+    if (this.#truncated) throw new Error("the disk had no room for a whole line");
   }
 
   close(): void {

@@ -4,8 +4,8 @@ import { workerData } from "node:worker_threads";
 import type { LoopGuardData } from "./loop-guard.ts";
 
 const { beats, beatMilliseconds, limitMilliseconds } = workerData as LoopGuardData;
-let seen = -1;
-let still = 0;
+let lastBeat = -1;
+let missedBeats = 0;
 
 // This thread allocates too little for V8 ever to collect its startup garbage (measured: 4 MB).
 globalThis.gc?.({ type: "major", execution: "sync", flavor: "last-resort" });
@@ -13,16 +13,16 @@ globalThis.gc?.({ type: "major", execution: "sync", flavor: "last-resort" });
 // Counts heartbeats instead of elapsed time, because this thread also pauses while the host is suspended.
 setInterval(() => {
   const now = Atomics.load(beats, 0);
-  still = now === seen ? still + 1 : 0;
-  seen = now;
-  if (still * beatMilliseconds === limitMilliseconds) {
+  missedBeats = now === lastBeat ? missedBeats + 1 : 0;
+  lastBeat = now;
+  if (missedBeats * beatMilliseconds === limitMilliseconds) {
     const text = `quorumkit-node: the event loop has stood still for ${limitMilliseconds / 1000} s: the process ends, so that it is started again\n`;
     write(2, text, () => undefined);
-    setTimeout(end, beatMilliseconds);
+    setTimeout(killProcess, beatMilliseconds);
   }
 }, beatMilliseconds);
 
-function end(): void {
+function killProcess(): void {
   process.kill(process.pid, "SIGKILL");
   // PID 1 of a container ignores signals sent from inside the container, but not a CPU trap.
   process.getBuiltinModule("node:v8").setFlagsFromString("--allow-natives-syntax");

@@ -24,7 +24,7 @@ test("runs rounds after the returned delay, immediately when woken, and never af
 });
 
 test("reports, counts and retries failed rounds, and resets the count on success", async () => {
-  const rows: number[] = [];
+  const failureCounts: number[] = [];
   const done = Promise.withResolvers<undefined>();
   let count = 0;
   const loop = new Loop({
@@ -33,10 +33,10 @@ test("reports, counts and retries failed rounds, and resets the count on success
       if (count === 5) done.resolve(undefined);
       return count === 3 || count === 5 ? Promise.resolve(1) : Promise.reject(new Error(`round ${count}`));
     },
-    onError: (_error, row) => rows.push(row),
+    onError: (_error, row) => failureCounts.push(row),
     backoffMilliseconds: { first: 1, most: 5 },
   });
   await done.promise;
   await loop.close();
-  assert.deepEqual(rows, [1, 2, 1]);
+  assert.deepEqual(failureCounts, [1, 2, 1]);
 });

@@ -6,13 +6,13 @@ export interface LoopOptions {
   /** Runs one round. @returns milliseconds until the next round, or Infinity to wait until woken */
   round: (signal: AbortSignal) => Promise<number>;
   /** Called for each failed round. `consecutiveFailures` starts at 1. */
-  onError: (error: unknown, row: number) => void;
+  onError: (error: unknown, consecutiveFailures: number) => void;
   /** Initial and maximum delay of the jittered backoff after failed rounds. Default 100 and 2000. */
   backoffMilliseconds?: { first: number; most: number };
 }
 
 /** The maximum timer delay. A loop that waits this long relies on being woken. */
-const longestMilliseconds = 2_147_483_647;
+const maxTimerMilliseconds = 2_147_483_647;
 
 export class Loop {
   readonly #options: LoopOptions;
@@ -39,21 +39,21 @@ export class Loop {
 
   async #run(): Promise<void> {
     const { round, onError, backoffMilliseconds: { first, most } = { first: 100, most: 2_000 } } = this.#options;
-    const calm = new ExponentialBackoff({ initialDelay: first, maxDelay: most });
-    let backoff: ReturnType<typeof calm.next> | undefined;
-    let row = 0;
+    const initialBackoff = new ExponentialBackoff({ initialDelay: first, maxDelay: most });
+    let backoff: ReturnType<typeof initialBackoff.next> | undefined;
+    let consecutiveFailures = 0;
     while (!this.#stopped()) {
       this.#wake = new AbortController();
       let wait: number;
       try {
         wait = await round(this.#stop.signal);
         backoff = undefined;
-        row = 0;
+        consecutiveFailures = 0;
       } catch (error) {
         if (this.#stopped()) return;
-        row += 1;
-        onError(error, row);
-        backoff = backoff === undefined ? calm.next() : backoff.next(undefined);
+        consecutiveFailures += 1;
+        onError(error, consecutiveFailures);
+        backoff = backoff === undefined ? initialBackoff.next() : backoff.next(undefined);
         wait = backoff.duration;
       }
       await this.#pause(wait);
@@ -66,7 +66,7 @@ export class Loop {
 
   async #pause(milliseconds: number): Promise<void> {
     const signal = AbortSignal.any([this.#stop.signal, this.#wake.signal]);
-    const wait = Math.min(Math.max(milliseconds, 0), longestMilliseconds);
+    const wait = Math.min(Math.max(milliseconds, 0), maxTimerMilliseconds);
     await delay(wait, undefined, { signal, ref: false }).catch(() => undefined);
   }
 }

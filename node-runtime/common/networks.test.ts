@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { inNetworks, isLoopbackAddress, isLoopbackHost, listenHost } from "./networks.ts";
+import { createNetworkCheck, isLoopbackAddress, isLoopbackHost, resolveListenHost } from "./networks.ts";
 
 test("matches addresses against networks, including IPv4-mapped ones", () => {
-  const check = inNetworks(["10.0.0.0/8", "fd00::/8", "192.0.2.7/32"]);
+  const check = createNetworkCheck(["10.0.0.0/8", "fd00::/8", "192.0.2.7/32"]);
   const inside = ["10.1.2.3", "::ffff:10.1.2.3", "fd00::1", "192.0.2.7"];
   const outside = ["11.0.0.1", "192.0.2.8", "fe80::1", "nonsense", ""];
   assert.deepEqual(
@@ -33,8 +33,8 @@ test("binds the wildcard address as IPv6 on an IPv6-only host", () => {
     ...{ family: "IPv6" as const, address, internal, scopeid: 0 },
   });
   const lo = [four("127.0.0.1", true), six("::1", true)];
-  assert.equal(listenHost("0.0.0.0", { lo, eth0: [six("fd00::7"), six("fe80::1")] }), "::");
-  assert.equal(listenHost("0.0.0.0", { lo, eth0: [four("10.0.0.7"), six("fd00::7")] }), "0.0.0.0");
-  assert.equal(listenHost("0.0.0.0", { lo, eth0: [six("fe80::1")] }), "0.0.0.0");
-  assert.equal(listenHost("127.0.0.1", { lo, eth0: [six("fd00::7")] }), "127.0.0.1");
+  assert.equal(resolveListenHost("0.0.0.0", { lo, eth0: [six("fd00::7"), six("fe80::1")] }), "::");
+  assert.equal(resolveListenHost("0.0.0.0", { lo, eth0: [four("10.0.0.7"), six("fd00::7")] }), "0.0.0.0");
+  assert.equal(resolveListenHost("0.0.0.0", { lo, eth0: [six("fe80::1")] }), "0.0.0.0");
+  assert.equal(resolveListenHost("127.0.0.1", { lo, eth0: [six("fd00::7")] }), "127.0.0.1");
 });

@@ -7,7 +7,7 @@ import { isLoopback } from "@quorumkit/schema";
 export type NetworkCheck = (address: string) => boolean;
 
 /** Creates a membership check for a list of CIDR networks. */
-export function inNetworks(networks: readonly string[]): NetworkCheck {
+export function createNetworkCheck(networks: readonly string[]): NetworkCheck {
   const list = new BlockList();
   for (const network of networks) {
     const [address = "", bits] = network.split("/");
@@ -15,20 +15,20 @@ export function inNetworks(networks: readonly string[]): NetworkCheck {
     list.addSubnet(address, Number(bits ?? (family === "ipv6" ? 128 : 32)), family);
   }
   return (address) => {
-    const plain = unmapped(address);
+    const plain = unmapIpv4(address);
     if (isIPv4(plain)) return list.check(plain, "ipv4");
     return isIPv6(plain) && list.check(plain, "ipv6");
   };
 }
 
 /** Converts the IPv4-mapped address of a dual-stack socket: `::ffff:127.0.0.1` -> `127.0.0.1`. */
-function unmapped(address: string): string {
+function unmapIpv4(address: string): string {
   const match = /^::ffff:(\d+\.\d+\.\d+\.\d+)$/i.exec(address);
   return match?.[1] ?? address;
 }
 
 export function isLoopbackAddress(address: string): boolean {
-  const plain = unmapped(address);
+  const plain = unmapIpv4(address);
   return plain === "::1" || (isIPv4(plain) && plain.startsWith("127."));
 }
 
@@ -50,7 +50,7 @@ export function listensOnLoopback(host: string): boolean {
  * Returns the bind address for a configured host. `0.0.0.0` means all addresses, so on IPv6-only hosts (such as the pods of
  * some clusters) it becomes `::`, which also accepts IPv4 on loopback.
  */
-export function listenHost(host: string, interfaces = networkInterfaces()): string {
+export function resolveListenHost(host: string, interfaces = networkInterfaces()): string {
   if (host !== "0.0.0.0") return host;
   const families = Object.values(interfaces).flatMap((addresses = []) =>
     addresses.filter(({ internal, address }) => !internal && !address.startsWith("fe80:")).map(({ family }) => family),

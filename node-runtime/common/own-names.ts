@@ -6,22 +6,22 @@ import { hostname } from "node:os";
 import type { NodeConfig } from "@quorumkit/schema";
 import { isLoopbackAddress, listensOnLoopback } from "./networks.ts";
 
-export class OwnNames {
+export class HostAllowlist {
   readonly #names: ReadonlySet<string>;
   /** Caches the last allowed header, because nearly all clients send the same one. */
-  #latest: string | undefined;
+  #lastAllowed: string | undefined;
 
   /** @param names allowed in addition to the standard localhost names */
   constructor(names: readonly string[]) {
-    this.#names = new Set(names.map(plain));
+    this.#names = new Set(names.map(normalizeHost));
   }
 
   /** @param header `Host`, with or without a port. HTTP/1.0 clients send none; browsers always do. */
   has(header: string | undefined): boolean {
-    if (header === undefined || header === this.#latest || header === "") return true;
-    const name = plain(header.replace(/:\d*$/, ""));
-    if (!isEverywhere(name) && !this.#names.has(name)) return false;
-    this.#latest = header;
+    if (header === undefined || header === this.#lastAllowed || header === "") return true;
+    const name = normalizeHost(header.replace(/:\d*$/, ""));
+    if (!isLocalhostName(name) && !this.#names.has(name)) return false;
+    this.#lastAllowed = header;
     return true;
   }
 
@@ -31,14 +31,14 @@ export class OwnNames {
     return host === undefined ? origin !== "null" : this.has(host);
   }
 
-  refusal(header: string | undefined): string {
+  formatRejection(header: string | undefined): string {
     const name = (header ?? "").slice(0, 100);
     return `the node answers to names of this machine only, and ${name} is none that it knows; add it to api.allowed_hosts`;
   }
 }
 
 /** Matches names that always resolve to the local host, including `127.1`. No website can own them. */
-function isEverywhere(name: string): boolean {
+function isLocalhostName(name: string): boolean {
   return (
     name === "localhost" ||
     name.endsWith(".localhost") ||
@@ -48,7 +48,7 @@ function isEverywhere(name: string): boolean {
 }
 
 /** `[::1]` -> `::1`, `LocalHost.` -> `localhost` */
-function plain(host: string): string {
+function normalizeHost(host: string): string {
   return host
     .replace(/^\[|\]$/g, "")
     .replace(/\.$/, "")
@@ -59,11 +59,14 @@ function plain(host: string): string {
  * Creates the allowlist for an unauthenticated listener if it is on loopback or `api.allowed_hosts` is set. Otherwise
  * returns undefined, because other hosts can reach the listener anyway.
  */
-export function ownNamesOf({ node, api, monitoring }: NodeConfig, listens: string): OwnNames | undefined {
-  if (!listensOnLoopback(listens) && api.allowedHosts.length === 0) return undefined;
+export function createHostAllowlist(
+  { node, api, monitoring }: NodeConfig,
+  bindHost: string,
+): HostAllowlist | undefined {
+  if (!listensOnLoopback(bindHost) && api.allowedHosts.length === 0) return undefined;
   const named = [node.id, node.address, api.host, monitoring.metricsHost, ...api.allowedHosts];
-  return new OwnNames([...machineNames, ...named.filter((name) => name !== undefined)]);
+  return new HostAllowlist([...localHostNames, ...named.filter((name) => name !== undefined)]);
 }
 
 /** The host's own name and the name that its containers use for it. No website can own these either. */
-const machineNames = [hostname(), "host.docker.internal"];
+const localHostNames = [hostname(), "host.docker.internal"];

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { StartError, startPhases, within, TimeLimitError, type StartPhase } from "./phases.ts";
+import { StartError, startPhases, withTimeout, TimeLimitError, type StartPhase } from "./phases.ts";
 
 const silent = {
   starting: () => undefined,
@@ -95,6 +95,6 @@ test("stops the remaining phases if one stop fails or hangs", async () => {
 });
 
 test("withTimeout returns the result of fast work and rejects slow work", async () => {
-  assert.equal(await within(Promise.resolve(7), 1_000), 7);
-  await assert.rejects(within(new Promise<never>(() => undefined), 1), TimeLimitError);
+  assert.equal(await withTimeout(Promise.resolve(7), 1_000), 7);
+  await assert.rejects(withTimeout(new Promise<never>(() => undefined), 1), TimeLimitError);
 });

@@ -27,7 +27,7 @@ export class StartError extends Error {
   readonly code: string | undefined;
 
   constructor(phase: string, cause: unknown) {
-    const code = codeOf(cause);
+    const code = getErrorCode(cause);
     const reason = cause instanceof Error ? cause.message : String(cause);
     super(`start failed in phase ${phase}: ${code === undefined ? "" : `${code}: `}${reason}`, { cause });
     this.phase = phase;
@@ -36,7 +36,7 @@ export class StartError extends Error {
 }
 
 /** Returns only this project's hyphenated codes. System codes such as EACCES are less informative than the message. */
-function codeOf(cause: unknown): string | undefined {
+function getErrorCode(cause: unknown): string | undefined {
   const code: unknown = cause instanceof Error && "code" in cause ? cause.code : undefined;
   return typeof code === "string" && /^[a-z]+(?:-[a-z]+)+$/.test(code) ? code : undefined;
 }
@@ -52,17 +52,17 @@ export async function startPhases(
 ): Promise<() => Promise<void>> {
   const started: StartPhase[] = [];
   const stopAll = async (): Promise<void> => {
-    for (let phase = started.pop(); phase !== undefined; phase = started.pop()) await stopOne(phase, listener);
+    for (let phase = started.pop(); phase !== undefined; phase = started.pop()) await stopPhase(phase, listener);
   };
   for (const phase of phases) {
     const begin = performance.now();
     listener.starting(phase.name);
     const starting = phase.start();
     try {
-      await within(starting, phase.startLimitMilliseconds);
+      await withTimeout(starting, phase.startLimitMilliseconds);
     } catch (error) {
       // A start that timed out may still complete. If it does, stop the phase.
-      if (error instanceof TimeLimitError) starting.then(() => stopOne(phase, listener)).catch(() => undefined);
+      if (error instanceof TimeLimitError) starting.then(() => stopPhase(phase, listener)).catch(() => undefined);
       await stopAll();
       throw new StartError(phase.name, error);
     }
@@ -72,10 +72,10 @@ export async function startPhases(
   return stopAll;
 }
 
-async function stopOne(phase: StartPhase, listener: PhaseListener): Promise<void> {
+async function stopPhase(phase: StartPhase, listener: PhaseListener): Promise<void> {
   const begin = performance.now();
   try {
-    await within(phase.stop(), phase.stopLimitMilliseconds);
+    await withTimeout(phase.stop(), phase.stopLimitMilliseconds);
     listener.stopped(phase.name, performance.now() - begin);
   } catch (error) {
     listener.stopFailed(phase.name, error);
@@ -91,7 +91,7 @@ export class TimeLimitError extends Error {
 }
 
 /** Waits for `work` up to the limit. The work is not cancelled. @throws TimeLimitError */
-export async function within<Result>(work: Promise<Result>, limitMilliseconds: number): Promise<Result> {
+export async function withTimeout<Result>(work: Promise<Result>, limitMilliseconds: number): Promise<Result> {
   if (limitMilliseconds === Number.POSITIVE_INFINITY) return work;
   const { promise, reject } = Promise.withResolvers<never>();
   const timer = setTimeout(() => {
@@ -105,7 +105,7 @@ export async function within<Result>(work: Promise<Result>, limitMilliseconds: n
 }
 
 /** Cleanup functions that run in reverse order of registration. */
-export class Closers {
+export class CleanupStack {
   readonly #work: (() => Promise<void> | void)[] = [];
 
   add(work: () => Promise<void> | void): void {

@@ -14,29 +14,29 @@ interface ProgramSearch {
   /** The environment variable to use if the config has no path. */
   variable: string;
   environment: Environment;
-  refuse: (problem: string) => Error;
+  createError: (problem: string) => Error;
 }
 
 /** Locates a program through the config, then the environment, then the PATH. @throws the error from `createError` */
 export async function locateProgram(name: string, search: ProgramSearch): Promise<string> {
-  const { configured, option, variable, environment, refuse } = search;
-  const named = environment[variable] === "" ? undefined : environment[variable];
-  const path = configured ?? named ?? (await findOnPath(name, environment));
-  if (path === undefined) throw refuse(`there is no ${name} on the PATH`);
-  if (await isProgram(path)) return path;
-  throw refuse(`${configured === undefined ? variable : option}: ${path} is no program that can be run`);
+  const { configured, option, variable, environment, createError } = search;
+  const fromEnvironment = environment[variable] === "" ? undefined : environment[variable];
+  const path = configured ?? fromEnvironment ?? (await findOnPath(name, environment));
+  if (path === undefined) throw createError(`there is no ${name} on the PATH`);
+  if (await isExecutable(path)) return path;
+  throw createError(`${configured === undefined ? variable : option}: ${path} is no program that can be run`);
 }
 
 /** Returns the program's path, or undefined if it is not on the environment's PATH. */
 export async function findOnPath(name: string, environment: Environment): Promise<string | undefined> {
   for (const directory of (environment["PATH"] ?? "").split(delimiter)) {
     const path = join(directory, name);
-    if (directory !== "" && (await isProgram(path))) return path;
+    if (directory !== "" && (await isExecutable(path))) return path;
   }
   return undefined;
 }
 
-export function isProgram(path: string): Promise<boolean> {
+export function isExecutable(path: string): Promise<boolean> {
   return access(path, constants.X_OK).then(
     () => true,
     () => false,
@@ -47,13 +47,13 @@ export function isProgram(path: string): Promise<boolean> {
  * Returns a command prefix that makes a program exit whenever this process does: util-linux's `setpriv --pdeathsig`. Empty
  * if that is unavailable.
  */
-export async function launcherFor(program: string, environment: Environment): Promise<readonly string[]> {
+export async function getLauncherPrefix(program: string, environment: Environment): Promise<readonly string[]> {
   const setpriv = process.platform === "linux" ? await findOnPath("setpriv", environment) : undefined;
   if (setpriv === undefined) return [];
-  const words = ["--pdeathsig", "TERM"];
+  const flags = ["--pdeathsig", "TERM"];
   // BusyBox's `setpriv` lacks this option.
-  return promisify(execFile)(setpriv, [...words, program, "--version"], { timeout: 10_000 }).then(
-    () => [setpriv, ...words],
+  return promisify(execFile)(setpriv, [...flags, program, "--version"], { timeout: 10_000 }).then(
+    () => [setpriv, ...flags],
     () => [],
   );
 }

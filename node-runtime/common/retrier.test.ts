@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { freeRetries, Retrier, RetryBudget, type RetryCall, type RetryOutcome } from "./retrier.ts";
 
-function retrierOf(retries = 3) {
+function createRetrier(retries = 3) {
   const told: string[] = [];
   let now = 0;
   const retrier = new Retrier({
@@ -17,7 +17,7 @@ function retrierOf(retries = 3) {
     },
   };
 }
-const call: RetryCall = { operation: "ask", kind: "foreground", passes: () => true };
+const call: RetryCall = { operation: "ask", kind: "foreground", isTransient: () => true };
 const failing = (times: number) => {
   let count = 0;
   return () => {
@@ -27,25 +27,25 @@ const failing = (times: number) => {
 };
 
 test("retries transient errors until the call succeeds, and reports each retry", async () => {
-  const { retrier, told } = retrierOf();
+  const { retrier, told } = createRetrier();
   assert.equal(await retrier.run(call, failing(2)), 3);
   assert.deepEqual(told, ["ask failed", "ask succeeded"]);
 });
 
 test("gives up with the last error after retry_attempts", async () => {
-  const { retrier, told } = retrierOf();
+  const { retrier, told } = createRetrier();
   await assert.rejects(retrier.run(call, failing(9)), /failure 4/);
   assert.deepEqual(told, ["ask failed", "ask failed", "ask failed"]);
 });
 
 test("does not retry permanent errors, or any error if fault tolerance is disabled", async () => {
-  const { retrier } = retrierOf();
-  await assert.rejects(retrier.run({ ...call, passes: () => false }, failing(9)), /failure 1/);
-  await assert.rejects(retrierOf(0).retrier.run(call, failing(9)), /failure 1/);
+  const { retrier } = createRetrier();
+  await assert.rejects(retrier.run({ ...call, isTransient: () => false }, failing(9)), /failure 1/);
+  await assert.rejects(createRetrier(0).retrier.run(call, failing(9)), /failure 1/);
 });
 
 test("limits retries to 20 % of the calls plus ten per 10 s, with a separate budget for each kind", async () => {
-  const { retrier, told, pass } = retrierOf(1);
+  const { retrier, told, pass } = createRetrier(1);
   for (let count = 0; count < 50; count += 1) await assert.rejects(retrier.run(call, failing(9)));
   const retried = () => told.filter((line) => line === "ask failed").length;
   assert.ok(retried() <= freeRetries + 50 * 0.2 && retried() > freeRetries, `${retried()} retries`);
@@ -61,7 +61,7 @@ test("limits retries to 20 % of the calls plus ten per 10 s, with a separate bud
 
 test("rejects with the abort reason if the signal is aborted", async () => {
   const controller = new AbortController();
-  const { retrier } = retrierOf();
+  const { retrier } = createRetrier();
   const running = retrier.run({ ...call, signal: controller.signal }, () => {
     controller.abort(new Error("enough"));
     return Promise.reject(new Error("failure"));
@@ -77,11 +77,11 @@ test("the budget is a fraction of the calls in the last 10 s plus the free retri
   );
   const takeAll = () => {
     let taken = 0;
-    while (budget.take()) taken += 1;
+    while (budget.tryAcquire()) taken += 1;
     return taken;
   };
   assert.equal(takeAll(), 10);
-  for (let each = 0; each < 100; each += 1) budget.called();
+  for (let each = 0; each < 100; each += 1) budget.recordCall();
   assert.equal(takeAll(), 20);
   now += 10_000;
   assert.equal(takeAll(), 10, "both are forgotten");
@@ -89,5 +89,5 @@ test("the budget is a fraction of the calls in the last 10 s plus the free retri
     () => ({ share: 0, free: 0 }),
     () => now,
   );
-  assert.equal(none.take(), false);
+  assert.equal(none.tryAcquire(), false);
 });

@@ -3,12 +3,12 @@
  * has a waiting caller (retry_attempts, retry_delay); `background` work does not (max_retries, retry_backoff).
  */
 import { ExponentialBackoff, handleWhen, retry, TaskCancelledError } from "cockatiel";
-import { SlidingCount } from "./sliding-count.ts";
+import { SlidingWindowCounter } from "./sliding-count.ts";
 
 export const windowSeconds = 10;
 
 export const freeRetries = 10;
-const ownLimits = { share: 0.2, free: freeRetries };
+const defaultBudgetLimits = { share: 0.2, free: freeRetries };
 
 interface BudgetLimits {
   /** Allowed ratio of retries to calls in the window, in addition to `free`. */
@@ -21,8 +21,8 @@ interface BudgetLimits {
 export class RetryBudget {
   readonly #limits: () => BudgetLimits;
   readonly #now: () => number;
-  readonly #calls = new SlidingCount(windowSeconds);
-  readonly #retries = new SlidingCount(windowSeconds);
+  readonly #calls = new SlidingWindowCounter(windowSeconds);
+  readonly #retries = new SlidingWindowCounter(windowSeconds);
 
   /**
    * @param limits may change between calls
@@ -34,12 +34,12 @@ export class RetryBudget {
   }
 
   /** Records a first attempt. */
-  called(): void {
+  recordCall(): void {
     this.#calls.add(this.#now());
   }
 
   /** Returns whether another retry is allowed, and counts it if so. */
-  take(): boolean {
+  tryAcquire(): boolean {
     const now = this.#now();
     const { share, free } = this.#limits();
     if (this.#retries.sum(now) + 1 > this.#calls.sum(now) * share + free) return false;
@@ -78,12 +78,12 @@ export interface RetryCall {
   /** A stable name, for metrics. */
   readonly operation: string;
   readonly kind: RetryKind;
-  readonly passes: (error: unknown) => boolean;
+  readonly isTransient: (error: unknown) => boolean;
   readonly signal?: AbortSignal | undefined;
 }
 
 /** The maximum delay, as a multiple of the initial delay. */
-const longestFactor = 16;
+const maxBackoffFactor = 16;
 
 export class Retrier {
   readonly #options: RetrierOptions;
@@ -93,8 +93,8 @@ export class Retrier {
     this.#options = options;
     const now = options.now ?? (() => performance.now());
     this.#budgets = {
-      foreground: new RetryBudget(() => ownLimits, now),
-      background: new RetryBudget(() => ownLimits, now),
+      foreground: new RetryBudget(() => defaultBudgetLimits, now),
+      background: new RetryBudget(() => defaultBudgetLimits, now),
     };
   }
 
@@ -109,13 +109,13 @@ export class Retrier {
     const { retries, delay } = limits(call.kind);
     if (retries === 0) return work(0);
     const budget = this.#budgets[call.kind];
-    budget.called();
+    budget.recordCall();
     const policy = retry(
       // Cockatiel also calls this after the last attempt, which must not consume the budget.
-      handleWhen((error) => attempt <= retries && call.passes(error) && this.#mayRetry(call, budget)),
+      handleWhen((error) => attempt <= retries && call.isTransient(error) && this.#mayRetry(call, budget)),
       {
         maxAttempts: retries,
-        backoff: new ExponentialBackoff({ initialDelay: delay, maxDelay: delay * longestFactor }),
+        backoff: new ExponentialBackoff({ initialDelay: delay, maxDelay: delay * maxBackoffFactor }),
       },
     );
     let attempt = 0;
@@ -140,7 +140,7 @@ export class Retrier {
 
   #mayRetry({ operation, signal }: RetryCall, budget: RetryBudget): boolean {
     if (signal?.aborted === true) return false;
-    if (budget.take()) return true;
+    if (budget.tryAcquire()) return true;
     this.#options.onRetry(operation, "over-budget");
     return false;
   }

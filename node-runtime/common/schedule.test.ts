@@ -1,15 +1,15 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { isDue, lastSlot, nextSlot, scheduleProblem } from "./schedule.ts";
+import { isDue, getLastRunTime, getNextRunTime, validateSchedule } from "./schedule.ts";
 
 const at = (text: string): Date => new Date(`2026-11-${text}Z`);
 
 test("evaluates schedules in UTC and counts the current instant as reached", () => {
   const daily = "0 2 * * *";
-  assert.deepEqual(lastSlot(daily, at("21T02:00:00")), at("21T02:00:00"));
-  assert.deepEqual(lastSlot(daily, at("21T01:59:59.999")), at("20T02:00:00"));
-  assert.deepEqual(nextSlot(daily, at("21T02:00:00")), at("22T02:00:00"));
-  assert.deepEqual(nextSlot("@hourly", at("21T02:10:00")), at("21T03:00:00"));
+  assert.deepEqual(getLastRunTime(daily, at("21T02:00:00")), at("21T02:00:00"));
+  assert.deepEqual(getLastRunTime(daily, at("21T01:59:59.999")), at("20T02:00:00"));
+  assert.deepEqual(getNextRunTime(daily, at("21T02:00:00")), at("22T02:00:00"));
+  assert.deepEqual(getNextRunTime("@hourly", at("21T02:10:00")), at("21T03:00:00"));
 });
 
 test("is due only once even if several runs were missed", () => {
@@ -30,20 +30,22 @@ test("runs once a day across daylight saving time changes", (t) => {
   });
   process.env["TZ"] = "America/New_York";
   for (const change of ["2027-03-14", "2027-11-07"]) {
-    const slots = [-1, 0, 1].map((days) => nextSlot("30 2 * * *", new Date(Date.parse(change) + days * 86_400_000)));
+    const slots = [-1, 0, 1].map((days) =>
+      getNextRunTime("30 2 * * *", new Date(Date.parse(change) + days * 86_400_000)),
+    );
     const apart = slots.map((slot, index) => Number(slot) - Number(slots[index - 1] ?? 0)).slice(1);
     assert.deepEqual(apart, [86_400_000, 86_400_000]);
   }
 });
 
 test("an invalid schedule has no run times", () => {
-  assert.equal(nextSlot("99 2 * * *", at("21T02:00:00")), null);
+  assert.equal(getNextRunTime("99 2 * * *", at("21T02:00:00")), null);
   assert.equal(isDue("99 2 * * *", null, at("21T02:00:00")), true, "the first one is made in any case");
   assert.equal(isDue("99 2 * * *", at("20T02:00:00"), at("21T02:00:00")), false);
 });
 
 test("explains why a schedule is invalid", () => {
-  assert.equal(scheduleProblem("0 2 * * *"), undefined);
-  assert.equal(scheduleProblem("0 4 30 2 *"), "it never comes");
-  assert.match(scheduleProblem("99 2 * * *") ?? "", /99|range|invalid/i);
+  assert.equal(validateSchedule("0 2 * * *"), undefined);
+  assert.equal(validateSchedule("0 4 30 2 *"), "it never comes");
+  assert.match(validateSchedule("99 2 * * *") ?? "", /99|range|invalid/i);
 });

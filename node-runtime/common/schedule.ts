@@ -2,14 +2,14 @@
 import { Cron } from "croner";
 
 /** Returns the latest scheduled time at or before `now`, or undefined if there is none or the expression is invalid. */
-export function lastSlot(schedule: string, now: Date): Date | undefined {
+export function getLastRunTime(schedule: string, now: Date): Date | undefined {
   // croner returns times strictly before the reference, so add 1 ms to include `now`.
-  return usable(schedule)?.previousRuns(1, new Date(now.getTime() + 1))[0];
+  return tryParseCron(schedule)?.previousRuns(1, new Date(now.getTime() + 1))[0];
 }
 
 /** Returns the next scheduled time after `now`, or null if there is none or the expression is invalid. */
-export function nextSlot(schedule: string, now: Date): Date | null {
-  return usable(schedule)?.nextRun(now) ?? null;
+export function getNextRunTime(schedule: string, now: Date): Date | null {
+  return tryParseCron(schedule)?.nextRun(now) ?? null;
 }
 
 /**
@@ -18,29 +18,29 @@ export function nextSlot(schedule: string, now: Date): Date | null {
  */
 export function isDue(schedule: string, last: Date | null, now: Date): boolean {
   if (last === null) return true;
-  const slot = lastSlot(schedule, now);
+  const slot = getLastRunTime(schedule, now);
   return slot !== undefined && slot > last;
 }
 
 /** Returns the reason why an expression is invalid, or undefined if it is valid. */
-export function scheduleProblem(schedule: string): string | undefined {
+export function validateSchedule(schedule: string): string | undefined {
   try {
-    return cronOf(schedule).nextRun(new Date(0)) === null ? "it never comes" : undefined;
+    return parseCron(schedule).nextRun(new Date(0)) === null ? "it never comes" : undefined;
   } catch (error) {
     return error instanceof Error ? error.message.replace(/^CronPattern: /, "") : String(error);
   }
 }
 
 /** Returns undefined if the expression is invalid. */
-function usable(schedule: string): Cron | undefined {
+function tryParseCron(schedule: string): Cron | undefined {
   try {
-    return cronOf(schedule);
+    return parseCron(schedule);
   } catch {
     return undefined;
   }
 }
 
 /** Uses an offset, because a time zone name would load zone data and create formatters on every evaluation. */
-function cronOf(schedule: string): Cron {
+function parseCron(schedule: string): Cron {
   return new Cron(schedule, { utcOffset: 0, paused: true });
 }

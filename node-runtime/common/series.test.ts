@@ -1,22 +1,24 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
-import { LatencyHistogram, Ring } from "./series.ts";
+import { LatencyHistogram, RingBuffer } from "./series.ts";
 
 test("a ring buffer holds the latest items, oldest first", () => {
   fc.assert(
     fc.property(fc.integer({ min: 1, max: 20 }), fc.array(fc.integer(), { maxLength: 100 }), (capacity, items) => {
-      const ring = new Ring<number>(capacity);
+      const ring = new RingBuffer<number>(capacity);
       for (const item of items) ring.push(item);
       assert.deepEqual(ring.items(), items.slice(-capacity));
-      assert.equal(ring.leaving, items[items.length - capacity]);
+      assert.equal(ring.nextEvicted, items[items.length - capacity]);
     }),
   );
 });
 
 test("a ring buffer rejects an invalid capacity", () => {
   for (const capacity of [0, -1, 1.5, Number.NaN]) {
-    assert.throws(() => new Ring(capacity), { message: `capacity must be a whole number from 1, got ${capacity}` });
+    assert.throws(() => new RingBuffer(capacity), {
+      message: `capacity must be a whole number from 1, got ${capacity}`,
+    });
   }
 });
 

@@ -1,7 +1,7 @@
 /** Fixed-memory series: a ring buffer of recent values and a latency histogram for percentiles. */
 
 /** Holds the most recent `capacity` items. */
-export class Ring<Item> {
+export class RingBuffer<Item> {
   readonly capacity: number;
   readonly #items: Item[] = [];
   /** Index of the oldest item once the buffer is full. */
@@ -26,7 +26,7 @@ export class Ring<Item> {
   }
 
   /** The item that the next push evicts; undefined until the buffer is full. */
-  get leaving(): Item | undefined {
+  get nextEvicted(): Item | undefined {
     return this.#items.length < this.capacity ? undefined : this.#items[this.#oldest];
   }
 
@@ -38,7 +38,7 @@ export class Ring<Item> {
 
 const binsPerOctave = 16;
 /** Bins start at 1 µs. The last bin counts everything above about 18 minutes. */
-const smallestMilliseconds = 0.001;
+const minMilliseconds = 0.001;
 const binCount = 30 * binsPerOctave;
 
 /** A histogram with logarithmic bins. Percentiles are accurate to 2.2 %, in fixed memory and without sorting. */
@@ -53,29 +53,27 @@ export class LatencyHistogram {
 
   /** Records a duration without allocating, because this is on the hot path. */
   record(milliseconds: number): void {
-    const bin = Math.floor(
-      Math.log2(Math.max(milliseconds, smallestMilliseconds) / smallestMilliseconds) * binsPerOctave,
-    );
-    const place = Math.min(bin, binCount - 1);
-    this.#bins[place] = (this.#bins[place] ?? 0) + 1;
+    const bin = Math.floor(Math.log2(Math.max(milliseconds, minMilliseconds) / minMilliseconds) * binsPerOctave);
+    const index = Math.min(bin, binCount - 1);
+    this.#bins[index] = (this.#bins[index] ?? 0) + 1;
     this.#count += 1;
   }
 
   /**
    * Returns the duration at the given quantile (nearest rank), in milliseconds.
-   * @param share above 0, at most 1
+   * @param quantile above 0, at most 1
    * @returns null if nothing was recorded
    */
-  percentile(share: number): number | null {
+  percentile(quantile: number): number | null {
     if (this.#count === 0) return null;
-    const wanted = Math.ceil(this.#count * share);
-    let seen = 0;
+    const rank = Math.ceil(this.#count * quantile);
+    let cumulative = 0;
     const bin = this.#bins.findIndex((count) => {
-      seen += count;
-      return seen >= wanted;
+      cumulative += count;
+      return cumulative >= rank;
     });
     // The geometric midpoint of the bin is within 2.2 % of every duration in it.
-    return smallestMilliseconds * 2 ** ((bin + 0.5) / binsPerOctave);
+    return minMilliseconds * 2 ** ((bin + 0.5) / binsPerOctave);
   }
 
   clear(): void {

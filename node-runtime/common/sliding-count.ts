@@ -1,6 +1,6 @@
 /** Counts events in a sliding time window. */
 
-export class SlidingCount {
+export class SlidingWindowCounter {
   readonly #seconds: number;
   readonly #counts: number[];
   #sum = 0;
@@ -14,8 +14,8 @@ export class SlidingCount {
 
   add(now: number, amount = 1): void {
     this.#advance(now);
-    const place = this.#second % this.#seconds;
-    this.#counts[place] = (this.#counts[place] ?? 0) + amount;
+    const bucket = this.#second % this.#seconds;
+    this.#counts[bucket] = (this.#counts[bucket] ?? 0) + amount;
     this.#sum += amount;
   }
 
@@ -27,11 +27,11 @@ export class SlidingCount {
   /** Clears the buckets that have left the window. */
   #advance(now: number): void {
     const second = Math.floor(now / 1_000);
-    const passed = Math.min(second - this.#second, this.#seconds);
-    for (let step = 1; step <= passed; step += 1) {
-      const place = (this.#second + step) % this.#seconds;
-      this.#sum -= this.#counts[place] ?? 0;
-      this.#counts[place] = 0;
+    const elapsed = Math.min(second - this.#second, this.#seconds);
+    for (let step = 1; step <= elapsed; step += 1) {
+      const bucket = (this.#second + step) % this.#seconds;
+      this.#sum -= this.#counts[bucket] ?? 0;
+      this.#counts[bucket] = 0;
     }
     // Ignore a clock that jumps backwards.
     if (second > this.#second) this.#second = second;

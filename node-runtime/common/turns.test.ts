@@ -1,14 +1,14 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setImmediate as nextRound } from "node:timers/promises";
-import { Turns } from "./turns.ts";
+import { Mutex } from "./turns.ts";
 
 test("waits for the previous work, even if it fails", async () => {
-  const turns = new Turns();
+  const mutex = new Mutex();
   const held = Promise.withResolvers<undefined>();
   let begun = false;
-  const first = turns.take(() => held.promise);
-  const second = turns.take(() => {
+  const first = mutex.runExclusive(() => held.promise);
+  const second = mutex.runExclusive(() => {
     begun = true;
     return Promise.resolve("done");
   });

@@ -1,10 +1,10 @@
 /** Runs async work one at a time in FIFO order. A failure affects only its own caller. */
-export class Turns {
-  #latest: Promise<unknown> = Promise.resolve();
+export class Mutex {
+  #tail: Promise<unknown> = Promise.resolve();
 
-  take<Result>(work: () => Promise<Result>): Promise<Result> {
-    const mine = this.#latest.then(work);
-    this.#latest = mine.catch(() => undefined);
-    return mine;
+  runExclusive<Result>(work: () => Promise<Result>): Promise<Result> {
+    const result = this.#tail.then(work);
+    this.#tail = result.catch(() => undefined);
+    return result;
   }
 }

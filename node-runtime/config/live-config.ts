@@ -1,6 +1,6 @@
 /** The node's current config. Hot options can be reloaded at runtime; a reload is all-or-nothing. */
 import { listChanges, nodeConfigSchema, type Change, type NodeConfig } from "@quorumkit/schema";
-import { Turns } from "../common/turns.ts";
+import { Mutex } from "../common/turns.ts";
 import type { Credentials } from "./credentials.ts";
 import type { LoadedConfig } from "./load.ts";
 import { ConfigError, describeLocated, fileProblem } from "./problems.ts";
@@ -42,7 +42,7 @@ export class LiveConfig {
   #generation = 1;
   #lastReload: LastReload | null = null;
   #overlay: ConfigOverlay | undefined;
-  readonly #reloads = new Turns();
+  readonly #reloads = new Mutex();
   readonly #load: () => Promise<LoadedConfig>;
   readonly #log: ReloadLog;
   readonly #now: () => number;
@@ -120,12 +120,12 @@ export class LiveConfig {
    * source, because the file may have changed. Never throws for an invalid config.
    */
   reload(): Promise<ReloadResult> {
-    return this.#reloads.take(async () => this.#take(await this.#read()));
+    return this.#reloads.runExclusive(async () => this.#take(await this.#read()));
   }
 
   /** Like {@link reload}, but discards the result, without recording a rejection, if the files changed during the read. */
   reloadIf(steady: Steady): Promise<void> {
-    return this.#reloads.take(async () => {
+    return this.#reloads.runExclusive(async () => {
       const read = await this.#read();
       if (await steady()) this.#take(read);
     });

@@ -1,6 +1,6 @@
 /** Settings that the schema accepts but the node cannot honour. Security settings cause errors, others startup warnings. */
 import type { NodeConfig, Problem } from "@quorumkit/schema";
-import { scheduleProblem } from "../common/schedule.ts";
+import { validateSchedule } from "../common/schedule.ts";
 import { hashProblem } from "./password-hash.ts";
 
 /** Errors prevent startup; warnings are logged. */
@@ -36,7 +36,7 @@ function* backupProblems({ backup }: NodeConfig): Generator<Problem> {
     ["backup.schedule", backup.schedule],
     ["backup.drill.schedule", backup.drill.schedule],
   ] as const) {
-    const reason = scheduleProblem(schedule);
+    const reason = validateSchedule(schedule);
     if (reason === undefined) continue;
     const message = `this schedule can't be used: ${reason}`;
     yield {

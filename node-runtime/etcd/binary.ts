@@ -1,7 +1,7 @@
 /** Locates the etcd binary and checks that its version is supported. */
 import { execFile } from "node:child_process";
 import { promisify } from "node:util";
-import { type Environment, launcherFor, locateProgram } from "../common/programs.ts";
+import { type Environment, getLauncherPrefix, locateProgram } from "../common/programs.ts";
 import { EtcdError } from "./errors.ts";
 
 /** A verified etcd binary. */
@@ -19,9 +19,9 @@ const howToGet = `Install etcd ${wantedVersion}, and name it in consensus.binary
 export async function locateEtcd(configured?: string, environment: Environment = process.env): Promise<EtcdBinary> {
   const path = await locateProgram("etcd", {
     ...{ configured, option: "consensus.binary", variable: "QUORUMKIT_ETCD", environment },
-    refuse: (problem) => new EtcdError("etcd-missing", `${problem}. ${howToGet}`),
+    createError: (problem) => new EtcdError("etcd-missing", `${problem}. ${howToGet}`),
   });
-  const [version, launcher] = await Promise.all([checkVersion(path), launcherFor(path, environment)]);
+  const [version, launcher] = await Promise.all([checkVersion(path), getLauncherPrefix(path, environment)]);
   return { path, version, launcher };
 }
 

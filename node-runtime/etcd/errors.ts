@@ -1,5 +1,5 @@
 /** Errors of a managed etcd. Each has a code and a message that explains the fix. */
-import { howToOwn } from "../common/files.ts";
+import { formatChownHint } from "../common/files.ts";
 
 export type EtcdErrorCode =
   | "etcd-missing"
@@ -46,7 +46,7 @@ export function fileError(error: unknown, path: string, option: string): EtcdErr
     return new EtcdError(
       "etcd-permission",
       `${path} can't be used (${code}). ` +
-        `${code === "EACCES" || code === "EPERM" ? `${howToOwn(path)}, or set` : "Set"} ${option} to another directory`,
+        `${code === "EACCES" || code === "EPERM" ? `${formatChownHint(path)}, or set` : "Set"} ${option} to another directory`,
       { cause: error },
     );
   }

@@ -1,7 +1,7 @@
 /** Tracks in-flight requests, so that shutdown can end each one with an error that its client understands. */
 import { setImmediate as nextTurn } from "node:timers/promises";
 import type { FastifyReply } from "fastify";
-import { InFlight } from "../common/in-flight.ts";
+import { InFlightList } from "../common/in-flight.ts";
 import { shutOutWith } from "./access/open-requests.ts";
 import { ApiProblem } from "./problem.ts";
 
@@ -11,7 +11,7 @@ declare module "fastify" {
   }
 }
 
-export class ActiveRequests extends InFlight<FastifyReply> {
+export class ActiveRequests extends InFlightList<FastifyReply> {
   /** Streaming routes write their protocol's error record (see `onTerminate`). Every other request gets a 503. */
   async abort(): Promise<void> {
     const problem = new ApiProblem(

@@ -3,7 +3,7 @@
  * would cost several microseconds and keep its references alive.
  */
 import type { FastifyInstance, FastifyReply, FastifyRequest } from "fastify";
-import { InFlight, type Place } from "../common/in-flight.ts";
+import { InFlightList, type InFlightEntry } from "../common/in-flight.ts";
 import { onShutOut } from "./access/open-requests.ts";
 import { ApiProblem } from "./problem.ts";
 
@@ -17,7 +17,7 @@ interface Timed {
 
 export class Deadlines {
   readonly #limit: number;
-  readonly #inFlight = new InFlight<Timed>();
+  readonly #inFlight = new InFlightList<Timed>();
 
   /** @param limitMilliseconds time from request headers to response; may be exceeded by up to a second */
   constructor(app: FastifyInstance, limitMilliseconds: number) {
@@ -36,11 +36,11 @@ export class Deadlines {
   }
 
   /** @returns the entry to pass to {@link end} */
-  begin(reply: FastifyReply): Place<Timed> {
+  begin(reply: FastifyReply): InFlightEntry<Timed> {
     return this.#inFlight.add({ reply, begin: performance.now() });
   }
 
-  end(place: Place<Timed>): void {
+  end(place: InFlightEntry<Timed>): void {
     this.#inFlight.remove(place);
   }
 

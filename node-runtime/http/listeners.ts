@@ -5,7 +5,7 @@ import { createServer as createSecureServer } from "node:https";
 import type { AddressInfo, Socket } from "node:net";
 import { parseDuration, type NodeConfig } from "@quorumkit/schema";
 import type { FastifyInstance, FastifyServerFactory } from "fastify";
-import { listenHost, listensOnLoopback } from "../common/networks.ts";
+import { resolveListenHost, listensOnLoopback } from "../common/networks.ts";
 import type { CertificateFiles } from "../tls/certificates.ts";
 import { followCertificates, secureContextOf } from "../tls/server-options.ts";
 import { reservedConnections } from "./connections.ts";
@@ -82,7 +82,7 @@ function secureServer(
 
 /** Starts an app on its port. @returns the bound port */
 export async function listen(app: FastifyInstance, { host, port }: ListenerPlan): Promise<number> {
-  await app.listen({ host: listenHost(host), port });
+  await app.listen({ host: resolveListenHost(host), port });
   return (app.server.address() as AddressInfo).port;
 }
 
@@ -96,6 +96,6 @@ export async function startRedirect({ host, port }: ListenerPlan, tlsPort: () =>
       .end();
   });
   server.requestTimeout = 10_000;
-  await once(server.listen({ host: listenHost(host), port }), "listening");
+  await once(server.listen({ host: resolveListenHost(host), port }), "listening");
   return server;
 }

@@ -3,7 +3,7 @@ import { lookup } from "node:dns/promises";
 import type { IncomingHttpHeaders } from "node:http";
 import { setTimeout as delay } from "node:timers/promises";
 import type { FastifyInstance } from "fastify";
-import { inNetworks, type NetworkCheck } from "../common/networks.ts";
+import { createNetworkCheck, type NetworkCheck } from "../common/networks.ts";
 
 /** Container addresses are reused, so an address that no longer resolves loses trust within seconds. */
 const refreshMilliseconds = 5_000;
@@ -44,7 +44,7 @@ export class TrustedProxies {
     this.#found = new Map(
       entries.filter((entry) => !entry.includes("/")).map((name) => [name, { addresses: [], at: 0 }]),
     );
-    this.#trusted = inNetworks(this.#networks);
+    this.#trusted = createNetworkCheck(this.#networks);
     this.#now = now;
     this.#lookUp = lookUp;
     this.#timer = setInterval(() => void this.refresh(), refreshMilliseconds);
@@ -121,7 +121,10 @@ export class TrustedProxies {
       }),
     );
     limit.abort();
-    this.#trusted = inNetworks([...this.#networks, ...[...this.#found.values()].flatMap(({ addresses }) => addresses)]);
+    this.#trusted = createNetworkCheck([
+      ...this.#networks,
+      ...[...this.#found.values()].flatMap(({ addresses }) => addresses),
+    ]);
   }
 }
 

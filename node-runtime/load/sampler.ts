@@ -1,7 +1,7 @@
 /** Keeps the node's recent load in memory, so that the status page works without Prometheus. */
 import type { LoopDelay } from "../common/event-loop.ts";
-import { within } from "../common/phases.ts";
-import { LatencyHistogram, Ring } from "../common/series.ts";
+import { withTimeout } from "../common/phases.ts";
+import { LatencyHistogram, RingBuffer } from "../common/series.ts";
 
 export const intervalSeconds = 5;
 
@@ -57,7 +57,7 @@ interface Marks {
 
 export class LoadSampler {
   readonly #sources: LoadSources;
-  readonly #samples = new Ring<LoadSample>(windowSeconds / intervalSeconds);
+  readonly #samples = new RingBuffer<LoadSample>(windowSeconds / intervalSeconds);
   readonly #latency = new LatencyHistogram();
   #answers = 0;
   #errors = 0;
@@ -134,7 +134,7 @@ export class LoadSampler {
   ): Promise<Awaited<ReturnType<LoadSources[Name]>> | undefined> {
     try {
       const asked = this.#sources[name]() as Promise<Awaited<ReturnType<LoadSources[Name]>>>;
-      return await within(asked, sourceLimitMilliseconds);
+      return await withTimeout(asked, sourceLimitMilliseconds);
     } catch {
       // The health checks already report an unresponsive store or workload.
       return undefined;

@@ -1,7 +1,7 @@
 /** Recent slow requests: route, duration and status, without keys or bodies. */
 import { parseDuration } from "@quorumkit/schema";
 import type { FastifyInstance } from "fastify";
-import { Ring } from "../common/series.ts";
+import { RingBuffer } from "../common/series.ts";
 import type { LiveConfig } from "../config/live-config.ts";
 
 interface SlowRequest {
@@ -16,7 +16,7 @@ interface SlowRequest {
 const kept = 200;
 
 export class SlowRequests {
-  readonly #ring = new Ring<SlowRequest>(kept);
+  readonly #ring = new RingBuffer<SlowRequest>(kept);
   /** A change applies to requests that finish after it. */
   thresholdMilliseconds: number;
 

@@ -7,8 +7,8 @@ import { createServer, type IncomingMessage, type RequestListener, type ServerRe
 import { createServer as createSecureServer } from "node:https";
 import type { AddressInfo } from "node:net";
 import { nodeMetrics, type NodeConfig } from "@quorumkit/schema";
-import { listenHost } from "../common/networks.ts";
-import type { OwnNames } from "../common/own-names.ts";
+import { resolveListenHost } from "../common/networks.ts";
+import type { HostAllowlist } from "../common/own-names.ts";
 import { GracefulShutdown } from "../common/graceful-shutdown.ts";
 import type { CertificateFiles } from "../tls/certificates.ts";
 import { followCertificates, secureContextOf } from "../tls/server-options.ts";
@@ -31,7 +31,7 @@ interface MetricsServerOptions {
   port: number;
   tls?: MetricsTls;
   /** Returns the allowed Host names, or undefined to allow any. Called on each scrape. */
-  ownNames?: () => OwnNames | undefined;
+  ownNames?: () => HostAllowlist | undefined;
   /** Returns the metrics of the programs that the node runs, in text format. Never rejects. */
   further: () => Promise<string>;
 }
@@ -51,7 +51,7 @@ export async function startMetricsServer(
     // Metrics are unauthenticated, so the Host check is the only protection against pages in a browser.
     const own = ownNames?.();
     if (own?.has(request.headers.host) === false) {
-      response.writeHead(403, { "content-type": "text/plain" }).end(`${own.refusal(request.headers.host)}\n`);
+      response.writeHead(403, { "content-type": "text/plain" }).end(`${own.formatRejection(request.headers.host)}\n`);
       return;
     }
     answer(metrics, further, request, response).catch((error: unknown) => {
@@ -63,7 +63,7 @@ export async function startMetricsServer(
   server.maxConnections = 64;
   // A scrape is idempotent, so Prometheus' idle connection is not worth delaying every shutdown.
   const shutdown = new GracefulShutdown(server, { idleGraceMilliseconds: 0 });
-  await once(server.listen({ host: listenHost(host), port }), "listening");
+  await once(server.listen({ host: resolveListenHost(host), port }), "listening");
   return {
     host,
     port: (server.address() as AddressInfo).port,

@@ -2,7 +2,7 @@
 import { engineOfNode, isLoopback, parseDuration } from "@quorumkit/schema";
 import { getDataPaths, findData } from "../backup/restore/data-places.ts";
 import { markIfEmpty } from "../backup/restore/empty-store.ts";
-import { ownNamesOf } from "../common/own-names.ts";
+import { createHostAllowlist } from "../common/own-names.ts";
 import type { StartPhase } from "../common/phases.ts";
 import type { Engine } from "./engine/engine.ts";
 import { prepareDataDirectory, restoreAtStart } from "./engine/restore-at-start.ts";
@@ -126,7 +126,7 @@ function metricsPhase(node: NodeParts): StartPhase {
       const certificates = monitoring.tls ? node.deps.certificates.get("api") : undefined;
       const tls = certificates === undefined ? {} : { tls: { config: node.deps.config.current, certificates } };
       const further = () => node.engine?.metricsText() ?? Promise.resolve("");
-      const ownNames = () => ownNamesOf(node.deps.config.current, host);
+      const ownNames = () => createHostAllowlist(node.deps.config.current, host);
       const starting = startMetricsServer(node.metrics, { host, port, ownNames, further, ...tls });
       node.metricsServer = await named(`metrics on ${host}:${port}`, starting);
     },

@@ -167,7 +167,13 @@ export function locateEngine(
     `${engine.installHint}, and name it in ${settings}.binary or ${variable} or put it on the PATH; ` +
     `or set ${settings}.managed: false and name the ${engineTitle(engine)}s that are there in ${url}`;
   const refuse = (problem: string): Error => new Error(`${problem}. ${fix}`);
-  return locateProgram(engine.binary, { configured, option: `${settings}.binary`, variable, environment, refuse });
+  return locateProgram(engine.binary, {
+    configured,
+    option: `${settings}.binary`,
+    variable,
+    environment,
+    createError: refuse,
+  });
 }
 
 /** Logs a line of the engine's output. @returns the line if it may explain an exit */

@@ -2,7 +2,7 @@
 import { rootCertificates } from "node:tls";
 import { Agent, request } from "undici";
 import type { z } from "zod";
-import { appendPath, connectionReason, parseJson } from "../common/calls.ts";
+import { appendPath, describeConnectionError, parseJson } from "../common/calls.ts";
 import { raceAbort } from "../common/race-abort.ts";
 
 /** `status` is undefined if there was no response. */
@@ -98,6 +98,8 @@ function read<Answer>({ url, answer }: Call<Answer>, text: string): Answer {
 function failure({ url }: Call<unknown>, error: unknown): CallError {
   if (error instanceof CallError) return error;
   const { name, message } = error as Error;
-  const reason = name.endsWith("TimeoutError") ? "it did not answer in time" : (connectionReason(error) ?? message);
+  const reason = name.endsWith("TimeoutError")
+    ? "it did not answer in time"
+    : (describeConnectionError(error) ?? message);
   return new CallError(`${url}: ${reason}`);
 }

@@ -2,7 +2,7 @@
 import { nodeMetrics } from "@quorumkit/schema";
 import type { Logger } from "pino";
 import { Loop } from "../common/loop.ts";
-import { within } from "../common/phases.ts";
+import { withTimeout } from "../common/phases.ts";
 import { isDue } from "../common/schedule.ts";
 import type { LiveConfig } from "../config/live-config.ts";
 import { type Metrics, onceAScrape, type Unlabelled } from "../metrics/metrics.ts";
@@ -61,7 +61,7 @@ export async function makeRegions({ config, store, metrics, log, leads, now }: R
     store: fencedStore(store, region.standing),
     overview: () => overviewOf(region),
     start: async () => {
-      await within(region.standing.look(), settings().timeout).catch(() => undefined);
+      await withTimeout(region.standing.look(), settings().timeout).catch(() => undefined);
       region.start();
       drills = drillOnSchedule(region, new Date(now()));
       probes = startProbes(metrics, region);

@@ -1,6 +1,6 @@
 /** Tracks a region's role on one node: the region's state, the witnesses' record, and the lease. */
 import { takeOverMilliseconds } from "@quorumkit/schema";
-import { Turns } from "../common/turns.ts";
+import { Mutex } from "../common/turns.ts";
 import { ApiProblem } from "../http/problem.ts";
 import type { WriteOutcome } from "../store/errors.ts";
 import type { Store } from "../store/store.ts";
@@ -47,7 +47,7 @@ export class Standing implements Fence {
   failure: string | undefined = "it has not asked the witnesses yet";
   readonly #parts: StandingParts;
   readonly #lease = new Lease();
-  readonly #turns = new Turns();
+  readonly #turns = new Mutex();
 
   constructor(parts: StandingParts) {
     this.#parts = parts;
@@ -58,7 +58,7 @@ export class Standing implements Fence {
    * node with a quorum can renew, so the lease survives an election within the region. @throws StoreError, CallError
    */
   look(): Promise<Look> {
-    return this.#turns.take(async () => {
+    return this.#turns.runExclusive(async () => {
       try {
         const look = await this.#look();
         this.failure = undefined;
@@ -91,7 +91,7 @@ export class Standing implements Fence {
    * @throws CallError
    */
   replace({ recordRevision }: Look, record: PrimaryRecord): Promise<boolean> {
-    return this.#turns.take(async () => (await this.#write(record, recordRevision)) !== undefined);
+    return this.#turns.runExclusive(async () => (await this.#write(record, recordRevision)) !== undefined);
   }
 
   async #write(record: PrimaryRecord, revision: number): Promise<number | undefined> {

@@ -4,7 +4,7 @@
  * run, or is negative, does not count.
  */
 import { defaultMinimumBackups, parseDuration, type NodeConfig } from "@quorumkit/schema";
-import { nextSlot } from "../../common/schedule.ts";
+import { getNextRunTime } from "../../common/schedule.ts";
 import type { BackupListing, BackupRecord } from "../types.ts";
 import { parseRecordId } from "./record.ts";
 import { isFull, isInFuture } from "./timelines.ts";
@@ -48,8 +48,8 @@ export function retentionPolicy({ schedule, retention, keep, delta }: NodeConfig
 export function uncountedUntil(now: Date, previous: BackupRecord | undefined, schedule: string): number {
   if (previous === undefined) return 0;
   const finished = Number(previous.toTime) + previous.tookMilliseconds;
-  const due = nextSlot(schedule, new Date(finished));
-  const skipped = Number((due && nextSlot(schedule, due)) ?? Infinity);
+  const due = getNextRunTime(schedule, new Date(finished));
+  const skipped = Number((due && getNextRunTime(schedule, due)) ?? Infinity);
   const isPlausible = !isInFuture(previous.toTime, now) && +now < Math.max(skipped, finished + graceMilliseconds);
   return previous.uncountedMilliseconds + (isPlausible ? 0 : Number(now) - Number(previous.toTime));
 }

@@ -11,7 +11,7 @@ import { promisify } from "node:util";
 import { type NodeConfig, quotaOf } from "@quorumkit/schema";
 import { restoredPrefix, writeFormation } from "../../cluster/formation/records.ts";
 import { ownPeerUrl } from "../../cluster/formation/view.ts";
-import { findOnPath, isProgram } from "../../common/programs.ts";
+import { findOnPath, isExecutable } from "../../common/programs.ts";
 import { locateEtcd } from "../../etcd/binary.ts";
 import type { PutOperation, Store } from "../../store/store.ts";
 import { BackupError } from "../errors.ts";
@@ -30,7 +30,7 @@ const outputBytes = 16 * 1024 * 1024;
  */
 async function locateEtcdutl(etcd: string, environment: Environment = process.env): Promise<string> {
   const sibling = join(dirname(etcd), "etcdutl");
-  if (await isProgram(sibling)) return sibling;
+  if (await isExecutable(sibling)) return sibling;
   const onPath = await findOnPath("etcdutl", environment);
   if (onPath !== undefined) return onPath;
   throw new BackupError(

@@ -9,7 +9,7 @@ import { engineOfNode, type NodeConfig, readNodeConfig } from "@quorumkit/schema
 import { workloads } from "@quorumkit/schema/internal/workloads.ts";
 import { parseJson } from "../../common/calls.ts";
 import { failureReason } from "../../common/failure-reason.ts";
-import { launcherFor } from "../../common/programs.ts";
+import { getLauncherPrefix } from "../../common/programs.ts";
 import { BackupError } from "../errors.ts";
 import type { StateOwner } from "../types.ts";
 
@@ -34,7 +34,7 @@ export async function startThrowaway(
   configFile: string,
   environment: Readonly<Record<string, string | undefined>>,
 ): Promise<ThrowawayNode> {
-  const prefix = await launcherFor(process.execPath, process.env);
+  const prefix = await getLauncherPrefix(process.execPath, process.env);
   const args = [...prefix, process.execPath, nodeCommand, "start", "--config", configFile];
   const [program = process.execPath] = args;
   const child = spawn(program, args.slice(1), {

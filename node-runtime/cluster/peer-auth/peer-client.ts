@@ -3,7 +3,7 @@ import { Agent as HttpAgent, request as requestHttp, type IncomingMessage } from
 import { Agent as HttpsAgent, request as requestHttps } from "node:https";
 import type { Logger } from "pino";
 import type { z } from "zod";
-import { appendPath, connectionReason, parseJson, readLimited } from "../../common/calls.ts";
+import { appendPath, describeConnectionError, parseJson, readLimited } from "../../common/calls.ts";
 import type { LiveConfig } from "../../config/live-config.ts";
 import type { CertificateSet } from "../../tls/certificates.ts";
 import { PeerCircuitBreakers, circuitBreakersEnabled } from "../breakers.ts";
@@ -195,5 +195,5 @@ function toResponseError(url: string, status: number, body: unknown): Error {
 
 function describeError(error: unknown): string {
   const { code, message } = error as NodeJS.ErrnoException;
-  return connectionReason(error) ?? (message || (code ?? "it can't be reached"));
+  return describeConnectionError(error) ?? (message || (code ?? "it can't be reached"));
 }

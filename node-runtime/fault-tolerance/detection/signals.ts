@@ -1,7 +1,7 @@
 /** Samples all signals while predictive detection is enabled, and keeps one window of samples. */
 import type { MemberStatusPoll } from "../../cluster/membership/roll-call.ts";
 import type { LoopDelay } from "../../common/event-loop.ts";
-import { Ring } from "../../common/series.ts";
+import { RingBuffer } from "../../common/series.ts";
 import type { LoadSample, LoadSampler } from "../../load/sampler.ts";
 import type { Store, StoreStatus } from "../../store/store.ts";
 import type { SignalName, SignalSample } from "../types.ts";
@@ -195,7 +195,7 @@ export class SignalCollector {
   readonly #sources: SignalSources;
   readonly #listeners = new Set<(sample: TimedSample) => void>();
   #reader: SignalReader | undefined;
-  #samples: Ring<TimedSample> | undefined;
+  #samples: RingBuffer<TimedSample> | undefined;
   #latest: TimedSample | null = null;
   #window = 0;
   #interval = 0;
@@ -243,7 +243,7 @@ export class SignalCollector {
       return;
     }
     const kept = this.samples();
-    this.#samples = new Ring(Math.ceil(times.windowMilliseconds / interval) + 1);
+    this.#samples = new RingBuffer(Math.ceil(times.windowMilliseconds / interval) + 1);
     for (const sample of kept) this.#samples.push(sample);
     this.#reader ??= new SignalReader(this.#sources);
     this.#timer = setInterval(() => {

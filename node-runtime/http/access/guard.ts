@@ -8,8 +8,8 @@ import { boundToLoopback } from "../listeners.ts";
 import { ApiProblem } from "../problem.ts";
 import { BucketTable, limitedAddress } from "./rate-limits.ts";
 import { credentialOf, type Holder, keyHeaders, Keyring } from "./keyring.ts";
-import { inNetworks, isLoopbackAddress, isLoopbackHost, type NetworkCheck } from "../../common/networks.ts";
-import { type OwnNames, ownNamesOf } from "../../common/own-names.ts";
+import { createNetworkCheck, isLoopbackAddress, isLoopbackHost, type NetworkCheck } from "../../common/networks.ts";
+import { type HostAllowlist, createHostAllowlist } from "../../common/own-names.ts";
 import { grants, permissionFor, type Access } from "./permissions.ts";
 import { TokenAuthenticator } from "./tokens/authenticator.ts";
 import { ProviderUnavailableError, TokenRefusedError } from "./tokens/token.ts";
@@ -20,7 +20,7 @@ interface GuardSettings {
   credentials: Credentials;
   boundToLoopback: boolean;
   /** The allowed hosts while authentication is disabled. Undefined if any host is allowed. */
-  ownNames?: OwnNames | undefined;
+  ownNames?: HostAllowlist | undefined;
 }
 
 /** Paths that require the admin permission even if their route does not declare it. */
@@ -40,7 +40,7 @@ interface Derived {
   clients: NetworkCheck | undefined;
   addresses: BucketTable | undefined;
   /** Set only if access depends solely on being on this host. */
-  ownNames: OwnNames | undefined;
+  ownNames: HostAllowlist | undefined;
 }
 
 export class Guard {
@@ -90,7 +90,8 @@ export class Guard {
    */
   requireOwnName({ headers }: Pick<FastifyRequest, "headers">): void {
     const { ownNames } = this.#derived;
-    if (ownNames?.has(headers.host) === false) throw new ApiProblem("forbidden", ownNames.refusal(headers.host));
+    if (ownNames?.has(headers.host) === false)
+      throw new ApiProblem("forbidden", ownNames.formatRejection(headers.host));
   }
 
   /** Counts the request against the rate limit of its address. @throws ApiProblem if the limit is exceeded */
@@ -234,7 +235,7 @@ function derive(settings: GuardSettings, now: () => number): Derived {
     keyring: new Keyring(credentials, now()),
     tokens: new TokenAuthenticator(security, credentials, now),
     headers: keyHeaders(security),
-    clients: security.clientNetworks.length === 0 ? undefined : inNetworks(security.clientNetworks),
+    clients: security.clientNetworks.length === 0 ? undefined : createNetworkCheck(security.clientNetworks),
     addresses: perSecond === undefined ? undefined : new BucketTable({ perSecond, burst: burstSize ?? 2 * perSecond }),
     ownNames: security.auth.enabled ? undefined : ownNames,
   };
@@ -272,7 +273,7 @@ export function guardOf(
     security: live.current.security,
     credentials: { ...live.credentials, formerAdminTokens },
     boundToLoopback: boundToLoopback(live.current),
-    ownNames: ownNamesOf(live.current, live.current.api.host),
+    ownNames: createHostAllowlist(live.current, live.current.api.host),
   });
   const guard = new Guard(settings(), now);
   const update = (): void => {

@@ -2,7 +2,7 @@
 import { hash, randomBytes, timingSafeEqual } from "node:crypto";
 import type { NodeConfig } from "@quorumkit/schema";
 import type { FastifyRequest } from "fastify";
-import { inNetworks, type NetworkCheck } from "../../common/networks.ts";
+import { createNetworkCheck, type NetworkCheck } from "../../common/networks.ts";
 import type { ApiKey, Credentials } from "../../config/credentials.ts";
 import { TokenBucket } from "./rate-limits.ts";
 
@@ -116,7 +116,7 @@ function holderOf(key: ApiKey, now: number): Holder {
     kind: "api-key",
     permissions: key.permissions,
     expiresAt: key.expiresAt === undefined ? undefined : Date.parse(key.expiresAt),
-    allowedFrom: key.ipAllowlist.length === 0 ? undefined : inNetworks(key.ipAllowlist),
+    allowedFrom: key.ipAllowlist.length === 0 ? undefined : createNetworkCheck(key.ipAllowlist),
     bucket:
       requestsPerSecond === undefined
         ? undefined

@@ -4,7 +4,7 @@
  */
 import { isDeepStrictEqual } from "node:util";
 import type { FastifyReply, FastifyRequest } from "fastify";
-import { InFlight } from "../../common/in-flight.ts";
+import { InFlightList } from "../../common/in-flight.ts";
 import { ApiProblem } from "../problem.ts";
 import type { Guard } from "./guard.ts";
 import { limitsOf } from "./holder-limits.ts";
@@ -40,7 +40,7 @@ export function shutOutWith({ raw }: Pick<FastifyReply, "raw">, refusal: ApiProb
 export class OpenRequests {
   readonly #guard: Guard;
   readonly #now: () => number;
-  readonly #open = new InFlight<OpenRequest>();
+  readonly #open = new InFlightList<OpenRequest>();
   readonly #timer: NodeJS.Timeout;
   readonly #unsubscribe: () => void;
 

@@ -18,7 +18,7 @@ import { createClientOpener } from "../../cluster/membership/member-clients.ts";
 import type { PeerClient } from "../../cluster/peer-auth/peer-client.ts";
 import { createPresenceRecord } from "../../cluster/presence/keeper.ts";
 import { waitForWritesToQuiesce } from "../../cluster/stretched/lull.ts";
-import { Closers } from "../../common/phases.ts";
+import { CleanupStack } from "../../common/phases.ts";
 import { otherMembers, urlOf } from "../../etcd/plan.ts";
 import type { ManagedEtcd } from "../../etcd/supervisor.ts";
 import { EtcdClient, type EtcdTls } from "../../store/etcd/client.ts";
@@ -37,7 +37,7 @@ type Kind = "member" | "gateway" | "external";
  * or the reason of the node's stop signal
  */
 export async function openEtcdEngine(node: NodeParts): Promise<Engine> {
-  const closers = new Closers();
+  const closers = new CleanupStack();
   try {
     return await open(node, closers);
   } catch (error) {
@@ -46,7 +46,7 @@ export async function openEtcdEngine(node: NodeParts): Promise<Engine> {
   }
 }
 
-async function open(node: NodeParts, closers: Closers): Promise<Engine> {
+async function open(node: NodeParts, closers: CleanupStack): Promise<Engine> {
   const { deps, stop } = node;
   const { log, state } = deps;
   const config = deps.config.current;
@@ -171,7 +171,7 @@ function kindOf({ consensus, node }: NodeConfig): Kind {
 }
 
 /** Opens the peer client. Returns undefined if the node has no join token. */
-async function openPeers(node: NodeParts, closers: Closers): Promise<PeerClient | undefined> {
+async function openPeers(node: NodeParts, closers: CleanupStack): Promise<PeerClient | undefined> {
   const peers = await node.openPeerClient();
   if (peers !== undefined) {
     closers.add(() => {
@@ -202,7 +202,12 @@ async function tellAddress(
   log.info({ before: own.peerURLs, now: peerUrl }, "the other members know the new address of this one");
 }
 
-async function openWay(node: NodeParts, kind: Kind, etcd: ManagedEtcd | undefined, closers: Closers): Promise<Way> {
+async function openWay(
+  node: NodeParts,
+  kind: Kind,
+  etcd: ManagedEtcd | undefined,
+  closers: CleanupStack,
+): Promise<Way> {
   const config = node.deps.config.current;
   const { consensus } = config;
   const endpoints =
@@ -244,7 +249,7 @@ function followCertificates(
   kind: Kind,
   clients: ReadonlySet<EtcdClient>,
   cluster: EtcdCluster,
-  closers: Closers,
+  closers: CleanupStack,
 ): void {
   const files = node.deps.certificates.get(kind === "external" ? "consensus" : "p2p");
   const end = files?.onChange(() => {

@@ -2,7 +2,7 @@
 import { getLastMembershipTime } from "../../cluster/formation/records.ts";
 import { formCluster, markRemoved } from "../../cluster/formation/form-cluster.ts";
 import type { PeerClient } from "../../cluster/peer-auth/peer-client.ts";
-import type { Closers } from "../../common/phases.ts";
+import type { CleanupStack } from "../../common/phases.ts";
 import { locateEtcd } from "../../etcd/binary.ts";
 import { EtcdError } from "../../etcd/errors.ts";
 import { requireStartable, startManagedEtcd } from "../../etcd/managed-etcd.ts";
@@ -22,7 +22,7 @@ type OnWaiting = (reasons: readonly string[]) => void;
 export async function startMember(
   node: NodeParts,
   peers: PeerClient | undefined,
-  closers: Closers,
+  closers: CleanupStack,
   onWaiting: OnWaiting,
 ): Promise<ManagedEtcd> {
   const { deps, formation, stop } = node;

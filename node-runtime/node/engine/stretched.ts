@@ -7,7 +7,7 @@ import { StoreRerouter } from "../../cluster/stretched/detour.ts";
 import { LeaderRegionAffinity } from "../../cluster/stretched/leader-home.ts";
 import { quiesceWritesOnTransfer } from "../../cluster/stretched/lull.ts";
 import { Loop } from "../../common/loop.ts";
-import type { Closers } from "../../common/phases.ts";
+import type { CleanupStack } from "../../common/phases.ts";
 import type { EtcdClient } from "../../store/etcd/client.ts";
 import type { EtcdStore } from "../../store/etcd/etcd-store.ts";
 import type { MemberMonitor } from "../../store/etcd/monitor.ts";
@@ -33,7 +33,7 @@ const lookMilliseconds = 1_000;
 const elapsed = (): number => performance.now();
 
 /** A gateway has no member to bypass and is never the leader, so it only takes part in write quiescing. */
-export function startStretched(node: NodeParts, parts: StretchedParts, closers: Closers): void {
+export function startStretched(node: NodeParts, parts: StretchedParts, closers: CleanupStack): void {
   const { log } = node.deps;
   const lulls = quiesceWritesOnTransfer({
     store: parts.store,

@@ -2,7 +2,7 @@
 import { closeSync, fsyncSync, mkdirSync, openSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { DatabaseSync } from "node:sqlite";
-import { howToOwn } from "../../common/files.ts";
+import { formatChownHint } from "../../common/files.ts";
 import { InvalidRequestError, StoreLockedError } from "../errors.ts";
 
 /** Held until `release` or until the process exits for any reason. */
@@ -29,7 +29,7 @@ function prepareDirectory(directory: string): void {
     syncDirectory(directory);
   } catch (error) {
     const reason = error instanceof Error ? error.message : String(error);
-    const mend = (error as NodeJS.ErrnoException).code === "EACCES" ? `. ${howToOwn(directory)}` : "";
+    const mend = (error as NodeJS.ErrnoException).code === "EACCES" ? `. ${formatChownHint(directory)}` : "";
     throw new InvalidRequestError(`data directory ${directory} cannot be used: ${reason}${mend}`, { cause: error });
   }
 }

@@ -3,7 +3,7 @@
  * Transactions with conflicting keys keep their arrival order.
  */
 import { setTimeout as pause } from "node:timers/promises";
-import { InFlight, type Place } from "../../common/in-flight.ts";
+import { InFlightList, type InFlightEntry } from "../../common/in-flight.ts";
 import { LeaseNotFoundError, StoreClosedError } from "../errors.ts";
 import type { TxnRequest, TxnResult } from "../store.ts";
 import {
@@ -41,7 +41,7 @@ interface Member {
   alone: boolean;
   sent: boolean;
   /** Its entry in the pending list; undefined once it has settled. */
-  place: Place<Member> | undefined;
+  place: InFlightEntry<Member> | undefined;
 }
 
 interface Flight {
@@ -64,10 +64,10 @@ export class Committer {
   readonly #options: CommitterOptions;
   #queue: Member[] = [];
   /** All unsettled transactions, in deadline order. */
-  readonly #unanswered = new InFlight<Member>();
+  readonly #unanswered = new InFlightList<Member>();
   readonly #inFlight = new FootprintIndex();
   /** The batches that count towards the concurrency limit. */
-  readonly #flights = new InFlight<Flight>();
+  readonly #flights = new InFlightList<Flight>();
   readonly #gathering = new Gathering(() => {
     this.#scheduleDispatch();
   });

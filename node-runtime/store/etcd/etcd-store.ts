@@ -1,6 +1,6 @@
 /** The multi-host store, backed by etcd. See `openEtcdStore` at the end of this file. */
-import { InFlight } from "../../common/in-flight.ts";
-import { within } from "../../common/phases.ts";
+import { InFlightList } from "../../common/in-flight.ts";
+import { withTimeout } from "../../common/phases.ts";
 import { RevisionCompactedError, RevisionInFutureError, StoreClosedError } from "../errors.ts";
 import type {
   Checksum,
@@ -61,7 +61,7 @@ export class EtcdStore implements Store {
   readonly #parts: EtcdStoreParts;
   #closing: Promise<void> | null = null;
   /** In-flight calls. `close` waits for them. */
-  readonly #running = new InFlight<Promise<unknown>>();
+  readonly #running = new InFlightList<Promise<unknown>>();
 
   constructor(parts: EtcdStoreParts) {
     this.#parts = parts;
@@ -155,7 +155,7 @@ export class EtcdStore implements Store {
       // Fail fast if the member is known to be unresponsive, so that frequent callers such as probes do not wait.
       const { current } = monitor;
       if (current === undefined) throw noAnswer();
-      await within(feed.reach(health.acknowledged), statusPatienceMilliseconds).catch(() => undefined);
+      await withTimeout(feed.reach(health.acknowledged), statusPatienceMilliseconds).catch(() => undefined);
       const compactRevision = await this.#ask(probe.compactRevision());
       return {
         engine: "etcd",

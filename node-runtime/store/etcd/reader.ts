@@ -1,6 +1,6 @@
 /** Linearizable reads, served from the cache if there is one. */
 import { setTimeout as pause } from "node:timers/promises";
-import { InFlight, type Place } from "../../common/in-flight.ts";
+import { InFlightList, type InFlightEntry } from "../../common/in-flight.ts";
 import { selectionInterval } from "../keys.ts";
 import type { Consistency, Entry, KeySelection, RangeResult, RangeShape } from "../store.ts";
 import type { EtcdClient } from "./client.ts";
@@ -23,7 +23,7 @@ interface Group {
   readonly timer: NodeJS.Timeout;
   reads: number;
   /** Its entry in the list of pending groups; undefined once it has settled. */
-  place: Place<Group> | undefined;
+  place: InFlightEntry<Group> | undefined;
 }
 
 interface ReadBarrierOptions {
@@ -43,7 +43,7 @@ export class ReadBarrier {
   readonly #options: ReadBarrierOptions;
   /** The group that new reads join. */
   #next: Group | undefined;
-  readonly #groups = new InFlight<Group>();
+  readonly #groups = new InFlightList<Group>();
   readonly #gathering = new Gathering(() => {
     this.#scheduleStart();
   });

@@ -1,7 +1,7 @@
 /** This node's request stats for the last minute, for the status page. The metrics have the full history. */
 import { LatencyHistogram } from "../../common/series.ts";
 import type { InferenceMetrics } from "./metrics.ts";
-import { SlidingCount } from "../../common/sliding-count.ts";
+import { SlidingWindowCounter } from "../../common/sliding-count.ts";
 
 const windowSeconds = 60;
 const histograms = 6;
@@ -42,9 +42,9 @@ export interface RecentFigures {
 /** Called for every request. It is on the hot path, so it does not allocate. */
 export class Figures {
   readonly #now: () => number;
-  readonly #requests = new SlidingCount(windowSeconds);
-  readonly #tokens = new SlidingCount(windowSeconds);
-  readonly #cutStreams = new SlidingCount(windowSeconds);
+  readonly #requests = new SlidingWindowCounter(windowSeconds);
+  readonly #tokens = new SlidingWindowCounter(windowSeconds);
+  readonly #cutStreams = new SlidingWindowCounter(windowSeconds);
   readonly #firstToken = new RollingLatency();
   readonly #overhead = new RollingLatency();
 

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { jsonNull, jsonOf, type JsonText } from "../../common/json-text.ts";
+import { jsonNull, toJsonText, type JsonText } from "../../common/json-text.ts";
 import { provideClientSignal } from "../../http/deadlines.ts";
 import { describe, it } from "node:test";
 import fastify from "fastify";
@@ -24,7 +24,9 @@ describe("claims", () => {
     const nodes = ["node-1", "node-2", "node-3"].map((nodeId) => makeNode(store, { nodeId }).tasks);
     const [first] = nodes;
     assert.ok(first);
-    await Promise.all(Array.from({ length: 500 }, (_, n) => submit(first, { payload: jsonOf(n), priority: n % 10 })));
+    await Promise.all(
+      Array.from({ length: 500 }, (_, n) => submit(first, { payload: toJsonText(n), priority: n % 10 })),
+    );
     const won: LocatedTask[] = [];
     await Promise.all(
       Array.from({ length: 50 }, async (_, n) => {
@@ -52,10 +54,10 @@ describe("claims", () => {
 
   it("take the highest priority first, then the oldest, and only the requested types", async (test) => {
     const { tasks } = makeNode(await openTestStore(test));
-    await submit(tasks, { payload: jsonOf(1), priority: 1 });
-    await submit(tasks, { payload: jsonOf(2), priority: 7 });
-    await submit(tasks, { payload: jsonOf(3), priority: 7, type: "deploy" });
-    await submit(tasks, { payload: jsonOf(4), priority: 1 });
+    await submit(tasks, { payload: toJsonText(1), priority: 1 });
+    await submit(tasks, { payload: toJsonText(2), priority: 7 });
+    await submit(tasks, { payload: toJsonText(3), priority: 7, type: "deploy" });
+    await submit(tasks, { payload: toJsonText(4), priority: 1 });
     assert.equal((await claimOne(tasks, "w", ["deploy", "other"]))?.task.payload, "3");
     const rest = await tasks.dispatcher.claim({ workerId: "w", types: [], limit: 10, wait: 0 });
     assert.deepEqual(
@@ -67,7 +69,7 @@ describe("claims", () => {
 
   it("return more tasks to one request than fit in one transaction", async (test) => {
     const { tasks } = makeNode(await openTestStore(test));
-    await Promise.all(Array.from({ length: 150 }, (_, n) => submit(tasks, { payload: jsonOf(n) })));
+    await Promise.all(Array.from({ length: 150 }, (_, n) => submit(tasks, { payload: toJsonText(n) })));
     const claimed = await tasks.dispatcher.claim({ workerId: "w", types: [], limit: 140, wait: 0 });
     assert.equal(claimed.length, 140);
     assert.equal((await tasks.ledgers.sum()).counts.pending, 10);
@@ -83,8 +85,8 @@ describe("claims", () => {
       here.dispatcher.claim({ workerId, types: ["build"], limit: 1, wait: 20_000 }),
     );
     await submit(there, { type: "other" });
-    await submit(there, { payload: jsonOf(1) });
-    await submit(there, { payload: jsonOf(2) });
+    await submit(there, { payload: toJsonText(1) });
+    await submit(there, { payload: toJsonText(2) });
     const claimed = (await Promise.all(waiting)).flat();
     assert.deepEqual(claimed.map(({ task }) => Number(task.payload)).sort(), [1, 2]);
   });
@@ -163,12 +165,12 @@ describe("claims", () => {
     assert.equal(second.task.attempts, 2);
     assert.ok(second.claim.token > first.claim.token);
     const stale = { name: "ApiProblem", code: "fencing-token-stale" };
-    await assert.rejects(tasks.service.complete(task.id, first.claim.token, jsonOf("old")), stale);
+    await assert.rejects(tasks.service.complete(task.id, first.claim.token, toJsonText("old")), stale);
     await assert.rejects(tasks.service.heartbeat(task.id, first.claim.token), stale);
-    await tasks.service.complete(task.id, second.claim.token, jsonOf("new"));
-    const again = await tasks.service.complete(task.id, second.claim.token, jsonOf("newer"));
+    await tasks.service.complete(task.id, second.claim.token, toJsonText("new"));
+    const again = await tasks.service.complete(task.id, second.claim.token, toJsonText("newer"));
     assert.equal(again.task.result, '"new"');
-    await assert.rejects(tasks.service.complete(task.id, first.claim.token, jsonOf("old")), stale);
+    await assert.rejects(tasks.service.complete(task.id, first.claim.token, toJsonText("old")), stale);
   });
 });
 

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { checksumOf } from "@quorumkit/schema";
-import { jsonOf } from "../../common/json-text.ts";
+import { toJsonText } from "../../common/json-text.ts";
 import { startTestNode, temporaryDirectory } from "../../node/testing/in-process-node.ts";
 import { idempotencyKey, taskKey } from "./layout.ts";
 import { taskBody } from "./task.ts";
@@ -110,7 +110,7 @@ test("reads a task that was stored with plain JSON.stringify, and finds it by it
       { operation: "put", key: idempotencyKey("once"), value: id },
     ],
   });
-  const again = { type: "a", payload: jsonOf(payload), idempotency_key: "once" };
+  const again = { type: "a", payload: toJsonText(payload), idempotency_key: "once" };
   const { located, created } = await makeNode(store).tasks.service.submit(again, "client");
   assert.equal(created, false);
   assert.partialDeepStrictEqual(JSON.parse(taskBody(located, true)), {

@@ -1,6 +1,6 @@
 /** Storage layout of a task and its claim: their values, and the index keys for each status. Pure. */
 import { createHash } from "node:crypto";
-import { jsonNull, jsonWith, splitJson } from "../../common/json-text.ts";
+import { jsonNull, buildJsonObject, splitJson } from "../../common/json-text.ts";
 import type { Entry, Operation } from "../../store/store.ts";
 import {
   type Claim,
@@ -145,7 +145,7 @@ function readError(value: string): TaskError {
 
 function putTask(task: Task): KeyChange {
   const fields = { ...task, payload: undefined, result: undefined, error: undefined };
-  const value = jsonWith(fields, { payload: task.payload, result: task.result, error: errorJson(task.error) });
+  const value = buildJsonObject(fields, { payload: task.payload, result: task.result, error: errorJson(task.error) });
   return { operation: "put", key: taskKey(task.id), value };
 }
 

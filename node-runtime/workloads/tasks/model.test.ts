@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import fc from "fast-check";
-import { jsonNull, jsonOf } from "../../common/json-text.ts";
+import { jsonNull, toJsonText } from "../../common/json-text.ts";
 import { ApiProblem } from "../../http/problem.ts";
 import type { Store } from "../../store/store.ts";
 import type { TasksWorkload } from "./index.ts";
@@ -143,7 +143,7 @@ class World {
     if (kind === "fail") await tasks.service.fail(id, token, { message: "x", details: jsonNull, retryable: true });
     if (kind === "release") await tasks.service.release(id, token);
     if (kind !== "complete") return;
-    await tasks.service.complete(id, token, jsonOf(token));
+    await tasks.service.complete(id, token, toJsonText(token));
     this.completions.set(id, (this.completions.get(id) ?? new Set<number>()).add(token));
   }
 }
@@ -189,7 +189,7 @@ async function check(world: World, store: Store, tasks: TasksWorkload): Promise<
   for (const [id, tokens] of world.completions) {
     assert.equal(tokens.size, 1, "no task is completed under two tokens");
     const task = all.get(id)?.task;
-    assert.deepEqual([task?.status, task?.result], ["completed", jsonOf([...tokens][0])]);
+    assert.deepEqual([task?.status, task?.result], ["completed", toJsonText([...tokens][0])]);
   }
   const given = world.claims.map(({ task, claim }) => `${task.id} ${claim?.token ?? 0}`);
   assert.equal(new Set(given).size, given.length, "no token is given out twice for a task");

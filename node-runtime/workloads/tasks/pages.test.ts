@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it, type TestContext } from "node:test";
-import { jsonOf } from "../../common/json-text.ts";
+import { toJsonText } from "../../common/json-text.ts";
 import { taskPrefix } from "./layout.ts";
 import { makeNode, openTestStore, type SeenRead, watchReads } from "./testing/nodes.ts";
 
@@ -59,9 +59,13 @@ describe("a page of tasks", () => {
 
   it("omits payloads but keeps the error", async (test) => {
     const { tasks } = makeNode(await openTestStore(test));
-    const { id } = (await tasks.service.submit({ type: "build", payload: jsonOf("large") }, "test")).located.task;
+    const { id } = (await tasks.service.submit({ type: "build", payload: toJsonText("large") }, "test")).located.task;
     const [held] = await tasks.dispatcher.claim({ workerId: "w", types: [], limit: 1, wait: 0 });
-    await tasks.service.fail(id, held?.claim?.token ?? 0, { message: "no", details: jsonOf([1]), retryable: false });
+    await tasks.service.fail(id, held?.claim?.token ?? 0, {
+      message: "no",
+      details: toJsonText([1]),
+      retryable: false,
+    });
     const [listed] = (await tasks.reader.list({ limit: 1, order: "ascending" })).tasks;
     assert.deepEqual([listed?.task.payload, listed?.task.error?.details], ["null", "[1]"]);
   });

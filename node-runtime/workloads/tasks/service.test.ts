@@ -1,20 +1,20 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { jsonOf } from "../../common/json-text.ts";
+import { toJsonText } from "../../common/json-text.ts";
 import { makeNode, openTestStore, recount } from "./testing/nodes.ts";
 
 describe("submitting", () => {
   it("returns the same task for the same idempotency key, even to concurrent callers", async (test) => {
     const store = await openTestStore(test);
     const nodes = ["node-1", "node-2"].map((nodeId) => makeNode(store, { nodeId }).tasks);
-    const body = { type: "build", payload: jsonOf({ a: 1, b: 2 }), idempotency_key: "once" };
+    const body = { type: "build", payload: toJsonText({ a: 1, b: 2 }), idempotency_key: "once" };
     const answers = await Promise.all(
       nodes.flatMap(({ service }) => Array.from({ length: 5 }, () => service.submit(body, "client"))),
     );
     assert.equal(new Set(answers.map((answer) => answer.located.task.id)).size, 1);
     assert.equal(answers.filter((answer) => answer.created).length, 1);
     assert.equal((await recount(store)).pending, 1);
-    await assert.rejects(nodes[0]?.service.submit({ ...body, payload: jsonOf(2) }, "client") ?? Promise.resolve(), {
+    await assert.rejects(nodes[0]?.service.submit({ ...body, payload: toJsonText(2) }, "client") ?? Promise.resolve(), {
       code: "conflict",
     });
   });
@@ -47,7 +47,7 @@ describe("submitting", () => {
     await refused({ max_attempts: 4 }, "invalid-request", /max_attempts must be at most 3, got 4/);
     await refused({ deadline: "2001-01-01T00:00:00Z" }, "invalid-request", /deadline must lie ahead/);
     await refused(
-      { payload: jsonOf("é".repeat(600)) },
+      { payload: toJsonText("é".repeat(600)) },
       "body-too-large",
       /payload must have at most 1024 bytes as JSON, got 1202/,
     );
@@ -72,7 +72,7 @@ describe("maintenance mode", () => {
     await assert.rejects(restarted.service.submit({ type: "build" }, "client"), maintenance);
     await assert.rejects(restarted.dispatcher.claim({ workerId: "w", types: [], limit: 1, wait: 1_000 }), maintenance);
     await restarted.service.heartbeat(running.task.id, running.claim.token);
-    await restarted.service.complete(running.task.id, running.claim.token, jsonOf("done"));
+    await restarted.service.complete(running.task.id, running.claim.token, toJsonText("done"));
 
     await restarted.maintenance.disable("admin", null);
     assert.equal((await here.service.submit({ type: "build" }, "client")).created, true);

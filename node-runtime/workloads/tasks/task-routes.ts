@@ -2,7 +2,7 @@
 import type { FastifyInstance } from "fastify";
 import type { ZodTypeProvider } from "fastify-type-provider-zod";
 import { z } from "zod";
-import { jsonList, jsonWith } from "../../common/json-text.ts";
+import { buildJsonArray, buildJsonObject } from "../../common/json-text.ts";
 import { problemAnswers } from "../../http/problem.ts";
 import { sendJson } from "../../http/send-json.ts";
 import {
@@ -113,8 +113,8 @@ export function taskRoutes(parent: FastifyInstance, base: string, parts: RoutePa
       const { type, ...query } = request.query;
       const types = chosenTypes(request, type === undefined ? [] : [type]);
       const { tasks, nextCursor } = await reader.list({ ...query, types } as TaskQuery);
-      const listed = jsonList(tasks.map((located) => taskBody(located, false)));
-      return sendJson(reply, jsonWith({ next_cursor: nextCursor }, { tasks: listed }));
+      const listed = buildJsonArray(tasks.map((located) => taskBody(located, false)));
+      return sendJson(reply, buildJsonObject({ next_cursor: nextCursor }, { tasks: listed }));
     },
   );
   app.get(

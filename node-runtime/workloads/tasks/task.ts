@@ -1,6 +1,6 @@
 /** Types for tasks and claims. Times are milliseconds since the epoch, and durations are milliseconds. */
 import { randomUUID } from "node:crypto";
-import { jsonNull, type JsonText, jsonWith } from "../../common/json-text.ts";
+import { jsonNull, type JsonText, buildJsonObject } from "../../common/json-text.ts";
 import type { LocatedTask } from "./layout.ts";
 import type { Operation } from "./operations-log.ts";
 
@@ -129,13 +129,13 @@ export function taskBody(located: LocatedTask, contents: boolean): JsonText {
     claim: claimBody(located),
   };
   const error = errorJson(task.error);
-  return jsonWith(fields, contents ? { payload: task.payload, result: task.result, error } : { error });
+  return buildJsonObject(fields, contents ? { payload: task.payload, result: task.result, error } : { error });
 }
 
 /** The format is the same in responses and in the store. */
 export function errorJson(error: TaskError | null): JsonText {
   if (error === null) return jsonNull;
-  return jsonWith({ reason: error.reason, message: error.message }, { details: error.details });
+  return buildJsonObject({ reason: error.reason, message: error.message }, { details: error.details });
 }
 
 /** Returns the claim of a running task, otherwise null. */

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { jsonNull, jsonOf } from "../../common/json-text.ts";
+import { jsonNull, toJsonText } from "../../common/json-text.ts";
 import { ApiProblem } from "../../http/problem.ts";
 import type { RetrySettings } from "./settings.ts";
 import type { Claim, TaskState } from "./task.ts";
@@ -12,7 +12,7 @@ const lease = 30_000;
 const submission: Submission = {
   type: "build",
   priority: 5,
-  payload: jsonOf({ commit: "abc" }),
+  payload: toJsonText({ commit: "abc" }),
   labels: {},
   idempotency: null,
   deadline: null,
@@ -53,7 +53,7 @@ describe("the task state machine", () => {
     assert.equal(state.task.attempts, 1);
     assert.equal(state.task.startedAt, 100);
     assert.equal(state.claim?.expiresAt, 30_100);
-    const { task, claim } = after(transitions.complete(state, 7, jsonOf({ ok: true }), 200));
+    const { task, claim } = after(transitions.complete(state, 7, toJsonText({ ok: true }), 200));
     assert.equal(task.status, "completed");
     assert.equal(task.result, '{"ok":true}');
     assert.equal(task.finishedAt, 200);
@@ -67,11 +67,11 @@ describe("the task state machine", () => {
   });
 
   it("treats a repeated ending with the same token as done, and any other token as stale", () => {
-    const completed = after(transitions.complete(running(), 7, jsonOf(1), 10));
-    assert.equal(transitions.complete(completed, 7, jsonOf(1), 20), null);
-    refuses("fencing-token-stale", () => transitions.complete(completed, 6, jsonOf(1), 20));
+    const completed = after(transitions.complete(running(), 7, toJsonText(1), 10));
+    assert.equal(transitions.complete(completed, 7, toJsonText(1), 20), null);
+    refuses("fencing-token-stale", () => transitions.complete(completed, 6, toJsonText(1), 20));
     refuses("fencing-token-stale", () => transitions.fail(completed, 7, failure, retry, 20));
-    refuses("fencing-token-stale", () => transitions.complete(running(), 6, jsonOf(1), 20));
+    refuses("fencing-token-stale", () => transitions.complete(running(), 6, toJsonText(1), 20));
     refuses("fencing-token-stale", () => transitions.heartbeat(completed, 7, lease, 20));
     const released = after(transitions.release(running(), 7, 10));
     assert.equal(transitions.release(released, 7, 20), null);
@@ -144,9 +144,9 @@ describe("the task state machine", () => {
     assert.equal(cancelled.task.status, "cancelled");
     assert.equal(cancelled.claim, null);
     assert.equal(transitions.cancel(cancelled, undefined, 20), null);
-    refuses("fencing-token-stale", () => transitions.complete(cancelled, 7, jsonOf(1), 20));
+    refuses("fencing-token-stale", () => transitions.complete(cancelled, 7, toJsonText(1), 20));
     refuses("conflict", () =>
-      transitions.cancel(after(transitions.complete(running(), 7, jsonOf(1), 1)), undefined, 2),
+      transitions.cancel(after(transitions.complete(running(), 7, toJsonText(1), 1)), undefined, 2),
     );
   });
 

@@ -2,7 +2,7 @@
 import type { FastifyInstance } from "fastify";
 import type { ZodTypeProvider } from "fastify-type-provider-zod";
 import { z } from "zod";
-import { jsonList, jsonNull, jsonWith } from "../../common/json-text.ts";
+import { buildJsonArray, jsonNull, buildJsonObject } from "../../common/json-text.ts";
 import { ApiProblem, problemAnswers } from "../../http/problem.ts";
 import { sendJson } from "../../http/send-json.ts";
 import { claimAnswer, json, type RouteParts, taskAnswer, taskParams, typeName } from "./route-parts.ts";
@@ -73,7 +73,10 @@ export function workerRoutes(parent: FastifyInstance, base: string, parts: Route
       // The first heartbeat stores the token, which a claim needs to survive a switchover. If it fails, the claim is still valid.
       if (hasStandbys)
         await Promise.allSettled(tasks.map(({ task, claim }) => service.heartbeat(task.id, claim?.token ?? 0)));
-      return sendJson(reply, jsonWith({}, { tasks: jsonList(tasks.map((located) => taskBody(located, true))) }));
+      return sendJson(
+        reply,
+        buildJsonObject({}, { tasks: buildJsonArray(tasks.map((located) => taskBody(located, true))) }),
+      );
     },
   );
   app.post(

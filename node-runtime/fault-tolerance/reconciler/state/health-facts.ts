@@ -1,6 +1,6 @@
 /** Reads the inputs of self-healing and computes the node's health score. */
 import type { EtcdMaintenance } from "../../../cluster/engine-care.ts";
-import { within } from "../../../common/phases.ts";
+import { withTimeout } from "../../../common/phases.ts";
 import type { P2pView } from "../../../p2p/view.ts";
 import type { Store, StoreStatus } from "../../../store/store.ts";
 import {
@@ -75,7 +75,7 @@ export class FactsReader {
     const store = this.#sources.store();
     if (store === undefined) return { storeProblem: undefined, commitMilliseconds: null };
     try {
-      const { healthy, lastError, commitLatency } = await within(store.status(), limitMilliseconds);
+      const { healthy, lastError, commitLatency } = await withTimeout(store.status(), limitMilliseconds);
       const { code = "unknown", message = "the store takes no writes" } = lastError ?? {};
       return {
         storeProblem: healthy ? null : { code, message },
@@ -117,7 +117,7 @@ export class FactsReader {
   async #database(care: EtcdMaintenance | undefined): Promise<Pick<HealthFacts, "reclaimable" | "hollow">> {
     if (care === undefined) return unknownDatabase;
     try {
-      const { size, inUse } = await within(care.databaseSize(), limitMilliseconds);
+      const { size, inUse } = await withTimeout(care.databaseSize(), limitMilliseconds);
       const empty = size - inUse;
       const steady = Math.abs(inUse - this.#inUse) < empty * steadyShare;
       this.#inUse = inUse;

@@ -5,7 +5,7 @@
 import { type ClientHttp2Session, type ClientHttp2Stream, constants, type IncomingHttpHeaders } from "node:http2";
 import { unescape } from "node:querystring";
 import { Readable } from "node:stream";
-import type { Place } from "../../../common/in-flight.ts";
+import type { InFlightEntry } from "../../../common/in-flight.ts";
 import type { Connection, Passenger } from "./connection.ts";
 import { EtcdCallError, status } from "./status.ts";
 import { type Method, noBytes, Reader, Writer } from "./wire.ts";
@@ -28,7 +28,7 @@ interface Listener<Response> {
 }
 
 class Call<Request, Response> implements Passenger {
-  place: Place<Passenger> | undefined;
+  place: InFlightEntry<Passenger> | undefined;
   readonly #target: Target<Request, Response>;
   /** Cleared at the end: a stream survives until a full GC and would otherwise retain all requests and responses. */
   #listener: Listener<Response> | undefined;

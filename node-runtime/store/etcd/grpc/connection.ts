@@ -1,6 +1,6 @@
 /** One HTTP/2 connection to an endpoint, monitored by pings and closed when it is no longer needed. */
 import { type ClientHttp2Session, connect } from "node:http2";
-import { InFlight, type Place } from "../../../common/in-flight.ts";
+import { InFlightList, type InFlightEntry } from "../../../common/in-flight.ts";
 
 /** PEM certificates. Without `key` and `cert`, the client presents no certificate. */
 export interface EtcdTls {
@@ -12,7 +12,7 @@ export interface EtcdTls {
 /** The interface through which a connection drives a call. */
 export interface Passenger {
   /** Set by the connection. */
-  place: Place<Passenger> | undefined;
+  place: InFlightEntry<Passenger> | undefined;
   /** The connection is established. No data of the call has been sent before this. */
   board(session: ClientHttp2Session): void;
   lose(why: string): void;
@@ -30,7 +30,7 @@ const mostCalls = 2 ** 29;
 
 export class Connection {
   readonly #session: ClientHttp2Session;
-  readonly #calls = new InFlight<Passenger>();
+  readonly #calls = new InFlightList<Passenger>();
   #timer: NodeJS.Timeout;
   #made = 0;
   #ready = false;

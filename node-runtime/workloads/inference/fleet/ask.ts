@@ -1,6 +1,6 @@
 /** Queries a model server for its health and its models. */
 import { z } from "zod";
-import { connectionReason, readLimited } from "../../../common/calls.ts";
+import { describeConnectionError, readLimited } from "../../../common/calls.ts";
 import { modelKey, withTag } from "../model-name.ts";
 import type { BackendClient } from "../proxy/backend-client.ts";
 import type { ModelCopy } from "../types.ts";
@@ -109,7 +109,7 @@ export function jsonFetcher(client: BackendClient): FetchJson {
 export function reasonOf(error: unknown, timedOut: boolean): string {
   if (timedOut) return "it did not answer in time";
   if (error instanceof WrongAnswerError) return error.message;
-  return connectionReason(error) ?? "it can't be reached";
+  return describeConnectionError(error) ?? "it can't be reached";
 }
 
 // Probes backends with an open circuit breaker as soon as the breaker allows it.

@@ -7,7 +7,7 @@ import type { FastifyReply, FastifyRequest } from "fastify";
 import { onShutOut } from "../../../http/access/open-requests.ts";
 import { ApiProblem } from "../../../http/problem.ts";
 import { toProblem } from "../../../http/error-handlers.ts";
-import type { Place } from "../../../common/in-flight.ts";
+import type { InFlightEntry } from "../../../common/in-flight.ts";
 import { placementProblem } from "../api/route-options.ts";
 import type { RetryReason } from "../metrics.ts";
 import type { Backend, BackendId, Outcome, Placement, PlacementRequest, Priority } from "../types.ts";
@@ -41,7 +41,7 @@ export class Relay implements PlacementRequest, AnswerListener<PlacedAttempt>, W
   readonly #reply: FastifyReply;
   readonly #meter: TokenMeter;
   readonly #running: PlacedAttempt[] = [];
-  #watched: Place<Watched> | undefined;
+  #watched: InFlightEntry<Watched> | undefined;
   #left: AbortController | undefined;
   #placing = false;
   #made = 0;

@@ -1,5 +1,5 @@
 /** Enforces the timeouts of backend requests with one periodic sweep instead of a timer per request. */
-import { InFlight, type Place } from "../../../common/in-flight.ts";
+import { InFlightList, type InFlightEntry } from "../../../common/in-flight.ts";
 
 export interface Watched {
   /** @param now from `performance.now()` */
@@ -9,7 +9,7 @@ export interface Watched {
 const lookMilliseconds = 250;
 
 export class Watch {
-  readonly #watched = new InFlight<Watched>();
+  readonly #watched = new InFlightList<Watched>();
   #timer: NodeJS.Timeout | undefined;
 
   get size(): number {
@@ -17,14 +17,14 @@ export class Watch {
   }
 
   /** @returns the entry to pass to {@link remove} */
-  add(request: Watched): Place<Watched> {
+  add(request: Watched): InFlightEntry<Watched> {
     this.#timer ??= setInterval(() => {
       this.#look();
     }, lookMilliseconds).unref();
     return this.#watched.add(request);
   }
 
-  remove(place: Place<Watched>): void {
+  remove(place: InFlightEntry<Watched>): void {
     this.#watched.remove(place);
   }
 

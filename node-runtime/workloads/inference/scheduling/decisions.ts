@@ -2,7 +2,7 @@
  * Keeps the latest decisions for `explain`. Records are reused, and expanded only on request. Objects that survive a
  * thousand requests would reach the old generation, which only a full, blocking GC frees.
  */
-import { Ring } from "../../../common/series.ts";
+import { RingBuffer } from "../../../common/series.ts";
 import type { LiveBackend } from "../fleet/live-backend.ts";
 import type { SchedulingPolicy } from "../settings.ts";
 import type { BackendId, Candidate, Decision, PlacementRequest, Priority, WantedDecisions } from "../types.ts";
@@ -101,10 +101,10 @@ export function explained(deciding: Deciding): Decision {
 
 /** The latest 1,000 decisions. */
 export class DecisionLog {
-  readonly #ring = new Ring<DecisionRecord>(kept);
+  readonly #ring = new RingBuffer<DecisionRecord>(kept);
 
   add(deciding: Deciding): void {
-    this.#ring.push((this.#ring.leaving ?? new DecisionRecord()).write(deciding));
+    this.#ring.push((this.#ring.nextEvicted ?? new DecisionRecord()).write(deciding));
   }
 
   /** Newest first. */

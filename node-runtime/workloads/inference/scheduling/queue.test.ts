@@ -3,7 +3,7 @@ import { describe, it } from "node:test";
 import fc from "fast-check";
 import type { Priority } from "../types.ts";
 import { WaitingLine, type Waiting } from "./queue.ts";
-import { SlidingCount } from "../../../common/sliding-count.ts";
+import { SlidingWindowCounter } from "../../../common/sliding-count.ts";
 
 interface Item extends Waiting {
   readonly number: number;
@@ -107,7 +107,7 @@ describe("sliding counts", () => {
     });
     fc.assert(
       fc.property(events, (list) => {
-        const count = new SlidingCount(10);
+        const count = new SlidingWindowCounter(10);
         let now = 1_700_000_000_000;
         const all: { second: number; amount: number }[] = [];
         for (const { wait, amount } of list) {

@@ -4,7 +4,7 @@
  */
 import { inferenceMetrics } from "@quorumkit/schema";
 import { RetryBudget, windowSeconds } from "../../../common/retrier.ts";
-import { SlidingCount } from "../../../common/sliding-count.ts";
+import { SlidingWindowCounter } from "../../../common/sliding-count.ts";
 import type { CounterOf, HistogramSeries, Metrics } from "../../../metrics/metrics.ts";
 import type { LiveFleet } from "../fleet/fleet.ts";
 import type { LiveBackend } from "../fleet/live-backend.ts";
@@ -64,8 +64,8 @@ export class RequestScheduler implements StoppableScheduler {
   readonly #log = new DecisionLog();
   readonly #line = new WaitingLine<Waiter>();
   readonly #found = new Findings();
-  readonly #finished = new SlidingCount(rateSeconds);
-  readonly #retries = new SlidingCount(retrySeconds);
+  readonly #finished = new SlidingWindowCounter(rateSeconds);
+  readonly #retries = new SlidingWindowCounter(retrySeconds);
   readonly #queueSeconds: Readonly<Record<Priority, HistogramSeries>>;
   readonly #retriesDenied: CounterOf<never>;
   readonly #unsubscribe: readonly (() => void)[];
@@ -112,7 +112,7 @@ export class RequestScheduler implements StoppableScheduler {
 
   place(request: PlacementRequest): Promise<Placement> {
     const { model } = request;
-    if (request.exclude.size === 0 && request.waited === 0) this.#budget.called();
+    if (request.exclude.size === 0 && request.waited === 0) this.#budget.recordCall();
     // Requests that are already queued go first.
     if (this.#line.waitsFor(model)) this.#serve();
     const holders = this.#evaluate(request);
@@ -123,7 +123,7 @@ export class RequestScheduler implements StoppableScheduler {
   }
 
   mayRetry(): boolean {
-    const allowed = this.#budget.take();
+    const allowed = this.#budget.tryAcquire();
     if (!allowed) this.#retriesDenied.inc();
     return allowed;
   }
