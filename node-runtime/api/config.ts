@@ -3,8 +3,8 @@ import { nodeConfigSchema, toWire, withoutSecrets } from "@quorumkit/schema";
 import type { FastifyInstance } from "fastify";
 import type { ZodTypeProvider } from "fastify-type-provider-zod";
 import { z } from "zod";
-import { namedFiles } from "../config/load.ts";
-import { refusalForReaders, type ReloadResult } from "../config/live-config.ts";
+import { toFileOrList } from "../config/load.ts";
+import { getRedactedReloadError, type ReloadResult } from "../config/live-config.ts";
 import { ConfigError } from "../config/problems.ts";
 import { resetComponent } from "../config/reset.ts";
 import { ApiProblem, problemAnswers } from "../http/problem.ts";
@@ -47,7 +47,7 @@ export function configRoutes(parent: FastifyInstance, deps: AppDeps): void {
         config: visibleConfig(deps, isAdmin),
         checksum: deps.config.checksum,
         generation: deps.config.generation,
-        file: deps.configFile === undefined ? null : namedFiles(deps.configFile),
+        file: deps.configFile === undefined ? null : toFileOrList(deps.configFile),
         last_reload: lastReload(deps, isAdmin),
       };
     },
@@ -107,12 +107,12 @@ function visibleConfig({ config }: AppDeps, isAdmin: boolean): Record<string, un
 function lastReload({ config }: AppDeps, isAdmin: boolean): z.input<typeof configResponse>["last_reload"] {
   const { lastReload: last } = config;
   if (last === null) return null;
-  const error = isAdmin ? last.error : refusalForReaders(config);
+  const error = isAdmin ? last.error : getRedactedReloadError(config);
   return { ok: last.ok, at: last.at.toISOString(), ...(error === undefined ? {} : { error }) };
 }
 
 function requireFile({ configFile }: AppDeps): string | string[] {
-  if (configFile !== undefined) return namedFiles(configFile);
+  if (configFile !== undefined) return toFileOrList(configFile);
   throw new ApiProblem("conflict", "this node was started without a config file, so there is nothing to read again");
 }
 

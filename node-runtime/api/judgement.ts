@@ -3,7 +3,7 @@ import { backupConflict } from "@quorumkit/schema";
 import { readBackupStatus } from "../backup/latest.ts";
 import { clockCheck } from "../cluster/clock.ts";
 import type { ClusterHandle } from "../cluster/cluster.ts";
-import { type LiveConfig, refusalForReaders } from "../config/live-config.ts";
+import { type LiveConfig, getRedactedReloadError } from "../config/live-config.ts";
 import type { WorkloadSlot } from "./deps.ts";
 import { StoreClosedError } from "../store/errors.ts";
 import type { StoreStatus } from "../store/store.ts";
@@ -136,7 +136,7 @@ export async function runAllChecks(sources: HealthSources): Promise<HealthCheck[
       details: { mean_delay_ms: loop.delay.meanMilliseconds, maximum_delay_ms: loop.delay.maximumMilliseconds },
     },
   ];
-  const rejection = refusalForReaders(config);
+  const rejection = getRedactedReloadError(config);
   if (rejection !== undefined) {
     checks.push({ name: "config", status: "degraded", reason: `the latest reload was refused: ${rejection}` });
   } else {

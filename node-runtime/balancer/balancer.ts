@@ -5,9 +5,9 @@ import { getRouteClasses } from "@quorumkit/schema/internal/workloads.ts";
 import type { Logger } from "pino";
 import { Loop } from "../common/loop.ts";
 import { Mutex } from "../common/turns.ts";
-import { readText, reasonOf } from "../config/file.ts";
-import { ConfigError, fileProblem } from "../config/problems.ts";
-import type { Steady } from "../config/watch.ts";
+import { readText, describeError } from "../config/file.ts";
+import { ConfigError, createFileProblem } from "../config/problems.ts";
+import type { StabilityCheck } from "../config/watch.ts";
 import { Metrics } from "../metrics/metrics.ts";
 import { startMetricsServer } from "../metrics/server.ts";
 import { makeLogger } from "../node/logger.ts";
@@ -101,7 +101,7 @@ export class Balancer {
   }
 
   /** Rereads the files. An invalid config is logged and nothing of it is applied. Never rejects. */
-  reload(isStable: Steady = () => Promise.resolve(true)): Promise<void> {
+  reload(isStable: StabilityCheck = () => Promise.resolve(true)): Promise<void> {
     return this.#reloadMutex.runExclusive(async () => {
       const pending = readSettings(this.#file);
       await Promise.allSettled([pending]);
@@ -140,7 +140,7 @@ export class Balancer {
       onError: (error, failures) => {
         this.#meter.recordReload("refused");
         if (failures > 1) return;
-        this.#log.error({ reason: reasonOf(error) }, "nginx does not take the nodes; it goes on with what it has");
+        this.#log.error({ reason: describeError(error) }, "nginx does not take the nodes; it goes on with what it has");
       },
     });
     this.#log.info({ nodes: config.nodes.length, ready: this.#monitor.routing.ready.length }, "ready");
@@ -203,7 +203,7 @@ export class Balancer {
     } catch (error) {
       if (monitor !== this.#monitor) await monitor?.close();
       this.#meter.recordReload("refused");
-      const reason = error instanceof ConfigError ? error.message : reasonOf(error);
+      const reason = error instanceof ConfigError ? error.message : describeError(error);
       this.#log.error({ reason }, "changed config refused; the old one is kept");
     }
   }
@@ -216,7 +216,7 @@ export class Balancer {
       log: this.#log,
       now: () => Date.now(),
     }).catch((error: unknown) => {
-      throw new ConfigError([fileProblem(this.#file, reasonOf(error), "a certificate and its key, in PEM")]);
+      throw new ConfigError([createFileProblem(this.#file, describeError(error), "a certificate and its key, in PEM")]);
     });
     this.#certificates = certificates;
     certificates.onChange(() => {
@@ -240,9 +240,9 @@ async function readSettings(file: string): Promise<Settings> {
   const { nodeAuthority } = config;
   if (nodeAuthority === undefined) return { config, main, tls: {} };
   const certificate = await readFile(nodeAuthority.file, "utf8").catch((error: unknown) => {
-    const problem = fileProblem(
+    const problem = createFileProblem(
       file,
-      `node_authority.file: ${nodeAuthority.file}: ${reasonOf(error)}`,
+      `node_authority.file: ${nodeAuthority.file}: ${describeError(error)}`,
       "a readable file",
     );
     throw new ConfigError([problem]);
@@ -255,11 +255,11 @@ function assertReloadable(file: string, before: BalancerConfig, after: BalancerC
   const restartRequired = ["nginx", "requestsPort", "metrics", "certificate", "system"] as const;
   const changed = restartRequired.filter((key) => JSON.stringify(before[key]) !== JSON.stringify(after[key]));
   if (changed.length === 0) return;
-  throw new ConfigError([fileProblem(file, `needs a restart: ${changed.join(", ")}`, "the values of before")]);
+  throw new ConfigError([createFileProblem(file, `needs a restart: ${changed.join(", ")}`, "the values of before")]);
 }
 
 function toConfigError({ nginx }: BalancerConfig, error: NginxRefusedError): ConfigError {
   return new ConfigError([
-    fileProblem(nginx.configFile, `nginx refuses it: ${error.message}`, "a configuration that `nginx -t` takes"),
+    createFileProblem(nginx.configFile, `nginx refuses it: ${error.message}`, "a configuration that `nginx -t` takes"),
   ]);
 }

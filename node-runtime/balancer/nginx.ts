@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { createInterface } from "node:readline";
 import type { Logger } from "pino";
 import { resolveListenHost } from "../common/networks.ts";
-import { reasonOf } from "../config/file.ts";
+import { describeError } from "../config/file.ts";
 
 /** A parsed line of nginx's error log. */
 interface ErrorRecord {
@@ -149,7 +149,7 @@ export class Nginx {
     });
     const code = await new Promise((resolve, reject) => {
       child.once("error", (error) => {
-        reject(new Error(`${this.#options.program} can't be started: ${reasonOf(error)}`, { cause: error }));
+        reject(new Error(`${this.#options.program} can't be started: ${describeError(error)}`, { cause: error }));
       });
       child.once("close", resolve);
     });

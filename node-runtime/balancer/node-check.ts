@@ -5,7 +5,7 @@ import { Agent as HttpsAgent, request as httpsRequest } from "node:https";
 import { z } from "zod";
 import { parseJson } from "../common/calls.ts";
 import { withTimeout } from "../common/phases.ts";
-import { reasonOf } from "../config/file.ts";
+import { describeError } from "../config/file.ts";
 import type { BalancedNode } from "./config.ts";
 import type { CheckResult } from "./decide.ts";
 
@@ -108,7 +108,7 @@ export class NodeChecker {
       return { outcome: "ready", address, ...(await this.#fetchLeadership(node, address, signal)) };
     } catch (error) {
       if (signal.aborted) return failed(`no answer within ${this.#timeout} ms`);
-      return failed(reasonOf(error), definitiveErrors.has((error as NodeJS.ErrnoException).code));
+      return failed(describeError(error), definitiveErrors.has((error as NodeJS.ErrnoException).code));
     }
   }
 

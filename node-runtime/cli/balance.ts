@@ -1,7 +1,7 @@
 /** `balance`: runs the load balancer until it receives a stop signal. */
 import { resolve } from "node:path";
 import { Balancer } from "../balancer/balancer.ts";
-import { ConfigWatch } from "../config/watch.ts";
+import { ConfigWatcher } from "../config/watch.ts";
 import { CommandError, exitCode } from "../command/output.ts";
 import { waitForStop } from "./stop.ts";
 
@@ -23,8 +23,8 @@ export async function balanceCommand({ config, watch }: { config: string; watch:
 }
 
 /** Starts with empty content: this costs one extra reload, but no change before the first poll is missed. */
-function watchFiles(balancer: Balancer): ConfigWatch {
-  return new ConfigWatch({
+function watchFiles(balancer: Balancer): ConfigWatcher {
+  return new ConfigWatcher({
     files: () => balancer.files,
     content: "",
     reload: (steady) => balancer.reload(steady),

@@ -9,7 +9,7 @@ import {
   nodeConfigSchema,
   strongestApply,
 } from "@quorumkit/schema";
-import { checkConfig, type ConfigFiles, listOf, namedFiles } from "../config/load.ts";
+import { checkConfig, type ConfigFiles, toFileList, toFileOrList } from "../config/load.ts";
 import { ConfigError } from "../config/problems.ts";
 import { resetComponent } from "../config/reset.ts";
 import { loadNodeConfig, requireFromNode } from "../command/node-client.ts";
@@ -32,7 +32,7 @@ export async function validateCommand(
   const checksum = configChecksum(config);
   printResult(
     output,
-    { ok: true, file: namedFiles(files), checksum, problems: warnings.map(toProblemDocument) },
+    { ok: true, file: toFileOrList(files), checksum, problems: warnings.map(toProblemDocument) },
     `${files.join(", ")} ${files.length > 1 ? "are" : "is"} valid: node ${config.node.id}, system ${config.system}, checksum ${checksum.slice(0, 12)}`,
   );
 }
@@ -95,7 +95,7 @@ export async function reloadCommand({ config: files }: { config: readonly string
 async function reloadNode(config: NodeConfig, files: ConfigFiles): Promise<ReloadResponse> {
   const body = await requireFromNode(config, { method: "POST", path: "/api/v1/config/reload" });
   const response = body as unknown as ReloadResponse;
-  if (!(await sameFiles(listOf(response.file), listOf(files)))) {
+  if (!(await sameFiles(toFileList(response.file), toFileList(files)))) {
     const message = `the node reads ${formatFileList(response.file)}, not ${formatFileList(files)}; copy the new config there and reload again`;
     throw new CommandError(message, exitCode.failure, { file: response.file });
   }
@@ -103,7 +103,7 @@ async function reloadNode(config: NodeConfig, files: ConfigFiles): Promise<Reloa
 }
 
 function formatFileList(files: ConfigFiles): string {
-  return listOf(files).join(", ");
+  return toFileList(files).join(", ");
 }
 
 async function sameFiles(theirs: readonly string[], mine: readonly string[]): Promise<boolean> {

@@ -3,7 +3,7 @@ import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { test } from "node:test";
 import { stopPhasesSeconds } from "@quorumkit/schema";
-import { withCredentials } from "../config/load.ts";
+import { loadCredentialFiles } from "../config/load.ts";
 import { assemble } from "../node/assemble.ts";
 import { phasesOf } from "../node/node-phases.ts";
 import { recordingLog, startTestNode, temporaryDirectory, testConfig } from "../node/testing/in-process-node.ts";
@@ -33,7 +33,7 @@ test("reserves part of the grace period for the drain and the later shutdown pha
     consensus: { engine: "etcd" },
     api: { drain_timeout: "40s" },
   });
-  const node = await assemble(await withCredentials(config), { log: recordingLog().log });
+  const node = await assemble(await loadCredentialFiles(config), { log: recordingLog().log });
   t.after(() => {
     node.loop.stop();
     node.deps.load.stop();

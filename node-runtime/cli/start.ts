@@ -2,10 +2,10 @@
 import { flushCompileCache } from "node:module";
 import { resolve } from "node:path";
 import type { Logger } from "pino";
-import { reasonOf } from "../config/file.ts";
-import { type ConfigSource, loadConfig, namedFiles } from "../config/load.ts";
+import { describeError } from "../config/file.ts";
+import { type ConfigSource, loadConfig, toFileOrList } from "../config/load.ts";
 import type { LiveConfig } from "../config/live-config.ts";
-import { ConfigWatch, contentOf, filesNamedIn } from "../config/watch.ts";
+import { ConfigWatcher, fingerprintContents, getReferencedFiles } from "../config/watch.ts";
 import { startLoaded, type RunningNode } from "../node/start.ts";
 import { guardEventLoop } from "../common/loop-guard.ts";
 import { StartError } from "../common/phases.ts";
@@ -28,10 +28,10 @@ export async function startCommand({ config, watch }: StartCommandOptions, outpu
   const environment = process.env;
   const source: ConfigSource = { file: files, environment };
   const first = await loadConfig(source);
-  const content = watch ? await contentOf([...files, ...filesNamedIn(first.config)]) : "";
+  const content = watch ? await fingerprintContents([...files, ...getReferencedFiles(first.config)]) : "";
   // Load again, so that a change between the first load and the start of the watch is not missed.
   const loaded = watch ? await loadConfig(source) : first;
-  let watcher: ConfigWatch | undefined;
+  let watcher: ConfigWatcher | undefined;
   if (loaded.warnings.length > 0) output.err(formatProblems(output, loaded.warnings));
   // A stop signal aborts a startup that is waiting for other members. Any other startup completes first.
   const stop = new AbortController();
@@ -42,7 +42,7 @@ export async function startCommand({ config, watch }: StartCommandOptions, outpu
   let node: RunningNode | undefined;
   try {
     node = await startLoaded(loaded, {
-      configFile: namedFiles(files),
+      configFile: toFileOrList(files),
       environment,
       drainNoticeMilliseconds,
       stop: stop.signal,
@@ -70,14 +70,14 @@ export async function startCommand({ config, watch }: StartCommandOptions, outpu
   await watcher?.close();
   await node.stop();
   if (failed !== undefined) {
-    const reason = reasonOf(failed);
+    const reason = describeError(failed);
     throw new CommandError(`the node failed: ${reason}`, exitCode.failure);
   }
 }
 
-function watchFiles(live: LiveConfig, files: readonly string[], content: string, log: Logger): ConfigWatch {
-  return new ConfigWatch({
-    files: () => [...files, ...filesNamedIn(live.current)],
+function watchFiles(live: LiveConfig, files: readonly string[], content: string, log: Logger): ConfigWatcher {
+  return new ConfigWatcher({
+    files: () => [...files, ...getReferencedFiles(live.current)],
     content,
     // The log and /api/v1/ready report the outcome.
     reload: (steady) => live.reloadIf(steady),

@@ -2,7 +2,7 @@
 import { createPublicKey, type KeyObject } from "node:crypto";
 import { type NodeConfig, readNodeConfig } from "@quorumkit/schema";
 import { readConfigFile, readText } from "./file.ts";
-import { ConfigError, fileProblem, type LocatedProblem } from "./problems.ts";
+import { ConfigError, createFileProblem, type LocatedProblem } from "./problems.ts";
 
 export type ApiKey = NodeConfig["security"]["apiKeys"][number];
 
@@ -22,40 +22,41 @@ export async function readCredentials(security: NodeConfig["security"]): Promise
   const keyFiles = security.auth.providers.flatMap((provider) =>
     provider.type === "jwt" && provider.publicKeyFile !== undefined ? [provider.publicKeyFile] : [],
   );
-  const [fromFile, furtherKeys, publicKeys] = await Promise.all([
+  const [fromFile, fileKeys, publicKeys] = await Promise.all([
     security.adminTokenFile === undefined ? undefined : readToken(security.adminTokenFile, "admin"),
     security.apiKeysFile === undefined ? [] : readApiKeys(security.apiKeysFile, security.rbac),
     Promise.all(keyFiles.map(async (path) => [path, await readPublicKey(path)] as const)),
   ]);
   return {
     adminToken: security.adminToken ?? fromFile,
-    apiKeys: [...security.apiKeys, ...furtherKeys],
+    apiKeys: [...security.apiKeys, ...fileKeys],
     ...(publicKeys.length === 0 ? {} : { publicKeys: new Map(publicKeys) }),
   };
 }
 
 /** Shorter RSA keys are insecure (RFC 7518, section 3.3). */
-const leastBits = 2048;
+const minRsaBits = 2048;
 
 /** Reads a public key for RS256 signatures. @throws ConfigError */
 async function readPublicKey(path: string): Promise<KeyObject> {
   const text = await readText(path, 64 * 1024);
   // A private key would work because it contains the public key, but it does not belong on a node that only verifies.
-  if (text.includes("PRIVATE KEY-----")) throw refusal(path, "holds a private key");
+  if (text.includes("PRIVATE KEY-----")) throw createPublicKeyError(path, "holds a private key");
   let key: KeyObject;
   try {
     key = createPublicKey(text);
   } catch {
-    throw refusal(path, "holds no public key in PEM");
+    throw createPublicKeyError(path, "holds no public key in PEM");
   }
   const bits = key.asymmetricKeyDetails?.modulusLength;
-  if (key.asymmetricKeyType !== "rsa") throw refusal(path, `holds a key of ${key.asymmetricKeyType ?? "another kind"}`);
-  if (bits !== undefined && bits < leastBits) throw refusal(path, `holds a key of ${bits} bits`);
+  if (key.asymmetricKeyType !== "rsa")
+    throw createPublicKeyError(path, `holds a key of ${key.asymmetricKeyType ?? "another kind"}`);
+  if (bits !== undefined && bits < minRsaBits) throw createPublicKeyError(path, `holds a key of ${bits} bits`);
   return key;
 }
 
-function refusal(path: string, message: string): ConfigError {
-  const problem = fileProblem(path, message, `a public RSA key of at least ${leastBits} bits, in PEM`);
+function createPublicKeyError(path: string, message: string): ConfigError {
+  const problem = createFileProblem(path, message, `a public RSA key of at least ${minRsaBits} bits, in PEM`);
   return new ConfigError([{ ...problem, path: "security.auth.providers", rule: "format" }]);
 }
 
@@ -74,8 +75,8 @@ async function readApiKeys(path: string, rbac: NodeConfig["security"]["rbac"]): 
   throw new ConfigError(
     errors.map((problem): LocatedProblem => {
       const inside = problem.path.replace(/^security\.api_keys\.?/, "");
-      const place = inside.replace(/^\[(\d+)\]/, "$1");
-      return { ...problem, path: inside, where: file.where(nested ? `api_keys${inside}` : place) };
+      const optionPath = inside.replace(/^\[(\d+)\]/, "$1");
+      return { ...problem, path: inside, where: file.where(nested ? `api_keys${inside}` : optionPath) };
     }),
   );
 }
@@ -103,6 +104,6 @@ async function readToken(file: string, name: keyof typeof tokenFiles): Promise<s
   if (/^[\x21-\x7e]{1,512}$/.test(token) && token.length >= least) return token;
   const want = `${least} to 512 printable ASCII characters without spaces, alone in the file`;
   throw new ConfigError([
-    { ...fileProblem(file, `holds no ${name} token`, want), path, rule: "format", passing: token === "" },
+    { ...createFileProblem(file, `holds no ${name} token`, want), path, rule: "format", passing: token === "" },
   ]);
 }

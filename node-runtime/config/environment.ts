@@ -3,7 +3,7 @@ import { listOptions, nodeConfigSchema, type OptionNode, show, snakeCase, typeOf
 import { z } from "zod";
 import type { LocatedProblem } from "./problems.ts";
 
-export interface Overlay {
+export interface EnvironmentOverlay {
   /** Overrides for the file, keyed by the option names used in config files. */
   value: Record<string, unknown>;
   problems: LocatedProblem[];
@@ -26,16 +26,16 @@ export const environmentTargets: readonly EnvironmentTarget[] = listOptions(node
 );
 
 /** Reads the variables that are set. An empty variable counts as unset, as in Compose files with `VAR=${VAR}`. */
-export function readEnvironment(environment: Readonly<Record<string, string | undefined>>): Overlay {
+export function readEnvironment(environment: Readonly<Record<string, string | undefined>>): EnvironmentOverlay {
   const value: Record<string, unknown> = {};
   const problems: LocatedProblem[] = [];
   const variableOf = new Map<string, string>();
   for (const target of environmentTargets) {
-    const variable = target.variables.find((name) => meant(target, name, environment[name]) !== "");
+    const variable = target.variables.find((name) => normalizeVariable(target, name, environment[name]) !== "");
     if (variable === undefined) continue;
-    const text = meant(target, variable, environment[variable]);
+    const text = normalizeVariable(target, variable, environment[variable]);
     const path = wirePath(target.path);
-    const read = valueOf(target, text);
+    const read = parseValue(target, text);
     if (read === undefined) {
       const want =
         "a list of id@host:port, or of host:port where the name begins with the id, for example node-2:8080,node-3@10.0.0.3:8080";
@@ -51,7 +51,7 @@ export function readEnvironment(environment: Readonly<Record<string, string | un
 }
 
 /** Log level names used by other programs. */
-const levels = new Map([
+const logLevelAliases = new Map([
   ["trace", "debug"],
   ["warning", "warn"],
   ["critical", "error"],
@@ -63,13 +63,13 @@ const levels = new Map([
  * Returns the part of a variable's value that applies to the node. RUST_LOG and the OpenTelemetry variables are shared with
  * other programs and have their own formats, so values that the option does not accept are ignored.
  */
-function meant({ schema }: EnvironmentTarget, variable: string, text = ""): string {
-  const level = (name: string) => levels.get(name.trim().toLowerCase()) ?? name.trim().toLowerCase();
-  const taken = (part: string) => z.safeParse(schema, part).success;
+function normalizeVariable({ schema }: EnvironmentTarget, variable: string, text = ""): string {
+  const level = (name: string) => logLevelAliases.get(name.trim().toLowerCase()) ?? name.trim().toLowerCase();
+  const isValid = (part: string) => z.safeParse(schema, part).success;
   if (variable === "LOG_LEVEL") return level(text);
   // `info,hyper=warn/pattern`: the last level without a module name is the global level.
-  if (variable === "RUST_LOG") return text.replace(/\/.*/s, "").split(",").map(level).findLast(taken) ?? "";
-  return variable.startsWith("OTEL_") && !taken(text) ? "" : text;
+  if (variable === "RUST_LOG") return text.replace(/\/.*/s, "").split(",").map(level).findLast(isValid) ?? "";
+  return variable.startsWith("OTEL_") && !isValid(text) ? "" : text;
 }
 
 function setAt(root: Record<string, unknown>, path: readonly string[], value: unknown): void {
@@ -83,12 +83,12 @@ function setAt(root: Record<string, unknown>, path: readonly string[], value: un
 }
 
 /** Converts a variable to its option's type. A value of the wrong type stays a string, so that the schema rejects it. */
-function valueOf(target: EnvironmentTarget, text: string): unknown {
+function parseValue(target: EnvironmentTarget, text: string): unknown {
   const type = typeOf(target.schema);
   if ((type === "integer" || type === "number") && /^-?\d+(?:\.\d+)?$/.test(text)) return Number(text);
   if (type === "boolean" && /^(?:true|1|yes|on)$/i.test(text)) return true;
   if (type === "boolean" && /^(?:false|0|no|off)$/i.test(text)) return false;
-  if (type === "list of section") return peersOf(text);
+  if (type === "list of section") return parsePeers(text);
   if (type.startsWith("list of")) return splitList(text);
   return type.startsWith("one of") ? text.toLowerCase() : text;
 }
@@ -97,7 +97,7 @@ function valueOf(target: EnvironmentTarget, text: string): unknown {
  * Parses `coordinator-node2:8080,coordinator-node3:8080`, or returns undefined if malformed. The ID defaults to the host's
  * first label. A label with an underscore requires `id@host`, because IDs cannot contain underscores.
  */
-function peersOf(text: string): unknown {
+function parsePeers(text: string): unknown {
   const peers = splitList(text).map((item) => {
     const [, given, address, port] = /^(?:([^@\s]+)@)?([^@:\s]+|\[[^\]\s]+\])(?::(\d{1,5}))?$/.exec(item) ?? [];
     const host = address?.replace(/^\[|\]$/g, "");

@@ -3,17 +3,17 @@ import { constants } from "node:fs";
 import { stat } from "node:fs/promises";
 import { canonicalJson, fromWire, nodeConfigSchema, shellQuote, withoutSecrets } from "@quorumkit/schema";
 import type { ConfigFile } from "./file.ts";
-import { fileProblem, type LocatedProblem } from "./problems.ts";
+import { createFileProblem, type LocatedProblem } from "./problems.ts";
 
 /** Returns a warning for each such file. Skips files that cannot be inspected. */
-export async function exposedFiles(files: readonly ConfigFile[]): Promise<LocatedProblem[]> {
+export async function findExposedSecrets(files: readonly ConfigFile[]): Promise<LocatedProblem[]> {
   const found = await Promise.all(
-    files.map(async ({ path, value }) => hasSecrets(value) && (await isOpenToAll(path).catch(() => false))),
+    files.map(async ({ path, value }) => hasSecrets(value) && (await isWorldReadable(path).catch(() => false))),
   );
   return files
     .filter((_file, position) => found[position])
     .map(({ path }) => ({
-      ...fileProblem(
+      ...createFileProblem(
         path,
         "has secrets in it, and every account of this machine may read it",
         `chmod 600 ${shellQuote(path)}`,
@@ -32,7 +32,7 @@ function hasSecrets(wire: unknown): boolean {
  * Ignores files of other users: in a container, a mounted file often belongs to a host user and is protected by its
  * directory on the host, which is not visible from inside.
  */
-async function isOpenToAll(path: string): Promise<boolean> {
+async function isWorldReadable(path: string): Promise<boolean> {
   const [file, root] = await Promise.all([stat(path), stat("/")]);
   const isOwn = file.uid === process.getuid?.() || (file.uid === 0 && file.dev === root.dev);
   return isOwn && (file.mode & constants.S_IROTH) !== 0;

@@ -6,7 +6,7 @@ import { temporaryDirectory } from "../node/testing/in-process-node.ts";
 import { maximumFileBytes, readConfigFile } from "./file.ts";
 import { ConfigError, describeLocated } from "./problems.ts";
 
-async function refusal(path: string): Promise<string[]> {
+async function readProblems(path: string): Promise<string[]> {
   const error: unknown = await readConfigFile(path).then(
     () => undefined,
     (reason: unknown) => reason,
@@ -32,28 +32,28 @@ test("reads JSON", async (t) => {
 test("rejects invalid config files, each with its reason", async (t) => {
   const directory = await temporaryDirectory(t);
   const path = join(directory, "node.yaml");
-  assert.deepEqual(await refusal(path), [`${path}: can't be read: there is no such file; want a readable file`]);
+  assert.deepEqual(await readProblems(path), [`${path}: can't be read: there is no such file; want a readable file`]);
   await mkdir(path);
-  assert.deepEqual(await refusal(path), [`${path}: is not a regular file; want a readable file`]);
+  assert.deepEqual(await readProblems(path), [`${path}: is not a regular file; want a readable file`]);
   const large = join(directory, "large.yaml");
   await writeFile(large, "#".repeat(maximumFileBytes + 1));
-  assert.match((await refusal(large))[0] ?? "", /has 1048577 bytes, more than the 1048576 allowed/);
+  assert.match((await readProblems(large))[0] ?? "", /has 1048577 bytes, more than the 1048576 allowed/);
   const empty = join(directory, "empty.yaml");
   await writeFile(empty, "# nothing\n");
-  assert.match((await refusal(empty))[0] ?? "", /the file is empty/);
+  assert.match((await readProblems(empty))[0] ?? "", /the file is empty/);
   const binary = join(directory, "binary.yaml");
   await writeFile(binary, Buffer.from([0x61, 0x3a, 0x20, 0xff, 0xfe]));
-  assert.match((await refusal(binary))[0] ?? "", /is not UTF-8 text/);
+  assert.match((await readProblems(binary))[0] ?? "", /is not UTF-8 text/);
   const json = join(directory, "node.json");
   await writeFile(json, "{'a': 1}");
-  assert.match((await refusal(json))[0] ?? "", /not JSON/);
+  assert.match((await readProblems(json))[0] ?? "", /not JSON/);
 });
 
 test("rejects duplicate keys and excessive alias expansion", async (t) => {
   const directory = await temporaryDirectory(t);
   const path = join(directory, "node.yaml");
   await writeFile(path, "system: grape\napi:\n  port: 1\n  port: 2\n");
-  const [problem] = await refusal(path);
+  const [problem] = await readProblems(path);
   assert.match(problem ?? "", /:4:3: Map keys must be unique/);
   const bomb = join(directory, "bomb.yaml");
   const rows = Array.from(
@@ -64,7 +64,7 @@ test("rejects duplicate keys and excessive alias expansion", async (t) => {
         .join(",")}]`,
   );
   await writeFile(bomb, rows.join("\n"));
-  assert.match((await refusal(bomb))[0] ?? "", /aliases can't be resolved/);
+  assert.match((await readProblems(bomb))[0] ?? "", /aliases can't be resolved/);
 });
 
 test("json-byte-order-mark: reads JSON as saved by Notepad and PowerShell", async (t) => {
@@ -78,7 +78,9 @@ test("json-byte-order-mark: reads JSON as saved by Notepad and PowerShell", asyn
 test("json-error-shows-secret: reports a trailing comma by line and column without quoting the content", async (t) => {
   const path = join(await temporaryDirectory(t), "node.json");
   await writeFile(path, '{"system": "grape",\n "security": {"api_keys": [{"key": "k7Qx2mVt9LpR4sWz"},]\n}}\n');
-  assert.deepEqual(await refusal(path), [`${path}:2:56: not JSON: value is expected; want well-formed YAML or JSON`]);
+  assert.deepEqual(await readProblems(path), [
+    `${path}:2:56: not JSON: value is expected; want well-formed YAML or JSON`,
+  ]);
 });
 
 test("merge-key: supports YAML merge keys", async (t) => {

@@ -2,7 +2,7 @@
 import { constants } from "node:fs";
 import { open } from "node:fs/promises";
 import { decodeText, dialectOf, readLocated, type LocatedDocument } from "@quorumkit/schema";
-import { ConfigError, fileProblem } from "./problems.ts";
+import { ConfigError, createFileProblem } from "./problems.ts";
 
 /** Larger files are rejected before parsing. */
 export const maximumFileBytes = 1024 * 1024;
@@ -44,19 +44,20 @@ export async function readText(path: string, limitBytes: number): Promise<string
     const file = await open(path, constants.O_RDONLY | constants.O_NONBLOCK);
     try {
       const { size, mode } = await file.stat();
-      if ((mode & constants.S_IFMT) !== constants.S_IFREG) throw unreadable(path, "is not a regular file");
-      if (size > limitBytes) throw unreadable(path, `has ${size} bytes, more than the ${limitBytes} allowed`);
+      if ((mode & constants.S_IFMT) !== constants.S_IFREG) throw createUnreadableError(path, "is not a regular file");
+      if (size > limitBytes)
+        throw createUnreadableError(path, `has ${size} bytes, more than the ${limitBytes} allowed`);
       bytes = await file.readFile();
     } finally {
       await file.close();
     }
   } catch (error) {
     if (error instanceof ConfigError) throw error;
-    const problem = fileProblem(path, `can't be read: ${reasonOf(error)}`, "a readable file");
+    const problem = createFileProblem(path, `can't be read: ${describeError(error)}`, "a readable file");
     throw new ConfigError([{ ...problem, passing: true }]);
   }
   const text = decodeText(bytes);
-  if (text === undefined) throw unreadable(path, "is not UTF-8 text");
+  if (text === undefined) throw createUnreadableError(path, "is not UTF-8 text");
   return text;
 }
 
@@ -66,22 +67,22 @@ function parse(path: string, text: string): LocatedDocument {
   if (located.syntaxErrors.length > 0) {
     throw new ConfigError(
       located.syntaxErrors.map(({ message, line, column }) =>
-        fileProblem(`${path}:${line}:${column}`, message, "well-formed YAML or JSON"),
+        createFileProblem(`${path}:${line}:${column}`, message, "well-formed YAML or JSON"),
       ),
     );
   }
   if (located.value === null || located.value === undefined) {
-    const problem = fileProblem(path, "the file is empty", "a map of options, for example `system: coordinator`");
+    const problem = createFileProblem(path, "the file is empty", "a map of options, for example `system: coordinator`");
     throw new ConfigError([{ ...problem, passing: true }]);
   }
   return located;
 }
 
-function unreadable(path: string, message: string): ConfigError {
-  return new ConfigError([fileProblem(path, message, "a readable file")]);
+function createUnreadableError(path: string, message: string): ConfigError {
+  return new ConfigError([createFileProblem(path, message, "a readable file")]);
 }
 
-const reasons: Readonly<Record<string, string>> = {
+const fileErrorReasons: Readonly<Record<string, string>> = {
   ENOENT: "there is no such file",
   EACCES: "permission denied",
   EISDIR: "it is a directory",
@@ -89,9 +90,9 @@ const reasons: Readonly<Record<string, string>> = {
 };
 
 /** Describes an error in one line. */
-export function reasonOf(error: unknown): string {
+export function describeError(error: unknown): string {
   if (!(error instanceof Error)) return String(error);
   const { code } = error as NodeJS.ErrnoException;
-  const known = code === undefined ? undefined : reasons[code];
+  const known = code === undefined ? undefined : fileErrorReasons[code];
   return known ?? error.message.split("\n")[0] ?? "unknown";
 }

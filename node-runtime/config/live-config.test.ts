@@ -8,7 +8,7 @@ import { loadConfig } from "./load.ts";
 
 const base = "system: coordinator\nnode: { id: node-1 }\n";
 
-async function live(t: TestContext) {
+async function createLiveConfig(t: TestContext) {
   const file = join(await temporaryDirectory(t), "node.yaml");
   await writeFile(file, base);
   const { log, records } = recordingLog();
@@ -21,7 +21,7 @@ async function live(t: TestContext) {
 }
 
 test("applies hot options, notifies subscribers and logs the reload", async (t) => {
-  const { config, records, write } = await live(t);
+  const { config, records, write } = await createLiveConfig(t);
   const before = config.checksum;
   const seen: string[] = [];
   const unsubscribe = config.subscribe((now) => seen.push(now.monitoring.logLevel));
@@ -47,7 +47,7 @@ test("applies hot options, notifies subscribers and logs the reload", async (t) 
 });
 
 test("rejects the whole reload if a cold option changes together with a hot one", async (t) => {
-  const { config, write } = await live(t);
+  const { config, write } = await createLiveConfig(t);
   const before = config.current;
   await write(`${base}monitoring: { log_level: debug }\napi: { port: 8099 }\n`);
   const result = await config.reload();
@@ -66,7 +66,7 @@ test("rejects the whole reload if a cold option changes together with a hot one"
 });
 
 test("a bad file leaves the config untouched", async (t) => {
-  const { config, write } = await live(t);
+  const { config, write } = await createLiveConfig(t);
   const before = config.current;
   await write(`${base}monitoring: { log_level: loud }\n`);
   const result = await config.reload();
@@ -79,7 +79,7 @@ test("a bad file leaves the config untouched", async (t) => {
 });
 
 test("serializes concurrent reloads", async (t) => {
-  const { config, write } = await live(t);
+  const { config, write } = await createLiveConfig(t);
   await write(`${base}monitoring: { log_level: warn }\n`);
   const results = await Promise.all([config.reload(), config.reload(), config.reload()]);
   assert.deepEqual(
@@ -89,7 +89,7 @@ test("serializes concurrent reloads", async (t) => {
 });
 
 test("never logs a secret", async (t) => {
-  const { config, records, write } = await live(t);
+  const { config, records, write } = await createLiveConfig(t);
   await write(`${base}security: { admin_token: very-secret-admin-token }\n`);
   const result = await config.reload();
   assert.equal(result.outcome, "applied");
@@ -99,7 +99,7 @@ test("never logs a secret", async (t) => {
 });
 
 test("three-to-one: accepts a reload that only makes effective values explicit, and changes nothing", async (t) => {
-  const { config, write } = await live(t);
+  const { config, write } = await createLiveConfig(t);
   await write(`${base}consensus: { engine: embedded }\nmonitoring: { metrics_host: ${config.current.api.host} }\n`);
   assert.deepEqual(await config.reload(), { outcome: "unchanged", generation: 1 });
   await write(`${base}consensus: { engine: etcd }\n`);

@@ -3,9 +3,9 @@ import { listChanges, nodeConfigSchema, type Change, type NodeConfig } from "@qu
 import { Mutex } from "../common/turns.ts";
 import type { Credentials } from "./credentials.ts";
 import type { LoadedConfig } from "./load.ts";
-import { ConfigError, describeLocated, fileProblem } from "./problems.ts";
-import { reasonOf } from "./file.ts";
-import type { Steady } from "./watch.ts";
+import { ConfigError, describeLocated, createFileProblem } from "./problems.ts";
+import { describeError } from "./file.ts";
+import type { StabilityCheck } from "./watch.ts";
 
 interface LastReload {
   ok: boolean;
@@ -42,7 +42,7 @@ export class LiveConfig {
   #generation = 1;
   #lastReload: LastReload | null = null;
   #overlay: ConfigOverlay | undefined;
-  readonly #reloads = new Mutex();
+  readonly #reloadMutex = new Mutex();
   readonly #load: () => Promise<LoadedConfig>;
   readonly #log: ReloadLog;
   readonly #now: () => number;
@@ -120,14 +120,14 @@ export class LiveConfig {
    * source, because the file may have changed. Never throws for an invalid config.
    */
   reload(): Promise<ReloadResult> {
-    return this.#reloads.runExclusive(async () => this.#take(await this.#read()));
+    return this.#reloadMutex.runExclusive(async () => this.#tryApply(await this.#read()));
   }
 
   /** Like {@link reload}, but discards the result, without recording a rejection, if the files changed during the read. */
-  reloadIf(steady: Steady): Promise<void> {
-    return this.#reloads.runExclusive(async () => {
+  reloadIf(isStable: StabilityCheck): Promise<void> {
+    return this.#reloadMutex.runExclusive(async () => {
       const read = await this.#read();
-      if (await steady()) this.#take(read);
+      if (await isStable()) this.#tryApply(read);
     });
   }
 
@@ -137,25 +137,25 @@ export class LiveConfig {
       return await this.#load();
     } catch (error) {
       if (error instanceof ConfigError) return error;
-      return new ConfigError([fileProblem("reload", reasonOf(error), "a config that can be loaded")]);
+      return new ConfigError([createFileProblem("reload", describeError(error), "a config that can be loaded")]);
     }
   }
 
-  #take(loaded: LoadedConfig | ConfigError): ReloadResult {
+  #tryApply(loaded: LoadedConfig | ConfigError): ReloadResult {
     if (loaded instanceof ConfigError) {
       const problems = loaded.problems.map(describeLocated);
       const message = `the config is not valid: ${problems.join("; ")}`;
       // Operators search logs for this exact message.
       this.#log.error({ problems }, "configuration validation failed");
-      this.#refused(message, {});
+      this.#recordRejection(message, {});
       return { outcome: "invalid", error: loaded, message };
     }
     const changes = listChanges(nodeConfigSchema, this.#loaded.config, loaded.config);
-    const fixed = changes.filter(({ apply }) => apply !== "hot");
-    if (fixed.length > 0) {
-      const message = `needs a restart: ${fixed.map(({ path, apply }) => `${path} (${apply})`).join(", ")}; nothing was changed`;
-      this.#refused(message, { changes: fixed });
-      return { outcome: "not-hot", changes: fixed, message };
+    const restartRequired = changes.filter(({ apply }) => apply !== "hot");
+    if (restartRequired.length > 0) {
+      const message = `needs a restart: ${restartRequired.map(({ path, apply }) => `${path} (${apply})`).join(", ")}; nothing was changed`;
+      this.#recordRejection(message, { changes: restartRequired });
+      return { outcome: "not-hot", changes: restartRequired, message };
     }
     return this.#apply(loaded, changes);
   }
@@ -175,14 +175,14 @@ export class LiveConfig {
     return changes.length === 0 ? { outcome: "unchanged", generation } : { outcome: "applied", changes, generation };
   }
 
-  #refused(message: string, fields: Record<string, unknown>): void {
+  #recordRejection(message: string, fields: Record<string, unknown>): void {
     this.#lastReload = { ok: false, at: new Date(this.#now()), error: message };
     this.#log.error({ ...fields, reason: message }, "config reload refused");
   }
 }
 
 /** Returns the last reload error for non-admins. Errors about credentials are redacted because they name them. */
-export function refusalForReaders({
+export function getRedactedReloadError({
   lastReload,
   configured,
 }: Pick<LiveConfig, "lastReload" | "configured">): string | undefined {

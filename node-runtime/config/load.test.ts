@@ -7,20 +7,20 @@ import { temporaryDirectory } from "../node/testing/in-process-node.ts";
 import { checkConfig, loadConfig } from "./load.ts";
 import { ConfigError, describeLocated } from "./problems.ts";
 
-async function fileOf(t: TestContext, text: string, name = "node.yaml"): Promise<string> {
+async function writeConfigFile(t: TestContext, text: string, name = "node.yaml"): Promise<string> {
   const path = join(await temporaryDirectory(t), name);
   await writeFile(path, text);
   return path;
 }
 
-async function files(t: TestContext, ...texts: string[]): Promise<string[]> {
+async function writeConfigFiles(t: TestContext, ...texts: string[]): Promise<string[]> {
   const directory = await temporaryDirectory(t);
   const paths = texts.map((_text, position) => join(directory, `${position + 1}.yaml`));
   await Promise.all(texts.map((text, position) => writeFile(paths[position] ?? "", text)));
   return paths;
 }
 
-async function problemsOf(work: Promise<unknown>): Promise<string[]> {
+async function getProblems(work: Promise<unknown>): Promise<string[]> {
   const error: unknown = await work.then(
     () => undefined,
     (reason: unknown) => reason,
@@ -29,10 +29,10 @@ async function problemsOf(work: Promise<unknown>): Promise<string[]> {
   return error.problems.map(describeLocated);
 }
 
-const smallest = "system: coordinator\nnode: { id: node-1 }\n";
+const minimalConfig = "system: coordinator\nnode: { id: node-1 }\n";
 
 test("loads a file over the defaults of its system", async (t) => {
-  const file = await fileOf(t, smallest);
+  const file = await writeConfigFile(t, minimalConfig);
   const loaded = await loadConfig({ file });
   assert.equal(loaded.config.node.id, "node-1");
   assert.equal(loaded.checksum, configChecksum(loaded.config));
@@ -40,11 +40,11 @@ test("loads a file over the defaults of its system", async (t) => {
 });
 
 test("reports all problems at once, each with its location", async (t) => {
-  const file = await fileOf(
+  const file = await writeConfigFile(
     t,
     "system: coordinator\nnode: { id: Node_1 }\napi:\n  prot: 8080\n  body_limit: 5TB\nmonitoring:\n  log_level: loud\n",
   );
-  const problems = await problemsOf(loadConfig({ file, environment: { PORT: "99999" } }));
+  const problems = await getProblems(loadConfig({ file, environment: { PORT: "99999" } }));
   assert.equal(problems.length, 5);
   const [first] = problems.filter((problem) => problem.includes("log_level"));
   assert.ok(first?.startsWith(`${file}:7:3: monitoring.log_level: `), first);
@@ -58,7 +58,7 @@ test("reports all problems at once, each with its location", async (t) => {
 });
 
 test("the environment wins over the file", async (t) => {
-  const file = await fileOf(t, `${smallest}api: { port: 8085, host: 127.0.0.1 }\n`);
+  const file = await writeConfigFile(t, `${minimalConfig}api: { port: 8085, host: 127.0.0.1 }\n`);
   const { config } = await checkConfig({ file, environment: { PORT: "8086" } });
   assert.equal(config.api.port, 8086);
   assert.equal(config.api.host, "127.0.0.1");
@@ -71,7 +71,7 @@ test("reads the credential files", async (t) => {
   await writeFile(token, "a-token-of-enough-characters\n");
   await writeFile(keys, "api_keys:\n  - { key: sk-prod-0123456789abcdef, name: Service, permissions: [admin] }\n");
   const file = join(directory, "node.yaml");
-  await writeFile(file, `${smallest}security: { admin_token_file: ${token}, api_keys_file: ${keys} }\n`);
+  await writeFile(file, `${minimalConfig}security: { admin_token_file: ${token}, api_keys_file: ${keys} }\n`);
   const { credentials } = await loadConfig({ file });
   assert.equal(credentials.adminToken, "a-token-of-enough-characters");
   assert.deepEqual(
@@ -85,13 +85,13 @@ test("keys in a key file may use configured roles and default roles", async (t) 
   const keys = join(directory, "keys.yaml");
   const file = join(directory, "node.yaml");
   const rbac = "rbac: { roles: [{ name: writer, permissions: ['data:write'] }] }";
-  await writeFile(file, `${smallest}security: { api_keys_file: ${keys}, ${rbac} }\n`);
+  await writeFile(file, `${minimalConfig}security: { api_keys_file: ${keys}, ${rbac} }\n`);
   for (const role of ["writer", "readonly"]) {
     await writeFile(keys, `- { key_hash: ${"0a".repeat(32)}, name: Service, permissions: [${role}] }\n`);
     assert.deepEqual((await loadConfig({ file })).credentials.apiKeys[0]?.permissions, [role]);
   }
   await writeFile(keys, `- { key_hash: ${"0a".repeat(32)}, name: Service, permissions: [other] }\n`);
-  assert.match((await problemsOf(loadConfig({ file }))).join(), /there is no role "other".* want one of writer/);
+  assert.match((await getProblems(loadConfig({ file }))).join(), /there is no role "other".* want one of writer/);
 });
 
 test("rejects invalid credential files without printing their content", async (t) => {
@@ -100,26 +100,26 @@ test("rejects invalid credential files without printing their content", async (t
   const keys = join(directory, "keys.yaml");
   const file = join(directory, "node.yaml");
   await writeFile(token, "short");
-  await writeFile(file, `${smallest}security: { admin_token_file: ${token} }\n`);
-  const [tokenProblem] = await problemsOf(loadConfig({ file }));
+  await writeFile(file, `${minimalConfig}security: { admin_token_file: ${token} }\n`);
+  const [tokenProblem] = await getProblems(loadConfig({ file }));
   assert.match(tokenProblem ?? "", /holds no admin token/);
   await writeFile(keys, "- key: tiny-secret\n  name: A\n  permissions: [read]\n");
-  await writeFile(file, `${smallest}security: { api_keys_file: ${keys} }\n`);
-  const problems = await problemsOf(loadConfig({ file }));
+  await writeFile(file, `${minimalConfig}security: { api_keys_file: ${keys} }\n`);
+  const problems = await getProblems(loadConfig({ file }));
   assert.equal(problems.length, 1);
   assert.match(problems[0] ?? "", /keys\.yaml:1:3: \[0\]\.key: /);
   assert.doesNotMatch(problems.join(), /tiny-secret/);
 });
 
 test("rejects unsupported settings and warns about ignored ones", async (t) => {
-  const refused = await fileOf(
+  const refused = await writeConfigFile(
     t,
-    `${smallest}security: { users: [{ username: ada, password_hash: "$2b$31$${"a".repeat(53)}" }] }\n`,
+    `${minimalConfig}security: { users: [{ username: ada, password_hash: "$2b$31$${"a".repeat(53)}" }] }\n`,
   );
-  const problems = await problemsOf(loadConfig({ file: refused }));
+  const problems = await getProblems(loadConfig({ file: refused }));
   assert.equal(problems.length, 1);
   assert.match(problems[0] ?? "", /security\.users\[0\]\.password_hash: a node can't check this hash/);
-  const traced = await fileOf(t, `${smallest}monitoring: { tracing: { enabled: true } }\n`);
+  const traced = await writeConfigFile(t, `${minimalConfig}monitoring: { tracing: { enabled: true } }\n`);
   const { warnings } = await loadConfig({ file: traced });
   assert.deepEqual(
     warnings.map(({ path }) => path),
@@ -128,9 +128,9 @@ test("rejects unsupported settings and warns about ignored ones", async (t) => {
 });
 
 test("later files override earlier ones: maps are merged, other values replaced", async (t) => {
-  const [cold = "", secret = "", hot = "", environment = ""] = await files(
+  const [cold = "", secret = "", hot = "", environment = ""] = await writeConfigFiles(
     t,
-    `${smallest}api: { port: 8085, host: 127.0.0.1 }\nsecurity: { client_networks: [10.0.0.0/8, 127.0.0.1/32] }\n`,
+    `${minimalConfig}api: { port: 8085, host: 127.0.0.1 }\nsecurity: { client_networks: [10.0.0.0/8, 127.0.0.1/32] }\n`,
     "{}",
     "monitoring: { log_level: debug }\nsecurity: { client_networks: [127.0.0.1/32] }\n",
     "api: { port: 8086 }\n",
@@ -140,55 +140,55 @@ test("later files override earlier ones: maps are merged, other values replaced"
   assert.equal(config.api.host, "127.0.0.1");
   assert.equal(config.monitoring.logLevel, "debug");
   assert.deepEqual(config.security.clientNetworks, ["127.0.0.1/32"]);
-  const [whole = ""] = await files(
+  const [whole = ""] = await writeConfigFiles(
     t,
-    `${smallest}api: { port: 8087, host: 127.0.0.1 }\nmonitoring: { log_level: debug }\nsecurity: { client_networks: [127.0.0.1/32] }\n`,
+    `${minimalConfig}api: { port: 8087, host: 127.0.0.1 }\nmonitoring: { log_level: debug }\nsecurity: { client_networks: [127.0.0.1/32] }\n`,
   );
   assert.equal(configChecksum(config), configChecksum((await checkConfig({ file: whole })).config));
 });
 
 test("locates each problem in the last file that sets the option", async (t) => {
-  const [first = "", second = "", third = ""] = await files(
+  const [first = "", second = "", third = ""] = await writeConfigFiles(
     t,
-    `${smallest}api: { port: 1, prot: 2 }\ncluster: { peers: [{ id: a, host: 127.0.0.1, role: none }, { id: b }] }\n`,
+    `${minimalConfig}api: { port: 1, prot: 2 }\ncluster: { peers: [{ id: a, host: 127.0.0.1, role: none }, { id: b }] }\n`,
     "monitoring:\n  log_level: loud\napi: { body_limit: 5TB }\ncluster:\n  peers:\n    - { id: node-2 }\n",
     "monitoring:\n  # again\n  log_level: louder\napi: {}\n",
   );
-  const problems = await problemsOf(checkConfig({ file: [first, second, third] }));
-  const placeOf = (path: string) => problems.find((each) => each.includes(`: ${path}: `))?.split(": ")[0];
-  assert.equal(placeOf("monitoring.log_level"), `${third}:3:3`);
-  assert.equal(placeOf("api.prot"), `${first}:3:17`);
-  assert.equal(placeOf("api.body_limit"), `${second}:3:8`);
+  const problems = await getProblems(checkConfig({ file: [first, second, third] }));
+  const getLocation = (path: string) => problems.find((each) => each.includes(`: ${path}: `))?.split(": ")[0];
+  assert.equal(getLocation("monitoring.log_level"), `${third}:3:3`);
+  assert.equal(getLocation("api.prot"), `${first}:3:17`);
+  assert.equal(getLocation("api.body_limit"), `${second}:3:8`);
   // The second file's list replaced that of the first file, in which the peer had a host.
-  assert.equal(placeOf("cluster.peers[0].host"), `${second}:6:7`);
+  assert.equal(getLocation("cluster.peers[0].host"), `${second}:6:7`);
 });
 
 test("locates a missing option in the first file that contains its parent", async (t) => {
-  const [first = "", second = ""] = await files(t, "system: coordinator\n", "{}");
-  const [problem] = await problemsOf(checkConfig({ file: [first, second] }));
+  const [first = "", second = ""] = await writeConfigFiles(t, "system: coordinator\n", "{}");
+  const [problem] = await getProblems(checkConfig({ file: [first, second] }));
   assert.match(problem ?? "", /1\.yaml:1:1: node/);
 });
 
 test("reports every file that is unreadable or not a map", async (t) => {
-  const [first = "", second = "", third = ""] = await files(t, smallest, "[1, 2]", "a: {");
-  const problems = await problemsOf(checkConfig({ file: [first, second, `${second}.gone`, third] }));
+  const [first = "", second = "", third = ""] = await writeConfigFiles(t, minimalConfig, "[1, 2]", "a: {");
+  const problems = await getProblems(checkConfig({ file: [first, second, `${second}.gone`, third] }));
   assert.ok(problems.some((problem) => problem.startsWith(`${second}: is not a map of options`)));
   assert.ok(problems.some((problem) => problem.includes("2.yaml.gone: can't be read: there is no such file")));
   assert.ok(problems.some((problem) => problem.startsWith(`${third}:`)));
 });
 
 test("warns only about world-readable files that contain secrets", async (t) => {
-  const secret = `${smallest}security: { admin_token: the-admin-token-of-this-test }\n`;
-  const warningsOf = async (text: string, mode: number) => {
-    const file = await fileOf(t, text);
+  const secret = `${minimalConfig}security: { admin_token: the-admin-token-of-this-test }\n`;
+  const getWarnings = async (text: string, mode: number) => {
+    const file = await writeConfigFile(t, text);
     await chmod(file, mode);
     return (await loadConfig({ file })).warnings.map((warning) => describeLocated(warning).replaceAll(file, "FILE"));
   };
-  assert.deepEqual(await warningsOf(secret, 0o644), [
+  assert.deepEqual(await getWarnings(secret, 0o644), [
     "FILE: has secrets in it, and every account of this machine may read it; want chmod 600 FILE",
   ]);
-  assert.deepEqual(await warningsOf(secret, 0o640), []);
-  assert.deepEqual(await warningsOf(smallest, 0o644), []);
+  assert.deepEqual(await getWarnings(secret, 0o640), []);
+  assert.deepEqual(await getWarnings(minimalConfig, 0o644), []);
 });
 
 for (const [section, option, variable] of [
@@ -197,10 +197,13 @@ for (const [section, option, variable] of [
 ] as const) {
   test(`${variable} and ${variable}_FILE take precedence over the other form in the config file`, async (t) => {
     const [configured, exported] = ["c".repeat(32), "e".repeat(32)];
-    const tokenFile = await fileOf(t, `${configured}\n`, "token");
-    const withFile = await fileOf(t, `${smallest}${section}: { ${option}_file: ${tokenFile} }\n`);
-    const withValue = await fileOf(t, `${smallest}${section}: { ${option}: ${exported} }\n`);
-    const withMissingFile = await fileOf(t, `${smallest}${section}: { ${option}_file: ${tokenFile}.missing }\n`);
+    const tokenFile = await writeConfigFile(t, `${configured}\n`, "token");
+    const withFile = await writeConfigFile(t, `${minimalConfig}${section}: { ${option}_file: ${tokenFile} }\n`);
+    const withValue = await writeConfigFile(t, `${minimalConfig}${section}: { ${option}: ${exported} }\n`);
+    const withMissingFile = await writeConfigFile(
+      t,
+      `${minimalConfig}${section}: { ${option}_file: ${tokenFile}.missing }\n`,
+    );
     const load = async (file: string, environment: Record<string, string>) => {
       const { credentials, joinToken, checksum, warnings } = await loadConfig({ file, environment });
       const overrides = warnings.filter(({ rule }) => rule === "environment").map(({ where }) => where);
@@ -213,7 +216,7 @@ for (const [section, option, variable] of [
       assert.deepEqual([token, overrides], [exported, [`environment variable ${variable}`]]);
     }
     assert.equal((await load(withValue, { [`${variable}_FILE`]: tokenFile })).token, configured);
-    const both = await problemsOf(load(withFile, { [variable]: exported, [`${variable}_FILE`]: tokenFile }));
+    const both = await getProblems(load(withFile, { [variable]: exported, [`${variable}_FILE`]: tokenFile }));
     assert.match(both.join(), new RegExp(`^environment variable ${variable}_FILE: .* exclude each other`));
   });
 }

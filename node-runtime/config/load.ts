@@ -1,12 +1,12 @@
 /** Loads a node's config (environment overrides files, files override defaults) and its credential files. */
 import { configChecksum, isMap, layer, type NodeConfig, readNodeConfig } from "@quorumkit/schema";
 import { type Credentials, readCredentials, readJoinToken } from "./credentials.ts";
-import { type Overlay, readEnvironment } from "./environment.ts";
-import { exposedFiles } from "./exposed.ts";
+import { type EnvironmentOverlay, readEnvironment } from "./environment.ts";
+import { findExposedSecrets } from "./exposed.ts";
 import { type ConfigFile, readConfigFile } from "./file.ts";
-import { ConfigError, fileProblem, type LocatedProblem } from "./problems.ts";
+import { ConfigError, createFileProblem, type LocatedProblem } from "./problems.ts";
 import { applyOverlay } from "./token-overrides.ts";
-import { unsupportedProblems } from "./unsupported.ts";
+import { findUnsupportedSettings } from "./unsupported.ts";
 
 /** A validated config with its credentials. */
 export interface LoadedConfig {
@@ -27,13 +27,13 @@ export interface ConfigSource {
 
 /** Loads and validates the config and credentials. @throws ConfigError listing all problems */
 export async function loadConfig(source: ConfigSource): Promise<LoadedConfig> {
-  const { config, warnings, files } = await checkLayers(source);
-  const [loaded, exposed] = await Promise.all([withCredentials(config), exposedFiles(files)]);
+  const { config, warnings, files } = await validateLayers(source);
+  const [loaded, exposed] = await Promise.all([loadCredentialFiles(config), findExposedSecrets(files)]);
   return { ...loaded, warnings: [...warnings, ...exposed] };
 }
 
 /** Reads the credential files of a validated config. @throws ConfigError */
-export async function withCredentials(config: NodeConfig): Promise<LoadedConfig> {
+export async function loadCredentialFiles(config: NodeConfig): Promise<LoadedConfig> {
   const [credentials, joinToken] = await Promise.all([readCredentials(config.security), readJoinToken(config.cluster)]);
   return { config, credentials, joinToken, checksum: configChecksum(config), warnings: [] };
 }
@@ -45,24 +45,24 @@ export async function withCredentials(config: NodeConfig): Promise<LoadedConfig>
 export async function checkConfig(
   source: ConfigSource,
 ): Promise<{ config: NodeConfig; warnings: readonly LocatedProblem[] }> {
-  const { config, warnings } = await checkLayers(source);
+  const { config, warnings } = await validateLayers(source);
   return { config, warnings };
 }
 
-async function checkLayers(source: ConfigSource) {
+async function validateLayers(source: ConfigSource) {
   const layers = await readConfigLayers(source.file);
   const overlay = readEnvironment(source.environment ?? {});
   const merged = await applyOverlay(layers.value, overlay);
   const { value, errors, warnings } = readNodeConfig(merged.value);
-  const unsupported = value === undefined ? { errors: [], warnings: [] } : unsupportedProblems(value);
-  const locate = locator(layers, overlay);
+  const unsupported = value === undefined ? { errors: [], warnings: [] } : findUnsupportedSettings(value);
+  const locate = createProblemLocator(layers, overlay);
   const problems = [...overlay.problems, ...[...errors, ...unsupported.errors].map(locate)];
   if (value === undefined || problems.length > 0) throw new ConfigError(problems);
   const located = [...warnings, ...unsupported.warnings].map(locate);
   return { config: value, warnings: [...merged.warnings, ...located], files: layers.files };
 }
 
-function locator(layers: ConfigLayers, overlay: Overlay) {
+function createProblemLocator(layers: ConfigLayers, overlay: EnvironmentOverlay) {
   return (problem: Omit<LocatedProblem, "where">): LocatedProblem => {
     const variable = overlay.variableOf.get(problem.path.replace(/\[\d+\].*$/, ""));
     const where = variable === undefined ? layers.where(problem.path) : `environment variable ${variable}`;
@@ -81,14 +81,14 @@ interface ConfigLayers {
   where: (path: string) => string;
 }
 
-export function listOf(files: ConfigFiles): readonly string[] {
+export function toFileList(files: ConfigFiles): readonly string[] {
   return typeof files === "string" ? [files] : files;
 }
 
 /** Formats the files for responses: a string for one file, a list for several. */
-export function namedFiles(files: ConfigFiles): string | string[] {
-  const [first, ...further] = listOf(files);
-  return first === undefined || further.length > 0 ? [...listOf(files)] : first;
+export function toFileOrList(files: ConfigFiles): string | string[] {
+  const [first, ...rest] = toFileList(files);
+  return first === undefined || rest.length > 0 ? [...toFileList(files)] : first;
 }
 
 /**
@@ -96,23 +96,23 @@ export function namedFiles(files: ConfigFiles): string | string[] {
  * is not a map
  */
 export async function readConfigLayers(files: ConfigFiles): Promise<ConfigLayers> {
-  const paths = listOf(files);
+  const paths = toFileList(files);
   const read = await Promise.all(paths.map((path) => readConfigFile(path).catch(asConfigError)));
   const problems = read.flatMap((each) => (each instanceof ConfigError ? each.problems : []));
   const layers = read.flatMap((each) => (each instanceof ConfigError ? [] : [each]));
-  if (paths.length > 1) problems.push(...layers.filter(({ value }) => !isMap(value)).map(noMap));
+  if (paths.length > 1) problems.push(...layers.filter(({ value }) => !isMap(value)).map(createNotAMapProblem));
   if (problems.length > 0) throw new ConfigError(problems);
   const [first, ...others] = layers;
   if (first === undefined) throw new Error("no config file was given");
   return {
-    value: others.reduce<unknown>((below, { value }) => (isMap(value) ? layOver(below, value) : below), first.value),
+    value: others.reduce<unknown>((below, { value }) => (isMap(value) ? mergeLayer(below, value) : below), first.value),
     files: layers,
-    where: (path) => fileWith(first, layers, path).where(path),
+    where: (path) => findDefiningFile(first, layers, path).where(path),
   };
 }
 
 /** Merges maps key by key. Any other value in `above` replaces the value in `below`. */
-export function layOver(below: unknown, above: Readonly<Record<string, unknown>>): unknown {
+export function mergeLayer(below: unknown, above: Readonly<Record<string, unknown>>): unknown {
   return isMap(below) ? layer(below, above) : below;
 }
 
@@ -121,24 +121,24 @@ function asConfigError(error: unknown): ConfigError {
   throw error;
 }
 
-function noMap({ path }: ConfigFile) {
-  return fileProblem(path, "is not a map of options", "a map of options, `{}` where it has none");
+function createNotAMapProblem({ path }: ConfigFile) {
+  return createFileProblem(path, "is not a map of options", "a map of options, `{}` where it has none");
 }
 
 /** Finds the last file that sets an option, or else the first file that contains its nearest parent. */
-function fileWith(first: ConfigFile, layers: readonly ConfigFile[], path: string): ConfigFile {
-  let having = layers.map((file) => ({ file, value: file.value }));
+function findDefiningFile(first: ConfigFile, layers: readonly ConfigFile[], path: string): ConfigFile {
+  let candidates = layers.map((file) => ({ file, value: file.value }));
   for (const key of path.replace(/\[(\d+)\]/g, ".$1").split(".")) {
-    const further = having.flatMap(({ file, value }) =>
+    const matches = candidates.flatMap(({ file, value }) =>
       typeof value === "object" && value !== null && Object.hasOwn(value, key)
         ? [{ file, value: (value as Record<string, unknown>)[key] }]
         : [],
     );
-    const last = further.at(-1);
-    if (last === undefined) return having[0]?.file ?? first;
+    const last = matches.at(-1);
+    if (last === undefined) return candidates[0]?.file ?? first;
     // A non-map value replaces all earlier layers, so only the maps after it are merged.
-    const replaced = further.findLastIndex(({ value }) => !isMap(value));
-    having = isMap(last.value) ? further.slice(replaced + 1) : [last];
+    const replaced = matches.findLastIndex(({ value }) => !isMap(value));
+    candidates = isMap(last.value) ? matches.slice(replaced + 1) : [last];
   }
-  return having.at(-1)?.file ?? first;
+  return candidates.at(-1)?.file ?? first;
 }

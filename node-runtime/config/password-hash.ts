@@ -2,20 +2,20 @@
 import { scryptSync, timingSafeEqual } from "node:crypto";
 import { compareSync, truncates } from "bcryptjs";
 
-const scryptForm = /^\$scrypt\$ln=(\d+),r=(\d+),p=(\d+)\$([A-Za-z0-9+/=]+)\$([A-Za-z0-9+/=]+)$/;
+const scryptPattern = /^\$scrypt\$ln=(\d+),r=(\d+),p=(\d+)\$([A-Za-z0-9+/=]+)\$([A-Za-z0-9+/=]+)$/;
 
 /** Memory limit for one verification, enough for `ln=18,r=8`. */
 const memoryLimit = 256 * 1024 * 1024;
 /** Verification at a higher cost takes more than ten seconds. */
-const highestBcryptCost = 15;
+const maxBcryptCost = 15;
 
 /** Returns the reason why a hash cannot be verified, or undefined if it can. */
-export function hashProblem(hash: string): string | undefined {
-  const scrypt = scryptForm.exec(hash);
+export function validatePasswordHash(hash: string): string | undefined {
+  const scrypt = scryptPattern.exec(hash);
   if (scrypt === null) {
     const cost = Number(/^\$2[aby]\$(\d{2})\$/.exec(hash)?.[1]);
-    if (cost >= 4 && cost <= highestBcryptCost) return undefined;
-    return `its bcrypt cost is ${cost}; from 4 to ${highestBcryptCost} can be checked`;
+    if (cost >= 4 && cost <= maxBcryptCost) return undefined;
+    return `its bcrypt cost is ${cost}; from 4 to ${maxBcryptCost} can be checked`;
   }
   const [logarithm = 0, blocks = 0, parallel = 0] = scrypt.slice(1, 4).map(Number);
   if (logarithm < 1 || blocks < 1 || parallel < 1) return "ln, r and p of scrypt must be at least 1";
@@ -27,13 +27,13 @@ export function hashProblem(hash: string): string | undefined {
 
 /** Verifies a password. Blocks for a large fraction of a second, so call it from a worker thread. */
 export function checkPassword(password: string, hash: string): boolean {
-  if (hashProblem(hash) !== undefined) return false;
-  const scrypt = scryptForm.exec(hash);
+  if (validatePasswordHash(hash) !== undefined) return false;
+  const scrypt = scryptPattern.exec(hash);
   // bcrypt ignores everything after 72 bytes. Compare first, so that timing leaks nothing.
   if (scrypt === null) return compareSync(password, hash) && !truncates(password);
   const [logarithm = 0, r = 0, p = 0] = scrypt.slice(1, 4).map(Number);
   const salt = Buffer.from(scrypt[4] ?? "", "base64");
-  const wanted = Buffer.from(scrypt[5] ?? "", "base64");
+  const expected = Buffer.from(scrypt[5] ?? "", "base64");
   const maxmem = 2 * memoryLimit;
-  return timingSafeEqual(scryptSync(password, salt, wanted.length, { N: 2 ** logarithm, r, p, maxmem }), wanted);
+  return timingSafeEqual(scryptSync(password, salt, expected.length, { N: 2 ** logarithm, r, p, maxmem }), expected);
 }

@@ -26,7 +26,7 @@ export function describeLocated(problem: LocatedProblem): string {
 }
 
 /** Creates a problem that concerns the whole file. */
-export function fileProblem(where: string, message: string, want: string): LocatedProblem {
+export function createFileProblem(where: string, message: string, want: string): LocatedProblem {
   return { severity: "error", path: "", message, want, rule: "file", where };
 }
 

@@ -18,14 +18,14 @@ consensus:
   snapshot_threshold: 5000
 `;
 
-async function fileOf(t: TestContext, content = text, name = "node.yaml"): Promise<string> {
+async function writeConfigFile(t: TestContext, content = text, name = "node.yaml"): Promise<string> {
   const path = join(await temporaryDirectory(t), name);
   await writeFile(path, content);
   return path;
 }
 
 test("resets a section, preserves comments, other sections and the mode, and leaves no extra files", async (t) => {
-  const path = await fileOf(t);
+  const path = await writeConfigFile(t);
   await chmod(path, 0o600);
   const reset = await resetComponent(path, "fault-tolerance", { onlyHot: true });
   assert.deepEqual(reset.outcome === "written" && reset.changes.map(({ path: option }) => option).sort(), [
@@ -42,7 +42,7 @@ test("resets a section, preserves comments, other sections and the mode, and lea
 });
 
 test("rejects a reset that needs a restart unless that is allowed", async (t) => {
-  const path = await fileOf(t);
+  const path = await writeConfigFile(t);
   const refused = await resetComponent(path, "consensus", { onlyHot: true });
   assert.equal(refused.outcome, "not-hot");
   assert.equal(await readFile(path, "utf8"), text);
@@ -51,7 +51,7 @@ test("rejects a reset that needs a restart unless that is allowed", async (t) =>
 });
 
 test("suggests the closest name for an unknown component", async (t) => {
-  const path = await fileOf(t);
+  const path = await writeConfigFile(t);
   const unknown = await resetComponent(path, "fault-tolerence", { onlyHot: true });
   assert.equal(
     unknown.outcome === "unknown" && unknown.message,
@@ -67,7 +67,7 @@ test("removes options without a default, keeps JSON as JSON, and follows symlink
     node: { id: "node-1" },
     tasks: { default_deadline: "1h", max_queued: 5 },
   });
-  const path = await fileOf(t, content, "node.json");
+  const path = await writeConfigFile(t, content, "node.json");
   const link = join(dirname(path), "link.json");
   await symlink(path, link);
   const reset = await resetComponent(link, "tasks", { onlyHot: true });

@@ -20,12 +20,12 @@ import { readConfigFile } from "./file.ts";
 import { type LocatedProblem, requireConfig } from "./problems.ts";
 
 /** These sections identify the node and have no defaults. */
-const fixedSections: ReadonlySet<string> = new Set(["system", "node", "cluster"]);
+const identitySections: ReadonlySet<string> = new Set(["system", "node", "cluster"]);
 
 /** Valid values of `reset-config --component`. */
 export const components: readonly string[] = Object.keys(nodeConfigSchema.shape)
   .map(snakeCase)
-  .filter((name) => !fixedSections.has(name))
+  .filter((name) => !identitySections.has(name))
   .map((name) => name.replaceAll("_", "-"));
 
 /** The file is written only if the outcome is `written`. */
@@ -57,7 +57,7 @@ export async function resetComponent(
   const { tree: document, value, where } = await readConfigFile(path);
   const before = requireConfig(value, where);
   const section = name.replaceAll("-", "_");
-  const defaults = toWire(nodeConfigSchema, defaultsOf(before)) as Record<string, unknown>;
+  const defaults = toWire(nodeConfigSchema, getDefaults(before)) as Record<string, unknown>;
   const present = document.get(section, true);
   if (isMap(present)) resetMap(document, [section], defaults[section]);
   const { value: after, errors } = readNodeConfig(document.toJS());
@@ -66,17 +66,17 @@ export async function resetComponent(
   }
   const changes = listChanges(nodeConfigSchema, before, after);
   if (changes.length === 0 || configChecksum(before) === configChecksum(after)) return { outcome: "unchanged" };
-  const fixed = changes.filter(({ apply }) => apply !== "hot");
-  if (onlyHot && fixed.length > 0) {
-    const list = fixed.map((change) => `${change.path} (${change.apply})`).join(", ");
-    return { outcome: "not-hot", changes: fixed, message: `needs a restart: ${list}; nothing was changed` };
+  const restartRequired = changes.filter(({ apply }) => apply !== "hot");
+  if (onlyHot && restartRequired.length > 0) {
+    const list = restartRequired.map((change) => `${change.path} (${change.apply})`).join(", ");
+    return { outcome: "not-hot", changes: restartRequired, message: `needs a restart: ${list}; nothing was changed` };
   }
   await writeDocument(path, document);
   return { outcome: "written", changes };
 }
 
 /** Returns the defaults for the node's system. */
-function defaultsOf(config: NodeConfig): NodeConfig {
+function getDefaults(config: NodeConfig): NodeConfig {
   const { value } = readNodeConfig({ system: config.system, node: { id: config.node.id } });
   if (value === undefined) throw new Error(`the defaults of system ${config.system} are not valid`);
   return value;
@@ -88,18 +88,18 @@ function resetMap(document: Document, path: readonly string[], defaults: unknown
   if (!isMap(map)) return;
   for (const { key } of [...map.items]) {
     const name = isScalar(key) ? String(key.value) : String(key);
-    const here = [...path, name];
-    const standard = valueIn(defaults, name);
-    const node = document.getIn(here, true);
-    if (standard === undefined) document.deleteIn(here);
-    else if (isMap(node) && isPlainMap(standard)) resetMap(document, here, standard);
+    const keyPath = [...path, name];
+    const defaultValue = getOwnValue(defaults, name);
+    const node = document.getIn(keyPath, true);
+    if (defaultValue === undefined) document.deleteIn(keyPath);
+    else if (isMap(node) && isPlainMap(defaultValue)) resetMap(document, keyPath, defaultValue);
     // Updating a scalar in place preserves its comment.
-    else if (isScalar(node) && !isPlainMap(standard) && !Array.isArray(standard)) node.value = standard;
-    else document.setIn(here, document.createNode(standard));
+    else if (isScalar(node) && !isPlainMap(defaultValue) && !Array.isArray(defaultValue)) node.value = defaultValue;
+    else document.setIn(keyPath, document.createNode(defaultValue));
   }
 }
 
-function valueIn(map: unknown, name: string): unknown {
+function getOwnValue(map: unknown, name: string): unknown {
   return isPlainMap(map) && Object.hasOwn(map, name) ? map[name] : undefined;
 }
 

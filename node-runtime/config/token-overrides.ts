@@ -3,7 +3,7 @@
  * therefore has to replace the other form in the config files, as any variable takes precedence over them.
  */
 import { isMap, layer } from "@quorumkit/schema";
-import type { Overlay } from "./environment.ts";
+import type { EnvironmentOverlay } from "./environment.ts";
 import { readText } from "./file.ts";
 import type { LocatedProblem } from "./problems.ts";
 
@@ -15,7 +15,7 @@ const tokens = [
 /** Merges the environment overrides into the value of the config files. */
 export async function applyOverlay(
   files: unknown,
-  overlay: Overlay,
+  overlay: EnvironmentOverlay,
 ): Promise<{ value: unknown; warnings: LocatedProblem[] }> {
   if (!isMap(files)) return { value: files, warnings: [] };
   const value = layer(files, overlay.value);

@@ -1,20 +1,20 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { readNodeConfig } from "@quorumkit/schema";
-import { unsupportedProblems } from "./unsupported.ts";
+import { findUnsupportedSettings } from "./unsupported.ts";
 
-function problemsOf(wire: Record<string, unknown>) {
+function getProblems(wire: Record<string, unknown>) {
   const { value, errors } = readNodeConfig({ system: "coordinator", node: { id: "node-1" }, ...wire });
   assert.deepEqual(errors, []);
   assert.ok(value);
-  const found = unsupportedProblems(value);
+  const found = findUnsupportedSettings(value);
   return { errors: found.errors.map(({ path }) => path), warnings: found.warnings.map(({ path }) => path) };
 }
 
 const key = { key: "0123456789abcdef", name: "service", permissions: ["*"] };
 
 test("reports no problems for a fully supported config", () => {
-  assert.deepEqual(problemsOf({ security: { api_keys: [key] } }), { errors: [], warnings: [] });
+  assert.deepEqual(getProblems({ security: { api_keys: [key] } }), { errors: [], warnings: [] });
 });
 
 test("supports the security settings: tokens, users, quotas and an audit file", () => {
@@ -27,7 +27,7 @@ test("supports the security settings: tokens, users, quotas and an audit file", 
     api_keys: [{ ...key, quotas: { documents_per_day: 10 } }],
     audit: { file: "/var/log/audit.log" },
   };
-  assert.deepEqual(problemsOf({ security }), { errors: [], warnings: [] });
+  assert.deepEqual(getProblems({ security }), { errors: [], warnings: [] });
 });
 
 test("a password hash that is too expensive to verify prevents startup", () => {
@@ -41,17 +41,17 @@ test("a password hash that is too expensive to verify prevents startup", () => {
   ];
   const users = hashes.map((password_hash, position) => ({ username: `user-${position}`, password_hash, roles: [] }));
   assert.deepEqual(
-    problemsOf({ security: { auth: { providers: [jwt] }, users } }).errors,
+    getProblems({ security: { auth: { providers: [jwt] }, users } }).errors,
     [0, 1, 3].map((position) => `security.users[${position}].password_hash`),
   );
 });
 
 test("only warns about encrypted backups without a password and about schedules that never run", () => {
-  const said = (...warnings: string[]) => ({ errors: [], warnings });
-  assert.deepEqual(problemsOf({ backup: { enabled: true } }), said("backup.storage.password_file"));
-  assert.deepEqual(problemsOf({ backup: { enabled: true, storage: { encryption: false } } }), said());
-  assert.deepEqual(problemsOf({ backup: { enabled: false } }), said());
+  const warningsOnly = (...warnings: string[]) => ({ errors: [], warnings });
+  assert.deepEqual(getProblems({ backup: { enabled: true } }), warningsOnly("backup.storage.password_file"));
+  assert.deepEqual(getProblems({ backup: { enabled: true, storage: { encryption: false } } }), warningsOnly());
+  assert.deepEqual(getProblems({ backup: { enabled: false } }), warningsOnly());
   const backup = { enabled: true, storage: { password_file: "/run/password" }, schedule: "0 4 30 2 *" };
-  assert.deepEqual(problemsOf({ backup }), said("backup.schedule"));
-  assert.deepEqual(problemsOf({ backup, recovery: { enabled: true } }), said("backup.schedule"));
+  assert.deepEqual(getProblems({ backup }), warningsOnly("backup.schedule"));
+  assert.deepEqual(getProblems({ backup, recovery: { enabled: true } }), warningsOnly("backup.schedule"));
 });

@@ -1,19 +1,19 @@
 /** Settings that the schema accepts but the node cannot honour. Security settings cause errors, others startup warnings. */
 import type { NodeConfig, Problem } from "@quorumkit/schema";
 import { validateSchedule } from "../common/schedule.ts";
-import { hashProblem } from "./password-hash.ts";
+import { validatePasswordHash } from "./password-hash.ts";
 
 /** Errors prevent startup; warnings are logged. */
-export function unsupportedProblems(config: NodeConfig): { errors: Problem[]; warnings: Problem[] } {
-  return { errors: [...refused(config)], warnings: [...backupProblems(config)] };
+export function findUnsupportedSettings(config: NodeConfig): { errors: Problem[]; warnings: Problem[] } {
+  return { errors: [...findUnverifiableHashes(config)], warnings: [...findBackupProblems(config)] };
 }
 
-function* refused(config: NodeConfig): Generator<Problem> {
+function* findUnverifiableHashes(config: NodeConfig): Generator<Problem> {
   for (const [position, { passwordHash }] of config.security.users.entries()) {
-    const reason = hashProblem(passwordHash);
+    const reason = validatePasswordHash(passwordHash);
     if (reason === undefined) continue;
     const path = `security.users[${position}].password_hash`;
-    yield problem("error", path, `a node can't check this hash: ${reason}`, "a bcrypt hash of cost 12");
+    yield createProblem("error", path, `a node can't check this hash: ${reason}`, "a bcrypt hash of cost 12");
   }
 }
 
@@ -21,14 +21,14 @@ function* refused(config: NodeConfig): Generator<Problem> {
  * Warns about settings that would break backups, before the first is due. Not errors, because such configs ran before
  * backups existed.
  */
-function* backupProblems({ backup }: NodeConfig): Generator<Problem> {
+function* findBackupProblems({ backup }: NodeConfig): Generator<Problem> {
   if (!backup.enabled) return;
   const { encryption, passwordFile } = backup.storage;
   if (encryption && passwordFile === undefined) {
     const message = "backups are encrypted, and there is no password to encrypt them with";
     const want = "a file whose first line is the password, or backup.storage.encryption: false";
     yield {
-      ...problem("warning", "backup.storage.password_file", message, want),
+      ...createProblem("warning", "backup.storage.password_file", message, want),
       rule: "encrypted-backups-need-a-password",
     };
   }
@@ -40,12 +40,18 @@ function* backupProblems({ backup }: NodeConfig): Generator<Problem> {
     if (reason === undefined) continue;
     const message = `this schedule can't be used: ${reason}`;
     yield {
-      ...problem("warning", path, message, "five fields that name times, for example 0 2 * * *", schedule),
+      ...createProblem("warning", path, message, "five fields that name times, for example 0 2 * * *", schedule),
       rule: "schedule",
     };
   }
 }
 
-function problem(severity: Problem["severity"], path: string, message: string, want: string, got?: unknown): Problem {
+function createProblem(
+  severity: Problem["severity"],
+  path: string,
+  message: string,
+  want: string,
+  got?: unknown,
+): Problem {
   return { severity, path, message, want, rule: "not-in-this-release", ...(got === undefined ? {} : { got }) };
 }

@@ -6,7 +6,7 @@ import { until } from "../cluster/testing/etcd-members.ts";
 import { recordingLog, temporaryDirectory } from "../node/testing/in-process-node.ts";
 import { LiveConfig } from "./live-config.ts";
 import { loadConfig } from "./load.ts";
-import { ConfigWatch, contentOf, filesNamedIn } from "./watch.ts";
+import { ConfigWatcher, fingerprintContents, getReferencedFiles } from "./watch.ts";
 
 /** Mimics a kubelet ConfigMap mount: files are symlinks into `..data`, which is retargeted atomically. */
 class MountedVolume {
@@ -33,7 +33,7 @@ class MountedVolume {
 
 const base = "system: coordinator\nnode: { id: node-1 }\n";
 
-async function watched(t: TestContext) {
+async function startWatcher(t: TestContext) {
   const cold = new MountedVolume(await temporaryDirectory(t));
   const hot = new MountedVolume(await temporaryDirectory(t));
   const paths = [join(cold.directory, "node.yaml"), join(hot.directory, "node-1.yaml")];
@@ -46,11 +46,11 @@ async function watched(t: TestContext) {
   const { log, records } = recordingLog();
   const load = () => loadConfig({ file: paths });
   const live = new LiveConfig(await load(), { log, load });
-  const files = () => [...paths, ...filesNamedIn(live.current)];
+  const files = () => [...paths, ...getReferencedFiles(live.current)];
   let reloads = 0;
-  const watch = new ConfigWatch({
+  const watch = new ConfigWatcher({
     files,
-    content: await contentOf(files()),
+    content: await fingerprintContents(files()),
     reload: (steady) =>
       live.reloadIf(async () => {
         const counts = await steady();
@@ -69,7 +69,7 @@ async function watched(t: TestContext) {
 }
 
 test("reloads after a volume swap, but not if the content is unchanged", async (t) => {
-  const { hot, live, reloads } = await watched(t);
+  const { hot, live, reloads } = await startWatcher(t);
   await hot.swap({ "node-1.yaml": "monitoring: { log_level: debug }\n" });
   await until(() => live.generation === 2);
   assert.equal(live.current.monitoring.logLevel, "debug");
@@ -80,7 +80,7 @@ test("reloads after a volume swap, but not if the content is unchanged", async (
 });
 
 test("rejects an inapplicable change once and applies the next valid one", async (t) => {
-  const { hot, live, said, reloads } = await watched(t);
+  const { hot, live, said, reloads } = await startWatcher(t);
   await hot.swap({ "node-1.yaml": "api: { port: 8099 }\n" });
   await until(() => live.lastReload?.ok === false);
   assert.match(live.lastReload?.error ?? "", /needs a restart: api\.port/);
@@ -95,7 +95,7 @@ test("rejects an inapplicable change once and applies the next valid one", async
 });
 
 test("also reloads the files that the config references", async (t) => {
-  const { cold, live, token } = await watched(t);
+  const { cold, live, token } = await startWatcher(t);
   assert.equal(live.credentials.adminToken, "the-first-token-of-this-test");
   await cold.swap({
     "node.yaml": `${base}security: { admin_token_file: ${token} }\n`,
@@ -120,9 +120,9 @@ test("picks up a change that happens during a read", async (t) => {
     return loaded;
   };
   const live = new LiveConfig(await loadConfig({ file: path }), { log, load });
-  const watch = new ConfigWatch({
+  const watch = new ConfigWatcher({
     files: () => [path],
-    content: await contentOf([path]),
+    content: await fingerprintContents([path]),
     reload: (steady) => live.reloadIf(steady),
     onError: () => undefined,
     intervalMilliseconds: 20,
@@ -152,10 +152,10 @@ for (const [kind, half] of Object.entries(halfWritten)) {
       return loadConfig({ file: path }).finally(() => writeFile(path, withLevel("debug")));
     };
     const live = new LiveConfig(await loadConfig({ file: path }), { log, load });
-    const content = await contentOf([path]);
+    const content = await fingerprintContents([path]);
     // Same as the final content: content that was never applied still counts as a change.
     await writeFile(path, withLevel("debug"));
-    const watch = new ConfigWatch({
+    const watch = new ConfigWatcher({
       files: () => [path],
       content,
       reload: (steady) => live.reloadIf(steady),

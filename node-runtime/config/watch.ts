@@ -5,7 +5,7 @@ import type { NodeConfig } from "@quorumkit/schema";
 import { Loop } from "../common/loop.ts";
 
 /** Returns the other files that a reload reads: the credentials and certificates that the config references. */
-export function filesNamedIn({ security, backup, api, p2p, consensus }: NodeConfig): string[] {
+export function getReferencedFiles({ security, backup, api, p2p, consensus }: NodeConfig): string[] {
   const groups = [api.tls, p2p.tls, consensus.tls].flatMap(({ certFile, keyFile, caFile }) => [
     certFile,
     keyFile,
@@ -19,10 +19,10 @@ export function filesNamedIn({ security, backup, api, p2p, consensus }: NodeConf
 }
 
 /** Returns a fingerprint that is equal only if each file has the same content or the same read error. */
-export async function contentOf(paths: readonly string[]): Promise<string> {
+export async function fingerprintContents(paths: readonly string[]): Promise<string> {
   const digests = await Promise.all(
     paths.map(async (path) => {
-      const content = await readFile(path).catch(codeOf);
+      const content = await readFile(path).catch(getErrorCode);
       return typeof content === "string" ? content : createHash("sha256").update(content).digest("hex");
     }),
   );
@@ -33,32 +33,32 @@ export async function contentOf(paths: readonly string[]): Promise<string> {
  * Like {@link fingerprintContents}, but uses only `stat`, so it also changes if a file is replaced by a copy. Follows
  * symlinks.
  */
-async function stampsOf(paths: readonly string[]): Promise<string> {
-  const stamps = await Promise.all(
+async function fingerprintMetadata(paths: readonly string[]): Promise<string> {
+  const metadata = await Promise.all(
     paths.map(async (path) => {
-      const found = await stat(path, { bigint: true }).catch(codeOf);
+      const found = await stat(path, { bigint: true }).catch(getErrorCode);
       if (typeof found === "string") return found;
       const { dev, ino, size, mtimeNs, ctimeNs } = found;
       return [dev, ino, size, mtimeNs, ctimeNs].join(":");
     }),
   );
-  return JSON.stringify(paths.map((path, position) => [path, stamps[position]]));
+  return JSON.stringify(paths.map((path, position) => [path, metadata[position]]));
 }
 
-function codeOf(error: NodeJS.ErrnoException): string {
+function getErrorCode(error: NodeJS.ErrnoException): string {
   return error.code ?? error.message;
 }
 
 /** Resolves to whether the files are unchanged since they settled. If not, the read may have seen a partial write. */
-export type Steady = () => Promise<boolean>;
+export type StabilityCheck = () => Promise<boolean>;
 
-interface ConfigWatchOptions {
+interface ConfigWatcherOptions {
   /** The files to watch. A reload may change the list. */
   files: () => readonly string[];
   /** The {@link fingerprintContents} of the files when they were last loaded. */
   content: string;
   /** Reloads the files and reports the outcome itself. Must have no effect if `isStable` is false after the read. */
-  reload: (steady: Steady) => Promise<unknown>;
+  reload: (isStable: StabilityCheck) => Promise<unknown>;
   /** Called once per run of consecutive failed polls. */
   onError: (error: unknown) => void;
   /** Poll interval. Default 1 s. */
@@ -71,21 +71,21 @@ interface ConfigWatchOptions {
  * Polls the files. This also works without file system events, and for retargeted symlinks, which Kubernetes uses to swap a
  * whole volume.
  */
-export class ConfigWatch {
-  readonly #options: ConfigWatchOptions;
+export class ConfigWatcher {
+  readonly #options: ConfigWatcherOptions;
   readonly #loop: Loop;
   #content: string;
-  #stamps = "";
+  #polledMetadata = "";
   /** The metadata fingerprint of the last poll that was fully handled. */
-  #done = "";
+  #handledMetadata = "";
 
-  constructor(options: ConfigWatchOptions) {
+  constructor(options: ConfigWatcherOptions) {
     this.#options = options;
     this.#content = options.content;
     this.#loop = new Loop({
-      round: () => this.#look(),
-      onError: (error, row) => {
-        if (row === 1) options.onError(error);
+      round: () => this.#poll(),
+      onError: (error, consecutiveFailures) => {
+        if (consecutiveFailures === 1) options.onError(error);
       },
     });
   }
@@ -96,25 +96,25 @@ export class ConfigWatch {
   }
 
   /** @returns milliseconds until the next poll */
-  async #look(): Promise<number> {
+  async #poll(): Promise<number> {
     const { reload, intervalMilliseconds = 1_000, settleMilliseconds = 250 } = this.#options;
     const files = this.#options.files();
-    const stamps = await stampsOf(files);
-    if (stamps === this.#done) return intervalMilliseconds;
-    if (stamps !== this.#stamps) {
-      this.#stamps = stamps;
+    const metadata = await fingerprintMetadata(files);
+    if (metadata === this.#handledMetadata) return intervalMilliseconds;
+    if (metadata !== this.#polledMetadata) {
+      this.#polledMetadata = metadata;
       return settleMilliseconds;
     }
-    const content = await contentOf(files);
+    const content = await fingerprintContents(files);
     if (content !== this.#content) {
       await reload(async () => {
-        const steady = (await stampsOf(files)) === stamps;
-        if (steady) this.#content = content;
-        return steady;
+        const isStable = (await fingerprintMetadata(files)) === metadata;
+        if (isStable) this.#content = content;
+        return isStable;
       });
     }
     // The next poll detects any change since this poll's `stat`, because the metadata will differ.
-    this.#done = stamps;
+    this.#handledMetadata = metadata;
     return intervalMilliseconds;
   }
 }

@@ -5,7 +5,7 @@ import type { Change, NodeConfig } from "@quorumkit/schema";
 import type { replaceFile } from "../common/files.ts";
 import { readConfigFile } from "../config/file.ts";
 import type { ConfigOverlay, LiveConfig, ReloadResult } from "../config/live-config.ts";
-import { type ConfigFiles, layOver, listOf, readConfigLayers } from "../config/load.ts";
+import { type ConfigFiles, mergeLayer, toFileList, readConfigLayers } from "../config/load.ts";
 import { requireConfig } from "../config/problems.ts";
 import { writeDocument } from "../config/reset.ts";
 import { type AdaptableName, adaptableNames, adaptableOptions, withAdapted } from "./adaptation.ts";
@@ -98,12 +98,12 @@ export async function switchFaultTolerance(
   if (config.current.faultTolerance.enabled === enabled && overrides.enabled === undefined) {
     return { outcome: "unchanged" };
   }
-  const file = configFile === undefined ? undefined : listOf(configFile).at(-1);
+  const file = configFile === undefined ? undefined : toFileList(configFile).at(-1);
   if (configFile === undefined || file === undefined) {
     return inMemory("the node was started without a config file");
   }
   const { value, where } = await readConfigLayers(configFile);
-  requireConfig(layOver(value, { fault_tolerance: { enabled } }), where);
+  requireConfig(mergeLayer(value, { fault_tolerance: { enabled } }), where);
   try {
     await write(file, enabled, replace);
   } catch (error) {

@@ -3,7 +3,7 @@ import type { NodeConfig } from "@quorumkit/schema";
 import type { FastifyContextConfig, FastifyRequest } from "fastify";
 import type { Logger } from "pino";
 import { LineFile } from "../common/line-file.ts";
-import { reasonOf } from "../config/file.ts";
+import { describeError } from "../config/file.ts";
 import { type AuditRecord, AuditTally } from "./audit-tally.ts";
 
 /** How often the aggregated counts are written. */
@@ -14,7 +14,7 @@ function openFile(path: string): LineFile {
   try {
     return new LineFile(path, 0o600);
   } catch (error) {
-    throw new Error(`security.audit.file: ${path} can't be opened: ${reasonOf(error)}`, { cause: error });
+    throw new Error(`security.audit.file: ${path} can't be opened: ${describeError(error)}`, { cause: error });
   }
 }
 
@@ -74,7 +74,7 @@ export class AuditLog {
       this.#file = { lines: openFile(path), path };
       lines.close();
     } catch (error) {
-      this.#log.error({ reason: reasonOf(error) }, "the audit log can't be opened again; the old file is kept");
+      this.#log.error({ reason: describeError(error) }, "the audit log can't be opened again; the old file is kept");
     }
   }
 
@@ -149,7 +149,7 @@ export class AuditLog {
       this.#failing = false;
     } catch (error) {
       // Log the error once, not per request. The records fall back to the main log.
-      if (!this.#failing) this.#log.error({ reason: reasonOf(error) }, "the audit log can't be written");
+      if (!this.#failing) this.#log.error({ reason: describeError(error) }, "the audit log can't be written");
       this.#failing = true;
       this.#log.warn({ audit: true, ...record }, subject);
     }

@@ -19,8 +19,8 @@ import { readPeerTls } from "../cluster/peer-auth/peer-tls.ts";
 import { PeerSigner } from "../cluster/peer-auth/signer.ts";
 import { EventLoopMonitor } from "../common/event-loop.ts";
 import { LiveConfig } from "../config/live-config.ts";
-import { type ConfigFiles, listOf, loadConfig, type LoadedConfig } from "../config/load.ts";
-import { ConfigError, describeLocated, fileProblem } from "../config/problems.ts";
+import { type ConfigFiles, toFileList, loadConfig, type LoadedConfig } from "../config/load.ts";
+import { ConfigError, describeLocated, createFileProblem } from "../config/problems.ts";
 import { FaultTolerance } from "../fault-tolerance/fault-tolerance.ts";
 import { guardOf } from "../http/access/guard.ts";
 import { Login } from "../http/access/login.ts";
@@ -261,13 +261,13 @@ function drillOf({ configFile, environment = {} }: StartOptions, live: LiveConfi
   return async (signal: AbortSignal): Promise<DrillResult> => {
     const { runScheduledDrill } = await import("../backup/restore/scheduled-drill.ts");
     const timeoutMilliseconds = parseDuration(live.current.backup.drill.timeout);
-    return runScheduledDrill({ configFiles: listOf(configFile), environment, timeoutMilliseconds, log, signal });
+    return runScheduledDrill({ configFiles: toFileList(configFile), environment, timeoutMilliseconds, log, signal });
   };
 }
 
 function loaderOf({ configFile: file, environment = {} }: StartOptions): () => Promise<LoadedConfig> {
   if (file !== undefined) return () => loadConfig({ file, environment });
-  const problem = fileProblem(
+  const problem = createFileProblem(
     "reload",
     "this node was started without a config file",
     "a node that was started with --config",

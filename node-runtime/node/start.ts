@@ -3,7 +3,7 @@ import type { NodeConfig } from "@quorumkit/schema";
 import type { Logger } from "pino";
 import { evaluateLiveness } from "../api/judgement.ts";
 import type { LiveConfig } from "../config/live-config.ts";
-import { type LoadedConfig, withCredentials } from "../config/load.ts";
+import { type LoadedConfig, loadCredentialFiles } from "../config/load.ts";
 import { assemble, type StartOptions } from "./assemble.ts";
 import { untilHopeless } from "./hopeless.ts";
 import { phasesOf } from "./node-phases.ts";
@@ -29,7 +29,7 @@ export interface RunningNode {
  * is unreadable
  */
 export async function startNode(config: NodeConfig, options: StartOptions = {}): Promise<RunningNode> {
-  return startLoaded(await withCredentials(config), options);
+  return startLoaded(await loadCredentialFiles(config), options);
 }
 
 /** Starts a node from an already loaded config. @throws StartError */

@@ -3,7 +3,7 @@ import { type FSWatcher, watch } from "node:fs";
 import { dirname } from "node:path";
 import type { Logger } from "pino";
 import type { HealthCheck } from "../common/health-check.ts";
-import { reasonOf } from "../config/file.ts";
+import { describeError } from "../config/file.ts";
 import { type CertificateMaterial, type CertificatePaths, readMaterial } from "./material.ts";
 
 interface CertificateSettings {
@@ -90,7 +90,7 @@ export class CertificateFiles {
       for (const listener of this.#listeners) listener(found);
       return true;
     } catch (error) {
-      const reason = reasonOf(error);
+      const reason = describeError(error);
       // Log each distinct problem once, not on every check.
       if (reason !== this.#refused) log.error({ use, reason }, "changed certificate refused; the old one is kept");
       this.#refused = reason;
@@ -103,7 +103,7 @@ export class CertificateFiles {
     const { log, use } = this.#settings;
     const lost = (error: unknown): void => {
       log.warn(
-        { use, reason: reasonOf(error) },
+        { use, reason: describeError(error) },
         "changes of certificates are noticed later: no watch on their directory",
       );
     };

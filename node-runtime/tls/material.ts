@@ -2,7 +2,7 @@
 import { createHash, createPrivateKey, X509Certificate } from "node:crypto";
 import { readFile } from "node:fs/promises";
 import { createSecureContext } from "node:tls";
-import { reasonOf } from "../config/file.ts";
+import { describeError } from "../config/file.ts";
 
 /** The file options of a TLS group in the config. */
 export interface CertificatePaths {
@@ -45,7 +45,7 @@ export async function readMaterial(option: string, paths: CertificatePaths): Pro
   try {
     createSecureContext({ cert, key, ...(ca === undefined ? {} : { ca }) });
   } catch (error) {
-    throw new Error(`${option}: ${certFile} can't be used for TLS: ${reasonOf(error)}`, { cause: error });
+    throw new Error(`${option}: ${certFile} can't be used for TLS: ${describeError(error)}`, { cause: error });
   }
   const digest = createHash("sha256");
   for (const part of [cert, key, ca ?? Buffer.alloc(0)]) digest.update(`${part.length}:`).update(part);
@@ -72,7 +72,7 @@ export async function readPem(option: string, path: string): Promise<Buffer> {
   try {
     return await readFile(path);
   } catch (error) {
-    throw new Error(`${option}: ${path} can't be read: ${reasonOf(error)}`, { cause: error });
+    throw new Error(`${option}: ${path} can't be read: ${describeError(error)}`, { cause: error });
   }
 }
 

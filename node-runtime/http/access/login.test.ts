@@ -7,7 +7,7 @@ import { call, startTestNode, testConfig } from "../../node/testing/in-process-n
 import type { Store, TxnRequest } from "../../store/store.ts";
 import type { ApiProblem } from "../problem.ts";
 import { Login } from "./login.ts";
-import { checkPassword, hashProblem } from "../../config/password-hash.ts";
+import { checkPassword, validatePasswordHash } from "../../config/password-hash.ts";
 
 const secret = "a-secret-of-the-tests-with-more-than-32-bytes";
 
@@ -157,8 +157,8 @@ test("verifies bcrypt and scrypt hashes, including those from other programs", (
   const salt = Buffer.from("SodiumChloride").toString("base64").replace(/=+$/, "");
   const hash = `$scrypt$ln=14,r=8,p=1$${salt}$${Buffer.from(vector, "hex").toString("base64").replace(/=+$/, "")}`;
   assert.equal(checkPassword("pleaseletmein", hash), true);
-  assert.equal(hashProblem(hash), undefined);
-  assert.match(hashProblem(hash.replace("ln=14", "ln=40")) ?? "", /MiB/);
+  assert.equal(validatePasswordHash(hash), undefined);
+  assert.match(validatePasswordHash(hash.replace("ln=14", "ln=40")) ?? "", /MiB/);
 });
 
 test("bcrypt-72-bytes: rejects passwords that bcrypt would truncate, while scrypt checks all bytes", async (t) => {
