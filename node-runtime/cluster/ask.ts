@@ -6,7 +6,7 @@ import { Agent, request } from "undici";
 import { readCredentials, readJoinToken } from "../config/credentials.ts";
 import { getPeerApiUrl, readPeerTls } from "./peer-auth/peer-tls.ts";
 import { computeDigest, PeerSigner } from "./peer-auth/signer.ts";
-import { urlOf } from "../etcd/plan.ts";
+import { formatUrl } from "../etcd/plan.ts";
 import { appendPath, describeConnectionError, parseJson, readLimited } from "../common/calls.ts";
 import { planListeners } from "../http/listeners.ts";
 
@@ -213,7 +213,7 @@ function getLocalUrl(config: NodeConfig): string {
   const plan = planListeners(config, {}).find(({ kind }) => kind !== "redirect");
   const { host } = config.api;
   const callable = host === "0.0.0.0" ? "127.0.0.1" : host === "::" ? "::1" : host;
-  return urlOf(plan?.kind === "https" ? "https" : "http", callable, plan?.port ?? config.api.port);
+  return formatUrl(plan?.kind === "https" ? "https" : "http", callable, plan?.port ?? config.api.port);
 }
 
 /** Trusts the node's certificate as well as its CA, because a self-signed certificate has no separate CA. */

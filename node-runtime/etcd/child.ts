@@ -30,7 +30,7 @@ export async function spawnEtcd(
 }
 
 /** Waits until the member participates in Raft, with or without a quorum, or until the signal aborts. */
-export async function untilTakingPart(plan: EtcdPlan, pid: number, signal: AbortSignal): Promise<void> {
+export async function waitUntilInRaft(plan: EtcdPlan, pid: number, signal: AbortSignal): Promise<void> {
   while (!(await canConnect(metricsSocket(plan, pid)))) await delay(25, undefined, { signal });
 }
 
@@ -47,10 +47,10 @@ function canConnect(path: string): Promise<boolean> {
   });
 }
 
-const askMilliseconds = 1_000;
+const probeTimeoutMilliseconds = 1_000;
 const pauseMilliseconds = 50;
 /** A healthy cluster reaches a quorum sooner than this. */
-const patienceMilliseconds = 10_000;
+const warnAfterMilliseconds = 10_000;
 
 /** Returns the client certificates for this etcd, or undefined without TLS. @throws Error that names the file */
 export async function readEtcdTls({ tls }: Pick<EtcdPlan, "tls">): Promise<EtcdTls | undefined> {
@@ -60,15 +60,15 @@ export async function readEtcdTls({ tls }: Pick<EtcdPlan, "tls">): Promise<EtcdT
 }
 
 /** Polls until the member responds, with or without a leader. Rejects only if the signal aborts. */
-export async function untilServing(plan: EtcdPlan, log: Logger, signal: AbortSignal): Promise<void> {
+export async function waitUntilServing(plan: EtcdPlan, log: Logger, signal: AbortSignal): Promise<void> {
   const begin = performance.now();
-  let told = false;
+  let warned = false;
   for (;;) {
-    const problem = await ask(plan, signal);
+    const problem = await probeStatus(plan, signal);
     if (problem === undefined) return;
     signal.throwIfAborted();
-    if (!told && performance.now() - begin > patienceMilliseconds) {
-      told = true;
+    if (!warned && performance.now() - begin > warnAfterMilliseconds) {
+      warned = true;
       log.warn({ reason: problem }, "etcd runs but answers no clients yet: it waits for a majority of the members");
     }
     await delay(pauseMilliseconds, undefined, { signal });
@@ -76,12 +76,12 @@ export async function untilServing(plan: EtcdPlan, log: Logger, signal: AbortSig
 }
 
 /** Uses a new client each time, because certificates may have changed. @returns the error message, if any */
-async function ask(plan: EtcdPlan, signal: AbortSignal): Promise<string | undefined> {
+async function probeStatus(plan: EtcdPlan, signal: AbortSignal): Promise<string | undefined> {
   try {
     const tls = await readEtcdTls(plan);
     const client = new EtcdClient({
       endpoints: [plan.localUrl],
-      timeoutMilliseconds: askMilliseconds,
+      timeoutMilliseconds: probeTimeoutMilliseconds,
       ...(tls === undefined ? {} : { tls }),
     });
     try {

@@ -8,23 +8,29 @@ import { testPlan } from "./testing/managed-etcd.ts";
 
 const plan = testPlan("/data", { ports: [2379, 2380] });
 
-function codeOf(...lastLines: string[]): string {
+function diagnoseCode(...lastLines: string[]): string {
   return diagnose({ code: 1, signal: null, lastLines }, plan).code;
 }
 
 test("diagnoses the fatal line, not earlier warnings", () => {
   const full = "fatal: failed to commit tx: write /data/etcd/member/snap/db: no space left on device";
   const refused = "warn: rejected connection on client endpoint: tls: client didn't provide a certificate";
-  assert.equal(codeOf(refused, full), "etcd-disk-full");
-  assert.equal(codeOf(refused), "etcd-failed");
-  assert.equal(codeOf("warn: request cluster ID mismatch", "panic: assertion failed"), "etcd-failed");
-  assert.equal(codeOf("error: setting up serving from embedded etcd failed.: http: Server closed"), "etcd-failed");
-  assert.equal(codeOf("fatal: failed to list data directory: open /data/etcd: permission denied"), "etcd-permission");
+  assert.equal(diagnoseCode(refused, full), "etcd-disk-full");
+  assert.equal(diagnoseCode(refused), "etcd-failed");
+  assert.equal(diagnoseCode("warn: request cluster ID mismatch", "panic: assertion failed"), "etcd-failed");
   assert.equal(
-    codeOf("warn: server error: the member has been permanently removed from the cluster"),
+    diagnoseCode("error: setting up serving from embedded etcd failed.: http: Server closed"),
+    "etcd-failed",
+  );
+  assert.equal(
+    diagnoseCode("fatal: failed to list data directory: open /data/etcd: permission denied"),
+    "etcd-permission",
+  );
+  assert.equal(
+    diagnoseCode("warn: server error: the member has been permanently removed from the cluster"),
     "etcd-member-removed",
   );
-  assert.equal(codeOf("warn: failed to verify flags: unknown"), "etcd-config-refused");
+  assert.equal(diagnoseCode("warn: failed to verify flags: unknown"), "etcd-config-refused");
 });
 
 test("names the signal if etcd exits without output", () => {

@@ -20,7 +20,7 @@ const levels: Readonly<Record<string, "debug" | "info" | "warn" | "error">> = {
 };
 
 /** Logged at every start (the last by a member that has committed nothing for four seconds). No action needed. */
-const expected = [
+const harmlessMessages = [
   /simple token is not cryptographically signed/,
   /--snapshot-count is deprecated/,
   /failed to update storage version: .*missing term information/,
@@ -45,7 +45,7 @@ export class LogRelay {
     const parsed = record.safeParse(parseJson(line));
     if (parsed.success) {
       this.#inStack = false;
-      return this.#takeRecord(parsed.data, ending);
+      return this.#relayRecord(parsed.data, ending);
     }
     // A panic is followed by the stack of every goroutine, which is of no use to an operator.
     if (/^goroutine \d+ /.test(line)) this.#inStack = true;
@@ -57,45 +57,45 @@ export class LogRelay {
     return line;
   };
 
-  #takeRecord({ level, msg, error, ...fields }: z.output<typeof record>, ending: boolean): string | undefined {
+  #relayRecord({ level, msg, error, ...fields }: z.output<typeof record>, ending: boolean): string | undefined {
     this.memberId = fields["local-member-id"] ?? this.memberId;
     const own = Object.fromEntries(Object.entries(fields).filter(([name]) => name !== "ts" && name !== "stacktrace"));
-    const said = error === undefined ? msg : `${msg}: ${error}`;
-    const harmless = ending || expected.some((pattern) => pattern.test(said));
+    const message = error === undefined ? msg : `${msg}: ${error}`;
+    const harmless = ending || harmlessMessages.some((pattern) => pattern.test(message));
     this.#log[harmless ? "debug" : (levels[level] ?? "warn")](
       { etcd: error === undefined ? own : { ...own, error } },
       `etcd: ${msg}`,
     );
-    return harmless ? undefined : `${level}: ${said}`;
+    return harmless ? undefined : `${level}: ${message}`;
   }
 }
 
-interface Sign {
+interface FailureSignature {
   code: EtcdErrorCode;
   pattern: RegExp;
-  say: (match: RegExpExecArray, plan: EtcdPlan) => string;
+  describe: (match: RegExpExecArray, plan: EtcdPlan) => string;
 }
 
 /** The first match wins. */
-const signs: readonly Sign[] = [
+const signatures: readonly FailureSignature[] = [
   {
     code: "etcd-member-removed",
     pattern: /permanently removed from the cluster/,
-    say: (_match, { name, clusterName }) =>
+    describe: (_match, { name, clusterName }) =>
       `${name} was removed from the cluster ${clusterName}. Its data was moved aside. Stop the node; to take part ` +
       "again it joins as a new one, after add-node at a member",
   },
   {
     code: "etcd-disk-full",
     pattern: /no space left on device|disk quota exceeded/i,
-    say: (_match, plan) =>
+    describe: (_match, plan) =>
       `the disk of ${plan.etcdDirectory}${plan.walDirectory === undefined ? "" : ` or ${plan.walDirectory}`} is full. ` +
       "Make space on it: etcd starts again by itself, with all that was acknowledged",
   },
   {
     code: "etcd-port-in-use",
     pattern: /listen \w+ (\S+):(\d+): bind: address already in use/,
-    say: ([, host = "", port = ""], plan) => {
+    describe: ([, host = "", port = ""], plan) => {
       const option = Number(port) === plan.peerPort ? "consensus.peer_port" : "consensus.client_port";
       return `${option}: port ${port} is already in use on ${host}. Stop what listens there, or set ${option} to another port`;
     },
@@ -103,60 +103,60 @@ const signs: readonly Sign[] = [
   {
     code: "etcd-address-unavailable",
     pattern: /listen \w+ (\S+): bind: cannot assign requested address/,
-    say: ([, address = ""]) => `api.host: this machine has no address ${address}. Set it to one that it has`,
+    describe: ([, address = ""]) => `api.host: this machine has no address ${address}. Set it to one that it has`,
   },
   {
     code: "etcd-data-newer",
     pattern: /version \\?"([\d.]+)\\?" is not supported|cluster cannot be downgraded|invalid downgrade/,
-    say: ([, version], plan) =>
+    describe: ([, version], plan) =>
       `${plan.etcdDirectory} was written by a newer etcd${version === undefined ? "" : ` (${version})`}. ` +
       "Run the release of quorumkit that wrote it, or let this node join anew with an empty data directory",
   },
   {
     code: "foreign-data",
     pattern: /(?:cluster|member) ID mismatch/i,
-    say: (_match, plan) => foreignMember(plan),
+    describe: (_match, plan) => describeForeignMember(plan),
   },
   {
     code: "etcd-data-damaged",
     pattern:
       /crc mismatch|checkInitialHashKV|found data inconsistency|data corruption|wal: .*corrupt|slice bounds out|failed to open database: .*(?:checksum error|invalid database|version mismatch)|freepages: |assertion failed: page|failed to unmarshal mvccpb|page \d+ already freed|unexpected fault address|failed to read WAL/i,
-    say: (_match, plan) => damagedData(plan),
+    describe: (_match, plan) => describeCorruption(plan),
   },
   {
     code: "etcd-data-in-use",
     pattern: /file already locked|failed to flock|resource temporarily unavailable/,
-    say: (_match, plan) =>
+    describe: (_match, plan) =>
       `another etcd uses ${plan.etcdDirectory}. Stop it, or set storage.data_dir to another directory`,
   },
   {
     code: "etcd-permission",
     pattern: /(\/\S+)?: (?:bind: )?(permission denied|read-only file system)/,
-    say: ([, path = "", reason = ""], plan) =>
+    describe: ([, path = "", reason = ""], plan) =>
       `${path === "" ? plan.etcdDirectory : path}: ${reason}. Give the user that runs the node (id ${process.getuid?.() ?? "?"}) ` +
       "the right to read and write it",
   },
   {
     code: "etcd-certificates",
     pattern: /tls: .*|x509: .*|open (\S+\.(?:pem|crt|key|cert)): .*/,
-    say: ([reason]) => `p2p.tls: etcd can't use the certificates: ${reason}`,
+    describe: ([reason]) => `p2p.tls: etcd can't use the certificates: ${reason}`,
   },
   {
     code: "etcd-peers-unreachable",
     pattern: /could not get cluster response|cannot fetch cluster info from peer urls|could not retrieve cluster info/i,
-    say: (_match, { start }) =>
+    describe: (_match, { start }) =>
       `none of the other members answers (${start.initialCluster.map(({ peerUrl }) => peerUrl).join(", ")}). ` +
       "It is tried again; see that they run and can be reached from here",
   },
   {
     code: "etcd-config-refused",
     pattern: /failed to verify flags: (.*)|error unmarshaling JSON: (.*)/,
-    say: ([, flags, json], plan) => `etcd refuses ${plan.configFile}: ${flags ?? json ?? ""}`,
+    describe: ([, flags, json], plan) => `etcd refuses ${plan.configFile}: ${flags ?? json ?? ""}`,
   },
 ];
 
 /** @param detail describes the corruption, if known */
-export function damagedData({ etcdDirectory }: EtcdPlan, detail?: string): string {
+export function describeCorruption({ etcdDirectory }: EtcdPlan, detail?: string): string {
   return (
     `the data in ${etcdDirectory} is damaged or differs from that of the other members` +
     `${detail === undefined ? "" : ` (${detail})`}. Replace this node (replace-node): it gets its data from them`
@@ -166,7 +166,7 @@ export function damagedData({ etcdDirectory }: EtcdPlan, detail?: string): strin
 /** Indicates a member of a different cluster. etcd only logs a warning for it. */
 export const foreignMemberPattern = /ignored by remote peer due to cluster ID mismatch/;
 
-export function foreignMember({ name, clusterName, etcdDirectory }: EtcdPlan): string {
+export function describeForeignMember({ name, clusterName, etcdDirectory }: EtcdPlan): string {
   return (
     `another member says that ${name} belongs to a different cluster. One of the two has data of a cluster that is ` +
     `not ${clusterName}: give the node that is wrong an empty data directory (here ${etcdDirectory}) and let it join`
@@ -174,18 +174,18 @@ export function foreignMember({ name, clusterName, etcdDirectory }: EtcdPlan): s
 }
 
 /** Matches the lines that etcd logs on a fatal exit. Lines from the Go runtime have no level. */
-const endsProcess =
+const fatalLinePattern =
   /^(?:fatal|panic|dpanic): |^warn: (?:server error|failed to verify flags)|^(?!(?:debug|info|warn|error): )/;
 
 /** Determines the cause of an unexpected exit. */
 export function diagnose({ code, signal, lastLines }: ProcessEnd, plan: EtcdPlan): EtcdError {
   const newest = [...lastLines].reverse();
   // Prefer the fatal lines, because earlier errors may have been transient.
-  const lastWords = newest.filter((line) => endsProcess.test(line));
-  for (const sign of signs) {
-    for (const line of lastWords.length > 0 ? lastWords : newest.filter((line) => line.startsWith("error: "))) {
-      const match = sign.pattern.exec(line);
-      if (match !== null) return new EtcdError(sign.code, sign.say(match, plan), { lastLines });
+  const fatalLines = newest.filter((line) => fatalLinePattern.test(line));
+  for (const signature of signatures) {
+    for (const line of fatalLines.length > 0 ? fatalLines : newest.filter((line) => line.startsWith("error: "))) {
+      const match = signature.pattern.exec(line);
+      if (match !== null) return new EtcdError(signature.code, signature.describe(match, plan), { lastLines });
     }
   }
   const how = signal === null ? `ended with exit code ${code ?? "?"}` : `was ended by ${signal}`;

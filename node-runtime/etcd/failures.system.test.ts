@@ -13,20 +13,20 @@ import { startManagedEtcd } from "./managed-etcd.ts";
 import type { EtcdPlan } from "./plan.ts";
 import { freePorts } from "../../test/support/ports.ts";
 import {
-  atEnd,
+  addCleanup,
   occupyPort,
   startTestEtcd,
-  TestAuthority,
+  TestCa,
   testDirectory,
   testPlan,
-  untilState,
+  waitForState,
 } from "./testing/managed-etcd.ts";
 
 const run = promisify(execFile);
 const quick = { backoff: { first: 20, most: 200 } };
 
 /** @returns the number of acknowledged writes, of 512 KiB each */
-async function writeUntilRefused(client: EtcdClient): Promise<number> {
+async function writeUntilRejected(client: EtcdClient): Promise<number> {
   const value = Buffer.alloc(512 * 1024, "x");
   for (let number = 1; ; number += 1) {
     try {
@@ -38,7 +38,7 @@ async function writeUntilRefused(client: EtcdClient): Promise<number> {
 }
 
 /** etcd records its storage version some time after it starts serving. */
-async function untilVersionIsNoted(plan: EtcdPlan): Promise<void> {
+async function waitForStorageVersion(plan: EtcdPlan): Promise<void> {
   const client = new EtcdClient({ endpoints: [plan.localUrl], timeoutMilliseconds: 5_000 });
   while ((await client.status()).storageVersion !== "3.6.0") await delay(20);
   client.close();
@@ -49,7 +49,7 @@ async function mount(t: TestContext, options: string, directory?: string): Promi
   const target = directory ?? (await testDirectory(t));
   await mkdir(target, { recursive: true });
   await run("mount", ["-t", "tmpfs", "-o", options, "quorumkit-test", target]);
-  atEnd(t, () => run("umount", [target]));
+  addCleanup(t, () => run("umount", [target]));
   return target;
 }
 
@@ -86,7 +86,7 @@ test("waits for a port that was taken while etcd was down", async (t) => {
     if (phase === "backing-off" && !thief.listening) thief.listen(plan.clientPort, "127.0.0.1");
   });
   process.kill(pid, "SIGKILL");
-  const { reason } = await untilState(etcd, (state) => state.reason?.code === "etcd-port-in-use");
+  const { reason } = await waitForState(etcd, (state) => state.reason?.code === "etcd-port-in-use");
   assert.match(reason?.message ?? "", /^consensus\.client_port: port \d+ is already in use on 127\.0\.0\.1/);
   unsubscribe();
   thief.close();
@@ -109,7 +109,7 @@ test("does not touch data written by a newer etcd", async (t) => {
   const plan = testPlan(await testDirectory(t), { ports: await freePorts(2) });
   const { etcd } = await startTestEtcd(t, plan);
   await etcd.whenServing();
-  await untilVersionIsNoted(plan);
+  await waitForStorageVersion(plan);
   await etcd.stop();
   const file = join(plan.etcdDirectory, "member/snap/db");
   const database = await readFile(file, "latin1");
@@ -139,7 +139,7 @@ test("detects a member of a different cluster", async (t) => {
   );
   const [first] = etcds;
   assert.ok(first !== undefined);
-  const { phase, serving } = await untilState(first, ({ reason }) => reason?.code === "foreign-data");
+  const { phase, serving } = await waitForState(first, ({ reason }) => reason?.code === "foreign-data");
   assert.deepEqual({ phase, serving }, { phase: "running", serving: false });
   // The member never reaches a quorum, but it can still be stopped.
   const waiting = assert.rejects(first.whenServing());
@@ -149,22 +149,22 @@ test("detects a member of a different cluster", async (t) => {
 
 test("reports unusable certificates", async (t) => {
   const directory = await testDirectory(t);
-  const authority = await TestAuthority.make(join(directory, "certificates"));
-  const [one, other] = [await authority.issue("one"), await authority.issue("other")];
+  const ca = await TestCa.create(join(directory, "certificates"));
+  const [one, other] = [await ca.issue("one"), await ca.issue("other")];
   const tls = { ...one, key_file: other.key_file };
   const plan = testPlan(join(directory, "data"), { ports: await freePorts(2), tls });
   await assert.rejects(failedStart(plan), { code: "etcd-certificates", message: /p2p\.tls/ });
 });
 
 test("can abort a startup that waits for other members", async (t) => {
-  const [client = 0, peer = 0, nobody = 0] = await freePorts(3);
+  const [client = 0, peer = 0, unusedPort = 0] = await freePorts(3);
   const plan = testPlan(await testDirectory(t), {
     ports: [client, peer],
     start: {
       state: "existing",
       initialCluster: [
         { name: "node-1", peerUrl: `http://127.0.0.1:${peer}` },
-        { name: "node-2", peerUrl: `http://127.0.0.1:${nobody}` },
+        { name: "node-2", peerUrl: `http://127.0.0.1:${unusedPort}` },
       ],
     },
   });
@@ -191,14 +191,14 @@ test("reports a full disk and recovers automatically with all acknowledged write
   const { etcd } = await startTestEtcd(t, plan, quick);
   await etcd.whenServing();
   const client = new EtcdClient({ endpoints: [plan.localUrl], timeoutMilliseconds: 5_000 });
-  atEnd(t, () => {
+  addCleanup(t, () => {
     client.close();
   });
   const { bavail, bsize } = await statfs(directory);
   const filling = join(directory, "filling");
   await writeFile(filling, Buffer.alloc(bavail * bsize));
-  const full = untilState(etcd, ({ reason }) => reason?.code === "etcd-disk-full");
-  const acknowledged = await writeUntilRefused(client);
+  const full = waitForState(etcd, ({ reason }) => reason?.code === "etcd-disk-full");
+  const acknowledged = await writeUntilRejected(client);
   const { reason } = await full;
   assert.match(reason?.message ?? "", /is full\. Make space/);
   await rm(filling);

@@ -10,22 +10,22 @@ import { endProcess, notedProcess, noteProcess, type ProcessIdentity } from "../
 import { EtcdError, fileError } from "./errors.ts";
 import type { EtcdPlan } from "./plan.ts";
 
-type Place = Pick<EtcdPlan, "dataDirectory" | "configFile">;
+type EtcdPaths = Pick<EtcdPlan, "dataDirectory" | "configFile">;
 
-export function processFile(dataDirectory: string): string {
+export function getPidFile(dataDirectory: string): string {
   return join(dataDirectory, "etcd.pid");
 }
 
 /** Writes the PID file. @throws EtcdError if the write fails */
-export async function recordProcess({ dataDirectory }: Place, pid: number): Promise<void> {
-  const file = processFile(dataDirectory);
+export async function recordProcess({ dataDirectory }: EtcdPaths, pid: number): Promise<void> {
+  const file = getPidFile(dataDirectory);
   await noteProcess(file, pid).catch((error: unknown) => {
     throw fileError(error, file, "storage.data_dir");
   });
 }
 
-export async function forgetProcess({ dataDirectory }: Place): Promise<void> {
-  await rm(processFile(dataDirectory), { force: true });
+export async function removePidFile({ dataDirectory }: EtcdPaths): Promise<void> {
+  await rm(getPidFile(dataDirectory), { force: true });
 }
 
 /**
@@ -33,8 +33,8 @@ export async function forgetProcess({ dataDirectory }: Place): Promise<void> {
  * and it was started with this config file. @param limitMilliseconds delay between SIGTERM and SIGKILL @returns whether
  * there was such a process @throws EtcdError etcd-data-in-use if it does not exit
  */
-export async function stopLeftover(plan: Place, log: Logger, limitMilliseconds: number): Promise<boolean> {
-  const found = (await notedProcess(processFile(plan.dataDirectory)))?.running;
+export async function stopLeftover(plan: EtcdPaths, log: Logger, limitMilliseconds: number): Promise<boolean> {
+  const found = (await notedProcess(getPidFile(plan.dataDirectory)))?.running;
   const leftover = found !== undefined && isOurs(found, plan) ? found : undefined;
   if (leftover !== undefined) {
     const { pid } = leftover;
@@ -43,12 +43,12 @@ export async function stopLeftover(plan: Place, log: Logger, limitMilliseconds: 
       throw new EtcdError("etcd-data-in-use", `etcd of an earlier run (process ${pid}) does not end. Stop it`);
     }
   }
-  await forgetProcess(plan);
+  await removePidFile(plan);
   return leftover !== undefined;
 }
 
 /** An exiting process has an empty command line but may still hold ports. */
-function isOurs({ command }: ProcessIdentity, { configFile }: Place): boolean {
+function isOurs({ command }: ProcessIdentity, { configFile }: EtcdPaths): boolean {
   return command.length === 0 || command[command.indexOf("--config-file") + 1] === configFile;
 }
 
@@ -61,11 +61,11 @@ export async function moveAside(
   { dataDirectory, etcdDirectory, walDirectory }: EtcdPlan,
   memberId: string | undefined,
 ): Promise<string> {
-  const to = await freeName(join(dataDirectory, `etcd-removed-${memberId ?? "unknown"}`));
+  const to = await findUnusedName(join(dataDirectory, `etcd-removed-${memberId ?? "unknown"}`));
   try {
     await rename(etcdDirectory, to);
     if (walDirectory !== undefined && (await exists(walDirectory))) {
-      await rename(walDirectory, await freeName(`${walDirectory}-removed-${memberId ?? "unknown"}`));
+      await rename(walDirectory, await findUnusedName(`${walDirectory}-removed-${memberId ?? "unknown"}`));
     }
   } catch (error) {
     throw new EtcdError(
@@ -78,7 +78,7 @@ export async function moveAside(
   return to;
 }
 
-async function freeName(base: string): Promise<string> {
+async function findUnusedName(base: string): Promise<string> {
   for (let number = 1; ; number += 1) {
     const name = `${base}-${number}`;
     if (!(await exists(name))) return name;

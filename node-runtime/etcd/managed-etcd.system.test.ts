@@ -17,13 +17,13 @@ import { startManagedEtcd } from "./managed-etcd.ts";
 import { identify, waitUntilGone } from "../process/process-identity.ts";
 import { readEtcdTls } from "./child.ts";
 import { freePorts } from "../../test/support/ports.ts";
-import { atEnd, startTestEtcd, TestAuthority, testDirectory, testPlan, untilState } from "./testing/managed-etcd.ts";
+import { addCleanup, startTestEtcd, TestCa, testDirectory, testPlan, waitForState } from "./testing/managed-etcd.ts";
 import type { EtcdPlan, InitialMember } from "./plan.ts";
 import type { ManagedEtcd } from "./supervisor.ts";
 
 const quick = { backoff: { first: 20, most: 200 } };
 
-async function clientOf(plan: EtcdPlan): Promise<EtcdClient> {
+async function createClient(plan: EtcdPlan): Promise<EtcdClient> {
   const tls = await readEtcdTls(plan);
   return new EtcdClient({
     endpoints: [plan.localUrl],
@@ -33,7 +33,7 @@ async function clientOf(plan: EtcdPlan): Promise<EtcdClient> {
 }
 
 async function withClient<Result>(plan: EtcdPlan, act: (client: EtcdClient) => Promise<Result>): Promise<Result> {
-  const client = await clientOf(plan);
+  const client = await createClient(plan);
   try {
     return await act(client);
   } finally {
@@ -63,7 +63,7 @@ test("starts, serves, restarts a killed etcd with its data, and stops", async (t
   const pid = runningPid(etcd);
   const phases: string[] = [];
   etcd.subscribe(({ phase }) => phases.push(phase));
-  const ended = untilState(etcd, ({ phase }) => phase === "backing-off");
+  const ended = waitForState(etcd, ({ phase }) => phase === "backing-off");
   process.kill(pid, "SIGKILL");
   const { reason } = await ended;
   assert.equal(reason?.code, "etcd-failed");
@@ -113,7 +113,7 @@ test("stops during the restart backoff, and kills an etcd that does not exit", a
   const plan = testPlan(await testDirectory(t), { ports: await freePorts(2) });
   const slow = { backoff: { first: 600_000, most: 600_000 }, stopLimitMilliseconds: 100 };
   const { etcd } = await startTestEtcd(t, plan, slow);
-  const waiting = untilState(etcd, ({ phase }) => phase === "backing-off");
+  const waiting = waitForState(etcd, ({ phase }) => phase === "backing-off");
   process.kill(runningPid(etcd), "SIGKILL");
   await waiting;
   await etcd.stop();
@@ -156,8 +156,8 @@ test("an etcd that outlived its node is stopped at the next start", async (t) =>
   const binary = await locateEtcd();
   // The previous node runs without the launcher, so etcd survives when the node is killed.
   const node = await startNodeProcess(plan, { ...binary, launcher: [] });
-  atEnd(t, () => node.kill("SIGKILL"));
-  const etcdPid = await pidOf(plan);
+  addCleanup(t, () => node.kill("SIGKILL"));
+  const etcdPid = await readPid(plan);
   await put(plan, "kv/a", "1");
   node.kill("SIGKILL");
   await once(node, "exit");
@@ -173,7 +173,7 @@ test("etcd exits with its node, however the node exits", async (t) => {
   const binary = await locateEtcd();
   assert.notDeepEqual(binary.launcher, [], "this machine has setpriv of util-linux");
   const node = await startNodeProcess(plan, binary);
-  const identity = await identify(await pidOf(plan));
+  const identity = await identify(await readPid(plan));
   assert.ok(identity !== undefined);
   node.kill("SIGKILL");
   await once(node, "exit");
@@ -183,7 +183,7 @@ test("etcd exits with its node, however the node exits", async (t) => {
 test("signals only the process in the PID file", async (t) => {
   const plan = testPlan(await testDirectory(t), { ports: await freePorts(2) });
   const bystander = spawn("cat", { stdio: ["pipe", "pipe", "ignore"] });
-  atEnd(t, () => bystander.kill("SIGKILL"));
+  addCleanup(t, () => bystander.kill("SIGKILL"));
   // A process has no command line until its program is running.
   bystander.stdin.write("it runs");
   await once(bystander.stdout, "data");
@@ -204,7 +204,7 @@ test("signals only the process in the PID file", async (t) => {
 
 test("three TLS members form a cluster, reject clients without a certificate, and leave when removed", async (t) => {
   const directory = await testDirectory(t);
-  const authority = await TestAuthority.make(join(directory, "certificates"));
+  const authority = await TestCa.create(join(directory, "certificates"));
   const members = await startMembers(t, directory, authority);
   const [first, second, third] = members;
   assert.ok(first !== undefined && second !== undefined && third !== undefined);
@@ -230,7 +230,7 @@ test("three TLS members form a cluster, reject clients without a certificate, an
   assert.ok(leads !== undefined);
   await withClient(leads.plan, async (client) => {
     for (const { etcd, plan } of members.filter((member) => member !== leads)) {
-      const gone = untilState(etcd, ({ phase }) => phase === "removed");
+      const gone = waitForState(etcd, ({ phase }) => phase === "removed");
       await removeMember(client, etcd);
       const { reason } = await gone;
       assert.equal(reason?.code, "etcd-member-removed");
@@ -245,17 +245,17 @@ test("three TLS members form a cluster, reject clients without a certificate, an
 
 test("accepts peers by a shared certificate name from any address, and rejects all others", async (t) => {
   const directory = await testDirectory(t);
-  const authority = await TestAuthority.make(join(directory, "certificates"));
+  const ca = await TestCa.create(join(directory, "certificates"));
   const common = commonHostOf("127.0.0.1");
   const plan = testPlan(directory, {
     ports: await freePorts(2),
-    tls: await authority.issue("node-1", ["127.0.0.1", common]),
+    tls: await ca.issue("node-1", ["127.0.0.1", common]),
   });
   const { etcd } = await startTestEtcd(t, plan);
   await etcd.whenServing();
   const callers = {
-    "a member at a new address": await authority.issue("node-2", ["192.0.2.2", common]),
-    "somebody with another certificate of the authority": await authority.issue("other", ["127.0.0.1"]),
+    "a member at a new address": await ca.issue("node-2", ["192.0.2.2", common]),
+    "somebody with another certificate of the authority": await ca.issue("other", ["127.0.0.1"]),
   };
   const answers = Object.entries(callers).map(async ([who, { cert_file, key_file, ca_file }]) => {
     const [cert, key, ca] = [await readFile(cert_file), await readFile(key_file), await readFile(ca_file)];
@@ -285,7 +285,7 @@ test("a member that was removed while stopped detects this at startup", async (t
   await third.etcd.stop();
   await withClient(first.plan, (client) => removeMember(client, third.etcd));
   const { etcd } = await startTestEtcd(t, third.plan, quick);
-  const { reason } = await untilState(etcd, ({ phase }) => phase === "removed");
+  const { reason } = await waitForState(etcd, ({ phase }) => phase === "removed");
   assert.equal(reason?.code, "etcd-member-removed");
   assert.ok((await readdir(third.plan.dataDirectory)).includes(`etcd-removed-${id ?? ""}-1`));
 });
@@ -307,16 +307,16 @@ async function removeMember(client: EtcdClient, etcd: ManagedEtcd): Promise<void
   }
 }
 
-async function startMembers(t: Parameters<typeof startTestEtcd>[0], directory: string, authority?: TestAuthority) {
+async function startMembers(t: Parameters<typeof startTestEtcd>[0], directory: string, ca?: TestCa) {
   const ports = await freePorts(6);
-  const scheme = authority === undefined ? "http" : "https";
+  const scheme = ca === undefined ? "http" : "https";
   const initialCluster: InitialMember[] = [0, 1, 2].map((number) => ({
     name: `node-${number + 1}`,
     peerUrl: `${scheme}://127.0.0.1:${ports[2 * number + 1] ?? 0}`,
   }));
   return Promise.all(
     initialCluster.map(async ({ name }, number) => {
-      const tls = await authority?.issue(name);
+      const tls = await ca?.issue(name);
       const plan = testPlan(join(directory, name), {
         name,
         ports: ports.slice(2 * number, 2 * number + 2),
@@ -356,6 +356,6 @@ function runningPid({ state }: ManagedEtcd): number {
   return state.pid;
 }
 
-async function pidOf(plan: EtcdPlan): Promise<number> {
+async function readPid(plan: EtcdPlan): Promise<number> {
   return (JSON.parse(await readFile(join(plan.dataDirectory, "etcd.pid"), "utf8")) as { pid: number }).pid;
 }

@@ -14,7 +14,7 @@ import { readMaterial } from "../tls/material.ts";
 import { type EtcdBinary, locateEtcd } from "./binary.ts";
 import { EtcdError, fileError } from "./errors.ts";
 import { stopLeftover } from "./leftover.ts";
-import { etcdConfigYaml, type EtcdPlan, type EtcdSurroundings } from "./plan.ts";
+import { etcdConfigYaml, type EtcdPlan, type EtcdHostInfo } from "./plan.ts";
 import { EtcdSupervisor, type ManagedEtcd } from "./supervisor.ts";
 
 export interface ManagedEtcdOptions {
@@ -30,8 +30,8 @@ export interface ManagedEtcdOptions {
   signal?: AbortSignal;
 }
 
-const stopLimit = 15_000;
-const backoffLimits: PauseLimits = { first: 100, most: 10_000 };
+const defaultStopLimit = 15_000;
+const defaultBackoff: PauseLimits = { first: 100, most: 10_000 };
 
 /**
  * Starts etcd on the plan's data directory and keeps it running until `stop`. Resolves once the member participates in Raft.
@@ -40,13 +40,13 @@ const backoffLimits: PauseLimits = { first: 100, most: 10_000 };
  * config file. @throws EtcdError
  */
 export async function startManagedEtcd(options: ManagedEtcdOptions): Promise<ManagedEtcd> {
-  const { plan, log, stopLimitMilliseconds = stopLimit, backoff = backoffLimits, signal } = options;
+  const { plan, log, stopLimitMilliseconds = defaultStopLimit, backoff = defaultBackoff, signal } = options;
   const binary = options.binary ?? (await locateEtcd(plan.binary));
   const { dataDirectory } = plan;
   const lock = await lockData(dataDirectory);
   try {
-    const surroundings = await clearTheWay(plan, log, stopLimitMilliseconds);
-    await writeConfig(plan, etcdConfigYaml(plan, surroundings));
+    const hostInfo = await prepareHost(plan, log, stopLimitMilliseconds);
+    await writeConfig(plan, etcdConfigYaml(plan, hostInfo));
     const release = (): void => {
       lock.release();
     };
@@ -66,13 +66,13 @@ export async function startManagedEtcd(options: ManagedEtcdOptions): Promise<Man
 export async function requireStartable(plan: EtcdPlan, log: Logger): Promise<void> {
   const lock = await lockData(plan.dataDirectory);
   try {
-    await clearTheWay(plan, log, stopLimit);
+    await prepareHost(plan, log, defaultStopLimit);
   } finally {
     lock.release();
   }
 }
 
-async function clearTheWay(plan: EtcdPlan, log: Logger, limitMilliseconds: number): Promise<EtcdSurroundings> {
+async function prepareHost(plan: EtcdPlan, log: Logger, limitMilliseconds: number): Promise<EtcdHostInfo> {
   await stopLeftover(plan, log, limitMilliseconds);
   const commonHost = await checkCertificates(plan);
   const listenAddress = await resolveListenHost(plan);
@@ -143,7 +143,7 @@ async function requireFreePorts({ clientPort, peerPort }: Listener, address: str
   const problems = await Promise.all(
     wanted.map(async ({ option, port }) => {
       const code = await tryToBind(address, port);
-      return code === undefined ? undefined : { code, message: describe(option, address, port, code) };
+      return code === undefined ? undefined : { code, message: describeBindError(option, address, port, code) };
     }),
   );
   const found = problems.filter((problem) => problem !== undefined);
@@ -153,7 +153,7 @@ async function requireFreePorts({ clientPort, peerPort }: Listener, address: str
   throw new EtcdError(code, found.map(({ message }) => message).join("\n"));
 }
 
-function describe(option: string, address: string, port: number, code: string): string {
+function describeBindError(option: string, address: string, port: number, code: string): string {
   if (code === "EADDRINUSE") {
     return `${option}: port ${port} is already in use on ${address}. Stop what listens there, or set ${option} to another port`;
   }

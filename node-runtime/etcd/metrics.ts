@@ -6,20 +6,20 @@ import { selectFamilies, type Family } from "../metrics/metrics.ts";
 import { type EtcdPlan, sockets } from "./plan.ts";
 
 /** Metrics that the node reports on etcd's behalf. */
-const own: ReadonlySet<string> = new Set([engineMetrics.up.name, engineMetrics.restarts.name]);
+const supervisorMetrics: ReadonlySet<string> = new Set([engineMetrics.up.name, engineMetrics.restarts.name]);
 
 /** Keyed by etcd's own names. Its `process_` metrics are registered as `etcd_process_`. */
 const families: ReadonlyMap<string, Family> = new Map(
   Object.values(engineMetrics)
-    .filter(({ name }) => !own.has(name))
+    .filter(({ name }) => !supervisorMetrics.has(name))
     .map(({ name, help }) => [name.replace(/^etcd_process_/, "process_"), { name, help }]),
 );
 
-const answerMilliseconds = 2_000;
+const timeoutMilliseconds = 2_000;
 /** Longest socket path that works on every OS. */
-const longestSocketPath = 100;
+const maxSocketPathBytes = 100;
 
-interface EtcdProcessFacts {
+interface EtcdProcessStatus {
   /** Whether etcd serves clients. */
   serving: boolean;
   restarts: number;
@@ -30,14 +30,14 @@ interface EtcdProcessFacts {
 /** Returns the path of the metrics socket, via /proc if the direct path is too long. */
 export function metricsSocket({ dataDirectory }: EtcdPlan, pid: number): string {
   const path = join(dataDirectory, sockets.metrics);
-  return Buffer.byteLength(path) <= longestSocketPath ? path : `/proc/${pid}/cwd/${sockets.metrics}`;
+  return Buffer.byteLength(path) <= maxSocketPathBytes ? path : `/proc/${pid}/cwd/${sockets.metrics}`;
 }
 
 /** Fetches etcd's unfiltered metrics. Rejects if etcd does not respond. */
 export function fetchEtcdMetrics(plan: EtcdPlan, pid: number): Promise<string> {
   return new Promise((resolve, reject) => {
     const call = request(
-      { socketPath: metricsSocket(plan, pid), path: "/metrics", agent: false, timeout: answerMilliseconds },
+      { socketPath: metricsSocket(plan, pid), path: "/metrics", agent: false, timeout: timeoutMilliseconds },
       (response) => {
         const parts: Buffer[] = [];
         response.on("data", (part: Buffer) => parts.push(part));
@@ -55,17 +55,18 @@ export function fetchEtcdMetrics(plan: EtcdPlan, pid: number): Promise<string> {
 }
 
 /** Returns the text for the node's /metrics: two supervisor metrics, plus the selected ones if etcd responds. */
-export async function etcdMetricsText(plan: EtcdPlan, { serving, restarts, pid }: EtcdProcessFacts): Promise<string> {
-  const ours = line(engineMetrics.up, serving ? 1 : 0) + line(engineMetrics.restarts, restarts);
+export async function etcdMetricsText(plan: EtcdPlan, { serving, restarts, pid }: EtcdProcessStatus): Promise<string> {
+  const supervisorText =
+    formatMetric(engineMetrics.up, serving ? 1 : 0) + formatMetric(engineMetrics.restarts, restarts);
   const text = pid === undefined ? undefined : await fetchEtcdMetrics(plan, pid).catch(() => undefined);
-  return text === undefined ? ours : ours + selectFamilies(text, families);
+  return text === undefined ? supervisorText : supervisorText + selectFamilies(text, families);
 }
 
-function line({ name, type, help }: MetricDefinition, value: number): string {
+function formatMetric({ name, type, help }: MetricDefinition, value: number): string {
   return `# HELP ${name} ${help}\n# TYPE ${name} ${type}\n${name} ${value}\n`;
 }
 
 /** Returns the member ID in hexadecimal. */
-export function memberIdIn(text: string): string | undefined {
+export function parseMemberId(text: string): string | undefined {
   return /^etcd_server_id\{server_id="([0-9a-f]+)"\} 1$/m.exec(text)?.[1];
 }

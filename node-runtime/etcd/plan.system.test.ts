@@ -11,7 +11,7 @@ import { freePorts } from "../../test/support/ports.ts";
 import { testConfig } from "../node/testing/in-process-node.ts";
 import { locateEtcd } from "./binary.ts";
 import { etcdConfigYaml, planEtcd } from "./plan.ts";
-import { TestAuthority, testDirectory, testPlan } from "./testing/managed-etcd.ts";
+import { TestCa, testDirectory, testPlan } from "./testing/managed-etcd.ts";
 
 test("etcd recognises every key in the config file", async () => {
   const { path } = await locateEtcd();
@@ -37,10 +37,10 @@ test("etcd recognises every key in the config file", async () => {
 
 test("etcd parses the config file as intended", async (t) => {
   const directory = await testDirectory(t);
-  const authority = await TestAuthority.make(join(directory, "certificates"));
+  const ca = await TestCa.create(join(directory, "certificates"));
   const plan = testPlan(directory, {
     ports: await freePorts(2),
-    tls: await authority.issue("node-1"),
+    tls: await ca.issue("node-1"),
     storage: { wal_dir: join(directory, "log") },
     consensus: { snapshot_threshold: 1_234, max_log_size: 5_678, quota: "128Mi" },
   });

@@ -11,7 +11,7 @@ type Overrides = Readonly<Record<string, unknown>>;
 const noStart: EtcdStart = { initialCluster: [], state: "existing" };
 const files = { cert_file: "/tls/node.crt", key_file: "/tls/node.key", ca_file: "/tls/ca.crt" };
 
-function fileOf(overrides: Overrides, start = noStart): Record<string, unknown> {
+function renderConfig(overrides: Overrides, start = noStart): Record<string, unknown> {
   const plan = planEtcd(testConfig("/data", { consensus: { engine: "etcd" }, ...overrides }), start);
   return parse(etcdConfigYaml(plan)) as Record<string, unknown>;
 }
@@ -22,7 +22,7 @@ test("renders the config for a node on loopback", () => {
     { name: "node-1", peerUrl: "http://127.0.0.1:2380" },
     { name: "node-2", peerUrl: "http://127.0.0.1:2480" },
   ];
-  assert.deepEqual(fileOf({ cluster: { name: "blue" }, consensus }, { initialCluster, state: "new" }), {
+  assert.deepEqual(renderConfig({ cluster: { name: "blue" }, consensus }, { initialCluster, state: "new" }), {
     name: "node-1",
     "data-dir": "/data/etcd",
     "listen-client-urls": "http://127.0.0.1:2379",
@@ -58,7 +58,7 @@ test("renders the config for a node on loopback", () => {
 });
 
 test("configures peer and client certificates for a node that others can reach", () => {
-  const file = fileOf({
+  const file = renderConfig({
     api: { host: "0.0.0.0" },
     security: { admin_token: "T6b1uJ0aVq8Zc3Xe", auth: { enabled: true } },
     node: { id: "node-1", address: "node-1.example" },
@@ -96,7 +96,7 @@ test("writes every used option to the file", () => {
   fc.assert(
     fc.property(options, (value) => {
       const kept = Math.max(1_000, value.snapshots + value.more);
-      const file = fileOf({
+      const file = renderConfig({
         cluster: { name: value.cluster },
         consensus: {
           engine: "etcd",
@@ -125,10 +125,10 @@ test("writes every used option to the file", () => {
 
 test("listens on loopback without certificates, regardless of api.host", () => {
   const security = { admin_token: "T6b1uJ0aVq8Zc3Xe", auth: { enabled: true } };
-  const file = fileOf({ api: { host: "0.0.0.0" }, security });
+  const file = renderConfig({ api: { host: "0.0.0.0" }, security });
   assert.equal(file["listen-client-urls"], "http://127.0.0.1:2379");
   assert.equal(file["advertise-client-urls"], "http://127.0.0.1:2379");
-  assert.equal(fileOf({ api: { host: "::1" } })["listen-peer-urls"], "http://[::1]:2380");
+  assert.equal(renderConfig({ api: { host: "::1" } })["listen-peer-urls"], "http://[::1]:2380");
 });
 
 test("rejects a config that leaves etcd exposed or unreachable, and names the option", () => {
@@ -145,6 +145,6 @@ test("rejects a config that leaves etcd exposed or unreachable, and names the op
     [{}, { initialCluster: [{ name: "node-1", peerUrl: "http://127.0.0.1:9" }], state: "new" }, /consensus\.peer_port/],
   ];
   for (const [overrides, start, message] of cases) {
-    assert.throws(() => fileOf(overrides, start), { code: "etcd-config-refused", message });
+    assert.throws(() => renderConfig(overrides, start), { code: "etcd-config-refused", message });
   }
 });

@@ -74,18 +74,18 @@ export function logDirectory({ dataDir, walDir }: Pick<NodeConfig["storage"], "d
  */
 export function planEtcd(config: NodeConfig, start: EtcdStart): EtcdPlan {
   const { node, cluster, api, consensus, storage } = config;
-  const tls = tlsOf(config);
+  const tls = getPlanTls(config);
   const clientPort = consensus.clientPort ?? defaultEnginePorts.client;
   const peerPort = consensus.peerPort ?? defaultEnginePorts.peer;
   const listenHost = withoutBrackets(tls !== undefined || isLoopback(api.host) ? api.host : "127.0.0.1");
   const address = node.address ?? listenHost;
   if (isWildcard(address)) {
-    throw refused(
+    throw configError(
       `node.address: other nodes can't reach this one at ${address}. Set it to this host's name or address`,
     );
   }
   const scheme = tls === undefined ? "http" : "https";
-  const clientUrl = urlOf(scheme, address, clientPort);
+  const clientUrl = formatUrl(scheme, address, clientPort);
   const heartbeat = Math.max(1, Math.round(parseDuration(consensus.heartbeatInterval)));
   const plan: EtcdPlan = {
     name: node.id,
@@ -100,9 +100,9 @@ export function planEtcd(config: NodeConfig, start: EtcdStart): EtcdPlan {
     clientPort,
     peerPort,
     clientUrl,
-    peerUrl: urlOf(scheme, address, peerPort),
+    peerUrl: formatUrl(scheme, address, peerPort),
     // The certificate is issued for the advertised address. Without TLS, etcd may not listen on that address.
-    localUrl: tls === undefined ? urlOf(scheme, listenHost, clientPort) : clientUrl,
+    localUrl: tls === undefined ? formatUrl(scheme, listenHost, clientPort) : clientUrl,
     tls,
     start,
     heartbeat,
@@ -117,7 +117,7 @@ export function planEtcd(config: NodeConfig, start: EtcdStart): EtcdPlan {
 }
 
 /** Formats a URL. The host may be an IPv6 address. */
-export function urlOf(scheme: "http" | "https", host: string, port: number): string {
+export function formatUrl(scheme: "http" | "https", host: string, port: number): string {
   const bare = withoutBrackets(host);
   return `${scheme}://${bare.includes(":") ? `[${bare}]` : bare}:${port}`;
 }
@@ -127,18 +127,18 @@ export function otherMembers({ cluster, p2p }: Pick<NodeConfig, "cluster" | "p2p
   const scheme = p2p.tls.enabled ? "https" : "http";
   return cluster.peers
     .filter(({ role }) => role === "member")
-    .map(({ id, host, clientPort }) => ({ id, url: urlOf(scheme, host, clientPort) }));
+    .map(({ id, host, clientPort }) => ({ id, url: formatUrl(scheme, host, clientPort) }));
 }
 
-function tlsOf({ p2p: { tls } }: NodeConfig): EtcdPlanTls | undefined {
+function getPlanTls({ p2p: { tls } }: NodeConfig): EtcdPlanTls | undefined {
   if (!tls.enabled) return undefined;
   const { certFile, keyFile, caFile } = tls;
   // Without a ca_file, etcd would trust any certificate from a public CA.
   if (certFile === undefined || keyFile === undefined || caFile === undefined) {
-    throw refused("p2p.tls: etcd needs p2p.tls.cert_file, p2p.tls.key_file and p2p.tls.ca_file");
+    throw configError("p2p.tls: etcd needs p2p.tls.cert_file, p2p.tls.key_file and p2p.tls.ca_file");
   }
   if (!tls.verifyPeer) {
-    throw refused("p2p.tls.verify_peer: false would open etcd to everyone. Set it to true");
+    throw configError("p2p.tls.verify_peer: false would open etcd to everyone. Set it to true");
   }
   return { certFile, keyFile, caFile, minVersion: tls.minVersion === "TLSv1.3" ? "TLS1.3" : "TLS1.2" };
 }
@@ -148,17 +148,19 @@ function checkStart({ name, peerUrl, start: { initialCluster, state } }: EtcdPla
   if (initialCluster.length === 0 && state === "existing") return;
   const self = initialCluster.find((member) => member.name === name);
   if (self === undefined) {
-    throw refused(`the members to start with (${listOf(initialCluster) || "none"}) don't include this node, ${name}`);
+    throw configError(
+      `the members to start with (${formatNames(initialCluster) || "none"}) don't include this node, ${name}`,
+    );
   }
   if (self.peerUrl !== peerUrl) {
-    throw refused(
+    throw configError(
       `the other nodes know this one as ${self.peerUrl}, its own config says ${peerUrl}. ` +
         "Make node.address and consensus.peer_port agree with its entry in the others' cluster.peers",
     );
   }
 }
 
-function listOf(members: readonly InitialMember[]): string {
+function formatNames(members: readonly InitialMember[]): string {
   return members.map(({ name }) => name).join(", ");
 }
 
@@ -170,7 +172,7 @@ function withoutBrackets(host: string): string {
   return host.replace(/^\[|\]$/g, "");
 }
 
-function refused(message: string): EtcdError {
+function configError(message: string): EtcdError {
   return new EtcdError("etcd-config-refused", message);
 }
 
@@ -189,16 +191,16 @@ const compactHashCheckMilliseconds = 60_000;
 /** Interval of progress notifications on an idle watch. */
 const watchProgressMilliseconds = 5_000;
 /** Bounds for the number of log entries kept for slow followers. */
-const mostCatchUpEntries = 5_000;
-const fewestCatchUpEntries = 500;
+const maxCatchUpEntries = 5_000;
+const minCatchUpEntries = 500;
 /** etcd defragments at startup if free pages exceed this fraction of the quota. */
-const worthwhileShare = 0.1;
+const defragThresholdRatio = 0.1;
 /** etcd's limits, which the store relies on. */
 const maximumTransactionOperations = 128;
 const maximumRequestBytes = 1.5 * 1024 * 1024;
 
 /** Host-specific inputs to the config file. */
-export interface EtcdSurroundings {
+export interface EtcdHostInfo {
   /** The resolved IP address of the plan's listenHost, because etcd does not bind host names. */
   listenAddress?: string;
   /** The host name shared by all nodes' certificates, if any. */
@@ -206,8 +208,8 @@ export interface EtcdSurroundings {
 }
 
 /** Renders the config file. It contains key paths, never keys. */
-export function etcdConfigYaml(plan: EtcdPlan, surroundings: EtcdSurroundings = {}): string {
-  const { listenAddress = plan.listenHost, commonHost } = surroundings;
+export function etcdConfigYaml(plan: EtcdPlan, hostInfo: EtcdHostInfo = {}): string {
+  const { listenAddress = plan.listenHost, commonHost } = hostInfo;
   const { tls, start } = plan;
   const scheme = tls === undefined ? "http" : "https";
   const members = start.initialCluster.length > 0 ? start.initialCluster : [plan];
@@ -216,8 +218,8 @@ export function etcdConfigYaml(plan: EtcdPlan, surroundings: EtcdSurroundings = 
     name: plan.name,
     "data-dir": plan.etcdDirectory,
     ...(plan.walDirectory === undefined ? {} : { "wal-dir": plan.walDirectory }),
-    "listen-client-urls": urlOf(scheme, listenAddress, plan.clientPort),
-    "listen-peer-urls": urlOf(scheme, listenAddress, plan.peerPort),
+    "listen-client-urls": formatUrl(scheme, listenAddress, plan.clientPort),
+    "listen-peer-urls": formatUrl(scheme, listenAddress, plan.peerPort),
     "listen-client-http-urls": `unix://${sockets.http}`,
     "listen-metrics-urls": `unix://${sockets.metrics}`,
     "advertise-client-urls": plan.clientUrl,
@@ -243,7 +245,7 @@ export function etcdConfigYaml(plan: EtcdPlan, surroundings: EtcdSurroundings = 
     "auto-compaction-retention": String(plan.keptRevisions),
     "quota-backend-bytes": plan.quota,
     // A member that was down during defragmentation would otherwise bring back its large file and the alarm.
-    "bootstrap-defrag-threshold-megabytes": Math.max(1, Math.floor((plan.quota * worthwhileShare) / 1024 ** 2)),
+    "bootstrap-defrag-threshold-megabytes": Math.max(1, Math.floor((plan.quota * defragThresholdRatio) / 1024 ** 2)),
     "max-txn-ops": maximumTransactionOperations,
     "max-request-bytes": maximumRequestBytes,
     "feature-gates": "InitialCorruptCheck=true,CompactHashCheck=true",
@@ -263,8 +265,8 @@ export function etcdConfigYaml(plan: EtcdPlan, surroundings: EtcdSurroundings = 
  * holds them in memory and each can be as large as a request, so they are limited by the quota.
  */
 function catchUpEntries({ keptRevisions, quota }: EtcdPlan): number {
-  const fitting = Math.max(fewestCatchUpEntries, Math.floor(quota / maximumRequestBytes));
-  return Math.min(keptRevisions, mostCatchUpEntries, fitting);
+  const fitting = Math.max(minCatchUpEntries, Math.floor(quota / maximumRequestBytes));
+  return Math.min(keptRevisions, maxCatchUpEntries, fitting);
 }
 
 /** @param host a caller's certificate must be valid for this name, because the CA may also issue certificates to others */

@@ -3,12 +3,12 @@ import type { Logger } from "pino";
 import type { ChildProcess, PauseLimits, ProcessEnd } from "../process/child-process.ts";
 import { type ProcessState, ProcessSupervisor, RestartRequested } from "../process/supervisor.ts";
 import type { EtcdBinary } from "./binary.ts";
-import { spawnEtcd, untilServing, untilTakingPart } from "./child.ts";
-import { diagnose, foreignMember, foreignMemberPattern, LogRelay } from "./diagnose.ts";
+import { spawnEtcd, waitUntilServing, waitUntilInRaft } from "./child.ts";
+import { diagnose, describeForeignMember, foreignMemberPattern, LogRelay } from "./diagnose.ts";
 import { EtcdError } from "./errors.ts";
-import { requireWholeLog } from "./log/check.ts";
-import { forgetProcess, moveAside, recordProcess } from "./leftover.ts";
-import { etcdMetricsText, fetchEtcdMetrics, memberIdIn } from "./metrics.ts";
+import { requireIntactLog } from "./log/check.ts";
+import { removePidFile, moveAside, recordProcess } from "./leftover.ts";
+import { etcdMetricsText, fetchEtcdMetrics, parseMemberId } from "./metrics.ts";
 import type { EtcdPlan } from "./plan.ts";
 
 /** etcd is `running` once it participates in Raft, and `serving` once it has had a quorum. */
@@ -84,7 +84,7 @@ export class EtcdSupervisor extends ProcessSupervisor<EtcdError> {
   protected async spawn(): Promise<ChildProcess> {
     const relay = new LogRelay(this.log);
     this.#relay = relay;
-    await requireWholeLog(this.plan);
+    await requireIntactLog(this.plan);
     return spawnEtcd(this.plan, this.#options.binary, (line, ending) => {
       const kept = relay.take(line, ending);
       if (kept !== undefined && foreignMemberPattern.test(kept)) this.#reportForeignMember();
@@ -95,10 +95,10 @@ export class EtcdSupervisor extends ProcessSupervisor<EtcdError> {
   protected async probe({ pid }: ChildProcess, exited: AbortSignal): Promise<void> {
     await recordProcess(this.plan, pid);
     try {
-      await untilTakingPart(this.plan, pid, exited);
-      this.#memberId = memberIdIn(await fetchEtcdMetrics(this.plan, pid).catch(() => "")) ?? this.#memberId;
+      await waitUntilInRaft(this.plan, pid, exited);
+      this.#memberId = parseMemberId(await fetchEtcdMetrics(this.plan, pid).catch(() => "")) ?? this.#memberId;
       this.setState({ phase: "running", serving: false, pid });
-      await untilServing(this.plan, this.log, exited);
+      await waitUntilServing(this.plan, this.log, exited);
       this.setState({ ...this.state, phase: "running", serving: true, pid });
       this.log.info({ pid, restarts: this.restarts }, "etcd answers");
     } catch (error) {
@@ -108,7 +108,7 @@ export class EtcdSupervisor extends ProcessSupervisor<EtcdError> {
 
   protected async diagnose(end: ProcessEnd): Promise<EtcdError> {
     this.#memberId ??= this.#relay?.memberId;
-    await forgetProcess(this.plan).catch(() => undefined);
+    await removePidFile(this.plan).catch(() => undefined);
     return diagnose(end, this.plan);
   }
 
@@ -140,7 +140,7 @@ export class EtcdSupervisor extends ProcessSupervisor<EtcdError> {
   /** etcd only logs a warning about a member of a different cluster, once per message. */
   #reportForeignMember(): void {
     if (this.state.reason?.code === "foreign-data") return;
-    const reason = new EtcdError("foreign-data", foreignMember(this.plan));
+    const reason = new EtcdError("foreign-data", describeForeignMember(this.plan));
     this.log.error({ code: reason.code }, reason.message);
     this.setState({ ...this.state, reason });
   }

@@ -13,16 +13,16 @@ const slackNanoseconds = 1_000_000;
  * without this setting, they start without it.
  */
 export function withTimerSlack<Started>(start: () => Started): Started {
-  let own: string;
+  let previous: string;
   try {
-    own = readFileSync(slackFile, "utf8");
-    if (Number(own) < slackNanoseconds) writeFileSync(slackFile, String(slackNanoseconds));
+    previous = readFileSync(slackFile, "utf8");
+    if (Number(previous) < slackNanoseconds) writeFileSync(slackFile, String(slackNanoseconds));
   } catch {
     return start();
   }
   try {
     return start();
   } finally {
-    writeFileSync(slackFile, own);
+    writeFileSync(slackFile, previous);
   }
 }

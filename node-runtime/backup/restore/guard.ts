@@ -12,7 +12,7 @@ import { readPeerTls } from "../../cluster/peer-auth/peer-tls.ts";
 import { PeerSigner } from "../../cluster/peer-auth/signer.ts";
 import { tryReadJson } from "../../common/files.ts";
 import { notedProcess } from "../../process/process-identity.ts";
-import { processFile } from "../../etcd/leftover.ts";
+import { getPidFile } from "../../etcd/leftover.ts";
 import { lockDirectory, type DirectoryLock } from "../../store/embedded/lock.ts";
 import { BackupError } from "../errors.ts";
 import { type DataPaths, exists, findData, nearestExisting } from "./data-places.ts";
@@ -47,7 +47,7 @@ export async function requireStopped(paths: DataPaths): Promise<void> {
       );
     }
   }
-  const orphan = (await notedProcess(processFile(dataDirectory)))?.running;
+  const orphan = (await notedProcess(getPidFile(dataDirectory)))?.running;
   if (orphan === undefined) return;
   throw new BackupError(
     "restore-target-in-use",

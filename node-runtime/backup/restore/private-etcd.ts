@@ -7,7 +7,7 @@ import { pipeline } from "node:stream/promises";
 import pino from "pino";
 import type { EtcdBinary } from "../../etcd/binary.ts";
 import { startManagedEtcd } from "../../etcd/managed-etcd.ts";
-import { type EtcdPlan, logDirectory, urlOf } from "../../etcd/plan.ts";
+import { type EtcdPlan, logDirectory, formatUrl } from "../../etcd/plan.ts";
 import { EtcdClient } from "../../store/etcd/client.ts";
 import { openEtcdStore } from "../../store/etcd/etcd-store.ts";
 import { startMemberMonitor } from "../../store/etcd/monitor.ts";
@@ -104,8 +104,8 @@ async function* snapshotChunks(client: EtcdClient): AsyncGenerator<Buffer, void>
 /** The peer URL is unused, but etcd requires one. */
 async function privatePlan({ directory, quotaBytes, binary }: PrivateEtcdOptions): Promise<EtcdPlan> {
   const [clientPort = 0, peerPort = 0] = await freePorts(2);
-  const clientUrl = urlOf("http", host, clientPort);
-  const peerUrl = urlOf("http", host, peerPort);
+  const clientUrl = formatUrl("http", host, clientPort);
+  const peerUrl = formatUrl("http", host, peerPort);
   return {
     ...{ name: memberName, clusterName: memberName, system: memberName },
     dataDirectory: directory,

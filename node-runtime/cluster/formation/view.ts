@@ -1,6 +1,6 @@
 /** The part of a config that bootstrap depends on: the members and their addresses. */
 import { checksumOf, defaultEnginePorts, engineOfNode, isLoopback, type NodeConfig } from "@quorumkit/schema";
-import { urlOf, type InitialMember } from "../../etcd/plan.ts";
+import { formatUrl, type InitialMember } from "../../etcd/plan.ts";
 import { getPeerApiUrl } from "../peer-auth/peer-tls.ts";
 
 /** Version of the cluster formation protocol. */
@@ -35,7 +35,7 @@ export function getFormationView(config: NodeConfig): FormationView {
   const scheme = getPeerScheme(config);
   const members = [
     ...(node.role === "member" ? [{ id: node.id, peerUrl: ownPeerUrl(config) }] : []),
-    ...peers.map(({ id, host, peerPort }) => ({ id, peerUrl: urlOf(scheme, host, peerPort) })),
+    ...peers.map(({ id, host, peerPort }) => ({ id, peerUrl: formatUrl(scheme, host, peerPort) })),
   ];
   return {
     nodeId: node.id,
@@ -51,7 +51,7 @@ export function getFormationView(config: NodeConfig): FormationView {
 export function ownPeerUrl(config: NodeConfig): string {
   const { node, api, consensus, p2p } = config;
   const listenHost = p2p.tls.enabled || isLoopback(api.host) ? api.host : "127.0.0.1";
-  return urlOf(getPeerScheme(config), node.address ?? listenHost, consensus.peerPort ?? defaultEnginePorts.peer);
+  return formatUrl(getPeerScheme(config), node.address ?? listenHost, consensus.peerPort ?? defaultEnginePorts.peer);
 }
 
 /** Identifies a bootstrap. Two ids are equal if and only if the cluster, the system and all members are. */

@@ -1,6 +1,6 @@
 /** TLS settings for calls to other nodes. */
 import { tlsPortOf, type NodeConfig } from "@quorumkit/schema";
-import { urlOf } from "../../etcd/plan.ts";
+import { formatUrl } from "../../etcd/plan.ts";
 import { readPem } from "../../tls/material.ts";
 
 /** Certificates in PEM. */
@@ -15,7 +15,7 @@ export interface PeerTls {
 /** Returns a peer's API URL. All nodes have the same API options. */
 export function getPeerApiUrl({ api }: NodeConfig, { host, port }: NodeConfig["cluster"]["peers"][number]): string {
   const secure = api.plainHttp !== "serve" && tlsPortOf(api) !== undefined;
-  return urlOf(secure ? "https" : "http", host, port);
+  return formatUrl(secure ? "https" : "http", host, port);
 }
 
 /** Returns a running node's API URL: from this node's config if listed, otherwise from its advertised `host:port`. */

@@ -4,21 +4,21 @@
  */
 import { readdir } from "node:fs/promises";
 import { join } from "node:path";
-import { damagedData } from "../diagnose.ts";
+import { describeCorruption } from "../diagnose.ts";
 import { EtcdError, fileError } from "../errors.ts";
 import type { EtcdPlan } from "../plan.ts";
-import { crc32c, frameBytes, hasEmptySector, LogFile, logFilesAmong, type LogRecord, recordTypes } from "./record.ts";
+import { crc32c, frameBytes, hasEmptySector, LogFile, selectLogFiles, type LogRecord, recordTypes } from "./record.ts";
 
 // etcd treats an unreadable record in the last file as a torn write and drops everything after it. If later records were
 // already synced, the member would lose acknowledged writes, so the check scans for them.
 
 /** A run of zeros this long is etcd's preallocated space. A disk loses less than this. */
-const spaceBytes = 1024 * 1024;
+const preallocatedBytes = 1024 * 1024;
 const scanBytes = 64 * 1024;
 const zeros = Buffer.alloc(scanBytes);
 
 /** Whether synced records follow an unreadable one. @param end end of the unreadable record, according to its frame */
-async function hasLostEnd(file: LogFile, at: number, end: number): Promise<boolean> {
+async function hasSyncedRecordsAfter(file: LogFile, at: number, end: number): Promise<boolean> {
   let stage: "nothing" | "entry" | "state" = "nothing";
   for await (const record of recordsAfter(file, at)) {
     // Another record starts inside this one, so its length is wrong. A torn write cannot cause that.
@@ -39,10 +39,10 @@ async function hasLostEnd(file: LogFile, at: number, end: number): Promise<boole
 async function* recordsAfter(file: LogFile, from: number): AsyncGenerator<{ at: number; type: number }> {
   let at: number | undefined = from + frameBytes;
   while ((at = await nextCandidate(file, at)) !== undefined) {
-    let before = await wholeRecord(file, at);
+    let before = await readIntactRecord(file, at);
     at += frameBytes;
     while (before !== undefined) {
-      const record = await wholeRecord(file, before.end);
+      const record = await readIntactRecord(file, before.end);
       if (record === undefined || crc32c(record.data, before.crc) !== record.crc) break;
       yield { at: before.end, type: record.type };
       at = before.end + frameBytes;
@@ -51,8 +51,8 @@ async function* recordsAfter(file: LogFile, from: number): AsyncGenerator<{ at: 
   }
 }
 
-async function wholeRecord(file: LogFile, at: number): Promise<(LogRecord & { end: number }) | undefined> {
-  const framed = await file.framed(at);
+async function readIntactRecord(file: LogFile, at: number): Promise<(LogRecord & { end: number }) | undefined> {
+  const framed = await file.readFrame(at);
   if (framed === undefined || "beyond" in framed || framed.record === undefined) return undefined;
   return { ...framed.record, end: framed.end };
 }
@@ -60,7 +60,7 @@ async function wholeRecord(file: LogFile, at: number): Promise<(LogRecord & { en
 /** Finds the next possible frame: an offset that is followed by the first bytes of a record. */
 async function nextCandidate(file: LogFile, from: number): Promise<number | undefined> {
   let empty = 0;
-  for (let start = from; start < file.size && empty < spaceBytes; start += scanBytes) {
+  for (let start = from; start < file.size && empty < preallocatedBytes; start += scanBytes) {
     const piece = await file.bytes(start, Math.min(scanBytes + 2 * frameBytes, file.size - start));
     const body = piece.subarray(0, scanBytes);
     if (body.equals(zeros.subarray(0, body.length))) {
@@ -79,7 +79,7 @@ async function nextCandidate(file: LogFile, from: number): Promise<number | unde
 
 /** @returns a description of the corruption, or null if the log is intact or missing */
 export async function checkLog(directory: string): Promise<string | null> {
-  return checkFiles(directory, await filesOf(directory));
+  return checkFiles(directory, await listLogFiles(directory));
 }
 
 /**
@@ -87,11 +87,11 @@ export async function checkLog(directory: string): Promise<string | null> {
  * @returns the same as `checkLog`
  */
 export async function checkEndOfLog(directory: string): Promise<string | null> {
-  return checkFiles(directory, (await filesOf(directory)).slice(-1));
+  return checkFiles(directory, (await listLogFiles(directory)).slice(-1));
 }
 
-async function filesOf(directory: string): Promise<string[]> {
-  return logFilesAmong(await readdir(directory).catch(() => []));
+async function listLogFiles(directory: string): Promise<string[]> {
+  return selectLogFiles(await readdir(directory).catch(() => []));
 }
 
 async function checkFiles(directory: string, names: readonly string[]): Promise<string | null> {
@@ -111,29 +111,29 @@ async function checkFiles(directory: string, names: readonly string[]): Promise<
 }
 
 /** Larger than any record that etcd accepts. A frame is within one sector, so a torn write cannot alter its length. */
-const largestRecord = 10 * 1024 * 1024;
+const maxRecordBytes = 10 * 1024 * 1024;
 
-interface FileVerdict {
+interface FileCheckResult {
   crc: number | undefined;
   problem?: { at: number; what: string };
 }
 
-async function checkFile(file: LogFile, before: number | undefined, last: boolean): Promise<FileVerdict> {
+async function checkFile(file: LogFile, before: number | undefined, last: boolean): Promise<FileCheckResult> {
   let crc = before;
   for (let at = 0; ;) {
-    const framed = await file.framed(at);
+    const framed = await file.readFrame(at);
     if (framed === undefined) {
-      const lost = last && (await hasLostEnd(file, at, at));
+      const lost = last && (await hasSyncedRecordsAfter(file, at, at));
       return lost ? { crc, problem: { at, what: "a record is gone, and others follow" } } : { crc };
     }
     if ("beyond" in framed) {
-      const torn = last && framed.beyond < largestRecord && !(await hasLostEnd(file, at, file.size));
+      const torn = last && framed.beyond < maxRecordBytes && !(await hasSyncedRecordsAfter(file, at, file.size));
       return torn ? { crc } : { crc, problem: { at, what: "a record ends beyond the file" } };
     }
     const { record, bytes, end } = framed;
     const found = record === undefined || record.type === recordTypes.checksum ? undefined : crc32c(record.data, crc);
     if (record === undefined || (found !== undefined && found !== record.crc)) {
-      const torn = last && hasEmptySector(bytes, at + frameBytes) && !(await hasLostEnd(file, at, end));
+      const torn = last && hasEmptySector(bytes, at + frameBytes) && !(await hasSyncedRecordsAfter(file, at, end));
       const what = record === undefined ? "a record that can't be read" : "a checksum is wrong";
       return torn ? { crc } : { crc, problem: { at, what } };
     }
@@ -152,9 +152,9 @@ async function checkFile(file: LogFile, before: number | undefined, last: boolea
  * that loses acknowledged writes can cause the whole cluster to lose them. @throws EtcdError etcd-data-damaged, or the
  * reason why the log is unreadable
  */
-export async function requireWholeLog(plan: EtcdPlan): Promise<void> {
+export async function requireIntactLog(plan: EtcdPlan): Promise<void> {
   const problem = await checkEndOfLog(plan.logDirectory).catch((error: unknown) => {
     throw fileError(error, plan.logDirectory, "storage.data_dir");
   });
-  if (problem !== null) throw new EtcdError("etcd-data-damaged", damagedData(plan, problem));
+  if (problem !== null) throw new EtcdError("etcd-data-damaged", describeCorruption(plan, problem));
 }

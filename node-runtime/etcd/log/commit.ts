@@ -5,10 +5,18 @@
  */
 import { open, readdir } from "node:fs/promises";
 import { join } from "node:path";
-import { crc32c, fieldsOf, frame, LogFile, logFilesAmong, recordTypes, varintOf } from "./record.ts";
+import {
+  crc32c,
+  parseVarintFields,
+  encodeFrame,
+  LogFile,
+  selectLogFiles,
+  recordTypes,
+  encodeVarint,
+} from "./record.ts";
 
 /** The end of a file's records, and the state needed to append there. */
-interface End {
+interface LogTail {
   at: number;
   crc: number;
   /** Data of the latest raftpb.HardState, whose last field is the committed index. */
@@ -19,19 +27,19 @@ interface End {
 
 /** @returns the new commit index, or undefined if the log has no commit index */
 export async function commitWholeLog(directory: string): Promise<number | undefined> {
-  const name = logFilesAmong(await readdir(directory)).at(-1);
+  const name = selectLogFiles(await readdir(directory)).at(-1);
   if (name === undefined) return undefined;
   const path = join(directory, name);
-  const end = await endOf(path);
+  const end = await readTail(path);
   // A file without entries is named after the index of its first future entry.
   const last = end.index ?? Number.parseInt(name.slice(17, 33), 16) - 1;
-  const commit = end.state === undefined ? undefined : fieldsOf(end.state).get(3);
+  const commit = end.state === undefined ? undefined : parseVarintFields(end.state).get(3);
   if (end.state === undefined || commit === undefined) return undefined;
   if (commit.value >= last) return commit.value;
-  const data = Buffer.concat([end.state.subarray(0, commit.start), Buffer.from(varintOf(last))]);
+  const data = Buffer.concat([end.state.subarray(0, commit.start), Buffer.from(encodeVarint(last))]);
   const file = await open(path, "r+");
   try {
-    const record = frame({ type: recordTypes.state, crc: crc32c(data, end.crc), data });
+    const record = encodeFrame({ type: recordTypes.state, crc: crc32c(data, end.crc), data });
     await file.write(record, 0, record.length, end.at);
     await file.sync();
   } finally {
@@ -40,18 +48,18 @@ export async function commitWholeLog(directory: string): Promise<number | undefi
   return last;
 }
 
-async function endOf(path: string): Promise<End> {
+async function readTail(path: string): Promise<LogTail> {
   const file = await LogFile.open(path);
-  const end: End = { at: 0, crc: 0, state: undefined, index: undefined };
+  const end: LogTail = { at: 0, crc: 0, state: undefined, index: undefined };
   try {
     for (;;) {
-      const framed = await file.framed(end.at);
+      const framed = await file.readFrame(end.at);
       if (framed === undefined || "beyond" in framed || framed.record === undefined) return end;
       const { type, crc, data } = framed.record;
       // A torn write is overwritten.
       if (type !== recordTypes.checksum && crc32c(data, end.crc) !== crc) return end;
       if (type === recordTypes.state) end.state = Uint8Array.from(data);
-      if (type === recordTypes.entry) end.index = fieldsOf(data).get(3)?.value;
+      if (type === recordTypes.entry) end.index = parseVarintFields(data).get(3)?.value;
       [end.at, end.crc] = [framed.end, crc];
     }
   } finally {

@@ -12,14 +12,14 @@ import { startManagedEtcd } from "../managed-etcd.ts";
 import type { EtcdPlan } from "../plan.ts";
 import { startTestEtcd, testDirectory, testPlan, type Test } from "../testing/managed-etcd.ts";
 import { checkEndOfLog } from "./check.ts";
-import { frameBytes, frameOf, recordOf } from "./record.ts";
+import { frameBytes, parseFrame, parseRecord } from "./record.ts";
 
 const seed = Number(process.env["LOG_SEED"] ?? randomInt(2 ** 31));
 const writes = 300;
 const sector = 512;
 
 /** A member that was stopped after some writes. */
-interface Stopped {
+interface StoppedMember {
   plan: EtcdPlan;
   /** The last WAL file. */
   file: string;
@@ -29,7 +29,7 @@ interface Stopped {
   used: number;
 }
 
-async function stoppedMember(owner: Test): Promise<Stopped> {
+async function stoppedMember(owner: Test): Promise<StoppedMember> {
   const plan = testPlan(await testDirectory(owner), { ports: await freePorts(2) });
   const { etcd } = await startTestEtcd(owner, plan);
   await etcd.whenServing();
@@ -41,7 +41,7 @@ async function stoppedMember(owner: Test): Promise<Stopped> {
   assert.deepEqual(others, []);
   const file = join(plan.logDirectory, name);
   const bytes = await readFile(file);
-  const { frames, used } = framesOf(bytes);
+  const { frames, used } = findFrames(bytes);
   return { plan, file, bytes, frames, used };
 }
 
@@ -53,10 +53,10 @@ async function put(client: EtcdClient, number: number): Promise<void> {
 }
 
 /** Returns the start offset of each frame and the end of the last one. */
-function framesOf(bytes: Buffer): { frames: number[]; used: number } {
+function findFrames(bytes: Buffer): { frames: number[]; used: number } {
   const frames = [];
   let used = 0;
-  for (let frame = frameOf(bytes); frame !== undefined; frame = frameOf(bytes.subarray(used))) {
+  for (let frame = parseFrame(bytes); frame !== undefined; frame = parseFrame(bytes.subarray(used))) {
     frames.push(used);
     used += frameBytes + frame.length + frame.padding;
   }
@@ -64,14 +64,14 @@ function framesOf(bytes: Buffer): { frames: number[]; used: number } {
 }
 
 /** Returns the records' data. Padding is irrelevant, and a record's checksum covers only its data. */
-function dataOf(bytes: Buffer): Uint8Array[] {
-  return framesOf(bytes).frames.map((at) => {
-    const length = frameOf(bytes.subarray(at))?.length ?? 0;
-    return recordOf(bytes.subarray(at + frameBytes, at + frameBytes + length))?.data ?? new Uint8Array();
+function readRecordData(bytes: Buffer): Uint8Array[] {
+  return findFrames(bytes).frames.map((at) => {
+    const length = parseFrame(bytes.subarray(at))?.length ?? 0;
+    return parseRecord(bytes.subarray(at + frameBytes, at + frameBytes + length))?.data ?? new Uint8Array();
   });
 }
 
-function damagedCopy(bytes: Buffer, change: (copy: Buffer) => void): Buffer {
+function corruptCopy(bytes: Buffer, change: (copy: Buffer) => void): Buffer {
   const copy = Buffer.from(bytes);
   change(copy);
   return copy;
@@ -108,7 +108,7 @@ test("WAL tail corruption", async (context) => {
         "a page of zeros": (copy) => copy.fill(0, middle - (middle % 4096), middle - (middle % 4096) + 4096),
       };
       for (const [name, change] of Object.entries(ways)) {
-        const error = await failedStart(damagedCopy(bytes, change));
+        const error = await failedStart(corruptCopy(bytes, change));
         assert.equal((error as { code?: string }).code, "etcd-data-damaged", `${name}: ${error.message}`);
         assert.ok(error.message.includes(`(${file} is damaged at byte `), `${name}: ${error.message}`);
         assert.match(error.message, /\. Replace this node \(replace-node\): it gets its data from them$/);
@@ -135,9 +135,9 @@ test("WAL tail corruption", async (context) => {
 
   await context.test("a frame with another padding is found", async () => {
     for (const at of small.frames.slice(100, 120)) {
-      const own = frameOf(small.bytes.subarray(at))?.padding;
+      const own = parseFrame(small.bytes.subarray(at))?.padding;
       for (const padding of [0, 1, 2, 3, 4, 5, 6, 7].filter((each) => each !== own)) {
-        const copy = damagedCopy(small.bytes, (each) => each.writeUInt8(0x80 | padding, at + frameBytes - 1));
+        const copy = corruptCopy(small.bytes, (each) => each.writeUInt8(0x80 | padding, at + frameBytes - 1));
         assert.match((await checkBytes(copy)) ?? "", / is damaged at byte \d+: /, `padding ${padding} at ${at}`);
       }
     }
@@ -149,19 +149,19 @@ test("WAL tail corruption", async (context) => {
     const { bytes, frames } = small;
     // A lost sector must not reach the last four writes, which are an entry and a state each.
     const end = (frames.at(-8) ?? 0) - sector;
-    const data = dataOf(bytes);
+    const data = readRecordData(bytes);
     let found = 0;
     for (let round = 0; round < 200; round += 1) {
       const kind = random.below(3);
       const at = random.below(end);
-      const copy = damagedCopy(bytes, (each) => {
+      const copy = corruptCopy(bytes, (each) => {
         if (kind === 0) each.writeUInt8((each[at] ?? 0) ^ (1 + random.below(255)), at);
         if (kind === 1) each.fill(0, at - (at % sector), at - (at % sector) + sector);
         if (kind === 2) each.writeUInt8(random.below(256), frames[random.below(frames.length - 8)] ?? 0);
       });
       const message = await checkBytes(copy);
       const what = `round ${round}: kind ${kind} at ${at}`;
-      if (message === null) assert.deepEqual(dataOf(copy), data, what);
+      if (message === null) assert.deepEqual(readRecordData(copy), data, what);
       else assert.match(message, / is damaged at byte \d+: /, what);
       found += message === null ? 0 : 1;
     }
@@ -171,14 +171,14 @@ test("WAL tail corruption", async (context) => {
   await context.test("whatever a crash leaves of the last write is no damage", async () => {
     const { bytes, frames, used } = small;
     for (let cut = Math.floor((frames.at(-3) ?? 0) / sector) * sector; cut <= used; cut += sector) {
-      const copy = damagedCopy(bytes, (each) => each.fill(0, cut));
+      const copy = corruptCopy(bytes, (each) => each.fill(0, cut));
       assert.equal(await checkBytes(copy), null, `cut off at ${cut}`);
     }
     // A disk may keep the last sectors of a large write and lose the earlier ones.
     const large = frames.findLastIndex((at, index) => (frames[index + 1] ?? used) - at > 2_000);
     const [from, to] = [frames[large] ?? 0, frames[large + 2] ?? 0];
     const lost = Math.ceil(from / sector) * sector;
-    const copy = damagedCopy(bytes, (each) => {
+    const copy = corruptCopy(bytes, (each) => {
       each.fill(0, to);
       each.fill(0, lost, lost + sector);
     });

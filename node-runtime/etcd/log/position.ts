@@ -1,7 +1,7 @@
 /** Reads the position of the last entry in etcd's write-ahead log. Read-only, so etcd may be running. */
 import { readdir } from "node:fs/promises";
 import { join } from "node:path";
-import { crc32c, fieldsOf, LogFile, logFilesAmong, recordTypes } from "./record.ts";
+import { crc32c, parseVarintFields, LogFile, selectLogFiles, recordTypes } from "./record.ts";
 
 /** Raft compares logs by term first, then by index. */
 export interface LogPosition {
@@ -12,7 +12,7 @@ export interface LogPosition {
 /** @returns undefined if the log has neither an entry nor a snapshot */
 export async function readLogPosition(directory: string): Promise<LogPosition | undefined> {
   // The newest file has no entry right after etcd has rotated the log.
-  for (const name of logFilesAmong(await readdir(directory)).reverse()) {
+  for (const name of selectLogFiles(await readdir(directory)).reverse()) {
     const position = await readFilePosition(join(directory, name));
     if (position !== undefined) return position;
   }
@@ -24,12 +24,12 @@ async function readFilePosition(path: string): Promise<LogPosition | undefined> 
   let position: LogPosition | undefined;
   try {
     for (let offset = 0, checksum = 0; ;) {
-      const framed = await file.framed(offset);
+      const framed = await file.readFrame(offset);
       if (framed === undefined || "beyond" in framed || framed.record === undefined) return position;
       const { type, crc, data } = framed.record;
       // A torn write ends the log.
       if (type !== recordTypes.checksum && crc32c(data, checksum) !== crc) return position;
-      const field = (number: number): number => fieldsOf(data).get(number)?.value ?? 0;
+      const field = (number: number): number => parseVarintFields(data).get(number)?.value ?? 0;
       // raftpb.Entry. A later entry replaces conflicting ones, so the last one counts even if its index is lower.
       if (type === recordTypes.entry) position = { term: field(2), index: field(3) };
       // walpb.Snapshot. It is ahead of the entries if the member received it from the leader.

@@ -32,7 +32,7 @@ export function crc32c(data: Uint8Array, before = 0): number {
  * The lower 56 bits are the record length. If the top bit is set, the top byte holds the padding. Returns undefined for an
  * all-zero frame, which is preallocated space.
  */
-export function frameOf(bytes: Buffer): { length: number; padding: number } | undefined {
+export function parseFrame(bytes: Buffer): { length: number; padding: number } | undefined {
   const field = bytes.readBigInt64LE();
   if (field === 0n) return undefined;
   const length = Number(BigInt.asUintN(56, field));
@@ -40,18 +40,18 @@ export function frameOf(bytes: Buffer): { length: number; padding: number } | un
 }
 
 /** Returns the WAL file names from a directory listing, in order. */
-export function logFilesAmong(names: readonly string[]): string[] {
+export function selectLogFiles(names: readonly string[]): string[] {
   return names.filter((name) => /^[0-9a-f]{16}-[0-9a-f]{16}\.wal$/.test(name)).sort();
 }
 
 const knownTypes: ReadonlySet<number> = new Set(Object.values(recordTypes));
 
 /** Parses a walpb.Record: type (field 1), crc (field 2), data (field 3). Returns undefined if it is invalid. */
-export function recordOf(bytes: Buffer): LogRecord | undefined {
+export function parseRecord(bytes: Buffer): LogRecord | undefined {
   const record: LogRecord = { type: 0, crc: 0, data: new Uint8Array() };
   for (let at = 0; at < bytes.length;) {
-    const tag = varint(bytes, at);
-    const value = tag === undefined ? undefined : varint(bytes, tag.end);
+    const tag = decodeVarint(bytes, at);
+    const value = tag === undefined ? undefined : decodeVarint(bytes, tag.end);
     if (tag === undefined || value === undefined) return undefined;
     at = value.end;
     if (tag.value === 0x08) record.type = value.value;
@@ -66,11 +66,11 @@ export function recordOf(bytes: Buffer): LogRecord | undefined {
 }
 
 /** Parses a message's varint fields and their offsets. Stops at the first field of another type. */
-export function fieldsOf(bytes: Uint8Array): Map<number, { value: number; start: number }> {
+export function parseVarintFields(bytes: Uint8Array): Map<number, { value: number; start: number }> {
   const fields = new Map<number, { value: number; start: number }>();
   for (let at = 0; at < bytes.length;) {
-    const tag = varint(bytes, at);
-    const value = tag === undefined || tag.value % 8 !== 0 ? undefined : varint(bytes, tag.end);
+    const tag = decodeVarint(bytes, at);
+    const value = tag === undefined || tag.value % 8 !== 0 ? undefined : decodeVarint(bytes, tag.end);
     if (tag === undefined || value === undefined) break;
     fields.set(tag.value / 8, { value: value.value, start: tag.end });
     at = value.end;
@@ -79,14 +79,14 @@ export function fieldsOf(bytes: Uint8Array): Map<number, { value: number; start:
 }
 
 /** Encodes a record with its frame, as etcd writes it. */
-export function frame({ type, crc, data }: LogRecord): Buffer {
+export function encodeFrame({ type, crc, data }: LogRecord): Buffer {
   const record = Buffer.from([
     0x08,
-    ...varintOf(type),
+    ...encodeVarint(type),
     0x10,
-    ...varintOf(crc),
+    ...encodeVarint(crc),
     0x1a,
-    ...varintOf(data.length),
+    ...encodeVarint(data.length),
     ...data,
   ]);
   const padding = (frameBytes - (record.length % frameBytes)) % frameBytes;
@@ -96,7 +96,7 @@ export function frame({ type, crc, data }: LogRecord): Buffer {
   return Buffer.concat([header, record, Buffer.alloc(padding)]);
 }
 
-export function varintOf(value: number): number[] {
+export function encodeVarint(value: number): number[] {
   const bytes = [];
   for (let left = value; ; left = Math.floor(left / 128)) {
     if (left < 128) return [...bytes, left];
@@ -104,7 +104,7 @@ export function varintOf(value: number): number[] {
   }
 }
 
-function varint(bytes: Uint8Array, start: number): { value: number; end: number } | undefined {
+function decodeVarint(bytes: Uint8Array, start: number): { value: number; end: number } | undefined {
   let value = 0;
   for (let at = start, factor = 1; at < bytes.length && at < start + 10; at += 1, factor *= 128) {
     const byte = bytes[at] ?? 0;
@@ -126,9 +126,9 @@ export function hasEmptySector(bytes: Buffer, offset: number): boolean {
   return false;
 }
 
-const pieceBytes = 1024 * 1024;
+const chunkBytes = 1024 * 1024;
 
-interface Framed {
+interface FramedRecord {
   /** Undefined if the bytes are not a valid record. */
   record: LogRecord | undefined;
   /** The record including its padding. */
@@ -141,7 +141,7 @@ interface Framed {
 export class LogFile {
   readonly size: number;
   readonly #file: FileHandle;
-  #piece = Buffer.alloc(0);
+  #chunk = Buffer.alloc(0);
   #start = 0;
 
   private constructor(file: FileHandle, size: number) {
@@ -165,26 +165,26 @@ export class LogFile {
 
   /** Reads a range. Returns fewer bytes at the end of the file. */
   async bytes(from: number, length: number): Promise<Buffer> {
-    if (from < this.#start || from + length > this.#start + this.#piece.length) await this.#load(from, length);
-    return this.#piece.subarray(from - this.#start, from - this.#start + length);
+    if (from < this.#start || from + length > this.#start + this.#chunk.length) await this.#load(from, length);
+    return this.#chunk.subarray(from - this.#start, from - this.#start + length);
   }
 
   /** @returns undefined at the end of the file or at preallocated space; the length if the record extends past the file */
-  async framed(at: number): Promise<Framed | { beyond: number } | undefined> {
+  async readFrame(at: number): Promise<FramedRecord | { beyond: number } | undefined> {
     if (at + frameBytes > this.size) return undefined;
-    const frame = frameOf(await this.bytes(at, frameBytes));
-    if (frame === undefined) return undefined;
-    const { length, padding } = frame;
+    const header = parseFrame(await this.bytes(at, frameBytes));
+    if (header === undefined) return undefined;
+    const { length, padding } = header;
     const end = at + frameBytes + length + padding;
     if (end > this.size) return { beyond: length };
     const bytes = await this.bytes(at + frameBytes, length + padding);
-    return { record: length === 0 ? undefined : recordOf(bytes.subarray(0, length)), bytes, end };
+    return { record: length === 0 ? undefined : parseRecord(bytes.subarray(0, length)), bytes, end };
   }
 
   async #load(from: number, length: number): Promise<void> {
-    const piece = Buffer.allocUnsafe(Math.min(Math.max(length, pieceBytes), Math.max(0, this.size - from)));
-    const { bytesRead } = await this.#file.read(piece, 0, piece.length, from);
-    this.#piece = piece.subarray(0, bytesRead);
+    const chunk = Buffer.allocUnsafe(Math.min(Math.max(length, chunkBytes), Math.max(0, this.size - from)));
+    const { bytesRead } = await this.#file.read(chunk, 0, chunk.length, from);
+    this.#chunk = chunk.subarray(0, bytesRead);
     this.#start = from;
   }
 }

@@ -15,23 +15,23 @@ export type Test = Pick<TestContext, "after">;
 const cleanups = new WeakMap<Test, (() => unknown)[]>();
 
 /** Registers a cleanup. Cleanups run in reverse order, unlike node:test's `after` hooks. */
-export function atEnd(test: Test, act: () => unknown): void {
-  const acts = cleanups.get(test);
-  if (acts !== undefined) {
-    acts.push(act);
+export function addCleanup(test: Test, cleanup: () => unknown): void {
+  const existing = cleanups.get(test);
+  if (existing !== undefined) {
+    existing.push(cleanup);
     return;
   }
-  const own = [act];
-  cleanups.set(test, own);
+  const stack = [cleanup];
+  cleanups.set(test, stack);
   test.after(async () => {
-    for (let next = own.pop(); next !== undefined; next = own.pop()) await next();
+    for (let next = stack.pop(); next !== undefined; next = stack.pop()) await next();
   });
 }
 
 /** Creates a directory that is removed when the test ends. */
 export async function testDirectory(test: Test): Promise<string> {
   const directory = await mkdtemp(join(tmpdir(), "quorumkit-managed-etcd-"));
-  atEnd(test, () => rm(directory, { recursive: true, force: true }));
+  addCleanup(test, () => rm(directory, { recursive: true, force: true }));
   return directory;
 }
 
@@ -41,7 +41,7 @@ export async function occupyPort(test: Test): Promise<number> {
   await new Promise<void>((resolve) => {
     server.listen(0, "127.0.0.1", resolve);
   });
-  atEnd(test, () => server.close());
+  addCleanup(test, () => server.close());
   return (server.address() as AddressInfo).port;
 }
 
@@ -91,27 +91,27 @@ export async function startTestEtcd(
 ): Promise<TestEtcd> {
   const { log, records } = recordingLog();
   const etcd = await startManagedEtcd({ plan, log, ...options });
-  atEnd(test, () => etcd.stop());
+  addCleanup(test, () => etcd.stop());
   return { etcd, records };
 }
 
 /** Resolves with the first matching state, including the current one. */
-export function untilState(etcd: ManagedEtcd, wanted: (state: EtcdState) => boolean): Promise<EtcdState> {
+export function waitForState(etcd: ManagedEtcd, wanted: (state: EtcdState) => boolean): Promise<EtcdState> {
   return new Promise((resolve) => {
-    const look = (state: EtcdState): void => {
+    const check = (state: EtcdState): void => {
       if (!wanted(state)) return;
       unsubscribe();
       resolve(state);
     };
-    const unsubscribe = etcd.subscribe(look);
-    look(etcd.state);
+    const unsubscribe = etcd.subscribe(check);
+    check(etcd.state);
   });
 }
 
 const day = 86_400_000;
 
 /** A test CA that uses the project's own certificate code. */
-export class TestAuthority {
+export class TestCa {
   readonly #directory: string;
   readonly #pair: KeyedCertificate;
 
@@ -120,11 +120,11 @@ export class TestAuthority {
     this.#pair = pair;
   }
 
-  static async make(directory: string): Promise<TestAuthority> {
+  static async create(directory: string): Promise<TestCa> {
     const pair = await createCa("etcd tests", Date.now(), Date.now() + day);
     await mkdir(directory, { recursive: true });
     await writeFile(join(directory, "ca.crt"), pair.certificate);
-    return new TestAuthority(directory, pair);
+    return new TestCa(directory, pair);
   }
 
   /** Issues a certificate and returns its files in the format of p2p.tls. */

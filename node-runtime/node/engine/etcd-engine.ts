@@ -19,7 +19,7 @@ import type { PeerClient } from "../../cluster/peer-auth/peer-client.ts";
 import { createPresenceRecord } from "../../cluster/presence/keeper.ts";
 import { waitForWritesToQuiesce } from "../../cluster/stretched/lull.ts";
 import { CleanupStack } from "../../common/phases.ts";
-import { otherMembers, urlOf } from "../../etcd/plan.ts";
+import { otherMembers, formatUrl } from "../../etcd/plan.ts";
 import type { ManagedEtcd } from "../../etcd/supervisor.ts";
 import { EtcdClient, type EtcdTls } from "../../store/etcd/client.ts";
 import { openEtcdStore } from "../../store/etcd/etcd-store.ts";
@@ -102,7 +102,7 @@ async function open(node: NodeParts, closers: CleanupStack): Promise<Engine> {
       }),
     peerAt: (address) =>
       deps.config.current.cluster.peers.find(
-        ({ host, peerPort }) => new URL(urlOf("http", host, peerPort)).host === address,
+        ({ host, peerPort }) => new URL(formatUrl("http", host, peerPort)).host === address,
       )?.id,
     queryClock:
       peers === undefined

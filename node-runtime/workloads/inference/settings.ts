@@ -1,7 +1,7 @@
 /** The workload's options in runtime units: durations in milliseconds, sizes in bytes. */
 import { type NodeConfig, parseDuration, parseSize, tlsPortOf } from "@quorumkit/schema";
 import { localBackend, modelsVolume, volumePath } from "@quorumkit/schema/internal/workloads.ts";
-import { urlOf } from "../../etcd/plan.ts";
+import { formatUrl } from "../../etcd/plan.ts";
 import { modelKey } from "./model-name.ts";
 
 /** A model server in this node's config. */
@@ -127,5 +127,5 @@ export function inferenceSettings({
 /** Returns the advertised URL of this node's API, `http://host:port`. */
 export function nodeUrlOf({ node, api }: NodeConfig): string {
   const securePort = api.plainHttp === "serve" ? undefined : tlsPortOf(api);
-  return urlOf(securePort === undefined ? "http" : "https", node.address ?? api.host, securePort ?? api.port);
+  return formatUrl(securePort === undefined ? "http" : "https", node.address ?? api.host, securePort ?? api.port);
 }
