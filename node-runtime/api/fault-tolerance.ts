@@ -166,7 +166,7 @@ function faultToleranceBody(
 ): z.input<typeof faultToleranceResponse> {
   const { settings, healing, watches, adapter, retrier, overrides } = tolerance;
   const { health } = healing;
-  const stats = watches.tracker.figures();
+  const stats = watches.tracker.stats();
   const { running } = healing;
   const { stability } = adapter;
   return {

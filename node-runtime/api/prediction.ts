@@ -99,7 +99,7 @@ export function predictionRoutes(parent: FastifyInstance, { faultTolerance, iden
       },
     },
     () => {
-      const stats = watches.tracker.figures();
+      const stats = watches.tracker.stats();
       return {
         node_id: identity.nodeId,
         enabled: faultTolerance.settings.features.performance_tracking,

@@ -6,10 +6,10 @@ import { Overrides } from "./switch.ts";
 import {
   adaptableNames,
   type Adaptation,
-  Adapter,
+  ConfigAdapter,
   planAdaptations,
   type StabilityFacts,
-  stabilityOf,
+  evaluateStability,
   withAdapted,
 } from "./adaptation.ts";
 
@@ -22,7 +22,7 @@ const quiet: StabilityFacts = {
   degraded: false,
 };
 
-function configOf(faultTolerance: Record<string, unknown> = {}): NodeConfig {
+function createConfig(faultTolerance: Record<string, unknown> = {}): NodeConfig {
   const { value, errors } = readNodeConfig({
     system: "coordinator",
     node: { id: "node-1" },
@@ -32,11 +32,11 @@ function configOf(faultTolerance: Record<string, unknown> = {}): NodeConfig {
   return value;
 }
 
-function setUp(config = configOf()) {
+function setUp(config = createConfig()) {
   const overrides = new Overrides();
   const told: Adaptation[] = [];
   let facts = quiet;
-  const adapter = new Adapter({
+  const adapter = new ConfigAdapter({
     ...{ overrides, configured: () => config, facts: () => facts, onChange: () => undefined },
     onAdapted: (adaptation) => told.push(adaptation),
     log: { info: () => undefined },
@@ -80,10 +80,10 @@ test("a reload that changes an option discards its tuned value", () => {
   round({ predictions: 1 });
   assert.notEqual(effective().healthCheckInterval, "30s");
   const change = { apply: "hot", before: "", after: "" } as const;
-  overrides.reloaded(configOf(), [{ path: "fault_tolerance.health_check_interval", ...change }]);
+  overrides.reloaded(createConfig(), [{ path: "fault_tolerance.health_check_interval", ...change }]);
   assert.equal(effective().healthCheckInterval, "30s");
   assert.notEqual(effective().selfHealing.monitoringInterval, "30s");
-  overrides.reloaded(configOf(), [{ path: "fault_tolerance.self_healing.healing_interval", ...change }]);
+  overrides.reloaded(createConfig(), [{ path: "fault_tolerance.self_healing.healing_interval", ...change }]);
   assert.equal(effective().selfHealing.monitoringInterval, "30s");
 });
 
@@ -96,7 +96,7 @@ test("tuned values always stay within their ranges and constraints", () => {
     self_healing: fc.record({ monitoring_interval: seconds(1, 300), healing_interval: seconds(10, 1_200) }),
     performance_tracking: fc.constant({ window_size: "1h" }),
   });
-  const warningsOf = (value: NodeConfig): string[] => {
+  const getWarnings = (value: NodeConfig): string[] => {
     const { errors, warnings } = readNodeConfig(toWire(nodeConfigSchema, value));
     assert.deepEqual(errors, []);
     return warnings.map(({ rule }) => rule).sort();
@@ -104,17 +104,17 @@ test("tuned values always stay within their ranges and constraints", () => {
   const history = fc.array(fc.boolean(), { minLength: 1, maxLength: 12 });
   fc.assert(
     fc.property(config, history, (options, troubles) => {
-      const configured = configOf(options);
-      const before = warningsOf(configured);
+      const configured = createConfig(options);
+      const before = getWarnings(configured);
       const values = new Map<(typeof adaptableNames)[number], string>();
       for (const trouble of troubles) {
-        const stability = stabilityOf({ ...quiet, healingAttempts: trouble ? 1 : 0 });
+        const stability = evaluateStability({ ...quiet, healingAttempts: trouble ? 1 : 0 });
         for (const { name, after } of planAdaptations(configured, values, stability)) {
           assert.ok(parseDuration(after) > 0);
           values.set(name, after);
         }
       }
-      const after = warningsOf(withAdapted(configured, values));
+      const after = getWarnings(withAdapted(configured, values));
       assert.ok(
         after.every((rule) => before.includes(rule)),
         `${after.join()} beyond ${before.join()}`,

@@ -17,18 +17,18 @@ interface AdaptableOption {
   readonly path: readonly [section: string, ...names: string[]];
   /** Direction of tuning if the node is unstable. If it is calm, the direction is reversed. */
   readonly whenUnstable: "shorter" | "longer";
-  readonly read: (config: Tolerance) => string;
-  readonly write: (config: Tolerance, value: string) => Tolerance;
+  readonly read: (config: ToleranceConfig) => string;
+  readonly write: (config: ToleranceConfig, value: string) => ToleranceConfig;
   /** The largest value that constraints with other options allow, in milliseconds. */
-  readonly longest: (config: Tolerance) => number;
+  readonly longest: (config: ToleranceConfig) => number;
   /** A change to any of these fault_tolerance options discards the tuned value. */
   readonly related: readonly string[];
 }
 
-type Tolerance = NodeConfig["faultTolerance"];
+type ToleranceConfig = NodeConfig["faultTolerance"];
 
 /** Tuned values stay within this factor of the configured value. */
-const mostFactor = 2;
+const maxFactor = 2;
 
 export const adaptableOptions: Readonly<Record<AdaptableName, AdaptableOption>> = {
   health_check_interval: {
@@ -81,18 +81,18 @@ function adaptationBounds(config: Pick<NodeConfig, "faultTolerance">, name: Adap
   const configured = parseDuration(read(config.faultTolerance));
   const schema = schemaAt(nodeConfigSchema, path);
   const range = schema === undefined ? undefined : rangeOf(schema);
-  const most = range?.max === undefined ? Infinity : parseDuration(range.max);
-  const least = range?.min === undefined ? 0 : parseDuration(range.min);
+  const max = range?.max === undefined ? Infinity : parseDuration(range.max);
+  const min = range?.min === undefined ? 0 : parseDuration(range.min);
   return {
     configured,
-    shortest: Math.max(least, configured / mostFactor),
+    shortest: Math.max(min, configured / maxFactor),
     // If the configured value already violates a constraint, it is never increased.
-    longest: Math.max(configured, Math.min(most, longest(config.faultTolerance), configured * mostFactor)),
+    longest: Math.max(configured, Math.min(max, longest(config.faultTolerance), configured * maxFactor)),
   };
 }
 
 /** Formats a duration within the bounds, rounded to milliseconds, or to tenths of a second from 1 s. */
-function durationText(milliseconds: number, { shortest, longest }: AdaptationBounds): string {
+function formatWithinBounds(milliseconds: number, { shortest, longest }: AdaptationBounds): string {
   const rounded = milliseconds >= 1_000 ? Math.round(milliseconds / 100) * 100 : Math.round(milliseconds);
   return formatDuration(Math.min(Math.floor(longest), Math.max(Math.ceil(shortest), rounded)));
 }
@@ -124,8 +124,8 @@ export interface StabilityFacts {
 /** Below this score, the node never counts as calm. */
 const calmScore = 0.9;
 
-export function stabilityOf(facts: StabilityFacts): Stability {
-  const troubles = [
+export function evaluateStability(facts: StabilityFacts): Stability {
+  const problems = [
     facts.healingAttempts > 0 ? `${facts.healingAttempts} healing attempts` : "",
     facts.nodeFailures > 0 ? `${facts.nodeFailures} failures of nodes` : "",
     facts.predictions > 0 ? `${facts.predictions} predictions of trouble` : "",
@@ -134,7 +134,7 @@ export function stabilityOf(facts: StabilityFacts): Stability {
       ? `health fell to ${facts.lowestScore.toFixed(2)}`
       : "",
   ].filter((text) => text !== "");
-  if (troubles.length > 0) return { state: "unstable", reason: troubles.join(", ") };
+  if (problems.length > 0) return { state: "unstable", reason: problems.join(", ") };
   if (facts.lowestScore === null) return { state: "unknown", reason: "health was not measured" };
   if (facts.lowestScore < calmScore) {
     return { state: "unknown", reason: `health was ${facts.lowestScore.toFixed(2)} at the lowest` };
@@ -151,7 +151,7 @@ export interface Adaptation {
 }
 
 /** Each round changes a value by this factor. */
-const step = 1.25;
+const stepFactor = 1.25;
 
 /** @param config the config without tuned values */
 export function planAdaptations(
@@ -166,7 +166,7 @@ export function planAdaptations(
     const before = adapted.get(name) ?? read(config.faultTolerance);
     const shorter = (whenUnstable === "shorter") === (state === "unstable");
     const now = parseDuration(before);
-    const after = durationText(shorter ? now / step : now * step, bounds);
+    const after = formatWithinBounds(shorter ? now / stepFactor : now * stepFactor, bounds);
     // Compare parsed values, because 60s and 1m are the same duration.
     return parseDuration(after) === now ? [] : [{ name, before, after, reason }];
   });
@@ -194,7 +194,7 @@ interface AdaptedOption {
   readonly reason: string | null;
 }
 
-export class Adapter {
+export class ConfigAdapter {
   readonly #options: AdapterOptions;
   readonly #reasons = new Map<AdaptableName, string>();
   #stability: Stability | null = null;
@@ -210,7 +210,7 @@ export class Adapter {
 
   round(): void {
     const { overrides, configured, facts, onChange, onAdapted, log } = this.#options;
-    this.#stability = stabilityOf(facts());
+    this.#stability = evaluateStability(facts());
     const adaptations = planAdaptations(configured(), overrides.adapted, this.#stability);
     if (adaptations.length === 0) return;
     for (const { name, after, reason } of adaptations) {
@@ -235,7 +235,7 @@ export class Adapter {
       { options: [...overrides.adapted.keys()] },
       "config adaptation is off: what is configured is in effect again",
     );
-    overrides.forgetAdapted();
+    overrides.clearAdapted();
     return true;
   }
 

@@ -3,9 +3,9 @@ import { parseDuration, quotaOf, type Change } from "@quorumkit/schema";
 import type { Logger } from "pino";
 import { DisruptionBudget } from "../cluster/disruption-budget.ts";
 import { Retrier } from "../common/retrier.ts";
-import { adaptableOptions, Adapter, type StabilityFacts } from "./adaptation.ts";
+import { adaptableOptions, ConfigAdapter, type StabilityFacts } from "./adaptation.ts";
 import { Detection, detectionSettings } from "./detection/detection.ts";
-import { signsOf } from "./detection/suspicions.ts";
+import { getHeartbeats } from "./detection/suspicions.ts";
 import { UsageMeter } from "./detection/usage.ts";
 import { RemediationActions } from "./reconciler/actions/remediation-actions.ts";
 import { SelfHealing } from "./reconciler/self-healing.ts";
@@ -13,29 +13,29 @@ import { FactsReader } from "./reconciler/state/health-facts.ts";
 import type { HealingResult } from "./reconciler/types.ts";
 import { CheckpointFile } from "./learning.ts";
 import { pointInterval } from "./performance.ts";
-import { DetectionReports, eventWriter, faultToleranceMetrics, type TellEvent } from "./reports.ts";
-import { Rounds } from "./rounds.ts";
+import { DetectionReporter, createEventEmitter, faultToleranceMetrics, type EmitEvent } from "./reports.ts";
+import { PeriodicTask } from "./rounds.ts";
 import { faultToleranceSettings, type FaultToleranceSettings } from "./settings.ts";
 import { Overrides } from "./switch.ts";
 import { type FaultToleranceSources, signalNames } from "./types.ts";
-import { Watches } from "./watches.ts";
+import { PassiveMonitors } from "./watches.ts";
 
-type RoundName = "healing" | "learning" | "redundancy" | "tracking" | "adaptation" | "checkpoint";
+type TaskName = "healing" | "learning" | "redundancy" | "tracking" | "adaptation" | "checkpoint";
 
 export class FaultTolerance {
   readonly retrier: Retrier;
   readonly overrides = new Overrides();
-  readonly watches: Watches;
-  readonly adapter: Adapter;
+  readonly watches: PassiveMonitors;
+  readonly adapter: ConfigAdapter;
   readonly budget: DisruptionBudget;
   readonly healing: SelfHealing;
   readonly #sources: FaultToleranceSources;
   readonly #log: Logger;
-  readonly #tell: TellEvent;
+  readonly #emit: EmitEvent;
   readonly #metrics: ReturnType<typeof faultToleranceMetrics>;
-  readonly #reports: DetectionReports;
+  readonly #reports: DetectionReporter;
   readonly #checkpoint: CheckpointFile;
-  readonly #rounds: Readonly<Record<RoundName, Rounds>>;
+  readonly #tasks: Readonly<Record<TaskName, PeriodicTask>>;
   #detection: Detection;
   #settings: FaultToleranceSettings;
   /** Counted since the last adaptation round. */
@@ -53,10 +53,10 @@ export class FaultTolerance {
     this.#settings = faultToleranceSettings(config.current);
     const settings = (): FaultToleranceSettings => this.#settings;
     this.#checkpoint = new CheckpointFile(dataDirectory, now);
-    this.#tell = eventWriter(nodeId, (event) => cluster()?.enqueueEvent(event), now);
-    this.#detection = this.#makeDetection({});
-    this.#reports = new DetectionReports({ metrics, tell: this.#tell, log, view: () => this.#detection.view() });
-    this.watches = new Watches(sources, settings, log);
+    this.#emit = createEventEmitter(nodeId, (event) => cluster()?.enqueueEvent(event), now);
+    this.#detection = this.#createDetection({});
+    this.#reports = new DetectionReporter({ metrics, emit: this.#emit, log, view: () => this.#detection.view() });
+    this.watches = new PassiveMonitors(sources, settings, log);
     this.retrier = new Retrier({
       limits: (kind) => this.#settings.retries[kind],
       onRetry: (operation, outcome) => {
@@ -65,16 +65,16 @@ export class FaultTolerance {
     });
     this.budget = new DisruptionBudget({ nodeId, now });
     this.healing = this.#createHealing();
-    this.adapter = new Adapter({
+    this.adapter = new ConfigAdapter({
       overrides: this.overrides,
       configured: () => config.configured,
-      facts: () => this.#stability(),
+      facts: () => this.#takeStabilityFacts(),
       onChange: () => {
         config.overlayChanged();
       },
       onAdapted: ({ name: option, before, after, reason }) => {
         this.#metrics.adaptations.inc({ option });
-        this.#tell({ type: "config-adapted", option, before, after, reason });
+        this.#emit({ type: "config-adapted", option, before, after, reason });
       },
       log,
     });
@@ -89,7 +89,7 @@ export class FaultTolerance {
       effectiveValue: (name) => parseDuration(adaptableOptions[name].read(config.current.faultTolerance)) / 1_000,
       usage: () => usage.read(),
     });
-    this.#rounds = this.#makeRounds();
+    this.#tasks = this.#createTasks();
   }
 
   get settings(): FaultToleranceSettings {
@@ -109,24 +109,24 @@ export class FaultTolerance {
         this.healing.outcomes.restore(saved.outcomes);
         this.watches.tracker.restoreBaseline(saved.performance);
         const known = signalNames.flatMap((name) => (name in saved.signals ? [[name, saved.signals[name]]] : []));
-        this.#detection = this.#makeDetection(Object.fromEntries(known) as Record<string, number>);
+        this.#detection = this.#createDetection(Object.fromEntries(known) as Record<string, number>);
       }
     } catch (error) {
       this.#log.warn({ err: error }, "what fault tolerance had learned can't be read; it is learned anew");
     }
     this.#unsubscribe = config.subscribe((_config, changes) => {
-      this.#update(changes);
+      this.#applySettings(changes);
     });
-    this.#update([]);
+    this.#applySettings([]);
   }
 
   /** Resolves after all background work has finished. */
   async stop(): Promise<void> {
     this.#unsubscribe?.();
     this.#unsubscribe = undefined;
-    const ending = this.healing.stop();
-    await Promise.all(Object.values(this.#rounds).map((round) => round.close()));
-    await ending;
+    const stopping = this.healing.stop();
+    await Promise.all(Object.values(this.#tasks).map((round) => round.close()));
+    await stopping;
     if (this.#settings.enabled) {
       await this.#save().catch((error: unknown) => {
         this.#log.warn({ err: error }, "what fault tolerance has learned can't be saved");
@@ -135,7 +135,7 @@ export class FaultTolerance {
     this.#detection.close();
   }
 
-  #makeDetection(baselines: ConstructorParameters<typeof Detection>[0]["baselines"] & object): Detection {
+  #createDetection(baselines: ConstructorParameters<typeof Detection>[0]["baselines"] & object): Detection {
     const { nodeId, load, loop, store, dataDirectory, now, engine, config, p2p } = this.#sources;
     const elapsed = (): number => performance.now();
     const rollCall = () => engine()?.cluster?.latestPoll;
@@ -152,14 +152,14 @@ export class FaultTolerance {
             // Do not suspect nodes that are stopping or have not started yet.
             id === nodeId || presence?.stopping === true || (member?.started !== true && presence === null) ? [] : [id],
           ),
-        signs: () => signsOf(rollCall(), p2p.peersLoad()),
+        heartbeats: () => getHeartbeats(rollCall(), p2p.peersLoad()),
         elapsed,
       },
       onRound: (round, seconds) => {
-        this.#reports.round(round, seconds);
+        this.#reports.reportRound(round, seconds);
       },
       onOutcome: (outcome) => {
-        this.#reports.outcome(outcome);
+        this.#reports.reportOutcome(outcome);
       },
       baselines,
     });
@@ -193,7 +193,7 @@ export class FaultTolerance {
         this.#metrics.refused.inc({ reason });
       },
       onResult: (result) => {
-        this.#healed(result);
+        this.#recordHealing(result);
       },
       averted: (signal) => {
         this.#detection.averted(signal);
@@ -201,80 +201,80 @@ export class FaultTolerance {
     });
   }
 
-  #makeRounds(): Readonly<Record<RoundName, Rounds>> {
-    const rounds = (what: string, round: (signal: AbortSignal) => Promise<void> | void) =>
-      new Rounds({
+  #createTasks(): Readonly<Record<TaskName, PeriodicTask>> {
+    const createTask = (label: string, round: (signal: AbortSignal) => Promise<void> | void) =>
+      new PeriodicTask({
         round,
         onError: (error) => {
-          this.#log.warn({ err: error }, `${what} failed; it is tried again`);
+          this.#log.warn({ err: error }, `${label} failed; it is tried again`);
         },
       });
     return {
-      healing: rounds("a look at the node's health", async (signal) => {
+      healing: createTask("a look at the node's health", async (signal) => {
         await this.healing.round(signal);
         if (!signal.aborted && this.#settings.healing.strategies.scaling) this.watches.countGateways();
       }),
-      learning: rounds("learning from healing", () => {
+      learning: createTask("learning from healing", () => {
         this.healing.outcomes.learn();
       }),
-      redundancy: rounds("counting copies", () => this.watches.countCopies()),
-      tracking: rounds("tracking performance", () => {
+      redundancy: createTask("counting copies", () => this.watches.countCopies()),
+      tracking: createTask("tracking performance", () => {
         this.watches.track();
       }),
-      adaptation: rounds("config adaptation", () => {
+      adaptation: createTask("config adaptation", () => {
         this.adapter.round();
       }),
-      checkpoint: rounds("saving what was learned", () => this.#save()),
+      checkpoint: createTask("saving what was learned", () => this.#save()),
     };
   }
 
-  #update(changes: readonly Change[]): void {
+  #applySettings(changes: readonly Change[]): void {
     const { config } = this.#sources;
     const before = this.#settings;
     const settings = faultToleranceSettings(config.current);
     this.#settings = settings;
     const { features, healing, enabled } = settings;
-    const on = (wanted: boolean, interval: number): number | null => (wanted ? interval : null);
+    const intervalIf = (wanted: boolean, interval: number): number | null => (wanted ? interval : null);
     const { learning, strategies } = healing;
-    const detecting = detectionSettings(config.current);
-    this.#detection.update(detecting);
+    const detectionConfig = detectionSettings(config.current);
+    this.#detection.update(detectionConfig);
     // Self-healing needs the signals even if prediction is disabled.
-    if (!detecting.enabled) {
-      this.#detection.collector.update({ ...detecting, enabled: features.self_healing });
+    if (!detectionConfig.enabled) {
+      this.#detection.collector.update({ ...detectionConfig, enabled: features.self_healing });
       this.#reports.clear();
     }
-    this.#rounds.healing.set(on(features.self_healing, healing.monitoringInterval));
-    this.#rounds.learning.set(on(features.self_healing && learning, healing.learningInterval));
-    this.#rounds.redundancy.set(on(features.redundancy, settings.redundancy.updateInterval));
-    this.#rounds.tracking.set(on(features.performance_tracking, pointInterval(settings.trackingWindow)));
-    this.#rounds.adaptation.set(on(features.config_adaptation, settings.adaptationInterval));
-    this.#rounds.checkpoint.set(on(enabled, settings.checkpointInterval));
-    if (!features.self_healing || !learning) this.healing.outcomes.forget();
+    this.#tasks.healing.set(intervalIf(features.self_healing, healing.monitoringInterval));
+    this.#tasks.learning.set(intervalIf(features.self_healing && learning, healing.learningInterval));
+    this.#tasks.redundancy.set(intervalIf(features.redundancy, settings.redundancy.updateInterval));
+    this.#tasks.tracking.set(intervalIf(features.performance_tracking, pointInterval(settings.trackingWindow)));
+    this.#tasks.adaptation.set(intervalIf(features.config_adaptation, settings.adaptationInterval));
+    this.#tasks.checkpoint.set(intervalIf(enabled, settings.checkpointInterval));
+    if (!features.self_healing || !learning) this.healing.outcomes.clear();
     if (features.self_healing) this.healing.start();
     else void this.healing.stop();
-    if (!features.self_healing || !strategies.scaling) this.watches.noGateways();
-    if (!features.redundancy) this.watches.noRedundancy();
-    else if (changes.length > 0) this.#rounds.redundancy.wake();
+    if (!features.self_healing || !strategies.scaling) this.watches.clearGateways();
+    if (!features.redundancy) this.watches.clearRedundancy();
+    else if (changes.length > 0) this.#tasks.redundancy.wake();
     if (!features.performance_tracking) this.watches.tracker.clear();
     if (before.enabled !== enabled) {
       this.#log.warn({ enabled }, `fault tolerance was switched ${enabled ? "on" : "off"}`);
-      this.#tell({ type: "fault-tolerance-switched", enabled });
+      this.#emit({ type: "fault-tolerance-switched", enabled });
     }
     if (!features.config_adaptation && this.adapter.reset()) config.overlayChanged();
   }
 
-  #healed(result: HealingResult): void {
+  #recordHealing(result: HealingResult): void {
     const { action, target, strategy, outcome, reason, detail, milliseconds } = result;
     this.#attempts += 1;
     this.#metrics.latency.observe({ target }, milliseconds / 1_000);
-    if (this.#settings.features.performance_tracking) this.watches.healed(result);
+    if (this.#settings.features.performance_tracking) this.watches.recordHealing(result);
     const fields = { action, target, strategy, because: reason, took_ms: milliseconds };
     if (outcome === "succeeded") this.#log.info(fields, `Healing attempt completed: ${detail}`);
     else this.#log.warn(fields, `Healing attempt failed: ${detail}`);
-    this.#tell({ type: "healing", target, strategy, outcome, reason, took_ms: Math.round(milliseconds) });
+    this.#emit({ type: "healing", target, strategy, outcome, reason, took_ms: Math.round(milliseconds) });
   }
 
-  #stability(): StabilityFacts {
+  #takeStabilityFacts(): StabilityFacts {
     const failures = this.#sources.engine()?.cluster?.stats().nodeFailures ?? 0;
     const facts = {
       lowestScore: this.healing.takeLowest(),

@@ -3,20 +3,20 @@ import { mkdtemp, readdir, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
-import { CheckpointFile, Outcomes } from "./learning.ts";
+import { CheckpointFile, HealingOutcomes } from "./learning.ts";
 
 test("outcomes take effect in the next learning round, and newer ones weigh more", () => {
-  const outcomes = new Outcomes();
+  const outcomes = new HealingOutcomes();
   assert.equal(outcomes.rate("restart-etcd"), 0.5);
-  for (let count = 0; count < 8; count += 1) outcomes.note("restart-etcd", false);
+  for (let count = 0; count < 8; count += 1) outcomes.record("restart-etcd", false);
   assert.equal(outcomes.rate("restart-etcd"), 0.5);
   assert.equal(outcomes.learn(), true);
   assert.equal(outcomes.rate("restart-etcd"), 0.1);
   assert.equal(outcomes.learn(), false);
-  for (let count = 0; count < 8; count += 1) outcomes.note("restart-etcd", true);
+  for (let count = 0; count < 8; count += 1) outcomes.record("restart-etcd", true);
   outcomes.learn();
   assert.ok(outcomes.rate("restart-etcd") > 0.5);
-  outcomes.forget();
+  outcomes.clear();
   assert.equal(outcomes.all().size, 0);
 });
 
@@ -25,8 +25,8 @@ test("the checkpoint round-trips, is written only on change, and is rejected if 
   t.after(() => rm(directory, { recursive: true, force: true }));
   const file = new CheckpointFile(directory, () => 0);
   assert.equal(await file.read(), undefined);
-  const outcomes = new Outcomes();
-  outcomes.note("compact", true);
+  const outcomes = new HealingOutcomes();
+  outcomes.record("compact", true);
   outcomes.learn();
   const checkpoint = {
     outcomes: Object.fromEntries(outcomes.all()),
@@ -37,7 +37,7 @@ test("the checkpoint round-trips, is written only on change, and is rejected if 
   assert.equal(await file.save(checkpoint), false);
   const read = await new CheckpointFile(directory, () => 0).read();
   assert.deepEqual(read, checkpoint);
-  const restored = new Outcomes();
+  const restored = new HealingOutcomes();
   restored.restore(read.outcomes);
   assert.equal(restored.rate("compact"), outcomes.rate("compact"));
   assert.deepEqual(await readdir(directory), ["fault-tolerance.json"]);

@@ -10,40 +10,40 @@ interface LearnedRate {
   readonly successes: number;
 }
 
-interface Outcome {
+interface HealingOutcome {
   readonly action: string;
   readonly succeeded: boolean;
 }
 
 /** Earlier outcomes are multiplied by this factor in each learning round that has new ones. */
-const fading = 0.9;
+const decayFactor = 0.9;
 /** Maximum number of outcomes kept between rounds. More would add no information. */
 const capacity = 1_000;
 
 /** Tracks the success rate of each healing action. Older outcomes have less weight. */
-export class Outcomes {
+export class HealingOutcomes {
   readonly #rates = new Map<string, LearnedRate>();
-  #fresh: Outcome[] = [];
+  #pending: HealingOutcome[] = [];
 
   /** Records a finished attempt. It takes effect in the next learning round. */
-  note(action: string, succeeded: boolean): void {
-    this.#fresh.push({ action, succeeded });
-    if (this.#fresh.length > capacity) this.#fresh.shift();
+  record(action: string, succeeded: boolean): void {
+    this.#pending.push({ action, succeeded });
+    if (this.#pending.length > capacity) this.#pending.shift();
   }
 
   /** Folds the pending outcomes into the rates. @returns whether anything changed */
   learn(): boolean {
-    const fresh = this.#fresh;
-    this.#fresh = [];
-    for (const action of new Set(fresh.map((outcome) => outcome.action))) {
-      const mine = fresh.filter((outcome) => outcome.action === action);
+    const pending = this.#pending;
+    this.#pending = [];
+    for (const action of new Set(pending.map((outcome) => outcome.action))) {
+      const matching = pending.filter((outcome) => outcome.action === action);
       const { attempts, successes } = this.#rates.get(action) ?? { attempts: 0, successes: 0 };
       this.#rates.set(action, {
-        attempts: attempts * fading + mine.length,
-        successes: successes * fading + mine.filter(({ succeeded }) => succeeded).length,
+        attempts: attempts * decayFactor + matching.length,
+        successes: successes * decayFactor + matching.filter(({ succeeded }) => succeeded).length,
       });
     }
-    return fresh.length > 0;
+    return pending.length > 0;
   }
 
   /** Probability that an action succeeds, from 0 to 1. It is 0.5 without data (Laplace's rule of succession). */
@@ -57,13 +57,13 @@ export class Outcomes {
   }
 
   restore(rates: Readonly<Record<string, LearnedRate>>): void {
-    this.forget();
+    this.clear();
     for (const [action, rate] of Object.entries(rates)) this.#rates.set(action, rate);
   }
 
-  forget(): void {
+  clear(): void {
     this.#rates.clear();
-    this.#fresh = [];
+    this.#pending = [];
   }
 }
 

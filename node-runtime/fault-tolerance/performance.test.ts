@@ -23,14 +23,14 @@ test("averages over the window and drops older points", () => {
   const { tracker, point, now } = setUp();
   point();
   point({ latencyP95Milliseconds: 40, requestsPerSecond: 300, errorShare: 0.1 });
-  tracker.healed({ at: now(), target: "etcd", succeeded: true, seconds: 4 });
-  tracker.healed({ at: now(), target: "etcd", succeeded: false, seconds: 9 });
-  const { points, latencyP95, errorShare, healing } = tracker.figures();
+  tracker.recordHealing({ at: now(), target: "etcd", succeeded: true, seconds: 4 });
+  tracker.recordHealing({ at: now(), target: "etcd", succeeded: false, seconds: 9 });
+  const { points, latencyP95, errorShare, healing } = tracker.stats();
   assert.deepEqual([points, latencyP95, errorShare], [2, 30, 0.075]);
   assert.deepEqual(healing, { attempts: 2, successes: 1, meanSeconds: 4 });
   assert.equal(tracker.successRate, 0.5);
   for (let count = 0; count < 120; count += 1) point();
-  assert.equal(tracker.figures().points, 120);
+  assert.equal(tracker.stats().points, 120);
   assert.equal(tracker.successRate, null);
 });
 
@@ -55,5 +55,5 @@ test("uses a restored baseline immediately, and reports no degradation without o
   const begun = Array.from({ length: 6 }, () => restored.point({ latencyP95Milliseconds: 900 }).begun).flat();
   assert.equal(begun.length, 1);
   restored.tracker.clear();
-  assert.deepEqual([restored.tracker.figures().points, restored.tracker.baseline], [0, {}]);
+  assert.deepEqual([restored.tracker.stats().points, restored.tracker.baseline], [0, {}]);
 });

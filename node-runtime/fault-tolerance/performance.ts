@@ -1,6 +1,6 @@
 /** Aggregates performance over the tracking window and detects degradation relative to a baseline. */
 import type { LoadSample } from "../load/sampler.ts";
-import { errorShareOf, mean } from "./detection/statistics.ts";
+import { weightedErrorRatio, mean } from "./detection/statistics.ts";
 
 /** One data point. A field is null if there was nothing to measure. */
 interface PerformancePoint {
@@ -25,7 +25,7 @@ interface TrackedHealing {
 }
 
 /** Averages over the window; null if there was no measurement. */
-interface PerformanceFigures extends Readonly<Record<Exclude<keyof PerformancePoint, "at">, number | null>> {
+interface PerformanceStats extends Readonly<Record<Exclude<keyof PerformancePoint, "at">, number | null>> {
   readonly points: number;
   readonly from: number | null;
   readonly to: number | null;
@@ -34,11 +34,11 @@ interface PerformanceFigures extends Readonly<Record<Exclude<keyof PerformancePo
 }
 
 const pointsPerWindow = 120;
-const shortestMilliseconds = 5_000;
+const minIntervalMilliseconds = 5_000;
 /** The current value is the average of this many points. */
 const recentPoints = 4;
 /** Number of points needed before the baseline is used. */
-const learnedPoints = 12;
+const minBaselinePoints = 12;
 /** Weight of a new point in the baseline. A tenth of this applies while performance is degraded. */
 const weight = 0.05;
 
@@ -48,20 +48,20 @@ const limits = {
   error_share: { times: 3, least: 0.05 },
   event_loop_delay_ms: { times: 5, least: 200 },
 } as const;
-type Watched = keyof typeof limits;
+type TrackedMetric = keyof typeof limits;
 
-const watched: readonly Watched[] = ["latency_p95_ms", "error_share", "event_loop_delay_ms"];
+const trackedMetrics: readonly TrackedMetric[] = ["latency_p95_ms", "error_share", "event_loop_delay_ms"];
 
 /** Returns the interval between points, in milliseconds. */
 export function pointInterval(windowMilliseconds: number): number {
-  return Math.max(shortestMilliseconds, windowMilliseconds / pointsPerWindow);
+  return Math.max(minIntervalMilliseconds, windowMilliseconds / pointsPerWindow);
 }
 
 export class PerformanceTracker {
-  readonly #baseline = new Map<Watched, { value: number; points: number }>();
+  readonly #baseline = new Map<TrackedMetric, { value: number; points: number }>();
   #points: PerformancePoint[] = [];
   #healings: TrackedHealing[] = [];
-  #degraded = new Map<Watched, string>();
+  #degraded = new Map<TrackedMetric, string>();
   #latest: LoadSample | undefined;
 
   /**
@@ -73,13 +73,13 @@ export class PerformanceTracker {
     const fresh = samples.slice(known + 1);
     this.#latest = samples.at(-1);
     const oldest = now - windowMilliseconds;
-    if (fresh.length > 0) this.#points.push(pointOf(fresh));
+    if (fresh.length > 0) this.#points.push(toPoint(fresh));
     this.#points = this.#points.filter(({ at }) => at > oldest);
     this.#healings = this.#healings.filter(({ at }) => at > oldest);
-    return fresh.length > 0 ? this.#judge() : { begun: [], over: false };
+    return fresh.length > 0 ? this.#evaluate() : { begun: [], over: false };
   }
 
-  healed(healing: TrackedHealing): void {
+  recordHealing(healing: TrackedHealing): void {
     this.#healings.push(healing);
   }
 
@@ -93,7 +93,7 @@ export class PerformanceTracker {
     return this.#degraded.size > 0;
   }
 
-  figures(): PerformanceFigures {
+  stats(): PerformanceStats {
     const points = this.#points;
     const successes = this.#healings.filter(({ succeeded }) => succeeded);
     return {
@@ -101,7 +101,7 @@ export class PerformanceTracker {
       from: points[0]?.at ?? null,
       to: points.at(-1)?.at ?? null,
       requestsPerSecond: mean(points.map((point) => point.requestsPerSecond)),
-      errorShare: errorShareOf(points),
+      errorShare: weightedErrorRatio(points),
       latencyP50: mean(points.map((point) => point.latencyP50)),
       latencyP95: mean(points.map((point) => point.latencyP95)),
       commitsPerSecond: mean(points.map((point) => point.commitsPerSecond)),
@@ -123,9 +123,9 @@ export class PerformanceTracker {
   }
 
   restoreBaseline(values: Readonly<Record<string, number>>): void {
-    for (const name of watched) {
+    for (const name of trackedMetrics) {
       const value = values[name];
-      if (value !== undefined) this.#baseline.set(name, { value, points: learnedPoints });
+      if (value !== undefined) this.#baseline.set(name, { value, points: minBaselinePoints });
     }
   }
 
@@ -137,52 +137,52 @@ export class PerformanceTracker {
     this.#latest = undefined;
   }
 
-  #judge(): { begun: string[]; over: boolean } {
+  #evaluate(): { begun: string[]; over: boolean } {
     const recent = this.#points.slice(-recentPoints);
     const before = this.#degraded;
-    const degraded = new Map<Watched, string>();
+    const degraded = new Map<TrackedMetric, string>();
     const begun: string[] = [];
-    for (const name of watched) {
-      const now = mean(recent.map((point) => valueOf(point, name)));
+    for (const name of trackedMetrics) {
+      const now = mean(recent.map((point) => getMetric(point, name)));
       if (now === null) continue;
       const baseline = this.#baseline.get(name);
       const { times, least } = limits[name];
-      const trouble =
+      const isDegraded =
         recent.length === recentPoints &&
         baseline !== undefined &&
-        baseline.points >= learnedPoints &&
+        baseline.points >= minBaselinePoints &&
         now > Math.max(baseline.value * times, baseline.value + least);
-      if (trouble) {
+      if (isDegraded) {
         const reason = `${name} is ${rounded(now)}, usually ${rounded(baseline.value)}`;
         degraded.set(name, reason);
         if (!before.has(name)) begun.push(reason);
       }
-      const latest = valueOf(recent.at(-1), name);
-      if (latest !== null) this.#learn(name, latest, trouble ? weight / 10 : weight);
+      const latest = getMetric(recent.at(-1), name);
+      if (latest !== null) this.#learn(name, latest, isDegraded ? weight / 10 : weight);
     }
     this.#degraded = degraded;
     return { begun, over: before.size > 0 && degraded.size === 0 };
   }
 
-  #learn(name: Watched, value: number, share: number): void {
+  #learn(name: TrackedMetric, value: number, share: number): void {
     const known = this.#baseline.get(name);
     if (known === undefined) this.#baseline.set(name, { value, points: 1 });
     else this.#baseline.set(name, { value: known.value + share * (value - known.value), points: known.points + 1 });
   }
 }
 
-function valueOf(point: PerformancePoint | undefined, name: Watched): number | null {
+function getMetric(point: PerformancePoint | undefined, name: TrackedMetric): number | null {
   if (point === undefined) return null;
   if (name === "latency_p95_ms") return point.latencyP95;
   return name === "error_share" ? point.errorShare : point.loopDelay;
 }
 
-function pointOf(samples: readonly LoadSample[]): PerformancePoint {
+function toPoint(samples: readonly LoadSample[]): PerformancePoint {
   const average = (value: (sample: LoadSample) => number | null): number | null => mean(samples.map(value));
   return {
     at: samples.at(-1)?.at ?? 0,
     requestsPerSecond: average((sample) => sample.requestsPerSecond) ?? 0,
-    errorShare: errorShareOf(samples),
+    errorShare: weightedErrorRatio(samples),
     latencyP50: average((sample) => sample.latencyP50Milliseconds),
     latencyP95: average((sample) => sample.latencyP95Milliseconds),
     commitsPerSecond: average((sample) => sample.commitsPerSecond),

@@ -5,45 +5,48 @@ import type { ClusterEvent } from "../cluster/events/event.ts";
 import { retryOutcomes } from "../common/retrier.ts";
 import { type CounterOf, type GaugeOf, type HistogramOf, type Metrics, onceAScrape } from "../metrics/metrics.ts";
 import { type AdaptableName, adaptableNames } from "./adaptation.ts";
-import type { Outcome, Round } from "./detection/predictor.ts";
-import { actionKinds, type RefusalReason } from "./reconciler/types.ts";
+import type { PredictionOutcome, PredictionRound } from "./detection/predictor.ts";
+import { actionKinds, type RejectionReason } from "./reconciler/types.ts";
 import { type Feature, features } from "./settings.ts";
-import { type DetectionView, type DetectorName, type NoteEvent, signalNames } from "./types.ts";
-import type { Component } from "./watches.ts";
+import { type DetectionView, type DetectorName, type EnqueueEvent, signalNames } from "./types.ts";
+import type { RedundancyStatus } from "./watches.ts";
 
-type Told = Extract<ClusterEvent, { type: "prediction" | "healing" | "config-adapted" | "fault-tolerance-switched" }>;
-type Body = Told extends infer Event
-  ? Event extends Told
+type FaultToleranceEvent = Extract<
+  ClusterEvent,
+  { type: "prediction" | "healing" | "config-adapted" | "fault-tolerance-switched" }
+>;
+type EventBody = FaultToleranceEvent extends infer Event
+  ? Event extends FaultToleranceEvent
     ? Omit<Event, "id" | "at" | "written_by" | "node">
     : never
   : never;
 
 /** Writes an event of this node to the cluster's event log. */
-export type TellEvent = (body: Body) => void;
+export type EmitEvent = (body: EventBody) => void;
 
-export function eventWriter(nodeId: string, note: NoteEvent, now: () => number): TellEvent {
+export function createEventEmitter(nodeId: string, enqueue: EnqueueEvent, now: () => number): EmitEvent {
   // Distinguishes this process's event IDs from those of earlier processes.
   const start = now().toString(36);
   let count = 0;
   return (body) => {
     count += 1;
     const id = `${body.type}/${nodeId}/${start}-${count}`;
-    note({ id, at: new Date(now()).toISOString(), written_by: nodeId, node: nodeId, ...body });
+    enqueue({ id, at: new Date(now()).toISOString(), written_by: nodeId, node: nodeId, ...body });
   };
 }
 
 interface DetectionReportOptions {
   readonly metrics: Metrics;
   readonly view: () => DetectionView;
-  readonly tell: TellEvent;
+  readonly emit: EmitEvent;
   readonly log: Pick<Logger, "info" | "warn">;
 }
 
 const detectors: readonly DetectorName[] = ["statistical", "trend", "pattern"];
-const outcomes: readonly Outcome["kind"][] = ["confirmed", "false-alarm", "missed"];
+const outcomes: readonly PredictionOutcome["kind"][] = ["confirmed", "false-alarm", "missed"];
 
 /** Reports predictive detection as metrics, events and logs. */
-export class DetectionReports {
+export class DetectionReporter {
   readonly #options: DetectionReportOptions;
   readonly #predictions: CounterOf<"signal" | "detector">;
   readonly #confidence: GaugeOf<"signal">;
@@ -62,7 +65,7 @@ export class DetectionReports {
     this.#latency = metrics.histogram(nodeMetrics.predictionLatency);
     metrics.gauge(
       nodeMetrics.predictionAccuracy,
-      absentWithout(() => view().accuracy),
+      optionalGauge(() => view().accuracy),
     );
     metrics.gauge(nodeMetrics.suspicion, (gauge) => {
       gauge.reset();
@@ -77,8 +80,8 @@ export class DetectionReports {
     return raised;
   }
 
-  round({ raised, confidences }: Round, seconds: number): void {
-    const { tell, log } = this.#options;
+  reportRound({ raised, confidences }: PredictionRound, seconds: number): void {
+    const { emit, log } = this.#options;
     this.#latency.observe(seconds);
     this.#confidence.reset();
     for (const [signal, confidence] of confidences) this.#confidence.set({ signal }, confidence);
@@ -86,11 +89,11 @@ export class DetectionReports {
       this.#raised += 1;
       this.#predictions.inc({ signal, detector });
       log.warn({ signal, detector, confidence }, `Trouble predicted: ${reason}`);
-      tell({ type: "prediction", signal, detector, confidence, reason });
+      emit({ type: "prediction", signal, detector, confidence, reason });
     }
   }
 
-  outcome({ kind, signal, detector, leadSeconds }: Outcome): void {
+  reportOutcome({ kind, signal, detector, leadSeconds }: PredictionOutcome): void {
     this.#outcomes.inc({ outcome: kind });
     const fields = { outcome: kind, signal, detector, lead_seconds: leadSeconds };
     if (kind === "confirmed") this.#options.log.info(fields, "Prediction came true");
@@ -110,7 +113,7 @@ interface FaultToleranceGaugeSources {
   /** Null while it is not measured. */
   healthScore: () => number | null;
   successRate: () => number | null;
-  redundancy: () => readonly Component[];
+  redundancy: () => readonly RedundancyStatus[];
   wantedGateways: () => number;
   /** In seconds. */
   effectiveValue: (name: AdaptableName) => number;
@@ -118,7 +121,7 @@ interface FaultToleranceGaugeSources {
   usage: () => Promise<{ cpuPercent: number | null; memoryBytes: number }>;
 }
 
-const refusalReasons: readonly RefusalReason[] = ["budget", "cooldown", "quorum", "attempts", "switched-off"];
+const rejectionReasons: readonly RejectionReason[] = ["budget", "cooldown", "quorum", "attempts", "switched-off"];
 
 /** Registers the fault tolerance metrics. @returns the metrics that the caller updates */
 export function faultToleranceMetrics(metrics: Metrics, sources: FaultToleranceGaugeSources) {
@@ -128,7 +131,7 @@ export function faultToleranceMetrics(metrics: Metrics, sources: FaultToleranceG
     latency.zero({ target });
   }
   const refused = metrics.counter(nodeMetrics.healingRefused);
-  for (const reason of refusalReasons) refused.inc({ reason }, 0);
+  for (const reason of rejectionReasons) refused.inc({ reason }, 0);
   const retries = metrics.counter(nodeMetrics.retries);
   for (const outcome of retryOutcomes) retries.inc({ operation: "clock", outcome }, 0);
   const adaptations = metrics.counter(nodeMetrics.adaptations);
@@ -140,8 +143,8 @@ function registerGauges(metrics: Metrics, sources: FaultToleranceGaugeSources): 
   metrics.gauge(nodeMetrics.faultToleranceEnabled, (gauge) => {
     for (const feature of features) gauge.set({ feature }, sources.enabled(feature) ? 1 : 0);
   });
-  metrics.gauge(nodeMetrics.healthScore, absentWithout(sources.healthScore));
-  metrics.gauge(nodeMetrics.healingSuccessRate, absentWithout(sources.successRate));
+  metrics.gauge(nodeMetrics.healthScore, optionalGauge(sources.healthScore));
+  metrics.gauge(nodeMetrics.healingSuccessRate, optionalGauge(sources.successRate));
   metrics.gauge(nodeMetrics.redundancyCopies, (gauge) => {
     gauge.reset();
     for (const { component, copies } of sources.redundancy()) gauge.set({ component }, copies);
@@ -167,7 +170,7 @@ function registerGauges(metrics: Metrics, sources: FaultToleranceGaugeSources): 
 }
 
 /** Exposes a gauge only while it has a value. */
-function absentWithout(value: () => number | null): (gauge: GaugeOf<never>) => void {
+function optionalGauge(value: () => number | null): (gauge: GaugeOf<never>) => void {
   return (gauge) => {
     const now = value();
     if (now === null) gauge.remove();

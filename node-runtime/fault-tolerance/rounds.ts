@@ -1,19 +1,19 @@
 /** A periodic task that can be enabled, disabled and rescheduled at runtime. */
 import { Loop } from "../common/loop.ts";
 
-interface RoundsOptions {
+interface PeriodicTaskOptions {
   round: (signal: AbortSignal) => Promise<void> | void;
   /** Called only for the first of consecutive failures. */
   onError: (error: unknown) => void;
 }
 
-export class Rounds {
-  readonly #options: RoundsOptions;
+export class PeriodicTask {
+  readonly #options: PeriodicTaskOptions;
   #loop: Loop | undefined;
   #interval = 0;
-  #ending: Promise<void> = Promise.resolve();
+  #stopped: Promise<void> = Promise.resolve();
 
-  constructor(options: RoundsOptions) {
+  constructor(options: PeriodicTaskOptions) {
     this.#options = options;
   }
 
@@ -24,12 +24,12 @@ export class Rounds {
   /** @param interval in milliseconds, or null to stop the timer. A changed interval triggers an immediate run */
   set(interval: number | null): void {
     if (interval === null) {
-      this.#end();
+      this.#stop();
       return;
     }
     const changed = interval !== this.#interval;
     this.#interval = interval;
-    if (this.#loop === undefined) this.#begin();
+    if (this.#loop === undefined) this.#start();
     else if (changed) this.#loop.wake();
   }
 
@@ -39,31 +39,31 @@ export class Rounds {
 
   /** Resolves after the current run has finished. */
   async close(): Promise<void> {
-    this.#end();
-    await this.#ending;
+    this.#stop();
+    await this.#stopped;
   }
 
-  #begin(): void {
+  #start(): void {
     const { round, onError } = this.#options;
     // Prevents overlapping runs if the task is disabled and enabled again.
-    const before = this.#ending;
+    const previous = this.#stopped;
     this.#loop = new Loop({
       round: async (signal) => {
-        await before;
+        await previous;
         if (!signal.aborted) await round(signal);
         return this.#interval;
       },
-      onError: (error, row) => {
-        if (row === 1) onError(error);
+      onError: (error, consecutiveFailures) => {
+        if (consecutiveFailures === 1) onError(error);
       },
       backoffMilliseconds: { first: 1_000, most: 30_000 },
     });
   }
 
-  #end(): void {
+  #stop(): void {
     const loop = this.#loop;
     this.#loop = undefined;
     this.#interval = 0;
-    if (loop !== undefined) this.#ending = Promise.all([this.#ending, loop.close()]).then(() => undefined);
+    if (loop !== undefined) this.#stopped = Promise.all([this.#stopped, loop.close()]).then(() => undefined);
   }
 }

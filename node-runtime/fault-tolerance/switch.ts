@@ -14,7 +14,7 @@ import { type AdaptableName, adaptableNames, adaptableOptions, withAdapted } fro
 export class Overrides implements ConfigOverlay {
   #enabled: boolean | undefined;
   readonly #adapted = new Map<AdaptableName, string>();
-  #laid: { under: NodeConfig; over: NodeConfig } | undefined;
+  #cache: { under: NodeConfig; over: NodeConfig } | undefined;
 
   /** The master switch if it differs from the file, otherwise undefined. */
   get enabled(): boolean | undefined {
@@ -26,31 +26,31 @@ export class Overrides implements ConfigOverlay {
     return this.#adapted;
   }
 
-  switchTo(enabled: boolean | undefined): void {
+  setEnabled(enabled: boolean | undefined): void {
     this.#enabled = enabled;
-    this.#laid = undefined;
+    this.#cache = undefined;
   }
 
   adapt(name: AdaptableName, value: string | undefined): void {
     if (value === undefined) this.#adapted.delete(name);
     else this.#adapted.set(name, value);
-    this.#laid = undefined;
+    this.#cache = undefined;
   }
 
-  forgetAdapted(): void {
+  clearAdapted(): void {
     this.#adapted.clear();
-    this.#laid = undefined;
+    this.#cache = undefined;
   }
 
   lay(config: NodeConfig): NodeConfig {
     if (this.#enabled === undefined && this.#adapted.size === 0) return config;
-    if (this.#laid?.under === config) return this.#laid.over;
+    if (this.#cache?.under === config) return this.#cache.over;
     const adapted = withAdapted(config, this.#adapted);
     const over =
       this.#enabled === undefined
         ? adapted
         : { ...adapted, faultTolerance: { ...adapted.faultTolerance, enabled: this.#enabled } };
-    this.#laid = { under: config, over };
+    this.#cache = { under: config, over };
     return over;
   }
 
@@ -61,7 +61,7 @@ export class Overrides implements ConfigOverlay {
       const { related } = adaptableOptions[name];
       if (related.some((path) => paths.has(`fault_tolerance.${path}`))) this.#adapted.delete(name);
     }
-    this.#laid = undefined;
+    this.#cache = undefined;
   }
 }
 
@@ -80,7 +80,14 @@ interface SwitchTargets {
 }
 
 /** Error codes for a file that exists but is not writable, for example in a Kubernetes volume. */
-const unwritable: ReadonlySet<string | undefined> = new Set(["EACCES", "EPERM", "EROFS", "EBUSY", "ENOSPC", "EDQUOT"]);
+const unwritableCodes: ReadonlySet<string | undefined> = new Set([
+  "EACCES",
+  "EPERM",
+  "EROFS",
+  "EBUSY",
+  "ENOSPC",
+  "EDQUOT",
+]);
 
 /**
  * Enables or disables fault tolerance. Writes to the last config file, because it overrides the others. @throws ConfigError
@@ -91,7 +98,7 @@ export async function switchFaultTolerance(
   enabled: boolean,
 ): Promise<SwitchResult> {
   const inMemory = (detail: string): SwitchResult => {
-    overrides.switchTo(config.configured.faultTolerance.enabled === enabled ? undefined : enabled);
+    overrides.setEnabled(config.configured.faultTolerance.enabled === enabled ? undefined : enabled);
     config.overlayChanged();
     return { outcome: "memory", detail };
   };
@@ -108,7 +115,7 @@ export async function switchFaultTolerance(
     await write(file, enabled, replace);
   } catch (error) {
     const { code } = error as NodeJS.ErrnoException;
-    if (!unwritable.has(code)) throw error;
+    if (!unwritableCodes.has(code)) throw error;
     return inMemory(`${basename(file)} can't be written (${code ?? ""})`);
   }
   const reload = await config.reload();

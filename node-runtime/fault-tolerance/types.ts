@@ -79,7 +79,7 @@ export interface DetectionView {
 }
 
 /** Records a cluster event. Never throws. */
-export type NoteEvent = (event: ClusterEvent) => void;
+export type EnqueueEvent = (event: ClusterEvent) => void;
 
 /** The storage engine. */
 interface Engine {

@@ -7,8 +7,8 @@ import type { FaultToleranceSettings } from "./settings.ts";
 import type { FaultToleranceSources } from "./types.ts";
 
 /** Target CPU usage per node, as a fraction of one core. */
-const wantedShare = 0.6;
-const mostGateways = 20;
+const targetCpuRatio = 0.6;
+const maxGateways = 20;
 
 /**
  * Returns the number of gateways that the load requires. @param shares CPU usage of each reachable node, in cores @param
@@ -16,11 +16,11 @@ const mostGateways = 20;
  */
 function wantedGateways(shares: readonly number[], members: number): number {
   const used = shares.reduce((sum, share) => sum + Math.max(0, share), 0);
-  return Math.min(mostGateways, Math.max(0, Math.ceil(used / wantedShare) - members));
+  return Math.min(maxGateways, Math.max(0, Math.ceil(used / targetCpuRatio) - members));
 }
 
 /** The actual and desired number of copies of a component. */
-export interface Component {
+export interface RedundancyStatus {
   /** `state` is the voters' copies of the state. `gateways` and `models` are reported by their own managers. */
   readonly component: "state";
   readonly copies: number;
@@ -41,20 +41,20 @@ export function wantedCopies({ replicationFactor, defaultFactor, maxFactor }: Re
 }
 
 /**
- * Counts the copies of critical data. Models are tracked separately. @param call undefined on a single node, which has one
+ * Counts the copies of critical data. Models are tracked separately. @param poll undefined on a single node, which has one
  * copy
  */
 export function countCopies(
-  call: Pick<MemberStatusPoll, "reports"> | undefined,
+  poll: Pick<MemberStatusPoll, "reports"> | undefined,
   settings: RedundancySettings,
-): readonly Component[] {
+): readonly RedundancyStatus[] {
   const wanted = wantedCopies(settings);
-  const voters = call?.reports.filter(({ member }) => !member.learner) ?? [];
-  const copies = call === undefined ? 1 : voters.filter(({ healthy }) => healthy).length;
-  return [{ component: "state", copies, wanted, detail: detailOf(copies, wanted, voters.length) }];
+  const voters = poll?.reports.filter(({ member }) => !member.learner) ?? [];
+  const copies = poll === undefined ? 1 : voters.filter(({ healthy }) => healthy).length;
+  return [{ component: "state", copies, wanted, detail: describeRedundancy(copies, wanted, voters.length) }];
 }
 
-function detailOf(copies: number, wanted: number, voters: number): string {
+function describeRedundancy(copies: number, wanted: number, voters: number): string {
   if (copies >= wanted) return "enough";
   const missing = `${copies} of ${wanted} wanted copies of the state are there`;
   return voters > copies
@@ -62,12 +62,12 @@ function detailOf(copies: number, wanted: number, voters: number): string {
     : `${missing}: add ${wanted - copies} members, or set fault_tolerance.replication_factor and redundancy.default_factor to ${copies}`;
 }
 
-export class Watches {
+export class PassiveMonitors {
   readonly tracker = new PerformanceTracker();
   readonly #sources: FaultToleranceSources;
   readonly #settings: () => FaultToleranceSettings;
   readonly #log: Logger;
-  #redundancy: readonly Component[] = [];
+  #redundancy: readonly RedundancyStatus[] = [];
   #wantedGateways = 0;
 
   constructor(sources: FaultToleranceSources, settings: () => FaultToleranceSettings, log: Logger) {
@@ -77,7 +77,7 @@ export class Watches {
   }
 
   /** Empty before the first count and while the feature is disabled. */
-  get redundancy(): readonly Component[] {
+  get redundancy(): readonly RedundancyStatus[] {
     return this.#redundancy;
   }
 
@@ -89,14 +89,14 @@ export class Watches {
   async countCopies(): Promise<void> {
     const { cluster, engine } = this.#sources;
     const { redundancy, replicationFactor } = this.#settings();
-    const call = engine()?.cluster === undefined ? undefined : await cluster()?.pollMembers();
+    const poll = engine()?.cluster === undefined ? undefined : await cluster()?.pollMembers();
     const before = new Map(this.#redundancy.map(({ component, copies, wanted }) => [component, copies - wanted]));
-    this.#redundancy = countCopies(call, { replicationFactor, ...redundancy });
+    this.#redundancy = countCopies(poll, { replicationFactor, ...redundancy });
     for (const { component, copies, wanted, detail } of this.#redundancy) {
       const [spare, spareBefore] = [copies - wanted, before.get(component) ?? 0];
       if (spare < 0 && spare !== spareBefore) {
         // A single node is expected to have only one copy.
-        const level = call === undefined ? "info" : "warn";
+        const level = poll === undefined ? "info" : "warn";
         this.#log[level]({ component, copies, wanted }, `Redundancy is low: ${detail}`);
       } else if (spare >= 0 && spareBefore < 0) {
         this.#log.info({ component, copies, wanted }, "Redundancy is as wanted again");
@@ -107,18 +107,18 @@ export class Watches {
   /** Updates the desired number of gateways from the load of all reachable nodes. */
   countGateways(): void {
     const { load, p2p, engine } = this.#sources;
-    const figures = engine()?.cluster?.stats();
+    const stats = engine()?.cluster?.stats();
     const own = load.samples().at(-1)?.cpuShare ?? 0;
     const others = [...p2p.peersLoad().values()].map(({ cpu }) => cpu);
-    const members = figures === undefined ? 1 : figures.members.voter + figures.members.learner;
+    const members = stats === undefined ? 1 : stats.members.voter + stats.members.learner;
     this.#wantedGateways = wantedGateways([own, ...others], members);
   }
 
-  noGateways(): void {
+  clearGateways(): void {
     this.#wantedGateways = 0;
   }
 
-  noRedundancy(): void {
+  clearRedundancy(): void {
     this.#redundancy = [];
   }
 
@@ -129,7 +129,7 @@ export class Watches {
     if (over) this.#log.info("Performance is as usual again");
   }
 
-  healed({ at, target, outcome, milliseconds }: HealingResult): void {
-    this.tracker.healed({ at, target, succeeded: outcome === "succeeded", seconds: milliseconds / 1_000 });
+  recordHealing({ at, target, outcome, milliseconds }: HealingResult): void {
+    this.tracker.recordHealing({ at, target, succeeded: outcome === "succeeded", seconds: milliseconds / 1_000 });
   }
 }

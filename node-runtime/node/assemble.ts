@@ -34,7 +34,7 @@ import { Metrics } from "../metrics/metrics.ts";
 import { RequestMeter } from "../metrics/request-meter.ts";
 import type { MetricsServer } from "../metrics/server.ts";
 import { makePeerToPeer, restartPeerToPeer } from "../p2p/phase.ts";
-import { RecoveryWatch } from "../fault-tolerance/reconciler/diagnosis/watch.ts";
+import { ConditionMonitor } from "../fault-tolerance/reconciler/diagnosis/watch.ts";
 import { LateStore } from "../store/late-store.ts";
 import { restrictWrites } from "../store/restricted-store.ts";
 import { CertificateSet } from "../tls/certificates.ts";
@@ -95,7 +95,7 @@ export interface NodeParts {
   breakers: PeerCircuitBreakers;
   healing: HealingMeter;
   /** Detects the same conditions as `recover`. */
-  recovery: RecoveryWatch;
+  recovery: ConditionMonitor;
   /** The libp2p host; null before it starts or if it is disabled. */
   peer: { peerId: string; addresses: readonly string[] } | null;
   /** Admits other nodes to the cluster; undefined while this node cannot. */
@@ -177,7 +177,7 @@ export async function assemble(loaded: LoadedConfig, options: StartOptions): Pro
     store: () => store.opened,
     checkpoints: () => backups.checkpoints,
   });
-  const recovery = new RecoveryWatch({
+  const recovery = new ConditionMonitor({
     ...{ nodeId, metrics, log, now },
     cluster: () => joinedCluster(deps),
     quotaBytes: () => (engineOfNode(config) === "etcd" ? quotaOf(config) : null),

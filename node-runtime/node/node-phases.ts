@@ -9,7 +9,7 @@ import { prepareDataDirectory, restoreAtStart } from "./engine/restore-at-start.
 import type { FaultTolerance } from "../fault-tolerance/fault-tolerance.ts";
 import { startMetricsServer } from "../metrics/server.ts";
 import { p2pPhase } from "../p2p/phase.ts";
-import type { RecoveryWatch } from "../fault-tolerance/reconciler/diagnosis/watch.ts";
+import type { ConditionMonitor } from "../fault-tolerance/reconciler/diagnosis/watch.ts";
 import type { Regions } from "../regions/index.ts";
 import { startApi } from "./api.ts";
 import type { NodeParts } from "./assemble.ts";
@@ -63,7 +63,7 @@ function faultTolerancePhase(tolerance: FaultTolerance): StartPhase {
 }
 
 /** Runs the condition monitor. */
-function recoveryPhase(watch: RecoveryWatch): StartPhase {
+function recoveryPhase(watch: ConditionMonitor): StartPhase {
   return {
     name: "recovery",
     startLimitMilliseconds: 1_000,

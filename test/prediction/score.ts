@@ -5,7 +5,7 @@
 import { readFile, writeFile } from "node:fs/promises";
 import { parseArgs } from "node:util";
 import { median } from "../../node-runtime/fault-tolerance/detection/statistics.ts";
-import { type Outcome, Predictor } from "../../node-runtime/fault-tolerance/detection/predictor.ts";
+import { type PredictionOutcome, Predictor } from "../../node-runtime/fault-tolerance/detection/predictor.ts";
 import type { DetectorName, SignalName } from "../../node-runtime/fault-tolerance/types.ts";
 import { type Recording, readRecordings } from "./recording.ts";
 
@@ -67,7 +67,7 @@ export function replay({ head, moments }: Recording, sensitivity: Sensitivity): 
   const ended = (alarm: { raised: number; expected: number }): boolean =>
     head.faults.some(({ start, end }) => alarm.raised >= start && alarm.raised < end && alarm.expected > end);
   const events: Event[] = [];
-  const note = (outcomes: readonly Outcome[], time: number): void => {
+  const note = (outcomes: readonly PredictionOutcome[], time: number): void => {
     for (const { kind, signal, detector } of outcomes) {
       const trouble = kind === "false-alarm" ? null : time;
       const alarm = open.get(signal);

@@ -6,8 +6,8 @@ import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import type { NodeConfig } from "@quorumkit/schema";
 import { checkConfig } from "../../config/load.ts";
-import { diagnose, type Memory, noMemory } from "../../fault-tolerance/reconciler/diagnosis/diagnosis.ts";
-import { answering, ledNode } from "../../fault-tolerance/reconciler/state/cluster-facts.ts";
+import { diagnose, type DiagnosisHistory, emptyHistory } from "../../fault-tolerance/reconciler/diagnosis/diagnosis.ts";
+import { respondingNodes, findNodeWithLeader } from "../../fault-tolerance/reconciler/state/cluster-facts.ts";
 import { NodeApiClient } from "../../cluster/ask.ts";
 import { CommandError, exitCode, type Output } from "../../command/output.ts";
 import { type Observation, Observer } from "./observe.ts";
@@ -62,7 +62,7 @@ interface MonitorRun {
 
 async function run({ asker, config, options, output, history, screen, signal }: MonitorRun): Promise<void> {
   const observer = new Observer(asker, config, options.config ?? []);
-  let memory: Memory = noMemory;
+  let memory: DiagnosisHistory = emptyHistory;
   for (let first = true; !signal.aborted; first = false) {
     const begin = performance.now();
     const snapshot = await observer.poll();
@@ -112,11 +112,11 @@ function requireAddress(address: string): void {
 export function toMonitorDocument(snapshot: Observation): Record<string, unknown> {
   const { facts, loads, findings, pending, backups } = snapshot;
   const lags = computeLags(snapshot);
-  const up = answering(facts);
+  const up = respondingNodes(facts);
   return {
     at: new Date(facts.at).toISOString(),
     cluster: facts.cluster,
-    leader: ledNode(facts)?.leader ?? null,
+    leader: findNodeWithLeader(facts)?.leader ?? null,
     term: Math.max(0, ...up.map(({ term }) => term ?? 0)),
     nodes: facts.nodes.map((node) => {
       const load = loads.get(node.url);

@@ -2,9 +2,9 @@
 import type { NodeConfig } from "@quorumkit/schema";
 import { z } from "zod";
 import type { Finding } from "../../fault-tolerance/reconciler/diagnosis/diagnosis.ts";
-import { answering, type ClusterFacts } from "../../fault-tolerance/reconciler/state/cluster-facts.ts";
+import { respondingNodes, type ClusterFacts } from "../../fault-tolerance/reconciler/state/cluster-facts.ts";
 import type { NodeApiClient } from "../../cluster/ask.ts";
-import { askFor, lookAtCluster } from "../../fault-tolerance/reconciler/state/gather.ts";
+import { fetchParsed, gatherCluster } from "../../fault-tolerance/reconciler/state/gather.ts";
 import type { Symptom } from "../../fault-tolerance/reconciler/diagnosis/conditions.ts";
 
 /** A field is null if the node does not report it. */
@@ -82,8 +82,8 @@ export class Observer {
   async poll(): Promise<ClusterSnapshot> {
     const due = performance.now() - this.#checkedAt > checksumIntervalMilliseconds;
     const config = this.#config === undefined ? {} : { config: this.#config, files: this.#files };
-    const facts = await lookAtCluster({ asker: this.#asker, ...config });
-    const up = answering(facts);
+    const facts = await gatherCluster({ asker: this.#asker, ...config });
+    const up = respondingNodes(facts);
     const loads = await Promise.all(
       up.map(async ({ url }) => {
         const [load, checksum] = await Promise.all([
@@ -118,7 +118,7 @@ export class Observer {
 
   async #query<Body>(url: string, path: string, schema: z.ZodType<Body>): Promise<Body | undefined> {
     const target = this.#asker.targets.find((each) => each.url === url);
-    return target === undefined ? undefined : askFor(this.#asker, target, { path }, schema);
+    return target === undefined ? undefined : fetchParsed(this.#asker, target, { path }, schema);
   }
 }
 

@@ -2,9 +2,9 @@
 import { formatSize } from "../../common/format-size.ts";
 import { nameFinding } from "../../fault-tolerance/reconciler/diagnosis/conditions.ts";
 import {
-  answering,
-  ledNode,
-  membersSeen,
+  respondingNodes,
+  findNodeWithLeader,
+  reachableMembers,
   type NodeFacts,
 } from "../../fault-tolerance/reconciler/state/cluster-facts.ts";
 import { compareNatural, formatTable, stripControlChars } from "../../command/output.ts";
@@ -47,8 +47,8 @@ export function render(observation: Observation, frame: Frame): string[] {
 
 function headLines(observation: Observation, { columns, options }: Frame, paint: Paint): string[] {
   const { facts } = observation;
-  const up = answering(facts);
-  const leader = ledNode(facts);
+  const up = respondingNodes(facts);
+  const leader = findNodeWithLeader(facts);
   const term = Math.max(0, ...up.map((node) => node.term ?? 0));
   const name = facts.cluster === "" ? "cluster" : facts.cluster;
   const state =
@@ -172,7 +172,7 @@ export function stateCell({ contact, ready, phase, waitingForMembers }: NodeFact
 
 /** Returns each member's lag in Raft entries, from a single poll by one node. */
 export function computeLags({ facts }: Pick<Observation, "facts">): Map<string, number> {
-  const row = membersSeen(facts);
+  const row = reachableMembers(facts);
   const head = Math.max(0, ...row.map(({ raftIndex }) => raftIndex ?? 0));
   return new Map(
     row.flatMap(({ nodeId, raftIndex }) => (raftIndex === null ? [] : [[nodeId, head - raftIndex] as const])),

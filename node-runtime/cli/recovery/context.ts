@@ -7,7 +7,7 @@ import { checkConfig } from "../../config/load.ts";
 import type { LocalNode } from "../../fault-tolerance/reconciler/actions/local-node.ts";
 import type { ClusterFacts } from "../../fault-tolerance/reconciler/state/cluster-facts.ts";
 import { NodeApiClient } from "../../cluster/ask.ts";
-import { lookAtCluster } from "../../fault-tolerance/reconciler/state/gather.ts";
+import { gatherCluster } from "../../fault-tolerance/reconciler/state/gather.ts";
 import { CommandError, exitCode, type Output } from "../../command/output.ts";
 
 export interface CommonOptions {
@@ -27,14 +27,7 @@ export async function withLocalNode<Value>(
     output.err(text);
   };
   try {
-    return await work({
-      config,
-      files,
-      asker,
-      tell: report,
-      now: Date.now,
-      program: [process.execPath, getEntryScript()],
-    });
+    return await work({ config, files, asker, report, now: Date.now, program: [process.execPath, getEntryScript()] });
   } finally {
     await asker.close();
   }
@@ -99,5 +92,5 @@ export async function pollUntil(node: LocalNode, settled: (facts: ClusterFacts) 
   const end = performance.now() + pollTimeoutMilliseconds;
   const shouldRetry = handleWhenResult((facts) => !settled(facts as ClusterFacts) && performance.now() < end);
   const policy = retry(shouldRetry, { maxAttempts: Infinity, backoff: new ConstantBackoff(1_000) });
-  return policy.execute(() => lookAtCluster(node));
+  return policy.execute(() => gatherCluster(node));
 }

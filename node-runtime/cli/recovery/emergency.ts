@@ -4,18 +4,18 @@ import { quorumSize } from "../../cluster/membership/quorum.ts";
 import { forceSingle } from "../../fault-tolerance/reconciler/actions/force-single.ts";
 import {
   type LocalNode,
-  setAside,
+  moveDataAside,
   startLocal,
   stopLocal,
 } from "../../fault-tolerance/reconciler/actions/local-node.ts";
 import {
-  answering,
+  respondingNodes,
   type ClusterFacts,
-  ledNode,
-  type Sides,
-  sidesOf,
+  findNodeWithLeader,
+  type SplitBrainSides,
+  findSides,
 } from "../../fault-tolerance/reconciler/state/cluster-facts.ts";
-import { lookAtCluster } from "../../fault-tolerance/reconciler/state/gather.ts";
+import { gatherCluster } from "../../fault-tolerance/reconciler/state/gather.ts";
 import { compareNatural, CommandError, exitCode, type Output, printResult } from "../../command/output.ts";
 import { type CommonOptions, confirm, pollUntil, requireCluster, withLocalNode } from "./context.ts";
 
@@ -71,8 +71,8 @@ export async function restartCommand(options: RestartOptions, output: Output): P
 export async function splitBrainCommand(options: CommonOptions, output: Output): Promise<void> {
   await withLocalNode(options, output, async (node) => {
     requireCluster(node.config);
-    const facts = await lookAtCluster(node);
-    const sides = sidesOf(facts);
+    const facts = await gatherCluster(node);
+    const sides = findSides(facts);
     const lines = facts.nodes.map(({ nodeId, contact, leader, term, clusterId }) =>
       contact.kind === "answers"
         ? `  ${nodeId}: leader ${leader ?? "none"}, term ${term ?? 0}, cluster ${clusterId ?? "none"}`
@@ -91,7 +91,12 @@ export async function splitBrainCommand(options: CommonOptions, output: Output):
   });
 }
 
-async function resolveSplitBrain(node: LocalNode, sides: Sides, options: CommonOptions, output: Output): Promise<void> {
+async function resolveSplitBrain(
+  node: LocalNode,
+  sides: SplitBrainSides,
+  options: CommonOptions,
+  output: Output,
+): Promise<void> {
   const { id } = node.config.node;
   const { majority, minority } = sides;
   if (majority === undefined) {
@@ -112,7 +117,7 @@ async function resolveSplitBrain(node: LocalNode, sides: Sides, options: CommonO
     : `${id} is cut off from ${majority.join(", ")}: it is stopped, and started again; it joins them with its data.`;
   await confirm(description, options, output);
   await stopLocal(node);
-  const movedTo = sides.clusters ? await setAside(node.config, node.now()) : undefined;
+  const movedTo = sides.clusters ? await moveDataAside(node.config, node.now()) : undefined;
   const state = await startLocal(node);
   const text = `${id} is with ${majority.join(", ")} again${movedTo === undefined ? "" : `; its old data is in ${movedTo}`}`;
   printResult(output, { ...document, changed: true, moved_to: movedTo ?? null, state }, text);
@@ -132,7 +137,7 @@ export async function forceSingleCommand(options: ForceSingleOptions, output: Ou
     const { config } = node;
     requireCluster(config);
     // A member keeps reporting a lost leader until an election timeout has passed.
-    const facts = await pollUntil(node, (current) => hasQuorum(current) || ledNode(current) === undefined);
+    const facts = await pollUntil(node, (current) => hasQuorum(current) || findNodeWithLeader(current) === undefined);
     const own = facts.nodes.find(({ nodeId }) => nodeId === config.node.id);
     if (own?.quorum?.ok === true && own.quorum.voters === 1) {
       printResult(
@@ -168,7 +173,7 @@ export async function forceSingleCommand(options: ForceSingleOptions, output: Ou
 }
 
 function hasQuorum(facts: ClusterFacts): boolean {
-  return answering(facts).some(({ quorum }) => quorum?.ok === true);
+  return respondingNodes(facts).some(({ quorum }) => quorum?.ok === true);
 }
 
 /** @throws CommandError if the cluster has a quorum or other members are still running */
@@ -177,7 +182,7 @@ function requireQuorumLost(facts: ClusterFacts, { force, cluster }: ForceSingleO
   if (force) {
     throw new CommandError(`--force takes the name of the cluster: --cluster ${name}`, exitCode.usage);
   }
-  const led = ledNode(facts) ?? answering(facts).find(({ quorum }) => quorum?.ok === true);
+  const led = findNodeWithLeader(facts) ?? respondingNodes(facts).find(({ quorum }) => quorum?.ok === true);
   if (led !== undefined) {
     throw new CommandError(
       `the cluster has its quorum: ${led.nodeId} says that ${led.leader ?? "somebody"} leads. Recovery would only lose data; ` +

@@ -5,11 +5,11 @@ import { type CommonOptions, withLocalNode } from "./context.ts";
 
 /** @throws ConfigError; ActionError that describes what to do first */
 export async function freeSpaceCommand(options: CommonOptions, output: Output): Promise<void> {
-  await withLocalNode(options, output, async ({ config, tell }) => {
+  await withLocalNode(options, output, async ({ config, report }) => {
     const steps: string[] = [];
     await freeEngineSpace(config, (text) => {
       steps.push(text);
-      tell(text);
+      report(text);
     });
     printResult(output, { ok: true, steps }, "done");
   });

@@ -1,8 +1,12 @@
 /** `recover`: diagnoses the cluster, prints the planned actions, and runs them with --act. */
 import { setTimeout as delay } from "node:timers/promises";
 import { nameFinding } from "../../fault-tolerance/reconciler/diagnosis/conditions.ts";
-import { answering, ledNode } from "../../fault-tolerance/reconciler/state/cluster-facts.ts";
-import { RecoverySession, type Outcome, type Result } from "../../fault-tolerance/reconciler/recovery-session.ts";
+import { respondingNodes, findNodeWithLeader } from "../../fault-tolerance/reconciler/state/cluster-facts.ts";
+import {
+  RecoverySession,
+  type StepOutcome,
+  type RecoveryResult,
+} from "../../fault-tolerance/reconciler/recovery-session.ts";
 import { CommandError, count, exitCode, type Output, getStdoutStyle, printResult } from "../../command/output.ts";
 import { withLocalNode, type CommonOptions } from "./context.ts";
 
@@ -49,7 +53,7 @@ function maskNumbers(text: string): string {
   return text.replaceAll(/\d+/g, "0");
 }
 
-function report(result: Result, act: boolean, output: Output): void {
+function report(result: RecoveryResult, act: boolean, output: Output): void {
   const unresolved = result.outcomes.filter(({ done }) => done?.ok !== true);
   const names = unresolved.map(({ step }) => nameFinding(step.finding)).join(", ");
   const found = `${count(unresolved.length, "condition")} found and not mended: ${names}`;
@@ -59,7 +63,7 @@ function report(result: Result, act: boolean, output: Output): void {
   if (unresolved.length > 0) throw new CommandError(found, exitCode.failure);
 }
 
-function toRecoveryDocument({ facts, outcomes, pending }: Result): Record<string, unknown> {
+function toRecoveryDocument({ facts, outcomes, pending }: RecoveryResult): Record<string, unknown> {
   return {
     at: new Date(facts.at).toISOString(),
     cluster: facts.cluster,
@@ -89,9 +93,9 @@ function toRecoveryDocument({ facts, outcomes, pending }: Result): Record<string
   };
 }
 
-function formatResult({ facts, outcomes, pending }: Result, act: boolean, output: Output): string {
-  const up = answering(facts);
-  const leader = ledNode(facts);
+function formatResult({ facts, outcomes, pending }: RecoveryResult, act: boolean, output: Output): string {
+  const up = respondingNodes(facts);
+  const leader = findNodeWithLeader(facts);
   const paint = getStdoutStyle(output);
   const head = `${facts.cluster}: ${up.length} of ${count(facts.nodes.length, "node")} answer, ${
     leader === undefined ? "no leader is known" : `${leader.leader ?? ""} leads in term ${leader.term ?? 0}`
@@ -120,7 +124,7 @@ function formatResult({ facts, outcomes, pending }: Result, act: boolean, output
   return [head, ...outcomes.flatMap((outcome) => formatOutcome(outcome, act, paint)), ...waiting].join("\n");
 }
 
-function formatOutcome({ step, done }: Outcome, act: boolean, paint: Output["style"]): string[] {
+function formatOutcome({ step, done }: StepOutcome, act: boolean, paint: Output["style"]): string[] {
   const { finding, action, reason, guide } = step;
   const confidence = finding.confidence >= 1 ? "" : ` (${Math.round(finding.confidence * 100)} % sure)`;
   const status =

@@ -2,9 +2,9 @@
 import { quorumSize } from "../../cluster/membership/quorum.ts";
 import { removeNode } from "../../fault-tolerance/reconciler/actions/cluster-calls.ts";
 import { replaceLocalData, type LocalNode } from "../../fault-tolerance/reconciler/actions/local-node.ts";
-import { diagnose, noMemory } from "../../fault-tolerance/reconciler/diagnosis/diagnosis.ts";
+import { diagnose, emptyHistory } from "../../fault-tolerance/reconciler/diagnosis/diagnosis.ts";
 import { getRemainingVoters } from "../../fault-tolerance/reconciler/guards.ts";
-import { answering, votersOf, type ClusterFacts } from "../../fault-tolerance/reconciler/state/cluster-facts.ts";
+import { respondingNodes, getVoters, type ClusterFacts } from "../../fault-tolerance/reconciler/state/cluster-facts.ts";
 import { CommandError, exitCode, type Output, printResult } from "../../command/output.ts";
 import { type CommonOptions, confirm, pollUntil, requireCluster, requireNode, withLocalNode } from "./context.ts";
 
@@ -90,7 +90,7 @@ async function replaceRemote(
 
 /** Returns the evidence for replacing the node, or undefined if it is healthy. */
 function findProblem(why: "corrupted" | "failed", nodeId: string, facts: ClusterFacts): string | undefined {
-  const { findings, pending } = diagnose(facts, noMemory);
+  const { findings, pending } = diagnose(facts, emptyHistory);
   const data = ["database-corruption", "log-corruption", "state-divergence"];
   const found = [...findings, ...pending].find(
     ({ condition, node }) => node === nodeId && (why === "failed" || data.includes(condition)),
@@ -100,8 +100,8 @@ function findProblem(why: "corrupted" | "failed", nodeId: string, facts: Cluster
   if (local?.nodeId === nodeId && local.removed) return `${nodeId} was taken out of the cluster`;
   const self = facts.nodes.find((node) => node.nodeId === nodeId);
   // The node may have been removed already and still needs to rejoin.
-  const member = votersOf(facts).includes(nodeId);
-  if (answering(facts).some(({ members }) => members.length > 0) && !member) return `${nodeId} is no member`;
+  const member = getVoters(facts).includes(nodeId);
+  if (respondingNodes(facts).some(({ members }) => members.length > 0) && !member) return `${nodeId} is no member`;
   return why === "failed" && self?.ready !== true ? describeNodeState(nodeId, facts) : undefined;
 }
 

@@ -4,9 +4,9 @@ import type { LoadSample } from "../../load/sampler.ts";
 import { testConfig } from "../../node/testing/in-process-node.ts";
 import { quietLoad } from "../testing/load.ts";
 import { Detection, detectionSettings, type DetectionSettings } from "./detection.ts";
-import type { Outcome, Round } from "./predictor.ts";
+import type { PredictionOutcome, PredictionRound } from "./predictor.ts";
 
-const usual: DetectionSettings = {
+const defaults: DetectionSettings = {
   enabled: true,
   confidenceThreshold: 0.8,
   predictionMilliseconds: 10_000,
@@ -21,8 +21,8 @@ const usual: DetectionSettings = {
 /** Simulates a node on which only the error ratio changes, once per second. */
 function fixture(t: TestContext) {
   const state = { elapsed: 0, wall: 1_700_000_000_000, samples: [] as LoadSample[] };
-  const outcomes: Outcome[] = [];
-  const rounds: Round[] = [];
+  const outcomes: PredictionOutcome[] = [];
+  const rounds: PredictionRound[] = [];
   const detection = new Detection({
     signals: {
       nodeId: "a",
@@ -38,7 +38,7 @@ function fixture(t: TestContext) {
       now: () => state.wall + state.elapsed,
       elapsed: () => state.elapsed,
     },
-    suspicion: { peers: () => [], signs: () => [], elapsed: () => state.elapsed },
+    suspicion: { peers: () => [], heartbeats: () => [], elapsed: () => state.elapsed },
     onRound: (round) => rounds.push(round),
     onOutcome: (outcome) => outcomes.push(outcome),
   });
@@ -62,7 +62,7 @@ const calm = Array<number>(30).fill(0.0005);
 
 test("predicts a rise, reports it with numbers, and confirms it at the limit", async (t) => {
   const { state, detection, outcomes, run } = fixture(t);
-  detection.update(usual);
+  detection.update(defaults);
   await run([...calm, ...ramp.slice(0, 50)]);
   const [prediction] = detection.view().predictions;
   assert.equal(prediction?.signal, "error_share");
@@ -84,7 +84,7 @@ test("predicts a rise, reports it with numbers, and confirms it at the limit", a
 test("counts a rise that stops as a false alarm after one window, unless it was averted", async (t) => {
   for (const averted of [false, true]) {
     const { detection, outcomes, rounds, run } = fixture(t);
-    detection.update(usual);
+    detection.update(defaults);
     await run([...calm, ...ramp.slice(0, 45)]);
     assert.ok(rounds.some(({ raised }) => raised.length > 0));
     await run(calm);
@@ -100,14 +100,14 @@ test("counts a rise that stops as a false alarm after one window, unless it was 
 
 test("counts an unpredicted breach as missed only once, even if it flaps", async (t) => {
   const { detection, outcomes, run } = fixture(t);
-  detection.update(usual);
+  detection.update(defaults);
   await run([...calm, 0.2, 0.2, 0.2, 0.2, 0, 0, 0, 0.2, 0.2, 0.2, ...calm]);
   assert.deepEqual(outcomes, [{ kind: "missed", signal: "error_share", detector: null, leadSeconds: null }]);
 });
 
 test("drops outcomes after the tracking window", async (t) => {
   const { state, detection, run } = fixture(t);
-  detection.update(usual);
+  detection.update(defaults);
   await run([...calm, ...ramp]);
   assert.equal(detection.view().confirmed, 1);
   state.elapsed += 600_001;
@@ -116,21 +116,21 @@ test("drops outcomes after the tracking window", async (t) => {
 
 test("each detector can be disabled, and parameter changes apply in the next round", async (t) => {
   const { detection, run } = fixture(t);
-  detection.update({ ...usual, confidenceThreshold: 0 });
+  detection.update({ ...defaults, confidenceThreshold: 0 });
   await run([...calm, ...ramp.slice(0, 45)]);
   const detectors = (): string[] => [...new Set(detection.round()?.predictions.map(({ detector }) => detector))].sort();
   assert.deepEqual(detectors(), ["statistical", "trend"]);
-  detection.update({ ...usual, confidenceThreshold: 0, trend: false });
+  detection.update({ ...defaults, confidenceThreshold: 0, trend: false });
   assert.deepEqual(detectors(), ["statistical"]);
-  detection.update({ ...usual, confidenceThreshold: 0, statistical: false });
+  detection.update({ ...defaults, confidenceThreshold: 0, statistical: false });
   assert.deepEqual(detectors(), ["trend"]);
-  detection.update({ ...usual, confidenceThreshold: 1 });
+  detection.update({ ...defaults, confidenceThreshold: 1 });
   assert.deepEqual(detectors(), []);
 });
 
 test("a clock jump causes no prediction", async (t) => {
   const { state, detection, outcomes, rounds, run } = fixture(t);
-  detection.update(usual);
+  detection.update(defaults);
   for (const step of [0, -86_400_000, 86_400_000, 3_600_000]) {
     state.wall += step;
     await run(calm);
@@ -145,22 +145,22 @@ test("a clock jump causes no prediction", async (t) => {
 test("keeps only the baselines while disabled", async (t) => {
   const { detection, run } = fixture(t);
   assert.equal(detection.round(), undefined);
-  detection.update(usual);
+  detection.update(defaults);
   await run([...calm, ...ramp]);
   const before = detection.baselines();
   assert.ok((before.error_share ?? 1) < 0.01);
-  detection.update({ ...usual, enabled: false });
+  detection.update({ ...defaults, enabled: false });
   const { predictions, suspicions, sample, lastRound, confirmed } = detection.view();
   assert.deepEqual([predictions, suspicions, sample, lastRound, confirmed], [[], [], null, null, 0]);
   assert.deepEqual(detection.baselines(), before);
   assert.equal(detection.limit("error_share"), undefined);
-  detection.update(usual);
+  detection.update(defaults);
   assert.equal(detection.limit("error_share"), 0.05);
 });
 
 test("reads the settings from the config, with durations in milliseconds", () => {
   const settings = detectionSettings(testConfig("/tmp/nowhere"));
-  assert.deepEqual(settings, { ...usual, predictionMilliseconds: 30_000, windowMilliseconds: 300_000 });
+  assert.deepEqual(settings, { ...defaults, predictionMilliseconds: 30_000, windowMilliseconds: 300_000 });
   const off = testConfig("/tmp/nowhere", { fault_tolerance: { enabled: false } });
   assert.equal(detectionSettings(off).enabled, false);
 });

@@ -1,9 +1,9 @@
 /** Runs predictive detection: sampling, prediction rounds, peer suspicion, and accuracy tracking. */
 import { type NodeConfig, parseDuration } from "@quorumkit/schema";
 import type { DetectionView, SignalName } from "../types.ts";
-import { type Baselines, type Outcome, Predictor, type Round } from "./predictor.ts";
+import { type Baselines, type PredictionOutcome, Predictor, type PredictionRound } from "./predictor.ts";
 import { SignalCollector, type SignalSources, type TimedSample } from "./signals.ts";
-import { Suspicions, type SuspicionSources } from "./suspicions.ts";
+import { PeerFailureDetector, type SuspicionSources } from "./suspicions.ts";
 
 /** Hot-reloadable. Durations are in milliseconds. */
 export interface DetectionSettings {
@@ -43,27 +43,27 @@ interface DetectionOptions {
   signals: SignalSources;
   suspicion: SuspicionSources;
   /** Called after every round. @param seconds duration of the round */
-  onRound?: (round: Round, seconds: number) => void;
+  onRound?: (round: PredictionRound, seconds: number) => void;
   /** Called with the outcome of an alarm, or for a problem that was missed. */
-  onOutcome?: (outcome: Outcome) => void;
+  onOutcome?: (outcome: PredictionOutcome) => void;
   /** The result of {@link Detection.baselines} from before a restart. */
   baselines?: Baselines;
 }
 
 /** Enough outcomes per tracking window to compute the accuracy. */
-const rememberedOutcomes = 1_000;
+const maxOutcomes = 1_000;
 
 export class Detection {
   readonly collector: SignalCollector;
   readonly #options: DetectionOptions;
-  readonly #suspicions: Suspicions;
+  readonly #suspicions: PeerFailureDetector;
   #settings: DetectionSettings | undefined;
   #predictor: Predictor | undefined;
   #baselines: Baselines;
   #timer: NodeJS.Timeout | undefined;
-  #round: Round | undefined;
+  #round: PredictionRound | undefined;
   #lastRound: number | null = null;
-  #judged: { outcome: Outcome; elapsed: number }[] = [];
+  #outcomes: { outcome: PredictionOutcome; elapsed: number }[] = [];
 
   /** Inactive until {@link update} enables it. */
   constructor(options: DetectionOptions) {
@@ -71,9 +71,9 @@ export class Detection {
     this.#baselines = options.baselines ?? {};
     this.collector = new SignalCollector(options.signals);
     this.collector.onSample((sample) => {
-      this.#take(sample);
+      this.#addSample(sample);
     });
-    this.#suspicions = new Suspicions(options.suspicion);
+    this.#suspicions = new PeerFailureDetector(options.suspicion);
   }
 
   /** Applies the settings immediately. Disabling stops the timers and discards all state except the baselines. */
@@ -83,7 +83,7 @@ export class Detection {
     this.collector.update(settings);
     this.#suspicions.update(settings);
     if (!settings.enabled) {
-      this.#switchOff();
+      this.#disable();
       return;
     }
     if (this.#predictor === undefined) this.#predictor = new Predictor(settings, this.#baselines);
@@ -96,21 +96,22 @@ export class Detection {
   }
 
   /** Runs a prediction round. Called by the timer and by tests. Returns undefined while disabled. */
-  round(): Round | undefined {
+  round(): PredictionRound | undefined {
     const { now, elapsed } = this.#options.signals;
     const begin = performance.now();
     const round = this.#predictor?.round(elapsed(), now());
     if (round === undefined) return undefined;
     this.#round = round;
     this.#lastRound = now();
-    for (const outcome of round.outcomes) this.#judge(outcome);
+    for (const outcome of round.outcomes) this.#recordOutcome(outcome);
     this.#options.onRound?.(round, (performance.now() - begin) / 1000);
     return round;
   }
 
   view(): DetectionView {
-    this.#forget();
-    const count = (kind: Outcome["kind"]): number => this.#judged.filter(({ outcome }) => outcome.kind === kind).length;
+    this.#pruneOutcomes();
+    const count = (kind: PredictionOutcome["kind"]): number =>
+      this.#outcomes.filter(({ outcome }) => outcome.kind === kind).length;
     const [confirmed, falseAlarms] = [count("confirmed"), count("false-alarm")];
     return {
       predictions: this.#round?.predictions ?? [],
@@ -140,33 +141,33 @@ export class Detection {
   }
 
   close(): void {
-    this.#switchOff();
+    this.#disable();
     this.#suspicions.close();
     this.collector.close();
   }
 
-  #switchOff(): void {
+  #disable(): void {
     this.#baselines = this.baselines();
     clearInterval(this.#timer);
     this.#timer = undefined;
     this.#predictor = undefined;
     this.#round = undefined;
     this.#lastRound = null;
-    this.#judged = [];
+    this.#outcomes = [];
   }
 
-  #take(sample: TimedSample): void {
-    for (const outcome of this.#predictor?.push(sample) ?? []) this.#judge(outcome);
+  #addSample(sample: TimedSample): void {
+    for (const outcome of this.#predictor?.push(sample) ?? []) this.#recordOutcome(outcome);
   }
 
-  #judge(outcome: Outcome): void {
-    this.#judged.push({ outcome, elapsed: this.#options.signals.elapsed() });
-    if (this.#judged.length > rememberedOutcomes) this.#judged.shift();
+  #recordOutcome(outcome: PredictionOutcome): void {
+    this.#outcomes.push({ outcome, elapsed: this.#options.signals.elapsed() });
+    if (this.#outcomes.length > maxOutcomes) this.#outcomes.shift();
     this.#options.onOutcome?.(outcome);
   }
 
-  #forget(): void {
+  #pruneOutcomes(): void {
     const oldest = this.#options.signals.elapsed() - (this.#settings?.trackingMilliseconds ?? 0);
-    this.#judged = this.#judged.filter(({ elapsed }) => elapsed >= oldest);
+    this.#outcomes = this.#outcomes.filter(({ elapsed }) => elapsed >= oldest);
   }
 }

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
 import { Random } from "../../../test/support/random.ts";
-import { fitLine, median, normalShare, type Series, withoutSpikes } from "./statistics.ts";
+import { fitLine, median, normalCdf, type Series, withoutSpikes } from "./statistics.ts";
 import { detectAnomaly, detectPattern, detectTrend, holt } from "./detectors.ts";
 
 const window = 60;
@@ -118,6 +118,6 @@ test("medians, spikes and lines", () => {
     [2, 0.977],
     [-1, 0.159],
   ] as const) {
-    assert.ok(Math.abs(normalShare(deviations) - share) < 0.002);
+    assert.ok(Math.abs(normalCdf(deviations) - share) < 0.002);
   }
 });

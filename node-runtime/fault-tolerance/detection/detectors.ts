@@ -1,11 +1,11 @@
 /** The anomaly, trend and pattern detectors. Pure. */
-import { shown, shownTime } from "./limits.ts";
+import { formatSignalValue, formatSeconds } from "./limits.ts";
 import {
-  type Finding,
+  type DetectorFinding,
   fitLine,
-  leastPoints,
+  minPoints,
   median,
-  normalShare,
+  normalCdf,
   type Point,
   type Series,
   withoutSpikes,
@@ -15,10 +15,10 @@ import {
 const weight = 0.1;
 
 /** The latest points are tested against a baseline that excludes them. */
-const judged = 4;
+const testedPoints = 4;
 
 /** Lower bound of the spread as a fraction of the limit, because a constant series has no deviation. */
-const leastSpread = 0.01;
+const minSpreadRatio = 0.01;
 
 /**
  * Detects a signal that is far from its baseline and approaching its limit (enable_statistical), using a z-score against an
@@ -26,35 +26,35 @@ const leastSpread = 0.01;
  * Confidence grows with the progress towards the limit: 0.65 at a third, 0.9 at three quarters. @param threshold
  * predictive_detection.threshold: 0 means 2 standard deviations, 1 means 8
  */
-export function detectAnomaly({ signal, points, limit }: Series, threshold: number): Finding | undefined {
-  if (points.length < leastPoints + judged) return undefined;
+export function detectAnomaly({ signal, points, limit }: Series, threshold: number): DetectorFinding | undefined {
+  if (points.length < minPoints + testedPoints) return undefined;
   const smooth = withoutSpikes(points).map(({ value }) => value);
-  const { mean, spread } = usual(smooth.slice(0, -judged), leastSpread * limit);
-  const latest = Math.min(...smooth.slice(-judged));
+  const { mean, spread } = computeBaseline(smooth.slice(0, -testedPoints), minSpreadRatio * limit);
+  const latest = Math.min(...smooth.slice(-testedPoints));
   if (latest <= mean || mean >= limit) return undefined;
   const deviations = (latest - mean) / spread;
-  const way = (latest - mean) / (limit - mean);
-  const unusual = normalShare(deviations - (2 + 6 * threshold));
-  const confidence = unusual * (1 - Math.exp(-3.1 * way));
+  const progress = (latest - mean) / (limit - mean);
+  const unusual = normalCdf(deviations - (2 + 6 * threshold));
+  const confidence = unusual * (1 - Math.exp(-3.1 * progress));
   const by = `${Number(deviations.toPrecision(2))} deviations`;
   return {
     confidence,
     secondsLeft: null,
-    reason: `${signal} is ${shown(signal, latest)}, ${by} above its usual ${shown(signal, mean)}; its limit is ${shown(signal, limit)}`,
+    reason: `${signal} is ${formatSignalValue(signal, latest)}, ${by} above its usual ${formatSignalValue(signal, mean)}; its limit is ${formatSignalValue(signal, limit)}`,
   };
 }
 
-function usual(values: readonly number[], least: number): { mean: number; spread: number } {
+function computeBaseline(values: readonly number[], minSpread: number): { mean: number; spread: number } {
   let mean = values[0] ?? 0;
-  let variance = least * least;
+  let variance = minSpread * minSpread;
   for (const value of values.slice(1)) {
-    const spread = Math.max(Math.sqrt(variance), least);
+    const spread = Math.max(Math.sqrt(variance), minSpread);
     // Clamp the error so that a single outlier does not shift the baseline.
     const error = Math.max(-3 * spread, Math.min(3 * spread, value - mean));
     mean += weight * error;
     variance += weight * (error * error - variance);
   }
-  return { mean, spread: Math.max(Math.sqrt(variance), least) };
+  return { mean, spread: Math.max(Math.sqrt(variance), minSpread) };
 }
 
 interface HoltTrend {
@@ -91,43 +91,43 @@ export function holt(points: readonly Point[]): HoltTrend {
 }
 
 /** A slope of this many standard errors has a 50% chance of being real, because consecutive points are correlated. */
-const doubtfulCertainty = 4;
+const neutralCertainty = 4;
 
 /**
  * Predicts when a rising signal will reach its limit (enable_ml_detection). Confidence depends on how far the rise is
  * extrapolated: 0.8 for the observed duration, 0.92 for half of it and 0.57 for twice as long. A linear fit distinguishes a
  * steady rise from a step.
  */
-export function detectTrend({ signal, points, limit, window }: Series): Finding | undefined {
-  if (points.length < leastPoints) return undefined;
+export function detectTrend({ signal, points, limit, window }: Series): DetectorFinding | undefined {
+  if (points.length < minPoints) return undefined;
   const smooth = withoutSpikes(points);
   const { level, slope, residual } = holt(smooth);
   if (slope <= 0 || level >= limit) return undefined;
-  const rise = riseIn(smooth);
+  const rise = findCurrentRise(smooth);
   const last = smooth.at(-1);
   const first = rise[0];
-  if (rise.length < leastPoints || first === undefined || last === undefined) return undefined;
+  if (rise.length < minPoints || first === undefined || last === undefined) return undefined;
   const line = fitLine(rise);
-  const seen = last.time - first.time;
+  const duration = last.time - first.time;
   const risen = level - first.value;
   // A line explains little of a step.
-  if (line.slope * seen < 0.6 * risen || risen < 3 * residual) return undefined;
+  if (line.slope * duration < 0.6 * risen || risen < 3 * residual) return undefined;
   const secondsLeft = (limit - level) / Math.min(slope, 1.25 * line.slope);
   if (secondsLeft > window) return undefined;
-  const real = normalShare((line.certainty - doubtfulCertainty) / 1.5);
-  const near = 1 / (1 + 0.25 * (secondsLeft / seen) ** 1.6);
+  const real = normalCdf((line.certainty - neutralCertainty) / 1.5);
+  const near = 1 / (1 + 0.25 * (secondsLeft / duration) ** 1.6);
   const straight = Math.min(1, line.explained / 0.7);
   const confidence = real * near * straight;
-  const from = shown(signal, first.value);
+  const from = formatSignalValue(signal, first.value);
   return {
     confidence,
     secondsLeft,
-    reason: `${signal} rose from ${from} to ${shown(signal, level)} in ${shownTime(seen)} and will reach ${shown(signal, limit)} in about ${shownTime(secondsLeft)}`,
+    reason: `${signal} rose from ${from} to ${formatSignalValue(signal, level)} in ${formatSeconds(duration)} and will reach ${formatSignalValue(signal, limit)} in about ${formatSeconds(secondsLeft)}`,
   };
 }
 
 /** Returns the points of the current rise, starting where the series was last near its minimum. */
-function riseIn(points: readonly Point[]): readonly Point[] {
+function findCurrentRise(points: readonly Point[]): readonly Point[] {
   const last = points.at(-1);
   if (last === undefined) return [];
   const lowest = Math.min(...points.map(({ value }) => value));
@@ -137,8 +137,8 @@ function riseIn(points: readonly Point[]): readonly Point[] {
 }
 
 /** An excursion rises above the upper fraction of the headroom and falls back below the lower one. */
-const upperShare = 0.6;
-const lowerShare = 0.3;
+const upperRatio = 0.6;
+const lowerRatio = 0.3;
 
 interface Excursion {
   /** Seconds. */
@@ -150,40 +150,40 @@ interface Excursion {
 }
 
 /** Detects recurring problems: flapping, sawtooth patterns and repeated restarts (enable_pattern_recognition). */
-export function detectPattern(series: Series): Finding | undefined {
-  return series.signal === "restarts" ? repeatedRestarts(series) : flapping(series);
+export function detectPattern(series: Series): DetectorFinding | undefined {
+  return series.signal === "restarts" ? detectRepeatedRestarts(series) : detectFlapping(series);
 }
 
 /**
  * Confidence is 0.58 for two excursions, 0.73 for three and 0.88 for five. It is lower if they peak well below the limit or
  * occur at irregular intervals, which suggests chance.
  */
-function flapping({ signal, points, limit, window }: Series): Finding | undefined {
-  if (points.length < leastPoints) return undefined;
+function detectFlapping({ signal, points, limit, window }: Series): DetectorFinding | undefined {
+  if (points.length < minPoints) return undefined;
   // A single high value is noise, not an excursion.
   const smooth = withoutSpikes(points);
   const base = lowQuartile(smooth);
-  const room = limit - base;
-  if (room <= 0) return undefined;
-  const excursions = excursionsIn(smooth, base + upperShare * room, base + lowerShare * room);
+  const headroom = limit - base;
+  if (headroom <= 0) return undefined;
+  const excursions = findExcursions(smooth, base + upperRatio * headroom, base + lowerRatio * headroom);
   if (excursions.length < 2) return undefined;
   const peaks = excursions.map(({ peak }) => peak);
   const begins = excursions.map(({ begin }) => begin);
   const gaps = begins.slice(1).map((begin, index) => begin - (begins[index] ?? begin));
-  const way = Math.min(1, (Math.max(...peaks) - base) / room);
-  const confidence = (1 - 0.65 ** excursions.length) * (0.4 + 0.6 * way) * (1 - 0.5 * unevenness(gaps));
+  const progress = Math.min(1, (Math.max(...peaks) - base) / headroom);
+  const confidence = (1 - 0.65 ** excursions.length) * (0.4 + 0.6 * progress) * (1 - 0.5 * unevenness(gaps));
   const sawTooth = median(excursions.map(({ rise, fall }) => rise / Math.max(fall, 1e-9))) >= 3;
   const next = (begins.at(-1) ?? 0) + median(gaps) - (points.at(-1)?.time ?? 0);
   const words = sawTooth ? "climbed and fell back at once" : "came and went";
   return {
     confidence,
     secondsLeft: Math.min(Math.max(0, next), window),
-    reason: `${signal} ${words} ${excursions.length} times in ${shownTime(window)}, up to ${shown(signal, Math.max(...peaks))} of ${shown(signal, limit)}, every ${shownTime(median(gaps))}`,
+    reason: `${signal} ${words} ${excursions.length} times in ${formatSeconds(window)}, up to ${formatSignalValue(signal, Math.max(...peaks))} of ${formatSignalValue(signal, limit)}, every ${formatSeconds(median(gaps))}`,
   };
 }
 
 /** Each point is the number of restarts in the window. After two, a third is expected at the same interval. */
-function repeatedRestarts({ signal, points, limit, window }: Series): Finding | undefined {
+function detectRepeatedRestarts({ signal, points, limit, window }: Series): DetectorFinding | undefined {
   const latest = points.at(-1);
   if (latest === undefined || latest.value < 2 || latest.value >= limit) return undefined;
   const times = points.flatMap(({ time, value }, index) => (value > (points[index - 1]?.value ?? value) ? [time] : []));
@@ -195,11 +195,11 @@ function repeatedRestarts({ signal, points, limit, window }: Series): Finding | 
   return {
     confidence,
     secondsLeft: Math.max(0, Math.min(last + gap - latest.time, window)),
-    reason: `the engine restarted ${latest.value} times in ${shownTime(window)}, the last two ${shownTime(gap)} apart; ${shown(signal, limit)} are too many`,
+    reason: `the engine restarted ${latest.value} times in ${formatSeconds(window)}, the last two ${formatSeconds(gap)} apart; ${formatSignalValue(signal, limit)} are too many`,
   };
 }
 
-function excursionsIn(points: readonly Point[], upper: number, lower: number): Excursion[] {
+function findExcursions(points: readonly Point[], upper: number, lower: number): Excursion[] {
   const excursions: Excursion[] = [];
   let lowest = points[0];
   let highest: Point | undefined;

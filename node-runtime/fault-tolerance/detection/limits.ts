@@ -78,20 +78,20 @@ export const signalLimits: Readonly<Record<SignalName, SignalLimit>> = {
 };
 
 /** Returns the effective limit. @param baseline null while it is unknown */
-export function limitOf(signal: SignalName, baseline: number | null): number {
+export function getLimit(signal: SignalName, baseline: number | null): number {
   const { limit, factor } = signalLimits[signal];
   return factor === undefined || baseline === null ? limit : Math.max(limit, factor * baseline);
 }
 
 /** Formats a value, for example `84.2 %`. */
-export function shown(signal: SignalName, value: number): string {
+export function formatSignalValue(signal: SignalName, value: number): string {
   const { unit } = signalLimits[signal];
   if (unit === "share") return `${Number((value * 100).toPrecision(3))} %`;
-  const figure = value >= 100 ? Math.round(value) : Number(value.toPrecision(3));
-  return unit === "times" ? `${figure}` : `${figure} ${unit}`;
+  const rounded = value >= 100 ? Math.round(value) : Number(value.toPrecision(3));
+  return unit === "times" ? `${rounded}` : `${rounded} ${unit}`;
 }
 
 /** Formats a duration, for example `12 s` or `4.5 min`. */
-export function shownTime(seconds: number): string {
+export function formatSeconds(seconds: number): string {
   return seconds < 120 ? `${Math.round(seconds)} s` : `${Number((seconds / 60).toPrecision(2))} min`;
 }

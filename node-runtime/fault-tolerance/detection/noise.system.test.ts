@@ -4,7 +4,7 @@ import { test } from "node:test";
 import { Random } from "../../../test/support/random.ts";
 import { type SignalName, signalNames } from "../types.ts";
 import { signalLimits } from "./limits.ts";
-import { Predictor, type PredictorSettings, type Round } from "./predictor.ts";
+import { Predictor, type PredictorSettings, type PredictionRound } from "./predictor.ts";
 
 /** The documented sensitivities, each with 60 samples per window. */
 const sensitivities = [
@@ -21,10 +21,10 @@ function predict(
   signal: SignalName,
   values: readonly (number | null)[],
   millisecondsApart = 1_000,
-): { predictions: Round["predictions"]; rounds: number } {
+): { predictions: PredictionRound["predictions"]; rounds: number } {
   const predictor = new Predictor({ ...settings, windowMilliseconds, trend: true, statistical: true, patterns: true });
   const nothing = Object.fromEntries(signalNames.map((name) => [name, null])) as Record<SignalName, null>;
-  const predictions: Round["predictions"][number][] = [];
+  const predictions: PredictionRound["predictions"][number][] = [];
   let rounds = 0;
   values.forEach((value, index) => {
     const elapsed = index * millisecondsApart;

@@ -2,12 +2,12 @@
 import { type DetectorName, type Prediction, type SignalName, signalNames } from "../types.ts";
 import type { DetectionSettings } from "./detection.ts";
 import { detectAnomaly, detectPattern, detectTrend } from "./detectors.ts";
-import { limitOf, shown, signalLimits } from "./limits.ts";
+import { getLimit, formatSignalValue, signalLimits } from "./limits.ts";
 import type { TimedSample } from "./signals.ts";
-import { type Finding, leastPoints, median, type Point, type Series } from "./statistics.ts";
+import { type DetectorFinding, minPoints, median, type Point, type Series } from "./statistics.ts";
 
 /** The outcome of an alarm (a first prediction and its repeats), or a limit breach that had no alarm. */
-export interface Outcome {
+export interface PredictionOutcome {
   readonly kind: "confirmed" | "false-alarm" | "missed";
   readonly signal: SignalName;
   /** The detector that raised the alarm; null if there was no alarm. */
@@ -32,7 +32,7 @@ class SignalTrack {
   #points: Point[] = [];
   #window: number;
   #baseline: number | null = null;
-  #trouble: { latest: number } | undefined;
+  #breach: { latest: number } | undefined;
   #alarm: Alarm | undefined;
 
   /** @param window in seconds */
@@ -41,8 +41,8 @@ class SignalTrack {
     this.#window = window;
   }
 
-  get inTrouble(): boolean {
-    return this.#trouble !== undefined;
+  get isBreached(): boolean {
+    return this.#breach !== undefined;
   }
 
   /** Null until it is learned. Restoring it after a restart avoids relearning. */
@@ -55,7 +55,7 @@ class SignalTrack {
   }
 
   get limit(): number {
-    return limitOf(this.signal, this.#baseline);
+    return getLimit(this.signal, this.#baseline);
   }
 
   get latest(): number | null {
@@ -67,20 +67,20 @@ class SignalTrack {
   }
 
   /** Adds a point. Ignores points whose time does not increase. */
-  push(point: Point): Outcome | undefined {
+  push(point: Point): PredictionOutcome | undefined {
     const { time } = point;
     if (!Number.isFinite(point.value) || time <= (this.#points.at(-1)?.time ?? -Infinity)) return undefined;
     this.#points.push(point);
-    this.#forget(time);
+    this.#prune(time);
     const level = median(this.#points.slice(-3).map(({ value }) => value));
-    if (level >= this.limit && this.#judgeable()) {
-      const began = this.#trouble === undefined;
-      this.#trouble = { latest: time };
-      return began ? this.#judge(time) : undefined;
+    if (level >= this.limit && this.#canEvaluate()) {
+      const began = this.#breach === undefined;
+      this.#breach = { latest: time };
+      return began ? this.#resolveAlarm(time) : undefined;
     }
     // A breach that recurs soon counts as the same breach.
-    if (this.#trouble !== undefined && time - this.#trouble.latest > this.#window / 4) this.#trouble = undefined;
-    if (this.#trouble === undefined) this.#learn(level);
+    if (this.#breach !== undefined && time - this.#breach.latest > this.#window / 4) this.#breach = undefined;
+    if (this.#breach === undefined) this.#learn(level);
     return undefined;
   }
 
@@ -97,8 +97,8 @@ class SignalTrack {
   }
 
   /** An alarm without a breach within one window is a false alarm. */
-  expire(time: number): Outcome | undefined {
-    this.#forget(time);
+  expire(time: number): PredictionOutcome | undefined {
+    this.#prune(time);
     const alarm = this.#alarm;
     if (alarm === undefined || time - alarm.raised <= this.#window) return undefined;
     this.#alarm = undefined;
@@ -111,12 +111,12 @@ class SignalTrack {
   }
 
   /** A signal with a relative limit cannot be evaluated until its baseline is known. */
-  #judgeable(): boolean {
+  #canEvaluate(): boolean {
     const known = signalLimits[this.signal].factor === undefined || this.#baseline !== null;
     return known && this.#points.length >= 3;
   }
 
-  #judge(time: number): Outcome {
+  #resolveAlarm(time: number): PredictionOutcome {
     const alarm = this.#alarm;
     this.#alarm = undefined;
     if (alarm === undefined) return { kind: "missed", signal: this.signal, detector: null, leadSeconds: null };
@@ -124,7 +124,7 @@ class SignalTrack {
     return { kind: "confirmed", signal: this.signal, detector: alarm.detector, leadSeconds };
   }
 
-  #forget(time: number): void {
+  #prune(time: number): void {
     const oldest = time - this.#window;
     const first = this.#points.findIndex((point) => point.time >= oldest);
     if (first === -1) this.#points = [];
@@ -133,7 +133,7 @@ class SignalTrack {
 
   #learn(level: number): void {
     if (this.#baseline === null) {
-      if (this.#points.length >= leastPoints) this.#baseline = median(this.#points.map(({ value }) => value));
+      if (this.#points.length >= minPoints) this.#baseline = median(this.#points.map(({ value }) => value));
       return;
     }
     const weight = level <= 2 * this.#baseline ? baselineWeight : unusualWeight;
@@ -146,14 +146,14 @@ export type PredictorSettings = Pick<
   "confidenceThreshold" | "windowMilliseconds" | "threshold" | "trend" | "statistical" | "patterns"
 >;
 
-export interface Round {
+export interface PredictionRound {
   /** Predictions above the threshold, most confident first. At most one per signal and detector. */
   readonly predictions: readonly Prediction[];
   /** Predictions that started a new alarm. */
   readonly raised: readonly Prediction[];
   /** The highest confidence of any detector per signal, even if it is below the threshold. */
   readonly confidences: ReadonlyMap<SignalName, number>;
-  readonly outcomes: readonly Outcome[];
+  readonly outcomes: readonly PredictionOutcome[];
 }
 
 export type Baselines = Partial<Record<SignalName, number>>;
@@ -186,7 +186,7 @@ export class Predictor {
   }
 
   /** Adds a sample. @returns the prediction outcomes that it resolves */
-  push({ values, elapsed }: TimedSample): readonly Outcome[] {
+  push({ values, elapsed }: TimedSample): readonly PredictionOutcome[] {
     return [...this.#tracks].flatMap(([signal, track]) => {
       const value = values[signal];
       return (value === null ? undefined : track.push({ time: elapsed / 1000, value })) ?? [];
@@ -194,12 +194,12 @@ export class Predictor {
   }
 
   /** Runs the detectors. @param elapsed milliseconds on the samples' clock @param at milliseconds since the epoch */
-  round(elapsed: number, at: number): Round {
+  round(elapsed: number, at: number): PredictionRound {
     const time = elapsed / 1000;
     const predictions: Prediction[] = [];
     const raised: Prediction[] = [];
     const confidences = new Map<SignalName, number>();
-    const outcomes: Outcome[] = [];
+    const outcomes: PredictionOutcome[] = [];
     for (const [signal, track] of this.#tracks) {
       const expired = track.expire(time);
       if (expired !== undefined) outcomes.push(expired);
@@ -210,7 +210,7 @@ export class Predictor {
         const expectedAt = secondsLeft === null ? null : Math.round(at + secondsLeft * 1000);
         const prediction: Prediction = { signal, detector, confidence, at, expectedAt, reason };
         predictions.push(prediction);
-        if (!track.inTrouble && track.raise(detector, time)) raised.push(prediction);
+        if (!track.isBreached && track.raise(detector, time)) raised.push(prediction);
       }
     }
     predictions.sort((left, right) => right.confidence - left.confidence);
@@ -222,16 +222,16 @@ export class Predictor {
     this.#track(signal).withdraw();
   }
 
-  *#findings(track: SignalTrack): Generator<readonly [DetectorName, Finding]> {
+  *#findings(track: SignalTrack): Generator<readonly [DetectorName, DetectorFinding]> {
     const { trend, statistical, patterns, threshold } = this.#settings;
     const series = track.series();
-    if (track.inTrouble) {
-      if (statistical) yield ["statistical", present(series)];
+    if (track.isBreached) {
+      if (statistical) yield ["statistical", describeBreach(series)];
       return;
     }
-    const found: readonly (readonly [DetectorName, Finding | undefined])[] = [
-      ["trend", trend && !counts(series) ? detectTrend(series) : undefined],
-      ["statistical", statistical && !counts(series) ? detectAnomaly(series, threshold) : undefined],
+    const found: readonly (readonly [DetectorName, DetectorFinding | undefined])[] = [
+      ["trend", trend && !isCounter(series) ? detectTrend(series) : undefined],
+      ["statistical", statistical && !isCounter(series) ? detectAnomaly(series, threshold) : undefined],
       ["pattern", patterns ? detectPattern(series) : undefined],
     ];
     for (const [detector, finding] of found) if (finding !== undefined) yield [detector, finding];
@@ -245,12 +245,12 @@ export class Predictor {
 }
 
 /** Restarts are a count, so they have neither a trend nor a spread. */
-function counts({ signal }: Series): boolean {
+function isCounter({ signal }: Series): boolean {
   return signal === "restarts";
 }
 
-function present({ signal, points, limit }: Series): Finding {
+function describeBreach({ signal, points, limit }: Series): DetectorFinding {
   const value = points.at(-1)?.value ?? limit;
-  const reason = `${signal} is ${shown(signal, value)} and has been at its limit of ${shown(signal, limit)} or beyond`;
+  const reason = `${signal} is ${formatSignalValue(signal, value)} and has been at its limit of ${formatSignalValue(signal, limit)} or beyond`;
   return { confidence: 1, secondsLeft: null, reason };
 }

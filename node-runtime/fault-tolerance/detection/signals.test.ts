@@ -9,7 +9,7 @@ import type { StoreStatus } from "../../store/store.ts";
 import { quietLoad } from "../testing/load.ts";
 import { signalNames } from "../types.ts";
 import { followerLag, samplingInterval, SignalCollector, SignalReader, type SignalSources } from "./signals.ts";
-import { processorTimeIn, usedShare } from "./usage.ts";
+import { parseCpuTime, readDiskUsage } from "./usage.ts";
 
 const load: LoadSample = { ...quietLoad, errorShare: 0.1, latencyP95Milliseconds: 20 };
 
@@ -165,13 +165,13 @@ test("uses each member poll only once", async () => {
 
 test("reads the CPU time for any process name, and the disk usage for any path", async (t: TestContext) => {
   const fields = Array.from({ length: 20 }, (_, index) => String(index * 10));
-  assert.equal(processorTimeIn(`17 (a) b (c) S ${fields.slice(0).join(" ")}`), (100 + 110) * 10);
-  assert.equal(processorTimeIn(""), null);
+  assert.equal(parseCpuTime(`17 (a) b (c) S ${fields.slice(0).join(" ")}`), (100 + 110) * 10);
+  assert.equal(parseCpuTime(""), null);
   const directory = await mkdtemp(join(tmpdir(), "quorumkit-signals-"));
   t.after(() => rm(directory, { recursive: true }));
-  const share = await usedShare(directory);
+  const share = await readDiskUsage(directory);
   assert.ok(share !== null && share > 0 && share < 1);
-  assert.equal(await usedShare(join(directory, "nowhere")), null);
+  assert.equal(await readDiskUsage(join(directory, "nowhere")), null);
 });
 
 test("the collector keeps one window, notifies listeners, and keeps nothing while disabled", async () => {

@@ -5,21 +5,24 @@ import { RingBuffer } from "../../common/series.ts";
 import type { LoadSample, LoadSampler } from "../../load/sampler.ts";
 import type { Store, StoreStatus } from "../../store/store.ts";
 import type { SignalName, SignalSample } from "../types.ts";
-import { errorShareOf, mean } from "./statistics.ts";
-import { allowedMemory, cores, processorTime, residentMemory, usedShare } from "./usage.ts";
+import { weightedErrorRatio, mean } from "./statistics.ts";
+import { allowedMemory, cores, readCpuTime, residentMemory, readDiskUsage } from "./usage.ts";
 
 /**
  * Returns how far a member's applied index is behind the longest log in the same poll. On the leader, which can act on it,
  * this is the largest lag of any responding member. @returns null if the member did not respond or there is no poll
  */
-export function followerLag(call: Pick<MemberStatusPoll, "reports"> | undefined, nodeId: string): number | null {
-  if (call === undefined) return null;
-  const own = call.reports.find(({ member }) => member.nodeId === nodeId);
+export function followerLag(poll: Pick<MemberStatusPoll, "reports"> | undefined, nodeId: string): number | null {
+  if (poll === undefined) return null;
+  const own = poll.reports.find(({ member }) => member.nodeId === nodeId);
   if (own === undefined || own.appliedIndex === null) return null;
-  const longest = Math.max(...call.reports.map(({ raftIndex }) => raftIndex ?? 0));
+  const longest = Math.max(...poll.reports.map(({ raftIndex }) => raftIndex ?? 0));
   const leads = own.leaderId !== null && own.leaderId === own.member.id;
-  const looked = leads ? call.reports : [own];
-  return Math.max(0, ...looked.flatMap(({ appliedIndex }) => (appliedIndex === null ? [] : [longest - appliedIndex])));
+  const relevant = leads ? poll.reports : [own];
+  return Math.max(
+    0,
+    ...relevant.flatMap(({ appliedIndex }) => (appliedIndex === null ? [] : [longest - appliedIndex])),
+  );
 }
 
 /** The sources of the signals. Each is either in memory or a cheap system call. */
@@ -62,8 +65,8 @@ export class SignalReader {
   #load: LoadSample | undefined;
   #delay: LoopDelay | undefined;
   #commits: number | null = null;
-  #rollCall: Date | undefined;
-  #processor: { pid: number | undefined; milliseconds: number; elapsed: number } | undefined;
+  #lastPollAt: Date | undefined;
+  #cpu: { pid: number | undefined; milliseconds: number; elapsed: number } | undefined;
   #memoryLimit: { bytes: number; at: number } | undefined;
   #pid: number | undefined;
   #restarts: number[] = [];
@@ -80,24 +83,24 @@ export class SignalReader {
     const at = now();
     const time = elapsed();
     const pid = enginePid();
-    const [status, disk, processor, memory] = await Promise.all([
+    const [status, disk, cpuMilliseconds, memory] = await Promise.all([
       store()
         ?.status()
         .catch(() => undefined),
-      usedShare(dataDirectory),
-      processorTime(pid),
-      this.#memoryShare(pid, time),
+      readDiskUsage(dataDirectory),
+      readCpuTime(pid),
+      this.#memoryRatio(pid, time),
     ]);
     const load = this.#newLoad();
     const values: Record<SignalName, number | null> = {
       latency_p95_ms: mean(load.map((sample) => sample.latencyP95Milliseconds)),
-      error_share: errorShareOf(load),
+      error_share: weightedErrorRatio(load),
       event_loop_delay_ms: this.#loopDelay(),
       commit_p99_ms: this.#commitTime(status),
-      cpu_share: this.#processorShare(pid, processor, time),
+      cpu_share: this.#cpuRatio(pid, cpuMilliseconds, time),
       memory_used_share: memory,
       disk_used_share: disk,
-      quota_used_share: this.#quotaShare(status),
+      quota_used_share: this.#quotaRatio(status),
       follower_lag: this.#lag(),
       restarts: this.#countRestarts(pid, time, windowMilliseconds),
     };
@@ -128,16 +131,16 @@ export class SignalReader {
     return status.commitLatency.p99Milliseconds;
   }
 
-  #processorShare(pid: number | undefined, milliseconds: number, elapsed: number): number | null {
-    const before = this.#processor;
-    this.#processor = { pid, milliseconds, elapsed };
+  #cpuRatio(pid: number | undefined, milliseconds: number, elapsed: number): number | null {
+    const before = this.#cpu;
+    this.#cpu = { pid, milliseconds, elapsed };
     if (before === undefined || before.pid !== pid || elapsed <= before.elapsed || milliseconds < before.milliseconds) {
       return null;
     }
     return (milliseconds - before.milliseconds) / (elapsed - before.elapsed) / cores;
   }
 
-  async #memoryShare(pid: number | undefined, elapsed: number): Promise<number | null> {
+  async #memoryRatio(pid: number | undefined, elapsed: number): Promise<number | null> {
     if (this.#memoryLimit === undefined || elapsed - this.#memoryLimit.at > memoryLimitLifetimeMilliseconds) {
       const bytes = await (this.#sources.memoryLimitBytes ?? allowedMemory)();
       this.#memoryLimit = { bytes, at: elapsed };
@@ -145,7 +148,7 @@ export class SignalReader {
     return (await residentMemory(pid)) / this.#memoryLimit.bytes;
   }
 
-  #quotaShare(status: StoreStatus | undefined): number | null {
+  #quotaRatio(status: StoreStatus | undefined): number | null {
     if (status?.usedShare !== undefined) return status.usedShare;
     const quota = this.#sources.quotaBytes();
     const size = status?.sizeBytes ?? null;
@@ -153,10 +156,10 @@ export class SignalReader {
   }
 
   #lag(): number | null {
-    const call = this.#sources.rollCall();
-    if (call === undefined || call.at === this.#rollCall) return null;
-    this.#rollCall = call.at;
-    return followerLag(call, this.#sources.nodeId);
+    const poll = this.#sources.rollCall();
+    if (poll === undefined || poll.at === this.#lastPollAt) return null;
+    this.#lastPollAt = poll.at;
+    return followerLag(poll, this.#sources.nodeId);
   }
 
   /** Counts engine restarts within the window. Returns null if the engine has no separate process. */
@@ -175,12 +178,12 @@ export class SignalReader {
 
 /** The default number of samples per window, and the maximum if rounds are more frequent. */
 const samplesPerWindow = 60;
-const mostSamplesPerWindow = 240;
+const maxSamplesPerWindow = 240;
 
 /** Returns the sampling interval in ms: 1/60 of the window, less if rounds are more frequent, and at least 1 s. */
 export function samplingInterval(times: { windowMilliseconds: number; predictionMilliseconds: number }): number {
   const { windowMilliseconds: window, predictionMilliseconds: prediction } = times;
-  return Math.max(1_000, window / mostSamplesPerWindow, Math.min(window / samplesPerWindow, prediction));
+  return Math.max(1_000, window / maxSamplesPerWindow, Math.min(window / samplesPerWindow, prediction));
 }
 
 interface CollectorSettings {

@@ -43,7 +43,7 @@ export function fitLine(points: readonly Point[]): LineFit {
 }
 
 /** Approximates the standard normal CDF to within 1%. */
-export function normalShare(deviations: number): number {
+export function normalCdf(deviations: number): number {
   return 1 / (1 + Math.exp(-deviations * (1.5976 + 0.070566 * deviations * deviations)));
 }
 
@@ -63,13 +63,13 @@ export function withoutSpikes(points: readonly Point[]): Point[] {
 }
 
 /** Returns the error ratio weighted by request rate, or null if there were no requests. */
-export function errorShareOf(
+export function weightedErrorRatio(
   items: readonly { requestsPerSecond: number; errorShare: number | null }[],
 ): number | null {
-  const answered = items.filter(({ errorShare, requestsPerSecond }) => errorShare !== null && requestsPerSecond > 0);
-  const total = answered.reduce((sum, { requestsPerSecond }) => sum + requestsPerSecond, 0);
+  const withTraffic = items.filter(({ errorShare, requestsPerSecond }) => errorShare !== null && requestsPerSecond > 0);
+  const total = withTraffic.reduce((sum, { requestsPerSecond }) => sum + requestsPerSecond, 0);
   if (total === 0) return null;
-  return answered.reduce((sum, item) => sum + (item.errorShare ?? 0) * item.requestsPerSecond, 0) / total;
+  return withTraffic.reduce((sum, item) => sum + (item.errorShare ?? 0) * item.requestsPerSecond, 0) / total;
 }
 
 /** Ignores nulls. Returns null if there are no values. */
@@ -89,7 +89,7 @@ export interface Series {
   readonly window: number;
 }
 
-export interface Finding {
+export interface DetectorFinding {
   /** From 0 to 1, before any threshold is applied. */
   readonly confidence: number;
   /** Seconds until the limit is reached; null if the anomaly is already present. */
@@ -99,4 +99,4 @@ export interface Finding {
 }
 
 /** Detectors need at least this many points. */
-export const leastPoints = 8;
+export const minPoints = 8;

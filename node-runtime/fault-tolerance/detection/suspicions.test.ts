@@ -2,20 +2,24 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
 import { Random } from "../../../test/support/random.ts";
-import { PhiAccrual, type Sign, Suspicions } from "./suspicions.ts";
+import { PhiAccrual, type Heartbeat, PeerFailureDetector } from "./suspicions.ts";
 
 /** Nodes a and b, with a member poll every 5 s and a check every second while the observer runs. */
 function fixture() {
   const state = { time: 0, call: 0, alive: new Set(["a", "b"]), peers: ["a", "b"] };
-  let signs: Sign[] = [];
-  const suspicions = new Suspicions({ peers: () => state.peers, signs: () => signs, elapsed: () => state.time });
+  let signs: Heartbeat[] = [];
+  const suspicions = new PeerFailureDetector({
+    peers: () => state.peers,
+    heartbeats: () => signs,
+    elapsed: () => state.time,
+  });
   const second = (): void => {
     state.time += 1_000;
     if (state.time >= state.call + 5_000) {
       state.call = state.time;
       signs = [...state.alive].map((nodeId) => [nodeId, `call ${state.time}`]);
     }
-    suspicions.look();
+    suspicions.check();
   };
   const run = (seconds: number): void => {
     for (let count = 0; count < seconds; count += 1) second();
@@ -42,7 +46,7 @@ test("suspects no peer after the observer itself paused for 10 s or an hour", ()
     const { state, suspicions, run, suspected } = fixture();
     run(120);
     state.time += pause;
-    suspicions.look();
+    suspicions.check();
     assert.deepEqual(suspected(), []);
     for (let count = 0; count < 20; count += 1) {
       run(1);

@@ -7,19 +7,19 @@ import type { Suspicion } from "../types.ts";
  * that they do not make it suspect its peers. Pure.
  */
 class ObserverClock {
-  readonly #most: number;
+  readonly #maxGap: number;
   #observed = 0;
   #latest: number;
 
-  /** @param mostMilliseconds a gap between ticks counts for at most this long @param begin monotonic, like all times here */
-  constructor(mostMilliseconds: number, begin: number) {
-    this.#most = mostMilliseconds;
+  /** @param maxGapMilliseconds a gap between ticks counts for at most this long @param begin monotonic, like all times here */
+  constructor(maxGapMilliseconds: number, begin: number) {
+    this.#maxGap = maxGapMilliseconds;
     this.#latest = begin;
   }
 
   /** Records that the process is running. @returns the total observed time in milliseconds */
   tick(time: number): number {
-    this.#observed += Math.min(Math.max(0, time - this.#latest), this.#most);
+    this.#observed += Math.min(Math.max(0, time - this.#latest), this.#maxGap);
     this.#latest = Math.max(time, this.#latest);
     return this.#observed;
   }
@@ -45,7 +45,7 @@ const remembered = 100;
 const leastSpread = 0.2;
 
 /** Beyond this, the probability is too small for a double. */
-const highestPhi = 300;
+const maxPhi = 300;
 
 export class PhiAccrual {
   readonly #options: PhiOptions;
@@ -74,7 +74,7 @@ export class PhiAccrual {
     const exponent = late * (1.5976 + 0.070566 * late * late);
     // log10(1 + e^x), without overflow.
     const phi = exponent > 30 ? exponent / Math.LN10 : Math.log1p(Math.exp(exponent)) / Math.LN10;
-    return Math.min(phi, highestPhi);
+    return Math.min(phi, maxPhi);
   }
 
   #distribution(): { mean: number; spread: number } {
@@ -89,24 +89,24 @@ export class PhiAccrual {
 }
 
 /** A node is suspected from this phi: one false positive in 100 million checks if the intervals are stable. */
-const suspectedFrom = 8;
+const phiThreshold = 8;
 
-const lookMilliseconds = 1_000;
+const checkIntervalMilliseconds = 1_000;
 
 /** A check that is later than this was delayed by this node itself. */
-const mostMilliseconds = 1.5 * lookMilliseconds;
+const maxGapMilliseconds = 1.5 * checkIntervalMilliseconds;
 
 /** Members are polled every 5 s. Gossip arrives every 3 s and shortens the observed intervals. */
 const expectedMilliseconds = 5_000;
 
 /** The mark is different for each heartbeat, for example the time of the poll that the node responded to. */
-export type Sign = readonly [nodeId: string, mark: string];
+export type Heartbeat = readonly [nodeId: string, mark: string];
 
 export interface SuspicionSources {
   /** IDs of the peers that are expected to be up, excluding those that have left or are stopping. */
   peers: () => Iterable<string>;
   /** The current heartbeats. Duplicates are recognised by their mark. */
-  signs: () => Iterable<Sign>;
+  heartbeats: () => Iterable<Heartbeat>;
   /** Monotonic time in milliseconds. */
   elapsed: () => number;
 }
@@ -117,17 +117,17 @@ interface Peer {
 }
 
 /** Extracts heartbeats from the latest member poll and the load gossip. */
-export function* signsOf(
-  call: Pick<MemberStatusPoll, "reports" | "at"> | undefined,
+export function* getHeartbeats(
+  poll: Pick<MemberStatusPoll, "reports" | "at"> | undefined,
   load: ReadonlyMap<string, { readonly at: number }>,
-): Generator<Sign> {
-  for (const { member, reachable } of call?.reports ?? []) {
-    if (reachable && member.nodeId !== null) yield [member.nodeId, `call ${call?.at.getTime() ?? 0}`];
+): Generator<Heartbeat> {
+  for (const { member, reachable } of poll?.reports ?? []) {
+    if (reachable && member.nodeId !== null) yield [member.nodeId, `call ${poll?.at.getTime() ?? 0}`];
   }
   for (const [nodeId, { at }] of load) yield [nodeId, `load ${at}`];
 }
 
-export class Suspicions {
+export class PeerFailureDetector {
   readonly #sources: SuspicionSources;
   readonly #peers = new Map<string, Peer>();
   #clock: ObserverClock | undefined;
@@ -149,20 +149,20 @@ export class Suspicions {
     this.#clock = undefined;
     if (!enabled) return;
     this.#timer = setInterval(() => {
-      this.look();
-    }, lookMilliseconds).unref();
+      this.check();
+    }, checkIntervalMilliseconds).unref();
   }
 
   /** Records the heartbeats since the previous check. Called by the timer and by tests. */
-  look(): void {
-    const { peers, signs, elapsed } = this.#sources;
-    this.#clock ??= new ObserverClock(mostMilliseconds, elapsed());
+  check(): void {
+    const { peers, heartbeats, elapsed } = this.#sources;
+    this.#clock ??= new ObserverClock(maxGapMilliseconds, elapsed());
     const time = this.#clock.tick(elapsed());
     this.#observed = time;
     const expected = new Set(peers());
     for (const nodeId of this.#peers.keys()) if (!expected.has(nodeId)) this.#peers.delete(nodeId);
     const seen = new Map<string, Set<string>>();
-    for (const [nodeId, mark] of signs()) seen.set(nodeId, (seen.get(nodeId) ?? new Set()).add(mark));
+    for (const [nodeId, mark] of heartbeats()) seen.set(nodeId, (seen.get(nodeId) ?? new Set()).add(mark));
     for (const nodeId of expected) {
       const marks = seen.get(nodeId) ?? new Set<string>();
       const peer = this.#peers.get(nodeId);
@@ -180,7 +180,7 @@ export class Suspicions {
     return [...this.#peers]
       .map(([nodeId, { detector }]) => {
         const phi = detector.phi(this.#observed);
-        return { nodeId, phi, suspected: phi >= suspectedFrom };
+        return { nodeId, phi, suspected: phi >= phiThreshold };
       })
       .sort((left, right) => right.phi - left.phi);
   }

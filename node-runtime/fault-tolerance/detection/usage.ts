@@ -9,7 +9,7 @@ const ticksPerSecond = 100;
 export const cores = availableParallelism();
 
 /** Parses a process's CPU time in milliseconds from `/proc/<pid>/stat`. Returns null if the text is invalid. */
-export function processorTimeIn(stat: string): number | null {
+export function parseCpuTime(stat: string): number | null {
   // The process name in parentheses may contain anything. The relevant fields follow it.
   const fields = stat.slice(stat.lastIndexOf(")") + 2).split(" ");
   const [user, system] = [Number(fields[11]), Number(fields[12])];
@@ -17,15 +17,15 @@ export function processorTimeIn(stat: string): number | null {
 }
 
 /** Returns the CPU time of this process and the engine, in milliseconds. */
-export async function processorTime(enginePid: number | undefined): Promise<number> {
+export async function readCpuTime(enginePid: number | undefined): Promise<number> {
   const { user, system } = process.cpuUsage();
-  const engine = enginePid === undefined ? null : processorTimeIn(await textOf(`/proc/${enginePid}/stat`));
+  const engine = enginePid === undefined ? null : parseCpuTime(await readOrEmpty(`/proc/${enginePid}/stat`));
   return (user + system) / 1000 + (engine ?? 0);
 }
 
 /** Resident memory of this process and the engine, in bytes. */
 export async function residentMemory(enginePid: number | undefined): Promise<number> {
-  const engine = enginePid === undefined ? 0 : residentIn(await textOf(`/proc/${enginePid}/status`));
+  const engine = enginePid === undefined ? 0 : residentIn(await readOrEmpty(`/proc/${enginePid}/status`));
   return process.memoryUsage.rss() + engine;
 }
 
@@ -35,14 +35,14 @@ export async function allowedMemory(): Promise<number> {
 }
 
 /** Returns the used fraction of a directory's disk like df, excluding root's reserve. Null if it is unknown. */
-export async function usedShare(directory: string): Promise<number | null> {
+export async function readDiskUsage(directory: string): Promise<number | null> {
   const disk = await statfs(directory).catch(() => undefined);
   if (disk === undefined) return null;
   const used = disk.blocks - disk.bfree;
   return used + disk.bavail === 0 ? null : used / (used + disk.bavail);
 }
 
-function textOf(file: string): Promise<string> {
+function readOrEmpty(file: string): Promise<string> {
   return readFile(file, "utf8").catch(() => "");
 }
 
@@ -62,7 +62,7 @@ export class UsageMeter {
 
   async read(): Promise<Usage> {
     const pid = this.#enginePid();
-    const [cpu, memoryBytes] = await Promise.all([processorTime(pid), residentMemory(pid)]);
+    const [cpu, memoryBytes] = await Promise.all([readCpuTime(pid), residentMemory(pid)]);
     const at = performance.now();
     const before = this.#before;
     this.#before = { pid, cpu, at };

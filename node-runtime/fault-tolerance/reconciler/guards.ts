@@ -4,7 +4,7 @@ import { type BudgetStore, type DisruptionBudget, evaluateQuorumSafety } from ".
 import { quorumSize } from "../../cluster/membership/quorum.ts";
 import type { MemberStatusPoll } from "../../cluster/membership/roll-call.ts";
 import { RefusedError } from "./reconciler.ts";
-import { type ClusterFacts, healthyVoters, votersOf } from "./state/cluster-facts.ts";
+import { type ClusterFacts, healthyVoters, getVoters } from "./state/cluster-facts.ts";
 import { type Candidate, getActionKind } from "./types.ts";
 
 /** Durations are in milliseconds. */
@@ -33,7 +33,7 @@ interface RemainingVoters {
 
 export function getRemainingVoters(facts: ClusterFacts, nodeId: string): RemainingVoters {
   const healthy = healthyVoters(facts).filter((id) => id !== nodeId);
-  return { healthy, unhealthy: votersOf(facts).filter((id) => id !== nodeId && !healthy.includes(id)) };
+  return { healthy, unhealthy: getVoters(facts).filter((id) => id !== nodeId && !healthy.includes(id)) };
 }
 
 /** @returns why the remaining voters are not a quorum; undefined if they are */
@@ -65,12 +65,12 @@ export async function acquireDisruption(
   candidate: Candidate,
   durations: { holdMilliseconds: number; restMilliseconds: number },
 ): Promise<(() => Promise<void>) | undefined> {
-  const call = await rollCall();
-  requireProblem(nodeId, candidate, call);
+  const poll = await rollCall();
+  requireProblem(nodeId, candidate, poll);
   // An unhealthy single voter has no quorum to lose, and no store for the budget.
-  const [only, ...others] = call.reports.filter(({ member }) => !member.learner);
+  const [only, ...others] = poll.reports.filter(({ member }) => !member.learner);
   if (only?.member.nodeId === nodeId && !only.healthy && others.length === 0) return undefined;
-  requireQuorum(nodeId, candidate, call);
+  requireQuorum(nodeId, candidate, poll);
   const connection = budgetStore();
   if (connection === undefined) throw new RefusedError("quorum", "no other member can be reached to decide on it");
   let releaseBudget: (() => Promise<void>) | undefined;
@@ -109,9 +109,9 @@ function requireProblem(nodeId: string, { action }: Candidate, { reports }: Memb
     throw new RefusedError("cooldown", "its etcd answers again");
 }
 
-function requireQuorum(nodeId: string, { action, cause }: Candidate, call: MemberStatusPoll): void {
+function requireQuorum(nodeId: string, { action, cause }: Candidate, poll: MemberStatusPoll): void {
   // A single voter could otherwise never be defragmented, and a nearly empty database takes only a short pause.
-  if (cause === "hollow" && call.quorum.voters === 1) return;
-  const permit = evaluateQuorumSafety(call, getActionKind(action).costs === "member" ? nodeId : null);
+  if (cause === "hollow" && poll.quorum.voters === 1) return;
+  const permit = evaluateQuorumSafety(poll, getActionKind(action).costs === "member" ? nodeId : null);
   if (!permit.permitted) throw new RefusedError("quorum", permit.reason);
 }

@@ -26,26 +26,26 @@ export const recoveryEvent = z.strictObject({
 export type RecoveryEvent = z.output<typeof recoveryEvent>;
 
 /** Creates the event for a finding, an action on it, or its resolution. Every writer derives the same ID. */
-export function eventOf(
+export function createRecoveryEvent(
   finding: Pick<Finding, "condition" | "node" | "since">,
-  what: { action: string; outcome: RecoveryEvent["outcome"]; detail: string; at: number },
+  entry: { action: string; outcome: RecoveryEvent["outcome"]; detail: string; at: number },
 ): RecoveryEvent {
   const { condition, node, since } = finding;
   // Two hosts detect the same problem within the same minute.
   const minute = Math.floor(since / 60_000);
-  const end = what.outcome === "found" || what.outcome === "over" ? what.outcome : `${what.outcome}/${what.at}`;
+  const end = entry.outcome === "found" || entry.outcome === "over" ? entry.outcome : `${entry.outcome}/${entry.at}`;
   return {
     id: `recovery/${condition}/${node ?? "cluster"}/${minute}/${end}`,
-    at: new Date(what.at).toISOString(),
+    at: new Date(entry.at).toISOString(),
     condition,
     node,
-    action: what.action.slice(0, 200),
-    outcome: what.outcome,
-    detail: (what.detail || nameFinding(finding)).slice(0, 2_000),
+    action: entry.action.slice(0, 200),
+    outcome: entry.outcome,
+    detail: (entry.detail || nameFinding(finding)).slice(0, 2_000),
   };
 }
 
-const file = z.object({
+const journalSchema = z.object({
   attempts: z.array(
     z.object({
       node: z.string(),
@@ -58,11 +58,11 @@ const file = z.object({
   unsent: z.array(recoveryEvent),
 });
 
-type Journal = z.output<typeof file>;
+type Journal = z.output<typeof journalSchema>;
 
 const empty: Journal = { attempts: [], open: [], unsent: [] };
 /** Maximum number of events waiting for a node to accept them. The oldest are dropped first. */
-const mostUnsent = 200;
+const maxUnsent = 200;
 
 export function journalPath(config: Pick<NodeConfig, "recovery" | "storage">): string {
   return join(recoveryDirectory(config), "journal.json");
@@ -70,12 +70,12 @@ export function journalPath(config: Pick<NodeConfig, "recovery" | "storage">): s
 
 /** Treats an unreadable journal as empty, because it only affects how soon an action is retried. */
 export async function readJournal(path: string): Promise<Journal> {
-  return file.safeParse(await tryReadJson(path)).data ?? empty;
+  return journalSchema.safeParse(await tryReadJson(path)).data ?? empty;
 }
 
 /** @throws EtcdError if the write fails */
 export async function writeJournal(path: string, journal: Journal): Promise<void> {
   await mkdir(dirname(path), { recursive: true, mode: 0o700 });
-  const unsent: readonly RecoveryEvent[] = journal.unsent.slice(-mostUnsent);
+  const unsent: readonly RecoveryEvent[] = journal.unsent.slice(-maxUnsent);
   await writeJsonDurably(path, { ...journal, unsent });
 }

@@ -2,14 +2,14 @@
  * The control loop of all automatic repair: observe, plan, pass the guards, act, record. Self-healing runs it inside the node.
  * `recover` runs it outside, because it must also work while the node is down.
  */
-import type { RefusalReason } from "./types.ts";
+import type { RejectionReason } from "./types.ts";
 
 /** A guard rejected an action before it changed anything. */
 export class RefusedError extends Error {
   override readonly name = "RefusedError";
-  readonly reason: RefusalReason;
+  readonly reason: RejectionReason;
 
-  constructor(reason: RefusalReason, detail: string) {
+  constructor(reason: RejectionReason, detail: string) {
     super(detail);
     this.reason = reason;
   }
@@ -17,7 +17,7 @@ export class RefusedError extends Error {
 
 export type ActionOutcome =
   | { readonly status: "succeeded" | "failed"; readonly detail: string; readonly milliseconds: number }
-  | { readonly status: "refused"; readonly detail: string; readonly reason: RefusalReason };
+  | { readonly status: "refused"; readonly detail: string; readonly reason: RejectionReason };
 
 /** An action that has passed the guards. */
 export interface AdmittedAction {

@@ -1,32 +1,32 @@
 /** The reconciler of the `recover` command. It runs outside the node, and keeps its history in a journal on disk. */
 import { setTimeout as delay } from "node:timers/promises";
 import { parseDuration } from "@quorumkit/schema";
-import { ActionError, askAny, freeEngineSpace, moveLeadership } from "./actions/cluster-calls.ts";
+import { ActionError, requestAny, freeEngineSpace, moveLeadership } from "./actions/cluster-calls.ts";
 import { isSupervised, type LocalNode, replaceLocalData, startLocal, stopLocal } from "./actions/local-node.ts";
 import { nameFinding } from "./diagnosis/conditions.ts";
-import { diagnose, type Diagnosis, type Finding, type Memory, noMemory } from "./diagnosis/diagnosis.ts";
-import { eventOf, journalPath, readJournal, type RecoveryEvent, writeJournal } from "./journal.ts";
-import { type Attempt, planRecovery, type RecoveryAction, type Step } from "./plan/recovery.ts";
+import { diagnose, type Diagnosis, type Finding, type DiagnosisHistory, emptyHistory } from "./diagnosis/diagnosis.ts";
+import { createRecoveryEvent, journalPath, readJournal, type RecoveryEvent, writeJournal } from "./journal.ts";
+import { type RecoveryAttempt, planRecovery, type RecoveryAction, type RecoveryStep } from "./plan/recovery.ts";
 import { type ActionOutcome, type AdmittedAction, Reconciler } from "./reconciler.ts";
-import { answering, type ClusterFacts } from "./state/cluster-facts.ts";
-import { lookAtCluster } from "./state/gather.ts";
+import { respondingNodes, type ClusterFacts } from "./state/cluster-facts.ts";
+import { gatherCluster } from "./state/gather.ts";
 
-export interface Outcome {
-  readonly step: Step;
+export interface StepOutcome {
+  readonly step: RecoveryStep;
   /** Null if no action ran. */
   readonly done: { readonly ok: boolean; readonly detail: string } | null;
 }
 
 interface ClusterState {
   readonly facts: ClusterFacts;
-  readonly steps: readonly Step[];
+  readonly steps: readonly RecoveryStep[];
   /** Symptoms that have not lasted long enough to count. */
   readonly pending: Diagnosis["pending"];
 }
 
-export type Result = Omit<ClusterState, "steps"> & { readonly outcomes: readonly Outcome[] };
+export type RecoveryResult = Omit<ClusterState, "steps"> & { readonly outcomes: readonly StepOutcome[] };
 
-type ActionStep = Step & { readonly action: RecoveryAction };
+type ActionStep = RecoveryStep & { readonly action: RecoveryAction };
 
 interface SessionOptions extends LocalNode {
   /** Whether systemd, Docker or Kubernetes restarts the node. Default: detected. */
@@ -41,7 +41,7 @@ const keptAttempts = 200;
 export class RecoverySession extends Reconciler<ClusterState, ActionStep> {
   readonly #options: SessionOptions;
   readonly #journalPath: string;
-  #memory: Memory = noMemory;
+  #memory: DiagnosisHistory = emptyHistory;
 
   constructor(options: SessionOptions) {
     super(options.now);
@@ -50,7 +50,7 @@ export class RecoverySession extends Reconciler<ClusterState, ActionStep> {
   }
 
   /** Diagnoses the cluster. If `act` is true, it also runs the planned action and waits for it. */
-  async run({ act, signal }: { act: boolean; signal?: AbortSignal }): Promise<Result> {
+  async run({ act, signal }: { act: boolean; signal?: AbortSignal }): Promise<RecoveryResult> {
     const { state, outcome: pending } = await this.reconcile({ dryRun: !act, signal });
     const outcome = await pending;
     const done = outcome === undefined ? null : { ok: outcome.status === "succeeded", detail: outcome.detail };
@@ -58,7 +58,7 @@ export class RecoverySession extends Reconciler<ClusterState, ActionStep> {
   }
 
   protected async observe(signal: AbortSignal | undefined): Promise<ClusterState> {
-    const { config, supervised, tell } = this.#options;
+    const { config, supervised, report } = this.#options;
     const { facts, findings, pending } = await this.#waitForDiagnosis(signal);
     const affected = new Set(findings.map(({ node }) => node));
     // The attempts for a node that has recovered count only until their cooldown ends.
@@ -72,7 +72,7 @@ export class RecoverySession extends Reconciler<ClusterState, ActionStep> {
     };
     // The diagnosis is still reported if the journal cannot be written.
     await this.#recordFindings(facts, findings).catch((error: unknown) => {
-      tell(`the journal of recovery can't be written: ${(error as Error).message}`);
+      report(`the journal of recovery can't be written: ${(error as Error).message}`);
     });
     return { facts, pending, steps: planRecovery({ findings, facts, limits, attempts }) };
   }
@@ -89,12 +89,14 @@ export class RecoverySession extends Reconciler<ClusterState, ActionStep> {
       ...journal,
       attempts: [...journal.attempts.slice(-keptAttempts), attempt],
     });
-    this.#options.tell(`${nameFinding(finding)}: ${reason}`);
+    this.#options.report(`${nameFinding(finding)}: ${reason}`);
     return { run: () => this.#execute(action).then(() => reason) };
   }
 
   protected record({ finding, action }: ActionStep, { status, detail }: ActionOutcome): Promise<void> {
-    return this.#send([eventOf(finding, { action: action.kind, outcome: status, detail, at: this.#options.now() })]);
+    return this.#send([
+      createRecoveryEvent(finding, { action: action.kind, outcome: status, detail, at: this.#options.now() }),
+    ]);
   }
 
   async #execute(action: RecoveryAction): Promise<unknown> {
@@ -108,7 +110,7 @@ export class RecoverySession extends Reconciler<ClusterState, ActionStep> {
       case "move-leadership":
         return moveLeadership(node.asker, action.to);
       case "free-space":
-        return freeEngineSpace(node.config, node.tell);
+        return freeEngineSpace(node.config, node.report);
     }
   }
 
@@ -117,7 +119,7 @@ export class RecoverySession extends Reconciler<ClusterState, ActionStep> {
     const { now } = this.#options;
     const deadline = now() + settleMilliseconds;
     for (;;) {
-      const facts = await lookAtCluster(this.#options);
+      const facts = await gatherCluster(this.#options);
       const diagnosis = diagnose(facts, this.#memory);
       this.#memory = diagnosis.memory;
       if (diagnosis.pending.length === 0 || now() > deadline || signal?.aborted === true)
@@ -126,7 +128,7 @@ export class RecoverySession extends Reconciler<ClusterState, ActionStep> {
     }
   }
 
-  #isRecent({ at }: Attempt): boolean {
+  #isRecent({ at }: RecoveryAttempt): boolean {
     const { config, now } = this.#options;
     return now() - at < parseDuration(config.recovery.restartCooldown);
   }
@@ -143,10 +145,20 @@ export class RecoverySession extends Reconciler<ClusterState, ActionStep> {
     );
     const events = [
       ...fresh.map((finding) =>
-        eventOf(finding, { action: "look", outcome: "found", detail: finding.evidence.join("; "), at: facts.at }),
+        createRecoveryEvent(finding, {
+          action: "look",
+          outcome: "found",
+          detail: finding.evidence.join("; "),
+          at: facts.at,
+        }),
       ),
       ...resolved.map((known) =>
-        eventOf(known as Finding, { action: "look", outcome: "over", detail: "it is not seen any more", at: facts.at }),
+        createRecoveryEvent(known as Finding, {
+          action: "look",
+          outcome: "over",
+          detail: "it is not seen any more",
+          at: facts.at,
+        }),
       ),
     ];
     if (events.length > 0 || journal.unsent.length > 0) {
@@ -169,9 +181,9 @@ export class RecoverySession extends Reconciler<ClusterState, ActionStep> {
     const journal = await readJournal(this.#journalPath);
     const waiting = [...journal.unsent, ...events];
     if (waiting.length === 0) return;
-    const up = facts === undefined ? undefined : new Set(answering(facts).map(({ url }) => url));
+    const up = facts === undefined ? undefined : new Set(respondingNodes(facts).map(({ url }) => url));
     const targets = asker.targets.filter(({ url, gateway }) => !gateway && (up?.has(url) ?? true));
-    const sent = await askAny(asker, targets, {
+    const sent = await requestAny(asker, targets, {
       method: "POST",
       path: "/api/v1/cluster/recovery-events",
       body: { events: waiting },

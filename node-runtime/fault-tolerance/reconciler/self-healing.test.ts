@@ -35,7 +35,7 @@ const healthy = { engine: { state: "answers" } } as const;
 const needsCompaction = { ...healthy, leads: true, signals: { quota_used_share: 0.95 } };
 const needsDefragmentation = { ...healthy, reclaimable: 0.5, signals: { quota_used_share: 0.95 } };
 
-function callOf(...health: boolean[]): MemberStatusPoll {
+function createPoll(...health: boolean[]): MemberStatusPoll {
   const reports = health.map((healthy, number) => ({
     member: { id: String(number), nodeId: `node-${number + 1}`, learner: false },
     healthy,
@@ -78,7 +78,11 @@ interface Options {
   recoveryTimeout?: number;
 }
 
-function setUp({ calls = [callOf(true, true, true)], run = () => Promise.resolve("done"), ...options }: Options = {}) {
+function setUp({
+  calls = [createPoll(true, true, true)],
+  run = () => Promise.resolve("done"),
+  ...options
+}: Options = {}) {
   assert.ok(config !== undefined);
   const settings = { ...faultToleranceSettings(config), recoveryTimeout: options.recoveryTimeout ?? 30_000 };
   const store = options.store === null ? undefined : (options.store ?? tinyStore());
@@ -138,11 +142,11 @@ test("a disruption needs the budget, which stays unavailable for a while afterwa
 });
 
 test("a member that the quorum needs is not disrupted, even if another one fails after the first poll", async () => {
-  const before = setUp({ calls: [callOf(true, true, false)] });
+  const before = setUp({ calls: [createPoll(true, true, false)] });
   await before.round();
   assert.match(before.refused.join(), /^quorum: without node-1/);
   const store = tinyStore();
-  const after = setUp({ store, calls: [callOf(true, true, true), callOf(true, false, true)] });
+  const after = setUp({ store, calls: [createPoll(true, true, true), createPoll(true, false, true)] });
   await after.round();
   assert.match(after.refused.join(), /^quorum: without node-1/);
   assert.match(store.value ?? "", /"resting"/, "the budget was released");
@@ -150,7 +154,7 @@ test("a member that the quorum needs is not disrupted, even if another one fails
 });
 
 test("an etcd that responds again is not restarted", async () => {
-  const back = callOf(true, true, true);
+  const back = createPoll(true, true, true);
   const [own, ...others] = back.reports;
   assert.ok(own !== undefined);
   const { round, done, refused } = setUp({ calls: [{ ...back, reports: [{ ...own, reachable: true }, ...others] }] });
@@ -159,10 +163,10 @@ test("an etcd that responds again is not restarted", async () => {
 });
 
 test("a single member is disrupted only if it is unhealthy", async () => {
-  const down = setUp({ calls: [callOf(false)], store: null });
+  const down = setUp({ calls: [createPoll(false)], store: null });
   await down.round();
   assert.equal(down.results[0]?.outcome, "succeeded");
-  const up = setUp({ calls: [callOf(true)] });
+  const up = setUp({ calls: [createPoll(true)] });
   await up.round(0, needsDefragmentation);
   assert.match(up.refused.join(), /^quorum/);
   assert.deepEqual(up.done, []);
@@ -208,7 +212,7 @@ test("attempts and successes are counted by target, from the first failure on", 
 });
 
 test("attempts on one target are healing_interval apart, and their outcomes are learned", async () => {
-  const { healing, round, done } = setUp({ calls: [callOf(false)], run: () => Promise.reject(new Error("no")) });
+  const { healing, round, done } = setUp({ calls: [createPoll(false)], run: () => Promise.reject(new Error("no")) });
   await round(0);
   await round(59_000);
   assert.equal(done.length, 1);

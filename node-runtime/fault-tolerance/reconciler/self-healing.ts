@@ -1,11 +1,11 @@
 /** The reconciler inside the node: it repairs the node's components, and learns which actions help. */
 import { raceAbort } from "../../common/race-abort.ts";
 import type { HealingMeter, HealingSign } from "../../metrics/healing-meter.ts";
-import { Outcomes } from "../learning.ts";
+import { HealingOutcomes } from "../learning.ts";
 import type { FaultToleranceSettings } from "../settings.ts";
 import type { SignalName } from "../types.ts";
 import { acquireDisruption, type DisruptionGuardOptions } from "./guards.ts";
-import { candidatesFor, planHealing, type TargetHistory } from "./plan/healing.ts";
+import { findCandidates, planHealing, type TargetHistory } from "./plan/healing.ts";
 import { type ActionOutcome, type AdmittedAction, Reconciler, RefusedError } from "./reconciler.ts";
 import { healthScore } from "./state/health-facts.ts";
 import {
@@ -15,8 +15,8 @@ import {
   type HealingResult,
   type HealthFacts,
   type HealthScore,
-  type PlanRefusal,
-  type RefusalReason,
+  type PlanRejection,
+  type RejectionReason,
 } from "./types.ts";
 
 export interface SelfHealingOptions extends DisruptionGuardOptions {
@@ -24,7 +24,7 @@ export interface SelfHealingOptions extends DisruptionGuardOptions {
   readonly actions: { run: (candidate: Candidate, signal: AbortSignal) => Promise<string> };
   readonly meter: HealingMeter;
   readonly settings: () => FaultToleranceSettings;
-  readonly onRefused: (reason: RefusalReason) => void;
+  readonly onRefused: (reason: RejectionReason) => void;
   /** Called after every attempt, including those of supervisors. */
   readonly onResult: (result: HealingResult) => void;
   /** An action addressed this signal, so its prediction must not be scored. */
@@ -43,7 +43,7 @@ interface NodeState {
 /** A candidate, with the signals whose predictions caused it. */
 type HealingAction = Candidate & { readonly signals: readonly SignalName[] };
 
-const refusalDetails: Readonly<Record<PlanRefusal, string>> = {
+const rejectionDetails: Readonly<Record<PlanRejection, string>> = {
   "switched-off": "its strategy is off in fault_tolerance.self_healing",
   cooldown: "the latest attempt was less than fault_tolerance.self_healing.healing_interval ago",
   attempts: "attempts failed, or helped only for a while: none for fault_tolerance.recovery_timeout after the latest",
@@ -55,10 +55,10 @@ const supervised: Readonly<Partial<Record<string, ActionName>>> = { etcd: "resta
 const keptResults = 20;
 
 export class SelfHealing extends Reconciler<NodeState, HealingAction> {
-  readonly outcomes = new Outcomes();
+  readonly outcomes = new HealingOutcomes();
   readonly #options: SelfHealingOptions;
   readonly #history = new Map<string, TargetHistory>();
-  readonly #refusals = new Map<RefusalReason, number>();
+  readonly #refusals = new Map<RejectionReason, number>();
   /** `<action> <reason>` of each ongoing rejection, so that it is logged only once. */
   #logged = new Set<string>();
   /** When a supervisor began to restart each target. */
@@ -85,7 +85,7 @@ export class SelfHealing extends Reconciler<NodeState, HealingAction> {
     return this.#results;
   }
 
-  get refusals(): ReadonlyMap<RefusalReason, number> {
+  get refusals(): ReadonlyMap<RejectionReason, number> {
     return this.#refusals;
   }
 
@@ -98,8 +98,8 @@ export class SelfHealing extends Reconciler<NodeState, HealingAction> {
 
   /** Starts to count restarts by supervisors as healing attempts. Idempotent. */
   start(): void {
-    this.#unsubscribe ??= this.#options.meter.subscribe((sign) => {
-      this.#recordRestart(sign);
+    this.#unsubscribe ??= this.#options.meter.subscribe((event) => {
+      this.#recordRestart(event);
     });
   }
 
@@ -135,13 +135,13 @@ export class SelfHealing extends Reconciler<NodeState, HealingAction> {
   protected plan({ facts, health }: NodeState): HealingAction | undefined {
     const { healing, recoveryTimeout, retries } = this.#options.settings();
     const { attempt, refused } = planHealing({
-      candidates: candidatesFor(facts, health, healing),
+      candidates: findCandidates(facts, health, healing),
       settings: { ...healing, attempts: Math.max(1, retries.foreground.retries), recoveryTimeout },
       history: this.#history,
       rate: (action) => (healing.learning ? this.outcomes.rate(action) : 0.5),
       now: this.#options.elapsed(),
     });
-    for (const { candidate, reason } of refused) this.#recordRefusal(candidate, reason, refusalDetails[reason]);
+    for (const { candidate, reason } of refused) this.#recordRejection(candidate, reason, rejectionDetails[reason]);
     const ongoing = [...this.#logged].filter((key) => attempt !== null && key.startsWith(`${attempt.action} `));
     this.#logged = new Set([...ongoing, ...refused.map(({ candidate, reason }) => `${candidate.action} ${reason}`)]);
     if (attempt === null) return undefined;
@@ -180,7 +180,7 @@ export class SelfHealing extends Reconciler<NodeState, HealingAction> {
 
   protected record(candidate: HealingAction, outcome: ActionOutcome): void {
     if (outcome.status === "refused") {
-      this.#recordRefusal(candidate, outcome.reason, outcome.detail);
+      this.#recordRejection(candidate, outcome.reason, outcome.detail);
       return;
     }
     const { action, reason, signals } = candidate;
@@ -191,11 +191,11 @@ export class SelfHealing extends Reconciler<NodeState, HealingAction> {
     const { target } = getActionKind(action);
     const failures = status === "succeeded" ? 0 : (this.#history.get(target)?.failures ?? 0) + 1;
     this.#history.set(target, { endedAt: elapsed(), failures });
-    if (settings().healing.learning) this.outcomes.note(action, status === "succeeded");
+    if (settings().healing.learning) this.outcomes.record(action, status === "succeeded");
     if (status === "succeeded") for (const signal of signals) averted(signal);
   }
 
-  #recordRefusal({ action, reason: because }: Candidate, reason: RefusalReason, detail: string): void {
+  #recordRejection({ action, reason: because }: Candidate, reason: RejectionReason, detail: string): void {
     this.#options.onRefused(reason);
     this.#refusals.set(reason, (this.#refusals.get(reason) ?? 0) + 1);
     if (this.#logged.has(`${action} ${reason}`)) return;
@@ -203,19 +203,19 @@ export class SelfHealing extends Reconciler<NodeState, HealingAction> {
     this.#options.log.info({ action, because, reason }, `Healing attempt not made: ${detail}`);
   }
 
-  #recordRestart(sign: HealingSign): void {
-    const action = supervised[sign.target];
+  #recordRestart(event: HealingSign): void {
+    const action = supervised[event.target];
     // A restart that self-healing requested is recorded when its action ends.
     if (action === undefined || action === this.running?.action.action) return;
-    const reason = `${sign.target} had ended`;
-    const since = this.#restartingSince.get(sign.target);
-    if (sign.kind === "success") {
-      this.#restartingSince.delete(sign.target);
-      const milliseconds = Math.round(sign.seconds * 1_000);
+    const reason = `${event.target} had ended`;
+    const since = this.#restartingSince.get(event.target);
+    if (event.kind === "success") {
+      this.#restartingSince.delete(event.target);
+      const milliseconds = Math.round(event.seconds * 1_000);
       this.#report(action, { reason, outcome: "succeeded", detail: "its supervisor started it again", milliseconds });
       return;
     }
-    this.#restartingSince.set(sign.target, performance.now());
+    this.#restartingSince.set(event.target, performance.now());
     if (since === undefined) return;
     const milliseconds = Math.round(performance.now() - since);
     this.#report(action, { reason, outcome: "failed", detail: "it ended again before it was well", milliseconds });

@@ -36,7 +36,7 @@ export interface HealthScore {
 }
 
 /** `silent`: running but unresponsive for `milliseconds`. `rests`: absent, or being started automatically. */
-export type PartState =
+export type ComponentState =
   | { readonly state: "answers" }
   | { readonly state: "rests" }
   | { readonly state: "silent"; readonly milliseconds: number };
@@ -46,10 +46,10 @@ export interface HealthFacts {
   readonly at: number;
   /** Why the store rejects writes; null if it accepts them, undefined until it is open. */
   readonly storeProblem: { readonly code: string; readonly message: string } | null | undefined;
-  readonly engine: PartState;
-  readonly p2p: PartState;
+  readonly engine: ComponentState;
+  readonly p2p: ComponentState;
   /** The workload's engines, by name. */
-  readonly engines: Readonly<Record<string, PartState>>;
+  readonly engines: Readonly<Record<string, ComponentState>>;
   readonly loop: LoopDelay;
   /** Mean latency of recent commits in ms, if they are consistently slow; null if there were none. */
   readonly commitMilliseconds: number | null;
@@ -119,18 +119,18 @@ export interface Candidate {
 }
 
 /** Rejections by the node's own planner. */
-export type PlanRefusal = "cooldown" | "attempts" | "switched-off";
-export type RefusalReason = PlanRefusal | "budget" | "quorum";
+export type PlanRejection = "cooldown" | "attempts" | "switched-off";
+export type RejectionReason = PlanRejection | "budget" | "quorum";
 
-export interface Refusal {
+export interface Rejection {
   readonly candidate: Candidate;
-  readonly reason: PlanRefusal;
+  readonly reason: PlanRejection;
 }
 
 export interface HealingPlan {
   /** At most one, so that its effect is observed before the next attempt. */
   readonly attempt: Candidate | null;
-  readonly refused: readonly Refusal[];
+  readonly refused: readonly Rejection[];
 }
 
 export interface HealingResult {

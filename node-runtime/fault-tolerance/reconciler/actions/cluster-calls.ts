@@ -12,20 +12,24 @@ export class ActionError extends Error {
   override readonly name = "ActionError";
 }
 
-const changeMilliseconds = 30_000;
+const changeTimeoutMilliseconds = 30_000;
 
 /** Tries each node in turn until one succeeds. @throws ActionError with the last error */
-export async function askAny(
+export async function requestAny(
   asker: NodeApiClient,
   targets: readonly NodeTarget[],
-  question: NodeApiRequest,
+  request: NodeApiRequest,
 ): Promise<Record<string, unknown>> {
   let last = "no other node could be asked";
   for (const target of targets) {
-    const outcome = await asker.request(target, { ...question, peers: true, timeoutMilliseconds: changeMilliseconds });
+    const outcome = await asker.request(target, {
+      ...request,
+      peers: true,
+      timeoutMilliseconds: changeTimeoutMilliseconds,
+    });
     if (outcome.kind === "answer" && outcome.status < 300) return outcome.body;
-    const said = outcome.kind === "silent" ? outcome.detail : getErrorDetail(outcome);
-    last = `${target.nodeId ?? target.url}: ${said}`;
+    const detail = outcome.kind === "silent" ? outcome.detail : getErrorDetail(outcome);
+    last = `${target.nodeId ?? target.url}: ${detail}`;
     // Every other node would give the same response.
     if (outcome.kind === "answer" && outcome.body["code"] === "not-a-member") throw new NotAMemberError(last);
   }
@@ -41,8 +45,8 @@ class NotAMemberError extends ActionError {}
 export async function removeNode(asker: NodeApiClient, nodeId: string): Promise<boolean> {
   const others = asker.targets.filter((target) => target.nodeId !== nodeId && !target.gateway);
   try {
-    const question = { method: "POST", path: "/api/v1/cluster/remove-node", body: { node_id: nodeId } } as const;
-    await askAny(asker, others, question);
+    const request = { method: "POST", path: "/api/v1/cluster/remove-node", body: { node_id: nodeId } } as const;
+    await requestAny(asker, others, request);
     return true;
   } catch (error) {
     if (error instanceof NotAMemberError) return false;
@@ -53,24 +57,24 @@ export async function removeNode(asker: NodeApiClient, nodeId: string): Promise<
 /** @throws ActionError */
 export async function moveLeadership(asker: NodeApiClient, to: string): Promise<void> {
   const targets = [...asker.targets].filter(({ gateway }) => !gateway);
-  const question = { method: "POST", path: "/api/v1/cluster/transfer-leadership", body: { target_node: to } } as const;
-  await askAny(asker, targets, question);
+  const request = { method: "POST", path: "/api/v1/cluster/transfer-leadership", body: { target_node: to } } as const;
+  await requestAny(asker, targets, request);
 }
 
 /**
  * Waits until the local node is ready. @param ended resolves with the reason if its process exits @throws ActionError with
  * the last status
  */
-export async function untilReady(
+export async function waitUntilReady(
   asker: NodeApiClient,
   limitMilliseconds: number,
   { enough, ended }: { enough: "ready" | "waiting"; ended?: Promise<string> },
 ): Promise<"ready" | "waiting"> {
   const deadline = performance.now() + limitMilliseconds;
   let last = "it did not answer";
-  let over: string | undefined;
+  let exitReason: string | undefined;
   void ended?.then((how) => {
-    over = how;
+    exitReason = how;
   });
   while (performance.now() < deadline) {
     const outcome = await asker.request(asker.self, { path: "/api/v1/ready" });
@@ -79,18 +83,18 @@ export async function untilReady(
       if (enough === "waiting" && outcome.body["waiting_for_members"] === true) return "waiting";
       last = ((outcome.body["reasons"] as unknown[] | undefined) ?? []).map(String).join("; ");
     } else last = outcome.detail;
-    if (over !== undefined) throw new ActionError(`the node ended again (${over}); its log says why`);
+    if (exitReason !== undefined) throw new ActionError(`the node ended again (${exitReason}); its log says why`);
     await delay(200);
   }
   throw new ActionError(`the node was not ready within ${limitMilliseconds / 1000} s: ${last}`);
 }
 
 /** Reclaims space in the databases of all listed members and disarms the alarm. @throws ActionError */
-export async function freeEngineSpace(config: NodeConfig, tell: (text: string) => void): Promise<void> {
+export async function freeEngineSpace(config: NodeConfig, onProgress: (text: string) => void): Promise<void> {
   if (engineOfNode(config) !== "etcd" || config.consensus.mode === "external") {
     throw new ActionError("the cluster has no etcd of its own: there is nothing to free here");
   }
-  const open = await clientsOf(config);
+  const open = await createClientFactory(config);
   const { localUrl } = planEtcd(config, { initialCluster: [], state: "existing" });
   const own = config.node.role === "member" ? [localUrl] : [];
   const all = open([...own, ...otherMembers(config).map(({ url }) => url)]);
@@ -102,7 +106,7 @@ export async function freeEngineSpace(config: NodeConfig, tell: (text: string) =
       opened.push(client);
       return { name, client };
     });
-    await freeSpace(found, { onProgress: tell });
+    await freeSpace(found, { onProgress });
   } catch (error) {
     throw new ActionError(error instanceof Error ? error.message : String(error), { cause: error });
   } finally {
@@ -111,7 +115,7 @@ export async function freeEngineSpace(config: NodeConfig, tell: (text: string) =
 }
 
 /** Returns a function that opens clients with the node's certificates. */
-async function clientsOf(config: NodeConfig): Promise<ReturnType<typeof createClientOpener>> {
+async function createClientFactory(config: NodeConfig): Promise<ReturnType<typeof createClientOpener>> {
   const { ca: [ca] = [], cert, key } = await readPeerTls(config);
   const tls =
     config.p2p.tls.enabled && cert !== undefined && key !== undefined

@@ -29,17 +29,17 @@ import { everything } from "../../../store/etcd/convert.ts";
 import type { Store } from "../../../store/store.ts";
 import { ActionError } from "./cluster-calls.ts";
 
-interface Survived {
+interface SurvivingData {
   readonly revision: number;
   readonly keys: number;
 }
 
-interface SingleResult extends Survived {
+interface ForceSingleResult extends SurvivingData {
   /** The location of the unmodified old data. */
   readonly movedTo: string;
 }
 
-const endMilliseconds = 30_000;
+const stopTimeoutMilliseconds = 30_000;
 
 /**
  * Copies the data, runs etcd with force-new-cluster on the copy, and bootstraps a single-member cluster from the result.
@@ -49,8 +49,8 @@ const endMilliseconds = 30_000;
  */
 export async function forceSingle(
   config: NodeConfig,
-  { tell, now }: { tell: (text: string) => void; now: () => number },
-): Promise<SingleResult> {
+  { report, now }: { report: (text: string) => void; now: () => number },
+): Promise<ForceSingleResult> {
   const own = await readLocalData(config.storage);
   if (own.kind !== "member" && own.kind !== "started") {
     throw new ActionError(
@@ -65,11 +65,11 @@ export async function forceSingle(
     // An interrupted run leaves its working copy behind, and this run may need the space.
     await finishSwitch(places.dataDirectory);
     for (const path of await findLeftovers(places)) await rm(path, { recursive: true, force: true });
-    const survived = await buildAlone(config, plan, work, { tell, now });
+    const surviving = await buildNewCluster(config, plan, work, { report, now });
     const { note, replaced } = await planSwitch(places, work, now());
     await switchData(places.dataDirectory, note);
-    tell(`${plan.name} is the only member now`);
-    return { movedTo: replaced ?? places.dataDirectory, ...survived };
+    report(`${plan.name} is the only member now`);
+    return { movedTo: replaced ?? places.dataDirectory, ...surviving };
   } catch (error) {
     await discardWork(work);
     throw error;
@@ -79,29 +79,29 @@ export async function forceSingle(
 }
 
 /** Builds the new cluster's data next to the old data. */
-async function buildAlone(
+async function buildNewCluster(
   config: NodeConfig,
   plan: EtcdPlan,
   work: WorkPaths,
-  { tell, now }: { tell: (text: string) => void; now: () => number },
-): Promise<Survived> {
+  { report, now }: { report: (text: string) => void; now: () => number },
+): Promise<SurvivingData> {
   const { path: program } = await locateEtcd(config.consensus.binary);
   const copy = join(work.directory, "copy");
   await mkdir(copy, { recursive: true, mode: 0o700 });
   await copyData(plan, copy);
-  await commitWholeLog(copyOf(plan, copy).logDirectory);
-  tell(`copied the data of ${plan.name}`);
+  await commitWholeLog(planForCopy(plan, copy).logDirectory);
+  report(`copied the data of ${plan.name}`);
   const snapshot = join(copy, "alone.db");
   const limit = parseDuration(config.faultTolerance.recoveryTimeout);
-  const survived = await runAlone(copyOf(plan, copy), { program, folder: copy, snapshot, limit });
-  tell(`${plan.name} alone has ${survived.keys} keys at revision ${survived.revision}`);
-  const fill = (store: Store): Promise<void> => recordRestore(store, eventOf(config, survived, now()));
+  const surviving = await runForceNewCluster(planForCopy(plan, copy), { program, folder: copy, snapshot, limit });
+  report(`${plan.name} alone has ${surviving.keys} keys at revision ${surviving.revision}`);
+  const fill = (store: Store): Promise<void> => recordRestore(store, createForceSingleEvent(config, surviving, now()));
   await bootstrapFromSnapshot({ config, ...work, snapshot, raiseRevision: revisionGap, fill, signal: undefined });
   await rm(copy, { recursive: true });
-  return survived;
+  return surviving;
 }
 
-function eventOf({ node }: NodeConfig, { revision, keys }: Survived, now: number): ClusterEvent {
+function createForceSingleEvent({ node }: NodeConfig, { revision, keys }: SurvivingData, now: number): ClusterEvent {
   return {
     type: "recovery",
     id: `force-single/${node.id}/${now}`,
@@ -117,7 +117,7 @@ function eventOf({ node }: NodeConfig, { revision, keys }: Survived, now: number
 
 async function copyData(plan: EtcdPlan, to: string): Promise<void> {
   const from = [plan.etcdDirectory, ...(plan.walDirectory === undefined ? [] : [plan.walDirectory])];
-  const bytes = (await Promise.all(from.map(sizeOf))).reduce((sum, size) => sum + size, 0);
+  const bytes = (await Promise.all(from.map(getTotalSize))).reduce((sum, size) => sum + size, 0);
   const { bavail, bsize } = await statfs(to);
   // Space for the copy, its snapshot, and the data restored from that.
   if (bavail * bsize < bytes * 4) {
@@ -130,31 +130,31 @@ async function copyData(plan: EtcdPlan, to: string): Promise<void> {
   }
 }
 
-function copyOf(plan: EtcdPlan, copy: string): EtcdPlan {
+function planForCopy(plan: EtcdPlan, copy: string): EtcdPlan {
   const walDirectory = plan.walDirectory === undefined ? undefined : join(copy, "wal");
   const log = walDirectory ?? logDirectory({ dataDir: copy, walDir: undefined });
   return { ...plan, dataDirectory: copy, etcdDirectory: join(copy, "etcd"), walDirectory, logDirectory: log };
 }
 
-async function sizeOf(path: string): Promise<number> {
+async function getTotalSize(path: string): Promise<number> {
   const found = await stat(path).catch(() => undefined);
   if (found === undefined) return 0;
   if (!found.isDirectory()) return found.size;
   const names = await readdir(path);
-  const sizes = await Promise.all(names.map((name) => sizeOf(join(path, name))));
+  const sizes = await Promise.all(names.map((name) => getTotalSize(join(path, name))));
   return sizes.reduce((sum, size) => sum + size, 0);
 }
 
 /** Runs etcd on private ports to drop the other members, and writes a snapshot. */
-async function runAlone(
+async function runForceNewCluster(
   plan: EtcdPlan,
   { program, folder, snapshot, limit }: { program: string; folder: string; snapshot: string; limit: number },
-): Promise<Survived> {
+): Promise<SurvivingData> {
   const [clientPort = 0, peerPort = 0] = await freePorts(2);
-  const alone: EtcdPlan = { ...plan, tls: undefined, listenHost: "127.0.0.1", clientPort, peerPort };
+  const isolated: EtcdPlan = { ...plan, tls: undefined, listenHost: "127.0.0.1", clientPort, peerPort };
   const url = `http://127.0.0.1:${clientPort}`;
   const config = {
-    ...(parse(etcdConfigYaml({ ...alone, clientUrl: url })) as Record<string, unknown>),
+    ...(parse(etcdConfigYaml({ ...isolated, clientUrl: url })) as Record<string, unknown>),
     "force-new-cluster": true,
     // There are no peers to compare hashes with.
     "feature-gates": "",
@@ -194,7 +194,7 @@ async function runAlone(
     }
   } finally {
     client.close();
-    await child.end(endMilliseconds);
+    await child.end(stopTimeoutMilliseconds);
   }
 }
 

@@ -10,7 +10,7 @@ import { exists } from "../../../common/files.ts";
 import { identify, type ProcessIdentity, signalAndWait } from "../../../process/process-identity.ts";
 import { lockDirectory } from "../../../store/embedded/lock.ts";
 import type { NodeApiClient } from "../../../cluster/ask.ts";
-import { removeNode, untilReady } from "./cluster-calls.ts";
+import { removeNode, waitUntilReady } from "./cluster-calls.ts";
 
 export interface LocalNode {
   config: NodeConfig;
@@ -19,7 +19,7 @@ export interface LocalNode {
   /** The command that starts a node, up to but excluding `start`. */
   program: readonly string[];
   /** Prints a progress message for each step. */
-  tell: (text: string) => void;
+  report: (text: string) => void;
   now: () => number;
 }
 
@@ -28,34 +28,34 @@ const stopGraceMilliseconds = 15_000;
 
 /** @returns undefined if the node was not running */
 export async function stopLocal(
-  { config, files, tell }: LocalNode,
+  { config, files, report }: LocalNode,
   hangs = false,
 ): Promise<"stopped" | "killed" | undefined> {
   const found = await findNodeProcess(config, files);
   if (found === undefined) return undefined;
-  tell(`stops ${config.node.id} (process ${found.pid})`);
+  report(`stops ${config.node.id} (process ${found.pid})`);
   // A hung node does not drain.
   const limit = hangs ? 5_000 : parseDuration(config.api.drainTimeout) + stopGraceMilliseconds;
   if (await signalAndWait(found, "SIGTERM", limit)) return "stopped";
   if (!(await signalAndWait(found, "SIGKILL", 10_000))) {
     throw new Error(`process ${found.pid} does not end after SIGKILL; is its disk stuck?`);
   }
-  tell(`${config.node.id} did not end in time and was killed`);
+  report(`${config.node.id} did not end in time and was killed`);
   return "killed";
 }
 
 /** Starts the node unless it is running, and waits for it. @throws ActionError */
 export async function startLocal(node: LocalNode, enough: "ready" | "waiting" = "ready"): Promise<"ready" | "waiting"> {
-  const { config, files, asker, tell } = node;
+  const { config, files, asker, report } = node;
   const limit = parseDuration(config.faultTolerance.recoveryTimeout);
   let ended: Promise<string> | undefined;
   if ((await findNodeProcess(config, files)) === undefined) {
     const logFile = await chooseLogFile(config, files);
     const started = await startProcess(files, { program: node.program, logFile, env: inheritedEnvironment(config) });
     ended = started.ended;
-    tell(`started ${config.node.id} (process ${started.pid}); its log goes on in ${logFile}`);
+    report(`started ${config.node.id} (process ${started.pid}); its log goes on in ${logFile}`);
   }
-  return untilReady(asker, limit, { enough, ...(ended === undefined ? {} : { ended }) });
+  return waitUntilReady(asker, limit, { enough, ...(ended === undefined ? {} : { ended }) });
 }
 
 /** A node with token files must not inherit the operator's copies: they would override the files after a rotation. */
@@ -89,18 +89,20 @@ export async function replaceLocalData(
   node: LocalNode,
   { start = true }: { start?: boolean } = {},
 ): Promise<{ movedTo: string | undefined; state: "ready" | "waiting" | "stopped" }> {
-  const { config, asker, tell, now } = node;
+  const { config, asker, report, now } = node;
   const { id } = config.node;
-  const was = await removeNode(asker, id);
-  tell(
-    was ? `${id} was taken out of the cluster by the others` : `${id} is no member of the cluster: nothing to remove`,
+  const wasMember = await removeNode(asker, id);
+  report(
+    wasMember
+      ? `${id} was taken out of the cluster by the others`
+      : `${id} is no member of the cluster: nothing to remove`,
   );
   await stopLocal(node);
-  const movedTo = await setAside(config, now());
-  tell(movedTo === undefined ? `${id} has no data to move aside` : `moved the data of ${id} to ${movedTo}`);
+  const movedTo = await moveDataAside(config, now());
+  report(movedTo === undefined ? `${id} has no data to move aside` : `moved the data of ${id} to ${movedTo}`);
   if (!start) return { movedTo, state: "stopped" };
   const state = await startLocal(node);
-  tell(`${id} is back with the state of the others`);
+  report(`${id} is back with the state of the others`);
   return { movedTo, state };
 }
 
@@ -130,8 +132,8 @@ export async function findNodeProcess(
 async function isNode({ pid, command }: ProcessIdentity, wanted: readonly string[]): Promise<boolean> {
   const start = command.indexOf("start");
   if (start < 1 || !/(?:^|\/)(?:node|nodejs|quorumkit-node)$/.test(command[0] ?? "")) return false;
-  const given = command.slice(start + 1).flatMap((word, index, words) => {
-    if (/^(?:--config|-c)$/.test(words[index - 1] ?? "")) return [word];
+  const given = command.slice(start + 1).flatMap((word, index, args) => {
+    if (/^(?:--config|-c)$/.test(args[index - 1] ?? "")) return [word];
     return word.startsWith("--config=") ? [word.slice("--config=".length)] : [];
   });
   if (given.length === 0) return false;
@@ -156,8 +158,8 @@ async function startProcess(
   await mkdir(dirname(logFile), { recursive: true, mode: 0o700 });
   const log = await open(logFile, "a", 0o600);
   try {
-    const [command = process.execPath, ...words] = program;
-    const child = spawn(command, [...words, "start", ...files.flatMap((file) => ["--config", resolve(file)])], {
+    const [command = process.execPath, ...args] = program;
+    const child = spawn(command, [...args, "start", ...files.flatMap((file) => ["--config", resolve(file)])], {
       env,
       detached: true,
       stdio: ["ignore", log.fd, log.fd],
@@ -183,7 +185,7 @@ async function startProcess(
  * because this takes its lock. @returns the new location, or undefined if there was no data @throws StoreLockedError if the
  * node is running; Error if the move fails
  */
-export async function setAside(config: NodeConfig, now: number): Promise<string | undefined> {
+export async function moveDataAside(config: NodeConfig, now: number): Promise<string | undefined> {
   const { dataDir, walDir } = config.storage;
   const etcd = engineOfNode(config) === "etcd";
   const lock = lockDirectory(etcd ? dataDir : join(dataDir, "store"));
@@ -192,12 +194,12 @@ export async function setAside(config: NodeConfig, now: number): Promise<string 
     const paths = etcd
       ? [join(dataDir, "etcd"), memberPath(dataDir), formationPath(dataDir), join(dataDir, "etcd.pid")]
       : ["store.sqlite", "store.sqlite-wal", "store.sqlite-shm"].map((file) => join(dataDir, "store", file));
-    const there = [];
-    for (const path of paths) if (await exists(path)) there.push(path);
-    if (there.length === 0) return undefined;
-    const to = await freeDirectory(join(recoveryDirectory(config), name));
+    const existing = [];
+    for (const path of paths) if (await exists(path)) existing.push(path);
+    if (existing.length === 0) return undefined;
+    const to = await createUniqueDirectory(join(recoveryDirectory(config), name));
     // Move the identity files first, so that a crash leaves data that no node treats as its own.
-    for (const path of [...there].reverse()) await move(path, join(to, path.slice(path.lastIndexOf("/") + 1)));
+    for (const path of [...existing].reverse()) await move(path, join(to, path.slice(path.lastIndexOf("/") + 1)));
     const log = walDir === undefined ? undefined : join(walDir, "etcd");
     if (etcd && log !== undefined && (await exists(log))) await rename(log, `${log}-${name}`);
     return to;
@@ -219,7 +221,7 @@ async function move(from: string, to: string): Promise<void> {
   }
 }
 
-async function freeDirectory(base: string): Promise<string> {
+async function createUniqueDirectory(base: string): Promise<string> {
   for (let number = 1; ; number += 1) {
     const path = number === 1 ? base : `${base}-${number}`;
     if (await exists(path)) continue;

@@ -51,16 +51,16 @@ export async function inspectMemberData(config: NodeConfig): Promise<MemberData>
  * @returns the directory that will contain the data; null if there is no data
  */
 export async function scheduleReset(config: NodeConfig, now: number): Promise<string | null> {
-  const places = getDataPaths(config);
-  await finishSwitchIfStopped(places);
-  const { note, replaced } = await planSwitch(places, createWorkPaths(places, "etcd"), now);
+  const paths = getDataPaths(config);
+  await finishSwitchIfStopped(paths);
+  const { note, replaced } = await planSwitch(paths, createWorkPaths(paths, "etcd"), now);
   if (replaced === null) return null;
   // An empty node refuses to start next to the working copy of an interrupted restore.
-  const leftovers = (await findLeftovers({ ...places, walDirectory: undefined })).map((from) => ({
+  const leftovers = (await findLeftovers({ ...paths, walDirectory: undefined })).map((from) => ({
     from,
     to: join(replaced, basename(from)),
   }));
-  await scheduleSwitch(places.dataDirectory, { ...note, moves: [...note.moves, ...leftovers] });
+  await scheduleSwitch(paths.dataDirectory, { ...note, moves: [...note.moves, ...leftovers] });
   return replaced;
 }
 
@@ -68,14 +68,14 @@ export async function scheduleReset(config: NodeConfig, now: number): Promise<st
  * Completes moves that an earlier command recorded, as the next start of the node would.
  * @returns false if the data directory is in use
  */
-async function finishSwitchIfStopped(places: DataPaths): Promise<boolean> {
+async function finishSwitchIfStopped(paths: DataPaths): Promise<boolean> {
   try {
-    await requireStopped(places);
+    await requireStopped(paths);
   } catch (error) {
     if (error instanceof BackupError && error.code === "restore-target-in-use") return false;
     throw error;
   }
-  await finishSwitch(places.dataDirectory);
+  await finishSwitch(paths.dataDirectory);
   return true;
 }
 

@@ -55,7 +55,7 @@ export class RemediationActions {
 
   readonly #builtIn: Readonly<Record<BuiltInAction, Action>> = {
     "restart-etcd": async ({ reason }, signal) => {
-      await this.#care().restart(reason, signal);
+      await this.#maintenance().restart(reason, signal);
       return "etcd answers again";
     },
     "restart-p2p": async (_candidate, signal) => {
@@ -63,16 +63,16 @@ export class RemediationActions {
       return "the worker of peer-to-peer runs again";
     },
     "reclaim-space": (_candidate, signal) =>
-      this.#care().reclaimSpace(signal, () => {
+      this.#maintenance().reclaimSpace(signal, () => {
         if (this.#sources.cluster()?.raftStatus().role !== "leader")
           throw new Error("this node does not lead any more");
       }),
     compact: () => this.#compact(keptRevisions),
     defragment: async (_candidate, signal) => {
-      const care = this.#care();
-      const before = await care.databaseSize();
-      await care.defragment(signal);
-      const after = await care.databaseSize();
+      const maintenance = this.#maintenance();
+      const before = await maintenance.databaseSize();
+      await maintenance.defragment(signal);
+      const after = await maintenance.databaseSize();
       return `the database shrank from ${before.size} to ${after.size} bytes`;
     },
     "collect-garbage": () => Promise.resolve(`resident memory shrank by ${collectGarbage()} bytes`),
@@ -98,9 +98,9 @@ export class RemediationActions {
     return `${leader.nodeId ?? leader.id} leads now`;
   }
 
-  #care(): EtcdMaintenance {
-    const care = this.#sources.engine()?.care;
-    if (care === undefined) throw new Error("this node has no etcd of its own");
-    return care;
+  #maintenance(): EtcdMaintenance {
+    const maintenance = this.#sources.engine()?.care;
+    if (maintenance === undefined) throw new Error("this node has no etcd of its own");
+    return maintenance;
   }
 }

@@ -31,7 +31,7 @@ export interface Symptom {
 }
 
 /** How long a possibly transient symptom must last. A node is down for a few seconds during an update. */
-export const patience = {
+export const gracePeriods = {
   /** From another host, a graceful stop looks like a crash. */
   remoteCrash: 20_000,
   localCrash: 2_500,

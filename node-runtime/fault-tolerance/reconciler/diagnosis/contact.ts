@@ -1,27 +1,27 @@
 /** Derives symptoms from reachability and leadership: crashes, partitions, hangs, quorum loss, split brain. Pure. */
 import { quorumSize } from "../../../cluster/membership/quorum.ts";
-import { answering, type ClusterFacts, type NodeFacts, votersOf } from "../state/cluster-facts.ts";
-import { patience, type Symptom } from "./conditions.ts";
+import { respondingNodes, type ClusterFacts, type NodeFacts, getVoters } from "../state/cluster-facts.ts";
+import { gracePeriods, type Symptom } from "./conditions.ts";
 
 /** A node that started more recently than this may still be initialising. */
-const startSeconds = 60;
+const startupGraceSeconds = 60;
 
 export function contactSymptoms(facts: ClusterFacts): Symptom[] {
   return [
-    ...facts.nodes.flatMap((node) => silenceOf(node, facts)),
-    ...facts.nodes.flatMap((node) => engineOf(node)),
-    ...cutLinks(facts),
+    ...facts.nodes.flatMap((node) => unreachableSymptoms(node, facts)),
+    ...facts.nodes.flatMap((node) => engineSymptoms(node)),
+    ...partitionSymptoms(facts),
   ];
 }
 
 /** A starting node reports what it is waiting for. */
 function isStarting({ phase, uptimeSeconds }: NodeFacts): boolean {
-  return phase === "starting" && (uptimeSeconds ?? 0) < startSeconds;
+  return phase === "starting" && (uptimeSeconds ?? 0) < startupGraceSeconds;
 }
 
 /** Splits the other nodes by whether they can reach this node's etcd. */
-function witnesses(id: string, facts: ClusterFacts): { see: string[]; miss: string[] } {
-  const seen = answering(facts)
+function getPeerReachability(id: string, facts: ClusterFacts): { see: string[]; miss: string[] } {
+  const seen = respondingNodes(facts)
     .filter(({ nodeId }) => nodeId !== id)
     .flatMap(({ nodeId, members }) => {
       const member = members.find((each) => each.nodeId === id);
@@ -33,17 +33,17 @@ function witnesses(id: string, facts: ClusterFacts): { see: string[]; miss: stri
   };
 }
 
-function silenceOf(node: NodeFacts, facts: ClusterFacts): Symptom[] {
+function unreachableSymptoms(node: NodeFacts, facts: ClusterFacts): Symptom[] {
   const { contact, nodeId } = node;
   if (contact.kind !== "silent") return [];
-  const told = answering(facts).some(({ members }) =>
+  const isStopping = respondingNodes(facts).some(({ members }) =>
     members.some((member) => member.nodeId === nodeId && member.stopping),
   );
-  if (told) return [];
+  if (isStopping) return [];
   const { local } = facts;
   const own = local?.nodeId === nodeId ? local : undefined;
-  const { see, miss } = witnesses(nodeId, facts);
-  const said = `${nodeId} (${node.url}): ${contact.detail}`;
+  const { see, miss } = getPeerReachability(nodeId, facts);
+  const summary = `${nodeId} (${node.url}): ${contact.detail}`;
   const others =
     see.length > 0
       ? `${see.join(", ")} still reach its etcd`
@@ -52,63 +52,65 @@ function silenceOf(node: NodeFacts, facts: ClusterFacts): Symptom[] {
         : "nobody else could be asked about it";
   if (own?.process != null || contact.way === "hangs") {
     const how = own?.process == null ? "it takes connections" : `its process ${own.process.pid} runs`;
-    const evidence = [said, `${how}, and no answer comes: it hangs, or the machine is far too slow; ${others}`];
-    return [{ condition: "deadlock", node: nodeId, confidence: 0.9, evidence, patience: patience.contact }];
+    const evidence = [summary, `${how}, and no answer comes: it hangs, or the machine is far too slow; ${others}`];
+    return [{ condition: "deadlock", node: nodeId, confidence: 0.9, evidence, patience: gracePeriods.contact }];
   }
   // For the local node, `localSymptoms` has better evidence than a refused connection.
   if (own !== undefined) return [];
   if (contact.way === "nothing-listens") {
     const evidence = [
-      said,
+      summary,
       `its host answers that nothing listens there, so that the network is not cut; ${others}`,
       "a node that was stopped in order looks the same from here: `quorumkit-node recover` on its own host can tell",
     ];
-    return [{ condition: "process-crash", node: nodeId, confidence: 0.7, evidence, patience: patience.remoteCrash }];
+    return [
+      { condition: "process-crash", node: nodeId, confidence: 0.7, evidence, patience: gracePeriods.remoteCrash },
+    ];
   }
   const evidence =
     see.length > 0
-      ? [said, `${others}: the way from here to ${nodeId} is cut`]
+      ? [summary, `${others}: the way from here to ${nodeId} is cut`]
       : [
-          said,
+          summary,
           `nothing comes back from its host; ${others}`,
           "a machine that is down looks the same from here: one that refuses connections runs, one that says nothing is down or cut off",
         ];
   const confidence = see.length > 0 ? 0.9 : 0.5;
-  return [{ condition: "network-partition", node: nodeId, confidence, evidence, patience: patience.contact }];
+  return [{ condition: "network-partition", node: nodeId, confidence, evidence, patience: gracePeriods.contact }];
 }
 
-const damagedLog = /\bwal\b|log.*(?:damaged|corrupt)|crc mismatch/i;
-const damaged =
+const corruptLogPattern = /\bwal\b|log.*(?:damaged|corrupt)|crc mismatch/i;
+const corruptPattern =
   /etcd-data-damaged|store_corrupt|is damaged|corrupt|panic: (?:assertion|page|freepages)|invalid database/i;
-const ended = /etcd ended|etcd-failed|ended with exit code|was ended by SIG/i;
+const exitedPattern = /etcd ended|etcd-failed|ended with exit code|was ended by SIG/i;
 
 /** A node lists engine failures among its reasons for not being ready. */
-function engineOf(node: NodeFacts): Symptom[] {
+function engineSymptoms(node: NodeFacts): Symptom[] {
   if (node.contact.kind !== "answers" || node.ready !== false) return [];
   const { nodeId } = node;
-  const words = node.reasons.filter((reason) => !/waits for /.test(reason));
-  const broken = words.find((reason) => damaged.test(reason) || damagedLog.test(reason));
+  const reasons = node.reasons.filter((reason) => !/waits for /.test(reason));
+  const broken = reasons.find((reason) => corruptPattern.test(reason) || corruptLogPattern.test(reason));
   if (broken !== undefined) {
-    const condition = damagedLog.test(broken) ? "log-corruption" : "database-corruption";
+    const condition = corruptLogPattern.test(broken) ? "log-corruption" : "database-corruption";
     const evidence = [`${nodeId} says: ${broken}`];
-    return [{ condition, node: nodeId, confidence: 0.9, evidence, patience: patience.resources }];
+    return [{ condition, node: nodeId, confidence: 0.9, evidence, patience: gracePeriods.resources }];
   }
-  const gone = words.find((reason) => ended.test(reason));
+  const gone = reasons.find((reason) => exitedPattern.test(reason));
   if (gone !== undefined) {
     const evidence = [`${nodeId} says: ${gone}`, "the node starts its etcd again by itself"];
-    return [{ condition: "process-crash", node: nodeId, confidence: 0.9, evidence, patience: patience.contact }];
+    return [{ condition: "process-crash", node: nodeId, confidence: 0.9, evidence, patience: gracePeriods.contact }];
   }
   const own = node.members.find((member) => member.nodeId === nodeId);
   if (own?.reachable === false && !isStarting(node)) {
     const evidence = [`${nodeId} answers, and its own etcd does not answer it: the etcd hangs`];
-    return [{ condition: "deadlock", node: nodeId, confidence: 0.8, evidence, patience: patience.contact }];
+    return [{ condition: "deadlock", node: nodeId, confidence: 0.8, evidence, patience: gracePeriods.contact }];
   }
   return [];
 }
 
 /** Finds running nodes that cannot reach each other's etcd. */
-function cutLinks(facts: ClusterFacts): Symptom[] {
-  const up = answering(facts).filter(
+function partitionSymptoms(facts: ClusterFacts): Symptom[] {
+  const up = respondingNodes(facts).filter(
     (node) => !node.gateway && !isStarting(node) && node.members.some((m) => m.nodeId === node.nodeId && m.reachable),
   );
   const ids = new Set(up.map(({ nodeId }) => nodeId));
@@ -126,19 +128,19 @@ function cutLinks(facts: ClusterFacts): Symptom[] {
   }
   if (missed.size === 0) return [];
   // The node with the most broken links is the partitioned one. In a tie, each is reported.
-  const most = Math.max(...[...missed.values()].map((ends) => ends.length));
+  const maxMissed = Math.max(...[...missed.values()].map((ends) => ends.length));
   return [...missed]
-    .filter(([, ends]) => ends.length === most)
+    .filter(([, ends]) => ends.length === maxMissed)
     .map(([node, ends]): Symptom => {
       const evidence = [
         `${node} runs and can be asked, and its etcd and that of ${ends.join(", ")} don't reach each other`,
       ];
-      return { condition: "network-partition", node, confidence: 0.9, evidence, patience: patience.contact };
+      return { condition: "network-partition", node, confidence: 0.9, evidence, patience: gracePeriods.contact };
     });
 }
 
 /** Number of term changes between two checks that is still normal. */
-const usualTerms = 2;
+const maxTermsPerCheck = 2;
 
 export function consensusSymptoms(facts: ClusterFacts, before?: ClusterFacts): Symptom[] {
   if (facts.engine !== "etcd") return [];
@@ -146,7 +148,7 @@ export function consensusSymptoms(facts: ClusterFacts, before?: ClusterFacts): S
 }
 
 function lostQuorum(facts: ClusterFacts): Symptom[] {
-  const voters = votersOf(facts);
+  const voters = getVoters(facts);
   const needed = quorumSize(voters.length);
   const known = facts.nodes.filter(({ nodeId }) => voters.includes(nodeId));
   const up = known.filter(({ contact }) => contact.kind === "answers");
@@ -166,11 +168,11 @@ function lostQuorum(facts: ClusterFacts): Symptom[] {
     ...(stopped ? ["the node of this host was stopped in order; perhaps the whole cluster was"] : []),
   ];
   const confidence = stopped ? 0.5 : up.length > 0 ? 0.95 : 0.8;
-  return [{ condition: "quorum-lost", node: null, confidence, evidence, patience: patience.consensus }];
+  return [{ condition: "quorum-lost", node: null, confidence, evidence, patience: gracePeriods.consensus }];
 }
 
 function splitBrain(facts: ClusterFacts): Symptom[] {
-  const up = answering(facts).filter(({ gateway }) => !gateway);
+  const up = respondingNodes(facts).filter(({ gateway }) => !gateway);
   const clusters = Map.groupBy(
     up.filter(({ clusterId, members }) => clusterId !== null && members.length > 0),
     ({ clusterId }) => clusterId,
@@ -186,37 +188,43 @@ function splitBrain(facts: ClusterFacts): Symptom[] {
   const terms = new Set(leaders.map(({ term }) => term));
   if (terms.size < leaders.length) {
     const evidence = [`several nodes lead in one term: ${list}`];
-    return [{ condition: "split-brain", node: null, confidence: 0.95, evidence, patience: patience.consensus }];
+    return [{ condition: "split-brain", node: null, confidence: 0.95, evidence, patience: gracePeriods.consensus }];
   }
   const evidence = [
     `several nodes say that they lead: ${list}`,
     "a leader that is cut off steps down after an election timeout; one of an older term that stays is none",
   ];
-  return [{ condition: "split-brain", node: null, confidence: 0.7, evidence, patience: patience.consensus }];
+  return [{ condition: "split-brain", node: null, confidence: 0.7, evidence, patience: gracePeriods.consensus }];
 }
 
 function termDivergence(facts: ClusterFacts, before: ClusterFacts | undefined): Symptom[] {
-  const terms = termsOf(facts);
+  const terms = getTerms(facts);
   const highest = Math.max(0, ...terms.values());
   const found: Symptom[] = [];
   for (const [node, term] of terms) {
     if (term === highest) continue;
     const evidence = [`${node} is in term ${term}, and others are in term ${highest}: it doesn't hear the leader`];
-    found.push({ condition: "term-divergence", node, confidence: 0.8, evidence, patience: patience.consensus });
+    found.push({ condition: "term-divergence", node, confidence: 0.8, evidence, patience: gracePeriods.consensus });
   }
   if (before === undefined || highest === 0) return found;
-  const earlier = Math.max(0, ...termsOf(before).values());
-  if (earlier > 0 && highest - earlier > usualTerms) {
+  const earlier = Math.max(0, ...getTerms(before).values());
+  if (earlier > 0 && highest - earlier > maxTermsPerCheck) {
     const seconds = Math.round((facts.at - before.at) / 1000);
     const evidence = [`${highest - earlier} elections within ${seconds} s: no leader stays`];
-    found.push({ condition: "term-divergence", node: null, confidence: 0.8, evidence, patience: patience.consensus });
+    found.push({
+      condition: "term-divergence",
+      node: null,
+      confidence: 0.8,
+      evidence,
+      patience: gracePeriods.consensus,
+    });
   }
   return found;
 }
 
-function termsOf(facts: ClusterFacts): Map<string, number> {
+function getTerms(facts: ClusterFacts): Map<string, number> {
   return new Map(
-    answering(facts)
+    respondingNodes(facts)
       .filter((node) => !node.gateway && !isStarting(node))
       .flatMap(({ nodeId, term }) => (term === null || term === 0 ? [] : [[nodeId, term] as const])),
   );

@@ -3,15 +3,15 @@ import { test } from "node:test";
 import fc from "fast-check";
 import { corruptAlarm } from "../../../store/etcd/failures.ts";
 import { conditionNames } from "./conditions.ts";
-import { diagnose, type Diagnosis, noMemory } from "./diagnosis.ts";
+import { diagnose, type Diagnosis, emptyHistory } from "./diagnosis.ts";
 import type { ClusterFacts, LocalFacts } from "../state/cluster-facts.ts";
-import { clusterFacts, memberSeen, silent } from "../testing/facts.ts";
+import { clusterFacts, observedMember, silent } from "../testing/facts.ts";
 
 const ids = ["node-1", "node-2", "node-3"];
 
 /** Runs repeated checks on facts that stay the same or change as listed in `looks`. */
-function lookAt(...looks: readonly ClusterFacts[]): Diagnosis {
-  let memory = noMemory;
+function diagnoseAll(...looks: readonly ClusterFacts[]): Diagnosis {
+  let memory = emptyHistory;
   let last: Diagnosis | undefined;
   for (let round = 0; round < Math.max(2, looks.length); round += 1) {
     const facts = looks[Math.min(round, looks.length - 1)];
@@ -24,7 +24,7 @@ function lookAt(...looks: readonly ClusterFacts[]): Diagnosis {
 }
 
 function found(...looks: readonly ClusterFacts[]): string[] {
-  return lookAt(...looks).findings.map(({ condition, node }) => `${condition} ${node ?? "cluster"}`);
+  return diagnoseAll(...looks).findings.map(({ condition, node }) => `${condition} ${node ?? "cluster"}`);
 }
 
 function local(changes: Partial<LocalFacts>): LocalFacts {
@@ -40,9 +40,9 @@ function local(changes: Partial<LocalFacts>): LocalFacts {
   };
 }
 
-function seeing(...changed: Parameters<typeof memberSeen>[]) {
+function seeing(...changed: Parameters<typeof observedMember>[]) {
   const named = new Map(changed.map((each) => [each[0], each]));
-  return ids.map((id) => memberSeen(...(named.get(id) ?? [id])));
+  return ids.map((id) => observedMember(...(named.get(id) ?? [id])));
 }
 
 const cases: readonly [string, readonly string[], readonly ClusterFacts[]][] = [
@@ -218,12 +218,12 @@ test("reports nothing for a healthy, starting or rolling cluster, whatever its n
       (looks, start, gap) => {
         const count = looks[0]?.count ?? 1;
         const term = Math.max(...looks.map((look) => look.term));
-        let memory = noMemory;
+        let memory = emptyHistory;
         for (const [round, { lags, starting, away }] of looks.entries()) {
           // More is written between checks than any member lags by, so every member advances.
           const index = start + 1_000 * (round + 1);
           const members = Array.from({ length: count }, (_, at) =>
-            memberSeen(`node-${at + 1}`, {
+            observedMember(`node-${at + 1}`, {
               term,
               raftIndex: index - (lags[at] ?? 0),
               appliedIndex: index - (lags[at] ?? 0),
@@ -281,13 +281,13 @@ test("ignores node order, gives evidence for every finding, and never confirms a
       const names = ({ findings }: Diagnosis) =>
         findings.map(({ condition, node }) => `${condition} ${node ?? ""}`).sort();
       const turned = { ...facts, nodes: [...facts.nodes].reverse() };
-      const result = lookAt(facts);
-      assert.deepEqual(names(result), names(lookAt(turned)));
+      const result = diagnoseAll(facts);
+      assert.deepEqual(names(result), names(diagnoseAll(turned)));
       for (const { evidence, confidence } of result.findings) {
         assert.ok(evidence.length > 0 && evidence.every((sentence) => sentence !== ""));
         assert.ok(confidence > 0 && confidence <= 1);
       }
-      const once = names(diagnose(facts, noMemory));
+      const once = names(diagnose(facts, emptyHistory));
       assert.ok(
         once.every((name) => name.startsWith("split-brain")),
         once.join(),

@@ -18,53 +18,55 @@ export interface Finding {
 }
 
 /** Returns the index in {@link conditionNames}; lower is more severe. */
-export function gravity({ condition }: Pick<Finding, "condition">): number {
+export function severityRank({ condition }: Pick<Finding, "condition">): number {
   return conditionNames.indexOf(condition);
 }
 
 /** The previous facts, and when each symptom was first observed. */
-export interface Memory {
+export interface DiagnosisHistory {
   readonly facts: ClusterFacts | undefined;
   readonly seen: ReadonlyMap<string, { readonly since: number; readonly looks: number }>;
 }
 
-export const noMemory: Memory = { facts: undefined, seen: new Map() };
+export const emptyHistory: DiagnosisHistory = { facts: undefined, seen: new Map() };
 
 export interface Diagnosis {
   /** Most severe first. */
   readonly findings: readonly Finding[];
   /** Symptoms that may be transient. They become findings if they persist. */
   readonly pending: readonly Symptom[];
-  readonly memory: Memory;
+  readonly memory: DiagnosisHistory;
 }
 
 /** A symptom without a grace period is a finding immediately. Others need two checks and must outlast the period. */
-export function diagnose(facts: ClusterFacts, before: Memory): Diagnosis {
-  const symptoms = symptomsOf(facts, before.facts);
+export function diagnose(facts: ClusterFacts, before: DiagnosisHistory): Diagnosis {
+  const symptoms = collectSymptoms(facts, before.facts);
   const seen = new Map(
     symptoms.map((symptom) => {
       const known = before.seen.get(nameFinding(symptom));
       return [nameFinding(symptom), { since: known?.since ?? facts.at, looks: (known?.looks ?? 0) + 1 }] as const;
     }),
   );
-  const counts = (symptom: Symptom): boolean => {
+  const isConfirmed = (symptom: Symptom): boolean => {
     const { since = facts.at, looks = 0 } = seen.get(nameFinding(symptom)) ?? {};
     return symptom.patience === 0 || (looks > 1 && facts.at - since >= symptom.patience);
   };
   const findings = symptoms
-    .filter(counts)
+    .filter(isConfirmed)
     .map(({ condition, node, confidence, evidence }) => {
       const since = seen.get(nameFinding({ condition, node }))?.since ?? facts.at;
       return { condition, node, confidence, evidence, since };
     })
-    .sort((left, right) => gravity(left) - gravity(right) || (left.node ?? "").localeCompare(right.node ?? ""));
-  return { findings, pending: symptoms.filter((symptom) => !counts(symptom)), memory: { facts, seen } };
+    .sort(
+      (left, right) => severityRank(left) - severityRank(right) || (left.node ?? "").localeCompare(right.node ?? ""),
+    );
+  return { findings, pending: symptoms.filter((symptom) => !isConfirmed(symptom)), memory: { facts, seen } };
 }
 
 /** @param before the previous check, for symptoms that need a comparison */
-function symptomsOf(facts: ClusterFacts, before?: ClusterFacts): readonly Symptom[] {
-  const all = [localSymptoms, contactSymptoms, consensusSymptoms, stateSymptoms, resourceSymptoms].flatMap((look) =>
-    look(facts, before),
+function collectSymptoms(facts: ClusterFacts, before?: ClusterFacts): readonly Symptom[] {
+  const all = [localSymptoms, contactSymptoms, consensusSymptoms, stateSymptoms, resourceSymptoms].flatMap((detect) =>
+    detect(facts, before),
   );
   // If several detectors report the same symptom, use the highest confidence and combine the evidence.
   const merged = new Map<string, Symptom>();

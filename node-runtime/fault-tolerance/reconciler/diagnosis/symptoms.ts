@@ -1,13 +1,13 @@
 /** Derives symptoms of corruption, resource exhaustion, divergence and lag. Pure. */
 import { quorumSize } from "../../../cluster/membership/quorum.ts";
-import { patience, type Symptom } from "./conditions.ts";
+import { gracePeriods, type Symptom } from "./conditions.ts";
 import {
-  answering,
+  respondingNodes,
   type ClusterFacts,
-  type MemberSeen,
-  membersSeen,
+  type ObservedMember,
+  reachableMembers,
   type NodeFacts,
-  votersOf,
+  getVoters,
 } from "../state/cluster-facts.ts";
 
 /** Derives the local node's symptoms from this host's disk and processes. */
@@ -15,9 +15,9 @@ export function localSymptoms(facts: ClusterFacts): Symptom[] {
   const { local } = facts;
   if (local === null || local.removed || !local.hasData) return [];
   const { nodeId: node, damage } = local;
-  const answers = answering(facts).some(({ nodeId }) => nodeId === node);
-  if (local.process !== null || answers) return [];
-  const damaged = (
+  const responds = respondingNodes(facts).some(({ nodeId }) => nodeId === node);
+  if (local.process !== null || responds) return [];
+  const corruption = (
     [
       ["database-corruption", damage.database],
       ["log-corruption", damage.log],
@@ -27,14 +27,14 @@ export function localSymptoms(facts: ClusterFacts): Symptom[] {
       ? []
       : [{ condition, node, confidence: 1, evidence: [`${node} is down, and ${found}`], patience: 0 }],
   );
-  if (damaged.length > 0) return damaged;
+  if (corruption.length > 0) return corruption;
   if (!local.crashed) return [];
   const evidence = [`no process of ${node} runs on this host, and it left its data directory without an orderly stop`];
-  return [{ condition: "process-crash", node, confidence: 1, evidence, patience: patience.localCrash }];
+  return [{ condition: "process-crash", node, confidence: 1, evidence, patience: gracePeriods.localCrash }];
 }
 
-const quotaShare = 0.95;
-const diskFreeShare = 0.03;
+const maxQuotaRatio = 0.95;
+const minDiskFreeRatio = 0.03;
 const memoryFreeShare = 0.02;
 const stuckMilliseconds = 1_000;
 
@@ -42,14 +42,14 @@ const stuckMilliseconds = 1_000;
 export function resourceSymptoms(facts: ClusterFacts): Symptom[] {
   return [
     ...quotaAlarms(facts),
-    ...facts.nodes.flatMap((node) => shortageOf(node, facts)),
-    ...answering(facts).flatMap(stuckLoop),
+    ...facts.nodes.flatMap((node) => shortageSymptoms(node, facts)),
+    ...respondingNodes(facts).flatMap(stuckLoop),
   ];
 }
 
 /** One full member blocks writes on all, and etcd raises the alarm for each of them. */
 function quotaAlarms(facts: ClusterFacts): Symptom[] {
-  const nodes = alarmed(facts);
+  const nodes = getNoSpaceNodes(facts);
   if (nodes.length === 0) return [];
   const sizes = facts.nodes.flatMap(({ nodeId, databaseBytes }) =>
     databaseBytes === null ? [] : [`${nodeId} has ${databaseBytes} bytes`],
@@ -61,22 +61,22 @@ function quotaAlarms(facts: ClusterFacts): Symptom[] {
   return [{ condition: "resource-exhaustion", node: null, confidence: 1, evidence, patience: 0 }];
 }
 
-function alarmed(facts: ClusterFacts): string[] {
-  const seen = answering(facts).flatMap(({ members }) => members);
+function getNoSpaceNodes(facts: ClusterFacts): string[] {
+  const seen = respondingNodes(facts).flatMap(({ members }) => members);
   const named = seen.filter(({ complaints }) => complaints.some((complaint) => complaint.includes("NOSPACE")));
   return [...new Set(named.map(({ nodeId }) => nodeId))].sort();
 }
 
-function shortageOf(node: NodeFacts, facts: ClusterFacts): Symptom[] {
+function shortageSymptoms(node: NodeFacts, facts: ClusterFacts): Symptom[] {
   const { nodeId, databaseBytes, memoryFreeShare: memory } = node;
   const { quotaBytes, local } = facts;
   const disk = node.disk ?? (local?.nodeId === nodeId ? local.disk : null);
   const evidence: string[] = [];
-  const nearQuota = quotaBytes !== null && databaseBytes !== null && databaseBytes > quotaBytes * quotaShare;
-  if (nearQuota && alarmed(facts).length === 0) {
+  const nearQuota = quotaBytes !== null && databaseBytes !== null && databaseBytes > quotaBytes * maxQuotaRatio;
+  if (nearQuota && getNoSpaceNodes(facts).length === 0) {
     evidence.push(`the database of ${nodeId} has ${databaseBytes} of ${quotaBytes} bytes of consensus.quota`);
   }
-  if (disk !== null && disk.freeBytes < disk.totalBytes * diskFreeShare) {
+  if (disk !== null && disk.freeBytes < disk.totalBytes * minDiskFreeRatio) {
     evidence.push(`the disk of ${nodeId} has ${disk.freeBytes} of ${disk.totalBytes} bytes left`);
   }
   if (memory !== null && memory < memoryFreeShare) {
@@ -85,25 +85,27 @@ function shortageOf(node: NodeFacts, facts: ClusterFacts): Symptom[] {
   const full = node.reasons.find((reason) => /no space left|disk .* is full|etcd-disk-full/i.test(reason));
   if (full !== undefined) evidence.push(`${nodeId} says: ${full}`);
   if (evidence.length === 0) return [];
-  return [{ condition: "resource-exhaustion", node: nodeId, confidence: 0.9, evidence, patience: patience.resources }];
+  return [
+    { condition: "resource-exhaustion", node: nodeId, confidence: 0.9, evidence, patience: gracePeriods.resources },
+  ];
 }
 
 function stuckLoop({ nodeId, loopDelayMilliseconds: delay }: NodeFacts): Symptom[] {
   if (delay === null || delay < stuckMilliseconds) return [];
   const evidence = [`the event loop of ${nodeId} is ${Math.round(delay)} ms late: it hardly answers`];
-  return [{ condition: "deadlock", node: nodeId, confidence: 0.8, evidence, patience: patience.contact }];
+  return [{ condition: "deadlock", node: nodeId, confidence: 0.8, evidence, patience: gracePeriods.contact }];
 }
 
 /** Number of entries that may be in flight to a follower in a healthy cluster. */
-const usualLag = 1_000;
+const normalLag = 1_000;
 /** An entry batches up to 128 writes, so a follower that stalls for seconds is behind by fewer entries. */
-const lagOfStandstill = 100;
+const stalledLag = 100;
 /** A follower that recovers less than this fraction of its lag between two checks is not catching up. */
-const catchesUp = 0.1;
+const minCatchUpRatio = 0.1;
 
 /** Detects diverged state, lagging followers, and members that have stopped applying entries. */
 export function stateSymptoms(facts: ClusterFacts, before?: ClusterFacts): Symptom[] {
-  return [...divergence(facts), ...alarms(facts), ...lagging(facts, before)];
+  return [...divergence(facts), ...alarmSymptoms(facts), ...lagging(facts, before)];
 }
 
 function divergence(facts: ClusterFacts): Symptom[] {
@@ -111,7 +113,7 @@ function divergence(facts: ClusterFacts): Symptom[] {
   if (integrity?.status !== "divergent") return [];
   const at = integrity.revision === null ? "" : ` at revision ${integrity.revision}`;
   const why = integrity.reason ?? "the members hold different states";
-  const voters = votersOf(facts).length;
+  const voters = getVoters(facts).length;
   // The faulty members are known only if a majority agrees.
   const known = integrity.differing.length > 0 && voters - integrity.differing.length >= quorumSize(voters);
   const nodes: readonly (string | null)[] = known ? integrity.differing : [null];
@@ -127,16 +129,16 @@ function divergence(facts: ClusterFacts): Symptom[] {
 /** Matches the reason that a node gives for rejecting writes under the CORRUPT alarm. */
 const corruptAlarm = /data of a member differs/;
 
-function alarms(facts: ClusterFacts): Symptom[] {
+function alarmSymptoms(facts: ClusterFacts): Symptom[] {
   // The integrity check already accounts for the alarm and may be more specific.
   if (facts.integrity?.status === "divergent") return [];
-  const named = answering(facts)
+  const named = respondingNodes(facts)
     .flatMap(({ members }) => members)
     .filter(({ complaints }) => complaints.some((complaint) => complaint.includes("CORRUPT")));
   if (named.length === 0) {
-    if (!answering(facts).some(({ reasons }) => reasons.some((reason) => corruptAlarm.test(reason)))) return [];
+    if (!respondingNodes(facts).some(({ reasons }) => reasons.some((reason) => corruptAlarm.test(reason)))) return [];
     const evidence = ["etcd raised the alarm CORRUPT and names no member: it doesn't know whose state is wrong"];
-    return [{ condition: "state-divergence", node: null, confidence: 0.9, evidence, patience: patience.consensus }];
+    return [{ condition: "state-divergence", node: null, confidence: 0.9, evidence, patience: gracePeriods.consensus }];
   }
   return [...new Set(named.map(({ nodeId }) => nodeId))].map((node) => ({
     condition: "state-divergence",
@@ -149,34 +151,34 @@ function alarms(facts: ClusterFacts): Symptom[] {
 
 /** The first check can only suspect lag. The second shows whether it is shrinking. */
 function lagging(facts: ClusterFacts, before: ClusterFacts | undefined): Symptom[] {
-  const now = membersSeen(facts);
-  const then = before === undefined ? undefined : membersSeen(before);
-  const head = headOf(now);
-  const headBefore = headOf(then ?? []);
+  const now = reachableMembers(facts);
+  const then = before === undefined ? undefined : reachableMembers(before);
+  const head = getHighestIndex(now);
+  const headBefore = getHighestIndex(then ?? []);
   return now.flatMap((member): Symptom[] => {
     const { nodeId: node, raftIndex, appliedIndex } = member;
     const earlier = then?.find((each) => each.nodeId === node);
     if (raftIndex === null || (then !== undefined && earlier?.raftIndex == null)) return [];
     const lag = head - raftIndex;
     const lagBefore = headBefore - (earlier?.raftIndex ?? 0);
-    const shrinks = earlier !== undefined && lag <= lagBefore * (1 - catchesUp);
+    const shrinks = earlier !== undefined && lag <= lagBefore * (1 - minCatchUpRatio);
     const moves = earlier !== undefined && earlier.raftIndex !== raftIndex;
-    const suspicious = moves ? usualLag : lagOfStandstill;
+    const suspicious = moves ? normalLag : stalledLag;
     if (lag > suspicious && !shrinks) {
       const compared = earlier === undefined ? "" : `, ${lagBefore} at the look before: it doesn't catch up`;
       const evidence = [`${node} lacks ${lag} entries of the log${compared}`];
-      return [{ condition: "slow-follower", node, confidence: 0.9, evidence, patience: patience.contact }];
+      return [{ condition: "slow-follower", node, confidence: 0.9, evidence, patience: gracePeriods.contact }];
     }
     const unapplied = raftIndex - (appliedIndex ?? raftIndex);
-    const stands = earlier === undefined || appliedIndex === earlier.appliedIndex;
-    if (unapplied > usualLag && appliedIndex !== null && stands) {
+    const isStalled = earlier === undefined || appliedIndex === earlier.appliedIndex;
+    if (unapplied > normalLag && appliedIndex !== null && isStalled) {
       const evidence = [`${node} has ${unapplied} entries that it doesn't apply; it stands at ${appliedIndex}`];
-      return [{ condition: "deadlock", node, confidence: 0.8, evidence, patience: patience.contact }];
+      return [{ condition: "deadlock", node, confidence: 0.8, evidence, patience: gracePeriods.contact }];
     }
     return [];
   });
 }
 
-function headOf(members: readonly MemberSeen[]): number {
+function getHighestIndex(members: readonly ObservedMember[]): number {
   return Math.max(0, ...members.map(({ raftIndex }) => raftIndex ?? 0));
 }

@@ -4,9 +4,9 @@ import { Metrics } from "../../../metrics/metrics.ts";
 import type { Cluster } from "../../../cluster/cluster.ts";
 import type { MemberReport, MemberStatusPoll } from "../../../cluster/membership/roll-call.ts";
 import { computeQuorum } from "../../../cluster/membership/quorum.ts";
-import { RecoveryWatch } from "./watch.ts";
+import { ConditionMonitor } from "./watch.ts";
 
-type Seen = Pick<Cluster, "engine" | "raftStatus" | "nodes" | "integrity" | "pollMembers">;
+type ClusterStub = Pick<Cluster, "engine" | "raftStatus" | "nodes" | "integrity" | "pollMembers">;
 
 function report(name: string, changes: Partial<MemberReport> = {}): MemberReport {
   const member = { id: name, nodeId: name, started: true, learner: false, peerUrls: [], clientUrls: ["x"] };
@@ -28,7 +28,7 @@ function report(name: string, changes: Partial<MemberReport> = {}): MemberReport
   };
 }
 
-function clusterOf(reports: readonly MemberReport[], leader: string | null = "node-1"): Seen {
+function createCluster(reports: readonly MemberReport[], leader: string | null = "node-1"): ClusterStub {
   const call: MemberStatusPoll = {
     at: new Date(),
     clusterId: "1",
@@ -54,10 +54,10 @@ function clusterOf(reports: readonly MemberReport[], leader: string | null = "no
   };
 }
 
-function watchOf(cluster: () => Seen) {
+function createMonitor(cluster: () => ClusterStub) {
   const metrics = new Metrics("coordinator_");
   let now = 1_000_000;
-  const watch = new RecoveryWatch({
+  const watch = new ConditionMonitor({
     nodeId: "node-1",
     cluster: () => cluster() as Cluster,
     quotaBytes: () => 1_000_000,
@@ -75,7 +75,7 @@ function watchOf(cluster: () => Seen) {
 
 test("the leader reports a persistent condition as a metric and clears it once resolved", async () => {
   let reports = [report("node-1"), report("node-2"), report("node-3")];
-  const { metrics, look } = watchOf(() => clusterOf(reports));
+  const { metrics, look } = createMonitor(() => createCluster(reports));
   assert.deepEqual(await look(), []);
   reports = [
     report("node-1", { complaints: ["alarm:NOSPACE "] }),
@@ -94,7 +94,7 @@ test("the leader reports a persistent condition as a metric and clears it once r
 test("reports a crash for a member that stays down, but not for a restart", async () => {
   const away = report("node-3", { reachable: false, healthy: false, raftIndex: null, appliedIndex: null });
   let reports = [report("node-1"), report("node-2"), away];
-  const { look } = watchOf(() => clusterOf(reports));
+  const { look } = createMonitor(() => createCluster(reports));
   assert.deepEqual(await look(), []);
   assert.deepEqual(await look(), []);
   reports = [report("node-1"), report("node-2"), report("node-3")];
@@ -104,9 +104,9 @@ test("reports a crash for a member that stays down, but not for a restart", asyn
 });
 
 test("without a leader, every node reports the lost quorum; a follower reports nothing else", async () => {
-  let cluster = clusterOf([report("node-1"), report("node-2", { reachable: false, healthy: false })], null);
-  const { look } = watchOf(() => cluster);
+  let cluster = createCluster([report("node-1"), report("node-2", { reachable: false, healthy: false })], null);
+  const { look } = createMonitor(() => cluster);
   assert.deepEqual([await look(), await look()], [[], ["quorum-lost cluster"]]);
-  cluster = clusterOf([report("node-1", { complaints: ["NOSPACE"] }), report("node-2")], "node-2");
+  cluster = createCluster([report("node-1", { complaints: ["NOSPACE"] }), report("node-2")], "node-2");
   assert.deepEqual(await look(), []);
 });

@@ -5,12 +5,12 @@ import type { Cluster } from "../../../cluster/cluster.ts";
 import { Loop } from "../../../common/loop.ts";
 import type { Metrics } from "../../../metrics/metrics.ts";
 import { conditionNames, nameFinding } from "./conditions.ts";
-import { diagnose, type Finding, type Memory, noMemory } from "./diagnosis.ts";
-import { factsOfCluster } from "../state/cluster-facts.ts";
+import { diagnose, type Finding, type DiagnosisHistory, emptyHistory } from "./diagnosis.ts";
+import { buildClusterFacts } from "../state/cluster-facts.ts";
 
 const intervalMilliseconds = 10_000;
 
-interface RecoveryWatchOptions {
+interface ConditionMonitorOptions {
   nodeId: string;
   /** Undefined until the node has joined its cluster. */
   cluster: () => Cluster | undefined;
@@ -21,13 +21,13 @@ interface RecoveryWatchOptions {
   now: () => number;
 }
 
-export class RecoveryWatch {
-  readonly #options: RecoveryWatchOptions;
-  #memory: Memory = noMemory;
+export class ConditionMonitor {
+  readonly #options: ConditionMonitorOptions;
+  #history: DiagnosisHistory = emptyHistory;
   #findings: readonly Finding[] = [];
   #loop: Loop | undefined;
 
-  constructor(options: RecoveryWatchOptions) {
+  constructor(options: ConditionMonitorOptions) {
     this.#options = options;
     options.metrics.gauge(nodeMetrics.recoveryConditions, (gauge) => {
       const found = new Set(this.#findings.map(({ condition }) => condition));
@@ -47,8 +47,8 @@ export class RecoveryWatch {
         await this.round();
         return intervalMilliseconds;
       },
-      onError: (error, row) => {
-        if (row === 1) log.warn({ err: error }, "the conditions of recovery can't be looked at now");
+      onError: (error, consecutiveFailures) => {
+        if (consecutiveFailures === 1) log.warn({ err: error }, "the conditions of recovery can't be looked at now");
       },
     });
   }
@@ -60,20 +60,20 @@ export class RecoveryWatch {
 
   /** Runs one check. */
   async round(): Promise<void> {
-    const { cluster: find, nodeId, now, quotaBytes, log } = this.#options;
-    const cluster = find();
+    const { cluster: getCluster, nodeId, now, quotaBytes, log } = this.#options;
+    const cluster = getCluster();
     if (cluster === undefined) return;
     const { leader } = cluster.raftStatus();
     // Followers see no more than the leader. Without a leader, every node reports.
     if (leader !== null && leader !== nodeId) {
-      this.#memory = noMemory;
+      this.#history = emptyHistory;
       this.#findings = [];
       return;
     }
-    const call = cluster.engine === "embedded" ? undefined : await cluster.pollMembers();
-    const facts = factsOfCluster({ cluster, call, nodeId, at: now(), quotaBytes: quotaBytes() });
-    const { findings, memory } = diagnose(facts, this.#memory);
-    this.#memory = memory;
+    const poll = cluster.engine === "embedded" ? undefined : await cluster.pollMembers();
+    const facts = buildClusterFacts({ cluster, call: poll, nodeId, at: now(), quotaBytes: quotaBytes() });
+    const { findings, memory } = diagnose(facts, this.#history);
+    this.#history = memory;
     const before = new Set(this.#findings.map(nameFinding));
     for (const finding of findings) {
       if (before.has(nameFinding(finding))) continue;

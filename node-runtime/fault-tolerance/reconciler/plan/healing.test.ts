@@ -4,7 +4,7 @@ import fc from "fast-check";
 import { strategies, type Strategy } from "../../settings.ts";
 import type { Prediction } from "../../types.ts";
 import { actionKinds, getActionKind, type ActionName, type Candidate, type HealthFacts } from "../types.ts";
-import { candidatesFor, planHealing, type PlanInput, type TargetHistory } from "./healing.ts";
+import { findCandidates, planHealing, type PlanInput, type TargetHistory } from "./healing.ts";
 import { healthScore } from "../state/health-facts.ts";
 
 const calm: HealthFacts = {
@@ -24,10 +24,10 @@ const calm: HealthFacts = {
   predictions: [],
   suspicions: [],
 };
-const usual = { threshold: 0.7, proactive: true, predictive: true };
-const actionsOf = (changes: Partial<HealthFacts>, settings = usual): string[] => {
+const defaults = { threshold: 0.7, proactive: true, predictive: true };
+const getActions = (changes: Partial<HealthFacts>, settings = defaults): string[] => {
   const facts = { ...calm, ...changes };
-  return candidatesFor(facts, healthScore(facts), settings).map(({ action }) => action);
+  return findCandidates(facts, healthScore(facts), settings).map(({ action }) => action);
 };
 const prediction: Prediction = {
   signal: "commit_p99_ms",
@@ -40,22 +40,22 @@ const prediction: Prediction = {
 
 test("plans nothing for a healthy node", () => {
   assert.equal(healthScore(calm).score, 1);
-  assert.deepEqual(actionsOf({}), []);
+  assert.deepEqual(getActions({}), []);
 });
 
 test("maps each problem to its remedy", () => {
-  assert.deepEqual(actionsOf({ engine: { state: "silent", milliseconds: 6_000 } }), ["restart-etcd"]);
-  assert.deepEqual(actionsOf({ engine: { state: "silent", milliseconds: 4_000 } }), []);
-  assert.deepEqual(actionsOf({ p2p: { state: "silent", milliseconds: 6_000 } }), ["restart-p2p"]);
-  assert.deepEqual(actionsOf({ engines: { model_server: { state: "silent", milliseconds: 6_000 } } }), [
+  assert.deepEqual(getActions({ engine: { state: "silent", milliseconds: 6_000 } }), ["restart-etcd"]);
+  assert.deepEqual(getActions({ engine: { state: "silent", milliseconds: 4_000 } }), []);
+  assert.deepEqual(getActions({ p2p: { state: "silent", milliseconds: 6_000 } }), ["restart-p2p"]);
+  assert.deepEqual(getActions({ engines: { model_server: { state: "silent", milliseconds: 6_000 } } }), [
     "restart-model-server",
   ]);
-  assert.deepEqual(actionsOf({ noSpace: true }), ["reclaim-space"]);
-  assert.deepEqual(actionsOf({ noSpace: true, leads: false }), []);
+  assert.deepEqual(getActions({ noSpace: true }), ["reclaim-space"]);
+  assert.deepEqual(getActions({ noSpace: true, leads: false }), []);
   const stalled = { loop: { meanMilliseconds: 10, maximumMilliseconds: 4_500 } };
-  assert.deepEqual(actionsOf(stalled), ["move-leadership"]);
-  assert.deepEqual(actionsOf({ ...stalled, leads: false }), []);
-  assert.deepEqual(actionsOf({ ...stalled, otherVoters: 0 }), []);
+  assert.deepEqual(getActions(stalled), ["move-leadership"]);
+  assert.deepEqual(getActions({ ...stalled, leads: false }), []);
+  assert.deepEqual(getActions({ ...stalled, otherVoters: 0 }), []);
 });
 
 test("takes nothing out of service for problems that may affect all nodes", () => {
@@ -65,27 +65,27 @@ test("takes nothing out of service for problems that may affect all nodes", () =
     signals: { memory_used_share: 0.99, cpu_share: 1, latency_p95_ms: 30_000 },
     storeProblem: { code: "no_leader", message: "no member leads" },
   };
-  assert.deepEqual(actionsOf({ ...busy, leads: false }), ["collect-garbage"]);
+  assert.deepEqual(getActions({ ...busy, leads: false }), ["collect-garbage"]);
   const stopping: ActionName[] = ["restart-etcd", "restart-model-server", "defragment"];
   assert.ok(stopping.every((action) => getActionKind(action).disruptive));
 });
 
 test("defragments a mostly empty database even without other problems", () => {
-  assert.deepEqual(actionsOf({ hollow: true }), ["defragment"]);
-  assert.deepEqual(actionsOf({ hollow: true }, { ...usual, proactive: false }), []);
+  assert.deepEqual(getActions({ hollow: true }), ["defragment"]);
+  assert.deepEqual(getActions({ hollow: true }, { ...defaults, proactive: false }), []);
 });
 
 test("acts on soft limits and predictions only if enabled", () => {
   const quota = { signals: { quota_used_share: 0.85 } };
-  assert.deepEqual(actionsOf(quota), ["compact", "defragment"]);
-  assert.deepEqual(actionsOf(quota, { ...usual, proactive: false }), []);
-  assert.deepEqual(actionsOf({ signals: { quota_used_share: 0.95 } }, { ...usual, proactive: false }), [
+  assert.deepEqual(getActions(quota), ["compact", "defragment"]);
+  assert.deepEqual(getActions(quota, { ...defaults, proactive: false }), []);
+  assert.deepEqual(getActions({ signals: { quota_used_share: 0.95 } }, { ...defaults, proactive: false }), [
     "compact",
     "defragment",
   ]);
-  assert.deepEqual(actionsOf({ predictions: [prediction] }), ["fail-over"]);
-  assert.deepEqual(actionsOf({ predictions: [prediction] }, { ...usual, predictive: false }), []);
-  assert.deepEqual(actionsOf({ predictions: [{ ...prediction, confidence: 1 }] }), [], "it is there, or was");
+  assert.deepEqual(getActions({ predictions: [prediction] }), ["fail-over"]);
+  assert.deepEqual(getActions({ predictions: [prediction] }, { ...defaults, predictive: false }), []);
+  assert.deepEqual(getActions({ predictions: [{ ...prediction, confidence: 1 }] }), [], "it is there, or was");
 });
 
 const allOn = Object.fromEntries(strategies.map((name) => [name, true])) as Record<Strategy, boolean>;

@@ -11,8 +11,8 @@ import {
   type HealingPlan,
   type HealthFacts,
   type HealthScore,
-  type PlanRefusal,
-  type Refusal,
+  type PlanRejection,
+  type Rejection,
   restartAction,
 } from "../types.ts";
 
@@ -43,10 +43,10 @@ export interface PlanInput {
 }
 
 export function planHealing({ candidates, settings, history, rate, now }: PlanInput): HealingPlan {
-  const refused: Refusal[] = [];
+  const refused: Rejection[] = [];
   const possible: Candidate[] = [];
   for (const candidate of candidates) {
-    const reason = refusalOf(candidate, settings, history, now);
+    const reason = findRejection(candidate, settings, history, now);
     if (reason === undefined) possible.push(candidate);
     else refused.push({ candidate, reason });
   }
@@ -59,12 +59,12 @@ export function planHealing({ candidates, settings, history, rate, now }: PlanIn
   return { attempt, refused };
 }
 
-function refusalOf(
+function findRejection(
   { action }: Candidate,
   { interval, attempts, recoveryTimeout, strategies }: PlanSettings,
   history: PlanInput["history"],
   now: number,
-): PlanRefusal | undefined {
+): PlanRejection | undefined {
   const { target, strategy, disruptive } = getActionKind(action);
   if (!strategies[strategy]) return "switched-off";
   const known = history.get(target);
@@ -84,7 +84,7 @@ interface CandidateSettings {
 }
 
 /** Below this fraction of free space, a defragmentation is not worth its cost. */
-const worthwhileShare = 0.2;
+const minReclaimableRatio = 0.2;
 
 /** The actions for each failing check, in order of preference until success rates are learned. */
 const remedies: Readonly<Record<CheckName, readonly ActionName[]>> = {
@@ -114,13 +114,13 @@ const precautions: Readonly<Partial<Record<SignalName, readonly ActionName[]>>> 
 };
 
 /** Returns all applicable actions without duplicates, most urgent first. */
-export function candidatesFor(facts: HealthFacts, health: HealthScore, settings: CandidateSettings): Candidate[] {
+export function findCandidates(facts: HealthFacts, health: HealthScore, settings: CandidateSettings): Candidate[] {
   const { threshold, proactive, predictive } = settings;
   const found: Candidate[] = health.checks.flatMap((check) => {
     const cause = check.score < threshold ? "health" : proactive && check.overLimit ? "limit" : undefined;
     if (cause === undefined) return [];
     const actions = check.name in facts.engines ? [restartAction(check.name)] : remedies[check.name as CheckName];
-    return actions.map((action) => ({ action, cause, score: check.score, reason: reasonOf(check) }));
+    return actions.map((action) => ({ action, cause, score: check.score, reason: describeCheck(check) }));
   });
   if (predictive) {
     for (const { signal, confidence, reason } of facts.predictions) {
@@ -136,7 +136,7 @@ export function candidatesFor(facts: HealthFacts, health: HealthScore, settings:
   }
   const usable = found.filter(({ action }) => applies(action, facts));
   usable.sort((left, right) => left.score - right.score);
-  return usable.filter(({ action }, place) => usable.findIndex((other) => other.action === action) === place);
+  return usable.filter(({ action }, index) => usable.findIndex((other) => other.action === action) === index);
 }
 
 /** Whether an action can have an effect on this node. */
@@ -151,12 +151,12 @@ function applies(action: ActionName, facts: HealthFacts): boolean {
       // Compaction is cluster-wide, so only the leader requests it.
       return !facts.noSpace && facts.leads;
     case "defragment":
-      return !facts.noSpace && (facts.reclaimable ?? 0) >= worthwhileShare;
+      return !facts.noSpace && (facts.reclaimable ?? 0) >= minReclaimableRatio;
     default:
       return true;
   }
 }
 
-function reasonOf({ name, reason }: CheckScore): string {
+function describeCheck({ name, reason }: CheckScore): string {
   return reason ?? `${name} is unwell`;
 }

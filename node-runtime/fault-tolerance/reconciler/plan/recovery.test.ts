@@ -4,10 +4,10 @@ import fc from "fast-check";
 import { conditionNames, type ConditionName } from "../diagnosis/conditions.ts";
 import { type Finding } from "../diagnosis/diagnosis.ts";
 import { healthyVoters, type ClusterFacts } from "../state/cluster-facts.ts";
-import { planRecovery, type Attempt, type Limits } from "./recovery.ts";
-import { clusterFacts, memberSeen, silent } from "../testing/facts.ts";
+import { planRecovery, type RecoveryAttempt, type RecoveryLimits } from "./recovery.ts";
+import { clusterFacts, observedMember, silent } from "../testing/facts.ts";
 
-const limits: Limits = {
+const limits: RecoveryLimits = {
   autoRestart: true,
   maxRestartAttempts: 3,
   restartCooldown: 60_000,
@@ -29,8 +29,8 @@ function planOne(
   condition: ConditionName,
   node: string,
   facts: ClusterFacts,
-  more: Partial<Limits> = {},
-  attempts: Attempt[] = [],
+  more: Partial<RecoveryLimits> = {},
+  attempts: RecoveryAttempt[] = [],
 ) {
   const [step] = planRecovery({
     findings: [finding(condition, node)],
@@ -46,7 +46,7 @@ const crashed = clusterFacts(3, { "node-3": silent("nothing-listens") }, onHost(
 
 test("restarts a crashed local node within the attempt limit and cooldown, unless it is supervised", () => {
   assert.deepEqual(planOne("process-crash", "node-3", crashed).action, { kind: "restart-node", node: "node-3" });
-  const tried = (ago: number): Attempt => ({ node: "node-3", kind: "restart-node", at: crashed.at - ago });
+  const tried = (ago: number): RecoveryAttempt => ({ node: "node-3", kind: "restart-node", at: crashed.at - ago });
   const cool = planOne("process-crash", "node-3", crashed, {}, [tried(10_000)]);
   assert.deepEqual([cool.action, cool.reason], [null, "the next attempt comes in 50 s (recovery.restart_cooldown)"]);
   const often = planOne("process-crash", "node-3", crashed, {}, [tried(900_000), tried(800_000), tried(700_000)]);
@@ -82,7 +82,7 @@ test("does not restart a responding node, however slow", () => {
   for (const condition of ["deadlock", "slow-follower", "term-divergence", "resource-exhaustion"] as const) {
     assert.equal(planOne(condition, "node-3", facts).action?.kind === "restart-node", false, condition);
   }
-  const members = [memberSeen("node-1"), memberSeen("node-2"), memberSeen("node-3", { reachable: false })];
+  const members = [observedMember("node-1"), observedMember("node-2"), observedMember("node-3", { reachable: false })];
   const hangs = clusterFacts(3, { "node-3": { ready: false, members } }, onHost("node-3", 7));
   assert.equal(planOne("deadlock", "node-3", hangs).action?.kind, "restart-node", "its etcd answers nothing");
 });

@@ -1,9 +1,9 @@
 /** Plans the recovery steps for the findings, within the configured limits. Pure. */
 import { computeQuorumShortfall } from "../../../cluster/membership/quorum.ts";
 import { nameFinding } from "../diagnosis/conditions.ts";
-import { gravity, type Finding } from "../diagnosis/diagnosis.ts";
+import { severityRank, type Finding } from "../diagnosis/diagnosis.ts";
 import { checkQuorum, checkRetryLimits, getRemainingVoters } from "../guards.ts";
-import { answering, votersOf, type ClusterFacts } from "../state/cluster-facts.ts";
+import { respondingNodes, getVoters, type ClusterFacts } from "../state/cluster-facts.ts";
 
 export type RecoveryAction =
   /** Starts the local node, stopping it first if it hangs. */
@@ -14,7 +14,7 @@ export type RecoveryAction =
   /** Compacts, defragments the databases one at a time, and disarms the alarm. */
   | { readonly kind: "free-space" };
 
-export interface Step {
+export interface RecoveryStep {
   readonly finding: Finding;
   /** Null if no automatic action is allowed from this host. */
   readonly action: RecoveryAction | null;
@@ -25,7 +25,7 @@ export interface Step {
 }
 
 /** The config's `recovery` section, with durations in milliseconds. */
-export interface Limits {
+export interface RecoveryLimits {
   readonly autoRestart: boolean;
   readonly maxRestartAttempts: number;
   readonly restartCooldown: number;
@@ -35,7 +35,7 @@ export interface Limits {
 }
 
 /** A past action on a node. Lists are ordered oldest first. */
-export interface Attempt {
+export interface RecoveryAttempt {
   readonly node: string;
   readonly kind: RecoveryAction["kind"];
   readonly at: number;
@@ -44,17 +44,17 @@ export interface Attempt {
 interface PlanInputs {
   readonly findings: readonly Finding[];
   readonly facts: ClusterFacts;
-  readonly limits: Limits;
+  readonly limits: RecoveryLimits;
   /** The attempts since the node or cluster was last healthy. */
-  readonly attempts: readonly Attempt[];
+  readonly attempts: readonly RecoveryAttempt[];
 }
 
 /** Returns one step per finding, most severe first. At most one has an action, so only one node is affected. */
-export function planRecovery(inputs: PlanInputs): readonly Step[] {
-  const ordered = [...inputs.findings].sort((left, right) => gravity(left) - gravity(right));
-  let taken: Step | undefined;
+export function planRecovery(inputs: PlanInputs): readonly RecoveryStep[] {
+  const ordered = [...inputs.findings].sort((left, right) => severityRank(left) - severityRank(right));
+  let taken: RecoveryStep | undefined;
   return ordered.map((finding) => {
-    const step = stepFor(finding, inputs);
+    const step = planStep(finding, inputs);
     if (step.action === null) return step;
     if (taken !== undefined) {
       return {
@@ -68,30 +68,32 @@ export function planRecovery(inputs: PlanInputs): readonly Step[] {
   });
 }
 
-function stepFor(finding: Finding, inputs: PlanInputs): Step {
+function planStep(finding: Finding, inputs: PlanInputs): RecoveryStep {
   switch (finding.condition) {
     case "quorum-lost":
       return lostQuorum(finding, inputs.facts);
     case "split-brain":
-      return refuse(finding, "nobody but a person can say which side is to be kept", [
+      return manualStep(finding, "nobody but a person can say which side is to be kept", [
         "quorumkit-node recover split-brain --config node.yaml (on each host: says which side it is on, and what to do)",
         "docs/runbooks/procedures/split-brain.md",
       ]);
     case "process-crash":
       return restart(finding, inputs, "it crashed");
     case "deadlock":
-      return answersLate(finding, inputs.facts) ?? restart(finding, inputs, "it hangs");
+      return skipIfOnlySlow(finding, inputs.facts) ?? restart(finding, inputs, "it hangs");
     case "slow-follower":
-      return refuse(finding, "it follows as fast as it can, and a restart would only keep it longer", slowGuide);
+      return manualStep(finding, "it follows as fast as it can, and a restart would only keep it longer", slowGuide);
     case "database-corruption":
     case "log-corruption":
       return replaceData(finding, inputs);
     case "state-divergence":
-      return notCompared(finding, inputs.facts) ?? leadsOff(finding, inputs) ?? replaceData(finding, inputs);
+      return (
+        skipIfUnconfirmed(finding, inputs.facts) ?? moveLeadershipFrom(finding, inputs) ?? replaceData(finding, inputs)
+      );
     case "resource-exhaustion":
       return freeSpace(finding, inputs);
     case "network-partition":
-      return refuse(
+      return manualStep(
         finding,
         "a network can't be mended from here; members that can reach each other go on if they are enough",
         [
@@ -101,8 +103,8 @@ function stepFor(finding: Finding, inputs: PlanInputs): Step {
       );
     case "term-divergence":
       return (
-        leadsOff(finding, inputs) ??
-        refuse(finding, "terms meet again as soon as the members hear each other", [
+        moveLeadershipFrom(finding, inputs) ??
+        manualStep(finding, "terms meet again as soon as the members hear each other", [
           "see that the clocks, the disks (commit latency) and the network are well: quorumkit-node monitor --config node.yaml",
           "where elections go on, raise consensus.election_timeout on all members",
         ])
@@ -110,11 +112,11 @@ function stepFor(finding: Finding, inputs: PlanInputs): Step {
   }
 }
 
-function lostQuorum(finding: Finding, facts: ClusterFacts): Step {
-  const voters = votersOf(facts);
-  const missing = voters.filter((id) => !answering(facts).some(({ nodeId }) => nodeId === id));
+function lostQuorum(finding: Finding, facts: ClusterFacts): RecoveryStep {
+  const voters = getVoters(facts);
+  const missing = voters.filter((id) => !respondingNodes(facts).some(({ nodeId }) => nodeId === id));
   const { count, among } = computeQuorumShortfall(voters, missing);
-  return refuse(finding, "what brings it back may cost data, which is never decided by a program", [
+  return manualStep(finding, "what brings it back may cost data, which is never decided by a program", [
     `bring back ${count} of ${among.join(", ")} with their data: the quorum comes back by itself, and nothing is lost`,
     "only where a majority is gone for good, and one member with its data is left: quorumkit-node recover force-single --config node.yaml (on its host)",
     "where no member has its data: quorumkit-node restore-data --config node.yaml --backup-id latest",
@@ -127,51 +129,51 @@ const slowGuide = [
 ];
 
 /** If the node and its etcd both respond, it is only slow and a restart does not help. Otherwise undefined. */
-function answersLate(finding: Finding, facts: ClusterFacts): Step | undefined {
-  const own = answering(facts).find(({ nodeId }) => nodeId === finding.node);
+function skipIfOnlySlow(finding: Finding, facts: ClusterFacts): RecoveryStep | undefined {
+  const own = respondingNodes(facts).find(({ nodeId }) => nodeId === finding.node);
   if (own === undefined || own.members.some(({ nodeId, reachable }) => nodeId === finding.node && !reachable)) {
     return undefined;
   }
-  return refuse(finding, "it answers, if late, and a restart makes nothing faster", slowGuide);
+  return manualStep(finding, "it answers, if late, and a restart makes nothing faster", slowGuide);
 }
 
 /** etcd's leader assumes that its own state is correct, so the member named by the alarm may be the correct one. */
-function notCompared(finding: Finding, { integrity }: ClusterFacts): Step | undefined {
+function skipIfUnconfirmed(finding: Finding, { integrity }: ClusterFacts): RecoveryStep | undefined {
   if (finding.node === null || integrity?.differing.includes(finding.node) === true) return undefined;
-  return refuse(finding, "etcd's alarm alone doesn't say who is right, and the members could not be compared", [
+  return manualStep(finding, "etcd's alarm alone doesn't say who is right, and the members could not be compared", [
     "bring back the members that are missing, then: quorumkit-node recover --config node.yaml",
   ]);
 }
 
 /** Plans a restart of the local node, or names the host on which to run it. */
-function restart(finding: Finding, { facts, limits, attempts }: PlanInputs, why: string): Step {
+function restart(finding: Finding, { facts, limits, attempts }: PlanInputs, why: string): RecoveryStep {
   const { node } = finding;
   const own = facts.local;
   if (node === null || own?.nodeId !== node) {
-    return refuse(finding, `it is done on the host of ${node ?? "the node"}`, [
+    return manualStep(finding, `it is done on the host of ${node ?? "the node"}`, [
       `on the host of ${node ?? "the node"}: quorumkit-node recover --config node.yaml --act`,
       ...(node === null ? [] : [`where the host is gone for good: quorumkit-node recover replace --node ${node}`]),
     ]);
   }
   const guide = [`quorumkit-node recover restart --config node.yaml --yes (on the host of ${node})`];
   if (limits.supervised && own.process === null) {
-    return refuse(finding, "systemd, Docker or Kubernetes starts it again on this host", guide);
+    return manualStep(finding, "systemd, Docker or Kubernetes starts it again on this host", guide);
   }
-  if (!limits.autoRestart) return refuse(finding, "recovery.auto_restart is off", guide);
-  const answers = answering(facts).some(({ nodeId }) => nodeId === node);
-  if (answers && finding.condition === "process-crash")
-    return refuse(finding, "the node starts its etcd again itself", guide);
-  const late = limitOf(node, "restart-node", { facts, limits, attempts });
-  if (late !== undefined) return refuse(finding, late, guide);
+  if (!limits.autoRestart) return manualStep(finding, "recovery.auto_restart is off", guide);
+  const responds = respondingNodes(facts).some(({ nodeId }) => nodeId === node);
+  if (responds && finding.condition === "process-crash")
+    return manualStep(finding, "the node starts its etcd again itself", guide);
+  const blocker = checkAttempts(node, "restart-node", { facts, limits, attempts });
+  if (blocker !== undefined) return manualStep(finding, blocker, guide);
   if (own.process !== null) {
-    const spared = spare(node, facts);
-    if (spared !== undefined) return refuse(finding, spared, guide);
+    const quorumProblem = checkRemovable(node, facts);
+    if (quorumProblem !== undefined) return manualStep(finding, quorumProblem, guide);
   }
   return { finding, action: { kind: "restart-node", node }, reason: `${node} is started again: ${why}`, guide };
 }
 
 /** Checks the attempt limit and cooldown. @returns why the action is not allowed now */
-function limitOf(
+function checkAttempts(
   node: string,
   kind: RecoveryAction["kind"],
   { facts, limits, attempts }: Pick<PlanInputs, "facts" | "limits" | "attempts">,
@@ -187,53 +189,57 @@ function limitOf(
 }
 
 /** Checks that the others have a quorum without this node. @returns why it must not be stopped */
-function spare(node: string, facts: ClusterFacts): string | undefined {
-  const voters = votersOf(facts);
+function checkRemovable(node: string, facts: ClusterFacts): string | undefined {
+  const voters = getVoters(facts);
   if (!voters.includes(node) || voters.length === 1) return undefined;
   const remaining = getRemainingVoters(facts, node);
   // If no peer can reach its etcd, its vote is already lost.
-  const votes = answering(facts).some(
+  const votes = respondingNodes(facts).some(
     ({ nodeId, members }) => nodeId !== node && members.some((member) => member.nodeId === node && member.reachable),
   );
   const problem = !votes && remaining.healthy.length > 0 ? undefined : checkQuorum(remaining);
   return problem === undefined ? undefined : `without ${node} ${problem}`;
 }
 
-function replaceData(finding: Finding, inputs: PlanInputs): Step {
+function replaceData(finding: Finding, inputs: PlanInputs): RecoveryStep {
   const { facts } = inputs;
   const { node } = finding;
   if (node === null) {
-    return refuse(finding, "no majority agrees, so that no member is known to be right", [
+    return manualStep(finding, "no majority agrees, so that no member is known to be right", [
       "stop the writers, and copy the data directory of every member",
       "quorumkit-node restore-data --config node.yaml --backup-id latest, or find the member that is right by its contents",
       "then on the host of each other member: quorumkit-node recover replace --config node.yaml --node <its id> --force --yes",
     ]);
   }
   const guide = [`quorumkit-node recover corrupted --config node.yaml --node ${node} --yes (on the host of ${node})`];
-  if (facts.local?.nodeId !== node) return refuse(finding, `it is done on the host of ${node}`, guide);
-  const voters = votersOf(facts);
+  if (facts.local?.nodeId !== node) return manualStep(finding, `it is done on the host of ${node}`, guide);
+  const voters = getVoters(facts);
   if (voters.length < 2) {
-    return refuse(finding, "there is no other copy of the state", [
+    return manualStep(finding, "there is no other copy of the state", [
       "quorumkit-node restore-data --config node.yaml --backup-id latest --force (the damaged data is moved aside)",
     ]);
   }
   const { healthy, unhealthy } = getRemainingVoters(facts, node);
   if (unhealthy.length > 0) {
-    return refuse(finding, `${unhealthy.join(", ")} must be well first: its copy may be the only other one`, guide);
+    return manualStep(finding, `${unhealthy.join(", ")} must be well first: its copy may be the only other one`, guide);
   }
-  const late = limitOf(node, "replace-data", inputs);
-  if (late !== undefined) return refuse(finding, late, guide);
+  const blocker = checkAttempts(node, "replace-data", inputs);
+  if (blocker !== undefined) return manualStep(finding, blocker, guide);
   if (!inputs.limits.backupBeforeRecovery) {
-    return refuse(finding, "recovery.backup_before_recovery is off, and data is never given up without a copy", guide);
+    return manualStep(
+      finding,
+      "recovery.backup_before_recovery is off, and data is never given up without a copy",
+      guide,
+    );
   }
   const reason = `the data of ${node} is moved aside, and it takes the state of ${healthy.join(", ")}`;
   return { finding, action: { kind: "replace-data", node }, reason, guide };
 }
 
 /** Plans a leadership transfer away from an unhealthy leader. Returns undefined if the node is not the leader. */
-function leadsOff(finding: Finding, { facts }: PlanInputs): Step | undefined {
+function moveLeadershipFrom(finding: Finding, { facts }: PlanInputs): RecoveryStep | undefined {
   const { node } = finding;
-  const leader = answering(facts).find(({ role }) => role === "leader")?.nodeId;
+  const leader = respondingNodes(facts).find(({ role }) => role === "leader")?.nodeId;
   if (node === null || leader !== node) return undefined;
   const [to] = getRemainingVoters(facts, node).healthy.toSorted();
   if (to === undefined) return undefined;
@@ -241,33 +247,33 @@ function leadsOff(finding: Finding, { facts }: PlanInputs): Step | undefined {
   return { finding, action: { kind: "move-leadership", from: node, to }, reason, guide: [] };
 }
 
-function freeSpace(finding: Finding, { facts, attempts, limits }: PlanInputs): Step {
+function freeSpace(finding: Finding, { facts, attempts, limits }: PlanInputs): RecoveryStep {
   const guide = [
     "delete keys that nobody needs, or raise consensus.quota on all members, then quorumkit-node recover --config node.yaml --act",
     "docs/runbooks/QuotaUsage.md, docs/runbooks/DiskSpace.md",
   ];
   const quota = finding.evidence.some((sentence) => /NOSPACE|consensus\.quota/.test(sentence));
-  if (!quota) return refuse(finding, "room on a disk, or memory, can't be made from here", guide);
+  if (!quota) return manualStep(finding, "room on a disk, or memory, can't be made from here", guide);
   // No node is ready while the quota is exhausted, so check instead that every member participates in Raft.
-  const voters = votersOf(facts);
-  const there = voters.filter((id) =>
-    answering(facts).some(({ members }) =>
+  const voters = getVoters(facts);
+  const participating = voters.filter((id) =>
+    respondingNodes(facts).some(({ members }) =>
       members.some((member) => member.nodeId === id && member.reachable && member.leaderSeen !== null),
     ),
   ).length;
-  if (there < voters.length) {
-    return refuse(
+  if (participating < voters.length) {
+    return manualStep(
       finding,
-      `${there} of ${voters.length} voters take part: a member that is defragmented answers nothing meanwhile`,
+      `${participating} of ${voters.length} voters take part: a member that is defragmented answers nothing meanwhile`,
       guide,
     );
   }
-  const late = limitOf("*", "free-space", { facts, limits, attempts });
-  if (late !== undefined) return refuse(finding, late, guide);
+  const blocker = checkAttempts("*", "free-space", { facts, limits, attempts });
+  if (blocker !== undefined) return manualStep(finding, blocker, guide);
   const reason = "old revisions go, every database is defragmented, one after the other, and the alarm is taken back";
   return { finding, action: { kind: "free-space" }, reason, guide };
 }
 
-function refuse(finding: Finding, reason: string, guide: readonly string[]): Step {
+function manualStep(finding: Finding, reason: string, guide: readonly string[]): RecoveryStep {
   return { finding, action: null, reason, guide };
 }

@@ -16,7 +16,7 @@ export type Contact =
   | { readonly kind: "silent"; readonly way: "nothing-listens" | "no-way" | "hangs"; readonly detail: string };
 
 /** A Raft member as observed by one node. */
-export interface MemberSeen {
+export interface ObservedMember {
   readonly nodeId: string;
   /** Its etcd responded to the observing node. */
   readonly reachable: boolean;
@@ -50,7 +50,7 @@ export interface NodeFacts {
   readonly raftIndex: number | null;
   readonly appliedIndex: number | null;
   readonly revision: number | null;
-  readonly members: readonly MemberSeen[];
+  readonly members: readonly ObservedMember[];
   readonly quorum: Quorum | null;
   /** Mean event loop delay. */
   readonly loopDelayMilliseconds: number | null;
@@ -122,25 +122,25 @@ export interface ClusterFacts {
   readonly quotaBytes: number | null;
 }
 
-export function answering(facts: ClusterFacts): readonly NodeFacts[] {
+export function respondingNodes(facts: ClusterFacts): readonly NodeFacts[] {
   return facts.nodes.filter(({ contact }) => contact.kind === "answers");
 }
 
 /** Returns a responding node that knows the leader, if any. */
-export function ledNode(facts: ClusterFacts): NodeFacts | undefined {
-  return answering(facts).find(({ leader }) => leader !== null);
+export function findNodeWithLeader(facts: ClusterFacts): NodeFacts | undefined {
+  return respondingNodes(facts).find(({ leader }) => leader !== null);
 }
 
 /** Returns the reachable members from a single node's poll, preferably the leader's. */
-export function membersSeen(facts: ClusterFacts): readonly MemberSeen[] {
-  const up = answering(facts).filter(({ members }) => members.length > 0);
+export function reachableMembers(facts: ClusterFacts): readonly ObservedMember[] {
+  const up = respondingNodes(facts).filter(({ members }) => members.length > 0);
   const best = up.find(({ role }) => role === "leader") ?? up[0];
   return best?.members.filter(({ reachable }) => reachable) ?? [];
 }
 
 /** Returns the voter IDs as reported by a responding node, or else from the config. */
-export function votersOf(facts: ClusterFacts): readonly string[] {
-  const [best] = [...answering(facts)].sort((left, right) => right.members.length - left.members.length);
+export function getVoters(facts: ClusterFacts): readonly string[] {
+  const [best] = [...respondingNodes(facts)].sort((left, right) => right.members.length - left.members.length);
   if (best !== undefined && best.members.length > 0) {
     return best.members.filter(({ voter }) => voter).map(({ nodeId }) => nodeId);
   }
@@ -149,13 +149,13 @@ export function votersOf(facts: ClusterFacts): readonly string[] {
 
 /** Returns the voters that respond, are ready and know the leader. */
 export function healthyVoters(facts: ClusterFacts): readonly string[] {
-  const voters = new Set(votersOf(facts));
-  return answering(facts)
+  const voters = new Set(getVoters(facts));
+  return respondingNodes(facts)
     .filter(({ nodeId, leader, ready }) => voters.has(nodeId) && leader !== null && ready === true)
     .map(({ nodeId }) => nodeId);
 }
 
-interface OwnView {
+interface LocalView {
   cluster: Pick<Cluster, "engine" | "raftStatus" | "nodes" | "integrity">;
   /** Undefined on the embedded engine. */
   call: MemberStatusPoll | undefined;
@@ -165,14 +165,14 @@ interface OwnView {
 }
 
 /** Builds the facts from one node's own view, without calling other nodes' APIs. Pure. */
-export function factsOfCluster({ cluster, call, nodeId, at, quotaBytes }: OwnView): ClusterFacts {
+export function buildClusterFacts({ cluster, call, nodeId, at, quotaBytes }: LocalView): ClusterFacts {
   const { leader, role, term } = cluster.raftStatus();
   const entries = cluster.nodes();
   const stopping = new Set(entries.filter(({ presence }) => presence?.stopping).map((entry) => entry.nodeId));
   const names = new Map(call?.reports.map(({ member }) => [member.id, getMemberName(member)]));
   const members = (call?.reports ?? [])
     .filter(({ member }) => member.started)
-    .map((report): MemberSeen => {
+    .map((report): ObservedMember => {
       const name = getMemberName(report.member);
       return {
         nodeId: name,
@@ -200,7 +200,7 @@ export function factsOfCluster({ cluster, call, nodeId, at, quotaBytes }: OwnVie
         databaseBytes: report?.sizeBytes ?? null,
       };
       if (!self) {
-        const contact = contactOf(report?.reachable !== false, entry.presence !== null);
+        const contact = inferContact(report?.reachable !== false, entry.presence !== null);
         return { ...base, contact, ready: null, role: null, leader: null };
       }
       const contact = { kind: "answers", milliseconds: 0 } as const;
@@ -215,7 +215,7 @@ export function factsOfCluster({ cluster, call, nodeId, at, quotaBytes }: OwnVie
 }
 
 /** Both a partitioned node and a crashed node keep their presence until the lease expires. */
-function contactOf(reachable: boolean, present: boolean): Contact {
+function inferContact(reachable: boolean, present: boolean): Contact {
   if (reachable) return { kind: "refuses", detail: "it was not asked" };
   return present
     ? { kind: "silent", way: "no-way", detail: "its etcd can't be reached, and it was there a moment ago" }
@@ -227,7 +227,7 @@ function contactOf(reachable: boolean, present: boolean): Contact {
 }
 
 /** The groups of nodes in a split brain. */
-export interface Sides {
+export interface SplitBrainSides {
   readonly all: readonly (readonly string[])[];
   /** The side with more than half of the configured nodes, if any. */
   readonly majority: readonly string[] | undefined;
@@ -237,8 +237,8 @@ export interface Sides {
 }
 
 /** Returns undefined if there is no split brain. */
-export function sidesOf(facts: ClusterFacts): Sides | undefined {
-  const up = answering(facts).filter(({ gateway, leader }) => !gateway && leader !== null);
+export function findSides(facts: ClusterFacts): SplitBrainSides | undefined {
+  const up = respondingNodes(facts).filter(({ gateway, leader }) => !gateway && leader !== null);
   const byCluster = Map.groupBy(up, ({ clusterId }) => clusterId);
   const clusters = byCluster.size > 1;
   const groups = clusters ? byCluster : Map.groupBy(up, ({ leader }) => leader);

@@ -2,11 +2,11 @@
 import { engineOfNode, type NodeConfig, quotaOf } from "@quorumkit/schema";
 import { z } from "zod";
 import {
-  answering,
+  respondingNodes,
   type ClusterFacts,
   type Contact,
   type IntegrityFacts,
-  type MemberSeen,
+  type ObservedMember,
   type NodeFacts,
   unknownFacts,
 } from "./cluster-facts.ts";
@@ -25,7 +25,7 @@ const role = z.enum(["leader", "follower", "candidate", "learner", "gateway"]);
 const nullable = <Schema extends z.ZodType>(schema: Schema) => schema.nullish().transform((value) => value ?? null);
 const count = nullable(z.number());
 
-const readyAnswer = z.object({
+const readyResponse = z.object({
   ready: z.boolean(),
   node_id: z.string(),
   reasons: z.array(z.string()).default([]),
@@ -36,14 +36,14 @@ const readyAnswer = z.object({
   version: z.string(),
 });
 
-const detailedAnswer = z.object({
+const detailedResponse = z.object({
   phase: z.string(),
   uptime_seconds: z.number(),
   reasons: z.array(z.string()).default([]),
   checks: z.array(z.object({ name: z.string(), details: z.record(z.string(), z.unknown()).optional() })).default([]),
 });
 
-const statusAnswer = z.object({
+const statusResponse = z.object({
   role,
   current_leader: nullable(z.string()),
   term: count,
@@ -52,7 +52,7 @@ const statusAnswer = z.object({
   revision: count,
 });
 
-const quorumAnswer = z.object({
+const quorumResponse = z.object({
   ok: z.boolean(),
   voters: z.int(),
   healthy: z.int(),
@@ -60,13 +60,13 @@ const quorumAnswer = z.object({
   spare: z.int(),
 });
 
-const consensusAnswer = z.object({
+const consensusResponse = z.object({
   role,
   leader: nullable(z.string()),
   term: count,
   raft_index: count,
   applied_index: count,
-  quorum: quorumAnswer,
+  quorum: quorumResponse,
   members: z.array(
     z.object({
       node_id: z.string(),
@@ -81,21 +81,21 @@ const consensusAnswer = z.object({
   ),
 });
 
-const membersAnswer = z.object({
+const membersResponse = z.object({
   cluster_id: z.string(),
   members: z.array(
     z.object({ node_id: nullable(z.string()), voter: z.boolean(), stopping: z.boolean().default(false) }),
   ),
 });
 
-const resourcesAnswer = z.object({
+const resourcesResponse = z.object({
   memory: z.object({ machine_total_bytes: z.number(), machine_free_bytes: z.number() }),
   disk: nullable(z.object({ total_bytes: z.number(), free_bytes: z.number() })),
 });
 
-const databaseAnswer = z.object({ size_bytes: count });
+const databaseResponse = z.object({ size_bytes: count });
 
-const integrityAnswer = z.object({
+const integrityResponse = z.object({
   status: z.enum(["consistent", "divergent", "unknown"]),
   differing: z.array(z.string()),
   revision: count,
@@ -105,20 +105,20 @@ const integrityAnswer = z.object({
 /** Gathers one node's facts. Never throws: an unreachable node is also a fact. */
 async function gatherNode(asker: NodeApiClient, target: NodeTarget): Promise<NodeFacts> {
   const first = await asker.request(target, { path: "/api/v1/ready" });
-  const ready = read(first, readyAnswer);
-  const contact = contactOf(first, ready !== undefined);
+  const ready = parseBody(first, readyResponse);
+  const contact = toContact(first, ready !== undefined);
   const nodeId = ready?.node_id ?? target.nodeId ?? new URL(target.url).host;
   const base = { ...unknownFacts, nodeId, url: target.url, gateway: target.gateway, contact };
   if (ready === undefined) return base;
-  const ask = <Answer>(path: string, schema: z.ZodType<Answer>, peers = false) =>
-    askFor(asker, target, { path, peers }, schema);
+  const get = <Body>(path: string, schema: z.ZodType<Body>, peers = false) =>
+    fetchParsed(asker, target, { path, peers }, schema);
   const [detailed, status, consensus, members, resources, database] = await Promise.all([
-    ask("/api/v1/health/detailed", detailedAnswer),
-    ask("/api/status", statusAnswer),
-    ask("/api/v1/consensus/state", consensusAnswer),
-    ask("/api/v1/cluster/members", membersAnswer, true),
-    ask("/api/health/resources", resourcesAnswer),
-    ask("/api/health/db", databaseAnswer),
+    get("/api/v1/health/detailed", detailedResponse),
+    get("/api/status", statusResponse),
+    get("/api/v1/consensus/state", consensusResponse),
+    get("/api/v1/cluster/members", membersResponse, true),
+    get("/api/health/resources", resourcesResponse),
+    get("/api/health/db", databaseResponse),
   ]);
   const delay = detailed?.checks.find(({ name }) => name === "event_loop")?.details?.["mean_delay_ms"];
   const memory = resources?.memory;
@@ -140,7 +140,7 @@ async function gatherNode(asker: NodeApiClient, target: NodeTarget): Promise<Nod
     raftIndex: consensus?.raft_index ?? status?.commit_index ?? null,
     appliedIndex: consensus?.applied_index ?? status?.last_applied ?? null,
     revision: status?.revision ?? null,
-    members: seenOf(consensus, members),
+    members: toObservedMembers(consensus, members),
     quorum: consensus?.quorum ?? null,
     loopDelayMilliseconds: typeof delay === "number" ? delay : null,
     memoryFreeShare: memory === undefined ? null : memory.machine_free_bytes / memory.machine_total_bytes,
@@ -150,31 +150,31 @@ async function gatherNode(asker: NodeApiClient, target: NodeTarget): Promise<Nod
   };
 }
 
-function contactOf(outcome: RequestOutcome, understood: boolean): Contact {
+function toContact(outcome: RequestOutcome, understood: boolean): Contact {
   if (outcome.kind === "silent") return outcome;
   if (understood) return { kind: "answers", milliseconds: outcome.milliseconds };
   return { kind: "refuses", detail: getErrorDetail(outcome) };
 }
 
 /** Sends a request and parses the response. Returns undefined on any failure. */
-export async function askFor<Answer>(
+export async function fetchParsed<Body>(
   asker: NodeApiClient,
   target: NodeTarget,
-  question: NodeApiRequest,
-  schema: z.ZodType<Answer>,
-): Promise<Answer | undefined> {
-  return read(await asker.request(target, question), schema);
+  request: NodeApiRequest,
+  schema: z.ZodType<Body>,
+): Promise<Body | undefined> {
+  return parseBody(await asker.request(target, request), schema);
 }
 
 /** Ignores the status code, because a not-ready response has the same schema. */
-function read<Answer>(outcome: RequestOutcome, schema: z.ZodType<Answer>): Answer | undefined {
+function parseBody<Body>(outcome: RequestOutcome, schema: z.ZodType<Body>): Body | undefined {
   return outcome.kind === "silent" ? undefined : schema.safeParse(outcome.body).data;
 }
 
-function seenOf(
-  consensus: z.output<typeof consensusAnswer> | undefined,
-  members: z.output<typeof membersAnswer> | undefined,
-): MemberSeen[] {
+function toObservedMembers(
+  consensus: z.output<typeof consensusResponse> | undefined,
+  members: z.output<typeof membersResponse> | undefined,
+): ObservedMember[] {
   const listed = new Map((members?.members ?? []).map((member) => [member.node_id, member]));
   return (consensus?.members ?? []).map((member) => ({
     nodeId: member.node_id,
@@ -189,7 +189,7 @@ function seenOf(
   }));
 }
 
-interface LookOptions {
+interface GatherOptions {
   asker: NodeApiClient;
   /** The local node's config; undefined if only addresses were given. */
   config?: NodeConfig;
@@ -199,16 +199,21 @@ interface LookOptions {
 }
 
 /** Reading every member's whole state takes longer than the other requests. */
-const integrityMilliseconds = 10_000;
+const integrityTimeoutMilliseconds = 10_000;
 
 /** Queries every node and inspects this host. Never throws: failures are recorded as facts. */
-export async function lookAtCluster({ asker, config, files = [], now = Date.now }: LookOptions): Promise<ClusterFacts> {
+export async function gatherCluster({
+  asker,
+  config,
+  files = [],
+  now = Date.now,
+}: GatherOptions): Promise<ClusterFacts> {
   const [nodes, local] = await Promise.all([
     Promise.all(asker.targets.map((target) => gatherNode(asker, target))),
     config === undefined ? null : gatherLocal(config, files),
   ]);
-  const lone = nodes.every(({ members }) => members.length < 2) && nodes.length === 1;
-  const engine = config === undefined ? (lone ? "embedded" : "etcd") : engineOfNode(config);
+  const isSingle = nodes.every(({ members }) => members.length < 2) && nodes.length === 1;
+  const engine = config === undefined ? (isSingle ? "embedded" : "etcd") : engineOfNode(config);
   const facts: ClusterFacts = {
     at: now(),
     cluster: config?.cluster.name ?? "",
@@ -219,15 +224,15 @@ export async function lookAtCluster({ asker, config, files = [], now = Date.now 
     integrity: null,
     quotaBytes: config === undefined || engine === "embedded" ? null : quotaOf(config),
   };
-  return { ...facts, integrity: engine === "etcd" ? await askIntegrity(asker, answering(facts)) : null };
+  return { ...facts, integrity: engine === "etcd" ? await fetchIntegrity(asker, respondingNodes(facts)) : null };
 }
 
 /** The members run the comparison. Prefer the leader, which is known to reach the others. */
-async function askIntegrity(asker: NodeApiClient, nodes: readonly NodeFacts[]): Promise<IntegrityFacts | null> {
+async function fetchIntegrity(asker: NodeApiClient, nodes: readonly NodeFacts[]): Promise<IntegrityFacts | null> {
   const able = nodes.filter(({ leader, gateway }) => leader !== null && !gateway);
   const best = able.find(({ role }) => role === "leader") ?? able[0];
   const target = asker.targets.find(({ url }) => url === best?.url);
   if (target === undefined) return null;
-  const question = { path: "/api/v1/cluster/integrity", timeoutMilliseconds: integrityMilliseconds };
-  return (await askFor(asker, target, question, integrityAnswer)) ?? null;
+  const request = { path: "/api/v1/cluster/integrity", timeoutMilliseconds: integrityTimeoutMilliseconds };
+  return (await fetchParsed(asker, target, request, integrityResponse)) ?? null;
 }

@@ -10,7 +10,7 @@ import {
   signalNames,
   type SignalSample,
 } from "../../types.ts";
-import type { CheckName, CheckScore, HealthFacts, HealthScore, PartState } from "../types.ts";
+import type { CheckName, CheckScore, HealthFacts, HealthScore, ComponentState } from "../types.ts";
 
 interface FactSources extends Pick<FaultToleranceSources, "nodeId" | "engine" | "engines" | "loop" | "now"> {
   store: () => Pick<Store, "status"> | undefined;
@@ -20,7 +20,7 @@ interface FactSources extends Pick<FaultToleranceSources, "nodeId" | "engine" | 
   detection: () => DetectionView;
 }
 
-const limitMilliseconds = 2_000;
+const timeoutMilliseconds = 2_000;
 /** A signal without a value in this many samples is unknown. */
 const recentSamples = 3;
 
@@ -39,12 +39,12 @@ export class FactsReader {
 
   async read(): Promise<HealthFacts> {
     const { nodeId, loop, detection, engines, now } = this.#sources;
-    const { care: own, cluster } = this.#sources.engine() ?? {};
-    const engine = own?.probe() ?? { state: "ended" };
+    const { care: maintenance, cluster } = this.#sources.engine() ?? {};
+    const engine = maintenance?.probe() ?? { state: "ended" };
     const [{ storeProblem, commitMilliseconds }, p2p, database] = await Promise.all([
       this.#store(),
       this.#p2p(),
-      engine.state === "answers" ? this.#database(own) : unknownDatabase,
+      engine.state === "answers" ? this.#database(maintenance) : unknownDatabase,
     ]);
     const view = detection();
     const voters = cluster?.latestPoll?.reports.filter(({ member }) => !member.learner) ?? [];
@@ -61,8 +61,8 @@ export class FactsReader {
         ]),
       ),
       loop: loop.delay,
-      signals: latestOf(this.#sources.samples().slice(-recentSamples)),
-      noSpace: own?.hasNoSpaceAlarm === true,
+      signals: getLatestValues(this.#sources.samples().slice(-recentSamples)),
+      noSpace: maintenance?.hasNoSpaceAlarm === true,
       ...database,
       leads: cluster?.raftStatus().role === "leader",
       otherVoters: voters.filter(({ member, healthy }) => healthy && member.nodeId !== nodeId).length,
@@ -75,7 +75,7 @@ export class FactsReader {
     const store = this.#sources.store();
     if (store === undefined) return { storeProblem: undefined, commitMilliseconds: null };
     try {
-      const { healthy, lastError, commitLatency } = await withTimeout(store.status(), limitMilliseconds);
+      const { healthy, lastError, commitLatency } = await withTimeout(store.status(), timeoutMilliseconds);
       const { code = "unknown", message = "the store takes no writes" } = lastError ?? {};
       return {
         storeProblem: healthy ? null : { code, message },
@@ -98,13 +98,13 @@ export class FactsReader {
   }
 
   /** A running worker reports its listen addresses. A hung one reports none. */
-  async #p2p(): Promise<PartState> {
+  async #p2p(): Promise<ComponentState> {
     const status = await this.#sources.p2p.status().catch(() => undefined);
     return this.#track("p2p", status?.worker?.phase === "running", status?.listening.length === 0);
   }
 
   /** Measures how long a running component has been unresponsive. */
-  #track(name: string, running: boolean, unresponsive: boolean): PartState {
+  #track(name: string, running: boolean, unresponsive: boolean): ComponentState {
     const since = this.#silentSince.get(name) ?? performance.now();
     if (!running || !unresponsive) {
       this.#silentSince.delete(name);
@@ -114,17 +114,17 @@ export class FactsReader {
     return { state: "silent", milliseconds: performance.now() - since };
   }
 
-  async #database(care: EtcdMaintenance | undefined): Promise<Pick<HealthFacts, "reclaimable" | "hollow">> {
-    if (care === undefined) return unknownDatabase;
+  async #database(maintenance: EtcdMaintenance | undefined): Promise<Pick<HealthFacts, "reclaimable" | "hollow">> {
+    if (maintenance === undefined) return unknownDatabase;
     try {
-      const { size, inUse } = await withTimeout(care.databaseSize(), limitMilliseconds);
+      const { size, inUse } = await withTimeout(maintenance.databaseSize(), timeoutMilliseconds);
       const empty = size - inUse;
-      const steady = Math.abs(inUse - this.#inUse) < empty * steadyShare;
+      const steady = Math.abs(inUse - this.#inUse) < empty * steadyRatio;
       this.#inUse = inUse;
       return {
         // A small file is not worth the pause of a defragmentation.
         reclaimable: size < smallBytes ? 0 : empty / size,
-        hollow: steady && empty >= Math.max(hollowBytes, size * hollowShare),
+        hollow: steady && empty >= Math.max(fragmentedBytes, size * fragmentedRatio),
       };
     } catch {
       return unknownDatabase;
@@ -134,12 +134,12 @@ export class FactsReader {
 
 const unknownDatabase = { reclaimable: null, hollow: false };
 const smallBytes = 1024 * 1024;
-const hollowBytes = 64 * 1024 * 1024;
-const hollowShare = 0.75;
+const fragmentedBytes = 64 * 1024 * 1024;
+const fragmentedRatio = 0.75;
 /** The in-use size is steady if it changes by less than this fraction of the free space between checks. */
-const steadyShare = 0.02;
+const steadyRatio = 0.02;
 
-function latestOf(samples: readonly SignalSample[]): Partial<Record<SignalName, number>> {
+function getLatestValues(samples: readonly SignalSample[]): Partial<Record<SignalName, number>> {
   const values: Partial<Record<SignalName, number>> = {};
   for (const name of signalNames) {
     const known = samples.findLast((sample) => sample.values[name] !== null)?.values[name];
@@ -170,46 +170,53 @@ const scales = {
 const stuckMilliseconds = 5_000;
 
 /** Predictions and suspicions lower the score by at most this much, because this node has not failed yet. */
-const forebodingShare = 0.25;
+const maxWarningPenalty = 0.25;
 
 export function healthScore(facts: HealthFacts): HealthScore {
   const { loop, commitMilliseconds, signals, predictions, suspicions } = facts;
   const checks: CheckScore[] = [
     storeCheck(facts),
-    partCheck("engine", "its etcd", facts.engine),
-    partCheck("p2p", "the worker of peer-to-peer", facts.p2p),
-    ...Object.entries(facts.engines).map(([name, part]) => partCheck(name, `its ${name.replaceAll("_", " ")}`, part)),
+    componentCheck("engine", "its etcd", facts.engine),
+    componentCheck("p2p", "the worker of peer-to-peer", facts.p2p),
+    ...Object.entries(facts.engines).map(([name, component]) =>
+      componentCheck(name, `its ${name.replaceAll("_", " ")}`, component),
+    ),
     worse(
-      measured(
+      scaledCheck(
         "event_loop",
         loop.meanMilliseconds,
         scales.loopMean,
         (value) => `the event loop is ${ms(value)} late on average`,
       ),
-      measured(
+      scaledCheck(
         "event_loop",
         loop.maximumMilliseconds,
         scales.loopMaximum,
         (value) => `the event loop stood still for ${ms(value)}`,
       ),
     ),
-    measured(
+    scaledCheck(
       "commits",
       commitMilliseconds ?? undefined,
       scales.commits,
       (value) => `commits take ${ms(value)} on average`,
     ),
-    measured("memory", signals.memory_used_share, scales.memory, (value) => `${percent(value)} of its memory is used`),
-    measured("disk", signals.disk_used_share, scales.disk, (value) => `${percent(value)} of its disk is used`),
+    scaledCheck(
+      "memory",
+      signals.memory_used_share,
+      scales.memory,
+      (value) => `${percent(value)} of its memory is used`,
+    ),
+    scaledCheck("disk", signals.disk_used_share, scales.disk, (value) => `${percent(value)} of its disk is used`),
     quotaCheck(facts),
-    foreboding("predictions", predictions[0]?.confidence ?? 0, predictions[0]?.reason),
+    warningCheck("predictions", predictions[0]?.confidence ?? 0, predictions[0]?.reason),
     suspicionCheck(suspicions),
   ];
   return { at: facts.at, score: Math.min(...checks.map(({ score }) => score)), checks };
 }
 
 function storeCheck({ storeProblem, noSpace }: HealthFacts): CheckScore {
-  if (storeProblem === null || storeProblem === undefined || noSpace) return well("store");
+  if (storeProblem === null || storeProblem === undefined || noSpace) return passingCheck("store");
   return { name: "store", score: 0, overLimit: true, reason: storeProblem.message };
 }
 
@@ -217,7 +224,7 @@ function quotaCheck({ signals, noSpace }: HealthFacts): CheckScore {
   if (noSpace) {
     return { name: "quota", score: 0, overLimit: true, reason: "the store's quota is used up: writes are refused" };
   }
-  return measured(
+  return scaledCheck(
     "quota",
     signals.quota_used_share,
     scales.quota,
@@ -225,31 +232,36 @@ function quotaCheck({ signals, noSpace }: HealthFacts): CheckScore {
   );
 }
 
-function partCheck(name: string, what: string, part: PartState): CheckScore {
-  if (part.state !== "silent" || part.milliseconds < stuckMilliseconds) return well(name);
-  return { name, score: 0, overLimit: true, reason: `${what} runs and has not answered for ${ms(part.milliseconds)}` };
+function componentCheck(name: string, label: string, component: ComponentState): CheckScore {
+  if (component.state !== "silent" || component.milliseconds < stuckMilliseconds) return passingCheck(name);
+  return {
+    name,
+    score: 0,
+    overLimit: true,
+    reason: `${label} runs and has not answered for ${ms(component.milliseconds)}`,
+  };
 }
 
-function measured(
+function scaledCheck(
   name: CheckName,
   value: number | undefined,
   { from, to, soft }: Scale,
   describe: (value: number) => string,
 ): CheckScore {
-  if (value === undefined || value <= from) return well(name);
+  if (value === undefined || value <= from) return passingCheck(name);
   const score = Math.max(0, 1 - (value - from) / (to - from));
   return { name, score, overLimit: value > soft, reason: describe(value) };
 }
 
-function foreboding(name: CheckName, confidence: number, reason: string | undefined): CheckScore {
-  if (confidence === 0) return well(name);
-  return { name, score: 1 - forebodingShare * Math.min(1, confidence), overLimit: false, reason: reason ?? null };
+function warningCheck(name: CheckName, confidence: number, reason: string | undefined): CheckScore {
+  if (confidence === 0) return passingCheck(name);
+  return { name, score: 1 - maxWarningPenalty * Math.min(1, confidence), overLimit: false, reason: reason ?? null };
 }
 
 function suspicionCheck(suspicions: HealthFacts["suspicions"]): CheckScore {
   const suspected = suspicions.filter((suspicion) => suspicion.suspected).map(({ nodeId }) => nodeId);
-  if (suspected.length === 0) return well("suspicions");
-  return foreboding("suspicions", suspected.length / suspicions.length, `it takes ${suspected.join(", ")} for gone`);
+  if (suspected.length === 0) return passingCheck("suspicions");
+  return warningCheck("suspicions", suspected.length / suspicions.length, `it takes ${suspected.join(", ")} for gone`);
 }
 
 function worse(left: CheckScore, right: CheckScore): CheckScore {
@@ -257,7 +269,7 @@ function worse(left: CheckScore, right: CheckScore): CheckScore {
   return { ...(right.score < left.score ? right : left), overLimit };
 }
 
-function well(name: string): CheckScore {
+function passingCheck(name: string): CheckScore {
   return { name, score: 1, overLimit: false, reason: null };
 }
 
@@ -265,6 +277,6 @@ function ms(value: number): string {
   return value >= 1_000 ? `${(value / 1_000).toFixed(1)} s` : `${Math.round(value)} ms`;
 }
 
-function percent(share: number): string {
-  return `${(share * 100).toFixed(0)} %`;
+function percent(ratio: number): string {
+  return `${(ratio * 100).toFixed(0)} %`;
 }

@@ -17,7 +17,7 @@ import type { LocalFacts } from "./cluster-facts.ts";
 export async function gatherLocal(config: NodeConfig, files: readonly string[]): Promise<LocalFacts> {
   const { dataDir } = config.storage;
   const etcd = engineOfNode(config) === "etcd";
-  const [found, disk] = await Promise.all([findNodeProcess(config, files), diskOf(dataDir)]);
+  const [found, disk] = await Promise.all([findNodeProcess(config, files), readDisk(dataDir)]);
   const base = { nodeId: config.node.id, process: found === undefined ? null : { pid: found.pid }, disk };
   const running = found !== undefined;
   if (!etcd) {
@@ -43,7 +43,7 @@ export async function gatherLocal(config: NodeConfig, files: readonly string[]):
   return { ...base, hasData, removed: own.kind === "removed", crashed, damage: { database, log } };
 }
 
-async function diskOf(directory: string): Promise<LocalFacts["disk"]> {
+async function readDisk(directory: string): Promise<LocalFacts["disk"]> {
   for (let path = directory; ; path = dirname(path)) {
     const found = await statfs(path).catch(() => undefined);
     if (found !== undefined) return { freeBytes: found.bavail * found.bsize, totalBytes: found.blocks * found.bsize };
@@ -51,7 +51,7 @@ async function diskOf(directory: string): Promise<LocalFacts["disk"]> {
   }
 }
 
-const limitMilliseconds = 120_000;
+const checkTimeoutMilliseconds = 120_000;
 
 /**
  * Checks the integrity of a stopped node's database file. @returns a description of the corruption, or null if the file is
@@ -69,7 +69,7 @@ export async function checkEtcd(file: string, binary: string | undefined): Promi
   if (etcdutl === undefined || !(await exists(etcdutl))) return null;
   try {
     await promisify(execFile)(etcdutl, ["snapshot", "status", file, "--write-out", "json"], {
-      timeout: limitMilliseconds,
+      timeout: checkTimeoutMilliseconds,
       maxBuffer: 16 * 1024 * 1024,
     });
     return null;
@@ -91,8 +91,8 @@ async function checkSqlite(file: string): Promise<string | null> {
     const database = new DatabaseSync(copy);
     try {
       const row = database.prepare("PRAGMA integrity_check(1)").get();
-      const answer = row?.["integrity_check"] ?? "ok";
-      return answer === "ok" ? null : `${file} is damaged: ${firstLine(String(answer))}`;
+      const result = row?.["integrity_check"] ?? "ok";
+      return result === "ok" ? null : `${file} is damaged: ${firstLine(String(result))}`;
     } finally {
       database.close();
     }

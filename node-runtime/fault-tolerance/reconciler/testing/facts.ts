@@ -1,9 +1,9 @@
 /** Builds cluster facts for tests. */
 import { quorumSize } from "../../../cluster/membership/quorum.ts";
-import { unknownFacts, type ClusterFacts, type MemberSeen, type NodeFacts } from "../state/cluster-facts.ts";
+import { unknownFacts, type ClusterFacts, type ObservedMember, type NodeFacts } from "../state/cluster-facts.ts";
 
 /** A healthy member. */
-export function memberSeen(nodeId: string, changes: Partial<MemberSeen> = {}): MemberSeen {
+export function observedMember(nodeId: string, changes: Partial<ObservedMember> = {}): ObservedMember {
   return {
     nodeId,
     reachable: true,
@@ -39,7 +39,7 @@ function nodeFacts(nodeId: string, all: readonly string[], changes: Partial<Node
     raftIndex: 5_000,
     appliedIndex: 5_000,
     revision: 4_000,
-    members: all.map((id) => memberSeen(id)),
+    members: all.map((id) => observedMember(id)),
     quorum: { ok: true, voters: all.length, healthy: all.length, needed, spare: all.length - needed },
     loopDelayMilliseconds: 2,
     memoryFreeShare: 0.5,
