@@ -2,7 +2,7 @@
 import type { FastifyInstance } from "fastify";
 import type { ZodTypeProvider } from "fastify-type-provider-zod";
 import { z } from "zod";
-import { ApiProblem, problemAnswers } from "../http/problem.ts";
+import { ApiProblem, problemResponses } from "../http/problem.ts";
 import { type AppDeps, getCluster } from "./deps.ts";
 import { getWorkloadActivity, timestamp, uptimeSeconds, wholeNumber } from "./shared.ts";
 
@@ -47,7 +47,7 @@ export function adminNodeRoutes(parent: FastifyInstance, deps: AppDeps): void {
       schema: {
         tags,
         summary: "Figures of this node",
-        response: { 200: statsResponse, ...problemAnswers(401, 403, 503) },
+        response: { 200: statsResponse, ...problemResponses(401, 403, 503) },
       },
     },
     async () => {
@@ -75,7 +75,7 @@ export function adminNodeRoutes(parent: FastifyInstance, deps: AppDeps): void {
         summary: "The latest 200 slow requests of this node",
         description: "From memory: it begins anew with the process.",
         querystring: z.strictObject({ limit: wholeNumber(1, 200).default(200) }),
-        response: { 200: slowQueriesResponse, ...problemAnswers(400, 401, 403) },
+        response: { 200: slowQueriesResponse, ...problemResponses(400, 401, 403) },
       },
     },
     ({ query }) => ({
@@ -106,7 +106,7 @@ function shardRoutes(parent: FastifyInstance): void {
       schema: {
         tags,
         summary,
-        response: { 200: z.record(z.string(), z.unknown()), ...problemAnswers(401, 403, 501) },
+        response: { 200: z.record(z.string(), z.unknown()), ...problemResponses(401, 403, 501) },
       },
       handler: reject,
     });

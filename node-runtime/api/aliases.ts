@@ -1,6 +1,6 @@
 /** Route aliases. Those under /admin require the admin credential. */
 import type { FastifyInstance } from "fastify";
-import { problemAnswers } from "../http/problem.ts";
+import { problemResponses } from "../http/problem.ts";
 
 const aliases: Readonly<Record<string, readonly string[]>> = {
   "/api/v1/health": ["/api/health", "/health"],
@@ -23,7 +23,7 @@ export function registerAliases(app: FastifyInstance): void {
     if (route.method === "HEAD") return;
     for (const url of aliases[route.url] ?? []) {
       const { schema } = route;
-      const response = { ...(schema?.response as object), ...problemAnswers(401, 403) };
+      const response = { ...(schema?.response as object), ...problemResponses(401, 403) };
       this.route({
         ...{ ...route, url },
         ...(url.startsWith("/admin/") ? { schema: { ...schema, tags: ["admin"], response } } : {}),

@@ -10,19 +10,19 @@ import { parseSize } from "@quorumkit/schema";
 import { getWorkload, hasReplicatedData } from "@quorumkit/schema/internal/workloads.ts";
 import { followSlowRequests } from "../load/slow-requests.ts";
 import { formationRoutes } from "../cluster/formation/routes.ts";
-import { registerPressure } from "../http/deadlines.ts";
+import { registerLoadShedding } from "../http/deadlines.ts";
 import {
-  answerClientError,
-  followRoutes,
+  handleClientError,
+  trackRoutes,
   registerErrorHandlers,
   sendProblem,
   toProblem,
 } from "../http/error-handlers.ts";
-import { takeJson, takeJsonFromCurl } from "../http/json-body.ts";
+import { acceptJson, acceptJsonFromCurl } from "../http/json-body.ts";
 import { ApiProblem } from "../http/problem.ts";
-import { requestIdOf, requestLog } from "../http/request.ts";
+import { getRequestId, createRequestLogger } from "../http/request.ts";
 import { registerSecurityHeaders } from "../http/security-headers.ts";
-import { followProxies, TrustedProxies } from "../http/trusted-proxies.ts";
+import { registerTrustedProxies, TrustedProxies } from "../http/trusted-proxies.ts";
 import { adminNodeRoutes } from "./admin-node.ts";
 import { registerAliases } from "./aliases.ts";
 import { backupRoutes } from "./backups.ts";
@@ -62,7 +62,7 @@ const scopes: readonly (readonly AddRoutes[])[] = [
     },
   ],
   [requirePrimaryRegion, watchRoutes, keyValueRoutes],
-  [takeJsonFromCurl, clusterChangeRoutes, repairRoutes],
+  [acceptJsonFromCurl, clusterChangeRoutes, repairRoutes],
   [workloadRoutes],
 ];
 
@@ -79,8 +79,8 @@ export async function buildApp(deps: AppDeps, serverFactory?: FastifyServerFacto
     loggerInstance: deps.log,
     // A log line per request would cost more than the request itself. The error handler logs failures.
     logController: new LogController({ disableRequestLogging: true }),
-    childLoggerFactory: requestLog,
-    genReqId: requestIdOf,
+    childLoggerFactory: createRequestLogger,
+    genReqId: getRequestId,
     requestIdHeader: false,
     bodyLimit: parseSize(api.bodyLimit),
     trustProxy:
@@ -89,7 +89,7 @@ export async function buildApp(deps: AppDeps, serverFactory?: FastifyServerFacto
         : (address: string) => proxies.trusts(address),
     // During shutdown, requests on keep-alive connections are still served before the connection closes.
     return503OnClosing: false,
-    clientErrorHandler: answerClientError,
+    clientErrorHandler: handleClientError,
     // If the compilers were set later, Fastify would load its own first.
     schemaController: { compilersFactory: zodCompilers },
     routerOptions: { maxParamLength: 16_384, ignoreTrailingSlash: false },
@@ -98,14 +98,14 @@ export async function buildApp(deps: AppDeps, serverFactory?: FastifyServerFacto
     },
   };
   const app: FastifyInstance = fastify(options);
-  takeJson(app);
-  followRoutes(app);
+  acceptJson(app);
+  trackRoutes(app);
   registerErrorHandlers(app);
   registerAliases(app);
-  if (proxies !== undefined) followProxies(app, proxies);
+  if (proxies !== undefined) registerTrustedProxies(app, proxies);
   registerRequestHooks(app, deps);
   followSlowRequests(app, deps.slowRequests);
-  registerPressure(app, deps.pressure ?? (() => deps.loop.recentDelayMilliseconds));
+  registerLoadShedding(app, deps.pressure ?? (() => deps.loop.recentDelayMilliseconds));
   registerSecurityHeaders(app, api.tls.enabled);
   await registerOpenApi(app, deps);
   for (const scopeRoutes of scopes) {

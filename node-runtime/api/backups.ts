@@ -8,7 +8,7 @@ import type { BackupRecord } from "../backup/types.ts";
 import { BackupError, TimelineConflictError } from "../backup/errors.ts";
 import { PeerRefusedError, PeerUnreachableError } from "../cluster/peer-auth/peer-client.ts";
 import { resolveNodeApiUrl } from "../cluster/peer-auth/peer-tls.ts";
-import { ApiProblem, problemAnswers, type ProblemCode, problemCodes } from "../http/problem.ts";
+import { ApiProblem, problemResponses, type ProblemCode, problemCodes } from "../http/problem.ts";
 import { type AppDeps, getCluster } from "./deps.ts";
 import { timestamp } from "./shared.ts";
 
@@ -92,7 +92,7 @@ const tags = ["backups"];
 const path = "/api/v1/backups";
 const forwardedParam = "passed_on=true";
 const config = { access: "admin", peers: true, untimed: true } as const;
-const errorResponses = problemAnswers(401, 403, 409, 502, 503);
+const errorResponses = problemResponses(401, 403, 409, 502, 503);
 
 export function backupRoutes(parent: FastifyInstance, deps: AppDeps): void {
   const app = parent.withTypeProvider<ZodTypeProvider>();
@@ -105,7 +105,7 @@ export function backupRoutes(parent: FastifyInstance, deps: AppDeps): void {
         summary: "The backups of the cluster, newest first",
         description: "As the node sees them that makes them; another node asks that one.",
         querystring: backupsQuery,
-        response: { 200: backupsResponse, ...problemAnswers(400), ...errorResponses },
+        response: { 200: backupsResponse, ...problemResponses(400), ...errorResponses },
       },
     },
     async (request) => {
@@ -147,7 +147,7 @@ export function backupRoutes(parent: FastifyInstance, deps: AppDeps): void {
         description:
           "Answers when it is stored. One that is being made is shared. A node that doesn't make the backups passes the request on to the one that does.",
         querystring: createQuery,
-        response: { 200: backupResponse, ...problemAnswers(400), ...errorResponses },
+        response: { 200: backupResponse, ...problemResponses(400), ...errorResponses },
       },
     },
     async ({ query }) => {
@@ -170,7 +170,7 @@ export function backupRoutes(parent: FastifyInstance, deps: AppDeps): void {
         summary: "Write down what a restore drill found",
         description: "`quorumkit-node drill` says it. The same result said again changes nothing.",
         body: drillResult,
-        response: { 200: drillResponse, ...problemAnswers(400, 401, 403, 503) },
+        response: { 200: drillResponse, ...problemResponses(400, 401, 403, 503) },
       },
     },
     async ({ body }) => ({ latest: await deps.backups.recordDrill(body) }),

@@ -5,7 +5,7 @@ import type { ZodTypeProvider } from "fastify-type-provider-zod";
 import { z } from "zod";
 import type { Cluster } from "../cluster/cluster.ts";
 import type { Member } from "../cluster/membership/members.ts";
-import { problemAnswers } from "../http/problem.ts";
+import { problemResponses } from "../http/problem.ts";
 import { type AppDeps, getCluster } from "./deps.ts";
 import { memberResponse, toMemberResponses, timestamp } from "./shared.ts";
 
@@ -32,7 +32,7 @@ const changeResponse = z.object({
 
 const tags = ["cluster"];
 const config = { access: "admin" } as const;
-const response = { 200: changeResponse, ...problemAnswers(400, 401, 403, 409, 415, 503) };
+const response = { 200: changeResponse, ...problemResponses(400, 401, 403, 409, 415, 503) };
 
 /** A stop announcement expires after this time unless it is repeated. */
 const stopAnnouncementTtlMs = 30_000;
@@ -168,7 +168,7 @@ export function clusterChangeRoutes(parent: FastifyInstance, deps: AppDeps): voi
           "Nothing else changes. `quorumkit-node pre-stop` says it, so that nodes which are all stopped don't wait for each other.",
         response: {
           200: z.object({ until: timestamp.describe("When the word is over, unless it is said again") }),
-          ...problemAnswers(401, 403, 503),
+          ...problemResponses(401, 403, 503),
         },
       },
     },

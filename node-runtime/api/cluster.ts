@@ -4,7 +4,7 @@ import type { ZodTypeProvider } from "fastify-type-provider-zod";
 import { z } from "zod";
 import { getMemberName } from "../cluster/membership/members.ts";
 import { computeFaultTolerance } from "../cluster/membership/quorum.ts";
-import { problemAnswers } from "../http/problem.ts";
+import { problemResponses } from "../http/problem.ts";
 import { type AppDeps, getCluster } from "./deps.ts";
 import { consensusRole, memberResponse, toMemberResponses, quorumResponse, timestamp } from "./shared.ts";
 
@@ -76,7 +76,11 @@ export function clusterRoutes(parent: FastifyInstance, deps: AppDeps): void {
   app.get(
     "/api/v1/cluster/status",
     {
-      schema: { tags, summary: "The cluster and its nodes", response: { 200: statusResponse, ...problemAnswers(503) } },
+      schema: {
+        tags,
+        summary: "The cluster and its nodes",
+        response: { 200: statusResponse, ...problemResponses(503) },
+      },
     },
     () => {
       const cluster = getCluster(deps);
@@ -110,7 +114,7 @@ export function clusterRoutes(parent: FastifyInstance, deps: AppDeps): void {
       schema: {
         tags,
         summary: "The leader, as this node sees it",
-        response: { 200: leaderResponse, ...problemAnswers(503) },
+        response: { 200: leaderResponse, ...problemResponses(503) },
       },
     },
     () => {
@@ -126,7 +130,7 @@ export function clusterRoutes(parent: FastifyInstance, deps: AppDeps): void {
       schema: {
         tags,
         summary: "Health of all members, asked now",
-        response: { 200: healthResponse, ...problemAnswers(503) },
+        response: { 200: healthResponse, ...problemResponses(503) },
       },
     },
     async () => {
@@ -153,7 +157,7 @@ export function clusterRoutes(parent: FastifyInstance, deps: AppDeps): void {
       schema: {
         tags,
         summary: "Members of the consensus: voters and learners",
-        response: { 200: membersResponse, ...problemAnswers(503) },
+        response: { 200: membersResponse, ...problemResponses(503) },
       },
     },
     async () => {

@@ -7,7 +7,7 @@ import { toFileOrList } from "../config/load.ts";
 import { getRedactedReloadError, type ReloadResult } from "../config/live-config.ts";
 import { ConfigError } from "../config/problems.ts";
 import { resetComponent } from "../config/reset.ts";
-import { ApiProblem, problemAnswers } from "../http/problem.ts";
+import { ApiProblem, problemResponses } from "../http/problem.ts";
 import type { AppDeps } from "./deps.ts";
 import { timestamp } from "./shared.ts";
 
@@ -39,7 +39,11 @@ export function configRoutes(parent: FastifyInstance, deps: AppDeps): void {
   app.get(
     "/api/v1/config",
     {
-      schema: { tags, summary: "The effective config", response: { 200: configResponse, ...problemAnswers(401, 403) } },
+      schema: {
+        tags,
+        summary: "The effective config",
+        response: { 200: configResponse, ...problemResponses(401, 403) },
+      },
     },
     async (request) => {
       const isAdmin = await deps.guard.mayAdminister(request);
@@ -60,7 +64,7 @@ export function configRoutes(parent: FastifyInstance, deps: AppDeps): void {
         tags,
         summary: "Read the config file again",
         description: "All or nothing: only hot options may differ. SIGHUP does the same.",
-        response: { 200: reloadResponse, ...problemAnswers(401, 403, 409, 422) },
+        response: { 200: reloadResponse, ...problemResponses(401, 403, 409, 422) },
       },
     },
     async () => toReloadResponse(await deps.config.reload(), deps, requireFile(deps)),
@@ -75,7 +79,7 @@ export function configRoutes(parent: FastifyInstance, deps: AppDeps): void {
         description:
           "Refused, with nothing written, where that would need a restart or give a config that isn't valid.",
         body: z.strictObject({ component: z.string().min(1).max(64).describe("For example fault-tolerance") }),
-        response: { 200: reloadResponse, ...problemAnswers(400, 401, 403, 409, 422) },
+        response: { 200: reloadResponse, ...problemResponses(400, 401, 403, 409, 422) },
       },
     },
     async ({ body }) => {

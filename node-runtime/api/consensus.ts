@@ -5,7 +5,7 @@ import { z } from "zod";
 import { computeRaftLag } from "../cluster/figures.ts";
 import { type Member, getMemberName, formatEtcdId } from "../cluster/membership/members.ts";
 import type { MemberReport, MemberStatusPoll } from "../cluster/membership/roll-call.ts";
-import { problemAnswers } from "../http/problem.ts";
+import { problemResponses } from "../http/problem.ts";
 import { type AppDeps, getCluster } from "./deps.ts";
 import { consensusRole, quorumResponse } from "./shared.ts";
 
@@ -74,7 +74,7 @@ export function consensusRoutes(parent: FastifyInstance, deps: AppDeps): void {
       schema: {
         tags: ["cluster"],
         summary: "State of the consensus, asked of all members",
-        response: { 200: consensusResponse, ...problemAnswers(503) },
+        response: { 200: consensusResponse, ...problemResponses(503) },
       },
     },
     async () => {
@@ -106,7 +106,7 @@ export function consensusRoutes(parent: FastifyInstance, deps: AppDeps): void {
       schema: {
         tags: ["cluster"],
         summary: "How far each member has got, for example a replaced one",
-        response: { 200: replicationResponse, ...problemAnswers(503) },
+        response: { 200: replicationResponse, ...problemResponses(503) },
       },
     },
     async () => {
@@ -133,7 +133,7 @@ export function consensusRoutes(parent: FastifyInstance, deps: AppDeps): void {
         tags: ["admin"],
         summary: "State that is being copied to joining members",
         description: "Every member holds the whole state: a node that leaves has nothing to hand over.",
-        response: { 200: migrationResponse, ...problemAnswers(401, 403, 503) },
+        response: { 200: migrationResponse, ...problemResponses(401, 403, 503) },
       },
     },
     async () => {

@@ -2,7 +2,7 @@
 import type { FastifyInstance } from "fastify";
 import type { ZodTypeProvider } from "fastify-type-provider-zod";
 import { z } from "zod";
-import { problemAnswers } from "../http/problem.ts";
+import { problemResponses } from "../http/problem.ts";
 import type { Store, WatchEvent } from "../store/store.ts";
 import { type AppDeps, getCluster } from "./deps.ts";
 import { wholeNumber } from "./shared.ts";
@@ -45,7 +45,7 @@ export function debugRoutes(parent: FastifyInstance, deps: AppDeps): void {
           limit: wholeNumber(1, 1000).default(100),
           from_index: wholeNumber(1, Number.MAX_SAFE_INTEGER).optional(),
         }),
-        response: { 200: logEntriesResponse, ...problemAnswers(400, 401, 403, 410, 503) },
+        response: { 200: logEntriesResponse, ...problemResponses(400, 401, 403, 410, 503) },
       },
     },
     async ({ query }) => {

@@ -2,13 +2,13 @@
 import { parseDuration } from "@quorumkit/schema";
 import type { FastifyInstance, FastifyReply, FastifyRequest, RouteOptions } from "fastify";
 import { allowSignedRequests, isSigned } from "../cluster/peer-auth/peer-gate.ts";
-import { accessOf, type Guard } from "../http/access/guard.ts";
-import { limitsOf } from "../http/access/holder-limits.ts";
-import type { Holder } from "../http/access/keyring.ts";
+import { getRouteAccess, type Guard } from "../http/access/guard.ts";
+import { getPrincipalLimits } from "../http/access/holder-limits.ts";
+import type { Principal } from "../http/access/keyring.ts";
 import { OpenRequests } from "../http/access/open-requests.ts";
 import { type Quota, quotaExceeded, type Quotas } from "../http/access/quotas.ts";
 import { ActiveRequests } from "../http/active-requests.ts";
-import { Connections } from "../http/connections.ts";
+import { ConnectionLimiter } from "../http/connections.ts";
 import { Deadlines, provideClientSignal } from "../http/deadlines.ts";
 import { ApiProblem, type ProblemCode } from "../http/problem.ts";
 import { requestIdHeader } from "../http/request.ts";
@@ -34,7 +34,7 @@ class RequestAdmission {
    */
   admit(request: FastifyRequest, reply: FastifyReply): Promise<void> | undefined {
     const { config } = request.routeOptions;
-    this.#guard.requireOwnName(request);
+    this.#guard.requireAllowedHost(request);
     if (config.always !== true) this.#guard.limitAddress(request);
     // The peer authenticator verifies the signature once the body has arrived, before the route runs.
     if (config.peers === true && isSigned(request)) return undefined;
@@ -45,13 +45,13 @@ class RequestAdmission {
       : this.#enter(principal, request, reply);
   }
 
-  #enter(principal: Holder | undefined, request: FastifyRequest, reply: FastifyReply): Promise<void> | undefined {
+  #enter(principal: Principal | undefined, request: FastifyRequest, reply: FastifyReply): Promise<void> | undefined {
     const { config } = request.routeOptions;
     if (config.stream === true || config.endsWithHolder === true) {
-      this.#open.follow(request, reply, principal?.expiresAt);
+      this.#open.track(request, reply, principal?.expiresAt);
     }
     if (principal === undefined) return undefined;
-    request.holderLimits = limitsOf(principal);
+    request.holderLimits = getPrincipalLimits(principal);
     const kind = config.quota;
     const limit = kind === undefined ? undefined : principal.quotas[kind];
     return kind === undefined || limit === undefined
@@ -64,7 +64,7 @@ class RequestAdmission {
     const settle = (taken: boolean): void => {
       if (!taken) throw quotaExceeded(quota, this.#quotas.resetsAt(), this.#now());
       reply.raw.once("close", () => {
-        if (reply.raw.statusCode >= 400) this.#quotas.giveBack(quota, at);
+        if (reply.raw.statusCode >= 400) this.#quotas.refund(quota, at);
       });
     };
     const taken = this.#quotas.take(quota);
@@ -78,7 +78,7 @@ class RequestAdmission {
 export function registerRequestHooks(app: FastifyInstance, deps: AppDeps): void {
   const { meter, load, state } = deps;
   const deadlines = new Deadlines(app, parseDuration(deps.config.current.api.requestTimeout));
-  const connections = new Connections(deps.config.current.network.maxConcurrentConnections);
+  const connections = new ConnectionLimiter(deps.config.current.network.maxConcurrentConnections);
   const open = new OpenRequests(deps.guard, deps.now);
   const admission = new RequestAdmission(deps, open);
   const active = new ActiveRequests();
@@ -117,7 +117,7 @@ export function registerRequestHooks(app: FastifyInstance, deps: AppDeps): void 
       const elapsed = stream || untimed ? undefined : reply.elapsedTime;
       meter.answered(request.method, route, statusCode, elapsed);
       if (config.saysNo !== true) load.answered(statusCode, config.waits === true ? undefined : elapsed);
-      deps.audit.answered(request, route, config, statusCode);
+      deps.audit.recordResponse(request, route, config, statusCode);
     });
     let admitted: Promise<void> | undefined;
     try {
@@ -140,7 +140,7 @@ export function registerRequestHooks(app: FastifyInstance, deps: AppDeps): void 
 
 /** Resolves the access requirements of a route once, at registration. */
 function prepareRoute(route: RouteOptions, deps: AppDeps): void {
-  const access = accessOf(route.url, route.config?.access);
+  const access = getRouteAccess(route.url, route.config?.access);
   const { waits, untimed } = route.config ?? {};
   // A model response in progress may finish. A request that only waits for an event ends with its credential.
   route.config = { ...route.config, access, endsWithHolder: waits === true && untimed !== true };

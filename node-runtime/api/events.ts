@@ -4,7 +4,7 @@ import type { ZodTypeProvider } from "fastify-type-provider-zod";
 import { z } from "zod";
 import { readBackupStatus } from "../backup/latest.ts";
 import { clusterEvent, eventTypes } from "../cluster/events/event.ts";
-import { problemAnswers } from "../http/problem.ts";
+import { problemResponses } from "../http/problem.ts";
 import { conditionNames } from "../fault-tolerance/reconciler/diagnosis/conditions.ts";
 import { recoveryEvent } from "../fault-tolerance/reconciler/journal.ts";
 import { type AppDeps, getCluster } from "./deps.ts";
@@ -60,7 +60,7 @@ export function eventRoutes(parent: FastifyInstance, deps: AppDeps): void {
         summary: "Elections and changes of the cluster, newest first",
         description: "The latest 1000 are kept. Each election, join, promotion and removal is there once.",
         querystring: eventsQuery,
-        response: { 200: eventsResponse, ...problemAnswers(400, 503) },
+        response: { 200: eventsResponse, ...problemResponses(400, 503) },
       },
     },
     ({ query }) => readEventsPage(deps, query),
@@ -72,7 +72,7 @@ export function eventRoutes(parent: FastifyInstance, deps: AppDeps): void {
         tags: ["admin"],
         summary: "Past elections with terms, times and causes, newest first",
         querystring: eventsQuery.omit({ type: true }),
-        response: { 200: electionsResponse, ...problemAnswers(400, 401, 403, 503) },
+        response: { 200: electionsResponse, ...problemResponses(400, 401, 403, 503) },
       },
     },
     async ({ query }) => {
@@ -88,7 +88,7 @@ export function eventRoutes(parent: FastifyInstance, deps: AppDeps): void {
         tags: ["cluster"],
         summary: "What this node finds wrong with the cluster",
         description: "From memory: a look every 10 s on the leader. quorumkit-node recover asks every node.",
-        response: { 200: findingsResponse, ...problemAnswers(503) },
+        response: { 200: findingsResponse, ...problemResponses(503) },
       },
     },
     async () => ({
@@ -111,7 +111,7 @@ export function eventRoutes(parent: FastifyInstance, deps: AppDeps): void {
         description:
           "For `quorumkit-node recover`. The events are in GET /api/v1/cluster/events with the type recovery when this is answered, each id once; while no majority is there, they are refused, and the command keeps them.",
         body: z.strictObject({ events: z.array(recoveryEvent).min(1).max(200) }),
-        response: { 200: z.object({ accepted: z.int() }), ...problemAnswers(400, 401, 403, 415, 503) },
+        response: { 200: z.object({ accepted: z.int() }), ...problemResponses(400, 401, 403, 415, 503) },
       },
     },
     async ({ body: { events } }) => {

@@ -6,7 +6,7 @@ import type { DisruptionRecord } from "../cluster/disruption-budget.ts";
 import { withTimeout } from "../common/phases.ts";
 import type { FaultTolerance } from "../fault-tolerance/fault-tolerance.ts";
 import { switchFaultTolerance } from "../fault-tolerance/switch.ts";
-import { problemAnswers } from "../http/problem.ts";
+import { problemResponses } from "../http/problem.ts";
 import type { AppDeps } from "./deps.ts";
 import { timestamp } from "./shared.ts";
 
@@ -102,7 +102,7 @@ export function faultToleranceRoutes(parent: FastifyInstance, deps: AppDeps): vo
       schema: {
         tags,
         summary: "Healing, budget, retries, redundancy and adaptation of this node",
-        response: { 200: faultToleranceResponse, ...problemAnswers(401, 403) },
+        response: { 200: faultToleranceResponse, ...problemResponses(401, 403) },
       },
     },
     async () => {
@@ -116,7 +116,7 @@ export function faultToleranceRoutes(parent: FastifyInstance, deps: AppDeps): vo
       schema: {
         tags,
         summary: "Health as self-healing sees it",
-        response: { 200: healthResponse, ...problemAnswers(401, 403) },
+        response: { 200: healthResponse, ...problemResponses(401, 403) },
       },
     },
     () => healthBody(faultTolerance),
@@ -137,7 +137,7 @@ function switchRoute(parent: FastifyInstance, deps: AppDeps, name: "disable" | "
         summary: enabled ? "Switch fault tolerance on" : "Switch fault tolerance off",
         description:
           "Written into the config file (of several, the last), comments kept, and read again. Where the file can't be written, the switch holds until the next reload, and the answer says so.",
-        response: { 200: switchResponse, ...problemAnswers(401, 403, 422) },
+        response: { 200: switchResponse, ...problemResponses(401, 403, 422) },
       },
     },
     async () => {

@@ -4,7 +4,7 @@ import { availableParallelism, freemem, loadavg, totalmem } from "node:os";
 import type { FastifyInstance } from "fastify";
 import type { ZodTypeProvider } from "fastify-type-provider-zod";
 import { z } from "zod";
-import { problemAnswers } from "../http/problem.ts";
+import { problemResponses } from "../http/problem.ts";
 import { type AppDeps, getCluster } from "./deps.ts";
 import { runAllChecks, evaluateLiveness, worstStatus } from "./judgement.ts";
 import { healthResponse } from "./probes.ts";
@@ -92,7 +92,7 @@ export function healthRoutes(parent: FastifyInstance, deps: AppDeps): void {
   );
   app.get(
     "/api/health/db",
-    { schema: { tags, summary: "The database", response: { 200: dbResponse, ...problemAnswers(503) } } },
+    { schema: { tags, summary: "The database", response: { 200: dbResponse, ...problemResponses(503) } } },
     async () => {
       const { healthy, lastError, commitLatency: latency, ...status } = await store.status();
       return {
@@ -116,7 +116,7 @@ export function healthRoutes(parent: FastifyInstance, deps: AppDeps): void {
   );
   app.get(
     "/api/health/log",
-    { schema: { tags, summary: "The log of revisions", response: { 200: logResponse, ...problemAnswers(503) } } },
+    { schema: { tags, summary: "The log of revisions", response: { 200: logResponse, ...problemResponses(503) } } },
     async () => {
       const status = await store.status();
       const first = Math.max(status.compactRevision, 1);

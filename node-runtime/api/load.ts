@@ -2,7 +2,7 @@
 import type { FastifyInstance } from "fastify";
 import type { ZodTypeProvider } from "fastify-type-provider-zod";
 import { z } from "zod";
-import { problemAnswers } from "../http/problem.ts";
+import { problemResponses } from "../http/problem.ts";
 import { intervalSeconds, type LoadSample, type LoadSampler, windowSeconds } from "../load/sampler.ts";
 
 const series = z.array(z.number());
@@ -39,7 +39,7 @@ export function loadRoutes(parent: FastifyInstance, { load }: { load: Pick<LoadS
         tags: ["status"],
         summary: "Load of the last 15 minutes",
         description: "From memory: it begins anew with the process. The metrics port has the figures for keeping.",
-        response: { 200: loadResponse, ...problemAnswers(401, 403) },
+        response: { 200: loadResponse, ...problemResponses(401, 403) },
       },
     },
     (_request, reply) => {

@@ -2,7 +2,7 @@
 import type { FastifyInstance } from "fastify";
 import type { ZodTypeProvider } from "fastify-type-provider-zod";
 import { z } from "zod";
-import { ApiProblem, problemAnswers } from "../http/problem.ts";
+import { ApiProblem, problemResponses } from "../http/problem.ts";
 import type { AppDeps } from "./deps.ts";
 
 const loginResponse = z.object({
@@ -23,7 +23,7 @@ export function loginRoutes(parent: FastifyInstance, { login, audit }: AppDeps):
         description:
           "The token is good until it expires or the user has another password, with the roles that the user has at the time. Failures are limited by address and by user name.",
         body: z.strictObject({ username: z.string().min(1).max(128), password: z.string().min(1).max(1_024) }),
-        response: { 200: loginResponse, ...problemAnswers(400, 401, 404, 429) },
+        response: { 200: loginResponse, ...problemResponses(400, 401, 404, 429) },
       },
     },
     async (request, reply) => {

@@ -3,8 +3,8 @@ import swagger from "@fastify/swagger";
 import type { FastifyInstance, RouteOptions } from "fastify";
 import { jsonSchemaTransform, jsonSchemaTransformObject } from "fastify-type-provider-zod";
 import type { PeerAuthenticator } from "../cluster/peer-auth/peer-gate.ts";
-import { accessOf } from "../http/access/guard.ts";
-import { permissionFor } from "../http/access/permissions.ts";
+import { getRouteAccess } from "../http/access/guard.ts";
+import { getRequiredPermission } from "../http/access/permissions.ts";
 import type { AppDeps } from "./deps.ts";
 import { ApiProblem } from "../http/problem.ts";
 
@@ -28,7 +28,7 @@ type Security = Record<string, string[]>[];
 function getSecurity({ url, method, config, preValidation }: RouteOptions, gate: PeerAuthenticator): Security {
   if (preValidation === gate.hooks.preValidation) return [{ node: [] }];
   const needed = (auth: boolean): string | undefined =>
-    permissionFor(accessOf(url, config?.access), [method].flat()[0] ?? "GET", auth);
+    getRequiredPermission(getRouteAccess(url, config?.access), [method].flat()[0] ?? "GET", auth);
   const permission = needed(true);
   if (permission === undefined) return [];
   const scopes = [config?.permission ?? permission];

@@ -3,7 +3,7 @@ import type { FastifyInstance } from "fastify";
 import type { ZodTypeProvider } from "fastify-type-provider-zod";
 import { z } from "zod";
 import { signalNames } from "../fault-tolerance/types.ts";
-import { problemAnswers } from "../http/problem.ts";
+import { problemResponses } from "../http/problem.ts";
 import type { AppDeps } from "./deps.ts";
 import { timestamp } from "./shared.ts";
 
@@ -65,7 +65,7 @@ export function predictionRoutes(parent: FastifyInstance, { faultTolerance, iden
       schema: {
         tags,
         summary: "Predictive detection on this node",
-        response: { 200: predictionResponse, ...problemAnswers(401, 403) },
+        response: { 200: predictionResponse, ...problemResponses(401, 403) },
       },
     },
     () => {
@@ -95,7 +95,7 @@ export function predictionRoutes(parent: FastifyInstance, { faultTolerance, iden
       schema: {
         tags,
         summary: "Figures of the performance tracking window of this node",
-        response: { 200: performanceResponse, ...problemAnswers(401, 403) },
+        response: { 200: performanceResponse, ...problemResponses(401, 403) },
       },
     },
     () => {

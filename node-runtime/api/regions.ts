@@ -4,8 +4,8 @@ import { regionChecks } from "@quorumkit/schema";
 import type { FastifyInstance, FastifyReply } from "fastify";
 import type { ZodTypeProvider } from "fastify-type-provider-zod";
 import { z } from "zod";
-import { onShutOut, shutOutWith } from "../http/access/open-requests.ts";
-import { ApiProblem, problemAnswers } from "../http/problem.ts";
+import { onTerminate, terminateRequest } from "../http/access/open-requests.ts";
+import { ApiProblem, problemResponses } from "../http/problem.ts";
 import { digestOfCopy } from "../regions/copied.ts";
 import { feed } from "../regions/feed.ts";
 import {
@@ -26,11 +26,11 @@ import { type AppDeps, getCluster } from "./deps.ts";
 import { evaluateReadiness } from "./judgement.ts";
 
 const tags = ["regions"];
-const errorResponses = problemAnswers(401, 403, 409, 503);
+const errorResponses = problemResponses(401, 403, 409, 503);
 const ndjsonType = "application/x-ndjson";
 const ndjsonResponses = (description: string) => ({
   200: { description, content: { [ndjsonType]: { schema: z.string() } } },
-  ...problemAnswers(400),
+  ...problemResponses(400),
   ...errorResponses,
 });
 
@@ -56,7 +56,7 @@ export function requirePrimaryRegion(app: FastifyInstance, { regions }: AppDeps)
     if (config.stream !== true && config.waits !== true) return;
     const held = standing.held();
     const timer = setInterval(() => {
-      if (standing.held() !== held) shutOutWith(reply, standing.refusal("not-applied"));
+      if (standing.held() !== held) terminateRequest(reply, standing.refusal("not-applied"));
     }, 1_000);
     reply.raw.once("close", () => {
       clearInterval(timer);
@@ -110,7 +110,7 @@ function inspectionRoutes(parent: FastifyInstance, deps: AppDeps): void {
       schema: {
         ...{ tags, summary: "Writes of this region that a failover left behind" },
         querystring: z.strictObject({ cursor: z.string().max(100).optional() }),
-        response: { 200: setAsideForm, ...problemAnswers(400), ...errorResponses },
+        response: { 200: setAsideForm, ...problemResponses(400), ...errorResponses },
       },
     },
     ({ query }) => listSetAside(requireRegions(deps).region.parts.store, query.cursor),
@@ -122,7 +122,7 @@ function inspectionRoutes(parent: FastifyInstance, deps: AppDeps): void {
       schema: {
         ...{ tags, summary: "Forget them" },
         querystring: z.strictObject({ count: z.coerce.number().int().min(0).describe("How many the caller has seen") }),
-        response: { 200: z.object({ cleared: z.int() }), ...problemAnswers(400), ...errorResponses },
+        response: { 200: z.object({ cleared: z.int() }), ...problemResponses(400), ...errorResponses },
       },
     },
     async ({ query: { count } }) => {
@@ -159,7 +159,7 @@ function streamRoute(parent: FastifyInstance, deps: AppDeps): void {
       reply.raw.once("close", () => {
         abort.abort();
       });
-      onShutOut(reply, (problem) => {
+      onTerminate(reply, (problem) => {
         abort.abort(problem);
       });
       const signal = AbortSignal.any([deps.drain, abort.signal]);
@@ -191,7 +191,7 @@ function procedureRoutes(parent: FastifyInstance, deps: AppDeps): void {
   const run = (reply: FastifyReply, procedure: (region: Regions["region"], report: Say) => Promise<Outcome>) => {
     const { region } = requireRegions(deps);
     const aborted = new Promise<never>((_resolve, reject) => {
-      onShutOut(reply, ({ message }) => {
+      onTerminate(reply, ({ message }) => {
         reject(new Error(`${message}; check the result with quorumkit regions status`));
       });
     });

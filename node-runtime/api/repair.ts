@@ -9,7 +9,7 @@ import type { IntegrityReport } from "../cluster/integrity.ts";
 import { getMemberName } from "../cluster/membership/members.ts";
 import { computeQuorumShortfall } from "../cluster/membership/quorum.ts";
 import type { MemberStatusPoll } from "../cluster/membership/roll-call.ts";
-import { ApiProblem, problemAnswers } from "../http/problem.ts";
+import { ApiProblem, problemResponses } from "../http/problem.ts";
 import type { Checksum } from "../store/store.ts";
 import { type AppDeps, getCluster } from "./deps.ts";
 import { quorumResponse, timestamp } from "./shared.ts";
@@ -72,7 +72,7 @@ export function repairRoutes(parent: FastifyInstance, deps: AppDeps): void {
         tags: ["health"],
         summary: "Checksum of this node's state, with its revision",
         description: "GET /api/v1/cluster/integrity compares all members at one revision.",
-        response: { 200: checksumResponse, ...problemAnswers(503) },
+        response: { 200: checksumResponse, ...problemResponses(503) },
       },
     },
     async () => {
@@ -90,7 +90,7 @@ export function repairRoutes(parent: FastifyInstance, deps: AppDeps): void {
         summary: "Whether all members hold the same state",
         description:
           "etcd's HashKV of every member at one revision. A check of the last 10 s that found all consistent is answered as it was.",
-        response: { 200: integrityResponse, ...problemAnswers(503) },
+        response: { 200: integrityResponse, ...problemResponses(503) },
       },
     },
     async () => {
@@ -112,7 +112,7 @@ export function repairRoutes(parent: FastifyInstance, deps: AppDeps): void {
         body: z
           .strictObject({ repair_type: z.enum(["full_sync"], "must be full_sync").default("full_sync") })
           .nullish(),
-        response: { 200: repairResponse, ...problemAnswers(400, 401, 403, 415, 503) },
+        response: { 200: repairResponse, ...problemResponses(400, 401, 403, 415, 503) },
       },
     },
     async () => repairBody(await getCluster(deps).integrity.check()),
@@ -123,7 +123,7 @@ export function repairRoutes(parent: FastifyInstance, deps: AppDeps): void {
       schema: {
         tags: ["admin"],
         summary: "What the latest comparison of the members found",
-        response: { 200: repairResponse, ...problemAnswers(401, 403, 503) },
+        response: { 200: repairResponse, ...problemResponses(401, 403, 503) },
       },
     },
     () => repairBody(getCluster(deps).integrity.last),
@@ -139,7 +139,7 @@ export function repairRoutes(parent: FastifyInstance, deps: AppDeps): void {
         body: z
           .strictObject({ recovery_mode: z.enum(["single_node"], "must be single_node").default("single_node") })
           .nullish(),
-        response: { 200: recoveryResponse, ...problemAnswers(400, 401, 403, 409, 415, 503) },
+        response: { 200: recoveryResponse, ...problemResponses(400, 401, 403, 409, 415, 503) },
       },
     },
     async () => recoveryBody(await getCluster(deps).pollMembers(), deps.config.current.storage.dataDir),

@@ -4,7 +4,7 @@ import type { ZodTypeProvider } from "fastify-type-provider-zod";
 import { z } from "zod";
 import { formatEtcdId } from "../cluster/membership/members.ts";
 import type { NodeEntry } from "../cluster/presence/node-table.ts";
-import { problemAnswers } from "../http/problem.ts";
+import { problemResponses } from "../http/problem.ts";
 import { type AppDeps, getCluster } from "./deps.ts";
 import { evaluateReadiness } from "./judgement.ts";
 import { getWorkloadActivity, consensusRole, nodeStatus, timestamp, uptimeSeconds } from "./shared.ts";
@@ -80,7 +80,7 @@ export function statusRoutes(parent: FastifyInstance, deps: AppDeps): void {
         tags,
         summary: "The node and its place in the cluster",
         description: "A lone node leads itself. Its term counts its starts on this data.",
-        response: { 200: statusResponse, ...problemAnswers(503) },
+        response: { 200: statusResponse, ...problemResponses(503) },
       },
     },
     async () => {
@@ -121,7 +121,7 @@ export function statusRoutes(parent: FastifyInstance, deps: AppDeps): void {
       schema: {
         tags,
         summary: "The nodes of the cluster, this one first",
-        response: { 200: nodesResponse, ...problemAnswers(503) },
+        response: { 200: nodesResponse, ...problemResponses(503) },
       },
     },
     () => ({

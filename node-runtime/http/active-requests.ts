@@ -2,7 +2,7 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
 import type { FastifyReply } from "fastify";
 import { InFlightList } from "../common/in-flight.ts";
-import { shutOutWith } from "./access/open-requests.ts";
+import { terminateRequest } from "./access/open-requests.ts";
 import { ApiProblem } from "./problem.ts";
 
 declare module "fastify" {
@@ -23,7 +23,7 @@ export class ActiveRequests extends InFlightList<FastifyReply> {
       },
     );
     const replies = this.items;
-    for (const reply of replies) shutOutWith(reply, problem);
+    for (const reply of replies) terminateRequest(reply, problem);
     await nextTurn();
     for (const reply of replies) {
       if (!reply.sent && !reply.raw.headersSent) void reply.send(problem);

@@ -14,7 +14,7 @@ const asAdmin = { authorization: `Bearer ${credentials.admin_token}` };
 
 const json = { "content-type": "application/json" };
 
-async function linesOf(path: string): Promise<Record<string, unknown>[]> {
+async function readRecords(path: string): Promise<Record<string, unknown>[]> {
   const text = await readFile(path, "utf8");
   return text
     .split("\n")
@@ -33,7 +33,7 @@ test("records who did what from where, in a file that only its owner can access"
   await call(node.url, "/api/debug/raft_log", { headers: asAdmin });
   await call(node.url, "/api/v1/kv/a", { method: "PUT", body: "1", headers: { ...json, "x-request-id": "request-4" } });
   const common = { node_id: "node-1", from: "127.0.0.1", method: "POST", path: "/api/v1/config/reload" };
-  const lines = (await linesOf(file)).map(({ time, ...line }) => {
+  const lines = (await readRecords(file)).map(({ time, ...line }) => {
     assert.ok(!Number.isNaN(Date.parse(String(time))));
     return line;
   });
@@ -92,15 +92,15 @@ test("aggregates frequent requests without losing any or hiding others", async (
   await call(node.url, "/api/v1/kv/a-1", { method: "DELETE", headers: asAdmin });
   await call(node.url, "/api/v1/config/reload", { method: "POST", headers: asAdmin });
   await node.stop();
-  const lines = await linesOf(file);
-  const told = (wanted: Record<string, unknown>) => {
+  const lines = await readRecords(file);
+  const countLogged = (wanted: Record<string, unknown>) => {
     const found = lines.filter((line) => Object.entries(wanted).every(([name, value]) => line[name] === value));
     return [found.length, found.reduce((sum, { count = 1 }) => sum + Number(count), 0)];
   };
-  assert.deepEqual(told({ method: "PUT", holder: "admin token", outcome: "failed" }), [11, 50]);
-  assert.deepEqual(told({ method: "PUT", from: "127.0.0.1", outcome: "unauthorized" }), [11, 30]);
-  assert.deepEqual(told({ method: "DELETE", holder: "admin token" }), [1, 1]);
-  assert.deepEqual(told({ msg: "admin request", path: "/api/v1/config/reload" }), [1, 1]);
+  assert.deepEqual(countLogged({ method: "PUT", holder: "admin token", outcome: "failed" }), [11, 50]);
+  assert.deepEqual(countLogged({ method: "PUT", from: "127.0.0.1", outcome: "unauthorized" }), [11, 30]);
+  assert.deepEqual(countLogged({ method: "DELETE", holder: "admin token" }), [1, 1]);
+  assert.deepEqual(countLogged({ msg: "admin request", path: "/api/v1/config/reload" }), [1, 1]);
   assert.doesNotMatch(await readFile(file, "utf8"), /secret/);
 });
 
@@ -138,20 +138,20 @@ test("reopens a rotated file on reload, even if the reload is rejected", async (
   const directory = await temporaryDirectory(t);
   const file = join(directory, "audit.log");
   const node = await startTestNode(t, { security: { ...credentials, audit: { file } } });
-  const refuse = () => call(node.url, "/api/debug/raft_log");
-  await refuse();
+  const sendRejected = () => call(node.url, "/api/debug/raft_log");
+  await sendRejected();
   await rename(file, `${file}.1`);
-  await refuse();
+  await sendRejected();
   await node.config.reload();
-  await refuse();
-  assert.equal((await linesOf(`${file}.1`)).length, 2);
-  assert.equal((await linesOf(file)).length, 1);
+  await sendRejected();
+  assert.equal((await readRecords(`${file}.1`)).length, 2);
+  assert.equal((await readRecords(file)).length, 1);
   // A failure to reopen the file does not stop the log.
   await rename(file, `${file}.2`);
   await mkdir(file);
   await node.config.reload();
-  await refuse();
-  assert.equal((await linesOf(`${file}.2`)).length, 2);
+  await sendRejected();
+  assert.equal((await readRecords(`${file}.2`)).length, 2);
   assert.ok(node.records.some(({ msg }) => String(msg).includes("can't be opened again")));
 });
 

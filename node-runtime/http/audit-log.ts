@@ -4,7 +4,7 @@ import type { FastifyContextConfig, FastifyRequest } from "fastify";
 import type { Logger } from "pino";
 import { LineFile } from "../common/line-file.ts";
 import { describeError } from "../config/file.ts";
-import { type AuditRecord, AuditTally } from "./audit-tally.ts";
+import { type AuditRecord, AuditLimiter } from "./audit-tally.ts";
 
 /** How often the aggregated counts are written. */
 const periodMilliseconds = 60_000;
@@ -26,7 +26,7 @@ interface AuditOutcome {
   holder?: string | null;
 }
 
-interface AuditSettings {
+interface AuditLogOptions {
   nodeId: string;
   settings: () => NodeConfig["security"]["audit"];
   log: Logger;
@@ -35,25 +35,25 @@ interface AuditSettings {
 }
 
 /** Each category has its own limiter, so that one cannot crowd out the others. */
-type Subject = "admin request" | "data request" | "request refused";
+type AuditCategory = "admin request" | "data request" | "request refused";
 
 export class AuditLog {
   readonly #nodeId: string;
-  readonly #settings: AuditSettings["settings"];
+  readonly #settings: AuditLogOptions["settings"];
   readonly #log: Logger;
   readonly #now: () => number;
   /** The path is kept for reopening the file. */
   #file: { lines: LineFile; path: string } | undefined;
   #failing = false;
   /** The number of lines that similar requests get per period. */
-  readonly #tallies: Readonly<Record<Subject, AuditTally>> = {
-    "admin request": new AuditTally(100),
-    "data request": new AuditTally(10),
-    "request refused": new AuditTally(10),
+  readonly #limiters: Readonly<Record<AuditCategory, AuditLimiter>> = {
+    "admin request": new AuditLimiter(100),
+    "data request": new AuditLimiter(10),
+    "request refused": new AuditLimiter(10),
   };
   #period: NodeJS.Timeout | undefined;
 
-  constructor({ nodeId, settings, log, now }: AuditSettings) {
+  constructor({ nodeId, settings, log, now }: AuditLogOptions) {
     this.#nodeId = nodeId;
     this.#settings = settings;
     this.#log = log;
@@ -79,7 +79,7 @@ export class AuditLog {
   }
 
   /** Logs a completed request if it is mutating or was rejected, or if the config audits such reads. */
-  answered(request: FastifyRequest, route: string, config: FastifyContextConfig, status: number): void {
+  recordResponse(request: FastifyRequest, route: string, config: FastifyContextConfig, status: number): void {
     const { method, refusal } = request;
     const { access } = config;
     if (refusal === null) {
@@ -90,15 +90,15 @@ export class AuditLog {
       if (config.audited === false || access === undefined) return;
     }
     if (request.audited) return;
-    const subject = refusal !== null ? "request refused" : access === "data" ? "data request" : "admin request";
-    this.#take(subject, request, route, { outcome: refusal ?? (status < 400 ? "ok" : "failed"), status });
+    const category = refusal !== null ? "request refused" : access === "data" ? "data request" : "admin request";
+    this.#record(category, request, route, { outcome: refusal ?? (status < 400 ? "ok" : "failed"), status });
   }
 
   /** Logs a request for a route that identifies the principal itself. */
   write(request: FastifyRequest, outcome: AuditOutcome): void {
     request.audited = true;
-    const subject = outcome.outcome === "ok" || outcome.outcome === "failed" ? "admin request" : "request refused";
-    this.#take(subject, request, request.routeOptions.url ?? "", outcome);
+    const category = outcome.outcome === "ok" || outcome.outcome === "failed" ? "admin request" : "request refused";
+    this.#record(category, request, request.routeOptions.url ?? "", outcome);
   }
 
   close(): void {
@@ -107,51 +107,51 @@ export class AuditLog {
     this.#file = undefined;
   }
 
-  #take(
-    subject: Subject,
+  #record(
+    category: AuditCategory,
     request: FastifyRequest,
     route: string,
     { outcome, status, holder = request.holder }: AuditOutcome,
   ): void {
     if (!this.#settings().enabled) return;
     const { method } = request;
-    const tally = this.#tallies[subject];
+    const limiter = this.#limiters[category];
     const key = `${holder ?? request.ip} ${method} ${route} ${outcome} ${status}`;
-    if (tally.count(key)) return;
+    if (limiter.count(key)) return;
     this.#period ??= setTimeout(() => {
       this.#endPeriod();
     }, periodMilliseconds).unref();
     const { credential, ip: from } = request;
     const record = { outcome, holder, credential, from, method, path: route, status };
-    if (!tally.add(key, { ...record, from: holder === null ? from : null })) return;
-    this.#append(subject, { ...record, path: request.url.split("?")[0] ?? "", request_id: request.id });
+    if (!limiter.add(key, { ...record, from: holder === null ? from : null })) return;
+    this.#append(category, { ...record, path: request.url.split("?")[0] ?? "", request_id: request.id });
   }
 
   /** Writes the aggregated counts. */
   #endPeriod(): void {
     clearTimeout(this.#period);
     this.#period = undefined;
-    for (const [subject, tally] of Object.entries(this.#tallies)) {
-      for (const record of tally.end()) this.#append(subject as Subject, record);
+    for (const [category, limiter] of Object.entries(this.#limiters)) {
+      for (const record of limiter.end()) this.#append(category as AuditCategory, record);
     }
   }
 
   /** Never throws: a full disk must not stop an administrator from freeing space. */
-  #append(subject: Subject, record: AuditRecord & ({ request_id: string } | { count: number })): void {
+  #append(category: AuditCategory, record: AuditRecord & ({ request_id: string } | { count: number })): void {
     if (this.#file === undefined) {
-      if (subject === "request refused") this.#log.warn({ audit: true, ...record }, subject);
-      else this.#log.info({ audit: true, ...record }, subject);
+      if (category === "request refused") this.#log.warn({ audit: true, ...record }, category);
+      else this.#log.info({ audit: true, ...record }, category);
       return;
     }
     try {
       const time = new Date(this.#now()).toISOString();
-      this.#file.lines.append(`${JSON.stringify({ time, node_id: this.#nodeId, ...record, msg: subject })}\n`);
+      this.#file.lines.append(`${JSON.stringify({ time, node_id: this.#nodeId, ...record, msg: category })}\n`);
       this.#failing = false;
     } catch (error) {
       // Log the error once, not per request. The records fall back to the main log.
       if (!this.#failing) this.#log.error({ reason: describeError(error) }, "the audit log can't be written");
       this.#failing = true;
-      this.#log.warn({ audit: true, ...record }, subject);
+      this.#log.warn({ audit: true, ...record }, category);
     }
   }
 }

@@ -1,18 +1,18 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { AuditTally } from "./audit-tally.ts";
+import { AuditLimiter } from "./audit-tally.ts";
 
 test("counts clients beyond the group limit anonymously, without losing any", () => {
-  const tally = new AuditTally(2);
+  const limiter = new AuditLimiter(2);
   let lines = 0;
   for (let client = 0; client < 1_000; client += 1) {
     const [key, from] = [`PUT ${client}`, `10.0.0.${client}`];
     const record = { holder: null, credential: null, from, method: "PUT", path: "/api/v1/kv/*", status: 403 };
     for (let round = 0; round < 3; round += 1) {
-      if (!tally.count(key) && tally.add(key, { ...record, outcome: "forbidden" })) lines += 1;
+      if (!limiter.count(key) && limiter.add(key, { ...record, outcome: "forbidden" })) lines += 1;
     }
   }
-  const told = tally.end();
+  const told = limiter.end();
   assert.equal(lines, 500);
   assert.equal(
     told.reduce((sum, { count }) => sum + count, lines),
@@ -20,5 +20,5 @@ test("counts clients beyond the group limit anonymously, without losing any", ()
   );
   const others = told.find(({ from }) => from === null);
   assert.deepEqual([others?.outcome, others?.path, others?.count], ["forbidden", null, 2_250]);
-  assert.deepEqual(tally.end(), [], "the next period begins anew");
+  assert.deepEqual(limiter.end(), [], "the next period begins anew");
 });

@@ -25,9 +25,9 @@ interface Group {
 }
 
 /** Maximum number of distinct groups per period. Further requests are grouped only by outcome and status. */
-const groupsLimit = 250;
+const maxGroups = 250;
 
-export class AuditTally {
+export class AuditLimiter {
   readonly #linesLimit: number;
   readonly #groups = new Map<string, Group>();
 
@@ -46,19 +46,19 @@ export class AuditTally {
 
   /** Adds a request that {@link count} did not count. @returns whether it gets its own line */
   add(key: string, record: AuditRecord): boolean {
-    const known = this.#groups.get(key);
-    if (known !== undefined || this.#groups.size < groupsLimit) {
-      this.#groups.set(key, { record, lines: (known?.lines ?? 0) + 1, counted: 0 });
+    const existing = this.#groups.get(key);
+    if (existing !== undefined || this.#groups.size < maxGroups) {
+      this.#groups.set(key, { record, lines: (existing?.lines ?? 0) + 1, counted: 0 });
       return true;
     }
-    const others = `${record.outcome} ${record.status}`;
-    const group = this.#groups.get(others) ?? {
+    const overflowKey = `${record.outcome} ${record.status}`;
+    const group = this.#groups.get(overflowKey) ?? {
       record: { ...record, holder: null, credential: null, from: null, method: null, path: null },
       lines: 0,
       counted: 0,
     };
     group.counted += 1;
-    this.#groups.set(others, group);
+    this.#groups.set(overflowKey, group);
     return false;
   }
 

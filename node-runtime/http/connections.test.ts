@@ -8,33 +8,33 @@ import { startTestNode, testConfig } from "../node/testing/in-process-node.ts";
 import { taskSettings } from "../workloads/tasks/settings.ts";
 
 /** Sends a request on its own keep-alive connection. */
-async function ask(url: string): Promise<IncomingMessage> {
+async function openRequest(url: string): Promise<IncomingMessage> {
   const sent = request(url, { agent: new Agent({ keepAlive: true }) }).end();
   return ((await once(sent, "response")) as [IncomingMessage])[0];
 }
 
 test("watches cannot exhaust the connections reserved for probes and admins, and other clients must retry", async (t) => {
   const { url } = await startTestNode(t, { network: { max_concurrent_connections: 10 } });
-  const watches = await Promise.all(Array.from({ length: 40 }, () => ask(`${url}/api/v1/kv-watch`)));
+  const watches = await Promise.all(Array.from({ length: 40 }, () => openRequest(`${url}/api/v1/kv-watch`)));
   const open = watches.filter(({ statusCode }) => statusCode === 200);
   assert.deepEqual([open.length, watches.filter(({ statusCode }) => statusCode === 503).length], [10, 30]);
   for (const path of ["/api/v1/health", "/health", "/api/v1/ready", "/", "/admin/cluster/status"]) {
-    const { statusCode, headers } = (await ask(url + path)).resume();
+    const { statusCode, headers } = (await openRequest(url + path)).resume();
     assert.deepEqual([statusCode, headers.connection], [200, "close"], path);
   }
-  const refused = await ask(`${url}/api/v1/kv`);
+  const rejected = await openRequest(`${url}/api/v1/kv`);
   assert.deepEqual(
-    [refused.statusCode, refused.headers["retry-after"], refused.headers.connection],
+    [rejected.statusCode, rejected.headers["retry-after"], rejected.headers.connection],
     [503, "5", "close"],
   );
-  assert.match(await text(refused), /10 connections are open, as many as network\.max_concurrent_connections allows/);
+  assert.match(await text(rejected), /10 connections are open, as many as network\.max_concurrent_connections allows/);
 
   for (const watch of watches) watch.destroy();
   // A connection is available again once the node notices the disconnect.
-  let again = refused;
+  let again = rejected;
   while (again.statusCode === 503) {
     await nextTurn();
-    again = (await ask(`${url}/api/v1/kv`)).resume();
+    again = (await openRequest(`${url}/api/v1/kv`)).resume();
   }
   assert.deepEqual([again.statusCode, again.headers.connection], [200, "keep-alive"]);
 });

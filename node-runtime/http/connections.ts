@@ -10,7 +10,7 @@ import { ApiProblem } from "./problem.ts";
 export const reservedConnections = 256;
 
 /** Tracks the connections of a server that may stay open. */
-export class Connections {
+export class ConnectionLimiter {
   readonly #limit: number;
   readonly #kept = new Set<Socket>();
 

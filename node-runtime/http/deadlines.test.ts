@@ -3,7 +3,7 @@ import { request } from "node:http";
 import type { AddressInfo } from "node:net";
 import { test } from "node:test";
 import fastify from "fastify";
-import { Deadlines, provideClientSignal, registerPressure } from "./deadlines.ts";
+import { Deadlines, provideClientSignal, registerLoadShedding } from "./deadlines.ts";
 import { registerErrorHandlers } from "./error-handlers.ts";
 
 test("the signal of a POST aborts when the client disconnects, not when its body has been read", async (t) => {
@@ -66,7 +66,7 @@ test("while the event loop lags, new requests get 503 but probes do not", async 
   t.after(() => app.close());
   registerErrorHandlers(app);
   let delay = 1_000;
-  registerPressure(app, () => delay);
+  registerLoadShedding(app, () => delay);
   app.get("/work", () => ({}));
   app.get("/probe", { config: { always: true } }, () => ({}));
   assert.equal((await app.inject("/work")).statusCode, 200);

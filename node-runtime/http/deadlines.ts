@@ -4,12 +4,12 @@
  */
 import type { FastifyInstance, FastifyReply, FastifyRequest } from "fastify";
 import { InFlightList, type InFlightEntry } from "../common/in-flight.ts";
-import { onShutOut } from "./access/open-requests.ts";
+import { onTerminate } from "./access/open-requests.ts";
 import { ApiProblem } from "./problem.ts";
 
-const lookMilliseconds = 1_000;
+const sweepIntervalMs = 1_000;
 
-interface Timed {
+interface TimedRequest {
   readonly reply: FastifyReply;
   /** The arrival time, from `performance.now()`. */
   readonly begin: number;
@@ -17,16 +17,16 @@ interface Timed {
 
 export class Deadlines {
   readonly #limit: number;
-  readonly #inFlight = new InFlightList<Timed>();
+  readonly #inFlight = new InFlightList<TimedRequest>();
 
   /** @param limitMilliseconds time from request headers to response; may be exceeded by up to a second */
   constructor(app: FastifyInstance, limitMilliseconds: number) {
     this.#limit = limitMilliseconds;
     const timer = setInterval(
       () => {
-        this.#look();
+        this.#sweep();
       },
-      Math.min(lookMilliseconds, limitMilliseconds),
+      Math.min(sweepIntervalMs, limitMilliseconds),
     );
     timer.unref();
     app.addHook("onClose", (_app, done) => {
@@ -36,20 +36,20 @@ export class Deadlines {
   }
 
   /** @returns the entry to pass to {@link end} */
-  begin(reply: FastifyReply): InFlightEntry<Timed> {
+  begin(reply: FastifyReply): InFlightEntry<TimedRequest> {
     return this.#inFlight.add({ reply, begin: performance.now() });
   }
 
-  end(place: InFlightEntry<Timed>): void {
-    this.#inFlight.remove(place);
+  end(entry: InFlightEntry<TimedRequest>): void {
+    this.#inFlight.remove(entry);
   }
 
-  #look(): void {
+  #sweep(): void {
     const latest = performance.now() - this.#limit;
-    for (let place = this.#inFlight.oldest; place !== undefined; place = this.#inFlight.oldest) {
-      const { reply, begin } = place.item;
+    for (let entry = this.#inFlight.oldest; entry !== undefined; entry = this.#inFlight.oldest) {
+      const { reply, begin } = entry.item;
       if (begin > latest) return;
-      this.#inFlight.remove(place);
+      this.#inFlight.remove(entry);
       if (reply.sent) continue;
       const detail = `no answer within api.request_timeout (${this.#limit} ms); whether a change was made is not known`;
       void reply.send(new ApiProblem("deadline-exceeded", detail));
@@ -65,25 +65,25 @@ export function provideClientSignal(request: FastifyRequest, reply: FastifyReply
   let signal: AbortSignal | undefined;
   Object.defineProperty(request, "signal", {
     get: () => {
-      signal ??= signalOf(reply);
+      signal ??= createClientSignal(reply);
       return signal;
     },
   });
 }
 
 /** Aborts if the connection closes before the response ends, or with the error if the request is terminated. */
-function signalOf(reply: FastifyReply): AbortSignal {
+function createClientSignal(reply: FastifyReply): AbortSignal {
   const { raw } = reply;
-  const left = new AbortController();
-  onShutOut(reply, (refusal) => {
-    left.abort(refusal);
+  const controller = new AbortController();
+  onTerminate(reply, (rejection) => {
+    controller.abort(rejection);
   });
-  const look = (): void => {
-    if (!raw.writableFinished) left.abort();
+  const abortIfUnfinished = (): void => {
+    if (!raw.writableFinished) controller.abort();
   };
-  if (raw.closed) look();
-  else raw.once("close", look);
-  return left.signal;
+  if (raw.closed) abortIfUnfinished();
+  else raw.once("close", abortIfUnfinished);
+  return controller.signal;
 }
 
 /** Mean delay of the event loop, in milliseconds, above which the node counts as overloaded. */
@@ -93,7 +93,7 @@ const maximumDelay = 1_000;
  * Responds with 503 while the node is overloaded, so that accepted requests can finish. Routes with `config.always` are
  * exempt. @param delay returns the event loop lag in milliseconds
  */
-export function registerPressure(app: FastifyInstance, delay: () => number): void {
+export function registerLoadShedding(app: FastifyInstance, delay: () => number): void {
   app.addHook("onRequest", (request, _reply, done) => {
     const accepted = delay() <= maximumDelay || request.routeOptions.config.always === true;
     if (accepted) done();

@@ -22,31 +22,31 @@ import { requestIdHeader } from "./request.ts";
 
 // The methods that a path accepts. Fastify does not expose them, and they are needed to distinguish 405 from 404.
 
-interface TableEntry {
+interface RouteEntry {
   pattern: RegExp;
   methods: Set<string>;
 }
 
-const tables = new WeakMap<object, Map<string, TableEntry>>();
+const routeTables = new WeakMap<object, Map<string, RouteEntry>>();
 
 /** Records the routes of an app. Must be called before the first route is added. */
-export function followRoutes(app: FastifyInstance): void {
-  const table = new Map<string, TableEntry>();
-  tables.set(app, table);
+export function trackRoutes(app: FastifyInstance): void {
+  const table = new Map<string, RouteEntry>();
+  routeTables.set(app, table);
   app.addHook("onRoute", ({ url, method }) => {
-    const entry = table.get(url) ?? { pattern: patternOf(url), methods: new Set() };
+    const entry = table.get(url) ?? { pattern: toPathPattern(url), methods: new Set() };
     for (const name of Array.isArray(method) ? method : [method]) entry.methods.add(name);
     table.set(url, entry);
   });
 }
 
 /** Returns the sorted methods of all routes that match a path. Empty for an unknown path. */
-function methodsOf(app: FastifyInstance, path: string): string[] {
-  const found = [...(tables.get(app)?.values() ?? [])].filter(({ pattern }) => pattern.test(path));
+function getAllowedMethods(app: FastifyInstance, path: string): string[] {
+  const found = [...(routeTables.get(app)?.values() ?? [])].filter(({ pattern }) => pattern.test(path));
   return [...new Set(found.flatMap(({ methods }) => [...methods]))].sort();
 }
 
-function patternOf(url: string): RegExp {
+function toPathPattern(url: string): RegExp {
   const source = url
     .split("/")
     .map((part) => (part === "*" ? ".+" : part.startsWith(":") ? "[^/]+" : part.replace(/[.*+?^${}()|[\]\\]/g, "\\$&")))
@@ -91,13 +91,13 @@ function fromStore(error: StoreError): ApiProblem {
     return new ApiProblem("body-too-large", error.message, { cause: error });
   }
   if (error instanceof LeaseNotFoundError) return new ApiProblem("not-found", error.message, { cause: error });
-  const faulty =
+  const isClientError =
     error instanceof InvalidRequestError ||
     error instanceof KeyTooLargeError ||
     error instanceof RevisionInFutureError ||
     error instanceof DuplicateKeyError ||
     error instanceof TooManyOperationsError;
-  if (faulty) return new ApiProblem("invalid-request", error.message, { cause: error });
+  if (isClientError) return new ApiProblem("invalid-request", error.message, { cause: error });
   if (error instanceof NoQuorumError) {
     const detail = `${error.message}; nothing was done. Reads with ?consistency=stale are still answered`;
     const members = { outcome: error.outcome };
@@ -111,7 +111,7 @@ function fromStore(error: StoreError): ApiProblem {
   });
 }
 
-const parts: Readonly<Record<string, string>> = {
+const requestParts: Readonly<Record<string, string>> = {
   body: "body",
   querystring: "query",
   params: "path",
@@ -122,7 +122,7 @@ function fromValidation(error: {
   validation: readonly { instancePath: string; message?: string | undefined }[];
   validationContext?: string | undefined;
 }): ApiProblem {
-  const part = parts[error.validationContext ?? "body"] ?? "body";
+  const part = requestParts[error.validationContext ?? "body"] ?? "body";
   const errors = error.validation.map(({ instancePath, message }): FieldError => {
     const field = instancePath
       .split("/")
@@ -175,17 +175,17 @@ export function sendProblem(problem: ApiProblem, request: FastifyRequest, reply:
   // Errors that occur before the hooks, such as an undecodable path, have no request ID header yet.
   void reply.header(requestIdHeader, request.id);
   // A string bypasses the route's serializer.
-  const text = JSON.stringify(problemDocument(problem, instanceOf(request)));
+  const text = JSON.stringify(problemDocument(problem, getInstanceUrn(request)));
   return reply.code(problem.statusCode).type(problemType).send(text);
 }
 
 /** The request ID identifies the occurrence, so responses can be correlated with logs. */
-function instanceOf(request: FastifyRequest): string {
+function getInstanceUrn(request: FastifyRequest): string {
   return `urn:quorumkit:request:${encodeURIComponent(request.id)}`;
 }
 
 /** These codes describe a node state that has already been logged, not a failed request. */
-const unlogged: ReadonlySet<string> = new Set<ProblemCode>([
+const unloggedCodes: ReadonlySet<string> = new Set<ProblemCode>([
   "workload-unavailable",
   "not-ready",
   "shutting-down",
@@ -196,14 +196,14 @@ const unlogged: ReadonlySet<string> = new Set<ProblemCode>([
 export function registerErrorHandlers(app: FastifyInstance): void {
   app.setErrorHandler((error, request, reply) => {
     const problem = error instanceof errorCodes.FST_ERR_CTP_BODY_TOO_LARGE ? tooLarge(request) : toProblem(error);
-    if (problem.statusCode >= 500 && !unlogged.has(problem.code)) {
+    if (problem.statusCode >= 500 && !unloggedCodes.has(problem.code)) {
       request.log.error({ err: problem.cause ?? problem, code: problem.code }, "request failed");
     }
     return sendProblem(problem, request, reply);
   });
   app.setNotFoundHandler((request, reply) => {
     const path = request.url.split("?")[0] ?? "/";
-    const allowed = methodsOf(app, path);
+    const allowed = getAllowedMethods(app, path);
     if (allowed.length === 0) {
       return sendProblem(new ApiProblem("not-found", `there is nothing at ${path}`), request, reply);
     }
@@ -221,7 +221,7 @@ export function allowSlowBody(request: IncomingMessage): void {
 }
 
 /** Handles errors that occur before there is a request: malformed HTTP, or headers that are too large or too slow. */
-export function answerClientError(error: NodeJS.ErrnoException, socket: Socket): void {
+export function handleClientError(error: NodeJS.ErrnoException, socket: Socket): void {
   if (error.code === "ECONNRESET" || socket.destroyed) return;
   if (error.code === "ERR_HTTP_REQUEST_TIMEOUT" && slowBodies.get(socket)?.complete === false) return;
   if (!socket.writable) {

@@ -6,10 +6,10 @@ import { type JsonText, splitJson } from "../common/json-text.ts";
 import { ApiProblem } from "./problem.ts";
 
 /** Recursive parsers and serializers, including those of workers, overflow the stack not far beyond this depth. */
-const deepest = 1_000;
+const maxDepth = 1_000;
 
 /** Returns the body's text without a byte order mark. @throws ApiProblem if it is not JSON in UTF-8 */
-export function jsonTextOf(body: Buffer): JsonText {
+export function decodeJsonText(body: Buffer): JsonText {
   if (body.length === 0) throw invalid("must be a JSON value, got nothing");
   if (!isUtf8(body)) throw invalid("is not UTF-8");
   const text = body.toString("utf8").trim();
@@ -23,20 +23,20 @@ export function jsonTextOf(body: Buffer): JsonText {
 
 /** @param depth the nesting depth of arrays and objects in a body. @throws ApiProblem */
 export function checkDepth(depth: number): void {
-  if (depth > deepest) throw invalid(`is nested ${depth} levels deep, more than the ${deepest} allowed`);
+  if (depth > maxDepth) throw invalid(`is nested ${depth} levels deep, more than the ${maxDepth} allowed`);
 }
 
 /** Adds the JSON parser to this scope and its children. Fields listed in a route's `config.keepsText` stay unparsed. */
-export function takeJson(scope: FastifyInstance): void {
-  scope.addContentTypeParser("application/json", { parseAs: "buffer" }, parserOf(scope));
+export function acceptJson(scope: FastifyInstance): void {
+  scope.addContentTypeParser("application/json", { parseAs: "buffer" }, createParser(scope));
 }
 
 /**
  * Accepts JSON from a plain `curl -d`, which sends a form content type. Any web page could send such a body without a CORS
  * preflight, but browsers always include the origin, so those requests are rejected.
  */
-export function takeJsonFromCurl(scope: FastifyInstance): void {
-  const parse = parserOf(scope);
+export function acceptJsonFromCurl(scope: FastifyInstance): void {
+  const parse = createParser(scope);
   scope.addContentTypeParser<Buffer>(
     "application/x-www-form-urlencoded",
     { parseAs: "buffer" },
@@ -50,12 +50,12 @@ export function takeJsonFromCurl(scope: FastifyInstance): void {
   );
 }
 
-function parserOf(scope: FastifyInstance): FastifyBodyParser<Buffer> {
+function createParser(scope: FastifyInstance): FastifyBodyParser<Buffer> {
   const parseSafely = scope.getDefaultJsonParser("error", "error");
   return (request, body, done) => {
     let split: ReturnType<typeof splitJson>;
     try {
-      split = splitJson(jsonTextOf(body), request.routeOptions.config.keepsText ?? []);
+      split = splitJson(decodeJsonText(body), request.routeOptions.config.keepsText ?? []);
       checkDepth(split.depth);
     } catch (error) {
       done(error as Error);

@@ -41,7 +41,10 @@ export function boundToLoopback({ api }: NodeConfig): boolean {
 }
 
 /** Returns a factory for HTTPS servers if there are certificates (reloaded while listening), otherwise for HTTP. */
-export function serverFactoryFor(config: NodeConfig, certificates: CertificateFiles | undefined): FastifyServerFactory {
+export function createServerFactory(
+  config: NodeConfig,
+  certificates: CertificateFiles | undefined,
+): FastifyServerFactory {
   const { api, network } = config;
   const options: ServerOptions = {
     keepAliveTimeout: parseDuration(api.keepAliveTimeout),
@@ -56,7 +59,7 @@ export function serverFactoryFor(config: NodeConfig, certificates: CertificateFi
       certificates === undefined
         ? createServer(options, listener)
         : // An HTTPS server implements the whole interface of the HTTP server that Fastify expects.
-          (secureServer(config, certificates, options, listener) as unknown as Server);
+          (createHttpsServer(config, certificates, options, listener) as unknown as Server);
     server.maxConnections = network.maxConcurrentConnections + reservedConnections;
     // Reading the address caches it, so the audit log still has it after the client disconnects.
     server.on(certificates === undefined ? "connection" : "secureConnection", (socket: Socket) => socket.remoteAddress);
@@ -64,7 +67,7 @@ export function serverFactoryFor(config: NodeConfig, certificates: CertificateFi
   };
 }
 
-function secureServer(
+function createHttpsServer(
   config: NodeConfig,
   certificates: CertificateFiles,
   options: ServerOptions,

@@ -134,7 +134,7 @@ const descriptions: Readonly<Record<number, string>> = {
 };
 
 /** Returns the OpenAPI `response` entries for these error statuses. */
-export function problemAnswers(...statuses: (keyof typeof descriptions)[]) {
+export function problemResponses(...statuses: (keyof typeof descriptions)[]) {
   return Object.fromEntries(
     statuses.map((status) => [
       status,

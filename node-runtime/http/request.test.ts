@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import fastify, { LogController } from "fastify";
 import { recordingLog } from "../node/testing/in-process-node.ts";
-import { requestLog } from "./request.ts";
+import { createRequestLogger } from "./request.ts";
 
 test("a request's logger and its children include the request ID and respect the log level", async (t) => {
   const { log, records } = recordingLog("info");
@@ -10,7 +10,7 @@ test("a request's logger and its children include the request ID and respect the
     loggerInstance: log,
     logController: new LogController({ disableRequestLogging: true }),
     genReqId: () => "request-1",
-    childLoggerFactory: requestLog,
+    childLoggerFactory: createRequestLogger,
   });
   t.after(() => app.close());
   app.get("/", (request) => {

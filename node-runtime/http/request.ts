@@ -3,7 +3,7 @@ import { randomUUID } from "node:crypto";
 import type { IncomingMessage } from "node:http";
 import type { FastifyBaseLogger } from "fastify";
 import type { Bindings, ChildLoggerOptions } from "pino";
-import type { HolderLimits } from "./access/holder-limits.ts";
+import type { PrincipalLimits } from "./access/holder-limits.ts";
 import type { CredentialKind, QuotaKind } from "./access/keyring.ts";
 import type { Access } from "./access/permissions.ts";
 
@@ -51,31 +51,31 @@ declare module "fastify" {
     /** Whether the request is already in the audit log. */
     audited: boolean;
     /** The principal's limits. Null if no credential was required. */
-    holderLimits: HolderLimits | null;
+    holderLimits: PrincipalLimits | null;
   }
 }
 
 export const requestIdHeader = "x-request-id";
 
-const sane = /^[A-Za-z0-9][A-Za-z0-9._:@/+=-]{0,127}$/;
+const validRequestId = /^[A-Za-z0-9][A-Za-z0-9._:@/+=-]{0,127}$/;
 
 /** Returns the caller's request ID if it is valid, so logs can be correlated across services; otherwise a new ID. */
-export function requestIdOf(request: Pick<IncomingMessage, "headers">): string {
+export function getRequestId(request: Pick<IncomingMessage, "headers">): string {
   const given = request.headers[requestIdHeader];
-  return typeof given === "string" && sane.test(given) ? given : randomUUID();
+  return typeof given === "string" && validRequestId.test(given) ? given : randomUUID();
 }
 
 // Log lines carry the request ID. Few requests log anything, and a pino child logger costs more than a key lookup, so the
 // child is created on the first line.
 
-type Line = [first: unknown, ...rest: unknown[]];
+type LogArgs = [first: unknown, ...rest: unknown[]];
 type Level = "fatal" | "error" | "warn" | "info" | "debug" | "trace" | "silent";
 
-class RequestLog {
+class LazyRequestLogger {
   readonly #parent: FastifyBaseLogger;
   readonly #bindings: Bindings;
   readonly #options: ChildLoggerOptions;
-  #own: FastifyBaseLogger | undefined;
+  #child: FastifyBaseLogger | undefined;
 
   constructor(parent: FastifyBaseLogger, bindings: Bindings, options: ChildLoggerOptions) {
     this.#parent = parent;
@@ -87,54 +87,54 @@ class RequestLog {
     return this.#parent.level;
   }
 
-  fatal(...line: Line): void {
-    this.#write("fatal", line);
+  fatal(...args: LogArgs): void {
+    this.#write("fatal", args);
   }
 
-  error(...line: Line): void {
-    this.#write("error", line);
+  error(...args: LogArgs): void {
+    this.#write("error", args);
   }
 
-  warn(...line: Line): void {
-    this.#write("warn", line);
+  warn(...args: LogArgs): void {
+    this.#write("warn", args);
   }
 
-  info(...line: Line): void {
-    this.#write("info", line);
+  info(...args: LogArgs): void {
+    this.#write("info", args);
   }
 
-  debug(...line: Line): void {
-    this.#write("debug", line);
+  debug(...args: LogArgs): void {
+    this.#write("debug", args);
   }
 
-  trace(...line: Line): void {
-    this.#write("trace", line);
+  trace(...args: LogArgs): void {
+    this.#write("trace", args);
   }
 
-  silent(...line: Line): void {
-    this.#write("silent", line);
+  silent(...args: LogArgs): void {
+    this.#write("silent", args);
   }
 
   child(bindings: Bindings, options?: ChildLoggerOptions): FastifyBaseLogger {
-    return this.#made().child(bindings, options);
+    return this.#getChild().child(bindings, options);
   }
 
-  #write(level: Level, line: Line): void {
-    const own = this.#made();
-    Reflect.apply(own[level], own, line);
+  #write(level: Level, args: LogArgs): void {
+    const child = this.#getChild();
+    Reflect.apply(child[level], child, args);
   }
 
-  #made(): FastifyBaseLogger {
-    this.#own ??= this.#parent.child(this.#bindings, this.#options);
-    return this.#own;
+  #getChild(): FastifyBaseLogger {
+    this.#child ??= this.#parent.child(this.#bindings, this.#options);
+    return this.#child;
   }
 }
 
 /** Fastify's `childLoggerFactory`. */
-export function requestLog(
+export function createRequestLogger(
   parent: FastifyBaseLogger,
   bindings: Bindings,
   options: ChildLoggerOptions,
 ): FastifyBaseLogger {
-  return new RequestLog(parent, bindings, options);
+  return new LazyRequestLogger(parent, bindings, options);
 }

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
 import { call, startTestNode } from "../node/testing/in-process-node.ts";
-import { type LookUp, TrustedProxies } from "./trusted-proxies.ts";
+import { type DnsLookup, TrustedProxies } from "./trusted-proxies.ts";
 
-function proxiesOf(t: TestContext, lookUp: LookUp, now = () => 0): TrustedProxies {
+function createProxies(t: TestContext, lookUp: DnsLookup, now = () => 0): TrustedProxies {
   const proxies = new TrustedProxies(["10.0.0.0/8", "load-balancer"], now, lookUp);
   t.after(() => {
     proxies.close();
@@ -12,13 +12,13 @@ function proxiesOf(t: TestContext, lookUp: LookUp, now = () => 0): TrustedProxie
 }
 
 /** Returns a request with an X-Forwarded-For header. */
-function from(remoteAddress: string) {
+function forwardedFrom(remoteAddress: string) {
   return { headers: { "x-forwarded-for": "192.0.2.1" }, socket: { remoteAddress } };
 }
 
 test("trusts only the configured networks and the current addresses of a name", async (t) => {
   let addresses = ["172.18.0.5", "fd00::5"];
-  const proxies = proxiesOf(t, () => Promise.resolve(addresses));
+  const proxies = createProxies(t, () => Promise.resolve(addresses));
   await proxies.refresh();
   const trusted = () =>
     ["10.1.2.3", "172.18.0.5", "::ffff:172.18.0.5", "fd00::5", "172.18.0.6"].map((address) => proxies.trusts(address));
@@ -29,44 +29,44 @@ test("trusts only the configured networks and the current addresses of a name", 
 });
 
 test("a request from a new address waits for a lookup that starts after it", async (t) => {
-  const asked: ((addresses: string[]) => void)[] = [];
-  const proxies = proxiesOf(t, () => new Promise((resolve) => asked.push(resolve)));
-  const settled = proxies.settle(from("172.18.0.5"));
+  const pending: ((addresses: string[]) => void)[] = [];
+  const proxies = createProxies(t, () => new Promise((resolve) => pending.push(resolve)));
+  const settled = proxies.verify(forwardedFrom("172.18.0.5"));
   assert.ok(settled !== undefined);
   // The lookup in progress does not return the new address yet.
-  asked[0]?.([]);
-  while (asked.length < 2) await new Promise((resolve) => setImmediate(resolve));
+  pending[0]?.([]);
+  while (pending.length < 2) await new Promise((resolve) => setImmediate(resolve));
   assert.ok(!proxies.trusts("172.18.0.5"));
-  asked[1]?.(["172.18.0.5"]);
+  pending[1]?.(["172.18.0.5"]);
   await settled;
   assert.ok(proxies.trusts("172.18.0.5"));
-  assert.equal(proxies.settle(from("172.18.0.5")), undefined);
+  assert.equal(proxies.verify(forwardedFrom("172.18.0.5")), undefined);
 });
 
 test("an untrusted address waits once, and a request that is not forwarded never waits", async (t) => {
   let now = 0;
-  let lookUps = 0;
+  let lookups = 0;
   const lookUp = (): Promise<string[]> => {
-    lookUps += 1;
+    lookups += 1;
     return Promise.resolve(["172.18.0.5"]);
   };
-  const proxies = proxiesOf(t, lookUp, () => now);
-  assert.equal(proxies.settle({ ...from("172.18.0.9"), headers: {} }), undefined);
-  await proxies.settle(from("172.18.0.9"));
-  const before = lookUps;
-  assert.equal(proxies.settle(from("172.18.0.9")), undefined);
-  assert.equal(lookUps, before);
+  const proxies = createProxies(t, lookUp, () => now);
+  assert.equal(proxies.verify({ ...forwardedFrom("172.18.0.9"), headers: {} }), undefined);
+  await proxies.verify(forwardedFrom("172.18.0.9"));
+  const before = lookups;
+  assert.equal(proxies.verify(forwardedFrom("172.18.0.9")), undefined);
+  assert.equal(lookups, before);
   now += 5_000;
-  assert.notEqual(proxies.settle(from("172.18.0.9")), undefined);
+  assert.notEqual(proxies.verify(forwardedFrom("172.18.0.9")), undefined);
 });
 
 test("keeps trusting an address for some seconds while DNS fails", async (t) => {
   let now = 0;
-  let answers = true;
-  const lookUp = () => (answers ? Promise.resolve(["172.18.0.5"]) : Promise.reject(new Error("EAI_AGAIN")));
-  const proxies = proxiesOf(t, lookUp, () => now);
+  let dnsUp = true;
+  const lookUp = () => (dnsUp ? Promise.resolve(["172.18.0.5"]) : Promise.reject(new Error("EAI_AGAIN")));
+  const proxies = createProxies(t, lookUp, () => now);
   await proxies.refresh();
-  answers = false;
+  dnsUp = false;
   now += 9_000;
   await proxies.refresh();
   assert.ok(proxies.trusts("172.18.0.5"));

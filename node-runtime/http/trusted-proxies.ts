@@ -8,17 +8,17 @@ import { createNetworkCheck, type NetworkCheck } from "../common/networks.ts";
 /** Container addresses are reused, so an address that no longer resolves loses trust within seconds. */
 const refreshMilliseconds = 5_000;
 /** If DNS fails, a name's last addresses stay trusted for this long. */
-const keptMilliseconds = 10_000;
-const lookUpMilliseconds = 2_000;
+const maxStaleMs = 10_000;
+const lookupTimeoutMs = 2_000;
 /** The pause between two lookups that unknown addresses trigger. */
-const pauseMilliseconds = 100;
+const lookupIntervalMs = 100;
 /** Untrusted addresses are cached, so that they wait for a lookup once and not on every request. */
-const strangersLimit = 1_000;
+const maxUntrusted = 1_000;
 
 /** Returns all addresses of a name. @throws if it has none or the lookup fails */
-export type LookUp = (name: string) => Promise<readonly string[]>;
+export type DnsLookup = (name: string) => Promise<readonly string[]>;
 
-const systemLookUp: LookUp = async (name) =>
+const systemLookup: DnsLookup = async (name) =>
   (await lookup(name, { all: true })).map(({ address }) => address.replace(/%.*$/, ""));
 
 interface ForwardedRequest {
@@ -28,25 +28,25 @@ interface ForwardedRequest {
 
 export class TrustedProxies {
   readonly #networks: readonly string[];
-  readonly #found: Map<string, { addresses: readonly string[]; at: number }>;
-  readonly #lookUp: LookUp;
+  readonly #resolved: Map<string, { addresses: readonly string[]; at: number }>;
+  readonly #dnsLookup: DnsLookup;
   readonly #now: () => number;
   /** Lookups that are still pending after their timeout. A second one for the same name would also hang. */
-  readonly #asked = new Map<string, Promise<readonly string[]>>();
-  readonly #strangers = new Map<string, number>();
+  readonly #pending = new Map<string, Promise<readonly string[]>>();
+  readonly #untrusted = new Map<string, number>();
   readonly #timer: NodeJS.Timeout;
   #trusted: NetworkCheck;
   #running: Promise<void> | undefined;
   #next: Promise<void> | undefined;
 
-  constructor(entries: readonly string[], now: () => number, lookUp = systemLookUp) {
+  constructor(entries: readonly string[], now: () => number, dnsLookup = systemLookup) {
     this.#networks = entries.filter((entry) => entry.includes("/"));
-    this.#found = new Map(
+    this.#resolved = new Map(
       entries.filter((entry) => !entry.includes("/")).map((name) => [name, { addresses: [], at: 0 }]),
     );
     this.#trusted = createNetworkCheck(this.#networks);
     this.#now = now;
-    this.#lookUp = lookUp;
+    this.#dnsLookup = dnsLookup;
     this.#timer = setInterval(() => void this.refresh(), refreshMilliseconds);
     this.#timer.unref();
     void this.refresh();
@@ -61,14 +61,14 @@ export class TrustedProxies {
    * Resolves once it is known whether a forwarded request comes from a proxy, or returns undefined if that is already known.
    * A new address waits for a lookup that starts after its request, because one in progress may miss it.
    */
-  settle({ headers, socket }: ForwardedRequest): Promise<void> | undefined {
+  verify({ headers, socket }: ForwardedRequest): Promise<void> | undefined {
     const { remoteAddress: address } = socket;
     if (headers["x-forwarded-for"] === undefined || address === undefined || this.trusts(address)) return undefined;
-    if ((this.#strangers.get(address) ?? 0) > this.#now()) return undefined;
+    if ((this.#untrusted.get(address) ?? 0) > this.#now()) return undefined;
     return this.refresh().then(() => {
       if (this.trusts(address)) return;
-      if (this.#strangers.size >= strangersLimit) this.#strangers.clear();
-      this.#strangers.set(address, this.#now() + refreshMilliseconds);
+      if (this.#untrusted.size >= maxUntrusted) this.#untrusted.clear();
+      this.#untrusted.set(address, this.#now() + refreshMilliseconds);
     });
   }
 
@@ -77,7 +77,7 @@ export class TrustedProxies {
     if (this.#next !== undefined) return this.#next;
     if (this.#running === undefined) return this.#start();
     this.#next = this.#running
-      .then(() => delay(pauseMilliseconds))
+      .then(() => delay(lookupIntervalMs))
       .then(() => {
         this.#next = undefined;
         return this.#start();
@@ -90,54 +90,54 @@ export class TrustedProxies {
   }
 
   #start(): Promise<void> {
-    const running = this.#lookAllUp().finally(() => {
+    const running = this.#resolveAll().finally(() => {
       if (this.#running === running) this.#running = undefined;
     });
     this.#running = running;
     return running;
   }
 
-  #ask(name: string): Promise<readonly string[]> {
-    const known = this.#asked.get(name);
-    if (known !== undefined) return known;
-    const asked = this.#lookUp(name).finally(() => this.#asked.delete(name));
-    this.#asked.set(name, asked);
-    return asked;
+  #resolve(name: string): Promise<readonly string[]> {
+    const existing = this.#pending.get(name);
+    if (existing !== undefined) return existing;
+    const pending = this.#dnsLookup(name).finally(() => this.#pending.delete(name));
+    this.#pending.set(name, pending);
+    return pending;
   }
 
-  async #lookAllUp(): Promise<void> {
+  async #resolveAll(): Promise<void> {
     const limit = new AbortController();
-    const late = delay(lookUpMilliseconds, undefined, { signal: limit.signal, ref: false }).then(() => {
+    const timeout = delay(lookupTimeoutMs, undefined, { signal: limit.signal, ref: false }).then(() => {
       throw new Error("the look-up takes too long");
     });
-    late.catch(() => undefined);
+    timeout.catch(() => undefined);
     await Promise.all(
-      [...this.#found].map(async ([name, before]) => {
+      [...this.#resolved].map(async ([name, before]) => {
         try {
-          this.#found.set(name, { addresses: await Promise.race([this.#ask(name), late]), at: this.#now() });
+          this.#resolved.set(name, { addresses: await Promise.race([this.#resolve(name), timeout]), at: this.#now() });
         } catch {
-          if (before.at + keptMilliseconds <= this.#now()) this.#found.set(name, { addresses: [], at: before.at });
+          if (before.at + maxStaleMs <= this.#now()) this.#resolved.set(name, { addresses: [], at: before.at });
         }
       }),
     );
     limit.abort();
     this.#trusted = createNetworkCheck([
       ...this.#networks,
-      ...[...this.#found.values()].flatMap(({ addresses }) => addresses),
+      ...[...this.#resolved.values()].flatMap(({ addresses }) => addresses),
     ]);
   }
 }
 
 /** Pins the client address of each request before anything reads it, so that later lookups cannot change it. */
-export function followProxies(app: FastifyInstance, proxies: TrustedProxies): void {
+export function registerTrustedProxies(app: FastifyInstance, proxies: TrustedProxies): void {
   app.addHook("onRequest", (request, _reply, done) => {
-    const settle = (): void => {
+    const pinAddress = (): void => {
       Object.defineProperty(request, "ip", { value: request.ip });
       done();
     };
-    const settling = proxies.settle(request.raw);
-    if (settling === undefined) settle();
-    else void settling.then(settle);
+    const verifying = proxies.verify(request.raw);
+    if (verifying === undefined) pinAddress();
+    else void verifying.then(pinAddress);
   });
   app.addHook("onClose", (_app, done) => {
     proxies.close();

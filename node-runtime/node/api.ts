@@ -5,7 +5,7 @@ import type { FastifyInstance } from "fastify";
 import { buildApp } from "../api/app.ts";
 import type { AppDeps } from "../api/deps.ts";
 import { GracefulShutdown } from "../common/graceful-shutdown.ts";
-import { listen, planListeners, type PortOverrides, serverFactoryFor, startRedirect } from "../http/listeners.ts";
+import { listen, planListeners, type PortOverrides, createServerFactory, startRedirect } from "../http/listeners.ts";
 
 export interface RunningApi {
   /** For example `http://127.0.0.1:8080`. The HTTPS URL if TLS is enabled. */
@@ -44,7 +44,7 @@ export async function startApi(
       const certificates = plan.kind === "https" ? deps.certificates.get("api") : undefined;
       if (plan.kind === "https" && certificates === undefined)
         throw new Error("the certificates of api.tls are not open");
-      const app = await buildApp(deps, serverFactoryFor(config, certificates));
+      const app = await buildApp(deps, createServerFactory(config, certificates));
       apps.push(app);
       shutdowns.push(
         new GracefulShutdown(app.server, {

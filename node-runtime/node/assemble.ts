@@ -22,7 +22,7 @@ import { LiveConfig } from "../config/live-config.ts";
 import { type ConfigFiles, toFileList, loadConfig, type LoadedConfig } from "../config/load.ts";
 import { ConfigError, describeLocated, createFileProblem } from "../config/problems.ts";
 import { FaultTolerance } from "../fault-tolerance/fault-tolerance.ts";
-import { guardOf } from "../http/access/guard.ts";
+import { createGuard } from "../http/access/guard.ts";
 import { Login } from "../http/access/login.ts";
 import { Quotas } from "../http/access/quotas.ts";
 import { AuditLog } from "../http/audit-log.ts";
@@ -130,7 +130,7 @@ export async function assemble(loaded: LoadedConfig, options: StartOptions): Pro
 
   const signer = token === undefined ? undefined : new PeerSigner({ nodeId, cluster: config.cluster.name, token, now });
   const keys = await NodeCredentials.open(live, signer);
-  const guard = guardOf(live, keys.adminToken, log, now);
+  const guard = createGuard(live, keys.adminToken, log, now);
   const certificates = new CertificateSet(log, now);
   const openPeers = () => openPeerClient(signer, live, certificates, log);
   const breakers = createApiCircuitBreakers(live);

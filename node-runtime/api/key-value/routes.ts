@@ -4,9 +4,9 @@ import type { FastifyInstance, FastifyReply, FastifyRequest } from "fastify";
 import type { ZodTypeProvider } from "fastify-type-provider-zod";
 import { z } from "zod";
 import { liveSettings } from "../../workloads/live-settings.ts";
-import { requireOwnKeys } from "../../http/access/holder-limits.ts";
-import { jsonTextOf } from "../../http/json-body.ts";
-import { ApiProblem, problemAnswers } from "../../http/problem.ts";
+import { requireKeyAccess } from "../../http/access/holder-limits.ts";
+import { decodeJsonText } from "../../http/json-body.ts";
+import { ApiProblem, problemResponses } from "../../http/problem.ts";
 import { sendJson } from "../../http/send-json.ts";
 import type { Consistency, Store } from "../../store/store.ts";
 import { type AppDeps, getClientStore } from "../deps.ts";
@@ -97,7 +97,11 @@ function readRoutes(parent: FastifyInstance, deps: AppDeps): void {
           "The ETag is the revision of the key; If-None-Match answers 304 where it is the same. x-quorumkit-consistency says how it was read.",
         params: keyParams,
         querystring: readQuery,
-        response: { 200: entryResponse, 304: z.undefined().describe("Not modified"), ...problemAnswers(400, 404, 503) },
+        response: {
+          200: entryResponse,
+          304: z.undefined().describe("Not modified"),
+          ...problemResponses(400, 404, 503),
+        },
       },
       config: { bare: true },
     },
@@ -119,12 +123,12 @@ function readRoutes(parent: FastifyInstance, deps: AppDeps): void {
         summary: "List keys by prefix",
         description: "In the order of their UTF-8 bytes. Watching from revision + 1 of the list misses nothing.",
         querystring: listQuery,
-        response: { 200: listResponse, ...problemAnswers(400, 503) },
+        response: { 200: listResponse, ...problemResponses(400, 503) },
       },
     },
     async ({ query, holderLimits }, reply) => {
       const { prefix, limit, cursor, consistency } = query;
-      requireOwnKeys(holderLimits, prefix);
+      requireKeyAccess(holderLimits, prefix);
       markConsistency(reply, consistency);
       return sendJson(reply, await listPage(store, { prefix, limit, cursor, keysOnly: query.keys_only, consistency }));
     },
@@ -149,7 +153,7 @@ function writeRoutes(parent: FastifyInstance, deps: AppDeps): void {
           "The body is any JSON value. Once answered the write is durable. If-Match, If-None-Match: * or compare_revision make it conditional.",
         params: keyParams,
         querystring: writeQuery,
-        response: { 200: writeResponse, ...problemAnswers(400, 409, 412, 413, 415, 429, 503) },
+        response: { 200: writeResponse, ...problemResponses(400, 409, 412, 413, 415, 429, 503) },
       },
     },
     async (request, reply) => {
@@ -170,7 +174,7 @@ function writeRoutes(parent: FastifyInstance, deps: AppDeps): void {
         summary: "Delete a key",
         params: keyParams,
         querystring: writeQuery,
-        response: { 200: deleteResponse, ...problemAnswers(400, 404, 409, 412, 503) },
+        response: { 200: deleteResponse, ...problemResponses(400, 404, 409, 412, 503) },
       },
     },
     async (request, reply) => {
@@ -187,7 +191,7 @@ function writeRoutes(parent: FastifyInstance, deps: AppDeps): void {
 /** Returns the validated key of a request. @throws ApiProblem */
 function parseKey({ params, holderLimits }: KeyRequest, store: Store): string {
   const key = checkKey(params["*"], store);
-  requireOwnKeys(holderLimits, key);
+  requireKeyAccess(holderLimits, key);
   return key;
 }
 
@@ -213,7 +217,7 @@ function parseValue(limit: number, body: Buffer = Buffer.alloc(0)): string {
     const detail = `body: has ${body.length} bytes, more than the ${limit} of tasks.key_value.max_value_size`;
     throw new ApiProblem("body-too-large", detail);
   }
-  return jsonTextOf(body);
+  return decodeJsonText(body);
 }
 
 interface ConditionHeaders {

@@ -6,10 +6,10 @@ import type { ServerResponse } from "node:http";
 import type { FastifyInstance } from "fastify";
 import type { ZodTypeProvider } from "fastify-type-provider-zod";
 import { z } from "zod";
-import { onShutOut } from "../../http/access/open-requests.ts";
+import { onTerminate } from "../../http/access/open-requests.ts";
 import { toProblem } from "../../http/error-handlers.ts";
-import { ApiProblem, problemAnswers, problemDocument } from "../../http/problem.ts";
-import { requireOwnKeys } from "../../http/access/holder-limits.ts";
+import { ApiProblem, problemResponses, problemDocument } from "../../http/problem.ts";
+import { requireKeyAccess } from "../../http/access/holder-limits.ts";
 import { requestIdHeader } from "../../http/request.ts";
 import type { WatchBatch } from "../../store/store.ts";
 import { type AppDeps, getClientStore } from "../deps.ts";
@@ -50,13 +50,13 @@ export function watchRoutes(parent: FastifyInstance, deps: AppDeps): void {
         querystring: watchQuery,
         response: {
           200: { description: "Events", content: { "text/event-stream": { schema: z.string() } } },
-          ...problemAnswers(400, 410, 503),
+          ...problemResponses(400, 410, 503),
         },
       },
       config: { stream: true, bare: true },
     },
     async (request, reply) => {
-      requireOwnKeys(request.holderLimits, request.query.prefix);
+      requireKeyAccess(request.holderLimits, request.query.prefix);
       // A HEAD response has no body, so there is nothing to wait for.
       if (request.method === "HEAD") return reply.type(contentType).send("");
       const fromRevision = parseResumeRevision(request.headers["last-event-id"]) ?? request.query.from_revision;
@@ -69,7 +69,7 @@ export function watchRoutes(parent: FastifyInstance, deps: AppDeps): void {
       reply.raw.once("close", () => {
         abort.abort();
       });
-      onShutOut(reply, (problem) => {
+      onTerminate(reply, (problem) => {
         rejection = problem;
         abort.abort();
       });

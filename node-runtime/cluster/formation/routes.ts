@@ -5,7 +5,7 @@
 import type { NodeConfig } from "@quorumkit/schema";
 import type { FastifyInstance } from "fastify";
 import type { ZodTypeProvider } from "fastify-type-provider-zod";
-import { ApiProblem, problemAnswers } from "../../http/problem.ts";
+import { ApiProblem, problemResponses } from "../../http/problem.ts";
 import { type Member, type MemberList, getMemberName, formatEtcdId } from "../membership/members.ts";
 import type { PeerAuthenticator } from "../peer-auth/peer-gate.ts";
 import {
@@ -165,7 +165,7 @@ export function formationRoutes(parent: FastifyInstance, deps: FormationDeps): v
         summary: "What the node is in its cluster",
         description:
           "For other nodes: signed with the join token. Answered before the node has found its cluster, too.",
-        response: { 200: formationResponse, ...problemAnswers(401, 409, 429) },
+        response: { 200: formationResponse, ...problemResponses(401, 409, 429) },
       },
     },
     async (request, reply) => {
@@ -198,7 +198,7 @@ export function formationRoutes(parent: FastifyInstance, deps: FormationDeps): v
         description:
           "For other nodes: signed with the join token. The node becomes a learner, and votes once it has caught up. Asked again before it has started, the answer is the same. A node that says that its data is lost takes the place of the member that it was: only the leader does that, while every other voter is healthy, and once in a minute at most.",
         body: joinRequest,
-        response: { 200: joinResponse, ...problemAnswers(400, 401, 403, 409, 429, 503) },
+        response: { 200: joinResponse, ...problemResponses(400, 401, 403, 409, 429, 503) },
       },
     },
     async (request) => {

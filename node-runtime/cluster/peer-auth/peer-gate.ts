@@ -9,7 +9,7 @@ import type {
   preValidationAsyncHookHandler,
   RouteOptions,
 } from "fastify";
-import { BucketTable, limitedAddress } from "../../http/access/rate-limits.ts";
+import { BucketTable, toRateLimitKey } from "../../http/access/rate-limits.ts";
 import { ApiProblem, type ProblemCode } from "../../http/problem.ts";
 import { computeDigest, type PeerSigner, requestType, type VerifiedPeer } from "./signer.ts";
 
@@ -68,7 +68,7 @@ export class PeerAuthenticator {
    */
   recordRejection(request: FastifyRequest, error: unknown): unknown {
     if (!(error instanceof ApiProblem) || !rateLimitedCodes.has(error.code)) return error;
-    const wait = this.#rejections.take(limitedAddress(request.ip), this.#now());
+    const wait = this.#rejections.take(toRateLimitKey(request.ip), this.#now());
     if (wait > 0) {
       const headers = { "retry-after": String(Math.ceil(wait / 1000)) };
       return new ApiProblem("too-many-requests", `too many refused requests came from ${request.ip}`, { headers });

@@ -12,13 +12,13 @@ test("admin routes without a credential are open only to this host", async (t) =
   const node = await startTestNode(t);
   const debug = await call(node.url, "/api/debug/raft_log");
   assert.equal(debug.status, 200);
-  const strangers: Record<string, string>[] = [
+  const nonLocalHeaders: Record<string, string>[] = [
     { origin: "https://example.com" },
     { "x-forwarded-for": "10.0.0.1" },
     { forwarded: "for=10.0.0.1" },
     { via: "1.1 proxy" },
   ];
-  for (const headers of strangers) {
+  for (const headers of nonLocalHeaders) {
     const { status, body } = await call(node.url, "/api/debug/raft_log", { headers });
     assert.equal(status, 403);
     assert.equal(body["code"], "admin-closed");
@@ -133,7 +133,12 @@ test("client_networks rejects clients from other networks", async (t) => {
 });
 
 /** Sends the headers unchanged, because `fetch` overrides Host. @returns the status and the body */
-function ask(port: number, method: string, path: string, headers: Record<string, string>): Promise<[number, string]> {
+function sendRequest(
+  port: number,
+  method: string,
+  path: string,
+  headers: Record<string, string>,
+): Promise<[number, string]> {
   return new Promise((resolve, reject) => {
     const sent = request({ host: "127.0.0.1", port, method, path, headers, agent: false }, (response) => {
       let text = "";
@@ -159,7 +164,7 @@ test("foreign-host-header: a loopback node without credentials accepts only loca
   ];
   for (const [port, path] of pages) {
     for (const host of ["rebound.example.net", "rebound.example.net:8080", "localhost.example.net", "10.0.0.7"]) {
-      const [status, text] = await ask(port, "GET", path, { host });
+      const [status, text] = await sendRequest(port, "GET", path, { host });
       assert.equal(status, 403, `${path} as ${host}`);
       assert.match(text, /api\.allowed_hosts/);
     }
@@ -173,7 +178,7 @@ test("foreign-host-header: a loopback node without credentials accepts only loca
       "0.0.0.0:8080",
     ];
     for (const host of [...own, "node-1.internal:80", "quorum.example.com"]) {
-      const [status] = await ask(port, "GET", path, { host });
+      const [status] = await sendRequest(port, "GET", path, { host });
       assert.equal(status, path === "/nowhere" ? 404 : 200, `${path} as ${host}`);
     }
   }
@@ -193,13 +198,13 @@ test("serves an HTTP/1.0 request without a Host header", async (t) => {
 
 test("rejects writes from foreign origins and accepts them from local origins", async (t) => {
   const { apiPort = 0 } = await startTestNode(t, { api: { allowed_hosts: ["quorum.example.com"] } });
-  const remove = async (origin: string) => (await ask(apiPort, "DELETE", "/api/v1/kv/a", { origin }))[0];
+  const remove = async (origin: string) => (await sendRequest(apiPort, "DELETE", "/api/v1/kv/a", { origin }))[0];
   for (const origin of ["https://example.net", "http://localhost.example.net", "null"]) {
     assert.equal(await remove(origin), 403, origin);
   }
   const own = [`http://127.0.0.1:${apiPort}`, "http://localhost:3000", "http://[::1]:5173", "app://desk"];
   for (const origin of [...own, "https://quorum.example.com"]) assert.equal(await remove(origin), 404, origin);
-  const [read] = await ask(apiPort, "GET", "/api/v1/kv", { origin: "https://example.net" });
+  const [read] = await sendRequest(apiPort, "GET", "/api/v1/kv", { origin: "https://example.net" });
   assert.equal(read, 200, "the browser keeps the answer from that page");
 });
 
@@ -208,14 +213,14 @@ test("accepts any Host if authentication is required or the node is reachable re
   for (const overrides of [{ security: { admin_token, auth: { enabled: true } } }, { api: { host: "0.0.0.0" } }]) {
     const { apiPort = 0 } = await startTestNode(t, overrides);
     const headers = { host: "quorum.example.com", authorization: `Bearer ${token}` };
-    assert.equal((await ask(apiPort, "GET", "/api/v1/kv", headers))[0], 200);
+    assert.equal((await sendRequest(apiPort, "GET", "/api/v1/kv", headers))[0], 200);
   }
 });
 
 test("a node behind a published port accepts its configured hostnames", async (t) => {
   const node = await startTestNode(t, { api: { host: "0.0.0.0", allowed_hosts: ["load-balancer"] } });
   const port = Number(new URL(node.url).port);
-  const status = async (host: string) => (await ask(port, "GET", "/api/v1/kv", { host }))[0];
+  const status = async (host: string) => (await sendRequest(port, "GET", "/api/v1/kv", { host }))[0];
   assert.deepEqual(
     await Promise.all(["localhost:8000", "load-balancer", "site.example.com"].map(status)),
     [200, 200, 403],

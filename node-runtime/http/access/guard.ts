@@ -6,11 +6,11 @@ import type { Credentials } from "../../config/credentials.ts";
 import type { LiveConfig } from "../../config/live-config.ts";
 import { boundToLoopback } from "../listeners.ts";
 import { ApiProblem } from "../problem.ts";
-import { BucketTable, limitedAddress } from "./rate-limits.ts";
-import { credentialOf, type Holder, keyHeaders, Keyring } from "./keyring.ts";
+import { BucketTable, toRateLimitKey } from "./rate-limits.ts";
+import { readCredential, type Principal, keyHeaders, Keyring } from "./keyring.ts";
 import { createNetworkCheck, isLoopbackAddress, isLoopbackHost, type NetworkCheck } from "../../common/networks.ts";
 import { type HostAllowlist, createHostAllowlist } from "../../common/own-names.ts";
-import { grants, permissionFor, type Access } from "./permissions.ts";
+import { grants, getRequiredPermission, type Access } from "./permissions.ts";
 import { TokenAuthenticator } from "./tokens/authenticator.ts";
 import { ProviderUnavailableError, TokenRefusedError } from "./tokens/token.ts";
 
@@ -27,12 +27,12 @@ interface GuardSettings {
 const adminPaths = ["/api/maintenance/", "/api/v1/maintenance/", "/api/debug/", "/admin/"];
 
 /** Returns a route's declared access level (`config.access`), or derives it from the pattern. */
-export function accessOf(pattern: string, declared: Access | undefined): Access {
+export function getRouteAccess(pattern: string, declared: Access | undefined): Access {
   return declared ?? (adminPaths.some((prefix) => pattern.startsWith(prefix)) ? "admin" : "data");
 }
 
 /** State derived from the settings. It is rebuilt completely when they change. */
-interface Derived {
+interface GuardState {
   settings: GuardSettings;
   keyring: Keyring;
   tokens: TokenAuthenticator;
@@ -46,16 +46,16 @@ interface Derived {
 export class Guard {
   readonly #now: () => number;
   readonly #listeners = new Set<() => void>();
-  #derived: Derived;
+  #state: GuardState;
 
   constructor(settings: GuardSettings, now: () => number) {
     this.#now = now;
-    this.#derived = derive(settings, now);
+    this.#state = buildState(settings, now);
   }
 
   /** Applies changed credentials. Resets the rate limits and verifies tokens again. */
   update(settings: GuardSettings): void {
-    this.#derived = derive(settings, this.#now);
+    this.#state = buildState(settings, this.#now);
     for (const listener of this.#listeners) listener();
   }
 
@@ -67,39 +67,39 @@ export class Guard {
 
   /** Whether the admin routes are open to every client on this host. */
   get adminOpenOnLoopback(): boolean {
-    return this.#asksNobodyHere && this.#derived.settings.boundToLoopback;
+    return this.#allowsLocalAdmin && this.#state.settings.boundToLoopback;
   }
 
   /** Whether the admin routes are unusable for every client. */
   get adminClosed(): boolean {
-    return this.#hasNoCredential && !this.#derived.settings.boundToLoopback;
+    return this.#hasNoCredential && !this.#state.settings.boundToLoopback;
   }
 
   /** Whether clients on this host may use admin routes without a credential. */
-  get #asksNobodyHere(): boolean {
-    return this.#derived.settings.security.localAdmin ?? this.#hasNoCredential;
+  get #allowsLocalAdmin(): boolean {
+    return this.#state.settings.security.localAdmin ?? this.#hasNoCredential;
   }
 
   get #hasNoCredential(): boolean {
-    return this.#derived.keyring.isEmpty && this.#derived.tokens.isEmpty;
+    return this.#state.keyring.isEmpty && this.#state.tokens.isEmpty;
   }
 
   /**
    * Prevents DNS rebinding if access depends solely on being on this host. @throws ApiProblem if the Host header is not
    * allowed
    */
-  requireOwnName({ headers }: Pick<FastifyRequest, "headers">): void {
-    const { ownNames } = this.#derived;
+  requireAllowedHost({ headers }: Pick<FastifyRequest, "headers">): void {
+    const { ownNames } = this.#state;
     if (ownNames?.has(headers.host) === false)
       throw new ApiProblem("forbidden", ownNames.formatRejection(headers.host));
   }
 
   /** Counts the request against the rate limit of its address. @throws ApiProblem if the limit is exceeded */
   limitAddress(request: FastifyRequest): void {
-    const { addresses } = this.#derived;
+    const { addresses } = this.#state;
     if (addresses === undefined) return;
-    const wait = addresses.take(limitedAddress(request.ip), this.#now());
-    if (wait > 0) throw tooMany(`the rate limit of the address ${request.ip} is used up`, wait);
+    const wait = addresses.take(toRateLimitKey(request.ip), this.#now());
+    if (wait > 0) throw tooManyRequests(`the rate limit of the address ${request.ip} is used up`, wait);
   }
 
   /**
@@ -107,33 +107,33 @@ export class Guard {
    * verified. @param permission the required permission, if access level and method do not determine it @throws ApiProblem
    * (or rejects with it) if the request is denied
    */
-  admit(request: FastifyRequest, access: Access, permission?: string): Holder | undefined | Promise<Holder> {
-    const holder = this.check(request, access, permission);
-    if (holder instanceof Promise) return holder.then((found) => this.#count(found));
-    return holder === undefined ? undefined : this.#count(holder);
+  admit(request: FastifyRequest, access: Access, permission?: string): Principal | undefined | Promise<Principal> {
+    const principal = this.check(request, access, permission);
+    if (principal instanceof Promise) return principal.then((found) => this.#applyRateLimit(found));
+    return principal === undefined ? undefined : this.#applyRateLimit(principal);
   }
 
   /** Like {@link admit}, but without rate limiting. For admitted requests that are rechecked or need more permissions. */
-  check(request: FastifyRequest, access: Access, permission?: string): Holder | undefined | Promise<Holder> {
+  check(request: FastifyRequest, access: Access, permission?: string): Principal | undefined | Promise<Principal> {
     if (access === "public") return undefined;
-    const { clients, settings } = this.#derived;
+    const { clients, settings } = this.#state;
     if (clients !== undefined && !clients(request.ip)) {
       throw new ApiProblem("forbidden", `${request.ip} is not in security.client_networks`);
     }
-    const needed = permissionFor(access, request.method, settings.security.auth.enabled);
+    const needed = getRequiredPermission(access, request.method, settings.security.auth.enabled);
     if (needed === undefined) {
       const { origin } = request.headers;
       if (origin !== undefined && request.routeOptions.config.checksOrigin !== true)
-        this.#requireOwnPage(origin, request.method);
+        this.#requireAllowedOrigin(origin, request.method);
       return undefined;
     }
-    if (access === "admin" && this.#asksNobodyHere && this.#isLocal(request)) return undefined;
+    if (access === "admin" && this.#allowsLocalAdmin && this.#isLocal(request)) return undefined;
     if (access === "admin" && this.#hasNoCredential) throw adminClosed();
-    const wanted = permission ?? needed;
-    const holder = this.#authenticate(request);
-    if (!(holder instanceof Promise)) return this.#allow(holder, request, wanted);
-    return holder.then(
-      (found) => this.#allow(found, request, wanted),
+    const required = permission ?? needed;
+    const principal = this.#authenticate(request);
+    if (!(principal instanceof Promise)) return this.#authorize(principal, request, required);
+    return principal.then(
+      (found) => this.#authorize(found, request, required),
       (error: unknown) => {
         throw tokenProblem(error);
       },
@@ -151,17 +151,17 @@ export class Guard {
     }
   }
 
-  #authenticate(request: FastifyRequest): Holder | Promise<Holder> {
-    const { headers, keyring, tokens } = this.#derived;
-    const credential = credentialOf(request, headers);
+  #authenticate(request: FastifyRequest): Principal | Promise<Principal> {
+    const { headers, keyring, tokens } = this.#state;
+    const credential = readCredential(request, headers);
     if (credential === undefined) {
       const detail = "send the admin token, an API key or a token as `authorization: Bearer …`, or a key in X-API-Key";
       throw unauthorized(detail);
     }
     const digest = keyring.digest(credential.text);
-    const holder = keyring.find(digest);
-    if (holder !== undefined) return holder;
-    let found: Holder | Promise<Holder> | undefined;
+    const principal = keyring.find(digest);
+    if (principal !== undefined) return principal;
+    let found: Principal | Promise<Principal> | undefined;
     try {
       found = credential.bearer ? tokens.find(credential.text, digest) : undefined;
     } catch (error) {
@@ -172,31 +172,31 @@ export class Guard {
   }
 
   /** Checks expiry, source address and permissions. First names the principal on the request, for the audit log. */
-  #allow(holder: Holder, request: FastifyRequest, wanted: string): Holder {
-    request.holder = holder.name;
-    request.credential = holder.kind;
-    if (holder.expiresAt !== undefined && holder.expiresAt <= this.#now()) {
-      throw unauthorized(`the API key ${holder.name} has expired`, true);
+  #authorize(principal: Principal, request: FastifyRequest, required: string): Principal {
+    request.holder = principal.name;
+    request.credential = principal.kind;
+    if (principal.expiresAt !== undefined && principal.expiresAt <= this.#now()) {
+      throw unauthorized(`the API key ${principal.name} has expired`, true);
     }
-    if (holder.allowedFrom !== undefined && !holder.allowedFrom(request.ip)) {
-      throw new ApiProblem("forbidden", `the API key ${holder.name} may not be used from ${request.ip}`);
+    if (principal.allowedFrom !== undefined && !principal.allowedFrom(request.ip)) {
+      throw new ApiProblem("forbidden", `the API key ${principal.name} may not be used from ${request.ip}`);
     }
-    const { rbac } = this.#derived.settings.security;
-    if (rbac.enabled && !grants(holder.permissions, rbac.roles, wanted)) {
-      throw new ApiProblem("forbidden", `this needs the permission ${wanted}, which ${holder.name} doesn't have`);
+    const { rbac } = this.#state.settings.security;
+    if (rbac.enabled && !grants(principal.permissions, rbac.roles, required)) {
+      throw new ApiProblem("forbidden", `this needs the permission ${required}, which ${principal.name} doesn't have`);
     }
-    return holder;
+    return principal;
   }
 
-  #count(holder: Holder): Holder {
-    const wait = holder.bucket?.take(this.#now()) ?? 0;
-    if (wait > 0) throw tooMany(`the rate limit of ${holder.name} is used up`, wait);
-    return holder;
+  #applyRateLimit(principal: Principal): Principal {
+    const wait = principal.bucket?.take(this.#now()) ?? 0;
+    if (wait > 0) throw tooManyRequests(`the rate limit of ${principal.name} is used up`, wait);
+    return principal;
   }
 
   /** Browsers send some mutating cross-origin requests and only hide the response from the page. */
-  #requireOwnPage(origin: string, method: string): void {
-    if (method === "GET" || method === "HEAD" || this.#derived.ownNames?.hasOrigin(origin) !== false) return;
+  #requireAllowedOrigin(origin: string, method: string): void {
+    if (method === "GET" || method === "HEAD" || this.#state.ownNames?.hasOrigin(origin) !== false) return;
     const fix = "name its host in api.allowed_hosts if it is one of yours";
     throw new ApiProblem("forbidden", `a page of ${origin.slice(0, 100)} may not change anything here; ${fix}`);
   }
@@ -208,15 +208,15 @@ export class Guard {
   #isLocal(request: FastifyRequest): boolean {
     const { origin, host } = request.headers;
     const forwarded = request.headers["x-forwarded-for"] ?? request.headers.forwarded ?? request.headers.via;
-    const foreignPage = origin !== undefined && origin !== `${request.protocol}://${host ?? ""}`;
+    const crossOrigin = origin !== undefined && origin !== `${request.protocol}://${host ?? ""}`;
     return (
-      this.#derived.settings.boundToLoopback &&
+      this.#state.settings.boundToLoopback &&
       isLoopbackAddress(request.socket.remoteAddress ?? "") &&
       isLoopbackHost(host ?? "localhost") &&
       forwarded === undefined &&
-      !foreignPage &&
+      !crossOrigin &&
       // If credentials are configured, a presented one is always checked: it may be wrong, and the audit log names it.
-      (this.#hasNoCredential || credentialOf(request, this.#derived.headers) === undefined)
+      (this.#hasNoCredential || readCredential(request, this.#state.headers) === undefined)
     );
   }
 }
@@ -227,7 +227,7 @@ function adminClosed(): ApiProblem {
   return new ApiProblem("admin-closed", `no admin credential is configured, so only this machine may do this; ${fix}`);
 }
 
-function derive(settings: GuardSettings, now: () => number): Derived {
+function buildState(settings: GuardSettings, now: () => number): GuardState {
   const { security, credentials, ownNames } = settings;
   const { requestsPerSecond: perSecond, burstSize } = security.addressRateLimit;
   return {
@@ -241,12 +241,12 @@ function derive(settings: GuardSettings, now: () => number): Derived {
   };
 }
 
-function unauthorized(detail: string, shown = false): ApiProblem {
-  const challenge = `Bearer realm="quorumkit"${shown ? ', error="invalid_token"' : ""}`;
+function unauthorized(detail: string, presented = false): ApiProblem {
+  const challenge = `Bearer realm="quorumkit"${presented ? ', error="invalid_token"' : ""}`;
   return new ApiProblem("unauthorized", detail, { headers: { "www-authenticate": challenge } });
 }
 
-function tooMany(detail: string, waitMilliseconds: number): ApiProblem {
+function tooManyRequests(detail: string, waitMilliseconds: number): ApiProblem {
   const headers = { "retry-after": String(Math.ceil(waitMilliseconds / 1000)) };
   return new ApiProblem("too-many-requests", detail, { headers });
 }
@@ -262,9 +262,9 @@ function tokenProblem(error: unknown): unknown {
  * Creates a guard that tracks the config, and warns at startup if the admin routes are open or closed to all. @param
  * adminToken reports the valid admin tokens, including previous ones
  */
-export function guardOf(
+export function createGuard(
   live: LiveConfig,
-  adminToken: { subscribe: (take: (tokens: readonly string[]) => void) => void } | undefined,
+  adminToken: { subscribe: (listener: (tokens: readonly string[]) => void) => void } | undefined,
   log: Pick<Logger, "warn">,
   now: () => number,
 ): Guard {

@@ -14,11 +14,11 @@ test("an API key restricted to prefixes cannot read, write, delete or list other
     assert.equal((await send("all", "PUT", `/${key}`, {})).status, 200);
   }
   const statuses = async (path: string) => {
-    const answers = [];
+    const responses = [];
     for (const method of ["GET", "PUT", "DELETE"]) {
-      answers.push((await send("billing", method, path, method === "PUT" ? {} : undefined)).status);
+      responses.push((await send("billing", method, path, method === "PUT" ? {} : undefined)).status);
     }
-    return answers;
+    return responses;
   };
   assert.deepEqual(await statuses("/billing/a"), [200, 200, 200]);
   assert.deepEqual(await statuses("/shared%2Frates"), [200, 200, 200]);

@@ -1,9 +1,9 @@
 /** Limits of a credential beyond its permissions. The routes enforce them. */
 import { ApiProblem } from "../problem.ts";
-import type { DataLimits, Holder, ModelLimits } from "./keyring.ts";
+import type { DataLimits, Principal, ModelLimits } from "./keyring.ts";
 import type { Quota } from "./quotas.ts";
 
-export interface HolderLimits extends ModelLimits, DataLimits {
+export interface PrincipalLimits extends ModelLimits, DataLimits {
   /** Counted after the response, so the route checks it. Undefined if there is no limit. */
   tokens: Quota | undefined;
 }
@@ -12,25 +12,25 @@ const allModels: ModelLimits = { models: [], priority: "normal" };
 const allData: DataLimits = { taskTypes: [], keyValuePrefixes: [] };
 
 /** Cached per principal, because every request reads them. */
-const limits = new WeakMap<Holder, HolderLimits>();
+const limits = new WeakMap<Principal, PrincipalLimits>();
 
-export function limitsOf(holder: Holder): HolderLimits {
-  const known = limits.get(holder);
-  if (known !== undefined) return known;
-  const { name: key, quotas, modelLimits = allModels, dataLimits = allData } = holder;
+export function getPrincipalLimits(principal: Principal): PrincipalLimits {
+  const cached = limits.get(principal);
+  if (cached !== undefined) return cached;
+  const { name: key, quotas, modelLimits = allModels, dataLimits = allData } = principal;
   const tokens = quotas.tokens === undefined ? undefined : { key, kind: "tokens" as const, limit: quotas.tokens };
-  const made = { ...modelLimits, ...dataLimits, tokens };
-  limits.set(holder, made);
-  return made;
+  const created = { ...modelLimits, ...dataLimits, tokens };
+  limits.set(principal, created);
+  return created;
 }
 
 /**
  * Restricts a request to the key prefixes of its credential. @param start a key, or the prefix of all requested keys @throws
  * ApiProblem `forbidden`, which names the allowed prefixes
  */
-export function requireOwnKeys(holder: HolderLimits | null, start: string): void {
-  if (holder === null || holder.keyValuePrefixes.length === 0) return;
-  if (holder.keyValuePrefixes.some((prefix) => start.startsWith(prefix))) return;
-  const own = holder.keyValuePrefixes.map((prefix) => JSON.stringify(prefix)).join(" or ");
-  throw new ApiProblem("forbidden", `this credential is only for keys that start with ${own}`);
+export function requireKeyAccess(allowance: PrincipalLimits | null, start: string): void {
+  if (allowance === null || allowance.keyValuePrefixes.length === 0) return;
+  if (allowance.keyValuePrefixes.some((prefix) => start.startsWith(prefix))) return;
+  const allowed = allowance.keyValuePrefixes.map((prefix) => JSON.stringify(prefix)).join(" or ");
+  throw new ApiProblem("forbidden", `this credential is only for keys that start with ${allowed}`);
 }

@@ -20,7 +20,7 @@ test("accepts a key that is configured by its hash, but not the hash itself", as
   const node = await startTestNode(t, {
     security: { auth: { enabled: true }, api_keys: [{ key_hash, name: "Hashed", permissions: ["readonly"] }] },
   });
-  const read = async (shown: string) =>
-    (await call(node.url, "/api/v1/kv", { headers: { "x-api-key": shown } })).status;
+  const read = async (presented: string) =>
+    (await call(node.url, "/api/v1/kv", { headers: { "x-api-key": presented } })).status;
   assert.deepEqual([await read(key), await read(key_hash), await read(`${key}0`)], [200, 401, 401]);
 });

@@ -25,7 +25,7 @@ export interface DataLimits {
   keyValuePrefixes: readonly string[];
 }
 
-export interface Holder {
+export interface Principal {
   /** For logs: the key's name or the token's subject. */
   name: string;
   kind: CredentialKind;
@@ -46,7 +46,7 @@ export interface Holder {
 
 interface Entry {
   digest: Buffer;
-  holder: Holder;
+  holder: Principal;
 }
 
 /**
@@ -60,12 +60,12 @@ export class Keyring {
   readonly #entries = new Map<string, Entry>();
 
   constructor({ adminToken, formerAdminTokens = [], apiKeys }: Credentials, now: number) {
-    for (const token of formerAdminTokens) this.#add(sha256(token), adminHolder);
-    if (adminToken !== undefined) this.#add(sha256(adminToken), adminHolder);
+    for (const token of formerAdminTokens) this.#add(sha256(token), adminPrincipal);
+    if (adminToken !== undefined) this.#add(sha256(adminToken), adminPrincipal);
     for (const key of apiKeys) {
       const { key: text, keyHash } = key;
-      if (text !== undefined) this.#add(sha256(text), holderOf(key, now));
-      else if (keyHash !== undefined) this.#add(Buffer.from(keyHash, "hex"), holderOf(key, now));
+      if (text !== undefined) this.#add(sha256(text), toPrincipal(key, now));
+      else if (keyHash !== undefined) this.#add(Buffer.from(keyHash, "hex"), toPrincipal(key, now));
     }
   }
 
@@ -78,12 +78,12 @@ export class Keyring {
     return this.#keyed(sha256(credential));
   }
 
-  find(digest: Buffer): Holder | undefined {
+  find(digest: Buffer): Principal | undefined {
     const entry = this.#entries.get(digest.toString("base64"));
     return entry !== undefined && timingSafeEqual(entry.digest, digest) ? entry.holder : undefined;
   }
 
-  #add(credentialHash: Buffer, holder: Holder): void {
+  #add(credentialHash: Buffer, holder: Principal): void {
     const digest = this.#keyed(credentialHash);
     this.#entries.set(digest.toString("base64"), { digest, holder });
   }
@@ -98,7 +98,7 @@ function sha256(credential: string): Buffer {
   return hash("sha256", credential, "buffer");
 }
 
-const adminHolder: Holder = {
+const adminPrincipal: Principal = {
   name: "admin token",
   kind: "admin-token",
   permissions: ["*"],
@@ -108,7 +108,7 @@ const adminHolder: Holder = {
   quotas: {},
 };
 
-function holderOf(key: ApiKey, now: number): Holder {
+function toPrincipal(key: ApiKey, now: number): Principal {
   const { requestsPerSecond, burstSize } = key.rateLimits;
   const { documentsPerDay, searchesPerDay, tokensPerDay } = key.quotas;
   return {
@@ -140,12 +140,12 @@ export function keyHeaders({ auth }: NodeConfig["security"]): readonly string[] 
 }
 
 /** Only a bearer credential can be a token from another issuer. */
-interface ShownCredential {
+interface PresentedCredential {
   text: string;
   bearer: boolean;
 }
 
-export function credentialOf(request: FastifyRequest, headers: readonly string[]): ShownCredential | undefined {
+export function readCredential(request: FastifyRequest, headers: readonly string[]): PresentedCredential | undefined {
   const text = /^Bearer +(\S+) *$/i.exec(request.headers.authorization ?? "")?.[1];
   if (text !== undefined) return { text, bearer: true };
   for (const name of headers) {

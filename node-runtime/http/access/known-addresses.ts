@@ -8,10 +8,10 @@ import type { Store } from "../../store/store.ts";
 
 const prefix = "logins/";
 /** Per user. The most recent ones are kept. */
-const mostAddresses = 8;
+const maxAddresses = 8;
 const digests = z.array(z.string());
 
-export interface Place {
+export interface LoginSource {
   username: string;
   address: string;
 }
@@ -24,38 +24,38 @@ export class KnownAddresses {
   }
 
   /** Whether the user has logged in from this address. Returns false if the store is unavailable. */
-  async has(place: Place, secret: string): Promise<boolean> {
+  async has(source: LoginSource, secret: string): Promise<boolean> {
     try {
-      return (await this.#read(place)).includes(digestOf(place, secret));
+      return (await this.#read(source)).includes(computeDigest(source, secret));
     } catch {
       return false;
     }
   }
 
   /** Records a login. Never fails: if the store is unavailable, the next login records it. */
-  async add(place: Place, secret: string): Promise<void> {
-    const digest = digestOf(place, secret);
+  async add(source: LoginSource, secret: string): Promise<void> {
+    const digest = computeDigest(source, secret);
     try {
-      const known = await this.#read(place);
+      const known = await this.#read(source);
       if (known.includes(digest)) return;
-      const value = JSON.stringify([digest, ...known].slice(0, mostAddresses));
-      await this.#store.txn({ then: [{ operation: "put", key: keyOf(place), value }] });
+      const value = JSON.stringify([digest, ...known].slice(0, maxAddresses));
+      await this.#store.txn({ then: [{ operation: "put", key: toStoreKey(source), value }] });
     } catch {
       // Best effort: the login itself has succeeded.
     }
   }
 
-  async #read(place: Place): Promise<readonly string[]> {
-    const entry = await this.#store.get(keyOf(place), { consistency: "stale" });
+  async #read(source: LoginSource): Promise<readonly string[]> {
+    const entry = await this.#store.get(toStoreKey(source), { consistency: "stale" });
     return entry === null ? [] : digests.parse(JSON.parse(entry.value));
   }
 }
 
 /** Usernames are arbitrary input, so they are hashed to get a valid store key. */
-function keyOf({ username }: Place): string {
+function toStoreKey({ username }: LoginSource): string {
   return prefix + createHash("sha256").update(username).digest("hex");
 }
 
-function digestOf({ username, address }: Place, secret: string): string {
+function computeDigest({ username, address }: LoginSource, secret: string): string {
   return createHmac("sha256", secret).update(`address\0${username}\0${address}`).digest("base64url");
 }

@@ -4,7 +4,7 @@ import { LoginLimits } from "./login-limits.ts";
 
 const minute = 60_000;
 
-interface Where {
+interface AttemptOptions {
   address?: string;
   isUser?: boolean;
   known?: boolean;
@@ -12,19 +12,19 @@ interface Where {
 }
 
 /** Whether a failed attempt is allowed. */
-async function fails(limits: LoginLimits, username: string, where: Where = {}): Promise<boolean> {
-  const { address = "10.0.0.1", isUser = true, known = false, now = 0 } = where;
+async function fails(limits: LoginLimits, username: string, options: AttemptOptions = {}): Promise<boolean> {
+  const { address = "10.0.0.1", isUser = true, known = false, now = 0 } = options;
   const isKnownThere = () => Promise.resolve(known);
-  return limits.count({ username, address, isUser, isKnownThere }, now).then(
+  return limits.count({ username, address, isUser, isKnownAddress: isKnownThere }, now).then(
     () => true,
     () => false,
   );
 }
 
 /** Returns how many of a hundred simultaneous attempts are allowed. */
-async function burst(limits: LoginLimits, username: string, where: Where = {}): Promise<number> {
+async function burst(limits: LoginLimits, username: string, options: AttemptOptions = {}): Promise<number> {
   let count = 0;
-  for (let round = 0; round < 100; round += 1) count += Number(await fails(limits, username, where));
+  for (let round = 0; round < 100; round += 1) count += Number(await fails(limits, username, options));
   return count;
 }
 
@@ -64,14 +64,17 @@ test("limits an account to a hundred failures an hour across the cluster and all
 
 test("reserves attempts for the user's known addresses, and treats unknown usernames the same", async () => {
   const limits = new LoginLimits(() => 1);
-  const strangers = async (username: string, isUser: boolean) => {
+  const guessFromManyAddresses = async (username: string, isUser: boolean) => {
     let count = 0;
     for (let client = 0; client < 60; client += 1) {
       count += Number(await fails(limits, username, { address: `10.1.0.${client}`, isUser }));
     }
     return count;
   };
-  assert.deepEqual([await strangers("ada", true), await strangers("nobody", false)], [40, 40]);
+  assert.deepEqual(
+    [await guessFromManyAddresses("ada", true), await guessFromManyAddresses("nobody", false)],
+    [40, 40],
+  );
   assert.equal(await fails(limits, "ada", { address: "10.2.0.1" }), false);
   assert.equal(await burst(limits, "ada", { address: "10.2.0.1", known: true }), 10);
 });

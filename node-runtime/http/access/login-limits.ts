@@ -12,18 +12,18 @@
  * tried, until six seconds after that stops.
  */
 import { ApiProblem } from "../problem.ts";
-import { type BucketLimits, BucketTable, limitedAddress, type TokenBucket } from "./rate-limits.ts";
+import { type BucketLimits, BucketTable, toRateLimitKey, type TokenBucket } from "./rate-limits.ts";
 
 const failuresPerHour = 100;
-const partForKnownAddresses = 0.2;
+const knownAddressShare = 0.2;
 const addressLimits: BucketLimits = { perSecond: 1 / 6, burst: 50 };
 
 /** Half as a burst, half over the hour. Each node allows at least one attempt, so over ten nodes allow slightly more. */
-function inAnHour(failures: number): BucketLimits {
+function hourlyLimits(failures: number): BucketLimits {
   return { perSecond: failures / 2 / 3600, burst: Math.max(1, failures / 2) };
 }
 
-interface Accounts {
+interface AccountBuckets {
   /** Separate from unknown usernames, which are evicted if there are many. */
   users: BucketTable;
   others: BucketTable;
@@ -31,14 +31,14 @@ interface Accounts {
   byAddress: BucketTable;
 }
 
-function accountsOf(nodes: number): Accounts {
+function createAccountBuckets(nodes: number): AccountBuckets {
   const share = failuresPerHour / nodes;
-  const strangers = inAnHour(share * (1 - partForKnownAddresses));
+  const unknownAddresses = hourlyLimits(share * (1 - knownAddressShare));
   return {
-    users: new BucketTable(strangers),
-    others: new BucketTable(strangers),
-    atKnownAddresses: new BucketTable(inAnHour(share * partForKnownAddresses)),
-    byAddress: new BucketTable(inAnHour((share * (1 - partForKnownAddresses)) / 2)),
+    users: new BucketTable(unknownAddresses),
+    others: new BucketTable(unknownAddresses),
+    atKnownAddresses: new BucketTable(hourlyLimits(share * knownAddressShare)),
+    byAddress: new BucketTable(hourlyLimits((share * (1 - knownAddressShare)) / 2)),
   };
 }
 
@@ -48,14 +48,14 @@ interface Attempt {
   address: string;
   isUser: boolean;
   /** Whether the user has logged in from this address before. Called only if needed. */
-  isKnownThere: () => Promise<boolean>;
+  isKnownAddress: () => Promise<boolean>;
 }
 
 export class LoginLimits {
   readonly #nodes: () => number;
   readonly #addresses = new BucketTable(addressLimits);
-  #sharedBy = 0;
-  #accounts = accountsOf(1);
+  #nodeCount = 0;
+  #accounts = createAccountBuckets(1);
 
   /** @param nodes returns the number of nodes in the cluster */
   constructor(nodes: () => number) {
@@ -66,30 +66,30 @@ export class LoginLimits {
    * Counts an attempt as a failure in advance, so concurrent attempts cannot exceed the limits. @returns a function that
    * refunds the attempt @throws ApiProblem `too-many-requests` (as a rejection)
    */
-  async count({ username, address, isUser, isKnownThere }: Attempt, now: number): Promise<() => void> {
-    const { users, others, atKnownAddresses, byAddress } = this.#accountsNow();
-    const place = limitedAddress(address);
-    let account = (isUser ? users : others).bucketOf(username, now);
-    if (account.wait(now) > 0 && (await isKnownThere())) account = atKnownAddresses.bucketOf(username, now);
+  async count({ username, address, isUser, isKnownAddress }: Attempt, now: number): Promise<() => void> {
+    const { users, others, atKnownAddresses, byAddress } = this.#currentAccounts();
+    const source = toRateLimitKey(address);
+    let account = (isUser ? users : others).getBucket(username, now);
+    if (account.wait(now) > 0 && (await isKnownAddress())) account = atKnownAddresses.getBucket(username, now);
     const buckets: TokenBucket[] = [
       account,
-      byAddress.bucketOf(`${place} ${username}`, now),
-      this.#addresses.bucketOf(place, now),
+      byAddress.getBucket(`${source} ${username}`, now),
+      this.#addresses.getBucket(source, now),
     ];
     const wait = Math.max(...buckets.map((bucket) => bucket.wait(now)));
     if (wait > 0) throw tooManyLogins(wait);
     for (const bucket of buckets) bucket.take(now);
     return () => {
-      for (const bucket of buckets) bucket.giveBack();
+      for (const bucket of buckets) bucket.refund();
     };
   }
 
   /** The counts reset when the number of nodes changes, which a client cannot cause. */
-  #accountsNow(): Accounts {
+  #currentAccounts(): AccountBuckets {
     const nodes = Math.max(1, this.#nodes());
-    if (nodes !== this.#sharedBy) {
-      this.#sharedBy = nodes;
-      this.#accounts = accountsOf(nodes);
+    if (nodes !== this.#nodeCount) {
+      this.#nodeCount = nodes;
+      this.#accounts = createAccountBuckets(nodes);
     }
     return this.#accounts;
   }

@@ -75,7 +75,7 @@ test("an unknown user and a wrong password get the same response", async (t) => 
 });
 
 /** Creates a Login with an in-memory store and a fake thread that records the hashes it checks. */
-function loginOf(now: () => number = Date.now) {
+function createLogin(now: () => number = Date.now) {
   const { security: config } = testConfig("/data", { security: { ...security, users: [users[0]] } });
   const checked: string[] = [];
   const entries = new Map<string, string>();
@@ -101,20 +101,20 @@ function loginOf(now: () => number = Date.now) {
 }
 
 test("checks a real user's hash for an unknown user, as for a wrong password", async () => {
-  const { attempt, checked } = loginOf();
+  const { attempt, checked } = createLogin();
   assert.equal(await attempt("ada", "10.0.0.1", "right"), "readonly");
   assert.equal(await attempt("eve", "10.0.0.1", "right"), "login-refused");
   assert.deepEqual(checked, [users[0]?.password_hash, users[0]?.password_hash]);
 });
 
 test("only failures count, and distributed guessing does not lock the user out of a known address", async () => {
-  const { attempt, entries } = loginOf(() => 0);
+  const { attempt, entries } = createLogin(() => 0);
   for (let round = 0; round < 60; round += 1) assert.equal(await attempt("ada", "10.0.0.1", "right"), "readonly");
-  let refused = 0;
+  let rejected = 0;
   for (let client = 0; client < 60; client += 1) {
-    refused += Number((await attempt("ada", `10.1.0.${client}`)) === "login-refused");
+    rejected += Number((await attempt("ada", `10.1.0.${client}`)) === "login-refused");
   }
-  assert.equal(refused, 40);
+  assert.equal(rejected, 40);
   assert.equal(await attempt("ada", "10.2.0.1", "right"), "too-many-requests");
   assert.equal(await attempt("ada", "10.0.0.1", "right"), "readonly");
   assert.doesNotMatch(JSON.stringify([...entries]), /ada|10\.0\.0\.1/);

@@ -7,16 +7,16 @@ import type { Store } from "../../store/store.ts";
 import { ApiProblem } from "../problem.ts";
 import { KnownAddresses } from "./known-addresses.ts";
 import { LoginLimits, tooManyLogins } from "./login-limits.ts";
-import { limitedAddress } from "./rate-limits.ts";
+import { toRateLimitKey } from "./rate-limits.ts";
 import { type LoginToken, signToken } from "./tokens/own.ts";
 
-export interface PasswordQuestion {
+export interface PasswordCheckRequest {
   id: number;
   password: string;
   hash: string;
 }
 
-export interface PasswordAnswer {
+export interface PasswordCheckResponse {
   id: number;
   matches: boolean;
 }
@@ -25,17 +25,17 @@ const workerFile = workerUrl("./password-worker", import.meta.url);
 
 const idleMilliseconds = 30_000;
 
-interface Waiting {
+interface PendingCheck {
   resolve: (matches: boolean) => void;
   reject: (error: Error) => void;
 }
 
 /** Checks passwords in a worker thread that runs only while there are logins. */
 class PasswordThread {
-  readonly #waiting = new Map<number, Waiting>();
+  readonly #waiting = new Map<number, PendingCheck>();
   #worker: Worker | undefined;
   #idle: NodeJS.Timeout | undefined;
-  #latest = 0;
+  #lastId = 0;
 
   /** The number of checks in progress. */
   get pending(): number {
@@ -46,11 +46,11 @@ class PasswordThread {
   check(password: string, hash: string): Promise<boolean> {
     clearTimeout(this.#idle);
     const worker = (this.#worker ??= this.#start());
-    this.#latest += 1;
-    const id = this.#latest;
+    this.#lastId += 1;
+    const id = this.#lastId;
     return new Promise((resolve, reject) => {
       this.#waiting.set(id, { resolve, reject });
-      worker.postMessage({ id, password, hash } satisfies PasswordQuestion);
+      worker.postMessage({ id, password, hash } satisfies PasswordCheckRequest);
     });
   }
 
@@ -63,7 +63,7 @@ class PasswordThread {
   #start(): Worker {
     const worker = new Worker(workerFile, { name: "passwords", resourceLimits: { maxYoungGenerationSizeMb: 4 } });
     worker.unref();
-    worker.on("message", ({ id, matches }: PasswordAnswer) => {
+    worker.on("message", ({ id, matches }: PasswordCheckResponse) => {
       this.#waiting.get(id)?.resolve(matches);
       this.#waiting.delete(id);
       if (this.#waiting.size > 0) return;
@@ -90,7 +90,7 @@ interface LoginAttempt {
   address: string;
 }
 
-interface LoginParts {
+interface LoginDeps {
   security: () => NodeConfig["security"];
   store: Pick<Store, "get" | "txn">;
   /** Returns the number of nodes in the cluster. */
@@ -110,7 +110,7 @@ export class Login {
   readonly #secret = randomBytes(32);
 
   constructor(
-    { security, store, nodes, now }: LoginParts,
+    { security, store, nodes, now }: LoginDeps,
     thread: Pick<PasswordThread, "check" | "pending" | "close"> = new PasswordThread(),
   ) {
     this.#security = security;
@@ -141,13 +141,13 @@ export class Login {
     }
     if (this.#thread.pending >= queueLimit) throw tooManyLogins(0);
     const { secret = "" } = provider;
-    const place = { username, address: limitedAddress(address) };
-    const takeBack = await this.#limits.count(
+    const source = { username, address: toRateLimitKey(address) };
+    const refund = await this.#limits.count(
       {
         username,
         address,
         isUser: this.isUser(username),
-        isKnownThere: () => this.#addresses.has(place, secret),
+        isKnownAddress: () => this.#addresses.has(source, secret),
       },
       this.#now(),
     );
@@ -160,9 +160,9 @@ export class Login {
         Buffer.byteLength(password) > 72 ? "; one of more than 72 bytes needs a scrypt hash, not bcrypt" : "";
       throw new ApiProblem("login-refused", `there is no user with this name and password${hint}`);
     }
-    takeBack();
+    refund();
     // Not awaited: without a quorum it would be slow, and the user only needs the token.
-    void this.#addresses.add(place, secret);
+    void this.#addresses.add(source, secret);
     return signToken(user, provider, this.#now());
   }
 

@@ -25,9 +25,9 @@ async function startGuarded(t: TestContext, apiKey: Record<string, unknown> = wa
 
 /** Opens a watch. @returns a function that resolves to everything sent, once the node ends the watch */
 async function watch({ url }: TestNode): Promise<() => Promise<string>> {
-  const answer = await fetch(`${url}/api/v1/kv-watch`, { headers });
-  assert.equal(answer.status, 200);
-  return () => answer.text();
+  const response = await fetch(`${url}/api/v1/kv-watch`, { headers });
+  assert.equal(response.status, 200);
+  return () => response.text();
 }
 
 for (const [what, security, reason] of [
@@ -87,8 +87,11 @@ test("rejects a waiting claim when its key is removed", async (t) => {
 test("HEAD on a watch responds immediately and does not use a watch slot", async (t) => {
   const node = await startTestNode(t, { tasks: { key_value: { max_watchers: 1 } } });
   for (let round = 0; round < 3; round += 1) {
-    const answer = await fetch(`${node.url}/api/v1/kv-watch`, { method: "HEAD" });
-    assert.deepEqual([answer.status, answer.headers.get("content-type")], [200, "text/event-stream; charset=utf-8"]);
+    const response = await fetch(`${node.url}/api/v1/kv-watch`, { method: "HEAD" });
+    assert.deepEqual(
+      [response.status, response.headers.get("content-type")],
+      [200, "text/event-stream; charset=utf-8"],
+    );
   }
   const opened = await fetch(`${node.url}/api/v1/kv-watch`);
   assert.equal(opened.status, 200);

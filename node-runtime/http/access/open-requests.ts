@@ -7,16 +7,16 @@ import type { FastifyReply, FastifyRequest } from "fastify";
 import { InFlightList } from "../../common/in-flight.ts";
 import { ApiProblem } from "../problem.ts";
 import type { Guard } from "./guard.ts";
-import { limitsOf } from "./holder-limits.ts";
-import type { Holder } from "./keyring.ts";
+import { getPrincipalLimits } from "./holder-limits.ts";
+import type { Principal } from "./keyring.ts";
 
-const lookMilliseconds = 1_000;
+const sweepIntervalMs = 1_000;
 
 /** Token revocation at the issuer is not signaled, so each open request is rechecked at this interval. */
-const checkMilliseconds = 10_000;
+const recheckIntervalMs = 10_000;
 
 /** Emitted on a response that must end. Its argument is the problem. */
-const shutOut = Symbol("shut out");
+const terminateEvent = Symbol("shut out");
 
 interface OpenRequest {
   readonly request: FastifyRequest;
@@ -28,13 +28,13 @@ interface OpenRequest {
 }
 
 /** Called when a request must end: its access was revoked, or the node is shutting down. The route has a second to end it. */
-export function onShutOut({ raw }: Pick<FastifyReply, "raw">, listener: (refusal: ApiProblem) => void): void {
-  raw.once(shutOut, listener);
+export function onTerminate({ raw }: Pick<FastifyReply, "raw">, listener: (problem: ApiProblem) => void): void {
+  raw.once(terminateEvent, listener);
 }
 
 /** Notifies a route that it must end its open request. */
-export function shutOutWith({ raw }: Pick<FastifyReply, "raw">, refusal: ApiProblem): void {
-  raw.emit(shutOut, refusal);
+export function terminateRequest({ raw }: Pick<FastifyReply, "raw">, problem: ApiProblem): void {
+  raw.emit(terminateEvent, problem);
 }
 
 export class OpenRequests {
@@ -51,17 +51,17 @@ export class OpenRequests {
       for (const open of this.#open.items) if (!open.told) this.#check(open);
     });
     this.#timer = setInterval(() => {
-      this.#look();
-    }, lookMilliseconds);
+      this.#sweep();
+    }, sweepIntervalMs);
     this.#timer.unref();
   }
 
   /** @param expiresAt when the credential expires, if known, in milliseconds since the epoch */
-  follow(request: FastifyRequest, reply: FastifyReply, expiresAt: number | undefined): void {
-    const checkAt = Math.min(expiresAt ?? Number.POSITIVE_INFINITY, this.#now() + checkMilliseconds);
-    const place = this.#open.add({ request, reply, checkAt, told: false });
+  track(request: FastifyRequest, reply: FastifyReply, expiresAt: number | undefined): void {
+    const checkAt = Math.min(expiresAt ?? Number.POSITIVE_INFINITY, this.#now() + recheckIntervalMs);
+    const entry = this.#open.add({ request, reply, checkAt, told: false });
     reply.raw.once("close", () => {
-      this.#open.remove(place);
+      this.#open.remove(entry);
     });
   }
 
@@ -70,7 +70,7 @@ export class OpenRequests {
     clearInterval(this.#timer);
   }
 
-  #look(): void {
+  #sweep(): void {
     const now = this.#now();
     for (const open of this.#open.items) {
       if (open.checkAt > now) continue;
@@ -80,26 +80,27 @@ export class OpenRequests {
   }
 
   #check(open: OpenRequest): void {
-    const next = this.#now() + checkMilliseconds;
+    const next = this.#now() + recheckIntervalMs;
     open.checkAt = next;
-    const stay = (holder: Holder | undefined): void => {
-      open.checkAt = Math.min(next, holder?.expiresAt ?? next);
+    const keepOpen = (principal: Principal | undefined): void => {
+      open.checkAt = Math.min(next, principal?.expiresAt ?? next);
       // The route checked the limits only when the request started.
-      if (holder === undefined || isDeepStrictEqual(limitsOf(holder), open.request.holderLimits)) return;
-      end(new ApiProblem("forbidden", `what ${holder.name} may ask for has changed; ask again`));
+      if (principal === undefined || isDeepStrictEqual(getPrincipalLimits(principal), open.request.holderLimits))
+        return;
+      end(new ApiProblem("forbidden", `what ${principal.name} may ask for has changed; ask again`));
     };
     const end = (error: unknown): void => {
       // An unavailable provider does not count as a denial.
       if (open.told || !(error instanceof ApiProblem) || error.statusCode >= 500) return;
       open.told = true;
-      open.checkAt = this.#now() + lookMilliseconds;
-      shutOutWith(open.reply, error);
+      open.checkAt = this.#now() + sweepIntervalMs;
+      terminateRequest(open.reply, error);
     };
     try {
       const { access = "public", permission } = open.request.routeOptions.config;
-      const holder = this.#guard.check(open.request, access, permission);
-      if (holder instanceof Promise) holder.then(stay, end);
-      else stay(holder);
+      const principal = this.#guard.check(open.request, access, permission);
+      if (principal instanceof Promise) principal.then(keepOpen, end);
+      else keepOpen(principal);
     } catch (error) {
       end(error);
     }

@@ -1,8 +1,8 @@
 /** The thread that checks passwords. Hashing is deliberately CPU-intensive and must not block the event loop. */
 import { parentPort } from "node:worker_threads";
 import { checkPassword } from "../../config/password-hash.ts";
-import type { PasswordAnswer, PasswordQuestion } from "./login.ts";
+import type { PasswordCheckResponse, PasswordCheckRequest } from "./login.ts";
 
-parentPort?.on("message", ({ id, password, hash }: PasswordQuestion) => {
-  parentPort?.postMessage({ id, matches: checkPassword(password, hash) } satisfies PasswordAnswer);
+parentPort?.on("message", ({ id, password, hash }: PasswordCheckRequest) => {
+  parentPort?.postMessage({ id, matches: checkPassword(password, hash) } satisfies PasswordCheckResponse);
 });

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { testConfig } from "../../node/testing/in-process-node.ts";
-import { grants, permissionFor } from "./permissions.ts";
+import { grants, getRequiredPermission } from "./permissions.ts";
 
 test("grants a permission directly, through a role or through a wildcard", () => {
   const roles = [
@@ -28,11 +28,15 @@ test("grants a permission directly, through a role or through a wildcard", () =>
     ],
     [false, false, false, false],
   );
-  assert.equal(permissionFor("data", "GET", true), "data:read");
-  assert.equal(permissionFor("data", "DELETE", true), "data:write");
-  assert.equal(permissionFor("admin", "GET", false), "cluster:admin");
+  assert.equal(getRequiredPermission("data", "GET", true), "data:read");
+  assert.equal(getRequiredPermission("data", "DELETE", true), "data:write");
+  assert.equal(getRequiredPermission("admin", "GET", false), "cluster:admin");
   assert.deepEqual(
-    [permissionFor("data", "GET", false), permissionFor("anyone", "POST", true), permissionFor("public", "GET", true)],
+    [
+      getRequiredPermission("data", "GET", false),
+      getRequiredPermission("anyone", "POST", true),
+      getRequiredPermission("public", "GET", true),
+    ],
     [undefined, undefined, undefined],
   );
 });

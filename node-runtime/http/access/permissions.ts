@@ -12,32 +12,32 @@ interface Role {
 export type Access = "public" | "anyone" | "data" | "admin";
 
 /** Returns the permission that a request needs, or undefined if it needs none. Data routes need none if `auth` is off. */
-export function permissionFor(access: Access, method: string, auth: boolean): string | undefined {
+export function getRequiredPermission(access: Access, method: string, auth: boolean): string | undefined {
   if (access === "public" || access === "anyone" || (access === "data" && !auth)) return undefined;
   if (access === "admin") return "cluster:admin";
   return method === "GET" || method === "HEAD" ? "data:read" : "data:write";
 }
 
 /** Whether the roles or permissions in `held` include the `required` permission. Roles do not nest. */
-export function grants(held: readonly string[], roles: readonly Role[], wanted: string): boolean {
+export function grants(held: readonly string[], roles: readonly Role[], required: string): boolean {
   return held.some((name) => {
     const role = roles.find((each) => each.name === name);
-    return role === undefined ? covers(name, wanted) : role.permissions.some((each) => covers(each, wanted));
+    return role === undefined ? covers(name, required) : role.permissions.some((each) => covers(each, required));
   });
 }
 
 /** Maps each narrow permission to the broader one that includes it. */
-const partOf: Readonly<Record<string, string>> = {
+const parentPermissions: Readonly<Record<string, string>> = {
   "tasks:work": "data:write",
   "tasks:submit": "data:write",
   "tasks:read": "data:read",
 };
 
 /** `*` covers everything, `data:*` every data action, and `read` reading in any area. */
-function covers(permission: string, wanted: string): boolean {
-  if (permission === "*" || permission === wanted) return true;
-  const [area, action] = wanted.split(":");
+function covers(permission: string, required: string): boolean {
+  if (permission === "*" || permission === required) return true;
+  const [area, action] = required.split(":");
   if (permission === `${area}:*` || permission === action) return true;
-  const whole = partOf[wanted];
-  return whole !== undefined && covers(permission, whole);
+  const parent = parentPermissions[required];
+  return parent !== undefined && covers(permission, parent);
 }

@@ -41,25 +41,25 @@ test("several nodes never grant more than the limit, and grant all of it if requ
         const quota: Quota = { key: `key-${run}`, kind: "documents", limit };
         const nodes = Array.from({ length: nodeCount }, () => new Quotas(store, () => noon));
         const nodeOf = (position: number) => nodes[position % nodeCount] ?? new Quotas(store, () => noon);
-        let given = 0;
+        let granted = 0;
         const running: Promise<void>[] = [];
         for (const { node, amount, fails, wait } of requests) {
           const quotas = nodeOf(node);
           const taking = Promise.resolve(quotas.take(quota, amount)).then((taken) => {
             if (!taken) return;
-            given += amount;
-            assert.ok(given <= limit, `${given} of ${limit} given`);
+            granted += amount;
+            assert.ok(granted <= limit, `${granted} of ${limit} given`);
             if (!fails) return;
-            given -= amount;
-            quotas.giveBack(quota, noon, amount);
+            granted -= amount;
+            quotas.refund(quota, noon, amount);
           });
           running.push(taking);
           if (wait) await taking;
         }
         await Promise.all(running);
         // Leased credit is not lost while the nodes run.
-        for (const quotas of nodes) while (await quotas.take(quota)) given += 1;
-        assert.equal(given, limit);
+        for (const quotas of nodes) while (await quotas.take(quota)) granted += 1;
+        assert.equal(granted, limit);
       },
     ),
   );
@@ -67,10 +67,10 @@ test("several nodes never grant more than the limit, and grant all of it if requ
 
 test("a node queries the store once for many requests, and not at all once the quota is exhausted", async (t) => {
   const store = await openStore(t);
-  let asked = 0;
+  let storeCalls = 0;
   const counting = {
     txn: (request: Parameters<Store["txn"]>[0]) => {
-      asked += 1;
+      storeCalls += 1;
       return store.txn(request);
     },
   };
@@ -78,7 +78,7 @@ test("a node queries the store once for many requests, and not at all once the q
   const large: Quota = { key: "service", kind: "searches", limit: 1_000_000 };
   const first = await Promise.all(Array.from({ length: 1_000 }, () => Promise.resolve(quotas.take(large))));
   assert.ok(first.every(Boolean));
-  assert.equal(asked, 1);
+  assert.equal(storeCalls, 1);
   assert.ok(quotas.take(large) instanceof Promise);
   const none: Quota = { key: "none", kind: "documents", limit: 0 };
   assert.equal(quotas.take(none), false);
@@ -100,7 +100,7 @@ test("quotas reset daily, and counters older than yesterday are deleted", async 
     now += day;
   }
   // A refund for another day has no effect.
-  quotas.giveBack(quota, now - day);
+  quotas.refund(quota, now - day);
   assert.deepEqual(await usedBy(store, "service"), {
     "quota/service/2026-03-11/documents": { used: 1 },
     "quota/service/2026-03-12/documents": { used: 1 },
@@ -111,17 +111,17 @@ test("usage that is counted afterwards stops at the limit across several nodes",
   const store = await openStore(t);
   const quota: Quota = { key: "tokens", kind: "tokens", limit: 5_000 };
   const nodes = [new Quotas(store, () => noon), new Quotas(store, () => noon)];
-  let answered = 0;
+  let served = 0;
   for (let round = 0; round < 20; round += 1) {
     for (const quotas of nodes) {
       if (!(await quotas.hasLeft(quota))) continue;
       quotas.spend(quota, 700);
       await quotas.settled(quota);
-      answered += 1;
+      served += 1;
     }
   }
   // The last request of each node may exceed the remaining quota.
-  assert.ok(answered >= 7 && answered <= 9, `${answered} requests of 700 were answered`);
+  assert.ok(served >= 7 && served <= 9, `${served} requests of 700 were answered`);
   for (const quotas of nodes) assert.equal(await quotas.hasLeft(quota), false);
   assert.deepEqual(await usedBy(store, "tokens"), { "quota/tokens/2026-03-10/tokens": { used: 5_000 } });
 });

@@ -21,11 +21,11 @@ export interface Quota {
 /** Keys of the counters: `quota/<API key>/<day>/<kind>`. */
 const prefix = "quota/";
 const dayMilliseconds = 86_400_000;
-const largestLease = 1_000;
-const leasedShare = 16;
+const maxLease = 1_000;
+const leaseDivisor = 16;
 
 /** This node's view of one counter. */
-interface Count {
+interface LocalCounter {
   day: string;
   /** Leased but not yet used. */
   credit: number;
@@ -39,12 +39,12 @@ interface Count {
   settling: Promise<void> | undefined;
 }
 
-const counterText = z.object({ used: z.int().min(0) });
+const counterSchema = z.object({ used: z.int().min(0) });
 
 export class Quotas {
   readonly #store: Pick<Store, "txn">;
   readonly #now: () => number;
-  readonly #counts = new Map<string, Count>();
+  readonly #counters = new Map<string, LocalCounter>();
 
   constructor(store: Pick<Store, "txn">, now: () => number) {
     this.#store = store;
@@ -56,17 +56,17 @@ export class Quotas {
    * @throws store errors (as a rejection), in which case nothing was taken
    */
   take(quota: Quota, amount = 1): boolean | Promise<boolean> {
-    const count = this.#countOf(quota);
-    if (count.credit >= amount) {
-      count.credit -= amount;
+    const counter = this.#getCounter(quota);
+    if (counter.credit >= amount) {
+      counter.credit -= amount;
       return true;
     }
-    return isPossible(count, quota, amount) && this.#takeLater(count, quota, amount);
+    return mayBeAvailable(counter, quota, amount) && this.#leaseAndTake(counter, quota, amount);
   }
 
   /** Refunds an amount for work that was not done. Has no effect if it was taken on another day. */
-  giveBack(quota: Quota, takenAt: number, amount = 1): void {
-    if (dayOf(takenAt) === dayOf(this.#now())) this.#countOf(quota).credit += amount;
+  refund(quota: Quota, takenAt: number, amount = 1): void {
+    if (toUtcDay(takenAt) === toUtcDay(this.#now())) this.#getCounter(quota).credit += amount;
   }
 
   /**
@@ -74,58 +74,58 @@ export class Quotas {
    * locally. If the store is unavailable, the node decides from its own view.
    */
   hasLeft(quota: Quota): boolean | Promise<boolean> {
-    const count = this.#countOf(quota);
-    if (count.credit > count.owed) return true;
-    return isPossible(count, quota, 1 + count.owed) && this.#hasLeftLater(count, quota);
+    const counter = this.#getCounter(quota);
+    if (counter.credit > counter.owed) return true;
+    return mayBeAvailable(counter, quota, 1 + counter.owed) && this.#hasLeftInStore(counter, quota);
   }
 
-  async #hasLeftLater(count: Count, quota: Quota): Promise<boolean> {
+  async #hasLeftInStore(counter: LocalCounter, quota: Quota): Promise<boolean> {
     try {
-      await count.settling;
+      await counter.settling;
       if (!(await this.take(quota))) return false;
     } catch (error) {
       if (error instanceof StoreError) return true;
       throw error;
     }
-    count.credit += 1;
+    counter.credit += 1;
     return true;
   }
 
   /** Records usage, even beyond the quota, which then leaves nothing. If the store is unavailable, it stays owed. */
   spend(quota: Quota, amount: number): void {
-    const count = this.#countOf(quota);
-    count.owed += amount;
-    if (count.credit >= count.owed) {
-      count.credit -= count.owed;
-      count.owed = 0;
+    const counter = this.#getCounter(quota);
+    counter.owed += amount;
+    if (counter.credit >= counter.owed) {
+      counter.credit -= counter.owed;
+      counter.owed = 0;
       return;
     }
-    count.settling ??= this.#settle(count, quota).finally(() => {
-      count.settling = undefined;
+    counter.settling ??= this.#settle(counter, quota).finally(() => {
+      counter.settling = undefined;
     });
   }
 
   /** Resolves when the amount that a key owes has been deducted, or cannot be deducted now. */
   async settled(quota: Quota): Promise<void> {
-    await this.#countOf(quota).settling;
+    await this.#getCounter(quota).settling;
   }
 
-  async #settle(count: Count, quota: Quota): Promise<void> {
-    while (count.owed > 0) {
-      const part = Math.min(count.credit, count.owed);
-      count.credit -= part;
-      count.owed -= part;
-      if (count.owed === 0) return;
-      const wanted = Math.min(count.owed, quota.limit - count.used);
+  async #settle(counter: LocalCounter, quota: Quota): Promise<void> {
+    while (counter.owed > 0) {
+      const part = Math.min(counter.credit, counter.owed);
+      counter.credit -= part;
+      counter.owed -= part;
+      if (counter.owed === 0) return;
+      const wanted = Math.min(counter.owed, quota.limit - counter.used);
       if (wanted <= 0) {
-        count.owed = 0;
+        counter.owed = 0;
         return;
       }
       try {
-        count.leasing ??= this.#lease(count, quota, wanted).finally(() => {
-          count.leasing = undefined;
+        counter.leasing ??= this.#lease(counter, quota, wanted).finally(() => {
+          counter.leasing = undefined;
         });
-        await count.leasing;
+        await counter.leasing;
       } catch (error) {
         if (error instanceof StoreError) return;
         throw error;
@@ -138,63 +138,63 @@ export class Quotas {
     return new Date((Math.floor(this.#now() / dayMilliseconds) + 1) * dayMilliseconds);
   }
 
-  #countOf({ key, kind }: Quota): Count {
-    const day = dayOf(this.#now());
+  #getCounter({ key, kind }: Quota): LocalCounter {
+    const day = toUtcDay(this.#now());
     const name = `${key}/${kind}`;
-    const known = this.#counts.get(name);
-    if (known?.day === day) return known;
-    const count = { day, credit: 0, used: 0, revision: 0, leasing: undefined, owed: 0, settling: undefined };
-    this.#counts.set(name, count);
-    return count;
+    const existing = this.#counters.get(name);
+    if (existing?.day === day) return existing;
+    const counter = { day, credit: 0, used: 0, revision: 0, leasing: undefined, owed: 0, settling: undefined };
+    this.#counters.set(name, counter);
+    return counter;
   }
 
-  async #takeLater(count: Count, quota: Quota, amount: number): Promise<boolean> {
-    while (count.credit < amount) {
-      if (!isPossible(count, quota, amount)) return false;
+  async #leaseAndTake(counter: LocalCounter, quota: Quota, amount: number): Promise<boolean> {
+    while (counter.credit < amount) {
+      if (!mayBeAvailable(counter, quota, amount)) return false;
       // Waiting requests share one lease. A request that still lacks credit then requests the next.
-      count.leasing ??= this.#lease(count, quota, amount).finally(() => {
-        count.leasing = undefined;
+      counter.leasing ??= this.#lease(counter, quota, amount).finally(() => {
+        counter.leasing = undefined;
       });
-      await count.leasing;
+      await counter.leasing;
     }
-    count.credit -= amount;
+    counter.credit -= amount;
     return true;
   }
 
   /** Adds credit, or finds that too little is left. Every failed compare means that another node made progress. */
-  async #lease(count: Count, quota: Quota, amount: number): Promise<void> {
-    const key = `${prefix}${quota.key}/${count.day}/${quota.kind}`;
-    while (count.credit < amount && isPossible(count, quota, amount)) {
-      const lease = leaseOf(quota.limit - count.used, amount - count.credit);
-      const used = count.used + lease;
-      const compare: Compare[] = [{ key, target: "modRevision", operator: "=", value: count.revision }];
+  async #lease(counter: LocalCounter, quota: Quota, amount: number): Promise<void> {
+    const key = `${prefix}${quota.key}/${counter.day}/${quota.kind}`;
+    while (counter.credit < amount && mayBeAvailable(counter, quota, amount)) {
+      const lease = computeLeaseSize(quota.limit - counter.used, amount - counter.credit);
+      const used = counter.used + lease;
+      const compare: Compare[] = [{ key, target: "modRevision", operator: "=", value: counter.revision }];
       const then: Operation[] = [{ operation: "put", key, value: JSON.stringify({ used }) }];
-      if (count.revision === 0) then.push(this.#forgetOldDays(quota, count.day));
+      if (counter.revision === 0) then.push(this.#deleteOldCounters(quota, counter.day));
       const { succeeded, revision, results } = await this.#store.txn({
         compare,
         then,
         else: [{ operation: "get", key }],
       });
       if (succeeded) {
-        Object.assign(count, { used, revision, credit: count.credit + lease });
+        Object.assign(counter, { used, revision, credit: counter.credit + lease });
         return;
       }
       const found = results[0];
       const entry = found?.operation === "get" ? found.entry : null;
-      count.used = entry === null ? 0 : counterText.parse(JSON.parse(entry.value)).used;
-      count.revision = entry?.modRevision ?? 0;
+      counter.used = entry === null ? 0 : counterSchema.parse(JSON.parse(entry.value)).used;
+      counter.revision = entry?.modRevision ?? 0;
     }
   }
 
   /** Keeps yesterday's counters, which a node with a slow clock may still use. */
-  #forgetOldDays(quota: Quota, day: string): Operation {
+  #deleteOldCounters(quota: Quota, day: string): Operation {
     const start = `${prefix}${quota.key}/`;
-    return { operation: "deleteRange", start, end: `${start}${dayOf(Date.parse(day) - dayMilliseconds)}` };
+    return { operation: "deleteRange", start, end: `${start}${toUtcDay(Date.parse(day) - dayMilliseconds)}` };
   }
 }
 
 /** Whether an amount may still be available in this node's view. A day's counter only increases. */
-function isPossible({ used, credit }: Count, { limit }: Quota, amount: number): boolean {
+function mayBeAvailable({ used, credit }: LocalCounter, { limit }: Quota, amount: number): boolean {
   return used + amount - credit <= limit;
 }
 
@@ -211,10 +211,10 @@ export function quotaExceeded({ key, kind, limit }: Quota, resetsAt: Date, now: 
   );
 }
 
-function leaseOf(left: number, wanted: number): number {
-  return Math.min(left, Math.max(wanted, Math.min(largestLease, Math.floor(left / leasedShare))));
+function computeLeaseSize(left: number, wanted: number): number {
+  return Math.min(left, Math.max(wanted, Math.min(maxLease, Math.floor(left / leaseDivisor))));
 }
 
-function dayOf(milliseconds: number): string {
+function toUtcDay(milliseconds: number): string {
   return new Date(milliseconds).toISOString().slice(0, 10);
 }

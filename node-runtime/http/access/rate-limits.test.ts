@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { call, startTestNode } from "../../node/testing/in-process-node.ts";
-import { BucketTable, limitedAddress, TokenBucket } from "./rate-limits.ts";
+import { BucketTable, toRateLimitKey, TokenBucket } from "./rate-limits.ts";
 
 test("a bucket allows a burst and then its sustained rate", () => {
   const bucket = new TokenBucket(10, 2, 0);
@@ -19,11 +19,11 @@ test("each name has its own bucket, in bounded memory", () => {
 });
 
 test("a client has one bucket for its whole /64", () => {
-  const same = ["2001:db8::1", "2001:db8:0:0:1::", "2001:DB8:0000::ffff", "2001:db8::1%eth0"].map(limitedAddress);
+  const same = ["2001:db8::1", "2001:db8:0:0:1::", "2001:DB8:0000::ffff", "2001:db8::1%eth0"].map(toRateLimitKey);
   assert.deepEqual(new Set(same), new Set(["2001:db8:0:0::/64"]));
-  assert.notEqual(limitedAddress("2001:db8:0:1::1"), same[0]);
-  assert.equal(limitedAddress("::1"), "0:0:0:0::/64");
-  for (const address of ["10.0.0.1", "::ffff:10.0.0.1", "nonsense"]) assert.equal(limitedAddress(address), address);
+  assert.notEqual(toRateLimitKey("2001:db8:0:1::1"), same[0]);
+  assert.equal(toRateLimitKey("::1"), "0:0:0:0::/64");
+  for (const address of ["10.0.0.1", "::ffff:10.0.0.1", "nonsense"]) assert.equal(toRateLimitKey(address), address);
 });
 
 test("exceeding an address's limit returns 429 on every route except probes", async (t) => {

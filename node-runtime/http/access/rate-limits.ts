@@ -29,7 +29,7 @@ export class TokenBucket {
     return this.#tokens >= 1 ? 0 : Math.ceil(((1 - this.#tokens) / this.#perSecond) * 1000);
   }
 
-  giveBack(): void {
+  refund(): void {
     this.#tokens += 1;
   }
 }
@@ -63,12 +63,12 @@ export class BucketTable {
 
   /** Takes one token. @returns 0 if the request may proceed, otherwise the milliseconds until one may */
   take(name: string, now: number): number {
-    return this.bucketOf(name, now).take(now);
+    return this.getBucket(name, now).take(now);
   }
 
-  bucketOf(name: string, now: number): TokenBucket {
-    const known = this.#young.get(name);
-    if (known !== undefined) return known;
+  getBucket(name: string, now: number): TokenBucket {
+    const existing = this.#young.get(name);
+    if (existing !== undefined) return existing;
     const bucket = this.#old.get(name) ?? new TokenBucket(this.#limits.perSecond, this.#limits.burst, now);
     this.#old.delete(name);
     if (this.#young.size >= this.#size) {
@@ -81,7 +81,7 @@ export class BucketTable {
 }
 
 /** Returns the rate limit key of an address. For IPv6 that is the /64, in which a client can use any address. */
-export function limitedAddress(address: string): string {
+export function toRateLimitKey(address: string): string {
   if (!address.includes(":") || address.startsWith("::ffff:") || !isIPv6(address)) return address;
   const [head = "", tail] = (address.split("%")[0] ?? "").split("::");
   const groups = head === "" ? [] : head.split(":");

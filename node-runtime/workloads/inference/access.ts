@@ -1,7 +1,7 @@
 /** Enforces the limits of an API key on inference requests. */
 import { type Quota, quotaExceeded, type Quotas } from "../../http/access/quotas.ts";
 import { ApiProblem } from "../../http/problem.ts";
-import type { HolderLimits } from "../../http/access/holder-limits.ts";
+import type { PrincipalLimits } from "../../http/access/holder-limits.ts";
 import { withTag } from "./model-name.ts";
 import type { InferenceSettings } from "./settings.ts";
 import type { Fleet, ModelCopy, Priority } from "./types.ts";
@@ -10,10 +10,10 @@ import { inferenceProblem } from "./problems.ts";
 export type MayUse = (model: string) => boolean;
 
 const any: MayUse = () => true;
-const checks = new WeakMap<HolderLimits, MayUse>();
+const checks = new WeakMap<PrincipalLimits, MayUse>();
 
 /** Returns a filter for the tagged model names that a key may see and use. Case-insensitive, like Ollama. */
-export function mayUseOf(limits: HolderLimits | null): MayUse {
+export function mayUseOf(limits: PrincipalLimits | null): MayUse {
   if (limits === null || limits.models.length === 0) return any;
   let check = checks.get(limits);
   if (check === undefined) {
@@ -56,7 +56,7 @@ const ranks: Readonly<Record<Priority, number>> = { high: 0, normal: 1, low: 2 }
  * Returns the key's priority, or a lower one if the header requests it. @throws ApiProblem if the header is not a valid
  * priority
  */
-export function priorityOf(header: string | string[] | undefined, limits: HolderLimits | null): Priority {
+export function priorityOf(header: string | string[] | undefined, limits: PrincipalLimits | null): Priority {
   const highest = limits?.priority ?? "normal";
   if (header === undefined) return highest;
   const wanted = String(header).toLowerCase();

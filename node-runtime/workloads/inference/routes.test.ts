@@ -3,7 +3,7 @@ import { describe, it, type TestContext } from "node:test";
 import fastify, { type FastifyInstance } from "fastify";
 import { serializerCompiler, validatorCompiler } from "fastify-type-provider-zod";
 import type { z } from "zod";
-import { followRoutes, registerErrorHandlers } from "../../http/error-handlers.ts";
+import { trackRoutes, registerErrorHandlers } from "../../http/error-handlers.ts";
 import { StoreUnavailableError } from "../../store/errors.ts";
 import { makeFleet, openTestStore, startStandIn, testSettings } from "./fleet/testing/fixtures.ts";
 import { RequestScheduler } from "./scheduling/scheduler.ts";
@@ -23,7 +23,7 @@ async function makeApp(test: TestContext) {
   app.setValidatorCompiler(validatorCompiler);
   app.setSerializerCompiler(serializerCompiler);
   app.decorateRequest("holderLimits", null);
-  followRoutes(app);
+  trackRoutes(app);
   registerErrorHandlers(app);
   inferenceRoutes(app, { fleet, scheduler, figures: new Figures(Date.now), wantedCopies: () => 2 });
   test.after(async () => {

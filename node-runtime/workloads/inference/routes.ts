@@ -7,7 +7,7 @@ import type { FastifyInstance } from "fastify";
 import type { ZodTypeProvider } from "fastify-type-provider-zod";
 import { z } from "zod";
 import { invalidFields } from "../../http/error-handlers.ts";
-import { ApiProblem, problemAnswers } from "../../http/problem.ts";
+import { ApiProblem, problemResponses } from "../../http/problem.ts";
 import { sendJson } from "../../http/send-json.ts";
 import { type MayUse, mayUseOf, requireAllowed, visibleModels } from "./access.ts";
 import type { Figures, RecentFigures } from "./figures.ts";
@@ -141,14 +141,16 @@ export function inferenceRoutes(parent: FastifyInstance, parts: InferenceRoutePa
   const { fleet, scheduler, figures, wantedCopies } = parts;
   app.get(
     `${base}/backends`,
-    { schema: { tags, summary: "List model servers", response: { 200: backendsAnswer, ...problemAnswers(401, 403) } } },
+    {
+      schema: { tags, summary: "List model servers", response: { 200: backendsAnswer, ...problemResponses(401, 403) } },
+    },
     ({ holderLimits }, reply) => {
       void sendJson(reply, { backends: fleet.list().map((backend) => backendBody(backend, mayUseOf(holderLimits))) });
     },
   );
   app.get(
     `${base}/models`,
-    { schema: { tags, summary: "List models", response: { 200: modelsAnswer, ...problemAnswers(401, 403) } } },
+    { schema: { tags, summary: "List models", response: { 200: modelsAnswer, ...problemResponses(401, 403) } } },
     ({ holderLimits }, reply) => {
       const served = visibleModels(fleet, mayUseOf(holderLimits));
       const models = served.map((copy) => modelBody(copy, fleet.holders(copy.name), wantedCopies(copy.name)));
@@ -164,7 +166,7 @@ export function inferenceRoutes(parent: FastifyInstance, parts: InferenceRoutePa
         description:
           "With `model`: what would be decided now, without sending anything. With `request`: the decisions of that request, while they are among the latest 1,000 of this node. Without either: the latest 100.",
         querystring: explainQuery,
-        response: { 200: explainAnswer, ...problemAnswers(400, 401, 403) },
+        response: { 200: explainAnswer, ...problemResponses(400, 401, 403) },
       },
     },
     ({ query: { model, prefix, priority = "normal", request }, holderLimits }, reply) => {
@@ -188,7 +190,7 @@ export function inferenceRoutes(parent: FastifyInstance, parts: InferenceRoutePa
       schema: {
         tags,
         summary: "Read this node's figures",
-        response: { 200: statsAnswer, ...problemAnswers(401, 403) },
+        response: { 200: statsAnswer, ...problemResponses(401, 403) },
       },
     },
     (_request, reply) => {
@@ -214,7 +216,7 @@ function drainRoutes(parent: FastifyInstance, fleet: InferenceRouteParts["fleet"
             ? { summary: "Drain a model server", description }
             : { summary: "Stop draining a model server" }),
           params: backendParams,
-          response: { 200: drainAnswer, ...problemAnswers(401, 403, 404, 503) },
+          response: { 200: drainAnswer, ...problemResponses(401, 403, 404, 503) },
         },
       },
       async ({ params: { node, name } }, reply) => {

@@ -2,7 +2,7 @@
 import type { FastifyInstance, FastifyReply } from "fastify";
 import type { ZodTypeProvider } from "fastify-type-provider-zod";
 import { z } from "zod";
-import { ApiProblem, problemAnswers } from "../../http/problem.ts";
+import { ApiProblem, problemResponses } from "../../http/problem.ts";
 import { sendJson } from "../../http/send-json.ts";
 import type { HealthCheck } from "../../common/health-check.ts";
 import type { MaintenanceState } from "./maintenance.ts";
@@ -60,8 +60,8 @@ export function operationRoutes(parent: FastifyInstance, base: string, parts: Ro
   const app = parent.withTypeProvider<ZodTypeProvider>();
   const { maintenance, operations } = parts;
   const tags = ["maintenance"];
-  const answers = { 200: maintenanceAnswer, ...problemAnswers(503) };
-  const adminAnswers = { 200: maintenanceAnswer, ...problemAnswers(400, 401, 403, 409, 503) };
+  const answers = { 200: maintenanceAnswer, ...problemResponses(503) };
+  const adminAnswers = { 200: maintenanceAnswer, ...problemResponses(400, 401, 403, 409, 503) };
   app.get(
     `${base}/maintenance`,
     { schema: { tags, summary: "Read maintenance mode", response: answers } },
@@ -106,7 +106,7 @@ export function operationRoutes(parent: FastifyInstance, base: string, parts: Ro
         description:
           "Each change of a task's status, in the order in which they were committed. next_cursor of an ascending page can be kept and asked again for what has come since; 410 where that has been dropped.",
         querystring: pageQuery,
-        response: { 200: operationsAnswer, ...problemAnswers(400, 410, 503) },
+        response: { 200: operationsAnswer, ...problemResponses(400, 410, 503) },
       },
     },
     async (request, reply) => {
@@ -124,7 +124,7 @@ export function operationRoutes(parent: FastifyInstance, base: string, parts: Ro
         tags: ["health"],
         summary: "Operations in progress",
         description: "The running tasks (the first 100), and what this node has in hand.",
-        response: { 200: ongoingAnswer, ...problemAnswers(503) },
+        response: { 200: ongoingAnswer, ...problemResponses(503) },
       },
     },
     async (request, reply) => {

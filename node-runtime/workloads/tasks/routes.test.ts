@@ -3,8 +3,8 @@ import { describe, it, type TestContext } from "node:test";
 import fastify, { type FastifyInstance } from "fastify";
 import { serializerCompiler, validatorCompiler } from "fastify-type-provider-zod";
 import { z } from "zod";
-import { followRoutes, registerErrorHandlers } from "../../http/error-handlers.ts";
-import { takeJson } from "../../http/json-body.ts";
+import { trackRoutes, registerErrorHandlers } from "../../http/error-handlers.ts";
+import { acceptJson } from "../../http/json-body.ts";
 import { maintenanceAnswer, ongoingAnswer, operationsAnswer } from "./operation-routes.ts";
 import { taskAnswer } from "./route-parts.ts";
 import { listAnswer, statsAnswer } from "./task-routes.ts";
@@ -20,8 +20,8 @@ async function openApp(test: TestContext, options: Record<string, unknown> = {})
   const app: FastifyInstance = fastify();
   app.setValidatorCompiler(validatorCompiler);
   app.setSerializerCompiler(serializerCompiler);
-  takeJson(app);
-  followRoutes(app);
+  acceptJson(app);
+  trackRoutes(app);
   registerErrorHandlers(app);
   const admin: string[] = [];
   app.addHook("onRoute", ({ url, method, config }) => {

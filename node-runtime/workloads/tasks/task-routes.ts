@@ -3,7 +3,7 @@ import type { FastifyInstance } from "fastify";
 import type { ZodTypeProvider } from "fastify-type-provider-zod";
 import { z } from "zod";
 import { buildJsonArray, buildJsonObject } from "../../common/json-text.ts";
-import { problemAnswers } from "../../http/problem.ts";
+import { problemResponses } from "../../http/problem.ts";
 import { sendJson } from "../../http/send-json.ts";
 import {
   actorOf,
@@ -85,7 +85,7 @@ export function taskRoutes(parent: FastifyInstance, base: string, parts: RoutePa
         description: "201 with the new task; 200 with the earlier one where the idempotency key is known.",
         headers: idempotencyHeaders,
         body: submitBody,
-        response: { 200: taskAnswer, 201: taskAnswer, ...problemAnswers(400, 409, 413, 429, 503) },
+        response: { 200: taskAnswer, 201: taskAnswer, ...problemResponses(400, 409, 413, 429, 503) },
       },
     },
     async (request, reply) => {
@@ -106,7 +106,7 @@ export function taskRoutes(parent: FastifyInstance, base: string, parts: RoutePa
         description:
           "Without payloads and results. Pending tasks come in the order in which they will be claimed, scheduled ones by their next attempt, finished ones by the time of finishing, others by submission.",
         querystring: listQuery,
-        response: { 200: listAnswer, ...problemAnswers(400, 503) },
+        response: { 200: listAnswer, ...problemResponses(400, 503) },
       },
     },
     async (request, reply) => {
@@ -119,7 +119,10 @@ export function taskRoutes(parent: FastifyInstance, base: string, parts: RoutePa
   );
   app.get(
     `${base}/stats`,
-    { config: reads, schema: { tags, summary: "Count tasks", response: { 200: statsAnswer, ...problemAnswers(503) } } },
+    {
+      config: reads,
+      schema: { tags, summary: "Count tasks", response: { 200: statsAnswer, ...problemResponses(503) } },
+    },
     async (_request, reply) => sendJson(reply, await statsBody(parts)),
   );
   app.get(
@@ -130,7 +133,7 @@ export function taskRoutes(parent: FastifyInstance, base: string, parts: RoutePa
         tags,
         summary: "Read a task",
         params: taskParams,
-        response: { 200: taskAnswer, ...problemAnswers(400, 404, 503) },
+        response: { 200: taskAnswer, ...problemResponses(400, 404, 503) },
       },
     },
     async ({ params }, reply) => sendJson(reply, taskBody(await reader.get(params.id), true)),
@@ -145,7 +148,7 @@ export function taskRoutes(parent: FastifyInstance, base: string, parts: RoutePa
         description: "The same as POST cancel: the task stays to be looked up until its retention is over.",
         params: taskParams,
         querystring: cancelQuery,
-        response: { 200: taskAnswer, ...problemAnswers(400, 404, 409, 503) },
+        response: { 200: taskAnswer, ...problemResponses(400, 404, 409, 503) },
       },
     },
     async (request, reply) => {
@@ -163,7 +166,7 @@ export function taskRoutes(parent: FastifyInstance, base: string, parts: RoutePa
         description: "A running task's worker learns of it by its next call, which gets `fencing-token-stale`.",
         params: taskParams,
         body: reasonBody,
-        response: { 200: taskAnswer, ...problemAnswers(400, 404, 409, 503) },
+        response: { 200: taskAnswer, ...problemResponses(400, 404, 409, 503) },
       },
     },
     async (request, reply) => {
@@ -181,7 +184,7 @@ export function taskRoutes(parent: FastifyInstance, base: string, parts: RoutePa
         description: "At once, and with all its attempts.",
         params: taskParams,
         body: retryBody,
-        response: { 200: taskAnswer, ...problemAnswers(400, 404, 409, 429, 503) },
+        response: { 200: taskAnswer, ...problemResponses(400, 404, 409, 429, 503) },
       },
     },
     async (request, reply) => {

@@ -3,7 +3,7 @@ import type { FastifyInstance } from "fastify";
 import type { ZodTypeProvider } from "fastify-type-provider-zod";
 import { z } from "zod";
 import { buildJsonArray, jsonNull, buildJsonObject } from "../../common/json-text.ts";
-import { ApiProblem, problemAnswers } from "../../http/problem.ts";
+import { ApiProblem, problemResponses } from "../../http/problem.ts";
 import { sendJson } from "../../http/send-json.ts";
 import { claimAnswer, json, type RouteParts, taskAnswer, taskParams, typeName } from "./route-parts.ts";
 import { chosenTypes } from "./own-types.ts";
@@ -54,7 +54,7 @@ export function workerRoutes(parent: FastifyInstance, base: string, parts: Route
         description:
           "The pending tasks of the highest priority, oldest first; an empty list where none came within wait_seconds. 503 in maintenance mode, and where too many wait already.",
         body: claimRequest,
-        response: { 200: claimedAnswer, ...problemAnswers(400, 503) },
+        response: { 200: claimedAnswer, ...problemResponses(400, 503) },
       },
     },
     async (request, reply) => {
@@ -89,7 +89,7 @@ export function workerRoutes(parent: FastifyInstance, base: string, parts: Route
         description: `By tasks.heartbeat_timeout, within the task's timeout and deadline. ${fenced}`,
         params: taskParams,
         body: tokenBody,
-        response: { 200: heartbeatAnswer, ...problemAnswers(400, 404, 409, 503) },
+        response: { 200: heartbeatAnswer, ...problemResponses(400, 404, 409, 503) },
       },
     },
     async ({ params, body }, reply) => {
@@ -97,7 +97,7 @@ export function workerRoutes(parent: FastifyInstance, base: string, parts: Route
       return sendJson(reply, { id: params.id, claim: claimBody(located) });
     },
   );
-  const answers = { 200: taskAnswer, ...problemAnswers(400, 404, 409, 413, 503) };
+  const answers = { 200: taskAnswer, ...problemResponses(400, 404, 409, 413, 503) };
   app.post(
     `${base}/:id/complete`,
     {

@@ -1,24 +1,24 @@
 /** Resolves a token to its principal by trying the configured providers in order. */
 import type { NodeConfig } from "@quorumkit/schema";
 import type { Credentials } from "../../../config/credentials.ts";
-import type { Holder } from "../keyring.ts";
-import { jwtProvider } from "./jwt.ts";
-import { oauth2Provider } from "./oauth2.ts";
+import type { Principal } from "../keyring.ts";
+import { createJwtProvider } from "./jwt.ts";
+import { createOAuth2Provider } from "./oauth2.ts";
 import {
   ProviderUnavailableError,
-  shownSubject,
+  sanitizeSubject,
   type TokenProvider,
   TokenRefusedError,
   type VerifiedToken,
 } from "./token.ts";
 
 /** The token's principal, or the reason for its rejection. */
-type TokenFinding = Holder | TokenRefusedError;
+type TokenResult = Principal | TokenRefusedError;
 
 /** An LRU cache of recent results. Keys are digests; the tokens are not stored. */
 export class TokenCache {
   readonly #limit: number;
-  readonly #entries = new Map<string, { finding: TokenFinding; until: number }>();
+  readonly #entries = new Map<string, { finding: TokenResult; until: number }>();
 
   /** @param limit the maximum number of entries */
   constructor(limit = 4_096) {
@@ -29,7 +29,7 @@ export class TokenCache {
     return this.#entries.size;
   }
 
-  get(digest: string, now: number): TokenFinding | undefined {
+  get(digest: string, now: number): TokenResult | undefined {
     const entry = this.#entries.get(digest);
     if (entry === undefined) return undefined;
     this.#entries.delete(digest);
@@ -39,7 +39,7 @@ export class TokenCache {
   }
 
   /** @param until milliseconds since the epoch */
-  set(digest: string, finding: TokenFinding, until: number): void {
+  set(digest: string, finding: TokenResult, until: number): void {
     this.#entries.delete(digest);
     if (this.#entries.size >= this.#limit) {
       const oldest = this.#entries.keys().next();
@@ -56,7 +56,7 @@ export class TokenAuthenticator {
   readonly #now: () => number;
   readonly #cache = new TokenCache();
   /** Checks in progress, so that concurrent requests share one. */
-  readonly #checks = new Map<string, Promise<Holder>>();
+  readonly #checks = new Map<string, Promise<Principal>>();
 
   constructor(security: NodeConfig["security"], credentials: Credentials, now: () => number) {
     this.#now = now;
@@ -65,9 +65,9 @@ export class TokenAuthenticator {
     this.#revoked = { subjects: new Set(subjects), ids: new Set(ids) };
     this.#providers = security.auth.providers.flatMap((provider): TokenProvider[] => {
       if (provider.type === "jwt") {
-        return [jwtProvider(provider, credentials.publicKeys ?? new Map(), security.users, now)];
+        return [createJwtProvider(provider, credentials.publicKeys ?? new Map(), security.users, now)];
       }
-      return provider.type === "oauth2" ? [oauth2Provider(provider, now)] : [];
+      return provider.type === "oauth2" ? [createOAuth2Provider(provider, now)] : [];
     });
   }
 
@@ -80,52 +80,52 @@ export class TokenAuthenticator {
    * Returns the token's principal, synchronously if it is cached. Undefined if no provider handles such tokens. @param
    * digest keyed digest of the token @throws TokenRefusedError, ProviderUnavailableError (or rejects with them)
    */
-  find(token: string, digest: Buffer): Holder | Promise<Holder> | undefined {
+  find(token: string, digest: Buffer): Principal | Promise<Principal> | undefined {
     if (this.#providers.length === 0) return undefined;
     const key = digest.toString("base64");
-    const known = this.#cache.get(key, this.#now());
-    if (known instanceof TokenRefusedError) throw known;
-    if (known !== undefined) return known;
-    const asked = this.#providers.filter((provider) => provider.takes(token));
-    if (asked.length === 0) return undefined;
+    const cached = this.#cache.get(key, this.#now());
+    if (cached instanceof TokenRefusedError) throw cached;
+    if (cached !== undefined) return cached;
+    const candidates = this.#providers.filter((provider) => provider.handles(token));
+    if (candidates.length === 0) return undefined;
     const running = this.#checks.get(key);
     if (running !== undefined) return running;
-    const check = this.#check(token, key, asked).finally(() => this.#checks.delete(key));
+    const check = this.#check(token, key, candidates).finally(() => this.#checks.delete(key));
     this.#checks.set(key, check);
     return check;
   }
 
-  async #check(token: string, key: string, providers: readonly TokenProvider[]): Promise<Holder> {
-    const refusals: TokenRefusedError[] = [];
+  async #check(token: string, key: string, providers: readonly TokenProvider[]): Promise<Principal> {
+    const rejections: TokenRefusedError[] = [];
     let unavailable: ProviderUnavailableError | undefined;
     for (const provider of providers) {
       try {
         return this.#accept(await provider.verify(token), provider.type, key);
       } catch (error) {
-        if (error instanceof TokenRefusedError) refusals.push(error);
+        if (error instanceof TokenRefusedError) rejections.push(error);
         else if (error instanceof ProviderUnavailableError) unavailable ??= error;
         else throw error;
       }
     }
     // The unavailable provider might have accepted the token.
     if (unavailable !== undefined) throw unavailable;
-    const kept = Math.min(...refusals.map(({ keptForMilliseconds }) => keptForMilliseconds));
-    const reasons = [...new Set(refusals.map(({ message }) => message))].join("; ");
-    const refusal = new TokenRefusedError(reasons, kept);
-    if (kept > 0) this.#cache.set(key, refusal, this.#now() + kept);
-    throw refusal;
+    const cacheMs = Math.min(...rejections.map(({ keptForMilliseconds }) => keptForMilliseconds));
+    const reasons = [...new Set(rejections.map(({ message }) => message))].join("; ");
+    const rejection = new TokenRefusedError(reasons, cacheMs);
+    if (cacheMs > 0) this.#cache.set(key, rejection, this.#now() + cacheMs);
+    throw rejection;
   }
 
   /** @throws TokenRefusedError if the config revokes the token */
-  #accept(token: VerifiedToken, kind: TokenProvider["type"], key: string): Holder {
+  #accept(token: VerifiedToken, kind: TokenProvider["type"], key: string): Principal {
     const now = this.#now();
-    const name = shownSubject(token.subject);
+    const name = sanitizeSubject(token.subject);
     const { subjects, ids } = this.#revoked;
     // The sanitized name also matches, because operators copy it from the log.
     if (subjects.has(token.subject) || subjects.has(name) || (token.id !== undefined && ids.has(token.id))) {
       throw new TokenRefusedError("the token was revoked (security.auth.revoked_tokens)");
     }
-    const holder: Holder = {
+    const principal: Principal = {
       name,
       kind,
       // Arbitrary role names from an issuer must not be interpreted as permissions.
@@ -135,7 +135,7 @@ export class TokenAuthenticator {
       bucket: undefined,
       quotas: {},
     };
-    this.#cache.set(key, holder, Math.min(token.expiresAt, now + token.goodForMilliseconds));
-    return holder;
+    this.#cache.set(key, principal, Math.min(token.expiresAt, now + token.goodForMilliseconds));
+    return principal;
   }
 }

@@ -2,14 +2,14 @@
 import { createSecretKey, type KeyObject } from "node:crypto";
 import type { NodeConfig } from "@quorumkit/schema";
 import type { errors as JoseErrors, JWTPayload, JWTVerifyGetKey } from "jose";
-import { rolesOfUser, type User } from "./own.ts";
+import { getCurrentRoles, type User } from "./own.ts";
 import {
   clockToleranceSeconds,
-  longestReliance,
+  maxTokenCacheMs,
   looksLikeJwt,
   ProviderUnavailableError,
-  rolesOf,
-  subjectOf,
+  parseRoles,
+  pickSubject,
   type TokenProvider,
   TokenRefusedError,
 } from "./token.ts";
@@ -26,10 +26,10 @@ interface JwtRules {
   now: () => number;
 }
 
-type EndingPayload = JWTPayload & { exp: number };
+type ExpiringPayload = JWTPayload & { exp: number };
 
 /** @throws TokenRefusedError, ProviderUnavailableError */
-export async function verifyJwt(token: string, rules: JwtRules): Promise<EndingPayload> {
+export async function verifyJwt(token: string, rules: JwtRules): Promise<ExpiringPayload> {
   const { errors, jwtVerify } = await loadJose();
   const options = {
     algorithms: [...rules.algorithms],
@@ -49,11 +49,11 @@ export async function verifyJwt(token: string, rules: JwtRules): Promise<EndingP
     return { ...payload, exp: payload.exp };
   } catch (error) {
     if (error instanceof TokenRefusedError || error instanceof ProviderUnavailableError) throw error;
-    throw new TokenRefusedError(reasonOf(error, errors));
+    throw new TokenRefusedError(describeJwtError(error, errors));
   }
 }
 
-function reasonOf(error: unknown, errors: typeof JoseErrors): string {
+function describeJwtError(error: unknown, errors: typeof JoseErrors): string {
   if (error instanceof errors.JWTExpired) return "the token has expired";
   if (error instanceof errors.JWTClaimValidationFailed) {
     return error.reason === "missing"
@@ -68,7 +68,7 @@ function reasonOf(error: unknown, errors: typeof JoseErrors): string {
 }
 
 /** Resolves keys from a JWKS URL. A failed fetch is a provider outage, not an invalid token. */
-export function publishedKeys(url: string): JWTVerifyGetKey {
+export function remoteJwks(url: string): JWTVerifyGetKey {
   let keys: JWTVerifyGetKey | undefined;
   return async (header, token) => {
     const { createRemoteJWKSet, errors } = await loadJose();
@@ -76,11 +76,11 @@ export function publishedKeys(url: string): JWTVerifyGetKey {
     try {
       return await keys(header, token);
     } catch (error) {
-      const ofTheToken =
+      const isTokenError =
         error instanceof errors.JWKSNoMatchingKey ||
         error instanceof errors.JWKSMultipleMatchingKeys ||
         error instanceof errors.JOSENotSupported;
-      if (ofTheToken) throw error;
+      if (isTokenError) throw error;
       const { origin } = new URL(url);
       throw new ProviderUnavailableError(`the keys at ${origin} can't be fetched`, { cause: error });
     }
@@ -91,7 +91,7 @@ export function publishedKeys(url: string): JWTVerifyGetKey {
 export type JwtProviderConfig = Extract<NodeConfig["security"]["auth"]["providers"][number], { type: "jwt" }>;
 
 /** @param publicKeys the keys from the providers' key files, by path @param users the users that may currently log in */
-export function jwtProvider(
+export function createJwtProvider(
   config: JwtProviderConfig,
   publicKeys: ReadonlyMap<string, KeyObject>,
   users: readonly User[],
@@ -99,7 +99,7 @@ export function jwtProvider(
 ): TokenProvider {
   const { secret, rolesClaim } = config;
   const rules = {
-    key: keyOf(config, publicKeys),
+    key: getVerificationKey(config, publicKeys),
     algorithms: [config.algorithm],
     issuer: config.issuer,
     audience: config.audience,
@@ -107,29 +107,29 @@ export function jwtProvider(
   };
   return {
     type: "jwt",
-    takes: looksLikeJwt,
+    handles: looksLikeJwt,
     verify: async (token) => {
       const payload = await verifyJwt(token, rules);
-      const own = secret === undefined ? undefined : rolesOfUser(payload, users, secret);
+      const loginRoles = secret === undefined ? undefined : getCurrentRoles(payload, users, secret);
       return {
-        subject: subjectOf(payload.sub),
+        subject: pickSubject(payload.sub),
         id: payload.jti,
-        roles: own ?? rolesOf(payload, rolesClaim),
+        roles: loginRoles ?? parseRoles(payload, rolesClaim),
         expiresAt: payload.exp * 1000,
-        goodForMilliseconds: longestReliance,
+        goodForMilliseconds: maxTokenCacheMs,
       };
     },
   };
 }
 
-function keyOf(
+function getVerificationKey(
   { algorithm, secret, publicKeyFile, jwksUrl }: JwtProviderConfig,
   publicKeys: ReadonlyMap<string, KeyObject>,
 ): KeyObject | JWTVerifyGetKey {
   if (algorithm === "HS256" && secret !== undefined) return hmacKey(secret);
   const key = publicKeyFile === undefined ? undefined : publicKeys.get(publicKeyFile);
   if (key !== undefined) return key;
-  if (jwksUrl !== undefined) return publishedKeys(jwksUrl);
+  if (jwksUrl !== undefined) return remoteJwks(jwksUrl);
   throw new Error("a jwt provider has no key; the rules of the schema keep such a config out");
 }
 

@@ -2,14 +2,14 @@
 import type { NodeConfig } from "@quorumkit/schema";
 import type { JWTVerifyGetKey } from "jose";
 import { parseJson } from "../../../common/calls.ts";
-import { publishedKeys, verifyJwt } from "./jwt.ts";
+import { remoteJwks, verifyJwt } from "./jwt.ts";
 import {
   clockToleranceSeconds,
-  longestReliance,
+  maxTokenCacheMs,
   looksLikeJwt,
   ProviderUnavailableError,
-  rolesOf,
-  subjectOf,
+  parseRoles,
+  pickSubject,
   type TokenProvider,
   TokenRefusedError,
   type VerifiedToken,
@@ -17,8 +17,8 @@ import {
 
 // Limits for requests to an identity provider.
 
-const limitMilliseconds = 5_000;
-const limitBytes = 256 * 1024;
+const fetchTimeoutMs = 5_000;
+const maxResponseBytes = 256 * 1024;
 
 /** @throws ProviderUnavailableError for anything but a JSON object with status 200 within the limits */
 async function fetchJson(url: string, init: RequestInit = {}): Promise<Record<string, unknown>> {
@@ -27,12 +27,12 @@ async function fetchJson(url: string, init: RequestInit = {}): Promise<Record<st
     new ProviderUnavailableError(`${origin} ${reason}`, { cause });
   let text: string;
   try {
-    const response = await fetch(url, { ...init, redirect: "error", signal: AbortSignal.timeout(limitMilliseconds) });
+    const response = await fetch(url, { ...init, redirect: "error", signal: AbortSignal.timeout(fetchTimeoutMs) });
     if (response.status !== 200) {
       await response.body?.cancel();
       throw unavailable(`answered with status ${response.status}`);
     }
-    text = await limitedText(response);
+    text = await readLimitedText(response);
   } catch (error) {
     if (error instanceof ProviderUnavailableError) throw error;
     throw unavailable("does not answer", error);
@@ -46,13 +46,14 @@ async function fetchJson(url: string, init: RequestInit = {}): Promise<Record<st
   return value as Record<string, unknown>;
 }
 
-async function limitedText({ body }: Response): Promise<string> {
+async function readLimitedText({ body }: Response): Promise<string> {
   const chunks: Uint8Array[] = [];
   let bytes = 0;
   if (body === null) return "";
   for await (const chunk of body as AsyncIterable<Uint8Array>) {
     bytes += chunk.byteLength;
-    if (bytes > limitBytes) throw new ProviderUnavailableError(`an answer is larger than ${limitBytes} bytes`);
+    if (bytes > maxResponseBytes)
+      throw new ProviderUnavailableError(`an answer is larger than ${maxResponseBytes} bytes`);
     chunks.push(chunk);
   }
   return Buffer.concat(chunks).toString("utf8");
@@ -81,16 +82,16 @@ const asymmetric = [
   "Ed25519",
 ];
 
-const keptMilliseconds = 60 * 60_000;
+const metadataTtlMs = 60 * 60_000;
 /** A provider that failed is not contacted again for this long. */
-const pauseMilliseconds = 5_000;
+const failureBackoffMs = 5_000;
 
 class Discovery {
   readonly #providerUrl: string;
   readonly #now: () => number;
-  #found: { metadata: ProviderMetadata; until: number } | undefined;
+  #cached: { metadata: ProviderMetadata; until: number } | undefined;
   #failed: { error: ProviderUnavailableError; until: number } | undefined;
-  #asking: Promise<ProviderMetadata> | undefined;
+  #pending: Promise<ProviderMetadata> | undefined;
 
   constructor(providerUrl: string, now: () => number) {
     this.#providerUrl = providerUrl;
@@ -100,33 +101,33 @@ class Discovery {
   /** @throws ProviderUnavailableError */
   async metadata(): Promise<ProviderMetadata> {
     const now = this.#now();
-    if (this.#found !== undefined && this.#found.until > now) return this.#found.metadata;
+    if (this.#cached !== undefined && this.#cached.until > now) return this.#cached.metadata;
     if (this.#failed !== undefined && this.#failed.until > now) throw this.#failed.error;
-    this.#asking ??= this.#ask().finally(() => {
-      this.#asking = undefined;
+    this.#pending ??= this.#fetchMetadata().finally(() => {
+      this.#pending = undefined;
     });
-    return this.#asking;
+    return this.#pending;
   }
 
-  async #ask(): Promise<ProviderMetadata> {
+  async #fetchMetadata(): Promise<ProviderMetadata> {
     try {
       const base = this.#providerUrl.replace(/\/+$/, "");
       const document = await fetchJson(`${base}/.well-known/openid-configuration`);
       const metadata = readMetadata(document, this.#providerUrl);
-      this.#found = { metadata, until: this.#now() + keptMilliseconds };
+      this.#cached = { metadata, until: this.#now() + metadataTtlMs };
       return metadata;
     } catch (error) {
-      const known = error instanceof ProviderUnavailableError ? error : new ProviderUnavailableError(String(error));
-      this.#failed = { error: known, until: this.#now() + pauseMilliseconds };
-      throw known;
+      const failure = error instanceof ProviderUnavailableError ? error : new ProviderUnavailableError(String(error));
+      this.#failed = { error: failure, until: this.#now() + failureBackoffMs };
+      throw failure;
     }
   }
 }
 
 function readMetadata(document: Readonly<Record<string, unknown>>, providerUrl: string): ProviderMetadata {
   const { issuer, jwks_uri: jwksUri } = document;
-  const same = (url: string) => url.replace(/\/+$/, "");
-  if (typeof issuer !== "string" || same(issuer) !== same(providerUrl)) {
+  const normalize = (url: string) => url.replace(/\/+$/, "");
+  if (typeof issuer !== "string" || normalize(issuer) !== normalize(providerUrl)) {
     throw new ProviderUnavailableError(`${providerUrl} says that it is another issuer`);
   }
   const endpoint = document["introspection_endpoint"];
@@ -134,15 +135,15 @@ function readMetadata(document: Readonly<Record<string, unknown>>, providerUrl: 
   const algorithms = Array.isArray(offered) ? asymmetric.filter((name) => offered.includes(name)) : ["RS256"];
   return {
     issuer,
-    keys: publishedKeys(endpointOf("jwks_uri", jwksUri, providerUrl)),
+    keys: remoteJwks(parseEndpoint("jwks_uri", jwksUri, providerUrl)),
     algorithms,
     introspectionEndpoint:
-      endpoint === undefined ? undefined : endpointOf("introspection_endpoint", endpoint, providerUrl),
+      endpoint === undefined ? undefined : parseEndpoint("introspection_endpoint", endpoint, providerUrl),
   };
 }
 
 /** Validates an endpoint URL. A provider that uses TLS must not name an endpoint without TLS. */
-function endpointOf(name: string, value: unknown, providerUrl: string): string {
+function parseEndpoint(name: string, value: unknown, providerUrl: string): string {
   const url = typeof value === "string" && URL.canParse(value) ? new URL(value) : undefined;
   const allowed = providerUrl.startsWith("https:") ? ["https:"] : ["https:", "http:"];
   if (url === undefined || !allowed.includes(url.protocol)) {
@@ -158,10 +159,10 @@ interface IntrospectionClient {
   clientSecret: string;
 }
 
-const refusalMilliseconds = 10_000;
+const rejectionTtlMs = 10_000;
 
 /** Limits concurrency, so that clients cannot use this node to flood the provider. */
-const limitAtOnce = 32;
+const maxIntrospections = 32;
 let running = 0;
 
 /**
@@ -173,7 +174,7 @@ async function introspect(
   { endpoint, issuer, clientId, clientSecret }: IntrospectionClient,
   now: number,
 ): Promise<Record<string, unknown>> {
-  if (running >= limitAtOnce) throw new ProviderUnavailableError("too many tokens are being looked up at once");
+  if (running >= maxIntrospections) throw new ProviderUnavailableError("too many tokens are being looked up at once");
   running += 1;
   try {
     const basic = Buffer.from(`${encodeURIComponent(clientId)}:${encodeURIComponent(clientSecret)}`).toString("base64");
@@ -182,15 +183,15 @@ async function introspect(
       headers: { authorization: `Basic ${basic}`, accept: "application/json" },
       body: new URLSearchParams({ token, token_type_hint: "access_token" }),
     });
-    const refusal = refusalOf(claims, { issuer, clientId }, now);
-    if (refusal !== undefined) throw new TokenRefusedError(refusal, refusalMilliseconds);
+    const rejection = validateClaims(claims, { issuer, clientId }, now);
+    if (rejection !== undefined) throw new TokenRefusedError(rejection, rejectionTtlMs);
     return claims;
   } finally {
     running -= 1;
   }
 }
 
-function refusalOf(
+function validateClaims(
   claims: Readonly<Record<string, unknown>>,
   { issuer, clientId }: { issuer: string; clientId: string },
   now: number,
@@ -209,43 +210,43 @@ function refusalOf(
 type OAuth2Config = Extract<NodeConfig["security"]["auth"]["providers"][number], { type: "oauth2" }>;
 
 /** An opaque token is introspected again after this time, because it may have been revoked. */
-const opaqueReliance = 60_000;
+const introspectionTtlMs = 60_000;
 
 /** Tokens must have the client ID as their audience. */
-export function oauth2Provider(config: OAuth2Config, now: () => number): TokenProvider {
+export function createOAuth2Provider(config: OAuth2Config, now: () => number): TokenProvider {
   const { clientId, clientSecret, rolesClaim } = config;
   const discovery = new Discovery(config.providerUrl, now);
 
-  const verified = async (token: string): Promise<VerifiedToken> => {
+  const verifySigned = async (token: string): Promise<VerifiedToken> => {
     const { issuer, keys, algorithms } = await discovery.metadata();
     const payload = await verifyJwt(token, { key: keys, algorithms, issuer, audience: clientId, now });
     return {
-      subject: subjectOf(payload.sub),
+      subject: pickSubject(payload.sub),
       id: payload.jti,
-      roles: rolesOf(payload, rolesClaim),
+      roles: parseRoles(payload, rolesClaim),
       expiresAt: payload.exp * 1000,
-      goodForMilliseconds: longestReliance,
+      goodForMilliseconds: maxTokenCacheMs,
     };
   };
 
-  const lookedUp = async (token: string, secret: string): Promise<VerifiedToken> => {
+  const verifyOpaque = async (token: string, secret: string): Promise<VerifiedToken> => {
     const { issuer, introspectionEndpoint: endpoint } = await discovery.metadata();
     if (endpoint === undefined) throw new TokenRefusedError("the provider does not look up opaque tokens");
     const claims = await introspect(token, { endpoint, issuer, clientId, clientSecret: secret }, now());
     const { sub, username, client_id: client, exp, jti } = claims;
     return {
-      subject: subjectOf(sub, username, client),
+      subject: pickSubject(sub, username, client),
       id: typeof jti === "string" ? jti : undefined,
-      roles: rolesOf(claims, rolesClaim),
-      expiresAt: typeof exp === "number" ? exp * 1000 : now() + opaqueReliance,
-      goodForMilliseconds: opaqueReliance,
+      roles: parseRoles(claims, rolesClaim),
+      expiresAt: typeof exp === "number" ? exp * 1000 : now() + introspectionTtlMs,
+      goodForMilliseconds: introspectionTtlMs,
     };
   };
 
   return {
     type: "oauth2",
-    takes: (token) => clientSecret !== undefined || looksLikeJwt(token),
+    handles: (token) => clientSecret !== undefined || looksLikeJwt(token),
     verify: (token) =>
-      looksLikeJwt(token) || clientSecret === undefined ? verified(token) : lookedUp(token, clientSecret),
+      looksLikeJwt(token) || clientSecret === undefined ? verifySigned(token) : verifyOpaque(token, clientSecret),
   };
 }

@@ -14,10 +14,10 @@ export interface LoginToken {
 }
 
 /** Identifies tokens that the nodes issued, because other issuers may sign with the same secret. */
-const markClaim = "quorumkit_login";
+const loginClaim = "quorumkit_login";
 
 /** Changes with the password. Without the provider's secret it reveals nothing about the hash. */
-function markOf({ username, passwordHash }: User, secret: string): string {
+function computeLoginFingerprint({ username, passwordHash }: User, secret: string): string {
   return createHmac("sha256", secret).update(`login\0${username}\0${passwordHash}`).digest("base64url");
 }
 
@@ -28,7 +28,7 @@ export async function signToken(user: User, provider: JwtProviderConfig, now: nu
   const { SignJWT } = await import("jose");
   const issued = Math.floor(now / 1000);
   const expires = issued + Math.floor(parseDuration(tokenLifetime) / 1000);
-  const token = new SignJWT({ [rolesClaim]: [...user.roles], [markClaim]: markOf(user, secret) })
+  const token = new SignJWT({ [rolesClaim]: [...user.roles], [loginClaim]: computeLoginFingerprint(user, secret) })
     .setProtectedHeader({ alg: "HS256", typ: "JWT" })
     .setSubject(user.username)
     .setIssuedAt(issued)
@@ -44,14 +44,14 @@ export async function signToken(user: User, provider: JwtProviderConfig, now: nu
  * without the login claim, whose own claims apply. @throws TokenRefusedError if the user was removed or the password has
  * changed
  */
-export function rolesOfUser(
+export function getCurrentRoles(
   payload: JWTPayload,
   users: readonly User[],
   secret: string,
 ): readonly string[] | undefined {
-  const mark = payload[markClaim];
-  if (mark === undefined) return undefined;
+  const fingerprint = payload[loginClaim];
+  if (fingerprint === undefined) return undefined;
   const user = users.find(({ username }) => username === payload.sub);
-  if (user !== undefined && markOf(user, secret) === mark) return user.roles;
+  if (user !== undefined && computeLoginFingerprint(user, secret) === fingerprint) return user.roles;
   throw new TokenRefusedError("the user of the token is gone or has another password; log in again");
 }

@@ -16,7 +16,7 @@ export interface VerifiedToken {
 export interface TokenProvider {
   readonly type: "jwt" | "oauth2";
   /** Whether a token has a format that this provider handles. */
-  takes: (token: string) => boolean;
+  handles: (token: string) => boolean;
   /** @throws TokenRefusedError, ProviderUnavailableError */
   verify: (token: string) => Promise<VerifiedToken>;
 }
@@ -47,10 +47,10 @@ export function looksLikeJwt(credential: string): boolean {
 export const clockToleranceSeconds = 5;
 
 /** Results are cached for at most this long, so that a revoked key or token stops working. */
-export const longestReliance = 5 * 60_000;
+export const maxTokenCacheMs = 5 * 60_000;
 
 /** Reads roles from a claim that is an array or a space-separated string. `claim` may be a path (`realm_access.roles`). */
-export function rolesOf(claims: Readonly<Record<string, unknown>>, claim: string): string[] {
+export function parseRoles(claims: Readonly<Record<string, unknown>>, claim: string): string[] {
   const value = Object.hasOwn(claims, claim) ? claims[claim] : ownValueAt(claims, claim.split("."));
   if (typeof value === "string") return value.split(" ").filter((role) => role !== "");
   return Array.isArray(value) ? value.filter((role): role is string => typeof role === "string") : [];
@@ -68,12 +68,12 @@ function ownValueAt(value: unknown, path: readonly string[]): unknown {
 }
 
 /** Returns the first candidate that is a non-empty string. */
-export function subjectOf(...candidates: readonly unknown[]): string {
+export function pickSubject(...candidates: readonly unknown[]): string {
   const found = candidates.find((candidate): candidate is string => typeof candidate === "string" && candidate !== "");
   return found ?? "(no subject)";
 }
 
 /** Sanitizes a subject for use in logs and responses. */
-export function shownSubject(subject: string): string {
+export function sanitizeSubject(subject: string): string {
   return subject.replace(/[^\x20-\x7e]/g, "?").slice(0, 128);
 }

@@ -5,10 +5,10 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { SignJWT, type JWTPayload } from "jose";
 import { call, startTestNode, temporaryDirectory, testConfig } from "../../../node/testing/in-process-node.ts";
-import type { Holder } from "../keyring.ts";
+import type { Principal } from "../keyring.ts";
 import { startTestProvider } from "./testing/identity-provider.ts";
 import { TokenAuthenticator, TokenCache } from "./authenticator.ts";
-import { looksLikeJwt, rolesOf, shownSubject, subjectOf } from "./token.ts";
+import { looksLikeJwt, parseRoles, sanitizeSubject, pickSubject } from "./token.ts";
 
 const secret = "a-secret-of-the-tests-with-more-than-32-bytes";
 const soon = () => Math.floor(Date.now() / 1000) + 600;
@@ -32,8 +32,8 @@ test("HS256: signature, algorithm, issuer, audience, expiry and roles", async (t
   const admin = await hs256({ ...good, realm_access: { roles: ["admin"] } });
   assert.equal((await call(node.url, "/api/debug/raft_log", bearer(admin))).status, 200);
   // A permission name in a token's roles grants nothing.
-  const made = await hs256({ ...good, realm_access: { roles: ["*", "read", "cluster:admin"] } });
-  assert.equal((await read(made)).status, 403);
+  const forged = await hs256({ ...good, realm_access: { roles: ["*", "read", "cluster:admin"] } });
+  assert.equal((await read(forged)).status, 403);
 
   const { sub, iss, aud, realm_access } = good;
   const endless = { sub, iss, aud, realm_access };
@@ -197,9 +197,9 @@ test("returns a verified token from the cache until it expires", async () => {
   const token = await hs256({ sub: "ada", exp: Math.floor(now / 1000) + 60, roles: ["admin"] });
   const digest = createHash("sha256").update(token).digest();
   assert.ok(tokens.find(token, digest) instanceof Promise);
-  const holder = (await tokens.find(token, digest)) as Holder;
-  assert.deepEqual([holder.name, holder.kind, holder.permissions], ["ada", "jwt", ["admin"]]);
-  assert.equal(tokens.find(token, digest), holder);
+  const principal = (await tokens.find(token, digest)) as Principal;
+  assert.deepEqual([principal.name, principal.kind, principal.permissions], ["ada", "jwt", ["admin"]]);
+  assert.equal(tokens.find(token, digest), principal);
   now += 66_000;
   await assert.rejects(Promise.resolve(tokens.find(token, digest)), /has expired/);
   assert.equal(tokens.find("no-token", digest), undefined);
@@ -207,22 +207,22 @@ test("returns a verified token from the cache until it expires", async () => {
 
 test("the cache stays within its limit and evicts the least recently used entry", () => {
   const cache = new TokenCache(2);
-  const holder = { name: "ada" } as Holder;
-  cache.set("a", holder, 100);
-  cache.set("b", holder, 100);
-  assert.equal(cache.get("a", 0), holder);
-  cache.set("c", holder, 100);
-  assert.deepEqual([cache.get("a", 0), cache.get("b", 0), cache.size], [holder, undefined, 2]);
+  const principal = { name: "ada" } as Principal;
+  cache.set("a", principal, 100);
+  cache.set("b", principal, 100);
+  assert.equal(cache.get("a", 0), principal);
+  cache.set("c", principal, 100);
+  assert.deepEqual([cache.get("a", 0), cache.get("b", 0), cache.size], [principal, undefined, 2]);
   assert.equal(cache.get("a", 100), undefined);
 });
 
 test("parses roles and subjects in their various formats", () => {
-  assert.deepEqual(rolesOf({ roles: ["a", 1, "b"] }, "roles"), ["a", "b"]);
-  assert.deepEqual(rolesOf({ scope: "a  b" }, "scope"), ["a", "b"]);
-  assert.deepEqual(rolesOf({ "https://us/roles": ["a"] }, "https://us/roles"), ["a"]);
-  assert.deepEqual(rolesOf({ a: { b: ["c"] } }, "a.b"), ["c"]);
-  assert.deepEqual(rolesOf({}, "constructor.name"), []);
-  assert.equal(shownSubject(subjectOf(undefined, "ada\nadmin")), "ada?admin");
-  assert.equal(subjectOf(), "(no subject)");
+  assert.deepEqual(parseRoles({ roles: ["a", 1, "b"] }, "roles"), ["a", "b"]);
+  assert.deepEqual(parseRoles({ scope: "a  b" }, "scope"), ["a", "b"]);
+  assert.deepEqual(parseRoles({ "https://us/roles": ["a"] }, "https://us/roles"), ["a"]);
+  assert.deepEqual(parseRoles({ a: { b: ["c"] } }, "a.b"), ["c"]);
+  assert.deepEqual(parseRoles({}, "constructor.name"), []);
+  assert.equal(sanitizeSubject(pickSubject(undefined, "ada\nadmin")), "ada?admin");
+  assert.equal(pickSubject(), "(no subject)");
   assert.deepEqual(["a.b.c", "a.b", "a.b.c.d", "a.b.", "ä.b.c"].map(looksLikeJwt), [true, false, false, false, false]);
 });

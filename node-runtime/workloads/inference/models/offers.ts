@@ -6,7 +6,7 @@ import type { ZodTypeProvider } from "fastify-type-provider-zod";
 import { z } from "zod";
 import { readLimited } from "../../../common/calls.ts";
 import { exists } from "../../../common/files.ts";
-import { ApiProblem, problemAnswers } from "../../../http/problem.ts";
+import { ApiProblem, problemResponses } from "../../../http/problem.ts";
 import { withTag } from "../model-name.ts";
 import type { BackendClient } from "../proxy/backend-client.ts";
 import type { OwnBackend } from "./fleet-watch.ts";
@@ -81,7 +81,7 @@ export class BlockOffers {
           description:
             "For other nodes, signed with the join token: they copy the model from here. Its blobs are blocks of peer-to-peer from then on.",
           querystring: query,
-          response: { 200: manifestAnswer, ...problemAnswers(400, 401, 403, 404, 503) },
+          response: { 200: manifestAnswer, ...problemResponses(400, 401, 403, 404, 503) },
         },
       },
       async (request) => {

@@ -1,7 +1,7 @@
 /** Streams the response of one given backend without retries. Used for pulls, uploads and forwarded requests. */
 import type { IncomingHttpHeaders, ServerResponse } from "node:http";
 import type { FastifyReply } from "fastify";
-import { onShutOut } from "../../../http/access/open-requests.ts";
+import { onTerminate } from "../../../http/access/open-requests.ts";
 import type { Backend, Outcome } from "../types.ts";
 import { beginAnswer, passOn } from "./answer.ts";
 import { type AnswerListener, Collector, PlainAttempt } from "./attempt.ts";
@@ -58,7 +58,7 @@ export class Passage implements AnswerListener<PlainAttempt> {
       this.#attempt.cancel();
       this.#end({ kind: "neutral" });
     });
-    onShutOut(reply, (problem) => {
+    onTerminate(reply, (problem) => {
       if (this.#over) return;
       this.#attempt.cancel();
       this.#end({ kind: "neutral" });

@@ -4,7 +4,7 @@
  */
 import type { IncomingHttpHeaders, ServerResponse } from "node:http";
 import type { FastifyReply, FastifyRequest } from "fastify";
-import { onShutOut } from "../../../http/access/open-requests.ts";
+import { onTerminate } from "../../../http/access/open-requests.ts";
 import { ApiProblem } from "../../../http/problem.ts";
 import { toProblem } from "../../../http/error-handlers.ts";
 import type { InFlightEntry } from "../../../common/in-flight.ts";
@@ -89,7 +89,7 @@ export class Relay implements PlacementRequest, AnswerListener<PlacedAttempt>, W
     this.#reply.raw.on("close", () => {
       this.#clientGone();
     });
-    onShutOut(this.#reply, (problem) => {
+    onTerminate(this.#reply, (problem) => {
       if (!this.#over) this.#abort(problem, neutral);
     });
     this.#place();

@@ -12,8 +12,8 @@ import { Guard } from "../../../http/access/guard.ts";
 import { Quotas } from "../../../http/access/quotas.ts";
 import type { AppDeps } from "../../../api/deps.ts";
 import { registerRequestHooks } from "../../../api/entrance.ts";
-import { followRoutes, registerErrorHandlers } from "../../../http/error-handlers.ts";
-import { requestIdOf, requestLog } from "../../../http/request.ts";
+import { trackRoutes, registerErrorHandlers } from "../../../http/error-handlers.ts";
+import { getRequestId, createRequestLogger } from "../../../http/request.ts";
 import { Metrics } from "../../../metrics/metrics.ts";
 import { recordingLog } from "../../../node/testing/in-process-node.ts";
 import type { Store } from "../../../store/store.ts";
@@ -246,13 +246,13 @@ export async function startGateway(test: Pick<TestContext, "after">, options: Ga
   const server: FastifyServerOptions = {
     loggerInstance: log,
     logController: new LogController({ disableRequestLogging: true }),
-    childLoggerFactory: requestLog,
-    genReqId: requestIdOf,
+    childLoggerFactory: createRequestLogger,
+    genReqId: getRequestId,
   };
   const app: FastifyInstance = fastify(server);
   app.setValidatorCompiler(validatorCompiler);
   app.setSerializerCompiler(serializerCompiler);
-  followRoutes(app);
+  trackRoutes(app);
   registerErrorHandlers(app);
   const serving = { now: true };
   const credentials = { adminToken: config.security.adminToken, apiKeys: config.security.apiKeys };

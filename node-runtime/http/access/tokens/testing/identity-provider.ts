@@ -23,12 +23,12 @@ export interface TestProvider {
 /** Starts a provider that stops when the test ends. */
 export async function startTestProvider(test: Pick<TestContext, "after">): Promise<TestProvider> {
   let number = 0;
-  const makeKey = async () => {
+  const createKey = async () => {
     number += 1;
     const pair = await generateKeyPair("RS256", { extractable: true });
     return { ...pair, jwk: { ...(await exportJWK(pair.publicKey)), kid: `key-${number}`, alg: "RS256", use: "sig" } };
   };
-  let key = await makeKey();
+  let key = await createKey();
   const provider: TestProvider = {
     url: "",
     publicKey: await exportSPKI(key.publicKey),
@@ -39,10 +39,10 @@ export async function startTestProvider(test: Pick<TestContext, "after">): Promi
     sign: (claims, alg = "RS256") =>
       new SignJWT(claims).setProtectedHeader({ alg, kid: key.jwk.kid }).sign(key.privateKey),
     rotate: async () => {
-      key = await makeKey();
+      key = await createKey();
     },
   };
-  const answers: Record<string, (body: URLSearchParams) => unknown> = {
+  const handlers: Record<string, (body: URLSearchParams) => unknown> = {
     "/.well-known/openid-configuration": () => ({
       issuer: provider.url,
       jwks_uri: `${provider.url}/keys`,
@@ -59,9 +59,9 @@ export async function startTestProvider(test: Pick<TestContext, "after">): Promi
     const chunks: Buffer[] = [];
     request.on("data", (chunk: Buffer) => chunks.push(chunk));
     request.on("end", () => {
-      const answer = provider.broken ? undefined : answers[path.replace(/\?.*/, "")];
-      response.writeHead(answer === undefined ? 500 : 200, { "content-type": "application/json" });
-      response.end(JSON.stringify(answer?.(new URLSearchParams(Buffer.concat(chunks).toString())) ?? {}));
+      const handler = provider.broken ? undefined : handlers[path.replace(/\?.*/, "")];
+      response.writeHead(handler === undefined ? 500 : 200, { "content-type": "application/json" });
+      response.end(JSON.stringify(handler?.(new URLSearchParams(Buffer.concat(chunks).toString())) ?? {}));
     });
   });
   await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
