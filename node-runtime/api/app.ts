@@ -8,7 +8,7 @@ import fastify, {
 import { serializerCompiler, validatorCompiler } from "fastify-type-provider-zod";
 import { parseSize } from "@quorumkit/schema";
 import { getWorkload, hasReplicatedData } from "@quorumkit/schema/internal/workloads.ts";
-import { followSlowRequests } from "../load/slow-requests.ts";
+import { trackSlowRequests } from "../load/slow-requests.ts";
 import { formationRoutes } from "../cluster/formation/routes.ts";
 import { registerLoadShedding } from "../http/deadlines.ts";
 import {
@@ -104,7 +104,7 @@ export async function buildApp(deps: AppDeps, serverFactory?: FastifyServerFacto
   registerAliases(app);
   if (proxies !== undefined) registerTrustedProxies(app, proxies);
   registerRequestHooks(app, deps);
-  followSlowRequests(app, deps.slowRequests);
+  trackSlowRequests(app, deps.slowRequests);
   registerLoadShedding(app, deps.pressure ?? (() => deps.loop.recentDelayMilliseconds));
   registerSecurityHeaders(app, api.tls.enabled);
   await registerOpenApi(app, deps);

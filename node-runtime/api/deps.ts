@@ -18,7 +18,7 @@ import type { Cluster, ClusterHandle } from "../cluster/cluster.ts";
 import { SingleNodeCluster } from "../cluster/lone-cluster.ts";
 import type { NodeCredentials } from "../cluster/hand-over/hand-over.ts";
 import type { FormationDeps } from "../cluster/formation/routes.ts";
-import type { SlowRequests } from "../load/slow-requests.ts";
+import type { SlowRequestLog } from "../load/slow-requests.ts";
 import type { Store } from "../store/store.ts";
 import type { Regions } from "../regions/index.ts";
 import type { P2pView } from "../p2p/view.ts";
@@ -73,7 +73,7 @@ export interface AppDeps {
   keys: NodeCredentials;
   /** Undefined with the embedded engine, which runs as a single-node cluster. */
   cluster: ClusterHandle | undefined;
-  slowRequests: SlowRequests;
+  slowRequests: SlowRequestLog;
   faultTolerance: FaultTolerance;
   backups: BackupService;
   /** Defined only in standby mode. */

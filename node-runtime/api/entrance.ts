@@ -116,7 +116,7 @@ export function registerRequestHooks(app: FastifyInstance, deps: AppDeps): void 
       const { statusCode } = reply.raw;
       const elapsed = stream || untimed ? undefined : reply.elapsedTime;
       meter.answered(request.method, route, statusCode, elapsed);
-      if (config.saysNo !== true) load.answered(statusCode, config.waits === true ? undefined : elapsed);
+      if (config.saysNo !== true) load.recordResponse(statusCode, config.waits === true ? undefined : elapsed);
       deps.audit.recordResponse(request, route, config, statusCode);
     });
     let admitted: Promise<void> | undefined;

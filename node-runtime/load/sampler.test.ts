@@ -20,9 +20,9 @@ function fixture() {
 test("a sample covers the time since the previous sample", async () => {
   const { state, sampler } = fixture();
   await sampler.sample();
-  for (let index = 0; index < 19; index += 1) sampler.answered(200, 10);
-  sampler.answered(503, 400);
-  sampler.answered(200, undefined);
+  for (let index = 0; index < 19; index += 1) sampler.recordResponse(200, 10);
+  sampler.recordResponse(503, 400);
+  sampler.recordResponse(200, undefined);
   Object.assign(state, {
     elapsed: 10_000,
     cpu: 5_000_000,
@@ -53,7 +53,7 @@ test("a sample covers the time since the previous sample", async () => {
 
 test("resets the counts after each sample, and reports no latency or error ratio without responses", async () => {
   const { state, sampler } = fixture();
-  sampler.answered(500, 1);
+  sampler.recordResponse(500, 1);
   await sampler.sample();
   state.elapsed = 5_000;
   await sampler.sample();
@@ -100,14 +100,14 @@ test("a source that throws, rejects or hangs affects only its own stats", async 
 
 test("the latest 15 minutes are kept", async () => {
   const { state, sampler } = fixture();
-  const places = windowSeconds / intervalSeconds;
-  assert.equal(places, 180);
-  for (let index = 0; index < places + 7; index += 1) {
+  const capacity = windowSeconds / intervalSeconds;
+  assert.equal(capacity, 180);
+  for (let index = 0; index < capacity + 7; index += 1) {
     state.elapsed = index * intervalSeconds * 1000;
     await sampler.sample();
   }
   const samples = sampler.samples();
-  assert.equal(samples.length, places);
+  assert.equal(samples.length, capacity);
   assert.equal(samples[0]?.at, 1_700_000_000_000 + 7 * 5_000);
 });
 

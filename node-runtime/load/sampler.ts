@@ -49,7 +49,7 @@ export interface LoadSample {
 }
 
 /** Cumulative counters from which the next sample's rates are computed. */
-interface Marks {
+interface CounterSnapshot {
   elapsed: number;
   cpuMicroseconds: number;
   commits: number | null;
@@ -59,14 +59,14 @@ export class LoadSampler {
   readonly #sources: LoadSources;
   readonly #samples = new RingBuffer<LoadSample>(windowSeconds / intervalSeconds);
   readonly #latency = new LatencyHistogram();
-  #answers = 0;
+  #responses = 0;
   #errors = 0;
-  #marks: Marks;
+  #lastSnapshot: CounterSnapshot;
   #timer: NodeJS.Timeout | undefined;
 
   constructor(sources: LoadSources) {
     this.#sources = sources;
-    this.#marks = { elapsed: sources.elapsed(), cpuMicroseconds: sources.cpuMicroseconds(), commits: null };
+    this.#lastSnapshot = { elapsed: sources.elapsed(), cpuMicroseconds: sources.cpuMicroseconds(), commits: null };
   }
 
   /** Starts sampling. The timer does not keep the process alive. */
@@ -85,8 +85,8 @@ export class LoadSampler {
    * Counts a response without allocating (hot path). @param milliseconds undefined for streams and long polls, whose
    * duration does not reflect the node's latency
    */
-  answered(status: number, milliseconds: number | undefined): void {
-    this.#answers += 1;
+  recordResponse(status: number, milliseconds: number | undefined): void {
+    this.#responses += 1;
     if (status >= 500) this.#errors += 1;
     if (milliseconds !== undefined) this.#latency.record(milliseconds);
   }
@@ -99,42 +99,42 @@ export class LoadSampler {
   /** Takes one sample. A source that fails or hangs yields null instead of an error. */
   async sample(): Promise<void> {
     const { now, elapsed, cpuMicroseconds, rssBytes, loopDelay } = this.#sources;
-    const before = this.#marks;
-    const marks: Marks = { elapsed: elapsed(), cpuMicroseconds: cpuMicroseconds(), commits: null };
-    this.#marks = marks;
-    const milliseconds = Math.max(1, marks.elapsed - before.elapsed);
+    const before = this.#lastSnapshot;
+    const snapshot: CounterSnapshot = { elapsed: elapsed(), cpuMicroseconds: cpuMicroseconds(), commits: null };
+    this.#lastSnapshot = snapshot;
+    const milliseconds = Math.max(1, snapshot.elapsed - before.elapsed);
     const delay = loopDelay();
     const sample: LoadSample = {
       at: now(),
-      requestsPerSecond: (this.#answers / milliseconds) * 1000,
-      errorShare: this.#answers === 0 ? null : this.#errors / this.#answers,
+      requestsPerSecond: (this.#responses / milliseconds) * 1000,
+      errorShare: this.#responses === 0 ? null : this.#errors / this.#responses,
       latencyP50Milliseconds: this.#latency.percentile(0.5),
       latencyP95Milliseconds: this.#latency.percentile(0.95),
       commitsPerSecond: null,
-      cpuShare: (marks.cpuMicroseconds - before.cpuMicroseconds) / 1000 / milliseconds,
+      cpuShare: (snapshot.cpuMicroseconds - before.cpuMicroseconds) / 1000 / milliseconds,
       rssBytes: rssBytes(),
       loopMeanDelayMilliseconds: delay.meanMilliseconds,
       loopMaximumDelayMilliseconds: delay.maximumMilliseconds,
       tasks: null,
     };
-    this.#answers = 0;
+    this.#responses = 0;
     this.#errors = 0;
     this.#latency.clear();
-    const [commits, activity] = await Promise.all([this.#ask("commits"), this.#ask("activity")]);
-    marks.commits = commits ?? null;
-    if (marks.commits !== null && before.commits !== null) {
-      sample.commitsPerSecond = Math.max(0, ((marks.commits - before.commits) / milliseconds) * 1000);
+    const [commits, activity] = await Promise.all([this.#readSource("commits"), this.#readSource("activity")]);
+    snapshot.commits = commits ?? null;
+    if (snapshot.commits !== null && before.commits !== null) {
+      sample.commitsPerSecond = Math.max(0, ((snapshot.commits - before.commits) / milliseconds) * 1000);
     }
-    sample.tasks = countsOf(activity?.["counts"]);
+    sample.tasks = parseCounts(activity?.["counts"]);
     this.#samples.push(sample);
   }
 
-  async #ask<Name extends "commits" | "activity">(
+  async #readSource<Name extends "commits" | "activity">(
     name: Name,
   ): Promise<Awaited<ReturnType<LoadSources[Name]>> | undefined> {
     try {
-      const asked = this.#sources[name]() as Promise<Awaited<ReturnType<LoadSources[Name]>>>;
-      return await withTimeout(asked, sourceLimitMilliseconds);
+      const pending = this.#sources[name]() as Promise<Awaited<ReturnType<LoadSources[Name]>>>;
+      return await withTimeout(pending, sourceLimitMilliseconds);
     } catch {
       // The health checks already report an unresponsive store or workload.
       return undefined;
@@ -159,7 +159,7 @@ export function startLoadSampler(
   return sampler;
 }
 
-function countsOf(counts: unknown): Record<string, number> | null {
+function parseCounts(counts: unknown): Record<string, number> | null {
   if (typeof counts !== "object" || counts === null) return null;
   const entries = Object.entries(counts).filter(
     (entry): entry is [string, number] => typeof entry[1] === "number" && Number.isFinite(entry[1]),

@@ -6,13 +6,13 @@ import fastify from "fastify";
 import { LiveConfig } from "../config/live-config.ts";
 import { loadConfig } from "../config/load.ts";
 import { recordingLog, temporaryDirectory } from "../node/testing/in-process-node.ts";
-import { followSlowRequests, SlowRequests, slowRequestsOf } from "./slow-requests.ts";
+import { trackSlowRequests, SlowRequestLog, createSlowRequestLog } from "./slow-requests.ts";
 
 test("keeps the latest 200 requests that reach the threshold, newest first", () => {
-  const slow = new SlowRequests(10);
+  const slow = new SlowRequestLog(10);
   const at = new Date();
   for (let milliseconds = 0; milliseconds < 300; milliseconds += 1) {
-    slow.note({ at, method: "GET", route: "/a", status: 200, milliseconds });
+    slow.record({ at, method: "GET", route: "/a", status: 200, milliseconds });
   }
   const latest = slow.latest(1000).map(({ milliseconds }) => milliseconds);
   assert.deepEqual(
@@ -23,10 +23,10 @@ test("keeps the latest 200 requests that reach the threshold, newest first", () 
 });
 
 test("records the route instead of the path, and skips streams, long polls and unknown paths", async (t) => {
-  const slow = new SlowRequests(0);
+  const slow = new SlowRequestLog(0);
   const app = fastify();
   t.after(() => app.close());
-  followSlowRequests(app, slow);
+  trackSlowRequests(app, slow);
   app.get("/kv/*", () => "value");
   app.get("/events", { config: { stream: true } }, () => "event");
   app.get("/claim", { config: { waits: true } }, () => "task");
@@ -43,14 +43,14 @@ test("applies a reloaded monitoring.slow_request_time and keeps the existing ent
   await writeFile(file, base);
   const load = () => loadConfig({ file });
   const live = new LiveConfig(await load(), { load, log: recordingLog().log });
-  const slow = slowRequestsOf(live);
-  const note = (milliseconds: number): void => {
-    slow.note({ at: new Date(), method: "GET", route: "/a", status: 200, milliseconds });
+  const slow = createSlowRequestLog(live);
+  const record = (milliseconds: number): void => {
+    slow.record({ at: new Date(), method: "GET", route: "/a", status: 200, milliseconds });
   };
-  for (const milliseconds of [499, 500]) note(milliseconds);
+  for (const milliseconds of [499, 500]) record(milliseconds);
   await writeFile(file, `${base}monitoring: { slow_request_time: 2s }\n`);
   assert.equal((await live.reload()).outcome, "applied");
-  for (const milliseconds of [1999, 2000]) note(milliseconds);
+  for (const milliseconds of [1999, 2000]) record(milliseconds);
   assert.deepEqual(
     slow.latest(10).map(({ milliseconds }) => milliseconds),
     [2000, 500],

@@ -13,10 +13,10 @@ interface SlowRequest {
   readonly milliseconds: number;
 }
 
-const kept = 200;
+const maxRetained = 200;
 
-export class SlowRequests {
-  readonly #ring = new RingBuffer<SlowRequest>(kept);
+export class SlowRequestLog {
+  readonly #ring = new RingBuffer<SlowRequest>(maxRetained);
   /** A change applies to requests that finish after it. */
   thresholdMilliseconds: number;
 
@@ -24,7 +24,7 @@ export class SlowRequests {
     this.thresholdMilliseconds = thresholdMilliseconds;
   }
 
-  note(request: SlowRequest): void {
+  record(request: SlowRequest): void {
     if (request.milliseconds >= this.thresholdMilliseconds) this.#ring.push(request);
   }
 
@@ -35,9 +35,9 @@ export class SlowRequests {
 }
 
 /** Creates a log whose threshold tracks `monitoring.slow_request_time`. */
-export function slowRequestsOf(live: LiveConfig): SlowRequests {
+export function createSlowRequestLog(live: LiveConfig): SlowRequestLog {
   const threshold = (): number => parseDuration(live.current.monitoring.slowRequestTime);
-  const slow = new SlowRequests(threshold());
+  const slow = new SlowRequestLog(threshold());
   live.subscribe(() => {
     slow.thresholdMilliseconds = threshold();
   });
@@ -45,13 +45,13 @@ export function slowRequestsOf(live: LiveConfig): SlowRequests {
 }
 
 /** Measures all routes added to the app afterwards, except streams and long polls. */
-export function followSlowRequests(app: FastifyInstance, slow: SlowRequests): void {
+export function trackSlowRequests(app: FastifyInstance, slow: SlowRequestLog): void {
   app.addHook("onResponse", (request, reply, done) => {
     const { config, url } = request.routeOptions;
     const milliseconds = reply.elapsedTime;
     const slowEnough = milliseconds >= slow.thresholdMilliseconds;
     if (slowEnough && url !== undefined && config.stream !== true && config.waits !== true) {
-      slow.note({ at: new Date(), method: request.method, route: url, status: reply.statusCode, milliseconds });
+      slow.record({ at: new Date(), method: request.method, route: url, status: reply.statusCode, milliseconds });
     }
     done();
   });

@@ -28,7 +28,7 @@ import { Quotas } from "../http/access/quotas.ts";
 import { AuditLog } from "../http/audit-log.ts";
 import type { PortOverrides } from "../http/listeners.ts";
 import { startLoadSampler } from "../load/sampler.ts";
-import { slowRequestsOf } from "../load/slow-requests.ts";
+import { createSlowRequestLog } from "../load/slow-requests.ts";
 import { HealingMeter } from "../metrics/healing-meter.ts";
 import { Metrics } from "../metrics/metrics.ts";
 import { RequestMeter } from "../metrics/request-meter.ts";
@@ -220,7 +220,7 @@ export async function assemble(loaded: LoadedConfig, options: StartOptions): Pro
       now,
     }),
     audit: new AuditLog({ nodeId, settings: () => live.current.security.audit, log, now }),
-    slowRequests: slowRequestsOf(live),
+    slowRequests: createSlowRequestLog(live),
     term,
     cluster,
     formation: {

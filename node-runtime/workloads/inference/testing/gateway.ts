@@ -260,7 +260,7 @@ export async function startGateway(test: Pick<TestContext, "after">, options: Ga
   const deps = {
     ...{ quotas, now, config: { current: config }, log },
     meter: { started: nothing, left: nothing, answered: nothing },
-    load: { answered: nothing },
+    load: { recordResponse: nothing },
     state: {
       get serving() {
         return serving.now;
