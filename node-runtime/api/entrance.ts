@@ -104,18 +104,18 @@ export function registerRequestHooks(app: FastifyInstance, deps: AppDeps): void 
     const { config, url } = request.routeOptions;
     const stream = config.stream === true;
     const untimed = config.untimed === true;
-    if (!stream) meter.started();
+    if (!stream) meter.recordStart();
     const deadline = stream || untimed ? undefined : deadlines.begin(reply);
     const entry = active.add(reply);
     reply.raw.once("close", () => {
       active.remove(entry);
-      if (!stream) meter.left();
+      if (!stream) meter.recordEnd();
       if (deadline !== undefined) deadlines.end(deadline);
       // Unknown paths share one series, to bound the label cardinality.
       const route = url ?? "(unknown)";
       const { statusCode } = reply.raw;
       const elapsed = stream || untimed ? undefined : reply.elapsedTime;
-      meter.answered(request.method, route, statusCode, elapsed);
+      meter.recordResponse(request.method, route, statusCode, elapsed);
       if (config.saysNo !== true) load.recordResponse(statusCode, config.waits === true ? undefined : elapsed);
       deps.audit.recordResponse(request, route, config, statusCode);
     });

@@ -1,6 +1,6 @@
 /** Backup metrics: the cluster-wide status, regardless of which node wrote it, and this node's failures. */
 import { nodeMetrics } from "@quorumkit/schema";
-import { type DefinitionOf, type GaugeOf, type LabelOf, type Metrics, onceAScrape } from "../metrics/metrics.ts";
+import { type DefinitionOf, type TypedGauge, type LabelOf, type Metrics, oncePerScrape } from "../metrics/metrics.ts";
 import type { Store } from "../store/store.ts";
 import { readBackupStatus, type BackupStatus } from "./latest.ts";
 import { backupOperations, type BackupOperation } from "./making/failures.ts";
@@ -25,15 +25,15 @@ export function registerBackupGauges(
   metrics.gauge(nodeMetrics.backupEnabled, (gauge) => {
     gauge.set(enabled() ? 1 : 0);
   });
-  const latest = onceAScrape(async () => {
+  const latest = oncePerScrape(async () => {
     const opened = store();
     return opened === undefined ? undefined : readBackupStatus(opened).catch(() => undefined);
   });
   /** These gauges are absent until they have a value. A null value removes them. */
   const recordGauge = <Definition extends DefinitionOf<"gauge">>(
     definition: Definition,
-    set: (gauge: GaugeOf<LabelOf<Definition>>, record: BackupStatus) => void,
-  ): GaugeOf<LabelOf<Definition>> =>
+    set: (gauge: TypedGauge<LabelOf<Definition>>, record: BackupStatus) => void,
+  ): TypedGauge<LabelOf<Definition>> =>
     metrics.gauge(definition, async (gauge) => {
       const record = await latest();
       if (record !== undefined) set(gauge, record);

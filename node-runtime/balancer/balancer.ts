@@ -128,7 +128,7 @@ export class Balancer {
         if (request.furtherNodes > 0) this.#monitor.wake();
       }),
     );
-    const server = await startMetricsServer(this.#metrics, { ...metrics, further: () => Promise.resolve("") });
+    const server = await startMetricsServer(this.#metrics, { ...metrics, externalMetrics: () => Promise.resolve("") });
     this.#cleanups.push(() => server.close());
     await this.#monitor.start();
     await this.#nginx.start(this.#files());

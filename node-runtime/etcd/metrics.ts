@@ -2,14 +2,14 @@
 import { request } from "node:http";
 import { join } from "node:path";
 import { engineMetrics, type MetricDefinition } from "@quorumkit/schema";
-import { selectFamilies, type Family } from "../metrics/metrics.ts";
+import { selectFamilies, type MetricFamily } from "../metrics/metrics.ts";
 import { type EtcdPlan, sockets } from "./plan.ts";
 
 /** Metrics that the node reports on etcd's behalf. */
 const supervisorMetrics: ReadonlySet<string> = new Set([engineMetrics.up.name, engineMetrics.restarts.name]);
 
 /** Keyed by etcd's own names. Its `process_` metrics are registered as `etcd_process_`. */
-const families: ReadonlyMap<string, Family> = new Map(
+const families: ReadonlyMap<string, MetricFamily> = new Map(
   Object.values(engineMetrics)
     .filter(({ name }) => !supervisorMetrics.has(name))
     .map(({ name, help }) => [name.replace(/^etcd_process_/, "process_"), { name, help }]),

@@ -3,7 +3,13 @@ import { nodeMetrics } from "@quorumkit/schema";
 import type { Logger } from "pino";
 import type { ClusterEvent } from "../cluster/events/event.ts";
 import { retryOutcomes } from "../common/retrier.ts";
-import { type CounterOf, type GaugeOf, type HistogramOf, type Metrics, onceAScrape } from "../metrics/metrics.ts";
+import {
+  type TypedCounter,
+  type TypedGauge,
+  type TypedHistogram,
+  type Metrics,
+  oncePerScrape,
+} from "../metrics/metrics.ts";
 import { type AdaptableName, adaptableNames } from "./adaptation.ts";
 import type { PredictionOutcome, PredictionRound } from "./detection/predictor.ts";
 import { actionKinds, type RejectionReason } from "./reconciler/types.ts";
@@ -48,10 +54,10 @@ const outcomes: readonly PredictionOutcome["kind"][] = ["confirmed", "false-alar
 /** Reports predictive detection as metrics, events and logs. */
 export class DetectionReporter {
   readonly #options: DetectionReportOptions;
-  readonly #predictions: CounterOf<"signal" | "detector">;
-  readonly #confidence: GaugeOf<"signal">;
-  readonly #outcomes: CounterOf<"outcome">;
-  readonly #latency: HistogramOf<never>;
+  readonly #predictions: TypedCounter<"signal" | "detector">;
+  readonly #confidence: TypedGauge<"signal">;
+  readonly #outcomes: TypedCounter<"outcome">;
+  readonly #latency: TypedHistogram<never>;
   #raised = 0;
 
   constructor(options: DetectionReportOptions) {
@@ -159,7 +165,7 @@ function registerGauges(metrics: Metrics, sources: FaultToleranceGaugeSources): 
   metrics.gauge(nodeMetrics.adaptedValue, (gauge) => {
     for (const option of adaptableNames) gauge.set({ option }, sources.effectiveValue(option));
   });
-  const usage = onceAScrape(sources.usage);
+  const usage = oncePerScrape(sources.usage);
   metrics.gauge(nodeMetrics.faultToleranceCpu, async (gauge) => {
     const { cpuPercent } = await usage();
     gauge.set(cpuPercent ?? 0);
@@ -170,7 +176,7 @@ function registerGauges(metrics: Metrics, sources: FaultToleranceGaugeSources): 
 }
 
 /** Exposes a gauge only while it has a value. */
-function optionalGauge(value: () => number | null): (gauge: GaugeOf<never>) => void {
+function optionalGauge(value: () => number | null): (gauge: TypedGauge<never>) => void {
   return (gauge) => {
     const now = value();
     if (now === null) gauge.remove();

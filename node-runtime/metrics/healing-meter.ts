@@ -1,21 +1,21 @@
 /** Self-healing metrics, reported by the supervisors of etcd and of the peer-to-peer worker. */
 import { nodeMetrics } from "@quorumkit/schema";
-import type { CounterOf, HistogramOf, Metrics } from "./metrics.ts";
+import type { TypedCounter, TypedHistogram, Metrics } from "./metrics.ts";
 
 /** A component that is healed when it fails. */
-type HealedPart = "etcd" | "p2p";
+type HealingTarget = "etcd" | "p2p";
 
 /** A healing attempt has started, or a component has recovered. */
-export type HealingSign =
+export type HealingEvent =
   | { readonly kind: "attempt"; readonly target: string }
   | { readonly kind: "success"; readonly target: string; readonly seconds: number };
 
 export class HealingMeter {
-  readonly #attempts: CounterOf<"target">;
-  readonly #successes: CounterOf<"target">;
-  readonly #recovery: HistogramOf<"target">;
+  readonly #attempts: TypedCounter<"target">;
+  readonly #successes: TypedCounter<"target">;
+  readonly #recovery: TypedHistogram<"target">;
   readonly #now: () => number;
-  readonly #listeners = new Set<(sign: HealingSign) => void>();
+  readonly #listeners = new Set<(event: HealingEvent) => void>();
 
   /** @param now milliseconds on a monotonic clock */
   constructor(metrics: Metrics, now: () => number = () => performance.now()) {
@@ -26,32 +26,32 @@ export class HealingMeter {
   }
 
   /** Creates a tracker for the component's supervisor and initializes the component's series to zero. */
-  of(target: HealedPart | (string & {})): HealingRecord {
+  track(target: HealingTarget | (string & {})): HealingTracker {
     this.#attempts.inc({ target }, 0);
     this.#successes.inc({ target }, 0);
     this.#recovery.zero({ target });
-    return new HealingRecord({
+    return new HealingTracker({
       now: this.#now,
       onAttempt: () => {
         this.#attempts.inc({ target });
-        this.#tell({ kind: "attempt", target });
+        this.#notify({ kind: "attempt", target });
       },
       onSuccess: (seconds) => {
         this.#successes.inc({ target });
         this.#recovery.observe({ target }, seconds);
-        this.#tell({ kind: "success", target, seconds });
+        this.#notify({ kind: "success", target, seconds });
       },
     });
   }
 
   /** Subscribes to the events of all components. @returns a function that unsubscribes */
-  subscribe(listener: (sign: HealingSign) => void): () => void {
+  subscribe(listener: (event: HealingEvent) => void): () => void {
     this.#listeners.add(listener);
     return () => this.#listeners.delete(listener);
   }
 
-  #tell(sign: HealingSign): void {
-    for (const listener of this.#listeners) listener(sign);
+  #notify(event: HealingEvent): void {
+    for (const listener of this.#listeners) listener(event);
   }
 }
 
@@ -62,7 +62,7 @@ interface HealingListener {
 }
 
 /** Tracks one component from its failure through the healing attempts to its recovery. */
-export class HealingRecord {
+export class HealingTracker {
   readonly #listener: HealingListener;
   #failedAt: number | undefined;
 
@@ -71,16 +71,16 @@ export class HealingRecord {
   }
 
   /** Records a failure of the component or of a healing attempt. */
-  failed(): void {
+  recordFailure(): void {
     this.#failedAt ??= this.#listener.now();
   }
 
   /** A start counts as a healing attempt only after a failure. */
-  started(): void {
+  recordStart(): void {
     if (this.#failedAt !== undefined) this.#listener.onAttempt();
   }
 
-  serves(): void {
+  recordServing(): void {
     const failedAt = this.#failedAt;
     if (failedAt === undefined) return;
     this.#failedAt = undefined;

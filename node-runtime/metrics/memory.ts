@@ -15,35 +15,35 @@ const unlimitedBytes = 2 ** 60;
  * Returns the limit files of the process's cgroup and all its ancestors (the smallest limit applies), given the text of
  * `/proc/self/cgroup`. In a container the cgroup may have its host path, and only the root file exists.
  */
-export function limitFiles(ownGroups: string, root = "/sys/fs/cgroup"): string[] {
+export function getCgroupLimitFiles(ownGroups: string, root = "/sys/fs/cgroup"): string[] {
   const files: string[] = [];
   for (const line of ownGroups.split("\n")) {
     const [, controllers, path] = /^\d+:([^:]*):(\/.*)$/.exec(line) ?? [];
     if (controllers === undefined || path === undefined) continue;
-    if (controllers === "") files.push(...upwards(path).map((group) => join(root, group, "memory.max")));
+    if (controllers === "") files.push(...getSelfAndAncestors(path).map((group) => join(root, group, "memory.max")));
     if (!controllers.split(",").includes("memory")) continue;
-    files.push(...upwards(path).map((group) => join(root, "memory", group, "memory.limit_in_bytes")));
+    files.push(...getSelfAndAncestors(path).map((group) => join(root, "memory", group, "memory.limit_in_bytes")));
   }
   return files;
 }
 
 /** Parses a limit file. Returns undefined if it sets no limit. */
-export function limitIn(text: string): number | undefined {
+export function parseCgroupLimit(text: string): number | undefined {
   if (!/^\d+\s*$/.test(text)) return undefined;
   const bytes = Number(text);
   return bytes > 0 && bytes < unlimitedBytes ? bytes : undefined;
 }
 
 /** Returns the smallest limit in bytes, or undefined if there is none or the system has no cgroups. */
-export async function memoryLimit(
+export async function readMemoryLimit(
   read: (file: string) => Promise<string | undefined> = tryReadText,
 ): Promise<number | undefined> {
-  const files = limitFiles((await read("/proc/self/cgroup")) ?? "");
-  const limits = (await Promise.all(files.map(read))).flatMap((text) => limitIn(text ?? "") ?? []);
+  const files = getCgroupLimitFiles((await read("/proc/self/cgroup")) ?? "");
+  const limits = (await Promise.all(files.map(read))).flatMap((text) => parseCgroupLimit(text ?? "") ?? []);
   return limits.length === 0 ? undefined : Math.min(...limits);
 }
 
-function upwards(path: string): string[] {
+function getSelfAndAncestors(path: string): string[] {
   const groups = [path];
   for (let group = path; group !== "/"; group = dirname(group)) groups.push(dirname(group));
   return groups;
@@ -53,19 +53,19 @@ function upwards(path: string): string[] {
 export function registerMemoryGauges(metrics: Metrics, enginePid: () => number | undefined): void {
   metrics.gauge(nodeMetrics.memoryUsage, async (gauge) => {
     const pid = enginePid();
-    gauge.set(process.memoryUsage.rss() + (pid === undefined ? 0 : await residentBytes(pid)));
+    gauge.set(process.memoryUsage.rss() + (pid === undefined ? 0 : await readResidentBytes(pid)));
   });
   metrics.gauge(nodeMetrics.memoryLimit, async (gauge) => {
-    gauge.set(Math.min((await memoryLimit()) ?? Infinity, totalmem()));
+    gauge.set(Math.min((await readMemoryLimit()) ?? Infinity, totalmem()));
   });
 }
 
 /** Parses the RSS from `/proc/<pid>/status`. Returns 0 for a process that has just exited. */
-export function residentIn(status: string): number {
+export function parseResidentBytes(status: string): number {
   const kibibytes = /^VmRSS:\s+(\d+) kB$/m.exec(status)?.[1];
   return kibibytes === undefined ? 0 : Number(kibibytes) * 1024;
 }
 
-async function residentBytes(pid: number): Promise<number> {
-  return residentIn(await readFile(`/proc/${pid}/status`, "utf8").catch(() => ""));
+async function readResidentBytes(pid: number): Promise<number> {
+  return parseResidentBytes(await readFile(`/proc/${pid}/status`, "utf8").catch(() => ""));
 }

@@ -16,7 +16,7 @@ async function scrape(port: number | undefined, path = "/metrics"): Promise<stri
 }
 
 /** Returns the value of a series, or undefined if it is missing. */
-function valueOf(text: string, series: string): number | undefined {
+function getSeriesValue(text: string, series: string): number | undefined {
   const line = text.split("\n").find((candidate) => candidate.startsWith(`${series} `));
   return line === undefined ? undefined : Number(line.slice(series.length + 1));
 }
@@ -63,13 +63,13 @@ test("counts requests by route pattern, never by path", async (t) => {
   for (const key of ["a", "b", "c/d"]) await call(node.url, `/api/v1/kv/${key}`, { method: "PUT", body: 1 });
   for (const path of ["/one", "/two"]) await call(node.url, path);
   const text = await scrape(node.metricsPort);
-  assert.equal(valueOf(text, 'coordinator_request_total{method="PUT",route="/api/v1/kv/*",status="200"}'), 3);
+  assert.equal(getSeriesValue(text, 'coordinator_request_total{method="PUT",route="/api/v1/kv/*",status="200"}'), 3);
   assert.equal(
-    valueOf(text, 'coordinator_request_duration_seconds_count{method="PUT",route="/api/v1/kv/*",status="200"}'),
+    getSeriesValue(text, 'coordinator_request_duration_seconds_count{method="PUT",route="/api/v1/kv/*",status="200"}'),
     3,
   );
-  assert.equal(valueOf(text, 'coordinator_request_total{method="GET",route="(unknown)",status="404"}'), 2);
-  assert.equal(valueOf(text, "coordinator_requests_in_flight"), 0);
+  assert.equal(getSeriesValue(text, 'coordinator_request_total{method="GET",route="(unknown)",status="404"}'), 2);
+  assert.equal(getSeriesValue(text, "coordinator_requests_in_flight"), 0);
   assert.doesNotMatch(text, /"\/one"/);
 });
 
@@ -78,25 +78,25 @@ test("reports the activity of the node and its store", async (t) => {
   await call(node.url, "/api/v1/kv/a", { method: "PUT", body: 1 });
   const { body } = await call(node.url, "/api/health/db");
   const text = await scrape(node.metricsPort);
-  assert.equal(valueOf(text, 'coordinator_node_status{node_id="node-1"}'), 1);
-  assert.equal(valueOf(text, 'coordinator_cluster_leader_status{node_id="node-1"}'), 1);
-  assert.equal(valueOf(text, "coordinator_raft_term"), 1);
-  assert.equal(valueOf(text, "coordinator_cluster_size"), 1);
-  assert.equal(valueOf(text, 'coordinator_cluster_members{role="voter"}'), 1);
-  assert.equal(valueOf(text, "coordinator_cluster_quorum_ok"), 1);
-  assert.equal(valueOf(text, "coordinator_cluster_integrity_ok"), 1);
-  assert.equal(valueOf(text, "coordinator_raft_election_count_total"), 1);
-  assert.equal(valueOf(text, "coordinator_store_revision"), body["revision"]);
-  assert.equal(valueOf(text, "coordinator_store_healthy"), 1);
-  assert.ok((valueOf(text, "coordinator_store_commits_total") ?? 0) >= 1);
-  assert.ok((valueOf(text, "coordinator_db_disk_total_bytes") ?? 0) > 0);
-  assert.ok((valueOf(text, "coordinator_db_disk_free_bytes") ?? 0) > 0, "in the first scrape, too");
-  const used = valueOf(text, "coordinator_db_memory_usage_bytes") ?? 0;
-  assert.ok(used > 0 && used < (valueOf(text, "coordinator_db_memory_limit_bytes") ?? 0));
-  assert.equal(valueOf(text, "coordinator_fault_tolerance_node_failures_total"), 0);
-  assert.equal(valueOf(text, "coordinator_backup_enabled"), 0);
-  assert.equal(valueOf(text, "coordinator_backup_last_success_timestamp_seconds"), 0);
-  assert.ok((valueOf(text, "nodejs_eventloop_lag_p99_seconds") ?? 0) > 0);
+  assert.equal(getSeriesValue(text, 'coordinator_node_status{node_id="node-1"}'), 1);
+  assert.equal(getSeriesValue(text, 'coordinator_cluster_leader_status{node_id="node-1"}'), 1);
+  assert.equal(getSeriesValue(text, "coordinator_raft_term"), 1);
+  assert.equal(getSeriesValue(text, "coordinator_cluster_size"), 1);
+  assert.equal(getSeriesValue(text, 'coordinator_cluster_members{role="voter"}'), 1);
+  assert.equal(getSeriesValue(text, "coordinator_cluster_quorum_ok"), 1);
+  assert.equal(getSeriesValue(text, "coordinator_cluster_integrity_ok"), 1);
+  assert.equal(getSeriesValue(text, "coordinator_raft_election_count_total"), 1);
+  assert.equal(getSeriesValue(text, "coordinator_store_revision"), body["revision"]);
+  assert.equal(getSeriesValue(text, "coordinator_store_healthy"), 1);
+  assert.ok((getSeriesValue(text, "coordinator_store_commits_total") ?? 0) >= 1);
+  assert.ok((getSeriesValue(text, "coordinator_db_disk_total_bytes") ?? 0) > 0);
+  assert.ok((getSeriesValue(text, "coordinator_db_disk_free_bytes") ?? 0) > 0, "in the first scrape, too");
+  const used = getSeriesValue(text, "coordinator_db_memory_usage_bytes") ?? 0;
+  assert.ok(used > 0 && used < (getSeriesValue(text, "coordinator_db_memory_limit_bytes") ?? 0));
+  assert.equal(getSeriesValue(text, "coordinator_fault_tolerance_node_failures_total"), 0);
+  assert.equal(getSeriesValue(text, "coordinator_backup_enabled"), 0);
+  assert.equal(getSeriesValue(text, "coordinator_backup_last_success_timestamp_seconds"), 0);
+  assert.ok((getSeriesValue(text, "nodejs_eventloop_lag_p99_seconds") ?? 0) > 0);
 });
 
 test("labels-not-in-metrics: exposes each node label as a series, even if its name is invalid in Prometheus", async (t) => {
@@ -168,7 +168,7 @@ test("renders a subset of the metrics", async () => {
   const metrics = new Metrics("test_");
   metrics.counter(nodeMetrics.healingAttempts).inc({ target: "etcd" });
   metrics.gauge(nodeMetrics.clusterSize).set(3);
-  const text = await metrics.textOf([nodeMetrics.healingAttempts, nodeMetrics.healingSuccesses]);
+  const text = await metrics.renderSelected([nodeMetrics.healingAttempts, nodeMetrics.healingSuccesses]);
   assert.equal(
     text,
     `# HELP test_fault_tolerance_healing_attempts_total ${nodeMetrics.healingAttempts.help}\n` +

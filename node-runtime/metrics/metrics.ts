@@ -15,18 +15,18 @@ import { collectDefaultMetrics, Counter, Gauge, Histogram, Registry } from "prom
 
 // Extracts metric families from the Prometheus text format.
 
-export interface Family {
+export interface MetricFamily {
   name: string;
   help: string;
 }
 
 /** Keeps the families whose names are keys of `wanted`, and replaces their names and help with the mapped values. */
-export function selectFamilies(text: string, wanted: ReadonlyMap<string, Family>): string {
+export function selectFamilies(text: string, wanted: ReadonlyMap<string, MetricFamily>): string {
   const kept: string[] = [];
   for (const line of text.split("\n")) {
     const [, comment = "", name = "", rest = ""] =
       /^(# (?:HELP|TYPE) )?([A-Za-z_:][A-Za-z0-9_:]*)(.*)$/.exec(line) ?? [];
-    const [family, suffix] = familyOf(name, wanted);
+    const [family, suffix] = findFamily(name, wanted);
     if (family === undefined) continue;
     const value = comment === "# HELP " ? ` ${family.help}` : rest;
     kept.push(`${comment}${family.name}${suffix}${value}`);
@@ -34,7 +34,7 @@ export function selectFamilies(text: string, wanted: ReadonlyMap<string, Family>
   return kept.length === 0 ? "" : `${kept.join("\n")}\n`;
 }
 
-function familyOf(name: string, wanted: ReadonlyMap<string, Family>): [Family | undefined, string] {
+function findFamily(name: string, wanted: ReadonlyMap<string, MetricFamily>): [MetricFamily | undefined, string] {
   const family = wanted.get(name);
   if (family !== undefined) return [family, ""];
   const suffix = /_(?:bucket|sum|count)$/.exec(name)?.[0] ?? "";
@@ -61,13 +61,13 @@ export interface HistogramSeries {
   observe: (value: number) => void;
 }
 
-export interface CounterOf<Label extends string> {
+export interface TypedCounter<Label extends string> {
   /** Increments by 1 by default. Incrementing by 0 initializes the series. */
   inc: (...values: Series<Label, [value?: number]>) => void;
   labels: (labels: Labels<Label>) => CounterSeries;
 }
 
-export interface GaugeOf<Label extends string> {
+export interface TypedGauge<Label extends string> {
   set: (...values: Series<Label, [value: number]>) => void;
   /** Removes all series. A gauge without labels becomes 0. */
   reset: () => void;
@@ -75,7 +75,7 @@ export interface GaugeOf<Label extends string> {
   remove: (...values: Series<Label, []>) => void;
 }
 
-export interface HistogramOf<Label extends string> {
+export interface TypedHistogram<Label extends string> {
   observe: (...values: Series<Label, [value: number]>) => void;
   labels: (labels: Labels<Label>) => HistogramSeries;
   /** Initializes the series with zero counts. */
@@ -104,7 +104,7 @@ export type LabelOf<Definition extends { labels: readonly string[] }> = Definiti
 export type Unlabelled<Type extends MetricDefinition["type"]> = Extract<DefinitionOf<Type>, { labels: readonly [] }>;
 
 /** Externally defined metric names, which get no system prefix. */
-const foreignNames = new Set<string>(Object.values(genAiMetrics).map(({ name }) => name));
+const unprefixedNames = new Set<string>(Object.values(genAiMetrics).map(({ name }) => name));
 
 type Collect<Instrument> = (instrument: Instrument) => void | Promise<void>;
 
@@ -130,33 +130,33 @@ export class Metrics {
   /** Creates a counter. `collect` updates it on each scrape. */
   counter<Definition extends DefinitionOf<"counter">>(
     definition: Definition,
-    collect?: Collect<CounterOf<LabelOf<Definition>>>,
-  ): CounterOf<LabelOf<Definition>> {
+    collect?: Collect<TypedCounter<LabelOf<Definition>>>,
+  ): TypedCounter<LabelOf<Definition>> {
     const counter = new Counter({
       ...this.#options(definition),
       ...(collect === undefined ? {} : { collect: () => collect(instrument) }),
     });
-    const instrument = counter as CounterOf<string> as CounterOf<LabelOf<Definition>>;
+    const instrument = counter as TypedCounter<string> as TypedCounter<LabelOf<Definition>>;
     return instrument;
   }
 
   /** Creates a gauge. `collect` sets it on each scrape. */
   gauge<Definition extends DefinitionOf<"gauge">>(
     definition: Definition,
-    collect?: Collect<GaugeOf<LabelOf<Definition>>>,
-  ): GaugeOf<LabelOf<Definition>> {
+    collect?: Collect<TypedGauge<LabelOf<Definition>>>,
+  ): TypedGauge<LabelOf<Definition>> {
     const gauge = new Gauge({
       ...this.#options(definition),
       ...(collect === undefined ? {} : { collect: () => collect(instrument) }),
     });
-    const instrument = gauge as GaugeOf<string> as GaugeOf<LabelOf<Definition>>;
+    const instrument = gauge as TypedGauge<string> as TypedGauge<LabelOf<Definition>>;
     return instrument;
   }
 
   /** Creates a histogram with the declared buckets. */
-  histogram<Definition extends DefinitionOf<"histogram">>(definition: Definition): HistogramOf<LabelOf<Definition>> {
+  histogram<Definition extends DefinitionOf<"histogram">>(definition: Definition): TypedHistogram<LabelOf<Definition>> {
     const histogram = new Histogram({ ...this.#options(definition), buckets: [...definition.buckets] });
-    return histogram as HistogramOf<string> as HistogramOf<LabelOf<Definition>>;
+    return histogram as TypedHistogram<string> as TypedHistogram<LabelOf<Definition>>;
   }
 
   /** Enables the process metrics (CPU, memory, files, event loop, garbage collection). */
@@ -173,21 +173,21 @@ export class Metrics {
   }
 
   /** Renders the given metrics, skipping those that were not created. */
-  async textOf(definitions: readonly RegisteredDefinition[]): Promise<string> {
+  async renderSelected(definitions: readonly RegisteredDefinition[]): Promise<string> {
     const names = definitions
-      .map(({ name }) => this.#nameOf(name))
+      .map(({ name }) => this.#getFullName(name))
       .filter((name) => this.#registry.getSingleMetric(name) !== undefined);
     const texts = await Promise.all(names.map((name) => this.#registry.getSingleMetricAsString(name)));
     return texts.map((text) => `${text.trimEnd()}\n`).join("");
   }
 
-  #nameOf(name: string): string {
-    return foreignNames.has(name) ? name : `${this.#prefix}${name}`;
+  #getFullName(name: string): string {
+    return unprefixedNames.has(name) ? name : `${this.#prefix}${name}`;
   }
 
   #options({ name, help, labels }: RegisteredDefinition) {
     return {
-      name: this.#nameOf(name),
+      name: this.#getFullName(name),
       help,
       labelNames: [...labels],
       registers: [this.#registry],
@@ -196,7 +196,7 @@ export class Metrics {
 }
 
 /** Shares one in-flight read between concurrent callers, because a scrape collects all gauges at once. */
-export function onceAScrape<Reading>(read: () => Promise<Reading>): () => Promise<Reading> {
+export function oncePerScrape<Reading>(read: () => Promise<Reading>): () => Promise<Reading> {
   let running: Promise<Reading> | undefined;
   return () => {
     running ??= read().finally(() => {

@@ -1,6 +1,6 @@
 /** Counts and times requests by route pattern. */
 import { nodeMetrics } from "@quorumkit/schema";
-import type { HistogramOf, HistogramSeries, LabelOf, Metrics } from "./metrics.ts";
+import type { TypedHistogram, HistogramSeries, LabelOf, Metrics } from "./metrics.ts";
 
 interface Series {
   readonly labels: Readonly<Record<"method" | "route" | "status", string>>;
@@ -11,7 +11,7 @@ interface Series {
 }
 
 export class RequestMeter {
-  readonly #duration: HistogramOf<LabelOf<typeof nodeMetrics.requestDuration>>;
+  readonly #duration: TypedHistogram<LabelOf<typeof nodeMetrics.requestDuration>>;
   /** By route. */
   readonly #series = new Map<string, Series[]>();
   #inFlight = 0;
@@ -33,12 +33,12 @@ export class RequestMeter {
     return this.#inFlight;
   }
 
-  started(): void {
+  recordStart(): void {
     this.#inFlight += 1;
   }
 
   /** A request is no longer in flight: it has completed, was aborted, or has become a stream that is not awaited. */
-  left(): void {
+  recordEnd(): void {
     this.#inFlight -= 1;
   }
 
@@ -46,9 +46,9 @@ export class RequestMeter {
    * @param route the route pattern, never the request path
    * @param milliseconds undefined for streams, whose duration does not reflect the node's latency
    */
-  answered(method: string, route: string, status: number, milliseconds: number | undefined): void {
+  recordResponse(method: string, route: string, status: number, milliseconds: number | undefined): void {
     const known = this.#series.get(route) ?? [];
-    let series = known.find((one) => one.status === status && one.labels.method === method);
+    let series = known.find((candidate) => candidate.status === status && candidate.labels.method === method);
     if (series === undefined) {
       const labels = { method, route, status: String(status) };
       series = { labels, status, duration: this.#duration.labels(labels), requests: 0 };

@@ -31,13 +31,13 @@ interface MetricsServerOptions {
   port: number;
   tls?: MetricsTls;
   /** Returns the allowed Host names, or undefined to allow any. Called on each scrape. */
-  ownNames?: () => HostAllowlist | undefined;
+  hostAllowlist?: () => HostAllowlist | undefined;
   /** Returns the metrics of the programs that the node runs, in text format. Never rejects. */
-  further: () => Promise<string>;
+  externalMetrics: () => Promise<string>;
 }
 
 /** The metrics of `/metrics/fault-tolerance`, which is scraped more often than `/metrics` and in addition to it. */
-const faultTolerance = Object.values(nodeMetrics).filter(({ name }) => name.startsWith("fault_tolerance_"));
+const faultToleranceMetrics = Object.values(nodeMetrics).filter(({ name }) => name.startsWith("fault_tolerance_"));
 
 /** How long a scrape in flight may delay shutdown. */
 const drainMilliseconds = 2_000;
@@ -45,16 +45,18 @@ const drainMilliseconds = 2_000;
 /** Starts listening. */
 export async function startMetricsServer(
   metrics: Metrics,
-  { host, port, tls, ownNames, further }: MetricsServerOptions,
+  { host, port, tls, hostAllowlist, externalMetrics }: MetricsServerOptions,
 ): Promise<MetricsServer> {
-  const server = makeServer(tls, (request, response) => {
+  const server = createHttpServer(tls, (request, response) => {
     // Metrics are unauthenticated, so the Host check is the only protection against pages in a browser.
-    const own = ownNames?.();
-    if (own?.has(request.headers.host) === false) {
-      response.writeHead(403, { "content-type": "text/plain" }).end(`${own.formatRejection(request.headers.host)}\n`);
+    const allowlist = hostAllowlist?.();
+    if (allowlist?.has(request.headers.host) === false) {
+      response
+        .writeHead(403, { "content-type": "text/plain" })
+        .end(`${allowlist.formatRejection(request.headers.host)}\n`);
       return;
     }
-    answer(metrics, further, request, response).catch((error: unknown) => {
+    handleRequest(metrics, externalMetrics, request, response).catch((error: unknown) => {
       response.destroy(error instanceof Error ? error : undefined);
     });
   });
@@ -73,16 +75,16 @@ export async function startMetricsServer(
   };
 }
 
-function makeServer(tls: MetricsTls | undefined, listener: RequestListener) {
+function createHttpServer(tls: MetricsTls | undefined, listener: RequestListener) {
   if (tls === undefined) return createServer(listener);
   const server = createSecureServer(secureContextOf(tls.config, tls.certificates.current), listener);
   followCertificates(server, tls.config, tls.certificates);
   return server;
 }
 
-async function answer(
+async function handleRequest(
   metrics: Metrics,
-  further: MetricsServerOptions["further"],
+  externalMetrics: MetricsServerOptions["externalMetrics"],
   request: IncomingMessage,
   response: ServerResponse,
 ): Promise<void> {
@@ -95,12 +97,18 @@ async function answer(
     response.writeHead(405, { allow: "GET, HEAD", "content-type": "text/plain" }).end("method not allowed\n");
     return;
   }
-  const text = path === "/metrics" ? await everything(metrics, further) : await metrics.textOf(faultTolerance);
+  const text =
+    path === "/metrics"
+      ? await renderAllMetrics(metrics, externalMetrics)
+      : await metrics.renderSelected(faultToleranceMetrics);
   response.writeHead(200, { "content-type": metrics.contentType, "cache-control": "no-store" });
   response.end(request.method === "HEAD" ? undefined : text);
 }
 
-async function everything(metrics: Metrics, further: MetricsServerOptions["further"]): Promise<string> {
-  const [own, others] = await Promise.all([metrics.text(), further()]);
+async function renderAllMetrics(
+  metrics: Metrics,
+  externalMetrics: MetricsServerOptions["externalMetrics"],
+): Promise<string> {
+  const [own, others] = await Promise.all([metrics.text(), externalMetrics()]);
   return own + others;
 }

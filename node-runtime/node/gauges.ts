@@ -4,7 +4,7 @@ import { engineOfNode, nodeMetrics } from "@quorumkit/schema";
 import { evaluateReadiness } from "../api/judgement.ts";
 import type { ClusterStats } from "../cluster/cluster.ts";
 import { computeSingleNodeStats, registerClusterGauges } from "../cluster/figures.ts";
-import { type DefinitionOf, type GaugeOf, type LabelOf, type Metrics, onceAScrape } from "../metrics/metrics.ts";
+import { type DefinitionOf, type TypedGauge, type LabelOf, type Metrics, oncePerScrape } from "../metrics/metrics.ts";
 import { registerMemoryGauges } from "../metrics/memory.ts";
 import type { StoreStatus } from "../store/store.ts";
 import type { NodeParts } from "./assemble.ts";
@@ -15,7 +15,7 @@ export function registerNodeGauges(node: NodeParts): void {
   const { identity, config, cluster, certificates, store } = deps;
   const { nodeId, system, version } = identity;
   // Fetched once per scrape for all gauges.
-  const status = onceAScrape(() => store.status());
+  const status = oncePerScrape(() => store.status());
   metrics.collectProcess();
   metrics.gauge(nodeMetrics.nodeStatus, async (gauge) => {
     const { ready } = await evaluateReadiness({ ...deps, store: { opened: store.opened, status } });
@@ -57,7 +57,7 @@ export function registerNodeGauges(node: NodeParts): void {
 function registerStoreGauges(metrics: Metrics, status: () => Promise<StoreStatus | undefined>): void {
   const gaugeOf = <Definition extends DefinitionOf<"gauge">>(
     definition: Definition,
-    set: (gauge: GaugeOf<LabelOf<Definition>>, status: StoreStatus) => void,
+    set: (gauge: TypedGauge<LabelOf<Definition>>, status: StoreStatus) => void,
   ): void => {
     metrics.gauge(definition, async (gauge) => {
       const now = await status();
@@ -101,7 +101,7 @@ function registerStoreGauges(metrics: Metrics, status: () => Promise<StoreStatus
 }
 
 function registerDiskGauges(metrics: Metrics, directory: string): void {
-  const read = onceAScrape(() => statfs(directory).catch(() => undefined));
+  const read = oncePerScrape(() => statfs(directory).catch(() => undefined));
   metrics.gauge(nodeMetrics.diskFree, async (gauge) => {
     const disk = await read();
     if (disk !== undefined) gauge.set(disk.bavail * disk.bsize);

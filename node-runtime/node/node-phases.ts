@@ -127,7 +127,13 @@ function metricsPhase(node: NodeParts): StartPhase {
       const tls = certificates === undefined ? {} : { tls: { config: node.deps.config.current, certificates } };
       const further = () => node.engine?.metricsText() ?? Promise.resolve("");
       const ownNames = () => createHostAllowlist(node.deps.config.current, host);
-      const starting = startMetricsServer(node.metrics, { host, port, ownNames, further, ...tls });
+      const starting = startMetricsServer(node.metrics, {
+        host,
+        port,
+        hostAllowlist: ownNames,
+        externalMetrics: further,
+        ...tls,
+      });
       node.metricsServer = await named(`metrics on ${host}:${port}`, starting);
     },
     stop: async () => node.metricsServer?.close(),

@@ -1,7 +1,7 @@
 /** The node's side of peer-to-peer: manages the libp2p worker and the state that outlives it. */
 import type { Logger } from "pino";
 import { workerUrl } from "../common/worker-url.ts";
-import type { HealingRecord } from "../metrics/healing-meter.ts";
+import type { HealingTracker } from "../metrics/healing-meter.ts";
 import { messageOf } from "./errors.ts";
 import { gossipIntervalMilliseconds, LoadTable, type LoadRecord } from "./load-records.ts";
 import type { P2pMetrics } from "./phase.ts";
@@ -48,7 +48,7 @@ interface PeerToPeerOptions {
   /** Returns this node's current load. */
   localLoad: () => LoadRecord | Promise<LoadRecord>;
   metrics: P2pMetrics | undefined;
-  healing?: HealingRecord;
+  healing?: HealingTracker;
   log: Logger;
   gossipInterval?: number;
   memory?: MemoryLimits;
@@ -256,9 +256,9 @@ export class PeerToPeer implements P2pView {
 
   #phaseChanged(status: WorkerStatus): void {
     const { healing } = this.#options;
-    if (status.phase === "waiting") healing?.failed();
-    if (status.phase === "starting") healing?.started();
-    if (status.phase === "running") healing?.serves();
+    if (status.phase === "waiting") healing?.recordFailure();
+    if (status.phase === "starting") healing?.recordStart();
+    if (status.phase === "running") healing?.recordServing();
     if (status.phase !== "running") {
       this.#calls.abandon();
       this.#connected.clear();

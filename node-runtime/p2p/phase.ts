@@ -5,7 +5,7 @@ import type { StartPhase } from "../common/phases.ts";
 import type { LiveConfig } from "../config/live-config.ts";
 import type { LoadSampler } from "../load/sampler.ts";
 import type { HealingMeter } from "../metrics/healing-meter.ts";
-import type { CounterOf, Metrics } from "../metrics/metrics.ts";
+import type { TypedCounter, Metrics } from "../metrics/metrics.ts";
 import { P2pError } from "./errors.ts";
 import type { LoadRecord } from "./load-records.ts";
 import { PeerToPeer } from "./peer-to-peer.ts";
@@ -14,11 +14,11 @@ import { knownNodes, type SettingOverrides, workerSettings } from "./settings.ts
 import { p2pOff, type P2pView } from "./view.ts";
 
 export class P2pMetrics {
-  readonly #gossip: CounterOf<"direction">;
-  readonly #blocks: CounterOf<"direction">;
-  readonly #failures: CounterOf<never>;
-  readonly #refused: CounterOf<never>;
-  readonly #restarts: CounterOf<never>;
+  readonly #gossip: TypedCounter<"direction">;
+  readonly #blocks: TypedCounter<"direction">;
+  readonly #failures: TypedCounter<never>;
+  readonly #refused: TypedCounter<never>;
+  readonly #restarts: TypedCounter<never>;
   #counted = 0;
 
   constructor(metrics: Metrics, peersConnected: () => number) {
@@ -79,7 +79,7 @@ export function makePeerToPeer(sources: PeerToPeerSources): P2pView {
     settings: async () => workerSettings(config.current, await joinToken(), overrides),
     localLoad: () => localLoad(sources),
     metrics,
-    healing: sources.healing.of("p2p"),
+    healing: sources.healing.track("p2p"),
     log: log.child({ part: "p2p" }),
   });
   config.subscribe((changed) => {

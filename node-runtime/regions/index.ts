@@ -5,7 +5,7 @@ import { Loop } from "../common/loop.ts";
 import { withTimeout } from "../common/phases.ts";
 import { isDue } from "../common/schedule.ts";
 import type { LiveConfig } from "../config/live-config.ts";
-import { type Metrics, onceAScrape, type Unlabelled } from "../metrics/metrics.ts";
+import { type Metrics, oncePerScrape, type Unlabelled } from "../metrics/metrics.ts";
 import type { Store } from "../store/store.ts";
 import { readPem } from "../tls/material.ts";
 import { liveSettings } from "../workloads/live-settings.ts";
@@ -143,7 +143,7 @@ function registerGauges(metrics: Metrics, region: Region): void {
   gauge(nodeMetrics.regionEpoch, () => standing.record?.epoch ?? 0);
   gauge(nodeMetrics.regionWitnessed, () => standing.failure === undefined);
   gauge(nodeMetrics.regionPrimaryAlive, () => standing.primaryAlive);
-  const status = onceAScrape(() => region.status().catch(() => undefined));
+  const status = oncePerScrape(() => region.status().catch(() => undefined));
   gauge(nodeMetrics.regionLag, async () => (await status())?.lag_seconds ?? Number.POSITIVE_INFINITY);
   gauge(nodeMetrics.regionSetAside, async () => (await status())?.set_aside);
   gauge(nodeMetrics.regionLagThreshold, () => settings().lagThreshold / 1000);

@@ -6,7 +6,7 @@ import { dirname, join } from "node:path";
 import { engineOfNode, type NodeConfig, writeYaml } from "@quorumkit/schema";
 import { type Dataset, getWorkload } from "@quorumkit/schema/internal/workloads.ts";
 import { tryReadText } from "../../common/files.ts";
-import { limitFiles, limitIn } from "../../metrics/memory.ts";
+import { getCgroupLimitFiles, parseCgroupLimit } from "../../metrics/memory.ts";
 import { BackupError } from "../errors.ts";
 import type { DrillResult } from "../latest.ts";
 import { lastBackup } from "../repository/chain.ts";
@@ -237,14 +237,14 @@ export async function requireMemory(engine: Engine, available = availableMemory)
 
 /** Returns the bytes of memory available on the host and under every cgroup limit of this process. */
 export async function availableMemory(): Promise<number> {
-  const files = limitFiles((await tryReadText("/proc/self/cgroup")) ?? "");
+  const files = getCgroupLimitFiles((await tryReadText("/proc/self/cgroup")) ?? "");
   const left = await Promise.all(files.map(availableInCgroup));
   return Math.min(freemem(), ...left.filter((bytes) => bytes !== undefined));
 }
 
 /** Inactive file cache counts as available, because the kernel reclaims it on demand. */
 async function availableInCgroup(limitFile: string): Promise<number | undefined> {
-  const limit = limitIn((await tryReadText(limitFile)) ?? "");
+  const limit = parseCgroupLimit((await tryReadText(limitFile)) ?? "");
   if (limit === undefined) return undefined;
   const group = dirname(limitFile);
   const used = ["memory.current", "memory.usage_in_bytes"].map((name) => tryReadText(join(group, name)));

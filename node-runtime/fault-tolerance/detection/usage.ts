@@ -1,7 +1,7 @@
 /** Measures the resource usage of the node and its engine process. */
 import { readFile, statfs } from "node:fs/promises";
 import { availableParallelism, totalmem } from "node:os";
-import { memoryLimit, residentIn } from "../../metrics/memory.ts";
+import { readMemoryLimit, parseResidentBytes } from "../../metrics/memory.ts";
 
 /** Unit of the CPU times in `/proc/<pid>/stat` on all supported Linux platforms. */
 const ticksPerSecond = 100;
@@ -25,13 +25,13 @@ export async function readCpuTime(enginePid: number | undefined): Promise<number
 
 /** Resident memory of this process and the engine, in bytes. */
 export async function residentMemory(enginePid: number | undefined): Promise<number> {
-  const engine = enginePid === undefined ? 0 : residentIn(await readOrEmpty(`/proc/${enginePid}/status`));
+  const engine = enginePid === undefined ? 0 : parseResidentBytes(await readOrEmpty(`/proc/${enginePid}/status`));
   return process.memoryUsage.rss() + engine;
 }
 
 /** Returns the tightest memory limit on this process, or else the total memory. */
 export async function allowedMemory(): Promise<number> {
-  return Math.min((await memoryLimit()) ?? Infinity, totalmem());
+  return Math.min((await readMemoryLimit()) ?? Infinity, totalmem());
 }
 
 /** Returns the used fraction of a directory's disk like df, excluding root's reserve. Null if it is unknown. */

@@ -244,15 +244,15 @@ test("an engine's name determines its check, its action and its target", async (
 
 test("restarts by a supervisor count as attempts while self-healing is on", async () => {
   const { healing, meter, results } = setUp();
-  const etcd = meter.of("etcd");
+  const etcd = meter.track("etcd");
   healing.start();
-  etcd.failed();
-  etcd.started();
-  etcd.started();
-  etcd.serves();
+  etcd.recordFailure();
+  etcd.recordStart();
+  etcd.recordStart();
+  etcd.recordServing();
   await healing.stop();
-  etcd.failed();
-  etcd.serves();
+  etcd.recordFailure();
+  etcd.recordServing();
   assert.deepEqual(
     results.map(({ action, outcome }) => `${action} ${outcome}`),
     ["restart-etcd failed", "restart-etcd succeeded"],

@@ -1,6 +1,6 @@
 /** The reconciler inside the node: it repairs the node's components, and learns which actions help. */
 import { raceAbort } from "../../common/race-abort.ts";
-import type { HealingMeter, HealingSign } from "../../metrics/healing-meter.ts";
+import type { HealingMeter, HealingEvent } from "../../metrics/healing-meter.ts";
 import { HealingOutcomes } from "../learning.ts";
 import type { FaultToleranceSettings } from "../settings.ts";
 import type { SignalName } from "../types.ts";
@@ -165,14 +165,14 @@ export class SelfHealing extends Reconciler<NodeState, HealingAction> {
         })
       : undefined;
     const run = async (): Promise<string> => {
-      const record = target in supervised ? undefined : meter.of(target);
-      record?.failed();
-      record?.started();
+      const record = target in supervised ? undefined : meter.track(target);
+      record?.recordFailure();
+      record?.recordStart();
       const detail = await raceAbort(actions.run(candidate, signal), signal).catch((error: unknown) => {
         if (stop.aborted) throw new Error("the node stops, or self-healing was switched off");
         throw signal.aborted ? new Error("it took longer than fault_tolerance.recovery_timeout") : error;
       });
-      record?.serves();
+      record?.recordServing();
       return detail;
     };
     return { run, release };
@@ -203,7 +203,7 @@ export class SelfHealing extends Reconciler<NodeState, HealingAction> {
     this.#options.log.info({ action, because, reason }, `Healing attempt not made: ${detail}`);
   }
 
-  #recordRestart(event: HealingSign): void {
+  #recordRestart(event: HealingEvent): void {
     const action = supervised[event.target];
     // A restart that self-healing requested is recorded when its action ends.
     if (action === undefined || action === this.running?.action.action) return;

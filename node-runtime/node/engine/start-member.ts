@@ -51,7 +51,7 @@ export async function startMember(
 async function startOnce(node: NodeParts, peers: PeerClient | undefined, onWaiting: OnWaiting): Promise<ManagedEtcd> {
   const { deps, formation, stop } = node;
   const { log, config, now } = deps;
-  const healing = node.healing.of("etcd");
+  const healing = node.healing.track("etcd");
   const start = await formCluster({
     config: () => config.current,
     peers,
@@ -66,9 +66,9 @@ async function startOnce(node: NodeParts, peers: PeerClient | undefined, onWaiti
   const etcd = await startManagedEtcd({ plan: planFor(node, start), log, signal: stop });
   etcd.subscribe(({ phase, serving, reason, routine = false }) => {
     if (serving) deps.state.engineFailed(undefined);
-    if (phase === "backing-off" && !routine) healing.failed();
-    if (phase === "starting") healing.started();
-    if (serving) healing.serves();
+    if (phase === "backing-off" && !routine) healing.recordFailure();
+    if (phase === "starting") healing.recordStart();
+    if (serving) healing.recordServing();
     if (phase !== "backing-off") return;
     if (!routine) log.error({ code: reason?.code, reason: reason?.message, restarts: etcd.restarts }, "etcd ended");
     if (reason !== undefined) deps.state.engineFailed(`${reason.code}: ${reason.message}`);

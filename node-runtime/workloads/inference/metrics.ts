@@ -1,9 +1,9 @@
 /** Metrics of the inference workload: backends, their models, model copies and requests. */
 import { genAiMetrics, inferenceMetrics } from "@quorumkit/schema";
 import type {
-  CounterOf,
+  TypedCounter,
   CounterSeries,
-  HistogramOf,
+  TypedHistogram,
   HistogramSeries,
   LabelOf,
   Metrics,
@@ -153,17 +153,17 @@ const genAiOperations: Readonly<Record<Operation, string>> = {
 /** Counts and times the inference requests that this node received. */
 export class InferenceMetrics {
   readonly #metrics: Metrics;
-  readonly #requests: CounterOf<LabelOf<typeof inferenceMetrics.requests>>;
-  readonly #seconds: HistogramOf<LabelOf<typeof inferenceMetrics.requestSeconds>>;
-  readonly #firstToken: HistogramOf<"model">;
-  readonly #token: HistogramOf<"model">;
-  readonly #overhead: HistogramOf<never>;
-  readonly #input: CounterOf<"model">;
-  readonly #output: CounterOf<"model">;
-  readonly #refused: CounterOf<"reason">;
-  readonly #retries: CounterOf<"reason">;
-  readonly #hedges: CounterOf<"won">;
-  readonly #cut: CounterOf<"node">;
+  readonly #requests: TypedCounter<LabelOf<typeof inferenceMetrics.requests>>;
+  readonly #seconds: TypedHistogram<LabelOf<typeof inferenceMetrics.requestSeconds>>;
+  readonly #firstToken: TypedHistogram<"model">;
+  readonly #token: TypedHistogram<"model">;
+  readonly #overhead: TypedHistogram<never>;
+  readonly #input: TypedCounter<"model">;
+  readonly #output: TypedCounter<"model">;
+  readonly #refused: TypedCounter<"reason">;
+  readonly #retries: TypedCounter<"reason">;
+  readonly #hedges: TypedCounter<"won">;
+  readonly #cut: TypedCounter<"node">;
   readonly #counts = new Map<string, CounterSeries>();
   readonly #series = new Map<string, ModelSeries>();
   readonly #genAi = new Map<string, GenAiSeries>();

@@ -1,6 +1,6 @@
 /** The metrics of the workload. */
 import { taskMetrics } from "@quorumkit/schema";
-import type { CounterOf, HistogramOf, Metrics } from "../../metrics/metrics.ts";
+import type { TypedCounter, TypedHistogram, Metrics } from "../../metrics/metrics.ts";
 import { StoreError } from "../../store/errors.ts";
 import { keptRecords, type Ledger } from "./ledger.ts";
 import { taskStatuses, type TaskState } from "./task.ts";
@@ -17,13 +17,13 @@ interface TaskGauges {
 export class TaskMetrics {
   readonly #counters: Record<
     "submitted" | "claimed" | "completed" | "attemptsFailed" | "expired" | "cancelled" | "retried",
-    CounterOf<never>
+    TypedCounter<never>
   >;
-  readonly #rejected: CounterOf<"reason">;
-  readonly #failed: CounterOf<"reason">;
-  readonly #conflicts: CounterOf<never>;
-  readonly #queueSeconds: HistogramOf<never>;
-  readonly #runSeconds: HistogramOf<"outcome">;
+  readonly #rejected: TypedCounter<"reason">;
+  readonly #failed: TypedCounter<"reason">;
+  readonly #conflicts: TypedCounter<never>;
+  readonly #queueSeconds: TypedHistogram<never>;
+  readonly #runSeconds: TypedHistogram<"outcome">;
 
   constructor(metrics: Metrics) {
     this.#counters = {

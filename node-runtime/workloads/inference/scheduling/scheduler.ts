@@ -5,7 +5,7 @@
 import { inferenceMetrics } from "@quorumkit/schema";
 import { RetryBudget, windowSeconds } from "../../../common/retrier.ts";
 import { SlidingWindowCounter } from "../../../common/sliding-count.ts";
-import type { CounterOf, HistogramSeries, Metrics } from "../../../metrics/metrics.ts";
+import type { TypedCounter, HistogramSeries, Metrics } from "../../../metrics/metrics.ts";
 import type { LiveFleet } from "../fleet/fleet.ts";
 import type { LiveBackend } from "../fleet/live-backend.ts";
 import type { InferenceSettings } from "../settings.ts";
@@ -67,7 +67,7 @@ export class RequestScheduler implements StoppableScheduler {
   readonly #finished = new SlidingWindowCounter(rateSeconds);
   readonly #retries = new SlidingWindowCounter(retrySeconds);
   readonly #queueSeconds: Readonly<Record<Priority, HistogramSeries>>;
-  readonly #retriesDenied: CounterOf<never>;
+  readonly #retriesDenied: TypedCounter<never>;
   readonly #unsubscribe: readonly (() => void)[];
   #turn = 0;
   #again: { timer: NodeJS.Timeout; at: number } | undefined;

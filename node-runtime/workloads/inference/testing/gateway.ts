@@ -259,7 +259,7 @@ export async function startGateway(test: Pick<TestContext, "after">, options: Ga
   const nothing = (): void => undefined;
   const deps = {
     ...{ quotas, now, config: { current: config }, log },
-    meter: { started: nothing, left: nothing, answered: nothing },
+    meter: { recordStart: nothing, recordEnd: nothing, recordResponse: nothing },
     load: { recordResponse: nothing },
     state: {
       get serving() {
