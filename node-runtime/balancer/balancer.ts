@@ -10,7 +10,7 @@ import { ConfigError, createFileProblem } from "../config/problems.ts";
 import type { StabilityCheck } from "../config/watch.ts";
 import { Metrics } from "../metrics/metrics.ts";
 import { startMetricsServer } from "../metrics/server.ts";
-import { makeLogger } from "../node/logger.ts";
+import { createLogger } from "../node/logger.ts";
 import { CertificateFiles } from "../tls/certificates.ts";
 import { type BalancerMeter, listenForRequests, createBalancerMeter } from "./requests.ts";
 import { readBalancerConfig, type BalancerConfig } from "./config.ts";
@@ -65,7 +65,7 @@ export class Balancer {
     const { config } = settings;
     this.#file = file;
     this.#settings = settings;
-    this.#log = makeLogger(
+    this.#log = createLogger(
       nodeConfigSchema.parse({
         system: config.system,
         node: { id: "load-balancer" },

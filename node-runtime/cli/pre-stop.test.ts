@@ -5,7 +5,7 @@ import { test } from "node:test";
 import { stopPhasesSeconds } from "@quorumkit/schema";
 import { loadCredentialFiles } from "../config/load.ts";
 import { assemble } from "../node/assemble.ts";
-import { phasesOf } from "../node/node-phases.ts";
+import { createPhases } from "../node/node-phases.ts";
 import { recordingLog, startTestNode, temporaryDirectory, testConfig } from "../node/testing/in-process-node.ts";
 import { decidePreStop, type ListedMember, computeHookTimeout } from "./pre-stop.ts";
 import { preStop } from "./testing/pre-stop.ts";
@@ -38,7 +38,7 @@ test("reserves part of the grace period for the drain and the later shutdown pha
     node.loop.stop();
     node.deps.load.stop();
   });
-  const limits = phasesOf(node).map(({ name, stopLimitMilliseconds }) =>
+  const limits = createPhases(node).map(({ name, stopLimitMilliseconds }) =>
     name === "serving" ? 0 : stopLimitMilliseconds,
   );
   assert.equal(

@@ -50,7 +50,7 @@ test("reloads a changed file out of several, and logs a rejected change once", a
 
   await change("fault_tolerance: { retry_attempts: 7 }\n");
   await until(async () => (await config()).generation === 3);
-  assert.equal(node.said().match(/config reload refused/g)?.length, 1, node.said());
+  assert.equal(node.output().match(/config reload refused/g)?.length, 1, node.output());
   const output = { json: true, out: (text: string) => said.push(text), err: () => undefined, style: String };
   const said: string[] = [];
   await change("fault_tolerance: { retry_attempts: 8 }\n");

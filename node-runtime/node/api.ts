@@ -27,7 +27,7 @@ export async function startApi(
 ): Promise<RunningApi> {
   const apps: FastifyInstance[] = [];
   const shutdowns: GracefulShutdown[] = [];
-  const found: Partial<Record<"http" | "https", number>> = {};
+  const boundPorts: Partial<Record<"http" | "https", number>> = {};
   const drain: RunningApi["drain"] = async (limitMilliseconds, notice) => {
     const finished = await Promise.all(shutdowns.map((shutdown) => shutdown.drain(limitMilliseconds, notice)));
     return finished.every(Boolean);
@@ -35,10 +35,10 @@ export async function startApi(
   try {
     for (const plan of planListeners(config, ports)) {
       if (plan.kind === "redirect") {
-        const redirect = await startRedirect(plan, () => found.https ?? 443);
+        const redirect = await startRedirect(plan, () => boundPorts.https ?? 443);
         shutdowns.push(new GracefulShutdown(redirect, { idleGraceMilliseconds }));
         const address = redirect.address();
-        if (typeof address === "object" && address !== null) found.http = address.port;
+        if (typeof address === "object" && address !== null) boundPorts.http = address.port;
         continue;
       }
       const certificates = plan.kind === "https" ? deps.certificates.get("api") : undefined;
@@ -53,19 +53,20 @@ export async function startApi(
           abortRequests: () => app.activeRequests.abort(),
         }),
       );
-      found[plan.kind] = await listen(app, plan);
+      boundPorts[plan.kind] = await listen(app, plan);
     }
   } catch (error) {
     await drain(0);
     throw error;
   }
-  const host = reachable(config.api.host);
+  const host = toConnectHost(config.api.host);
   return {
-    url: found.https === undefined ? `http://${host}:${found.http ?? 0}` : `https://${host}:${found.https}`,
-    port: found.http,
-    tlsPort: found.https,
+    url:
+      boundPorts.https === undefined ? `http://${host}:${boundPorts.http ?? 0}` : `https://${host}:${boundPorts.https}`,
+    port: boundPorts.http,
+    tlsPort: boundPorts.https,
     hasConnections: async () => {
-      const counts = await Promise.all(apps.map((app) => connectionsOf(app.server)));
+      const counts = await Promise.all(apps.map((app) => countConnections(app.server)));
       return counts.some((count) => count > 0);
     },
     drain,
@@ -73,13 +74,13 @@ export async function startApi(
 }
 
 /** Maps a wildcard address to loopback, and brackets IPv6 addresses. */
-function reachable(host: string): string {
+function toConnectHost(host: string): string {
   if (host === "0.0.0.0") return "127.0.0.1";
   if (host === "::") return "[::1]";
   return host.includes(":") ? `[${host}]` : host;
 }
 
-function connectionsOf(server: Server): Promise<number> {
+function countConnections(server: Server): Promise<number> {
   return new Promise((resolve) => {
     server.getConnections((error, count) => {
       resolve(error === null ? count : 0);

@@ -42,7 +42,7 @@ import type { RunningApi } from "./api.ts";
 import type { Engine } from "./engine/engine.ts";
 import { registerNodeGauges } from "./gauges.ts";
 import { loadWorkload } from "./load-workload.ts";
-import { makeLogger } from "./logger.ts";
+import { createLogger } from "./logger.ts";
 import { version } from "./version.ts";
 import { workloadModules } from "./workloads.ts";
 
@@ -76,7 +76,7 @@ export interface StartOptions {
 }
 
 /** An assembled node. The startup phases set the optional fields. */
-export interface NodeParts {
+export interface NodeComponents {
   deps: AppDeps;
   metrics: Metrics;
   loop: EventLoopMonitor;
@@ -107,17 +107,17 @@ export interface NodeParts {
 }
 
 /** Assembles a node. Dependencies that are created later, here or in a phase, are passed as getters. */
-export async function assemble(loaded: LoadedConfig, options: StartOptions): Promise<NodeParts> {
+export async function assemble(loaded: LoadedConfig, options: StartOptions): Promise<NodeComponents> {
   const { config, joinToken: token } = loaded;
   const nodeId = config.node.id;
-  const makeWorkload = await loadWorkload(config);
+  const createWorkload = await loadWorkload(config);
   const now = options.now ?? Date.now;
-  const log = options.log ?? makeLogger(config);
+  const log = options.log ?? createLogger(config);
   const identity = {
     ...{ nodeId, system: config.system, cluster: config.cluster.name, version },
     startedAt: new Date(now()),
   };
-  const live = new LiveConfig(loaded, { log, now, load: loaderOf(options) });
+  const live = new LiveConfig(loaded, { log, now, load: createConfigLoader(options) });
   const metrics = new Metrics(systems[config.system].metricPrefix);
   const writeDuration = metrics.histogram(nodeMetrics.writeDuration);
   const store = new LateStore((milliseconds) => {
@@ -137,15 +137,17 @@ export async function assemble(loaded: LoadedConfig, options: StartOptions): Pro
   const formation = new Formation();
 
   const cluster = engineOfNode(config) === "etcd" ? new ClusterHandle() : undefined;
-  const clockLead = (): number => cluster?.current?.clockOffset() ?? 0;
+  const clockOffset = (): number => cluster?.current?.clockOffset() ?? 0;
   const quotas = new Quotas(store, now);
   // A single node is always the leader.
-  const leads = (): boolean =>
-    parts.engine !== undefined && (parts.engine.cluster?.raftStatus().role ?? "leader") === "leader";
-  const term = (): number => parts.engine?.term() ?? 0;
+  const isLeader = (): boolean =>
+    node.engine !== undefined && (node.engine.cluster?.raftStatus().role ?? "leader") === "leader";
+  const term = (): number => node.engine?.term() ?? 0;
   const regions =
     config.multiRegion?.mode === "standby"
-      ? await (await import("../regions/index.ts")).makeRegions({ config: live, store, metrics, log, leads, now })
+      ? await (
+          await import("../regions/index.ts")
+        ).makeRegions({ config: live, store, metrics, log, leads: isLeader, now })
       : undefined;
   const { data } = getWorkload(config.system);
   const fenced = hasReplicatedData(data) ? regions : undefined;
@@ -153,10 +155,10 @@ export async function assemble(loaded: LoadedConfig, options: StartOptions): Pro
     fenced?.store ?? store,
     data.keyspaces.map(({ prefix }) => prefix),
   );
-  const slot = makeWorkload(() => ({
+  const slot = createWorkload(() => ({
     ...{ nodeId, config: () => live.current, store: workloadStore, metrics, log, quotas, term },
-    now: () => now() - clockLead(),
-    outOfStep: () => clockLead() !== 0 || (fenced !== undefined && fenced.region.standing.held() === undefined),
+    now: () => now() - clockOffset(),
+    outOfStep: () => clockOffset() !== 0 || (fenced !== undefined && fenced.region.standing.held() === undefined),
     onConfig: (listener: () => void) => live.subscribe(listener),
     peers: signer && {
       authorize: async (request) => `Bearer ${(await signer.signRequest(request)).signature}`,
@@ -185,16 +187,16 @@ export async function assemble(loaded: LoadedConfig, options: StartOptions): Pro
   const backups = new BackupService({
     ...{ identity, config: live, store, openPeers, log },
     // One member with a wrong clock must not misdate the cluster's backups.
-    now: () => now() - Math.round(clockLead()),
+    now: () => now() - Math.round(clockOffset()),
     cluster: () => getCluster(deps),
     count: countBackupFailure,
-    drill: drillOf(options, live, log),
+    drill: createDrillRunner(options, live, log),
   });
   const p2p = makePeerToPeer({
     ...{ config: live, load, metrics, healing, log, now },
     joinToken: () => live.joinToken,
     isReady: () => state.phase === "ready",
-    isLeader: leads,
+    isLeader,
     inFlight: () => meter.inFlight,
     workload: slot.available ? slot.workload.name : slot.name,
     ...(options.ports?.p2p === undefined ? {} : { overrides: { port: options.ports.p2p } }),
@@ -204,7 +206,7 @@ export async function assemble(loaded: LoadedConfig, options: StartOptions): Pro
     meter: healing,
     restartP2p: (signal) => restartPeerToPeer(p2p, signal),
     store: () => store.opened,
-    engine: () => parts.engine,
+    engine: () => node.engine,
     cluster: () => joinedCluster(deps),
     engines: slot.available ? (slot.workload.engines ?? []) : [],
   });
@@ -226,14 +228,14 @@ export async function assemble(loaded: LoadedConfig, options: StartOptions): Pro
     formation: {
       ...{ formation, gate: new PeerAuthenticator(signer, now), version, now },
       config: () => live.current,
-      membership: () => parts.membership,
+      membership: () => node.membership,
     },
     drain: drain.signal,
     onWatches: (open) => {
       watches.set(open);
     },
   };
-  const parts: NodeParts = {
+  const node: NodeComponents = {
     ...{ deps, metrics, loop, drain, formation, openPeerClient: openPeers, breakers, healing, recovery, peer: null },
     stop: options.stop ?? new AbortController().signal,
     ports: options.ports ?? {},
@@ -241,13 +243,13 @@ export async function assemble(loaded: LoadedConfig, options: StartOptions): Pro
     idleGraceMilliseconds: options.idleGraceMilliseconds ?? 1_000,
     pause: options.pause ?? delay,
   };
-  registerNodeGauges(parts);
+  registerNodeGauges(node);
   live.subscribe((changed) => {
     log.level = changed.monitoring.logLevel;
   });
   for (const warning of loaded.warnings) log.warn({ path: warning.path }, describeLocated(warning));
   if (!slot.available) log.warn({ workload: slot.name }, slot.reason);
-  return parts;
+  return node;
 }
 
 /** Undefined until the node has joined its cluster. */
@@ -256,7 +258,7 @@ function joinedCluster(deps: AppDeps): Cluster | undefined {
 }
 
 /** Drills run in a separate process, so they need a config file. */
-function drillOf({ configFile, environment = {} }: StartOptions, live: LiveConfig, log: Logger) {
+function createDrillRunner({ configFile, environment = {} }: StartOptions, live: LiveConfig, log: Logger) {
   if (configFile === undefined) return undefined;
   return async (signal: AbortSignal): Promise<DrillResult> => {
     const { runScheduledDrill } = await import("../backup/restore/scheduled-drill.ts");
@@ -265,7 +267,7 @@ function drillOf({ configFile, environment = {} }: StartOptions, live: LiveConfi
   };
 }
 
-function loaderOf({ configFile: file, environment = {} }: StartOptions): () => Promise<LoadedConfig> {
+function createConfigLoader({ configFile: file, environment = {} }: StartOptions): () => Promise<LoadedConfig> {
   if (file !== undefined) return () => loadConfig({ file, environment });
   const problem = createFileProblem(
     "reload",

@@ -11,7 +11,7 @@ import { freePorts } from "../../test/support/ports.ts";
 import { nodeCommand } from "../../test/support/runtime.ts";
 import { temporaryFolder } from "../../test/support/temporary.ts";
 import { until } from "../../test/support/until.ts";
-import { type Answer, call } from "./testing/in-process-node.ts";
+import { type TestResponse, call } from "./testing/in-process-node.ts";
 
 /** A node whose stdout is a file on its data disk, as `pulumi up` starts it. */
 class Node {
@@ -30,7 +30,7 @@ class Node {
     this.#port = port;
   }
 
-  static async make(t: TestContext, { logFiles }: { logFiles: boolean }): Promise<Node> {
+  static async create(t: TestContext, { logFiles }: { logFiles: boolean }): Promise<Node> {
     const [port = 0, metrics = 0] = await freePorts(2);
     const folder = temporaryFolder();
     const node = new Node(folder.path, port);
@@ -63,18 +63,22 @@ class Node {
       stdio: ["ignore", openSync(this.output, "a"), "inherit"],
     });
     this.#running = child;
-    await until("the node is ready", 10_000, async () => (await this.ask("/api/v1/ready")).status === 200 || undefined);
+    await until(
+      "the node is ready",
+      10_000,
+      async () => (await this.request("/api/v1/ready")).status === 200 || undefined,
+    );
     return child;
   }
 
-  ask(path: string, value?: unknown): Promise<Answer> {
+  request(path: string, value?: unknown): Promise<TestResponse> {
     const put = value === undefined ? {} : { method: "PUT", body: JSON.stringify(value) };
     return call(`http://127.0.0.1:${this.#port}`, path, put);
   }
 
   /** Sends an unauthenticated request, whose rejection is written to the audit log or else the main log. */
-  async refuse(): Promise<void> {
-    assert.equal((await this.ask("/api/debug/raft_log")).status, 401);
+  async sendUnauthorized(): Promise<void> {
+    assert.equal((await this.request("/api/debug/raft_log")).status, 401);
   }
 }
 
@@ -89,47 +93,47 @@ async function records(file: string): Promise<Record<string, unknown>[]> {
 }
 
 test("on a full data disk, serves reads, rejects writes, and accepts them again without a restart", async (t) => {
-  const node = await Node.make(t, { logFiles: false });
+  const node = await Node.create(t, { logFiles: false });
   const child = await node.start();
-  assert.equal((await node.ask("/api/v1/kv/kept", "before")).status, 200);
-  const makeRoom = await fillDisk(node.data);
+  assert.equal((await node.request("/api/v1/kv/kept", "before")).status, 200);
+  const freeSpace = await fillDisk(node.data);
   const refusal = await until("a write is refused", 10_000, async () => {
-    const answer = await node.ask("/api/v1/kv/filling", "x".repeat(100_000));
+    const answer = await node.request("/api/v1/kv/filling", "x".repeat(100_000));
     return answer.status === 200 ? undefined : answer;
   });
   assert.deepEqual([refusal.status, refusal.body["code"]], [503, "store-unavailable"]);
   // Log more than fits into the last blocks.
   for (let count = 0; count < 400; count += 1) {
-    await node.refuse();
-    assert.equal((await node.ask("/api/v1/kv/kept")).body["value"], "before");
+    await node.sendUnauthorized();
+    assert.equal((await node.request("/api/v1/kv/kept")).body["value"], "before");
   }
-  await makeRoom();
+  await freeSpace();
   await until("writes are taken again", 10_000, async () => {
-    return (await node.ask("/api/v1/kv/kept", "after")).status === 200 || undefined;
+    return (await node.request("/api/v1/kv/kept", "after")).status === 200 || undefined;
   });
   await stop(child);
-  const said = (await records(node.output)).map(({ msg }) => msg);
+  const logged = (await records(node.output)).map(({ msg }) => msg);
   for (const message of ["the store takes no writes", "the store takes writes again", "stopped"]) {
-    assert.ok(said.includes(message), message);
+    assert.ok(logged.includes(message), message);
   }
 });
 
 test("a full log disk does not affect the data, and does not prevent a stop or start", async (t) => {
-  const node = await Node.make(t, { logFiles: true });
+  const node = await Node.create(t, { logFiles: true });
   const first = await node.start();
-  const makeRoom = await fillDisk(node.logs);
+  const freeSpace = await fillDisk(node.logs);
   for (let count = 0; count < 100; count += 1) {
-    await node.refuse();
-    assert.equal((await node.ask("/api/v1/kv/counted", count)).status, 200);
+    await node.sendUnauthorized();
+    assert.equal((await node.request("/api/v1/kv/counted", count)).status, 200);
   }
   await stop(first);
   const second = await node.start();
-  await makeRoom();
-  await node.refuse();
+  await freeSpace();
+  await node.sendUnauthorized();
   await stop(second);
   // No line is appended to a truncated one.
-  const whole = (await readFile(join(node.logs, "audit.log"), "utf8")).trimEnd().split("\n").at(-1) ?? "";
-  assert.equal((JSON.parse(whole) as Record<string, unknown>)["msg"], "request refused");
-  const said = (await readFile(join(node.logs, "node.log"), "utf8")).trimEnd().split("\n").at(-1) ?? "";
-  assert.equal((JSON.parse(said) as Record<string, unknown>)["msg"], "stopped");
+  const lastLine = (await readFile(join(node.logs, "audit.log"), "utf8")).trimEnd().split("\n").at(-1) ?? "";
+  assert.equal((JSON.parse(lastLine) as Record<string, unknown>)["msg"], "request refused");
+  const logged = (await readFile(join(node.logs, "node.log"), "utf8")).trimEnd().split("\n").at(-1) ?? "";
+  assert.equal((JSON.parse(logged) as Record<string, unknown>)["msg"], "stopped");
 });

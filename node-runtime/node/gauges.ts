@@ -7,10 +7,10 @@ import { computeSingleNodeStats, registerClusterGauges } from "../cluster/figure
 import { type DefinitionOf, type TypedGauge, type LabelOf, type Metrics, oncePerScrape } from "../metrics/metrics.ts";
 import { registerMemoryGauges } from "../metrics/memory.ts";
 import type { StoreStatus } from "../store/store.ts";
-import type { NodeParts } from "./assemble.ts";
+import type { NodeComponents } from "./assemble.ts";
 
 /** Registers the gauges. Process metrics (CPU, memory, event loop, GC) keep their standard names. */
-export function registerNodeGauges(node: NodeParts): void {
+export function registerNodeGauges(node: NodeComponents): void {
   const { deps, metrics, breakers } = node;
   const { identity, config, cluster, certificates, store } = deps;
   const { nodeId, system, version } = identity;
@@ -21,11 +21,11 @@ export function registerNodeGauges(node: NodeParts): void {
     const { ready } = await evaluateReadiness({ ...deps, store: { opened: store.opened, status } });
     gauge.set({ node_id: nodeId }, ready ? 1 : 0);
   });
-  const figures = (): ClusterStats | undefined =>
+  const stats = (): ClusterStats | undefined =>
     cluster === undefined
       ? computeSingleNodeStats({ leads: node.engine !== undefined, term: deps.term() })
       : cluster.current?.stats();
-  registerClusterGauges(metrics, { nodeId, stats: figures });
+  registerClusterGauges(metrics, { nodeId, stats });
   metrics.gauge(nodeMetrics.configGeneration, (gauge) => {
     gauge.set(config.generation);
   });
@@ -55,7 +55,7 @@ export function registerNodeGauges(node: NodeParts): void {
 }
 
 function registerStoreGauges(metrics: Metrics, status: () => Promise<StoreStatus | undefined>): void {
-  const gaugeOf = <Definition extends DefinitionOf<"gauge">>(
+  const registerGauge = <Definition extends DefinitionOf<"gauge">>(
     definition: Definition,
     set: (gauge: TypedGauge<LabelOf<Definition>>, status: StoreStatus) => void,
   ): void => {
@@ -64,27 +64,27 @@ function registerStoreGauges(metrics: Metrics, status: () => Promise<StoreStatus
       if (now !== undefined) set(gauge, now);
     });
   };
-  gaugeOf(nodeMetrics.revision, (gauge, { revision }) => {
+  registerGauge(nodeMetrics.revision, (gauge, { revision }) => {
     gauge.set(revision);
   });
-  gaugeOf(nodeMetrics.compactRevision, (gauge, { compactRevision }) => {
+  registerGauge(nodeMetrics.compactRevision, (gauge, { compactRevision }) => {
     gauge.set(compactRevision);
   });
-  gaugeOf(nodeMetrics.logEntries, (gauge, { revision, compactRevision }) => {
+  registerGauge(nodeMetrics.logEntries, (gauge, { revision, compactRevision }) => {
     gauge.set(revision - Math.max(compactRevision - 1, 0));
   });
-  gaugeOf(nodeMetrics.keys, (gauge, { keys }) => {
+  registerGauge(nodeMetrics.keys, (gauge, { keys }) => {
     gauge.set(keys);
   });
-  gaugeOf(nodeMetrics.storeSize, (gauge, { sizeBytes, walBytes }) => {
+  registerGauge(nodeMetrics.storeSize, (gauge, { sizeBytes, walBytes }) => {
     if (sizeBytes !== null) gauge.set({ file: "database" }, sizeBytes);
     if (walBytes !== null) gauge.set({ file: "wal" }, walBytes);
   });
-  gaugeOf(nodeMetrics.storeUsed, (gauge, { usedShare }) => {
+  registerGauge(nodeMetrics.storeUsed, (gauge, { usedShare }) => {
     if (usedShare === undefined) gauge.remove();
     else gauge.set(usedShare);
   });
-  gaugeOf(nodeMetrics.commitDuration, (gauge, { commitLatency }) => {
+  registerGauge(nodeMetrics.commitDuration, (gauge, { commitLatency }) => {
     gauge.set({ quantile: "0.5" }, commitLatency.p50Milliseconds / 1000);
     gauge.set({ quantile: "0.99" }, commitLatency.p99Milliseconds / 1000);
     gauge.set({ quantile: "1" }, commitLatency.maximumMilliseconds / 1000);

@@ -1,19 +1,19 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { untilHopeless } from "./hopeless.ts";
+import { livenessWatchdog } from "./hopeless.ts";
 
-const well = { alive: true, status: "healthy", reasons: [] } as const;
+const healthy = { alive: true, status: "healthy", reasons: [] } as const;
 const dead = { alive: false, status: "unhealthy", reasons: ["the store is damaged"] } as const;
 
 test("fires only after a full minute of consecutive liveness failures", async () => {
-  const row = [dead, dead, dead, dead, dead, well, dead, dead, dead, dead, dead, dead, well];
-  const answers = row.map((answer) => ({ ...answer, reasons: [...answer.reasons] }));
-  const look = () => Promise.resolve(answers.shift() ?? assert.fail("asked too often"));
-  const reason = await untilHopeless(look, new AbortController().signal, () => Promise.resolve());
+  const sequence = [dead, dead, dead, dead, dead, healthy, dead, dead, dead, dead, dead, dead, healthy];
+  const results = sequence.map((result) => ({ ...result, reasons: [...result.reasons] }));
+  const check = () => Promise.resolve(results.shift() ?? assert.fail("asked too often"));
+  const reason = await livenessWatchdog(check, new AbortController().signal, () => Promise.resolve());
   assert.equal(reason?.message, "only a restart can help: the store is damaged");
-  assert.equal(answers.length, 1);
+  assert.equal(results.length, 1);
 });
 
 test("does not check a node that is stopping", async () => {
-  assert.equal(await untilHopeless(() => assert.fail(), AbortSignal.abort()), undefined);
+  assert.equal(await livenessWatchdog(() => assert.fail(), AbortSignal.abort()), undefined);
 });

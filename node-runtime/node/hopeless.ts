@@ -2,24 +2,24 @@
 import { setTimeout as delay } from "node:timers/promises";
 import type { evaluateLiveness } from "../api/judgement.ts";
 
-const pauseMilliseconds = 10_000;
+const intervalMilliseconds = 10_000;
 /** One minute, like the liveness probe on Kubernetes. */
-const enough = 6;
+const failureThreshold = 6;
 
 /**
  * Resolves with an error after liveness has failed for a minute, or with undefined when the node stops. @param pause rejects
  * when the node stops
  */
-export async function untilHopeless(
-  look: () => ReturnType<typeof evaluateLiveness>,
+export async function livenessWatchdog(
+  checkLiveness: () => ReturnType<typeof evaluateLiveness>,
   stop: AbortSignal,
-  pause: () => Promise<unknown> = () => delay(pauseMilliseconds, undefined, { ref: false, signal: stop }),
+  pause: () => Promise<unknown> = () => delay(intervalMilliseconds, undefined, { ref: false, signal: stop }),
 ): Promise<Error | undefined> {
-  for (let row = 0; ;) {
+  for (let failures = 0; ;) {
     await pause().catch(() => undefined);
     if (stop.aborted) return undefined;
-    const { alive, reasons } = await look();
-    row = alive ? 0 : row + 1;
-    if (row === enough) return new Error(`only a restart can help: ${reasons.join("; ")}`);
+    const { alive, reasons } = await checkLiveness();
+    failures = alive ? 0 : failures + 1;
+    if (failures === failureThreshold) return new Error(`only a restart can help: ${reasons.join("; ")}`);
   }
 }

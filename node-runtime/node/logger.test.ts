@@ -3,7 +3,7 @@ import { openSync } from "node:fs";
 import { mkdir, open, readdir, readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { test } from "node:test";
-import { patientOutput, rotatingFile } from "./logger.ts";
+import { nonBlockingOutput, rotatingFile } from "./logger.ts";
 import { temporaryDirectory } from "./testing/in-process-node.ts";
 
 test("rotates a full file, keeps the configured number of backups, and never splits a line", async (t) => {
@@ -27,7 +27,7 @@ test("appends to the file of an earlier run", async (t) => {
 
 test("drops lines on a full disk without failing the caller", { skip: process.platform !== "linux" }, () => {
   rotatingFile("/dev/full", { maximumSize: "64Ki", backups: 0 }).write("lost\n");
-  patientOutput(openSync("/dev/full", "a")).write("waits\n");
+  nonBlockingOutput(openSync("/dev/full", "a")).write("waits\n");
 });
 
 test("keeps writing to the same file if rotation fails", async (t) => {
@@ -45,7 +45,7 @@ test("stdout preserves the line order under bursts", async (t) => {
   const path = join(await temporaryDirectory(t), "output");
   const file = await open(path, "a");
   const lines = Array.from({ length: 1000 }, (_, number) => `${number}\n`);
-  const output = patientOutput(file.fd);
+  const output = nonBlockingOutput(file.fd);
   for (const line of lines) output.write(line);
   let text = "";
   while (text.length < lines.join("").length) text = await readFile(path, "utf8");

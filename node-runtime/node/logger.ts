@@ -27,9 +27,9 @@ const secretPaths = [
 ];
 
 /** Creates a node's logger. `destination` replaces stdout in tests. */
-export function makeLogger(config: NodeConfig, destination?: DestinationStream): Logger {
+export function createLogger(config: NodeConfig, destination?: DestinationStream): Logger {
   const { logLevel, logFile, logMaxSize, logBackupCount } = config.monitoring;
-  const output = destination ?? patientOutput(1);
+  const output = destination ?? nonBlockingOutput(1);
   const streams =
     logFile === undefined
       ? output
@@ -50,14 +50,14 @@ export function makeLogger(config: NodeConfig, destination?: DestinationStream):
 }
 
 /** Limits the buffer while the disk is full or the reader is stalled. */
-const mostWaiting = 1024 * 1024;
+const maxBufferedChars = 1024 * 1024;
 const retryMilliseconds = 100;
 
 /**
  * Writes to an open file, pipe or terminal without blocking the event loop. Failed writes are retried, and new lines are
  * buffered up to a limit.
  */
-export function patientOutput(file: number): DestinationStream {
+export function nonBlockingOutput(file: number): DestinationStream {
   let waiting = "";
   let current = Buffer.alloc(0);
   let busy = false;
@@ -79,7 +79,7 @@ export function patientOutput(file: number): DestinationStream {
   };
   return {
     write(line) {
-      if (waiting.length + line.length > mostWaiting) return;
+      if (waiting.length + line.length > maxBufferedChars) return;
       waiting += line;
       if (!busy) next();
     },

@@ -12,12 +12,12 @@ import { p2pPhase } from "../p2p/phase.ts";
 import type { ConditionMonitor } from "../fault-tolerance/reconciler/diagnosis/watch.ts";
 import type { Regions } from "../regions/index.ts";
 import { startApi } from "./api.ts";
-import type { NodeParts } from "./assemble.ts";
-import { patiently } from "./patience.ts";
+import type { NodeComponents } from "./assemble.ts";
+import { retryTransient } from "./patience.ts";
 import { securityPhase } from "./security-phase.ts";
 
 /** Starts after the store opens and stops before it closes. */
-function backupsPhase(node: NodeParts): StartPhase {
+function backupsPhase(node: NodeComponents): StartPhase {
   const { backups, config, store } = node.deps;
   return {
     name: "backups",
@@ -36,7 +36,7 @@ function backupsPhase(node: NodeParts): StartPhase {
 }
 
 /** Members of an etcd cluster restore later, once they know that no other member has data. */
-function restorePhase(node: NodeParts): StartPhase {
+function restorePhase(node: NodeComponents): StartPhase {
   return {
     name: "restore",
     startLimitMilliseconds: Number.POSITIVE_INFINITY,
@@ -63,16 +63,16 @@ function faultTolerancePhase(tolerance: FaultTolerance): StartPhase {
 }
 
 /** Runs the condition monitor. */
-function recoveryPhase(watch: ConditionMonitor): StartPhase {
+function recoveryPhase(monitor: ConditionMonitor): StartPhase {
   return {
     name: "recovery",
     startLimitMilliseconds: 1_000,
     stopLimitMilliseconds: 5_000,
     start: () => {
-      watch.start();
+      monitor.start();
       return Promise.resolve();
     },
-    stop: () => watch.close(),
+    stop: () => monitor.close(),
   };
 }
 
@@ -96,7 +96,7 @@ const drainLimitMilliseconds = 11 * 60_000;
 const abortMarginMilliseconds = 2_000;
 
 /** Returns the phases in startup order. */
-export function phasesOf(node: NodeParts): StartPhase[] {
+export function createPhases(node: NodeComponents): StartPhase[] {
   return [
     securityPhase(node),
     metricsPhase(node),
@@ -113,7 +113,7 @@ export function phasesOf(node: NodeParts): StartPhase[] {
   ];
 }
 
-function metricsPhase(node: NodeParts): StartPhase {
+function metricsPhase(node: NodeComponents): StartPhase {
   const { monitoring, api } = node.deps.config.current;
   return {
     name: "metrics",
@@ -134,21 +134,21 @@ function metricsPhase(node: NodeParts): StartPhase {
         externalMetrics: further,
         ...tls,
       });
-      node.metricsServer = await named(`metrics on ${host}:${port}`, starting);
+      node.metricsServer = await withListenContext(`metrics on ${host}:${port}`, starting);
     },
     stop: async () => node.metricsServer?.close(),
   };
 }
 
-function apiPhase(node: NodeParts): StartPhase {
+function apiPhase(node: NodeComponents): StartPhase {
   return {
     name: "api",
     startLimitMilliseconds: 10_000,
     stopLimitMilliseconds: 5_000,
     start: async () => {
       const config = node.deps.config.current;
-      const place = `API on ${config.api.host}:${node.ports.api ?? config.api.port}`;
-      node.api = await named(place, startApi(config, node.deps, node.ports, node.idleGraceMilliseconds));
+      const label = `API on ${config.api.host}:${node.ports.api ?? config.api.port}`;
+      node.api = await withListenContext(label, startApi(config, node.deps, node.ports, node.idleGraceMilliseconds));
     },
     // The `serving` phase normally drains. This handles a startup that failed before it.
     stop: async () => {
@@ -157,23 +157,23 @@ function apiPhase(node: NodeParts): StartPhase {
   };
 }
 
-function storePhase(node: NodeParts): StartPhase {
+function storePhase(node: NodeComponents): StartPhase {
   const { config, cluster, store } = node.deps;
-  const several = engineOfNode(config.current) === "etcd";
+  const usesEtcd = engineOfNode(config.current) === "etcd";
   return {
-    name: several ? "cluster" : "store",
+    name: usesEtcd ? "cluster" : "store",
     // An embedded store replays its WAL after an unclean shutdown. A cluster may have to wait for other members.
-    startLimitMilliseconds: several ? Number.POSITIVE_INFINITY : 120_000,
-    stopLimitMilliseconds: several ? 60_000 : 30_000,
+    startLimitMilliseconds: usesEtcd ? Number.POSITIVE_INFINITY : 120_000,
+    stopLimitMilliseconds: usesEtcd ? 60_000 : 30_000,
     start: async () => {
-      const engine = several ? await openEtcd(node) : await openEmbedded(node);
+      const engine = usesEtcd ? await openEtcd(node) : await openEmbedded(node);
       node.engine = engine;
       store.open(engine.store);
       if (engine.cluster !== undefined) cluster?.open(engine.cluster);
     },
     stop: async () => {
       // Step down while this node can still communicate.
-      await node.engine?.handOver();
+      await node.engine?.stepDown();
       await node.engine?.close();
       await store.close();
     },
@@ -181,18 +181,18 @@ function storePhase(node: NodeParts): StartPhase {
 }
 
 /** Engines are loaded lazily, so a single node does not load gRPC and a member does not load SQLite. */
-async function openEtcd(node: NodeParts): Promise<Engine> {
+async function openEtcd(node: NodeComponents): Promise<Engine> {
   const { openEtcdEngine } = await import("./engine/etcd-engine.ts");
   return openEtcdEngine(node);
 }
 
-async function openEmbedded({ deps: { log, config, now, slot } }: NodeParts): Promise<Engine> {
+async function openEmbedded({ deps: { log, config, now, slot } }: NodeComponents): Promise<Engine> {
   const { openEmbeddedEngine } = await import("./engine/embedded-engine.ts");
   const quotaPrefixes = slot.available ? (slot.workload.quotaPrefixes ?? []) : [];
   return openEmbeddedEngine({ config, log, now, quotaPrefixes });
 }
 
-function workloadPhase(node: NodeParts): StartPhase {
+function workloadPhase(node: NodeComponents): StartPhase {
   const { slot } = node.deps;
   return {
     name: "workload",
@@ -203,7 +203,7 @@ function workloadPhase(node: NodeParts): StartPhase {
       if (!slot.available) return;
       const { workload, engine } = slot;
       await engine?.start();
-      await patiently(node, () => workload.start());
+      await retryTransient(node, () => workload.start());
     },
     stop: async () => {
       if (slot.available) await slot.workload.stop().finally(() => slot.engine?.stop());
@@ -211,7 +211,7 @@ function workloadPhase(node: NodeParts): StartPhase {
   };
 }
 
-function servingPhase(node: NodeParts): StartPhase {
+function servingPhase(node: NodeComponents): StartPhase {
   const { deps } = node;
   const { state } = deps;
   return {
@@ -259,12 +259,12 @@ const listenProblems: Readonly<Record<string, readonly [code: string, reason: st
 };
 
 /** Adds the listener's description to a listen error. */
-async function named<Result>(what: string, work: Promise<Result>): Promise<Result> {
+async function withListenContext<Result>(label: string, work: Promise<Result>): Promise<Result> {
   try {
     return await work;
   } catch (error) {
     const [code, reason] = listenProblems[(error as NodeJS.ErrnoException).code ?? ""] ?? [];
-    if (code !== undefined) throw new ListenError(code, `${what}: ${reason ?? ""}`, error);
-    throw new Error(`${what}: ${error instanceof Error ? error.message : String(error)}`, { cause: error });
+    if (code !== undefined) throw new ListenError(code, `${label}: ${reason ?? ""}`, error);
+    throw new Error(`${label}: ${error instanceof Error ? error.message : String(error)}`, { cause: error });
   }
 }

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { NoQuorumError, StoreLockedError, StoreUnavailableError } from "../store/errors.ts";
-import { patiently } from "./patience.ts";
+import { retryTransient } from "./patience.ts";
 
 /** Records the reported wait reasons for work that fails with each of these errors and then succeeds. */
 function starting(failures: readonly Error[]) {
@@ -14,12 +14,12 @@ function starting(failures: readonly Error[]) {
       log: { warn: () => undefined },
       state: { waiting: (reasons: readonly string[]) => shown.push(reasons) },
     },
-  } as unknown as Parameters<typeof patiently>[0];
+  } as unknown as Parameters<typeof retryTransient>[0];
   const work = (): Promise<string> => {
     const failure = left.shift();
     return failure === undefined ? Promise.resolve("done") : Promise.reject(failure);
   };
-  return { shown, stop, run: () => patiently(node, work) };
+  return { shown, stop, run: () => retryTransient(node, work) };
 }
 
 test("retries a transient store failure and reports the reason for waiting", async () => {

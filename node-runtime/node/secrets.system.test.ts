@@ -9,7 +9,7 @@ import { freePorts } from "../../test/support/ports.ts";
 import { nodeCommand } from "../../test/support/runtime.ts";
 import { until } from "../../test/support/until.ts";
 import { startNodeProcess } from "./testing/node-process.ts";
-import { findTraces, secrets } from "./testing/secrets.ts";
+import { findSecretFragments, secrets } from "./testing/secrets.ts";
 import { temporaryDirectory } from "./testing/in-process-node.ts";
 
 interface Variant {
@@ -154,7 +154,7 @@ function brokenConfigs(config: Record<string, unknown>): string[] {
 }
 
 /** Sends a request and returns the response as text, including headers. A stream is closed after its first data. */
-async function ask(url: string, init: RequestInit): Promise<string> {
+async function send(url: string, init: RequestInit): Promise<string> {
   const response = await fetch(url, { ...init, redirect: "manual" });
   const head = `${response.status} ${JSON.stringify([...response.headers])}`;
   if ((response.headers.get("content-type") ?? "").includes("event-stream")) {
@@ -165,7 +165,7 @@ async function ask(url: string, init: RequestInit): Promise<string> {
 }
 
 /** Sends valid and invalid client requests. */
-async function provoke(url: string, config: Record<string, unknown>): Promise<string[]> {
+async function exerciseApi(url: string, config: Record<string, unknown>): Promise<string[]> {
   const admin = { authorization: `Bearer ${secrets["security.adminToken"]}` };
   const token = await new SignJWT({ roles: ["readonly"], note: secrets.opaqueToken })
     .setProtectedHeader({ alg: "HS256" })
@@ -173,17 +173,17 @@ async function provoke(url: string, config: Record<string, unknown>): Promise<st
     .sign(new TextEncoder().encode(secrets.wrongKey.repeat(2)));
   const json = { "content-type": "application/json" };
   const post = (path: string, body: string, headers: Record<string, string> = {}) =>
-    ask(`${url}${path}`, { method: "POST", body, headers: { ...json, ...headers } });
+    send(`${url}${path}`, { method: "POST", body, headers: { ...json, ...headers } });
   const login = (password: string) => post("/api/v1/auth/login", JSON.stringify({ username: "ada", password }));
   return Promise.all([
-    ask(`${url}/api/v1/kv`, { headers: { authorization: `Bearer ${secrets.wrongKey}` } }),
-    ask(`${url}/api/v1/kv`, { headers: { authorization: `Bearer ${secrets.opaqueToken}` } }),
-    ask(`${url}/api/v1/kv`, { headers: { authorization: `Bearer ${token}` } }),
-    ask(`${url}/api/v1/kv`, { headers: { "x-api-key": secrets.wrongKey, cookie: `session=${secrets.wrongKey}` } }),
-    ask(`${url}/api/v1/kv`, { headers: { authorization: `Basic ${secrets["security.adminToken"]}` } }),
-    ask(`${url}/api/debug/raft_log`, { headers: { "x-api-key": secrets["security.apiKeys.[].key"] } }),
+    send(`${url}/api/v1/kv`, { headers: { authorization: `Bearer ${secrets.wrongKey}` } }),
+    send(`${url}/api/v1/kv`, { headers: { authorization: `Bearer ${secrets.opaqueToken}` } }),
+    send(`${url}/api/v1/kv`, { headers: { authorization: `Bearer ${token}` } }),
+    send(`${url}/api/v1/kv`, { headers: { "x-api-key": secrets.wrongKey, cookie: `session=${secrets.wrongKey}` } }),
+    send(`${url}/api/v1/kv`, { headers: { authorization: `Basic ${secrets["security.adminToken"]}` } }),
+    send(`${url}/api/debug/raft_log`, { headers: { "x-api-key": secrets["security.apiKeys.[].key"] } }),
     login(secrets.wrongKey),
-    ask(`${url}/api/v1/auth/login`, {
+    send(`${url}/api/v1/auth/login`, {
       method: "POST",
       headers: json,
       body: JSON.stringify({ user: "ada", password: [secrets.password] }),
@@ -191,10 +191,10 @@ async function provoke(url: string, config: Record<string, unknown>): Promise<st
     post("/api/v1/auth/login", JSON.stringify({ username: secrets.password, password: "x" })),
     post("/api/v1/config/reset", JSON.stringify({ component: 1 }), admin),
     post("/api/v1/config/reload", "{", admin),
-    ask(`${url}/api/v1/kv?limit=-1`, { headers: admin }),
-    ask(`${url}/api/v1/kv?access_token=${secrets.wrongKey}`, {}),
+    send(`${url}/api/v1/kv?limit=-1`, { headers: admin }),
+    send(`${url}/api/v1/kv?access_token=${secrets.wrongKey}`, {}),
     // Stored data belongs to the client and is not shown anywhere else.
-    ask(`${url}/api/v1/kv/${"x".repeat(2_000)}`, { method: "PUT", body: "{", headers: { ...json, ...admin } }),
+    send(`${url}/api/v1/kv/${"x".repeat(2_000)}`, { method: "PUT", body: "{", headers: { ...json, ...admin } }),
     Promise.resolve(JSON.stringify(Object.keys(config))),
   ]);
 }
@@ -225,57 +225,57 @@ test("no secret appears in a response, log, error or metric", { timeout: 240_000
       const url = `http://127.0.0.1:${port}`;
       const admin = { authorization: `Bearer ${secrets["security.adminToken"]}` };
 
-      const answers: string[] = [];
+      const responses: string[] = [];
       // On a busy host, a node that has just started may shed its first requests.
       const openApi = await until("the node describes its API", 30_000, async () => {
-        const answer = await fetch(`${url}/api/v1/openapi.json`, { headers: admin });
-        const text = await answer.text();
-        answers.push(text);
-        if (!answer.ok) throw new Error(text);
+        const response = await fetch(`${url}/api/v1/openapi.json`, { headers: admin });
+        const text = await response.text();
+        responses.push(text);
+        if (!response.ok) throw new Error(text);
         return text;
       });
       const paths = Object.entries((JSON.parse(openApi) as OpenApi).paths).filter(([, methods]) => "get" in methods);
       assert.ok(paths.length > 20);
       for (const path of [...paths.map(([each]) => each), "/", "/nowhere"]) {
         const target = `${url}${path.replace(/\{[^}]+\}/g, "a")}`;
-        answers.push(await ask(target, { headers: admin }), await ask(target, {}));
+        responses.push(await send(target, { headers: admin }), await send(target, {}));
       }
-      answers.push(...(await provoke(url, config)));
-      const seen = answers.join("\n");
+      responses.push(...(await exerciseApi(url, config)));
+      const seen = responses.join("\n");
       assert.match(seen, /\(hidden\)/, "the config is among the answers");
 
-      const loggedIn = await ask(`${url}/api/v1/auth/login`, {
+      const loggedIn = await send(`${url}/api/v1/auth/login`, {
         method: "POST",
         headers: { "content-type": "application/json" },
         body: JSON.stringify({ username: "ada", password: secrets.password }),
       });
       assert.match(loggedIn, /^200 /);
       const token = /"token":"([^"]+)"/.exec(loggedIn)?.[1] ?? "";
-      answers.push(await ask(`${url}/api/v1/status`, { headers: { authorization: `Bearer ${token}` } }));
+      responses.push(await send(`${url}/api/v1/status`, { headers: { authorization: `Bearer ${token}` } }));
 
       for (const broken of brokenConfigs(config)) {
         await writeFile(file, broken);
-        const answer = await ask(`${url}/api/v1/config/reload`, { method: "POST", headers: admin });
+        const response = await send(`${url}/api/v1/config/reload`, { method: "POST", headers: admin });
         // The environment overrides the broken values in the file.
-        if (name !== "environment") assert.match(answer, /^(?:409|422) /, broken);
-        answers.push(
-          answer,
-          await ask(`${url}/api/v1/ready`, {}),
-          await ask(`${url}/api/v1/health/detailed`, { headers: admin }),
+        if (name !== "environment") assert.match(response, /^(?:409|422) /, broken);
+        responses.push(
+          response,
+          await send(`${url}/api/v1/ready`, {}),
+          await send(`${url}/api/v1/health/detailed`, { headers: admin }),
         );
       }
-      answers.push(await ask(`http://127.0.0.1:${metricsPort}/metrics`, {}));
+      responses.push(await send(`http://127.0.0.1:${metricsPort}/metrics`, {}));
       provider.broken = true;
-      answers.push(await ask(`${url}/api/v1/kv`, { headers: { authorization: `Bearer ${secrets.opaqueToken}-2` } }));
+      responses.push(await send(`${url}/api/v1/kv`, { headers: { authorization: `Bearer ${secrets.opaqueToken}-2` } }));
       provider.broken = false;
       node.kill("SIGHUP");
       assert.equal(await node.stop(), 0);
 
-      const telling = answers.filter((answer) => findTraces(answer).length > 0);
+      const telling = responses.filter((response) => findSecretFragments(response).length > 0);
       assert.deepEqual(telling, [], "in an answer");
-      assert.deepEqual(findTraces(node.said()), [], "in the log");
-      assert.ok(!node.said().includes(token) && token !== "");
-      assert.match(node.said(), /"audit":true/);
+      assert.deepEqual(findSecretFragments(node.output()), [], "in the log");
+      assert.ok(!node.output().includes(token) && token !== "");
+      assert.match(node.output(), /"audit":true/);
     });
   }
 });

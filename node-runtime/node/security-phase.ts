@@ -4,16 +4,16 @@ import { readLocalData } from "../cluster/formation/records.ts";
 import { PeerCertificates } from "../cluster/hand-over/peer-certificates.ts";
 import { otherMembers } from "../etcd/plan.ts";
 import type { CertificatePaths } from "../tls/material.ts";
-import type { NodeParts } from "./assemble.ts";
+import type { NodeComponents } from "./assemble.ts";
 import { willReplaceData } from "./engine/restore-at-start.ts";
 import type { StartPhase } from "../common/phases.ts";
 
 /** Also reopens them on each reload, because the files may have been rotated or renewed. */
-export function securityPhase({ deps }: NodeParts): StartPhase {
+export function securityPhase({ deps }: NodeComponents): StartPhase {
   const { certificates, audit, config, login, keys, log, now } = deps;
-  let endOfReloads: (() => void) | undefined;
+  let unsubscribe: (() => void) | undefined;
   const close = async (): Promise<void> => {
-    endOfReloads?.();
+    unsubscribe?.();
     certificates.close();
     keys.certificates?.close();
     audit.close();
@@ -49,7 +49,7 @@ export function securityPhase({ deps }: NodeParts): StartPhase {
         await close();
         throw error;
       }
-      endOfReloads = config.onReload(() => {
+      unsubscribe = config.onReload(() => {
         audit.reopen();
         void certificates.check();
         void keys.certificates?.check();

@@ -5,8 +5,8 @@ import { evaluateLiveness } from "../api/judgement.ts";
 import type { LiveConfig } from "../config/live-config.ts";
 import { type LoadedConfig, loadCredentialFiles } from "../config/load.ts";
 import { assemble, type StartOptions } from "./assemble.ts";
-import { untilHopeless } from "./hopeless.ts";
-import { phasesOf } from "./node-phases.ts";
+import { livenessWatchdog } from "./hopeless.ts";
+import { createPhases } from "./node-phases.ts";
 import { startPhases } from "../common/phases.ts";
 
 export interface RunningNode {
@@ -38,7 +38,7 @@ export async function startLoaded(loaded: LoadedConfig, options: StartOptions): 
   options.onAssembled?.(node.deps.config, node.deps.log);
   const { deps } = node;
   const { state } = deps;
-  const stopPhases = await startPhases(phasesOf(node), {
+  const stopPhases = await startPhases(createPhases(node), {
     starting: (phase) => {
       state.starting(phase);
     },
@@ -65,7 +65,7 @@ export async function startLoaded(loaded: LoadedConfig, options: StartOptions): 
     metricsPort: node.metricsServer?.port,
     config: deps.config,
     log: deps.log,
-    hopeless: untilHopeless(() => evaluateLiveness(deps), node.drain.signal),
+    hopeless: livenessWatchdog(() => evaluateLiveness(deps), node.drain.signal),
     stop: () => {
       stopping ??= stopPhases().finally(() => {
         state.stopped();

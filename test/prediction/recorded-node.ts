@@ -10,7 +10,7 @@ import { loadConfig } from "../../node-runtime/config/load.ts";
 import { SignalReader, type TimedSample } from "../../node-runtime/fault-tolerance/detection/signals.ts";
 import { assemble } from "../../node-runtime/node/assemble.ts";
 import type { LoopDelay } from "../../node-runtime/common/event-loop.ts";
-import { phasesOf } from "../../node-runtime/node/node-phases.ts";
+import { createPhases } from "../../node-runtime/node/node-phases.ts";
 import { startPhases } from "../../node-runtime/common/phases.ts";
 
 /** A command from the parent: block the event loop, or leak memory. */
@@ -34,7 +34,7 @@ assert.ok(process.send !== undefined, "it has to be forked");
 const tell = process.send.bind(process);
 const node = await assemble(await loadConfig({ file, environment: process.env }), {});
 const quiet = () => undefined;
-const stopPhases = await startPhases(phasesOf(node), {
+const stopPhases = await startPhases(createPhases(node), {
   starting: quiet,
   started: quiet,
   stopped: quiet,

@@ -51,20 +51,20 @@ export async function openEmbeddedEngine({
   }
   try {
     const term = await claimData(store, config);
-    await noteElection(store, config.node.id, term);
-    const follow = (): void => {
+    await recordElection(store, config.node.id, term);
+    const applySizeLimit = (): void => {
       store.limitTo(parseSize(live.current.storage.maxSize));
     };
     // The config may have been reloaded in the meantime.
-    follow();
-    const unsubscribe = live.subscribe(follow);
+    applySizeLimit();
+    const unsubscribe = live.subscribe(applySizeLimit);
     return {
       store,
       source: embeddedSource({ store, file: join(directory, "store.sqlite"), now }),
       term: () => term,
       pid: () => undefined,
       metricsText: () => Promise.resolve(""),
-      handOver: () => Promise.resolve(),
+      stepDown: () => Promise.resolve(),
       close: () => {
         unsubscribe();
         return store.close();
@@ -77,7 +77,7 @@ export async function openEmbeddedEngine({
 }
 
 /** A single node elects itself once per start. */
-async function noteElection(store: Store, nodeId: string, term: number): Promise<void> {
+async function recordElection(store: Store, nodeId: string, term: number): Promise<void> {
   const event = {
     type: "election",
     id: `election/${term}`,

@@ -19,7 +19,7 @@ export interface Engine {
   /** Returns the engine process's metrics for the node's /metrics. Never rejects. */
   readonly metricsText: () => Promise<string>;
   /** Transfers leadership before the node stops. Never rejects. */
-  readonly handOver: () => Promise<void>;
+  readonly stepDown: () => Promise<void>;
   /** Closes everything, and stops the engine's process last. */
   readonly close: () => Promise<void>;
 }

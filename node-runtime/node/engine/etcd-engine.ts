@@ -24,49 +24,49 @@ import type { ManagedEtcd } from "../../etcd/supervisor.ts";
 import { EtcdClient, type EtcdTls } from "../../store/etcd/client.ts";
 import { openEtcdStore } from "../../store/etcd/etcd-store.ts";
 import { type MemberMonitor, startMemberMonitor } from "../../store/etcd/monitor.ts";
-import type { NodeParts } from "../assemble.ts";
-import { patiently } from "../patience.ts";
+import type { NodeComponents } from "../assemble.ts";
+import { retryTransient } from "../patience.ts";
 import type { Engine } from "./engine.ts";
-import { startMember, untilVoting } from "./start-member.ts";
-import { startStretched, type Way } from "./stretched.ts";
+import { startMember, waitUntilVoting } from "./start-member.ts";
+import { startStretched, type EtcdConnection } from "./stretched.ts";
 
-type Kind = "member" | "gateway" | "external";
+type NodeKind = "member" | "gateway" | "external";
 
 /**
  * Joins or bootstraps the cluster, without a timeout, and opens everything. @throws EtcdError, ForeignDataError, StoreError,
  * or the reason of the node's stop signal
  */
-export async function openEtcdEngine(node: NodeParts): Promise<Engine> {
-  const closers = new CleanupStack();
+export async function openEtcdEngine(node: NodeComponents): Promise<Engine> {
+  const cleanup = new CleanupStack();
   try {
-    return await open(node, closers);
+    return await open(node, cleanup);
   } catch (error) {
-    await closers.closeAll();
+    await cleanup.closeAll();
     throw error;
   }
 }
 
-async function open(node: NodeParts, closers: CleanupStack): Promise<Engine> {
+async function open(node: NodeComponents, cleanup: CleanupStack): Promise<Engine> {
   const { deps, stop } = node;
   const { log, state } = deps;
   const config = deps.config.current;
-  const kind = kindOf(config);
+  const kind = getNodeKind(config);
   const onWaiting = (reasons: readonly string[]): void => {
     state.waiting(reasons);
     if (reasons.length > 0) log.info({ reasons }, "waiting for other members");
   };
-  const peers = await openPeers(node, closers);
-  const etcd = kind === "member" ? await startMember(node, peers, closers, onWaiting) : undefined;
-  const own = await openWay(node, kind, etcd, closers);
+  const peers = await openPeers(node, cleanup);
+  const etcd = kind === "member" ? await startMember(node, peers, cleanup, onWaiting) : undefined;
+  const own = await openConnection(node, kind, etcd, cleanup);
   const { client, monitor } = own;
-  await untilVoting(monitor, stop, onWaiting);
+  await waitUntilVoting(monitor, stop, onWaiting);
   if (etcd !== undefined) {
-    await confirm(node, monitor);
-    await patiently(node, () => tellAddress(etcd, client, monitor, log));
+    await confirmMembership(node, monitor);
+    await retryTransient(node, () => updatePeerUrl(etcd, client, monitor, log));
   }
   const stretched = config.multiRegion?.mode === "stretched";
-  const stores = stretched && kind === "member" ? await openWay(node, kind, etcd, closers) : own;
-  const store = await patiently(node, () =>
+  const stores = stretched && kind === "member" ? await openConnection(node, kind, etcd, cleanup) : own;
+  const store = await retryTransient(node, () =>
     openEtcdStore({
       ...stores,
       cacheBytes: parseSize(config.consensus.cacheSize),
@@ -78,9 +78,9 @@ async function open(node: NodeParts, closers: CleanupStack): Promise<Engine> {
       },
     }),
   );
-  closers.add(() => store.close());
-  await patiently(node, () => claimCluster(store, config));
-  const openMember = createClientOpener(() => etcdTlsOf(node, kind), parseDuration(config.consensus.requestTimeout));
+  cleanup.add(() => store.close());
+  await retryTransient(node, () => claimCluster(store, config));
+  const openMember = createClientOpener(() => getEtcdTls(node, kind), parseDuration(config.consensus.requestTimeout));
   const cluster = await EtcdCluster.start({
     nodeId: config.node.id,
     clusterName: config.cluster.name,
@@ -116,31 +116,31 @@ async function open(node: NodeParts, closers: CleanupStack): Promise<Engine> {
     beforeTransfer: stretched ? waitForWritesToQuiesce : undefined,
     now: deps.now,
   });
-  closers.add(() => cluster.close());
-  closers.add(followPeers(node, cluster));
-  followCertificates(node, kind, new Set([client, stores.client]), cluster, closers);
-  if (stretched) startStretched(node, { cluster, store, own, stores }, closers);
+  cleanup.add(() => cluster.close());
+  cleanup.add(syncPeers(node, cluster));
+  reconnectOnCertificateChange(node, kind, new Set([client, stores.client]), cluster, cleanup);
+  if (stretched) startStretched(node, { cluster, store, own, stores }, cleanup);
   if (kind === "member") node.membership = membershipPort(cluster, store);
-  let care: EtcdMaintenance | undefined;
+  let maintenance: EtcdMaintenance | undefined;
   if (etcd !== undefined) {
-    const history = new HistoryCompactor({
+    const compactor = new HistoryCompactor({
       ...{ client, monitor, log },
       keptRevisions: config.consensus.maxLogSize,
       countKeys: async () => (await store.status()).keys,
     });
-    closers.add(() => history.close());
-    care = new EtcdMaintenance({
-      ...{ etcd, client, monitor, history },
+    cleanup.add(() => compactor.close());
+    maintenance = new EtcdMaintenance({
+      ...{ etcd, client, monitor, history: compactor },
       latestPoll: () => cluster.latestPoll,
       nodeId: config.node.id,
       openClient: openMember,
     });
-    closers.add(() => {
-      care?.close();
+    cleanup.add(() => {
+      maintenance?.close();
     });
   }
   await deps.keys.markJoined();
-  const handOver = new CredentialRotator({
+  const rotator = new CredentialRotator({
     nodeId: config.node.id,
     keys: deps.keys,
     nodes: () => cluster.nodes(),
@@ -148,40 +148,40 @@ async function open(node: NodeParts, closers: CleanupStack): Promise<Engine> {
       await deps.certificates.check();
       cluster.refreshPresence();
     },
-    acquireRestartPermit: turnsOf(node, cluster, store, care),
+    acquireRestartPermit: createPermitAcquirer(node, cluster, store, maintenance),
     log,
   });
-  closers.add(() => handOver.close());
+  cleanup.add(() => rotator.close());
   return {
     store,
     source: etcdSource({ store, client, now: () => deps.now() - Math.round(cluster.clockOffset()) }),
     cluster,
-    care,
+    care: maintenance,
     term: () => monitor.current?.term ?? 0,
     pid: () => etcd?.state.pid,
     metricsText: () => etcd?.etcdMetricsText() ?? Promise.resolve(""),
-    handOver: () => cluster.stepDown(),
-    close: () => closers.closeAll(),
+    stepDown: () => cluster.stepDown(),
+    close: () => cleanup.closeAll(),
   };
 }
 
-function kindOf({ consensus, node }: NodeConfig): Kind {
+function getNodeKind({ consensus, node }: NodeConfig): NodeKind {
   if (consensus.mode === "external") return "external";
   return node.role;
 }
 
 /** Opens the peer client. Returns undefined if the node has no join token. */
-async function openPeers(node: NodeParts, closers: CleanupStack): Promise<PeerClient | undefined> {
+async function openPeers(node: NodeComponents, cleanup: CleanupStack): Promise<PeerClient | undefined> {
   const peers = await node.openPeerClient();
   if (peers !== undefined) {
-    closers.add(() => {
+    cleanup.add(() => {
       peers.close();
     });
   }
   return peers;
 }
 
-async function confirm({ deps, formation }: NodeParts, monitor: MemberMonitor): Promise<void> {
+async function confirmMembership({ deps, formation }: NodeComponents, monitor: MemberMonitor): Promise<void> {
   const view = monitor.current;
   if (view === undefined) return;
   const { clusterId, memberId } = view;
@@ -189,7 +189,7 @@ async function confirm({ deps, formation }: NodeParts, monitor: MemberMonitor): 
 }
 
 /** Peers use the address in etcd's member list, so a member whose address has changed updates its entry. */
-async function tellAddress(
+async function updatePeerUrl(
   { plan: { peerUrl } }: ManagedEtcd,
   client: EtcdClient,
   monitor: MemberMonitor,
@@ -202,12 +202,12 @@ async function tellAddress(
   log.info({ before: own.peerURLs, now: peerUrl }, "the other members know the new address of this one");
 }
 
-async function openWay(
-  node: NodeParts,
-  kind: Kind,
+async function openConnection(
+  node: NodeComponents,
+  kind: NodeKind,
   etcd: ManagedEtcd | undefined,
-  closers: CleanupStack,
-): Promise<Way> {
+  cleanup: CleanupStack,
+): Promise<EtcdConnection> {
   const config = node.deps.config.current;
   const { consensus } = config;
   const endpoints =
@@ -216,14 +216,14 @@ async function openWay(
       : kind === "external"
         ? consensus.endpoints
         : otherMembers(config).map(({ url }) => url);
-  const tls = etcdTlsOf(node, kind) ?? (kind === "external" ? await readAuthority(config) : undefined);
+  const tls = getEtcdTls(node, kind) ?? (kind === "external" ? await readCa(config) : undefined);
   const client = new EtcdClient({
     endpoints,
     timeoutMilliseconds: parseDuration(consensus.requestTimeout),
     ...(tls === undefined ? {} : { tls }),
   });
   const monitor = startMemberMonitor(client);
-  closers.add(() => {
+  cleanup.add(() => {
     monitor.close();
     client.close();
   });
@@ -231,7 +231,7 @@ async function openWay(
 }
 
 /** Returns the client certificates for etcd, or undefined without TLS. */
-function etcdTlsOf({ deps }: NodeParts, kind: Kind): EtcdTls | undefined {
+function getEtcdTls({ deps }: NodeComponents, kind: NodeKind): EtcdTls | undefined {
   const files = deps.certificates.get(kind === "external" ? "consensus" : "p2p");
   if (files === undefined) return undefined;
   const { ca, cert, key } = files.current;
@@ -239,34 +239,39 @@ function etcdTlsOf({ deps }: NodeParts, kind: Kind): EtcdTls | undefined {
 }
 
 /** An external etcd may use a private CA without requiring a client certificate. */
-async function readAuthority({ consensus: { tls } }: NodeConfig): Promise<EtcdTls | undefined> {
+async function readCa({ consensus: { tls } }: NodeConfig): Promise<EtcdTls | undefined> {
   return tls.caFile === undefined ? undefined : { ca: await readFile(tls.caFile) };
 }
 
 /** etcd reloads its certificate files automatically, but the clients must reconnect. */
-function followCertificates(
-  node: NodeParts,
-  kind: Kind,
+function reconnectOnCertificateChange(
+  node: NodeComponents,
+  kind: NodeKind,
   clients: ReadonlySet<EtcdClient>,
   cluster: EtcdCluster,
-  closers: CleanupStack,
+  cleanup: CleanupStack,
 ): void {
   const files = node.deps.certificates.get(kind === "external" ? "consensus" : "p2p");
-  const end = files?.onChange(() => {
-    const tls = etcdTlsOf(node, kind);
+  const unsubscribe = files?.onChange(() => {
+    const tls = getEtcdTls(node, kind);
     if (tls !== undefined) for (const client of clients) client.useTls(tls);
     cluster.renewClients();
   });
-  if (end !== undefined) closers.add(end);
+  if (unsubscribe !== undefined) cleanup.add(unsubscribe);
 }
 
 /** A node without its own etcd has nothing to restart. */
-function turnsOf({ deps }: NodeParts, cluster: EtcdCluster, store: Engine["store"], care: EtcdMaintenance | undefined) {
+function createPermitAcquirer(
+  { deps }: NodeComponents,
+  cluster: EtcdCluster,
+  store: Engine["store"],
+  maintenance: EtcdMaintenance | undefined,
+) {
   const { log, now, identity } = deps;
-  const nothing = { restart: () => Promise.resolve(), end: () => Promise.resolve() };
-  if (care === undefined) return () => Promise.resolve(nothing);
+  const noopPermit = { restart: () => Promise.resolve(), end: () => Promise.resolve() };
+  if (maintenance === undefined) return () => Promise.resolve(noopPermit);
   const budget = new DisruptionBudget({ nodeId: identity.nodeId, now });
-  const options = { nodeId: identity.nodeId, store, budget, care, log };
+  const options = { nodeId: identity.nodeId, store, budget, care: maintenance, log };
   return () =>
     acquireRestartPermit({ ...options, pollMembers: () => cluster.pollMembers(), stepDown: () => cluster.stepDown() });
 }
@@ -290,10 +295,10 @@ interface KnownPeer {
 const intervalMilliseconds = 2_000;
 
 /** Syncs the member list to p2p, and this node's peer ID to the cluster. @returns a function that stops it */
-function followPeers(node: NodeParts, cluster: EtcdCluster): () => void {
+function syncPeers(node: NodeComponents, cluster: EtcdCluster): () => void {
   const { p2p } = node.deps;
   const known = new Map<string, KnownPeer>();
-  const look = async (): Promise<void> => {
+  const sync = async (): Promise<void> => {
     const entries = cluster.nodes();
     for (const { nodeId, presence } of entries) {
       if (presence?.peer_id == null) continue;
@@ -309,9 +314,9 @@ function followPeers(node: NodeParts, cluster: EtcdCluster): () => void {
     node.peer = { peerId, addresses: announced };
     cluster.refreshPresence();
   };
-  const timer = setInterval(() => void look().catch(() => undefined), intervalMilliseconds);
+  const timer = setInterval(() => void sync().catch(() => undefined), intervalMilliseconds);
   timer.unref();
-  void look().catch(() => undefined);
+  void sync().catch(() => undefined);
   return () => {
     clearInterval(timer);
   };

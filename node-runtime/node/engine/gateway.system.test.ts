@@ -18,10 +18,10 @@ test("a non-voting gateway serves with three members, survives the loss of the l
   const running = await RunningCluster.make(t, 3);
   const members = running.others();
   // As on Kubernetes, etcd requires a certificate from the cluster's CA.
-  const authority = await testAuthority();
+  const ca = await testAuthority();
   const write = async ({ id, directory, write }: MemberPlace, node: Record<string, unknown>) => {
     const folder = join(directory, "tls", id);
-    const files = await writeCertificate(authority, folder, id, "127.0.0.1");
+    const files = await writeCertificate(ca, folder, id, "127.0.0.1");
     const tls = { enabled: true, cert_file: files.certificate, key_file: files.key, ca_file: files.authority };
     await write({ p2p: { tls }, node: { id, ...node } });
   };
@@ -42,10 +42,10 @@ test("a non-voting gateway serves with three members, survives the loss of the l
   assert.equal((await running.ask(gateway, "/api/v1/startup")).status, 200);
 
   // No node lists the gateway as a voter.
-  for (const asked of [gateway, "node-1"]) {
-    await running.voters(asked, members);
+  for (const target of [gateway, "node-1"]) {
+    await running.voters(target, members);
     await until(async () => {
-      const { nodes } = (await running.yes(asked, "/api/v1/cluster/status")) as unknown as Listed;
+      const { nodes } = (await running.yes(target, "/api/v1/cluster/status")) as unknown as Listed;
       return nodes.some(({ id, role, status }) => id === gateway && role === "gateway" && status === "healthy");
     });
   }
@@ -87,12 +87,12 @@ test("a non-voting gateway serves with three members, survives the loss of the l
   await running.put(gateway, "back", 1);
 
   assert.equal(await running.stop(gateway), 0);
-  const [asked = ""] = members;
+  const [target = ""] = members;
   await until(async () => {
-    const { nodes } = (await running.yes(asked, "/api/v1/cluster/status")) as unknown as Listed;
+    const { nodes } = (await running.yes(target, "/api/v1/cluster/status")) as unknown as Listed;
     return !nodes.some(({ id }) => id === gateway);
   });
-  await running.voters(asked, members);
+  await running.voters(target, members);
 });
 
 async function until503(running: RunningCluster, id: string) {

@@ -11,7 +11,7 @@ import { until } from "../../cluster/testing/etcd-members.ts";
 
 const day = 86_400_000;
 /** Long enough to bootstrap a cluster, and short enough to wait for. */
-const firstLife = 25_000;
+const firstValidity = 25_000;
 
 /** A certificate directory as the kubelet mounts a Secret: the files link through `..data`, which is swapped. */
 class MountedSecret {
@@ -19,9 +19,9 @@ class MountedSecret {
   authority: KeyedCertificate;
   #version = 0;
 
-  constructor(directory: string, authority: KeyedCertificate) {
+  constructor(directory: string, ca: KeyedCertificate) {
     this.directory = directory;
-    this.authority = authority;
+    this.authority = ca;
   }
 
   file(name: "tls.crt" | "tls.key" | "ca.crt"): string {
@@ -45,7 +45,7 @@ class MountedSecret {
 }
 
 /** Returns the name in the certificate that a port presents to a client with this secret. */
-async function shownBy(port: number, secret: MountedSecret): Promise<string | undefined> {
+async function getPresentedName(port: number, secret: MountedSecret): Promise<string | undefined> {
   const [cert, key, ca] = await Promise.all(
     (["tls.crt", "tls.key", "ca.crt"] as const).map((name) => readFile(secret.file(name))),
   );
@@ -85,25 +85,25 @@ async function startWithSecrets(
 
 test("etcd and all its clients reload certificates that are renewed in place before the old ones expire", async (t) => {
   const now = Date.now();
-  const authority = await createCa("renewals", now - 1_000, now + day);
+  const ca = await createCa("renewals", now - 1_000, now + day);
   const directory = await mkdtemp(join(tmpdir(), "quorumkit-renewal-"));
   const running = await RunningCluster.make(t, 3);
   running.atEnd(() => rm(directory, { recursive: true, force: true }));
-  const ends = Date.now() + firstLife;
+  const ends = Date.now() + firstValidity;
   const secrets = await startWithSecrets(running, directory, {
-    authority,
+    authority: ca,
     notAfter: ends,
     nameOf: (id) => `${id}-old`,
   });
   const first = secrets.get("node-1");
   assert.ok(first !== undefined);
-  assert.equal(await shownBy(running.place("node-2").ports.client, first), "node-2-old");
+  assert.equal(await getPresentedName(running.place("node-2").ports.client, first), "node-2-old");
 
   for (const [id, secret] of secrets) await secret.renew(`${id}-new`, Date.now() + day);
   for (const [id, secret] of secrets) {
     const { client, peer } = running.place(id).ports;
     // Nodes detect the change automatically, and etcd reads the files on each handshake.
-    for (const port of [client, peer]) await until(async () => (await shownBy(port, secret)) === `${id}-new`);
+    for (const port of [client, peer]) await until(async () => (await getPresentedName(port, secret)) === `${id}-new`);
     await until(async () => {
       const text = await (await fetch(`${running.place(id).metricsUrl}/metrics`)).text();
       const end = /tls_certificate_expiry_timestamp_seconds\{use="p2p"\} (\d+)/.exec(text)?.[1];
@@ -112,7 +112,7 @@ test("etcd and all its clients reload certificates that are renewed in place bef
   }
 
   // From here on every handshake with an old certificate fails.
-  await until(() => Date.now() > ends + 1_000, firstLife + 20_000);
+  await until(() => Date.now() > ends + 1_000, firstValidity + 20_000);
   for (const id of ["node-1", "node-2"]) {
     const { members } = (await running.yes(id, "/api/v1/cluster/health")) as { members: { reachable: boolean }[] };
     assert.deepEqual(
@@ -169,10 +169,10 @@ test("replaces the CA on one node at a time while clients write", async (t) => {
       return (body as { handing_over: string[] }).handing_over.length === 0;
     }, 60_000);
   }
-  for (const secret of secrets.values()) assert.ok(await shownBy(running.place("node-1").ports.peer, secret));
+  for (const secret of secrets.values()) assert.ok(await getPresentedName(running.place("node-1").ports.peer, secret));
   const former = new MountedSecret(join(directory, "former"), old);
   await former.renew("former", now + day);
-  await assert.rejects(shownBy(running.place("node-1").ports.client, former));
+  await assert.rejects(getPresentedName(running.place("node-1").ports.client, former));
   state.isWriting = false;
   await writing;
   t.diagnostic(`${written} writes meanwhile`);

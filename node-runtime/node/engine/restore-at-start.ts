@@ -2,7 +2,7 @@
 import type { NodeConfig } from "@quorumkit/schema";
 import { discardIfEmpty, willDiscard } from "../../backup/restore/empty-store.ts";
 import { isSwitchPending, recoverPendingRestore } from "../../backup/restore/switch.ts";
-import type { NodeParts } from "../assemble.ts";
+import type { NodeComponents } from "../assemble.ts";
 
 /** Whether {@link prepareDataDirectory} is going to move the node's present data aside. */
 export async function willReplaceData(config: NodeConfig): Promise<boolean> {
@@ -10,7 +10,7 @@ export async function willReplaceData(config: NodeConfig): Promise<boolean> {
 }
 
 /** Finishes an interrupted restore, and moves an empty store aside for a new one. @throws ForeignDataError */
-export async function prepareDataDirectory({ deps: { config, log, now } }: NodeParts): Promise<void> {
+export async function prepareDataDirectory({ deps: { config, log, now } }: NodeComponents): Promise<void> {
   await recoverPendingRestore(config.current);
   const movedTo = await discardIfEmpty(config.current, now());
   if (movedTo !== null) log.warn({ moved_to: movedTo }, "the store has no data and restore is set; it was moved aside");
@@ -18,7 +18,7 @@ export async function prepareDataDirectory({ deps: { config, log, now } }: NodeP
 
 /** @throws BackupError, leaving the data directory empty */
 export async function restoreAtStart(
-  { deps: { config, log, now, state }, stop }: NodeParts,
+  { deps: { config, log, now, state }, stop }: NodeComponents,
   restore: NonNullable<NodeConfig["restore"]>,
 ): Promise<void> {
   const onProgress = (text: string): void => {

@@ -9,7 +9,7 @@ import { requireStartable, startManagedEtcd } from "../../etcd/managed-etcd.ts";
 import { type EtcdPlan, type EtcdStart, planEtcd } from "../../etcd/plan.ts";
 import type { ManagedEtcd } from "../../etcd/supervisor.ts";
 import type { MemberMonitor, MemberView } from "../../store/etcd/monitor.ts";
-import type { NodeParts } from "../assemble.ts";
+import type { NodeComponents } from "../assemble.ts";
 import { restoreAtStart } from "./restore-at-start.ts";
 
 type OnWaiting = (reasons: readonly string[]) => void;
@@ -20,9 +20,9 @@ type OnWaiting = (reasons: readonly string[]) => void;
  * that it was already running with does not.
  */
 export async function startMember(
-  node: NodeParts,
+  node: NodeComponents,
   peers: PeerClient | undefined,
-  closers: CleanupStack,
+  cleanup: CleanupStack,
   onWaiting: OnWaiting,
 ): Promise<ManagedEtcd> {
   const { deps, formation, stop } = node;
@@ -42,13 +42,17 @@ export async function startMember(
       await markRemoved(storage.dataDir, formation, until ?? deps.now());
       continue;
     }
-    closers.add(() => etcd.stop());
-    followRemoval(node, etcd);
+    cleanup.add(() => etcd.stop());
+    watchRemoval(node, etcd);
     return etcd;
   }
 }
 
-async function startOnce(node: NodeParts, peers: PeerClient | undefined, onWaiting: OnWaiting): Promise<ManagedEtcd> {
+async function startOnce(
+  node: NodeComponents,
+  peers: PeerClient | undefined,
+  onWaiting: OnWaiting,
+): Promise<ManagedEtcd> {
   const { deps, formation, stop } = node;
   const { log, config, now } = deps;
   const healing = node.healing.track("etcd");
@@ -60,10 +64,10 @@ async function startOnce(node: NodeParts, peers: PeerClient | undefined, onWaiti
     signal: stop,
     onWaiting,
     restore: (option) => restoreAtStart(node, option),
-    beforeJoin: () => requireStartable(planFor(node, { initialCluster: [], state: "existing" }), log),
+    beforeJoin: () => requireStartable(buildPlan(node, { initialCluster: [], state: "existing" }), log),
     now,
   });
-  const etcd = await startManagedEtcd({ plan: planFor(node, start), log, signal: stop });
+  const etcd = await startManagedEtcd({ plan: buildPlan(node, start), log, signal: stop });
   etcd.subscribe(({ phase, serving, reason, routine = false }) => {
     if (serving) deps.state.engineFailed(undefined);
     if (phase === "backing-off" && !routine) healing.recordFailure();
@@ -77,14 +81,14 @@ async function startOnce(node: NodeParts, peers: PeerClient | undefined, onWaiti
 }
 
 /** Returns the plan with the certificates that are currently in use. */
-function planFor({ deps: { config, keys } }: NodeParts, start: EtcdStart): EtcdPlan {
+function buildPlan({ deps: { config, keys } }: NodeComponents, start: EtcdStart): EtcdPlan {
   const plan = planEtcd(config.current, start);
   return plan.tls === undefined ? plan : { ...plan, tls: { ...plan.tls, ...keys.certificates?.files } };
 }
 
 /** Reports and records the removal once etcd finds that it is no longer a member. */
-function followRemoval({ deps: { log, config, now, state }, formation }: NodeParts, etcd: ManagedEtcd): void {
-  const look = (): void => {
+function watchRemoval({ deps: { log, config, now, state }, formation }: NodeComponents, etcd: ManagedEtcd): void {
+  const check = (): void => {
     const { phase, reason } = etcd.state;
     if (phase !== "removed") return;
     log.error({ reason: reason?.message }, "the node is no member of the cluster any more");
@@ -93,12 +97,12 @@ function followRemoval({ deps: { log, config, now, state }, formation }: NodePar
       log.error({ err: error }, "that the node was removed could not be written down");
     });
   };
-  look();
-  etcd.subscribe(look);
+  check();
+  etcd.subscribe(check);
 }
 
 /** Resolves once the member is a voter and knows a leader. Rejects with the signal's reason. */
-export function untilVoting(
+export function waitUntilVoting(
   monitor: MemberMonitor,
   signal: AbortSignal,
   onWaiting: (reasons: readonly string[]) => void,
@@ -112,21 +116,21 @@ export function untilVoting(
       end();
       reject(signal.reason as Error);
     };
-    const look = (view: MemberView | undefined): void => {
-      const reason = reasonOf(view);
+    const check = (view: MemberView | undefined): void => {
+      const reason = getWaitReason(view);
       onWaiting(reason === undefined ? [] : [reason]);
       if (reason !== undefined) return;
       end();
       resolve();
     };
-    const unsubscribe = monitor.subscribe(look);
+    const unsubscribe = monitor.subscribe(check);
     signal.addEventListener("abort", abort, { once: true });
     if (signal.aborted) abort();
-    else monitor.look().then(look, reject);
+    else monitor.look().then(check, reject);
   });
 }
 
-function reasonOf(view: MemberView | undefined): string | undefined {
+function getWaitReason(view: MemberView | undefined): string | undefined {
   if (view === undefined) return "etcd does not answer yet";
   if (view.leaderId === null) return "etcd knows of no leader: a majority of the members is not there yet";
   if (view.learner) return "the node follows the log and is promoted to a voter when it has caught up";

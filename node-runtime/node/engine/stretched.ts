@@ -11,54 +11,57 @@ import type { CleanupStack } from "../../common/phases.ts";
 import type { EtcdClient } from "../../store/etcd/client.ts";
 import type { EtcdStore } from "../../store/etcd/etcd-store.ts";
 import type { MemberMonitor } from "../../store/etcd/monitor.ts";
-import type { NodeParts } from "../assemble.ts";
+import type { NodeComponents } from "../assemble.ts";
 
 /** An etcd client and the monitor of the member that it connects to. */
-export interface Way {
+export interface EtcdConnection {
   readonly client: EtcdClient;
   readonly monitor: MemberMonitor;
 }
 
-interface StretchedParts {
+interface StretchedDeps {
   readonly cluster: EtcdCluster;
   readonly store: EtcdStore;
   /** Always connects to the node's own member. */
-  readonly own: Way;
+  readonly own: EtcdConnection;
   /** The store's connection, which may be rerouted to another member. */
-  readonly stores: Way;
+  readonly stores: EtcdConnection;
 }
 
-const lookMilliseconds = 1_000;
+const checkIntervalMilliseconds = 1_000;
 
 const elapsed = (): number => performance.now();
 
 /** A gateway has no member to bypass and is never the leader, so it only takes part in write quiescing. */
-export function startStretched(node: NodeParts, parts: StretchedParts, closers: CleanupStack): void {
+export function startStretched(node: NodeComponents, parts: StretchedDeps, cleanup: CleanupStack): void {
   const { log } = node.deps;
-  const lulls = quiesceWritesOnTransfer({
+  const quiescer = quiesceWritesOnTransfer({
     store: parts.store,
     term: () => parts.stores.monitor.current?.term,
     onError: (error) => {
       log.debug({ err: error }, "moves of the leadership can't be watched now");
     },
   });
-  closers.add(() => lulls.close());
+  cleanup.add(() => quiescer.close());
   if (parts.stores === parts.own) return;
-  const repeat = (look: () => Promise<void>, failure: string): void => {
+  const repeat = (check: () => Promise<void>, failure: string): void => {
     const loop = new Loop({
-      round: () => look().then(() => lookMilliseconds),
-      onError: (error, row) => {
-        if (row === 1) log.warn({ err: error }, failure);
+      round: () => check().then(() => checkIntervalMilliseconds),
+      onError: (error, consecutiveFailures) => {
+        if (consecutiveFailures === 1) log.warn({ err: error }, failure);
       },
     });
-    closers.add(() => loop.close());
+    cleanup.add(() => loop.close());
   };
-  repeat(detourOf(node, parts), "no way to the leader can be looked for now");
-  repeat(homecomingOf(node, parts), "the leadership can't be handed to its region now");
+  repeat(createRerouteCheck(node, parts), "no way to the leader can be looked for now");
+  repeat(createAffinityCheck(node, parts), "the leadership can't be handed to its region now");
 }
 
-function detourOf({ deps: { log } }: NodeParts, { cluster, own, stores }: StretchedParts): () => Promise<void> {
-  const detour = new StoreRerouter({
+function createRerouteCheck(
+  { deps: { log } }: NodeComponents,
+  { cluster, own, stores }: StretchedDeps,
+): () => Promise<void> {
+  const rerouter = new StoreRerouter({
     getLocalView: () => own.monitor.current,
     pollMembers: () => cluster.pollMembers(),
     routeTo: (member) => {
@@ -72,13 +75,13 @@ function detourOf({ deps: { log } }: NodeParts, { cluster, own, stores }: Stretc
     },
     elapsed,
   });
-  return () => detour.check();
+  return () => rerouter.check();
 }
 
-function homecomingOf({ deps }: NodeParts, { cluster, store }: StretchedParts): () => Promise<void> {
+function createAffinityCheck({ deps }: NodeComponents, { cluster, store }: StretchedDeps): () => Promise<void> {
   const { config, identity, log, now } = deps;
   const budget = new DisruptionBudget({ nodeId: identity.nodeId, now });
-  const home = new LeaderRegionAffinity({
+  const affinity = new LeaderRegionAffinity({
     nodeId: identity.nodeId,
     settings: () => ({
       region: config.current.multiRegion?.primary ?? "",
@@ -91,7 +94,7 @@ function homecomingOf({ deps }: NodeParts, { cluster, store }: StretchedParts): 
     elapsed,
   });
   return async () => {
-    const leader = await home.reconcile();
+    const leader = await affinity.reconcile();
     if (leader !== undefined) log.info({ leader }, "the leadership is back in the region of multi_region.primary");
   };
 }

@@ -82,7 +82,7 @@ export async function startTestNode(
 }
 
 /** A response with its parsed body. */
-export interface Answer {
+export interface TestResponse {
   status: number;
   headers: Headers;
   /** An empty object if the body is not JSON. */
@@ -94,7 +94,7 @@ export async function call(
   url: string,
   path: string,
   { method = "GET", body, headers = {} }: { method?: string; body?: unknown; headers?: Record<string, string> } = {},
-): Promise<Answer> {
+): Promise<TestResponse> {
   const response = await fetch(new URL(path, url), {
     method,
     headers: { ...(body === undefined ? {} : { "content-type": "application/json" }), ...headers },

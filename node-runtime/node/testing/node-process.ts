@@ -8,7 +8,7 @@ const sourceProgram = fileURLToPath(new URL("../../bin/quorumkit-node.ts", impor
 
 export interface NodeProcess {
   /** Returns everything written to stdout and stderr. */
-  said: () => string;
+  output: () => string;
   /** Resolves when its log has a record with this message. */
   logged: (message: string) => Promise<void>;
   kill: (signal: "SIGHUP" | "SIGTERM") => void;
@@ -32,7 +32,7 @@ export async function startNodeProcess(
   });
   let text = "";
   let waiting: { message: string; resolve: () => void; reject: (error: Error) => void }[] = [];
-  const look = (): void => {
+  const check = (): void => {
     waiting = waiting.filter(({ message, resolve }) => {
       const found = text.includes(`"msg":${JSON.stringify(message)}`);
       if (found) resolve();
@@ -41,9 +41,9 @@ export async function startNodeProcess(
   };
   for (const stream of [child.stdout, child.stderr]) {
     stream.setEncoding("utf8");
-    stream.on("data", (piece: string) => {
-      text += piece;
-      look();
+    stream.on("data", (chunk: string) => {
+      text += chunk;
+      check();
     });
   }
   const ended = once(child, "close").then(() => {
@@ -51,11 +51,11 @@ export async function startNodeProcess(
     return child.exitCode;
   });
   const node: NodeProcess = {
-    said: () => text,
+    output: () => text,
     logged: (message) =>
       new Promise((resolve, reject) => {
         waiting.push({ message, resolve, reject });
-        look();
+        check();
       }),
     kill: (signal) => {
       child.kill(signal);

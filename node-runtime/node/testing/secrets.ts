@@ -26,10 +26,10 @@ export const secrets = {
 } as const;
 
 /** The middle of each secret, which matches even if a message quotes only a part. */
-const traces = Object.values(secrets).map((secret) =>
+const fragments = Object.values(secrets).map((secret) =>
   secret.startsWith("$2") ? secret.slice(20, 32) : secret.slice(7, 22),
 );
 
-export function findTraces(text: string): string[] {
-  return traces.filter((trace) => text.includes(trace));
+export function findSecretFragments(text: string): string[] {
+  return fragments.filter((fragment) => text.includes(fragment));
 }
