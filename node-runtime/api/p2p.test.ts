@@ -3,8 +3,8 @@ import { test } from "node:test";
 import fastify, { type FastifyInstance } from "fastify";
 import { serializerCompiler, validatorCompiler } from "fastify-type-provider-zod";
 import { P2pError } from "../p2p/errors.ts";
-import { addressOf, runTestPeer } from "../p2p/testing/peers.ts";
-import { p2pOff, type P2pView } from "../p2p/view.ts";
+import { getAddress, runTestPeer } from "../p2p/testing/peers.ts";
+import { createDisabledP2p, type P2pView } from "../p2p/view.ts";
 import { p2pBootstrapResponse, p2pPeersResponse, p2pRoutes, p2pStatusResponse } from "./p2p.ts";
 
 function createApp(p2p: P2pView): FastifyInstance {
@@ -22,7 +22,7 @@ async function get(app: FastifyInstance, name: string): Promise<unknown> {
 }
 
 test("reports that p2p is disabled", async () => {
-  const app = createApp(p2pOff(new P2pError("p2p-off", "p2p.enabled is off")));
+  const app = createApp(createDisabledP2p(new P2pError("p2p-off", "p2p.enabled is off")));
   assert.equal(p2pStatusResponse.parse(await get(app, "status")).enabled, false);
   assert.deepEqual(await get(app, "peers"), { peers: [] });
   assert.deepEqual(await get(app, "bootstrap"), { targets: [] });
@@ -30,7 +30,7 @@ test("reports that p2p is disabled", async () => {
 
 test("reports peers, targets and the worker if p2p is enabled", async (t) => {
   const first = await runTestPeer(t, "node-1");
-  const second = await runTestPeer(t, "node-2", { bootstrap: [await addressOf(first)] });
+  const second = await runTestPeer(t, "node-2", { bootstrap: [await getAddress(first)] });
   await second.event("peer-trusted");
   await second.event("load");
   const app = createApp(second.p2p);

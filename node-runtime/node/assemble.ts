@@ -33,7 +33,7 @@ import { HealingMeter } from "../metrics/healing-meter.ts";
 import { Metrics } from "../metrics/metrics.ts";
 import { RequestMeter } from "../metrics/request-meter.ts";
 import type { MetricsServer } from "../metrics/server.ts";
-import { makePeerToPeer, restartPeerToPeer } from "../p2p/phase.ts";
+import { createPeerToPeer, restartPeerToPeer } from "../p2p/phase.ts";
 import { ConditionMonitor } from "../fault-tolerance/reconciler/diagnosis/watch.ts";
 import { LateStore } from "../store/late-store.ts";
 import { restrictWrites } from "../store/restricted-store.ts";
@@ -192,7 +192,7 @@ export async function assemble(loaded: LoadedConfig, options: StartOptions): Pro
     count: countBackupFailure,
     drill: createDrillRunner(options, live, log),
   });
-  const p2p = makePeerToPeer({
+  const p2p = createPeerToPeer({
     ...{ config: live, load, metrics, healing, log, now },
     joinToken: () => live.joinToken,
     isReady: () => state.phase === "ready",

@@ -6,11 +6,11 @@ import { access, readFile, stat, truncate, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { test, type TestContext } from "node:test";
 import { P2pError } from "./errors.ts";
-import { addressOf, runTestPeer, type TestPeer, type TestPeerOptions } from "./testing/peers.ts";
+import { getAddress, runTestPeer, type TestPeer, type TestPeerOptions } from "./testing/peers.ts";
 
 const mebibyte = 1024 ** 2;
 
-function digestOf(data: Uint8Array): string {
+function sha256(data: Uint8Array): string {
   return createHash("sha256").update(data).digest("hex");
 }
 
@@ -22,14 +22,14 @@ async function putBlock({ blockDirectory }: TestPeer, digest: string, data: Uint
 async function connectedPeers(t: TestContext, count: number, options: TestPeerOptions = {}): Promise<TestPeer[]> {
   const providers = [await runTestPeer(t, "node-1", options)];
   for (let number = 2; number < count; number += 1) providers.push(await runTestPeer(t, `node-${number}`));
-  const bootstrap = await Promise.all(providers.map(addressOf));
+  const bootstrap = await Promise.all(providers.map(getAddress));
   const fetcher = await runTestPeer(t, `node-${count}`, { bootstrap });
   for (const provider of providers) await fetcher.event("peer-trusted", ({ peerId }) => peerId === provider.p2p.peerId);
   return [...providers, fetcher];
 }
 
 /** Resolves once a file has reached this size. */
-async function grownTo(directory: string, name: string, bytes: number): Promise<void> {
+async function waitForSize(directory: string, name: string, bytes: number): Promise<void> {
   const watcher = watch(directory);
   try {
     await new Promise<void>((resolve) => {
@@ -52,9 +52,9 @@ test("transfers 70 MiB even if the first provider dies midway", async (t) => {
   const [first, second, fetcher] = await connectedPeers(t, 3, { worker });
   assert.ok(first !== undefined && second !== undefined && fetcher !== undefined);
   const data = randomBytes(70 * mebibyte);
-  const digest = digestOf(data);
+  const digest = sha256(data);
   await Promise.all([putBlock(first, digest, data), putBlock(second, digest, data)]);
-  const begun = grownTo(fetcher.blockDirectory, `${digest}.partial`, 4 * mebibyte);
+  const begun = waitForSize(fetcher.blockDirectory, `${digest}.partial`, 4 * mebibyte);
   const fetching = fetcher.p2p.fetchBlock({ digest, size: data.byteLength, providers: ["node-1", "node-2"] });
   await begun;
   await first.kill();
@@ -71,7 +71,7 @@ test("does not resend the bytes received before a failure", async (t) => {
   const [provider, fetcher] = await connectedPeers(t, 2);
   assert.ok(provider !== undefined && fetcher !== undefined);
   const data = randomBytes(2 * mebibyte);
-  const digest = digestOf(data);
+  const digest = sha256(data);
   await writeFile(join(fetcher.blockDirectory, `${digest}.partial`), data.subarray(0, mebibyte));
   await assert.rejects(fetcher.p2p.fetchBlock({ digest, size: data.byteLength, providers: ["node-1"] }), {
     name: "P2pError",
@@ -80,14 +80,14 @@ test("does not resend the bytes received before a failure", async (t) => {
   await putBlock(provider, digest, data);
   const { resumedFrom, path } = await fetcher.p2p.fetchBlock({ digest, size: data.byteLength, providers: ["node-1"] });
   assert.equal(resumedFrom, mebibyte);
-  assert.equal(digestOf(await readFile(path)), digest);
+  assert.equal(sha256(await readFile(path)), digest);
 });
 
 test("rejects and deletes a corrupt block, and tries another provider", async (t) => {
   const [bad, good, fetcher] = await connectedPeers(t, 3);
   assert.ok(bad !== undefined && good !== undefined && fetcher !== undefined);
   const data = randomBytes(mebibyte);
-  const digest = digestOf(data);
+  const digest = sha256(data);
   const size = data.byteLength;
   const corrupt = Uint8Array.from(data, (byte, position) => (position === 1000 ? byte ^ 1 : byte));
   await putBlock(bad, digest, corrupt);
@@ -102,7 +102,7 @@ test("rejects and deletes a corrupt block, and tries another provider", async (t
 test("distinguishes a missing block, a size mismatch and an invalid digest", async (t) => {
   const [provider, fetcher] = await connectedPeers(t, 2);
   assert.ok(provider !== undefined && fetcher !== undefined);
-  const digest = digestOf(Buffer.from("x"));
+  const digest = sha256(Buffer.from("x"));
   const fetch = (request: { digest: string; size: number }) =>
     fetcher.p2p.fetchBlock({ ...request, providers: undefined });
   await assert.rejects(fetch({ digest, size: 1 }), {
@@ -121,7 +121,7 @@ test("distinguishes a missing block, a size mismatch and an invalid digest", asy
 test("a fetch can be cancelled", async (t) => {
   const [, fetcher] = await connectedPeers(t, 2);
   assert.ok(fetcher !== undefined);
-  const request = { digest: digestOf(Buffer.from("x")), size: 1, providers: undefined };
+  const request = { digest: sha256(Buffer.from("x")), size: 1, providers: undefined };
   const reason = new P2pError("deadline-exceeded", "enough");
   await assert.rejects(fetcher.p2p.fetchBlock(request, AbortSignal.abort(reason)), reason);
 });

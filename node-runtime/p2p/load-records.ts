@@ -50,19 +50,19 @@ export function readLoadRecord(
 /** The latest record of each node. Records expire, so that a silent node does not appear idle. */
 export class LoadTable {
   readonly #records = new Map<string, { record: LoadRecord; receivedAt: number }>();
-  readonly #lifetime: number;
+  readonly #ttl: number;
   readonly #elapsed: () => number;
 
   /** @param lifetimeMilliseconds the TTL of a record @param elapsed monotonic time in milliseconds */
   constructor(lifetimeMilliseconds: number, elapsed: () => number = () => performance.now()) {
-    this.#lifetime = lifetimeMilliseconds;
+    this.#ttl = lifetimeMilliseconds;
     this.#elapsed = elapsed;
   }
 
   /** Stores a record unless the node has a newer one. Gossip delivers records in any order. */
   put(record: LoadRecord): void {
     const present = this.#records.get(record.node_id);
-    const expired = present === undefined || this.#elapsed() - present.receivedAt > this.#lifetime;
+    const expired = present === undefined || this.#elapsed() - present.receivedAt > this.#ttl;
     if (!expired && present.record.at >= record.at) return;
     this.#records.set(record.node_id, { record, receivedAt: this.#elapsed() });
   }
@@ -71,7 +71,7 @@ export class LoadTable {
   latest(): ReadonlyMap<string, LoadRecord> {
     const now = this.#elapsed();
     for (const [nodeId, { receivedAt }] of this.#records) {
-      if (now - receivedAt > this.#lifetime) this.#records.delete(nodeId);
+      if (now - receivedAt > this.#ttl) this.#records.delete(nodeId);
     }
     return new Map([...this.#records].map(([nodeId, { record }]) => [nodeId, record]));
   }

@@ -2,11 +2,11 @@
 import assert from "node:assert/strict";
 import { createServer, type AddressInfo } from "node:net";
 import { test } from "node:test";
-import { addressOf, runTestPeer, startTestPeer, testToken } from "./testing/peers.ts";
+import { getAddress, runTestPeer, startTestPeer, testToken } from "./testing/peers.ts";
 
 test("two nodes without a membership prove the join token to each other", async (t) => {
   const first = await runTestPeer(t, "node-1");
-  const second = await runTestPeer(t, "node-2", { bootstrap: [await addressOf(first)] });
+  const second = await runTestPeer(t, "node-2", { bootstrap: [await getAddress(first)] });
   await Promise.all([first.event("peer-trusted"), second.event("peer-trusted")]);
   const [peer] = await first.p2p.peers();
   assert.deepEqual([peer?.nodeId, peer?.trusted, peer?.direction], ["node-2", true, "inbound"]);
@@ -16,7 +16,7 @@ test("two nodes without a membership prove the join token to each other", async 
 
 test("rejects a wrong token, a different cluster and a missing token", async (t) => {
   const first = await runTestPeer(t, "node-1");
-  const bootstrap = [await addressOf(first)];
+  const bootstrap = [await getAddress(first)];
   const wrong = await runTestPeer(t, "node-2", { bootstrap, joinToken: `${testToken}-wrong` });
   const other = await runTestPeer(t, "node-3", { bootstrap, cluster: "other" });
   const silent = await runTestPeer(t, "node-4", {
@@ -33,7 +33,7 @@ test("rejects a wrong token, a different cluster and a missing token", async (t)
 
 test("once the membership is known, rejects non-members even if they have the token", async (t) => {
   const first = await runTestPeer(t, "node-1");
-  const second = await runTestPeer(t, "node-2", { bootstrap: [await addressOf(first)] });
+  const second = await runTestPeer(t, "node-2", { bootstrap: [await getAddress(first)] });
   await first.event("peer-trusted");
   first.p2p.setMembers([await first.member()]);
   await first.event("peer-disconnected");
@@ -46,7 +46,7 @@ test("once the membership is known, rejects non-members even if they have the to
 
 test("dials cluster.peers without peer IDs, and gossips load among three nodes", async (t) => {
   const first = await runTestPeer(t, "node-1");
-  const address = (await addressOf(first)).replace(/\/p2p\/.*$/, "");
+  const address = (await getAddress(first)).replace(/\/p2p\/.*$/, "");
   const peers = [{ nodeId: "node-1", address }];
   const second = await runTestPeer(t, "node-2", { peers });
   const third = await runTestPeer(t, "node-3", { peers });
@@ -64,7 +64,7 @@ test("dials cluster.peers without peer IDs, and gossips load among three nodes",
 
 test("a killed worker restarts with the same peer ID and reconnects", async (t) => {
   const first = await runTestPeer(t, "node-1");
-  const second = await runTestPeer(t, "node-2", { bootstrap: [await addressOf(first)] });
+  const second = await runTestPeer(t, "node-2", { bootstrap: [await getAddress(first)] });
   await second.event("peer-trusted");
   const { peerId } = second.p2p;
   await second.kill();
@@ -93,6 +93,6 @@ test("reports a port in use with its code and retries", async (t) => {
 
 test("nodes still find each other with the DHT enabled", async (t) => {
   const first = await runTestPeer(t, "node-1", { dht: "server" });
-  const second = await runTestPeer(t, "node-2", { dht: "client", bootstrap: [await addressOf(first)] });
+  const second = await runTestPeer(t, "node-2", { dht: "client", bootstrap: [await getAddress(first)] });
   await second.event("peer-trusted");
 });

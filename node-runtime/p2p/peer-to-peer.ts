@@ -2,7 +2,7 @@
 import type { Logger } from "pino";
 import { workerUrl } from "../common/worker-url.ts";
 import type { HealingTracker } from "../metrics/healing-meter.ts";
-import { messageOf } from "./errors.ts";
+import { getErrorMessage } from "./errors.ts";
 import { gossipIntervalMilliseconds, LoadTable, type LoadRecord } from "./load-records.ts";
 import type { P2pMetrics } from "./phase.ts";
 import type {
@@ -17,9 +17,9 @@ import type {
   WorkerReport,
   WorkerSettings,
 } from "./protocol.ts";
-import { Supervisor, type MemoryLimits, type Spawn, type WorkerStatus } from "./supervisor.ts";
-import { noTotals, type P2pStatus, type P2pView } from "./view.ts";
-import { Calls } from "./worker-calls.ts";
+import { WorkerSupervisor, type MemoryLimits, type Spawn, type WorkerStatus } from "./supervisor.ts";
+import { createTotals, type P2pStatus, type P2pView } from "./view.ts";
+import { WorkerRpc } from "./worker-calls.ts";
 
 const workerFile = workerUrl("./worker/worker", import.meta.url);
 
@@ -30,7 +30,7 @@ const workerFile = workerUrl("./worker/worker", import.meta.url);
 const workerMemory: MemoryLimits = { maxOldGenerationSizeMb: 48, maxYoungGenerationSizeMb: 4 };
 
 /** A worker that does not report in time is busy. The response then uses the last known state. */
-const reportMilliseconds = 2_000;
+const reportTimeoutMilliseconds = 2_000;
 
 /** A node's load record expires after this many gossip intervals. */
 const silentIntervals = 5;
@@ -58,12 +58,12 @@ interface PeerToPeerOptions {
 
 export class PeerToPeer implements P2pView {
   readonly #options: PeerToPeerOptions;
-  readonly #supervisor: Supervisor;
-  readonly #calls: Calls;
+  readonly #supervisor: WorkerSupervisor;
+  readonly #calls: WorkerRpc;
   readonly #load: LoadTable;
   readonly #listeners = new Set<(event: P2pEvent) => void>();
   readonly #connected = new Set<string>();
-  readonly #totals = noTotals();
+  readonly #totals = createTotals();
   #members: readonly Member[] | undefined;
   #configured: { allowed: readonly string[]; peers: readonly KnownNode[] } | undefined;
   #peerId: string | null = null;
@@ -72,7 +72,7 @@ export class PeerToPeer implements P2pView {
   constructor(options: PeerToPeerOptions) {
     this.#options = options;
     this.#load = new LoadTable(this.#interval * silentIntervals);
-    this.#supervisor = new Supervisor({
+    this.#supervisor = new WorkerSupervisor({
       file: workerFile,
       memory: options.memory ?? workerMemory,
       settings: async () => ({ ...(await options.settings()), members: this.#members }),
@@ -86,7 +86,7 @@ export class PeerToPeer implements P2pView {
       ...(options.restartFirstPause === undefined ? {} : { firstPauseMilliseconds: options.restartFirstPause }),
       ...(options.spawn === undefined ? {} : { spawn: options.spawn }),
     });
-    this.#calls = new Calls((message) => this.#supervisor.send(message));
+    this.#calls = new WorkerRpc((message) => this.#supervisor.send(message));
   }
 
   /** Returns immediately, because the node never waits for peer-to-peer. */
@@ -104,7 +104,7 @@ export class PeerToPeer implements P2pView {
   restart(signal: AbortSignal): Promise<void> {
     return new Promise((resolve, reject) => {
       let ended = false;
-      const giveUp = (): void => {
+      const onAbort = (): void => {
         finish();
         reject(signal.reason as Error);
       };
@@ -113,11 +113,11 @@ export class PeerToPeer implements P2pView {
         ended ||= event.status.phase !== "running";
         if (!ended || event.status.phase !== "running") return;
         finish();
-        signal.removeEventListener("abort", giveUp);
+        signal.removeEventListener("abort", onAbort);
         resolve();
       });
-      signal.addEventListener("abort", giveUp, { once: true });
-      if (signal.aborted) giveUp();
+      signal.addEventListener("abort", onAbort, { once: true });
+      if (signal.aborted) onAbort();
       else this.#supervisor.restart();
     });
   }
@@ -146,7 +146,7 @@ export class PeerToPeer implements P2pView {
   /** Applies changes to `p2p.allowed_peers` and `cluster.peers`. */
   setConfigured(allowed: readonly string[], peers: readonly KnownNode[]): void {
     this.#configured = { allowed, peers };
-    this.#tellConfigured();
+    this.#sendConfigured();
   }
 
   peersLoad(): ReadonlyMap<string, LoadRecord> {
@@ -190,7 +190,7 @@ export class PeerToPeer implements P2pView {
     return this.#options.gossipInterval ?? gossipIntervalMilliseconds;
   }
 
-  #tellConfigured(): void {
+  #sendConfigured(): void {
     if (this.#configured === undefined) return;
     this.#supervisor.send({ kind: "allowed", peers: this.#configured.allowed });
     this.#supervisor.send({ kind: "peers", peers: this.#configured.peers });
@@ -201,14 +201,14 @@ export class PeerToPeer implements P2pView {
       const record = await this.#options.localLoad();
       this.#supervisor.send({ kind: "publish", record });
     } catch (error) {
-      this.#options.log.debug({ reason: messageOf(error) }, "the load of this node is not known");
+      this.#options.log.debug({ reason: getErrorMessage(error) }, "the load of this node is not known");
     }
   }
 
   async #report(): Promise<WorkerReport | undefined> {
     if (this.#supervisor.status.phase !== "running") return undefined;
     try {
-      return await this.#calls.call("report", null, AbortSignal.timeout(reportMilliseconds));
+      return await this.#calls.call("report", null, AbortSignal.timeout(reportTimeoutMilliseconds));
     } catch {
       // The status already shows the worker's state. A busy or dead worker has nothing to add.
       return undefined;
@@ -233,7 +233,7 @@ export class PeerToPeer implements P2pView {
         this.#peerId = message.peerId;
         // Both may have changed since the worker received its settings.
         if (this.#members !== undefined) this.#supervisor.send({ kind: "members", members: this.#members });
-        this.#tellConfigured();
+        this.#sendConfigured();
         this.#options.log.info({ peer_id: message.peerId, listening: message.listening }, "the libp2p host runs");
         break;
       case "load":
@@ -260,7 +260,7 @@ export class PeerToPeer implements P2pView {
     if (status.phase === "starting") healing?.recordStart();
     if (status.phase === "running") healing?.recordServing();
     if (status.phase !== "running") {
-      this.#calls.abandon();
+      this.#calls.rejectAll();
       this.#connected.clear();
     }
     this.#options.metrics?.restarted(status.restarts);

@@ -9,15 +9,15 @@ import { HealingMeter } from "../metrics/healing-meter.ts";
 import { Metrics } from "../metrics/metrics.ts";
 import { recordingLog, temporaryDirectory, testConfig } from "../node/testing/in-process-node.ts";
 import { PeerToPeer, type P2pEvent } from "./peer-to-peer.ts";
-import { makePeerToPeer, p2pPhase } from "./phase.ts";
+import { createPeerToPeer, p2pPhase } from "./phase.ts";
 import { testToken } from "./testing/peers.ts";
 
-function partsOf(dataDirectory: string, p2p: Record<string, unknown>) {
+function setUp(dataDirectory: string, p2p: Record<string, unknown>) {
   const { log, records } = recordingLog();
   const config = testConfig(dataDirectory, { p2p });
   const loaded = { config, checksum: "", warnings: [], credentials: { adminToken: undefined, apiKeys: [] } };
   const metrics = new Metrics("coordinator_");
-  const view = makePeerToPeer({
+  const view = createPeerToPeer({
     config: new LiveConfig(loaded, { log, now: Date.now, load: () => Promise.resolve(loaded) }),
     joinToken: () => testToken,
     isReady: () => true,
@@ -35,7 +35,7 @@ function partsOf(dataDirectory: string, p2p: Record<string, unknown>) {
 }
 
 /** Resolves with the first matching event. */
-async function eventOf(t: TestContext, p2p: PeerToPeer, matches: (event: P2pEvent) => boolean): Promise<P2pEvent> {
+async function waitForEvent(t: TestContext, p2p: PeerToPeer, matches: (event: P2pEvent) => boolean): Promise<P2pEvent> {
   const target = new EventTarget();
   let found: P2pEvent | undefined;
   t.after(
@@ -51,10 +51,10 @@ async function eventOf(t: TestContext, p2p: PeerToPeer, matches: (event: P2pEven
 }
 
 test("if enabled, the phase returns immediately, the host starts afterwards, and the metrics exist", async (t) => {
-  const { view, metrics } = partsOf(await temporaryDirectory(t), { enabled: true });
+  const { view, metrics } = setUp(await temporaryDirectory(t), { enabled: true });
   assert.ok(view instanceof PeerToPeer);
   const phase = p2pPhase(view);
-  const started = eventOf(t, view, ({ kind }) => kind === "started");
+  const started = waitForEvent(t, view, ({ kind }) => kind === "started");
   await phase.start();
   t.after(() => phase.stop());
   await started;
@@ -75,10 +75,10 @@ test("reports and retries an unusable identity without stopping the node", async
   const directory = await temporaryDirectory(t);
   const file = join(directory, "key.pem");
   await writeFile(file, "not a key", { mode: 0o600 });
-  const { view, records } = partsOf(directory, { enabled: true, identity_file: file });
+  const { view, records } = setUp(directory, { enabled: true, identity_file: file });
   assert.ok(view instanceof PeerToPeer);
   const phase = p2pPhase(view);
-  const waiting = eventOf(t, view, (event) => event.kind === "worker" && event.status.phase === "waiting");
+  const waiting = waitForEvent(t, view, (event) => event.kind === "worker" && event.status.phase === "waiting");
   await phase.start();
   t.after(() => phase.stop());
   await waiting;
@@ -89,7 +89,7 @@ test("reports and retries an unusable identity without stopping the node", async
 });
 
 test("starts nothing if disabled", async (t) => {
-  const { view } = partsOf(await temporaryDirectory(t), {});
+  const { view } = setUp(await temporaryDirectory(t), {});
   assert.ok(!(view instanceof PeerToPeer));
   await p2pPhase(view).start();
   await assert.rejects(view.fetchBlock({ digest: "", size: 0, providers: undefined }), { code: "p2p-off" });

@@ -11,7 +11,7 @@ import type { LoadRecord } from "./load-records.ts";
 import { PeerToPeer } from "./peer-to-peer.ts";
 import type { Counts } from "./protocol.ts";
 import { knownNodes, type SettingOverrides, workerSettings } from "./settings.ts";
-import { p2pOff, type P2pView } from "./view.ts";
+import { createDisabledP2p, type P2pView } from "./view.ts";
 
 export class P2pMetrics {
   readonly #gossip: TypedCounter<"direction">;
@@ -69,10 +69,12 @@ interface PeerToPeerSources {
 }
 
 /** Creates peer-to-peer, or a stub if it is disabled. Does not start it. */
-export function makePeerToPeer(sources: PeerToPeerSources): P2pView {
+export function createPeerToPeer(sources: PeerToPeerSources): P2pView {
   const { config, joinToken, overrides, log } = sources;
   if (!p2pRuns(config.current)) {
-    return p2pOff(new P2pError("p2p-off", "peer-to-peer is off on this node; p2p.enabled: true turns it on"));
+    return createDisabledP2p(
+      new P2pError("p2p-off", "peer-to-peer is off on this node; p2p.enabled: true turns it on"),
+    );
   }
   const metrics = new P2pMetrics(sources.metrics, () => p2p.connectedPeers);
   const p2p: PeerToPeer = new PeerToPeer({

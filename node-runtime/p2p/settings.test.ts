@@ -9,21 +9,21 @@ const peers = [
 ];
 const token = { join_token: "a-join-token-of-a-test-0123456789" };
 
-function settingsOf(overrides: Record<string, unknown>) {
+function createSettings(overrides: Record<string, unknown>) {
   return workerSettings(testConfig("/var/lib/quorumkit", overrides), undefined);
 }
 
 test("disables mDNS on loopback regardless of the config", () => {
-  assert.equal(settingsOf({}).mdns, false);
-  assert.equal(settingsOf({ p2p: { listen_addr: "/ip6/::1/tcp/4001" } }).mdns, false);
-  assert.equal(settingsOf({ p2p: { listen_addr: "/ip4/0.0.0.0/tcp/4001" } }).mdns, true);
+  assert.equal(createSettings({}).mdns, false);
+  assert.equal(createSettings({ p2p: { listen_addr: "/ip6/::1/tcp/4001" } }).mdns, false);
+  assert.equal(createSettings({ p2p: { listen_addr: "/ip4/0.0.0.0/tcp/4001" } }).mdns, true);
   const off = { listen_addr: "/ip4/0.0.0.0/tcp/4001", discovery: { mdns: { enabled: false } } };
-  assert.equal(settingsOf({ p2p: off }).mdns, false);
+  assert.equal(createSettings({ p2p: off }).mdns, false);
 });
 
 test("enables the DHT only on request, with members as servers and gateways as clients", () => {
   const dht = (node: object, settings: object) =>
-    settingsOf({ node: { id: "node-1", ...node }, p2p: { discovery: { dht: settings } } }).dht;
+    createSettings({ node: { id: "node-1", ...node }, p2p: { discovery: { dht: settings } } }).dht;
   assert.equal(dht({}, {}), "off");
   assert.equal(dht({}, { enabled: true }), "server");
   assert.equal(dht({}, { enabled: true, mode: "client" }), "client");
@@ -32,7 +32,7 @@ test("enables the DHT only on request, with members as servers and gateways as c
 test("addresses: a second port, node.address for a wildcard, and explicit announce addresses", () => {
   const wildcard = { listen_addr: "/ip4/0.0.0.0/tcp/4001", discovery: { port: 5001 } };
   const node = { id: "node-1", address: "node-1.example" };
-  const settings = settingsOf({ node, p2p: wildcard, cluster: { peers, ...token } });
+  const settings = createSettings({ node, p2p: wildcard, cluster: { peers, ...token } });
   assert.deepEqual(settings.listen, ["/ip4/0.0.0.0/tcp/4001", "/ip4/0.0.0.0/tcp/5001"]);
   assert.deepEqual(settings.announce, ["/dns/node-1.example/tcp/4001"]);
   assert.deepEqual(settings.peers, [
@@ -40,7 +40,7 @@ test("addresses: a second port, node.address for a wildcard, and explicit announ
     { nodeId: "node-3", address: "/dns/node-3/tcp/4001" },
   ]);
   assert.equal(settings.identityFile, "/var/lib/quorumkit/p2p.key");
-  const announced = settingsOf({ node, p2p: { ...wildcard, announce_addrs: ["/ip4/192.0.2.1/tcp/9"] } }).announce;
+  const announced = createSettings({ node, p2p: { ...wildcard, announce_addrs: ["/ip4/192.0.2.1/tcp/9"] } }).announce;
   assert.deepEqual(announced, ["/ip4/192.0.2.1/tcp/9"]);
   assert.equal(tcpMultiaddr("2001:db8::1", 1), "/ip6/2001:db8::1/tcp/1");
 });

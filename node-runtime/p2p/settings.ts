@@ -39,7 +39,7 @@ export function workerSettings(
     // Multicasting a loopback-only address would only mislead other hosts.
     mdns: p2p.discovery.mdns.enabled && !listen.every(isLoopbackMultiaddr),
     dht: p2p.discovery.dht.enabled ? (p2p.discovery.dht.mode ?? (node.role === "member" ? "server" : "client")) : "off",
-    blockDirectory: blockDirectoryOf(storage),
+    blockDirectory: getBlockDirectory(storage),
     timings: { ...defaultTimings, ...overrides.timings },
   };
 }
@@ -75,6 +75,6 @@ function isLoopbackMultiaddr(address: string): boolean {
 }
 
 /** Returns the directory for blocks that are served to peers or being fetched. */
-export function blockDirectoryOf({ dataDir }: { dataDir: string }): string {
+export function getBlockDirectory({ dataDir }: { dataDir: string }): string {
   return join(dataDir, "blocks");
 }

@@ -4,9 +4,9 @@ import { test, type TestContext } from "node:test";
 import { recordingLog } from "../node/testing/in-process-node.ts";
 import type { WorkerSettings } from "./protocol.ts";
 import { defaultTimings } from "./settings.ts";
-import { Supervisor, type WorkerStatus } from "./supervisor.ts";
+import { WorkerSupervisor, type WorkerStatus } from "./supervisor.ts";
 
-function settingsOf(nodeId: string): WorkerSettings {
+function createSettings(nodeId: string): WorkerSettings {
   return {
     nodeId,
     cluster: "test",
@@ -30,10 +30,10 @@ async function failOnce(t: TestContext, failure: string): Promise<WorkerStatus[]
   const states: WorkerStatus[] = [];
   const { promise: running, resolve } = Promise.withResolvers<undefined>();
   const failures = [failure];
-  const supervisor = new Supervisor({
+  const supervisor = new WorkerSupervisor({
     file: new URL("./testing/failing-worker.ts", import.meta.url),
     memory: { maxOldGenerationSizeMb: 16, maxYoungGenerationSizeMb: 2 },
-    settings: () => settingsOf(failures.shift() ?? "run"),
+    settings: () => createSettings(failures.shift() ?? "run"),
     onMessage: () => undefined,
     onPhase: (status) => {
       states.push(status);

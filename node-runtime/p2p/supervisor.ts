@@ -2,7 +2,7 @@
 import { Worker, type WorkerOptions } from "node:worker_threads";
 import { ExponentialBackoff, type IBackoff } from "cockatiel";
 import type { Logger } from "pino";
-import { messageOf, type P2pErrorCode } from "./errors.ts";
+import { getErrorMessage, type P2pErrorCode } from "./errors.ts";
 import type { FromWorker, ToWorker, WorkerSettings } from "./protocol.ts";
 
 /** The thread's heap limits. Transfer buffers are off-heap and bounded by their own windows. */
@@ -12,7 +12,7 @@ export interface MemoryLimits {
 }
 
 /** A worker that does not stop within this time is terminated. */
-const stopMilliseconds = 3_000;
+const stopTimeoutMilliseconds = 3_000;
 
 /** Creates the thread. Replaced in tests. */
 export type Spawn = (file: URL, options: WorkerOptions) => Worker;
@@ -30,7 +30,7 @@ export interface WorkerStatus {
   nextStartAt: number | null;
 }
 
-interface SupervisorOptions {
+interface WorkerSupervisorOptions {
   file: URL;
   memory: MemoryLimits;
   /** Returns the settings for the next worker. */
@@ -43,17 +43,17 @@ interface SupervisorOptions {
   spawn?: Spawn;
 }
 
-export class Supervisor {
-  readonly #options: SupervisorOptions;
+export class WorkerSupervisor {
+  readonly #options: WorkerSupervisorOptions;
   readonly #backoffs: ExponentialBackoff<unknown>;
   #backoff: IBackoff<unknown>;
   #worker: Worker | undefined;
   #timer: NodeJS.Timeout | undefined;
-  #soundTimer: NodeJS.Timeout | undefined;
+  #stableTimer: NodeJS.Timeout | undefined;
   #stopping = false;
   #status: WorkerStatus = { phase: "stopped", restarts: 0, lastFailure: null, nextStartAt: null };
 
-  constructor(options: SupervisorOptions) {
+  constructor(options: WorkerSupervisorOptions) {
     this.#options = options;
     this.#backoffs = new ExponentialBackoff({
       initialDelay: options.firstPauseMilliseconds ?? 500,
@@ -90,7 +90,7 @@ export class Supervisor {
     clearTimeout(this.#timer);
     const worker = this.#worker;
     if (worker !== undefined) {
-      const timer = setTimeout(() => void worker.terminate(), stopMilliseconds);
+      const timer = setTimeout(() => void worker.terminate(), stopTimeoutMilliseconds);
       const ended = new Promise<void>((resolve) => {
         worker.once("exit", () => {
           resolve();
@@ -100,18 +100,18 @@ export class Supervisor {
       await ended;
       clearTimeout(timer);
     }
-    this.#change({ phase: "stopped", nextStartAt: null });
+    this.#setStatus({ phase: "stopped", nextStartAt: null });
   }
 
   async #spawn(): Promise<void> {
-    this.#change({ phase: "starting", nextStartAt: null });
+    this.#setStatus({ phase: "starting", nextStartAt: null });
     try {
       const { file, memory, settings, spawn = newWorker } = this.#options;
       const workerData = await settings();
       if (this.#isStopping()) return;
       this.#watch(spawn(file, { name: "p2p", workerData, resourceLimits: { ...memory } }));
     } catch (error) {
-      this.#failed("p2p-start-failed", messageOf(error));
+      this.#failed("p2p-start-failed", getErrorMessage(error));
     }
   }
 
@@ -124,11 +124,11 @@ export class Supervisor {
       this.#options.onMessage(message);
     });
     worker.on("error", (error: unknown) => {
-      failure ??= { code: "worker-died", message: `the worker of libp2p died: ${messageOf(error)}` };
+      failure ??= { code: "worker-died", message: `the worker of libp2p died: ${getErrorMessage(error)}` };
     });
     worker.once("exit", (code) => {
       this.#worker = undefined;
-      clearTimeout(this.#soundTimer);
+      clearTimeout(this.#stableTimer);
       if (this.#stopping) return;
       const { code: reason, message } = failure ?? {
         code: "worker-died",
@@ -139,9 +139,9 @@ export class Supervisor {
   }
 
   #started(): void {
-    this.#change({ phase: "running" });
+    this.#setStatus({ phase: "running" });
     // The backoff resets after a worker has run for this long.
-    this.#soundTimer = setTimeout(() => {
+    this.#stableTimer = setTimeout(() => {
       this.#backoff = this.#backoffs.next();
     }, 60_000).unref();
   }
@@ -156,14 +156,14 @@ export class Supervisor {
       this.#status = { ...this.#status, restarts: this.#status.restarts + 1 };
       void this.#spawn();
     }, pause);
-    this.#change({ phase: "waiting", lastFailure: { code, message, at: now }, nextStartAt: now + pause });
+    this.#setStatus({ phase: "waiting", lastFailure: { code, message, at: now }, nextStartAt: now + pause });
   }
 
   #isStopping(): boolean {
     return this.#stopping;
   }
 
-  #change(change: Partial<WorkerStatus>): void {
+  #setStatus(change: Partial<WorkerStatus>): void {
     this.#status = { ...this.#status, ...change };
     this.#options.onPhase(this.#status);
   }

@@ -40,19 +40,19 @@ export interface P2pView {
   fetchBlock(request: FetchRequest, signal?: AbortSignal): Promise<FetchedBlock>;
 }
 
-const nothing: P2pTotals = {
+const zeroTotals: P2pTotals = {
   gossip: { sent: 0, received: 0, dropped: 0 },
   blockBytes: { sent: 0, received: 0 },
   dialFailures: 0,
   refusedPeers: 0,
 };
 
-export function noTotals(): P2pTotals {
-  return structuredClone(nothing);
+export function createTotals(): P2pTotals {
+  return structuredClone(zeroTotals);
 }
 
-/** Creates the stub for disabled peer-to-peer. @param refusal the error that every fetch rejects with */
-export function p2pOff(refusal: P2pError): P2pView {
+/** Creates the stub for disabled peer-to-peer. @param error the error that every fetch rejects with */
+export function createDisabledP2p(error: P2pError): P2pView {
   return {
     status: () =>
       Promise.resolve({
@@ -64,13 +64,13 @@ export function p2pOff(refusal: P2pError): P2pView {
         connections: { inbound: 0, outbound: 0, trusted: 0 },
         membershipKnown: false,
         gossipPeers: 0,
-        totals: noTotals(),
+        totals: createTotals(),
         load: [],
       }),
     peers: () => Promise.resolve([]),
     targets: () => Promise.resolve([]),
     peersLoad: () => new Map(),
     setMembers: () => undefined,
-    fetchBlock: () => Promise.reject(refusal),
+    fetchBlock: () => Promise.reject(error),
   };
 }

@@ -2,15 +2,15 @@
 import { P2pError } from "./errors.ts";
 import type { CallMessage, CallName, FromWorker, ToWorker, WorkerCalls } from "./protocol.ts";
 
-interface Pending {
-  resolve: (answer: WorkerCalls[CallName]["answer"]) => void;
+interface PendingCall {
+  resolve: (result: WorkerCalls[CallName]["answer"]) => void;
   reject: (error: Error) => void;
 }
 
 /** Tracks pending calls to the worker. */
-export class Calls {
+export class WorkerRpc {
   readonly #send: (message: ToWorker) => boolean;
-  readonly #pending = new Map<number, Pending>();
+  readonly #pending = new Map<number, PendingCall>();
   #nextId = 1;
 
   constructor(send: (message: ToWorker) => boolean) {
@@ -53,7 +53,7 @@ export class Calls {
   }
 
   /** Rejects all pending calls after the worker has exited. */
-  abandon(): void {
+  rejectAll(): void {
     for (const { reject } of this.#pending.values()) {
       reject(new P2pError("p2p-unavailable", "the worker of libp2p ended before it answered"));
     }

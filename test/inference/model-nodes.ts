@@ -7,7 +7,7 @@ import { allowSignedRequests, PeerAuthenticator } from "../../node-runtime/clust
 import { PeerSigner } from "../../node-runtime/cluster/peer-auth/signer.ts";
 import { Metrics } from "../../node-runtime/metrics/metrics.ts";
 import { recordingLog, temporaryDirectory, testConfig } from "../../node-runtime/node/testing/in-process-node.ts";
-import { addressOf, runTestPeer, testToken, type TestPeer } from "../../node-runtime/p2p/testing/peers.ts";
+import { getAddress, runTestPeer, testToken, type TestPeer } from "../../node-runtime/p2p/testing/peers.ts";
 import type { Store } from "../../node-runtime/store/store.ts";
 import { ClusterFleet, type LiveFleet } from "../../node-runtime/workloads/inference/fleet/fleet.ts";
 import { jsonFetcher } from "../../node-runtime/workloads/inference/fleet/ask.ts";
@@ -36,7 +36,7 @@ export async function startModelNode(
   { nodeId, store, others, preload = [] }: { nodeId: string; store: Store; others: ModelNode[]; preload?: string[] },
 ): Promise<ModelNode> {
   const directory = await temporaryDirectory(t);
-  const bootstrap = await Promise.all(others.map(({ peer }) => addressOf(peer)));
+  const bootstrap = await Promise.all(others.map(({ peer }) => getAddress(peer)));
   const peer = await runTestPeer(t, nodeId, { directory, bootstrap });
   for (const other of others) await peer.event("peer-trusted", ({ peerId }) => peerId === other.peer.p2p.peerId);
   const ollama = await startOllama();

@@ -45,7 +45,7 @@ export interface TestPeer {
   records: Record<string, unknown>[];
 }
 
-export function loadOf(nodeId: string, overrides: Partial<LoadRecord> = {}): LoadRecord {
+export function createLoadRecord(nodeId: string, overrides: Partial<LoadRecord> = {}): LoadRecord {
   return {
     node_id: nodeId,
     at: Date.now(),
@@ -88,7 +88,7 @@ export async function startTestPeer(
       blockDirectory,
       timings: { ...defaultTimings, hello: 10_000, redialFirst: 50, redialLongest: 500, stall: 60_000 },
     }),
-    localLoad: () => loadOf(nodeId),
+    localLoad: () => createLoadRecord(nodeId),
     metrics: undefined,
     log,
     gossipInterval: options.gossipInterval ?? 200,
@@ -99,7 +99,7 @@ export async function startTestPeer(
       return worker;
     },
   });
-  const events = eventsOf(p2p);
+  const events = recordEvents(p2p);
   if (options.members !== undefined) p2p.setMembers(options.members);
   p2p.start();
   test.after(() => p2p.stop());
@@ -129,32 +129,32 @@ export async function runTestPeer(
 }
 
 /** Returns the peer's first address, including its peer ID. */
-export async function addressOf(peer: TestPeer): Promise<string> {
+export async function getAddress(peer: TestPeer): Promise<string> {
   const [address] = (await peer.p2p.status()).announced;
   if (address === undefined) throw new Error(`${peer.nodeId} does not listen`);
   return address;
 }
 
-function eventsOf(p2p: PeerToPeer): TestPeer["event"] {
+function recordEvents(p2p: PeerToPeer): TestPeer["event"] {
   const past: P2pEvent[] = [];
   const waiting = new Set<() => void>();
   p2p.subscribe((event) => {
     past.push(event);
-    for (const look of [...waiting]) look();
+    for (const check of [...waiting]) check();
   });
   return (kind, matches = () => true) =>
     new Promise((resolve) => {
       const isWanted = (event: P2pEvent): event is Extract<P2pEvent, { kind: typeof kind }> =>
         event.kind === kind && matches(event as Extract<P2pEvent, { kind: typeof kind }>);
-      const look = (): void => {
+      const check = (): void => {
         const position = past.findIndex(isWanted);
         const found = past[position];
         if (found === undefined || !isWanted(found)) return;
         past.splice(position, 1);
-        waiting.delete(look);
+        waiting.delete(check);
         resolve(found);
       };
-      waiting.add(look);
-      look();
+      waiting.add(check);
+      check();
     });
 }

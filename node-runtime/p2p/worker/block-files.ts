@@ -17,7 +17,7 @@ export interface BlockSource {
 }
 
 /** Digests are validated before they are used in a path. */
-export const digestForm = /^[0-9a-f]{64}$/;
+export const digestPattern = /^[0-9a-f]{64}$/;
 
 const readBytes = 128 * 1024;
 
@@ -30,20 +30,20 @@ export class DirectoryBlockSource implements BlockSource {
   }
 
   async open(digest: string, offset: number): Promise<OpenBlock | null> {
-    if (!digestForm.test(digest)) return null;
+    if (!digestPattern.test(digest)) return null;
     const path = join(this.#directory, digest);
-    const facts = await stat(path).catch(() => undefined);
-    if (facts?.isFile() !== true || offset > facts.size) return null;
+    const stats = await stat(path).catch(() => undefined);
+    if (stats?.isFile() !== true || offset > stats.size) return null;
     const chunks =
-      offset === facts.size
-        ? none()
-        : createReadStream(path, { start: offset, end: facts.size - 1, highWaterMark: readBytes });
-    return { size: facts.size, chunks: chunks as AsyncIterable<Uint8Array> };
+      offset === stats.size
+        ? emptyStream()
+        : createReadStream(path, { start: offset, end: stats.size - 1, highWaterMark: readBytes });
+    return { size: stats.size, chunks: chunks as AsyncIterable<Uint8Array> };
   }
 }
 
 // eslint-disable-next-line @typescript-eslint/require-await -- an empty stream has nothing to wait for
-async function* none(): AsyncGenerator<Uint8Array, void, undefined> {
+async function* emptyStream(): AsyncGenerator<Uint8Array, void, undefined> {
   yield* [];
 }
 

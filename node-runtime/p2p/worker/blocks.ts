@@ -4,8 +4,8 @@ import { join } from "node:path";
 import type { Connection, Libp2p, Stream } from "@libp2p/interface";
 import { peerIdFromString } from "@libp2p/peer-id";
 import { z } from "zod";
-import { type BlockSource, digestForm, PartialBlock } from "./block-files.ts";
-import { messageOf, P2pError } from "../errors.ts";
+import { type BlockSource, digestPattern, PartialBlock } from "./block-files.ts";
+import { getErrorMessage, P2pError } from "../errors.ts";
 import type { FetchedBlock, FetchRequest } from "../protocol.ts";
 import { bodyFrameBytes, FrameError, readFrame, readJson, StreamReader, writeBody, writeJson } from "./streams.ts";
 import { handlerForTrusted, type Trust } from "./trust.ts";
@@ -16,31 +16,31 @@ const blocksProtocol = "/quorumkit/blocks/1";
 const sizeLimitBytes = 16 * 1024 ** 4;
 const headLimitBytes = 1024;
 
-const request = z.strictObject({
-  digest: z.string().regex(digestForm),
+const requestSchema = z.strictObject({
+  digest: z.string().regex(digestPattern),
   offset: z.int().nonnegative().max(sizeLimitBytes),
 });
 
-const answer = z.discriminatedUnion("status", [
+const responseSchema = z.discriminatedUnion("status", [
   z.strictObject({ status: z.literal("found"), size: z.int().nonnegative().max(sizeLimitBytes) }),
   z.strictObject({ status: z.literal("absent") }),
 ]);
 
-interface BlocksOptions {
+interface BlockExchangeOptions {
   trust: Trust;
   source: BlockSource;
   directory: string;
   stallMilliseconds: number;
-  sent: (bytes: number) => void;
-  received: (bytes: number) => void;
+  onSent: (bytes: number) => void;
+  onReceived: (bytes: number) => void;
 }
 
-export class Blocks {
+export class BlockExchange {
   readonly #libp2p: Libp2p;
-  readonly #options: BlocksOptions;
+  readonly #options: BlockExchangeOptions;
   readonly #fetches = new Map<string, Promise<FetchedBlock>>();
 
-  constructor(libp2p: Libp2p, options: BlocksOptions) {
+  constructor(libp2p: Libp2p, options: BlockExchangeOptions) {
     this.#libp2p = libp2p;
     this.#options = options;
   }
@@ -56,7 +56,7 @@ export class Blocks {
   /** Fetches a block. Concurrent fetches of the same block share one transfer. @throws P2pError */
   async fetch(wanted: FetchRequest, signal: AbortSignal): Promise<FetchedBlock> {
     const { digest, size } = wanted;
-    if (!digestForm.test(digest)) {
+    if (!digestPattern.test(digest)) {
       throw new P2pError("invalid-argument", `digest: ${digest} is not 64 lower-case hex digits of SHA-256`);
     }
     if (!Number.isSafeInteger(size) || size < 0 || size > sizeLimitBytes) {
@@ -72,15 +72,19 @@ export class Blocks {
   }
 
   async #provide(stream: Stream): Promise<void> {
-    const { source, stallMilliseconds, sent } = this.#options;
+    const { source, stallMilliseconds, onSent } = this.#options;
     try {
-      const { digest, offset } = await readJson(new StreamReader(stream, stallMilliseconds), request, headLimitBytes);
+      const { digest, offset } = await readJson(
+        new StreamReader(stream, stallMilliseconds),
+        requestSchema,
+        headLimitBytes,
+      );
       const block = await source.open(digest, offset);
       if (block === null) {
         await writeJson(stream, { status: "absent" }, stallMilliseconds);
       } else {
         await writeJson(stream, { status: "found", size: block.size }, stallMilliseconds);
-        await writeBody(stream, counted(block.chunks, sent), { limitBytes: block.size, stallMilliseconds });
+        await writeBody(stream, counted(block.chunks, onSent), { limitBytes: block.size, stallMilliseconds });
       }
       await stream.close({ signal: AbortSignal.timeout(stallMilliseconds) });
     } catch (error) {
@@ -104,14 +108,14 @@ export class Blocks {
       const candidates: (Connection | undefined)[] = [...this.#candidates(providers)];
       if (block.offset === size) candidates.unshift(undefined);
       for (const connection of candidates) {
-        const name = connection === undefined ? "the partial file" : this.#nameOf(connection);
+        const name = connection === undefined ? "the partial file" : this.#getPeerName(connection);
         if (connection !== undefined) {
           signal.throwIfAborted();
           const before = block.offset;
           try {
             await this.#receive(connection, { digest, size }, block, signal);
           } catch (error) {
-            failures.push(`${name}: ${messageOf(error)}`);
+            failures.push(`${name}: ${getErrorMessage(error)}`);
           }
           if (block.offset > before) sources.add(name);
         }
@@ -125,7 +129,7 @@ export class Blocks {
         await block.restart();
         sources.clear();
       }
-      throw failureOf(digest, failures, { mismatched, begun: block.offset > 0 || sources.size > 0 });
+      throw toFetchError(digest, failures, { mismatched, begun: block.offset > 0 || sources.size > 0 });
     } finally {
       if (open) await (block.offset === 0 ? block.discard() : block.keep());
     }
@@ -137,7 +141,7 @@ export class Blocks {
     block: PartialBlock,
     signal: AbortSignal,
   ): Promise<void> {
-    const { stallMilliseconds, received } = this.#options;
+    const { stallMilliseconds, onReceived } = this.#options;
     const stream = await connection.newStream(blocksProtocol, {
       signal: AbortSignal.any([signal, AbortSignal.timeout(stallMilliseconds)]),
     });
@@ -148,7 +152,7 @@ export class Blocks {
     try {
       const reader = new StreamReader(stream, stallMilliseconds);
       await writeJson(stream, { digest, offset: block.offset }, stallMilliseconds);
-      const head = await readJson(reader, answer, headLimitBytes);
+      const head = await readJson(reader, responseSchema, headLimitBytes);
       if (head.status === "absent") throw new Error("it doesn't have the block");
       if (head.size !== size) throw new Error(`its block has ${head.size} bytes, ${size} are expected`);
       while (block.offset < size) {
@@ -156,7 +160,7 @@ export class Blocks {
         if (chunk.byteLength === 0) throw new Error("it ended the block early");
         if (block.offset + chunk.byteLength > size) throw new FrameError("it sent more than the block has");
         await block.append(chunk);
-        received(chunk.byteLength);
+        onReceived(chunk.byteLength);
       }
       await stream.close({ signal: AbortSignal.timeout(stallMilliseconds) });
     } catch (error) {
@@ -173,19 +177,19 @@ export class Blocks {
     const peers =
       providers === undefined
         ? this.#libp2p.getPeers().map(String)
-        : [...new Set(providers.flatMap((nodeId) => trust.peersOf(nodeId)))];
+        : [...new Set(providers.flatMap((nodeId) => trust.getPeerIds(nodeId)))];
     return peers.flatMap((peerId) =>
       trust.trusts(peerId) ? this.#libp2p.getConnections(peerIdFromString(peerId)).slice(0, 1) : [],
     );
   }
 
-  #nameOf(connection: Connection): string {
+  #getPeerName(connection: Connection): string {
     const peerId = connection.remotePeer.toString();
-    return this.#options.trust.nodeIdOf(peerId) ?? peerId;
+    return this.#options.trust.getNodeId(peerId) ?? peerId;
   }
 }
 
-function failureOf(
+function toFetchError(
   digest: string,
   failures: readonly string[],
   state: { mismatched: boolean; begun: boolean },

@@ -3,7 +3,7 @@ import type { Libp2p, PeerId } from "@libp2p/interface";
 import { peerIdFromString } from "@libp2p/peer-id";
 import { multiaddr, type Multiaddr } from "@multiformats/multiaddr";
 import { ExponentialBackoff, type IBackoff } from "cockatiel";
-import { messageOf } from "../errors.ts";
+import { getErrorMessage } from "../errors.ts";
 import type { TargetReport, TargetSource } from "../protocol.ts";
 import type { Trust } from "./trust.ts";
 
@@ -11,13 +11,13 @@ import type { Trust } from "./trust.ts";
 const discoveredLimit = 64;
 const discoveredAttempts = 3;
 
-interface Target {
+interface DialTarget {
   addresses: readonly string[];
   nodeId: string | null;
   peerId: string | null;
 }
 
-interface Entry extends Target {
+interface DialEntry extends DialTarget {
   source: TargetSource;
   peerId: string | null;
   state: TargetReport["state"];
@@ -40,7 +40,7 @@ export class Dialer {
   readonly #trust: Trust;
   readonly #options: DialerOptions;
   readonly #backoff: ExponentialBackoff<unknown>;
-  readonly #entries = new Map<string, Entry>();
+  readonly #entries = new Map<string, DialEntry>();
   #stopped = false;
 
   constructor(libp2p: Libp2p, trust: Trust, options: DialerOptions) {
@@ -57,20 +57,20 @@ export class Dialer {
   }
 
   /** Replaces the targets of one source. Unchanged targets keep their state. */
-  setTargets(source: TargetSource, targets: readonly Target[]): void {
-    const wanted = new Map(targets.map((target) => [keyOf(source, target), target]));
+  setTargets(source: TargetSource, targets: readonly DialTarget[]): void {
+    const wanted = new Map(targets.map((target) => [getTargetKey(source, target), target]));
     for (const [key, entry] of this.#entries) {
       if (entry.source === source && !wanted.has(key)) this.#remove(key, entry);
     }
     for (const [key, target] of wanted) this.#add(key, source, target);
   }
 
-  discovered(target: Target & { peerId: string }): void {
+  addDiscovered(target: DialTarget & { peerId: string }): void {
     const found = [...this.#entries.values()].filter(({ source }) => source === "discovery");
     const known = [...this.#entries.values()].some(({ peerId }) => peerId === target.peerId);
     if (known || target.addresses.length === 0 || found.length >= discoveredLimit || !this.#trust.admits(target.peerId))
       return;
-    this.#add(keyOf("discovery", target), "discovery", target);
+    this.#add(getTargetKey("discovery", target), "discovery", target);
   }
 
   /** Retries all waiting targets immediately, because more peers may be admitted now. */
@@ -83,7 +83,7 @@ export class Dialer {
       ({ source, addresses, nodeId, peerId, state, attempts, lastError, nextAttemptAt }) => ({
         source,
         addresses,
-        nodeId: nodeId ?? (peerId === null ? null : this.#trust.nodeIdOf(peerId)),
+        nodeId: nodeId ?? (peerId === null ? null : this.#trust.getNodeId(peerId)),
         peerId,
         state,
         attempts,
@@ -98,9 +98,9 @@ export class Dialer {
     for (const entry of this.#entries.values()) clearTimeout(entry.timer);
   }
 
-  #add(key: string, source: TargetSource, target: Target): void {
+  #add(key: string, source: TargetSource, target: DialTarget): void {
     if (this.#entries.has(key)) return;
-    const entry: Entry = {
+    const entry: DialEntry = {
       ...target,
       source,
       state: "waiting",
@@ -114,12 +114,12 @@ export class Dialer {
     this.#schedule(key, entry, 0);
   }
 
-  #remove(key: string, entry: Entry): void {
+  #remove(key: string, entry: DialEntry): void {
     clearTimeout(entry.timer);
     this.#entries.delete(key);
   }
 
-  #schedule(key: string, entry: Entry, milliseconds: number): void {
+  #schedule(key: string, entry: DialEntry, milliseconds: number): void {
     if (this.#stopped || this.#entries.get(key) !== entry) return;
     clearTimeout(entry.timer);
     entry.state = "waiting";
@@ -129,9 +129,9 @@ export class Dialer {
     }, milliseconds);
   }
 
-  async #attempt(key: string, entry: Entry): Promise<void> {
+  async #attempt(key: string, entry: DialEntry): Promise<void> {
     entry.nextAttemptAt = null;
-    const peerId = this.#peerIdOf(entry);
+    const peerId = this.#resolvePeerId(entry);
     if (peerId === this.#libp2p.peerId.toString()) {
       entry.state = "self";
       return;
@@ -144,7 +144,7 @@ export class Dialer {
     entry.attempts += 1;
     try {
       if (peerId !== null && !this.#trust.admits(peerId)) throw new Error(`${peerId} is not a node of the cluster`);
-      const connection = await this.#libp2p.dial(dialable(entry.addresses, peerId), {
+      const connection = await this.#libp2p.dial(toDialAddress(entry.addresses, peerId), {
         signal: AbortSignal.timeout(this.#options.dialMilliseconds),
       });
       const reached = connection.remotePeer.toString();
@@ -153,11 +153,11 @@ export class Dialer {
       // Reset the backoff only now, so that a peer that accepts and then disconnects is not dialled in a tight loop.
       entry.backoff = this.#backoff.next();
     } catch (error) {
-      this.#failed(key, entry, messageOf(error));
+      this.#failed(key, entry, getErrorMessage(error));
     }
   }
 
-  #failed(key: string, entry: Entry, reason: string): void {
+  #failed(key: string, entry: DialEntry, reason: string): void {
     this.#options.failed();
     entry.lastError = reason;
     if (reason.includes("Can not dial self")) {
@@ -169,15 +169,15 @@ export class Dialer {
       return;
     }
     // If the disconnect was handled first, a retry is already scheduled.
-    if (entry.state !== "waiting") this.#pause(key, entry);
+    if (entry.state !== "waiting") this.#scheduleRetry(key, entry);
   }
 
-  #pause(key: string, entry: Entry): void {
+  #scheduleRetry(key: string, entry: DialEntry): void {
     this.#schedule(key, entry, entry.backoff.duration);
     entry.backoff = entry.backoff.next(undefined);
   }
 
-  #connected(entry: Entry, peerId: string): void {
+  #connected(entry: DialEntry, peerId: string): void {
     entry.peerId = peerId;
     entry.state = "connected";
     entry.lastError = null;
@@ -187,14 +187,14 @@ export class Dialer {
     const peerId = peer.toString();
     for (const [key, entry] of this.#entries) {
       if (entry.peerId !== peerId || entry.state !== "connected") continue;
-      this.#pause(key, entry);
+      this.#scheduleRetry(key, entry);
     }
   }
 
   /** A target without a peer ID may be a node whose peer ID is known from another source. */
-  #peerIdOf({ peerId, nodeId }: Entry): string | null {
+  #resolvePeerId({ peerId, nodeId }: DialEntry): string | null {
     if (peerId !== null) return peerId;
-    const known = nodeId === null ? [] : this.#trust.peersOf(nodeId);
+    const known = nodeId === null ? [] : this.#trust.getPeerIds(nodeId);
     return known.find((candidate) => this.#isConnected(candidate)) ?? null;
   }
 
@@ -203,19 +203,19 @@ export class Dialer {
   }
 }
 
-function keyOf(source: TargetSource, { addresses, peerId, nodeId }: Target): string {
+function getTargetKey(source: TargetSource, { addresses, peerId, nodeId }: DialTarget): string {
   return JSON.stringify([source, nodeId, peerId, ...addresses]);
 }
 
 /** Returns the peer ID at the end of an address, if any. */
-export function peerIdIn(address: string): string | null {
+export function parsePeerId(address: string): string | null {
   return /\/p2p\/([^/]+)$/.exec(address)?.[1] ?? null;
 }
 
 /** With a peer ID, the dial fails if a different peer responds. Without addresses, the DHT is queried. */
-function dialable(addresses: readonly string[], peerId: string | null): Multiaddr[] | PeerId {
+function toDialAddress(addresses: readonly string[], peerId: string | null): Multiaddr[] | PeerId {
   if (addresses.length === 0 && peerId !== null) return peerIdFromString(peerId);
   return addresses.map((address) =>
-    multiaddr(peerId === null || peerIdIn(address) !== null ? address : `${address}/p2p/${peerId}`),
+    multiaddr(peerId === null || parsePeerId(address) !== null ? address : `${address}/p2p/${peerId}`),
   );
 }

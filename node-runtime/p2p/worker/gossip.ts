@@ -36,7 +36,7 @@ export class Gossip {
 
   start(): void {
     const { gossip } = this.#libp2p.services;
-    gossip.topicValidators.set(this.#topic, (_peer, message) => this.#judge(message));
+    gossip.topicValidators.set(this.#topic, (_peer, message) => this.#validate(message));
     gossip.addEventListener("message", ({ detail }) => {
       if (detail.topic !== this.#topic) return;
       const record = this.#read(detail);
@@ -57,7 +57,7 @@ export class Gossip {
     return this.#libp2p.services.gossip.getSubscribers(this.#topic).length;
   }
 
-  #judge(message: Message): TopicValidatorResult {
+  #validate(message: Message): TopicValidatorResult {
     const read = this.#read(message);
     if (typeof read !== "string") return TopicValidatorResult.Accept;
     this.#options.dropped();
@@ -72,12 +72,12 @@ export class Gossip {
     if (message.type !== "signed" || !trust.trusts(message.from.toString())) return "unknown-peer";
     const record = readLoadRecord(message.data, Date.now(), staleMilliseconds);
     if (typeof record === "string") return record;
-    const nodeId = trust.nodeIdOf(message.from.toString());
+    const nodeId = trust.getNodeId(message.from.toString());
     return nodeId !== null && nodeId !== record.node_id ? "unknown-peer" : record;
   }
 }
 
-const none: Counts = {
+const zeroCounts: Counts = {
   gossipSent: 0,
   gossipReceived: 0,
   gossipDropped: 0,
@@ -90,14 +90,14 @@ const none: Counts = {
 const intervalMilliseconds = 500;
 
 /** Sends counter increments to the main thread, so that the totals survive a worker restart. */
-export class Counter {
-  readonly #tell: (counts: Counts) => void;
-  #counts: Counts = { ...none };
+export class CountReporter {
+  readonly #send: (counts: Counts) => void;
+  #counts: Counts = { ...zeroCounts };
   #changed = false;
   #timer: NodeJS.Timeout | undefined;
 
-  constructor(tell: (counts: Counts) => void) {
-    this.#tell = tell;
+  constructor(send: (counts: Counts) => void) {
+    this.#send = send;
   }
 
   start(): void {
@@ -106,15 +106,15 @@ export class Counter {
     }, intervalMilliseconds);
   }
 
-  add(name: keyof Counts, growth: number): void {
-    this.#counts[name] += growth;
+  add(name: keyof Counts, delta: number): void {
+    this.#counts[name] += delta;
     this.#changed = true;
   }
 
   flush(): void {
     if (!this.#changed) return;
-    this.#tell(this.#counts);
-    this.#counts = { ...none };
+    this.#send(this.#counts);
+    this.#counts = { ...zeroCounts };
     this.#changed = false;
   }
 

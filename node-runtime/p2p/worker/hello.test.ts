@@ -2,10 +2,10 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { SignJWT } from "jose";
 import { testToken } from "../testing/peers.ts";
-import { helloKey, signHello, verifyHello } from "./hello.ts";
+import { createHelloKey, signHello, verifyHello } from "./hello.ts";
 
 const parties = { cluster: "test", from: "peer-1", to: "peer-2" };
-const key = helloKey(testToken);
+const key = createHelloKey(testToken);
 
 test("a proof is valid only for its two peers, its cluster and its token", async () => {
   const proof = await signHello(key, "node-1", parties);
@@ -14,7 +14,7 @@ test("a proof is valid only for its two peers, its cluster and its token", async
   for (const wrong of [{ cluster: "other" }, { from: "peer-3" }, { to: "peer-3" }, { from: "peer-2", to: "peer-1" }]) {
     await assert.rejects(verifyHello(key, proof, { ...parties, ...wrong }), JSON.stringify(wrong));
   }
-  await assert.rejects(verifyHello(helloKey(`${testToken}x`), proof, parties), /signature/);
+  await assert.rejects(verifyHello(createHelloKey(`${testToken}x`), proof, parties), /signature/);
 });
 
 test("rejects a token of a different type, an expired one, and one with an invalid node ID", async () => {

@@ -6,7 +6,7 @@ import { createSecretKey, randomUUID, type KeyObject } from "node:crypto";
 import type { Connection, Libp2p, Stream } from "@libp2p/interface";
 import { jwtVerify, SignJWT } from "jose";
 import { z } from "zod";
-import { messageOf } from "../errors.ts";
+import { getErrorMessage } from "../errors.ts";
 import { readJson, StreamReader, writeJson } from "./streams.ts";
 import type { Trust } from "./trust.ts";
 
@@ -30,7 +30,7 @@ interface HelloParties {
 }
 
 /** Creates the key that signs proofs. */
-export function helloKey(joinToken: string): KeyObject {
+export function createHelloKey(joinToken: string): KeyObject {
   return createSecretKey(Buffer.from(joinToken, "utf8"));
 }
 
@@ -80,20 +80,20 @@ export class Hello {
   constructor(libp2p: Libp2p, options: HelloOptions) {
     this.#libp2p = libp2p;
     this.#options = options;
-    this.#key = options.joinToken === undefined ? undefined : helloKey(options.joinToken);
+    this.#key = options.joinToken === undefined ? undefined : createHelloKey(options.joinToken);
   }
 
   async start(): Promise<void> {
-    await this.#libp2p.handle(helloProtocol, (stream, connection) => this.#answer(stream, connection), {
+    await this.#libp2p.handle(helloProtocol, (stream, connection) => this.#respond(stream, connection), {
       maxInboundStreams: 2,
       maxOutboundStreams: 2,
     });
     this.#libp2p.addEventListener("connection:open", ({ detail: connection }) => {
-      void this.#opened(connection);
+      void this.#onOpen(connection);
     });
   }
 
-  async #opened(connection: Connection): Promise<void> {
+  async #onOpen(connection: Connection): Promise<void> {
     const peerId = connection.remotePeer.toString();
     const { trust, limitMilliseconds, trusted } = this.#options;
     void trust.whenTrusted(peerId).then(
@@ -103,31 +103,31 @@ export class Hello {
       () => undefined,
     );
     const timer = setTimeout(() => {
-      this.#endUntrusted(connection, `it did not prove the join token within ${limitMilliseconds} ms`);
+      this.#closeIfUntrusted(connection, `it did not prove the join token within ${limitMilliseconds} ms`);
     }, limitMilliseconds);
     connection.addEventListener("close", () => {
       clearTimeout(timer);
     });
     // Greet known peers too, because they may not know this node yet.
-    if (connection.direction === "outbound" && this.#key !== undefined) await this.#say(connection, this.#key);
+    if (connection.direction === "outbound" && this.#key !== undefined) await this.#initiate(connection, this.#key);
   }
 
-  async #say(connection: Connection, key: KeyObject): Promise<void> {
+  async #initiate(connection: Connection, key: KeyObject): Promise<void> {
     const stall = this.#options.limitMilliseconds;
     let stream: Stream | undefined;
     try {
       stream = await connection.newStream(helloProtocol, { signal: AbortSignal.timeout(stall) });
       const reader = new StreamReader(stream, stall);
-      await writeJson(stream, { proof: await this.#proof(connection, key) }, stall);
+      await writeJson(stream, { proof: await this.#createProof(connection, key) }, stall);
       await this.#check(connection, key, reader);
       await stream.close({ signal: AbortSignal.timeout(stall) });
     } catch (error) {
       stream?.abort(new Error("hello failed"));
-      this.#endUntrusted(connection, `it did not prove the join token: ${messageOf(error)}`);
+      this.#closeIfUntrusted(connection, `it did not prove the join token: ${getErrorMessage(error)}`);
     }
   }
 
-  async #answer(stream: Stream, connection: Connection): Promise<void> {
+  async #respond(stream: Stream, connection: Connection): Promise<void> {
     const stall = this.#options.limitMilliseconds;
     const key = this.#key;
     if (key === undefined) {
@@ -136,15 +136,15 @@ export class Hello {
     }
     try {
       await this.#check(connection, key, new StreamReader(stream, stall));
-      await writeJson(stream, { proof: await this.#proof(connection, key) }, stall);
+      await writeJson(stream, { proof: await this.#createProof(connection, key) }, stall);
       await stream.close({ signal: AbortSignal.timeout(stall) });
     } catch (error) {
       stream.abort(new Error("hello failed"));
-      this.#endUntrusted(connection, `its proof of the join token is wrong: ${messageOf(error)}`);
+      this.#closeIfUntrusted(connection, `its proof of the join token is wrong: ${getErrorMessage(error)}`);
     }
   }
 
-  #proof(connection: Connection, key: KeyObject): Promise<string> {
+  #createProof(connection: Connection, key: KeyObject): Promise<string> {
     const { cluster, nodeId } = this.#options;
     return signHello(key, nodeId, {
       cluster,
@@ -157,10 +157,10 @@ export class Hello {
     const { cluster, trust } = this.#options;
     const from = connection.remotePeer.toString();
     const { proof } = await readJson(reader, helloFrame, frameLimitBytes);
-    trust.prove(from, await verifyHello(key, proof, { cluster, from, to: this.#libp2p.peerId.toString() }));
+    trust.markProven(from, await verifyHello(key, proof, { cluster, from, to: this.#libp2p.peerId.toString() }));
   }
 
-  #endUntrusted(connection: Connection, reason: string): void {
+  #closeIfUntrusted(connection: Connection, reason: string): void {
     const peerId = connection.remotePeer.toString();
     if (connection.status !== "open" || this.#options.trust.trusts(peerId)) return;
     this.#options.refused(peerId, reason);

@@ -8,7 +8,7 @@ import { ping } from "@libp2p/ping";
 import { tcp } from "@libp2p/tcp";
 import { yamux } from "@libp2p/yamux";
 import { createLibp2p, type Libp2pOptions } from "libp2p";
-import { messageOf, P2pError } from "../errors.ts";
+import { getErrorMessage, P2pError } from "../errors.ts";
 import type { WorkerSettings } from "../protocol.ts";
 import { loadTopic, type GossipHost } from "./gossip.ts";
 import { forTrusted, type Trust } from "./trust.ts";
@@ -26,11 +26,11 @@ function dhtProtocol(cluster: string): string {
 }
 
 /** Rejects connections in both directions by peer ID, as soon as the Noise handshake reveals it. */
-function gaterOf(trust: Trust, refused: (peerId: string) => void): ConnectionGater {
+function createGater(trust: Trust, onRejected: (peerId: string) => void): ConnectionGater {
   const deny = (peer: { toString(): string }): boolean => {
     const peerId = peer.toString();
     if (trust.admits(peerId)) return false;
-    refused(peerId);
+    onRejected(peerId);
     return true;
   };
   return {
@@ -43,13 +43,13 @@ function gaterOf(trust: Trust, refused: (peerId: string) => void): ConnectionGat
 type Discovery = NonNullable<Libp2pOptions["peerDiscovery"]>;
 
 /** Rarely used modules are loaded lazily. */
-async function discoveryOf({ mdns, cluster }: WorkerSettings): Promise<Discovery> {
+async function loadDiscovery({ mdns, cluster }: WorkerSettings): Promise<Discovery> {
   if (!mdns) return [];
   const module = await import("@libp2p/mdns");
   return [module.mdns({ serviceTag: `_qk-${clusterTag(cluster)}._udp.local` })];
 }
 
-async function dhtOf({ dht, cluster }: WorkerSettings, trust: Trust) {
+async function loadDht({ dht, cluster }: WorkerSettings, trust: Trust) {
   if (dht === "off") return {};
   const { kadDHT, passthroughMapper } = await import("@libp2p/kad-dht");
   return {
@@ -70,9 +70,9 @@ export async function startHost(
   settings: WorkerSettings,
   privateKey: Ed25519PrivateKey,
   trust: Trust,
-  refused: (peerId: string) => void,
+  onRejected: (peerId: string) => void,
 ): Promise<GossipHost> {
-  const dht = await dhtOf(settings, trust);
+  const dht = await loadDht(settings, trust);
   const host = await createLibp2p({
     start: false,
     privateKey,
@@ -83,7 +83,7 @@ export async function startHost(
       // The window must not exceed a paused stream's buffer, or a slow disk would abort the transfer.
       yamux({ streamOptions: { maxStreamWindowSize: 1024 ** 2, maxReadBufferLength: 4 * 1024 ** 2 } }),
     ],
-    connectionGater: gaterOf(trust, refused),
+    connectionGater: createGater(trust, onRejected),
     connectionManager: {
       maxConnections: connectionLimit,
       dialTimeout: settings.timings.dial,
@@ -93,7 +93,7 @@ export async function startHost(
       maxIncomingPendingConnections: 20,
       reconnectRetries: 0,
     },
-    peerDiscovery: await discoveryOf(settings),
+    peerDiscovery: await loadDiscovery(settings),
     services: {
       identify: identify(),
       ping: ping(),
@@ -119,7 +119,7 @@ export async function startHost(
   try {
     await host.start();
   } catch (error) {
-    const reason = messageOf(error);
+    const reason = getErrorMessage(error);
     await host.stop();
     throw reason.includes("EADDRINUSE")
       ? new P2pError(

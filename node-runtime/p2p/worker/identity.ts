@@ -5,7 +5,7 @@ import { link, mkdir, open, unlink, type FileHandle } from "node:fs/promises";
 import { dirname } from "node:path";
 import { generateKeyPairFromSeed } from "@libp2p/crypto/keys";
 import type { Ed25519PrivateKey } from "@libp2p/interface";
-import { messageOf, P2pError } from "../errors.ts";
+import { getErrorMessage, P2pError } from "../errors.ts";
 
 /** Larger than any key file. */
 const fileLimitBytes = 16_384;
@@ -13,15 +13,15 @@ const fileLimitBytes = 16_384;
 /** Loads the key, or generates it. Never overwrites a file. @throws P2pError p2p-identity, naming the file and the fix */
 export async function loadIdentity(path: string): Promise<Ed25519PrivateKey> {
   const existing = await readKey(path);
-  const key = existing ?? (await makeKey(path));
+  const key = existing ?? (await generateKey(path));
   const { d: seed } = key.export({ format: "jwk" });
-  if (seed === undefined) throw unusable(path, "holds no private key");
+  if (seed === undefined) throw identityError(path, "holds no private key");
   return generateKeyPairFromSeed("Ed25519", Buffer.from(seed, "base64url"));
 }
 
-function unusable(path: string, what: string, cause?: unknown): P2pError {
+function identityError(path: string, problem: string, cause?: unknown): P2pError {
   const fix = "put an Ed25519 private key in PKCS #8 PEM there, or move the file away and the node makes a new one";
-  return new P2pError("p2p-identity", `p2p.identity_file: ${path} ${what}; ${fix}`, cause);
+  return new P2pError("p2p-identity", `p2p.identity_file: ${path} ${problem}; ${fix}`, cause);
 }
 
 async function readKey(path: string): Promise<KeyObject | undefined> {
@@ -30,20 +30,20 @@ async function readKey(path: string): Promise<KeyObject | undefined> {
     file = await open(path, constants.O_RDONLY);
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === "ENOENT") return undefined;
-    throw unusable(path, `can't be read (${messageOf(error)})`, error);
+    throw identityError(path, `can't be read (${getErrorMessage(error)})`, error);
   }
   try {
-    const facts = await file.stat();
-    if (!facts.isFile()) throw unusable(path, "is not a file");
+    const stats = await file.stat();
+    if (!stats.isFile()) throw identityError(path, "is not a file");
     // Group access is allowed, because Kubernetes grants it to a volume's fsGroup. World access is not.
-    if ((facts.mode & 0o007) !== 0) {
-      const mode = (facts.mode & 0o777).toString(8).padStart(4, "0");
+    if ((stats.mode & 0o007) !== 0) {
+      const mode = (stats.mode & 0o777).toString(8).padStart(4, "0");
       throw new P2pError(
         "p2p-identity",
         `p2p.identity_file: ${path} has mode ${mode}, so every user of this machine can use the key; chmod 600 it`,
       );
     }
-    if (facts.size > fileLimitBytes) throw unusable(path, `has ${facts.size} bytes and is no key`);
+    if (stats.size > fileLimitBytes) throw identityError(path, `has ${stats.size} bytes and is no key`);
     return parseKey(path, await file.readFile("utf8"));
   } finally {
     await file.close();
@@ -56,16 +56,16 @@ function parseKey(path: string, text: string): KeyObject {
     key = createPrivateKey(text);
   } catch {
     // Omit the cause, which is not helpful and might contain part of the key.
-    throw unusable(path, "is not a private key in PEM");
+    throw identityError(path, "is not a private key in PEM");
   }
   if (key.asymmetricKeyType !== "ed25519") {
-    throw unusable(path, `holds a key of type ${key.asymmetricKeyType ?? "unknown"}`);
+    throw identityError(path, `holds a key of type ${key.asymmetricKeyType ?? "unknown"}`);
   }
   return key;
 }
 
 /** Writes a temporary file and links it into place, so a crash never leaves a partial key and no key is replaced. */
-async function makeKey(path: string): Promise<KeyObject> {
+async function generateKey(path: string): Promise<KeyObject> {
   const { privateKey } = generateKeyPairSync("ed25519");
   const temporary = `${path}.${randomUUID()}.new`;
   try {
@@ -79,7 +79,11 @@ async function makeKey(path: string): Promise<KeyObject> {
     }
     await link(temporary, path);
   } catch (error) {
-    throw new P2pError("p2p-identity", `p2p.identity_file: ${path} can't be written (${messageOf(error)})`, error);
+    throw new P2pError(
+      "p2p-identity",
+      `p2p.identity_file: ${path} can't be written (${getErrorMessage(error)})`,
+      error,
+    );
   } finally {
     await unlink(temporary).catch(() => undefined);
   }

@@ -1,7 +1,7 @@
 /** This node's libp2p host and the protocols that run on it. */
 import type { Connection } from "@libp2p/interface";
 import { DirectoryBlockSource } from "./block-files.ts";
-import { messageOf } from "../errors.ts";
+import { getErrorMessage } from "../errors.ts";
 import type { LoadRecord } from "../load-records.ts";
 import type {
   CallMessage,
@@ -13,9 +13,9 @@ import type {
   WorkerReport,
   WorkerSettings,
 } from "../protocol.ts";
-import { Blocks } from "./blocks.ts";
-import { Counter, Gossip, type GossipHost } from "./gossip.ts";
-import { Dialer, peerIdIn } from "./dialer.ts";
+import { BlockExchange } from "./blocks.ts";
+import { CountReporter, Gossip, type GossipHost } from "./gossip.ts";
+import { Dialer, parsePeerId } from "./dialer.ts";
 import { Hello } from "./hello.ts";
 import { startHost } from "./host.ts";
 import { loadIdentity } from "./identity.ts";
@@ -26,13 +26,13 @@ interface PeerLinks {
   send: (message: FromWorker) => void;
 }
 
-interface Parts {
+interface PeerComponents {
   host: GossipHost;
   trust: Trust;
   dialer: Dialer;
   gossip: Gossip;
-  blocks: Blocks;
-  counter: Counter;
+  blocks: BlockExchange;
+  counter: CountReporter;
   links: PeerLinks;
   /** Used to skip the node's own entry when dialling members. */
   nodeId: string;
@@ -41,17 +41,17 @@ interface Parts {
 }
 
 export class Peer {
-  readonly #parts: Parts;
+  readonly #components: PeerComponents;
 
-  private constructor(parts: Parts) {
-    this.#parts = parts;
+  private constructor(components: PeerComponents) {
+    this.#components = components;
   }
 
   /** Starts the host and begins dialling. @throws P2pError */
   static async start(settings: WorkerSettings, links: PeerLinks): Promise<Peer> {
     const { timings } = settings;
     const key = await loadIdentity(settings.identityFile);
-    const counter = new Counter((counts) => {
+    const counter = new CountReporter((counts) => {
       links.send({ kind: "counts", counts });
     });
     const trust = new Trust({
@@ -66,7 +66,7 @@ export class Peer {
     const host = await startHost(settings, key, trust, (peerId) => {
       refused(peerId, "it is not a node of the cluster");
     });
-    const parts: Parts = {
+    const components: PeerComponents = {
       host,
       trust,
       counter,
@@ -96,28 +96,28 @@ export class Peer {
           counter.add("gossipDropped", 1);
         },
       }),
-      blocks: new Blocks(host, {
+      blocks: new BlockExchange(host, {
         trust,
         source: new DirectoryBlockSource(settings.blockDirectory),
         directory: settings.blockDirectory,
         stallMilliseconds: timings.stall,
-        sent: (bytes) => {
+        onSent: (bytes) => {
           counter.add("blockBytesSent", bytes);
         },
-        received: (bytes) => {
+        onReceived: (bytes) => {
           counter.add("blockBytesReceived", bytes);
         },
       }),
     };
-    const peer = new Peer(parts);
+    const peer = new Peer(components);
     await peer.#open(settings, refused);
     return peer;
   }
 
   async #open(settings: WorkerSettings, refused: (peerId: string, reason: string) => void): Promise<void> {
-    const { host, trust, blocks, gossip, links, counter } = this.#parts;
-    this.#follow();
-    if (settings.mdns || settings.dht !== "off") this.#followDiscovery();
+    const { host, trust, blocks, gossip, links, counter } = this.#components;
+    this.#watchConnections();
+    if (settings.mdns || settings.dht !== "off") this.#watchDiscovery();
     const hello = new Hello(host, {
       cluster: settings.cluster,
       nodeId: settings.nodeId,
@@ -126,7 +126,7 @@ export class Peer {
       limitMilliseconds: settings.timings.hello,
       refused,
       trusted: (peerId) => {
-        links.send({ kind: "peer-trusted", peerId, nodeId: trust.nodeIdOf(peerId) });
+        links.send({ kind: "peer-trusted", peerId, nodeId: trust.getNodeId(peerId) });
       },
     });
     await Promise.all([hello.start(), blocks.start()]);
@@ -134,95 +134,95 @@ export class Peer {
     counter.start();
     const peerId = host.peerId.toString();
     links.send({ kind: "started", peerId, ...this.#addresses() });
-    this.#call(settings);
+    this.#dialAll(settings);
   }
 
-  #call({ bootstrap, peers, members }: WorkerSettings): void {
-    const { dialer } = this.#parts;
+  #dialAll({ bootstrap, peers, members }: WorkerSettings): void {
+    const { dialer } = this.#components;
     dialer.setTargets(
       "bootstrap",
-      bootstrap.map((address) => ({ addresses: [address], nodeId: null, peerId: peerIdIn(address) })),
+      bootstrap.map((address) => ({ addresses: [address], nodeId: null, peerId: parsePeerId(address) })),
     );
     this.setPeers(peers);
-    if (members !== undefined) this.#callMembers(members);
+    if (members !== undefined) this.#dialMembers(members);
   }
 
-  #follow(): void {
-    const { host, trust, links } = this.#parts;
+  #watchConnections(): void {
+    const { host, trust, links } = this.#components;
     host.addEventListener("peer:connect", ({ detail }) => {
       const peerId = detail.toString();
-      links.send({ kind: "peer-connected", peerId, nodeId: trust.nodeIdOf(peerId) });
+      links.send({ kind: "peer-connected", peerId, nodeId: trust.getNodeId(peerId) });
     });
     host.addEventListener("peer:disconnect", ({ detail }) => {
       const peerId = detail.toString();
-      links.send({ kind: "peer-disconnected", peerId, nodeId: trust.nodeIdOf(peerId) });
+      links.send({ kind: "peer-disconnected", peerId, nodeId: trust.getNodeId(peerId) });
       trust.forget(peerId);
     });
   }
 
-  #followDiscovery(): void {
-    const { host, dialer } = this.#parts;
+  #watchDiscovery(): void {
+    const { host, dialer } = this.#components;
     host.addEventListener("peer:discovery", ({ detail }) => {
       const addresses = detail.multiaddrs.map(String);
-      dialer.discovered({ addresses, nodeId: null, peerId: detail.id.toString() });
+      dialer.addDiscovered({ addresses, nodeId: null, peerId: detail.id.toString() });
     });
   }
 
   setMembers(members: readonly Member[]): void {
-    const { trust } = this.#parts;
+    const { trust } = this.#components;
     trust.setMembers(members);
-    this.#callMembers(members);
-    this.#admitAnew();
+    this.#dialMembers(members);
+    this.#reapplyAdmission();
   }
 
   setAllowed(peers: readonly string[]): void {
-    this.#parts.trust.setAllowed(peers);
-    this.#admitAnew();
+    this.#components.trust.setAllowed(peers);
+    this.#reapplyAdmission();
   }
 
   setPeers(peers: readonly KnownNode[]): void {
-    this.#parts.dialer.setTargets(
+    this.#components.dialer.setTargets(
       "cluster-peers",
       peers.map(({ nodeId, address }) => ({ addresses: [address], nodeId, peerId: null })),
     );
   }
 
   publish(record: LoadRecord): void {
-    const { gossip, links } = this.#parts;
+    const { gossip, links } = this.#components;
     gossip.publish(record).catch((error: unknown) => {
       links.send({
         kind: "log",
         level: "debug",
         message: "a load record was not sent",
-        fields: { reason: messageOf(error) },
+        fields: { reason: getErrorMessage(error) },
       });
     });
   }
 
-  answer(message: CallMessage, signal: AbortSignal): Promise<WorkerCalls[CallName]["answer"]> {
+  handleCall(message: CallMessage, signal: AbortSignal): Promise<WorkerCalls[CallName]["answer"]> {
     switch (message.name) {
       case "report":
         return Promise.resolve(this.#report());
       case "fetch":
-        return this.#parts.blocks.fetch(message.argument, signal);
+        return this.#components.blocks.fetch(message.argument, signal);
     }
   }
 
   async stop(): Promise<void> {
-    const { host, dialer, counter } = this.#parts;
+    const { host, dialer, counter } = this.#components;
     dialer.stop();
     counter.stop();
     await host.stop();
   }
 
-  #callMembers(members: readonly Member[]): void {
-    const others = members.filter(({ nodeId }) => nodeId !== this.#parts.nodeId);
-    this.#parts.dialer.setTargets("members", others);
+  #dialMembers(members: readonly Member[]): void {
+    const others = members.filter(({ nodeId }) => nodeId !== this.#components.nodeId);
+    this.#components.dialer.setTargets("members", others);
   }
 
   /** Closes connections that are no longer admitted, and redials the peers that now are. */
-  #admitAnew(): void {
-    const { host, trust, dialer } = this.#parts;
+  #reapplyAdmission(): void {
+    const { host, trust, dialer } = this.#components;
     for (const connection of host.getConnections()) {
       if (!trust.admits(connection.remotePeer.toString()))
         connection.abort(new Error("it is not a node of the cluster"));
@@ -231,7 +231,7 @@ export class Peer {
   }
 
   #addresses(): { listening: readonly string[]; announced: string[] } {
-    const { host, listen, announcesOthers } = this.#parts;
+    const { host, listen, announcesOthers } = this.#components;
     const announced = host.getMultiaddrs().map(String);
     // If announce addresses are set, libp2p does not report its listen addresses.
     const listening = announcesOthers ? listen : announced.map((address) => address.replace(/\/p2p\/[^/]+$/, ""));
@@ -239,10 +239,10 @@ export class Peer {
   }
 
   #report(): WorkerReport {
-    const { host, trust, dialer, gossip } = this.#parts;
+    const { host, trust, dialer, gossip } = this.#components;
     return {
       ...this.#addresses(),
-      connections: host.getConnections().map((connection) => reportOf(connection, trust)),
+      connections: host.getConnections().map((connection) => toConnectionReport(connection, trust)),
       targets: dialer.report(),
       membershipKnown: trust.membershipKnown,
       gossipPeers: gossip.peers,
@@ -250,11 +250,11 @@ export class Peer {
   }
 }
 
-function reportOf(connection: Connection, trust: Trust): WorkerReport["connections"][number] {
+function toConnectionReport(connection: Connection, trust: Trust): WorkerReport["connections"][number] {
   const peerId = connection.remotePeer.toString();
   return {
     peerId,
-    nodeId: trust.nodeIdOf(peerId),
+    nodeId: trust.getNodeId(peerId),
     address: connection.remoteAddr.toString(),
     direction: connection.direction,
     trusted: trust.trusts(peerId),

@@ -27,30 +27,30 @@ class StreamStalledError extends Error {
 /** Waits for one of several events of a stream. */
 function nextEvent(stream: Stream, names: readonly ("drain" | "message" | "end" | "close")[], limit: number) {
   const { promise, resolve, reject } = Promise.withResolvers<undefined>();
-  const happened = (): void => {
+  const onEvent = (): void => {
     resolve(undefined);
   };
   const timer = setTimeout(() => {
     reject(new StreamStalledError(limit));
   }, limit);
-  for (const name of names) stream.addEventListener(name, happened);
+  for (const name of names) stream.addEventListener(name, onEvent);
   return promise.finally(() => {
     clearTimeout(timer);
-    for (const name of names) stream.removeEventListener(name, happened);
+    for (const name of names) stream.removeEventListener(name, onEvent);
   });
 }
 
 /** Sends data and waits for the stream to drain. @throws StreamEndedError, StreamStalledError */
 async function write(stream: Stream, data: Uint8Array, stallMilliseconds: number): Promise<void> {
-  refuseEnded(stream);
+  requireOpen(stream);
   if (stream.send(data)) return;
   while (stream.writableNeedsDrain) {
-    refuseEnded(stream);
+    requireOpen(stream);
     await nextEvent(stream, ["drain", "close"], stallMilliseconds);
   }
 }
 
-function refuseEnded({ status }: Stream): void {
+function requireOpen({ status }: Stream): void {
   if (status !== "open") throw new StreamEndedError(`the stream is ${status}`);
 }
 
@@ -76,11 +76,11 @@ export class StreamReader {
   }
 
   /** @throws StreamEndedError, StreamStalledError */
-  async exactly(count: number): Promise<Uint8Array> {
+  async readExactly(count: number): Promise<Uint8Array> {
     const parts: Uint8Array[] = [];
     let missing = count;
     while (missing > 0) {
-      const part = await this.some(missing);
+      const part = await this.readSome(missing);
       parts.push(part);
       missing -= part.byteLength;
     }
@@ -88,7 +88,7 @@ export class StreamReader {
   }
 
   /** Reads between one and `limit` bytes. @throws StreamEndedError, StreamStalledError */
-  async some(limit: number): Promise<Uint8Array> {
+  async readSome(limit: number): Promise<Uint8Array> {
     let chunk = this.#chunks[0];
     while (chunk === undefined) {
       this.#resume();
@@ -152,10 +152,10 @@ function writeFrame(stream: Stream, payload: Uint8Array, stallMilliseconds: numb
 
 /** Reads one frame. @throws FrameError if it exceeds the limit */
 export async function readFrame(reader: StreamReader, limitBytes: number): Promise<Uint8Array> {
-  const header = await reader.exactly(4);
+  const header = await reader.readExactly(4);
   const length = new DataView(header.buffer, header.byteOffset, 4).getUint32(0);
   if (length > limitBytes) throw new FrameError(`a frame of ${length} bytes, at most ${limitBytes} are allowed`);
-  return length === 0 ? noBytes : reader.exactly(length);
+  return length === 0 ? noBytes : reader.readExactly(length);
 }
 
 export function writeJson(stream: Stream, value: unknown, stallMilliseconds: number): Promise<void> {

@@ -53,7 +53,7 @@ export class Trust {
   }
 
   /** Records that the peer has proven the join token. */
-  prove(peerId: string, nodeId: string): void {
+  markProven(peerId: string, nodeId: string): void {
     this.#proven.set(peerId, nodeId);
     this.#settle();
   }
@@ -80,12 +80,12 @@ export class Trust {
     await promise;
   }
 
-  nodeIdOf(peerId: string): string | null {
+  getNodeId(peerId: string): string | null {
     return this.#byPeer.get(peerId) ?? this.#proven.get(peerId) ?? null;
   }
 
   /** Returns a node's peer IDs according to the membership, or else to the peers' proven claims. */
-  peersOf(nodeId: string): string[] {
+  getPeerIds(nodeId: string): string[] {
     const claims = [...this.#byPeer, ...(this.#members === undefined ? this.#proven : [])];
     return claims.filter(([, claimed]) => claimed === nodeId).map(([peerId]) => peerId);
   }
@@ -108,11 +108,11 @@ type Registrar = GossipSubComponents["registrar"];
 /** Wraps a service factory so that the service sees only trusted peers. */
 export function forTrusted<Components extends { registrar: Registrar }, Service>(
   trust: Trust,
-  make: (components: Components) => Service,
+  create: (components: Components) => Service,
 ): (components: Components) => Service {
   return (components) => {
     const registrar = trustedRegistrar(components.registrar, trust);
-    return make(
+    return create(
       new Proxy(components, {
         get: (target, name): unknown => (name === "registrar" ? registrar : Reflect.get(target, name)),
       }),
@@ -136,7 +136,7 @@ export function handlerForTrusted(trust: Trust, handler: StreamHandler): StreamH
 function trustedRegistrar(registrar: Registrar, trust: Trust): Registrar {
   const replaced: Pick<Registrar, "handle" | "register"> = {
     handle: (protocol, handler, options) => registrar.handle(protocol, handlerForTrusted(trust, handler), options),
-    register: (protocol, topology) => registrar.register(protocol, topologyOfTrusted(topology, trust)),
+    register: (protocol, topology) => registrar.register(protocol, trustedTopology(topology, trust)),
   };
   return new Proxy(registrar, {
     get: (target, name): unknown => {
@@ -147,7 +147,7 @@ function trustedRegistrar(registrar: Registrar, trust: Trust): Registrar {
   });
 }
 
-function topologyOfTrusted(topology: Topology, trust: Trust): Topology {
+function trustedTopology(topology: Topology, trust: Trust): Topology {
   return {
     ...topology,
     onConnect: (peer, connection) => {

@@ -1,6 +1,6 @@
 /** The libp2p worker thread. If it dies, the node's API keeps serving and the worker is restarted. */
 import { parentPort, workerData, type MessagePort } from "node:worker_threads";
-import { messageOf, P2pError } from "../errors.ts";
+import { getErrorMessage, P2pError } from "../errors.ts";
 import type { CallMessage, FromWorker, ToWorker, WorkerSettings } from "../protocol.ts";
 import { Peer } from "./peer.ts";
 
@@ -25,7 +25,7 @@ class WorkerThread {
       });
     } catch (error) {
       const code = error instanceof P2pError ? error.code : "p2p-start-failed";
-      this.#send({ kind: "refused", code, message: messageOf(error) });
+      this.#send({ kind: "refused", code, message: getErrorMessage(error) });
       this.#port.close();
     }
   }
@@ -64,11 +64,11 @@ class WorkerThread {
     this.#calls.set(message.id, controller);
     try {
       if (this.#peer === undefined) throw new P2pError("p2p-unavailable", "the libp2p host is still starting");
-      const answer = await this.#peer.answer(message, controller.signal);
+      const answer = await this.#peer.handleCall(message, controller.signal);
       this.#send({ kind: "answer", id: message.id, answer });
     } catch (error) {
       const code = error instanceof P2pError ? error.code : "internal-error";
-      this.#send({ kind: "failure", id: message.id, code, message: messageOf(error) });
+      this.#send({ kind: "failure", id: message.id, code, message: getErrorMessage(error) });
     } finally {
       this.#calls.delete(message.id);
     }

@@ -2,7 +2,7 @@
 import type { FastifyInstance } from "fastify";
 import type { Logger } from "pino";
 import type { Metrics } from "../../../metrics/metrics.ts";
-import { blockDirectoryOf } from "../../../p2p/settings.ts";
+import { getBlockDirectory } from "../../../p2p/settings.ts";
 import type { P2pView } from "../../../p2p/view.ts";
 import type { Store } from "../../../store/store.ts";
 import type { BackendClient } from "../proxy/backend-client.ts";
@@ -57,7 +57,7 @@ export function createModelKeeping(options: ModelKeepingOptions): ModelKeeping {
   const { nodeId, dataDirectory, settings, fleet, store, client, p2p, p2pEnabled, log, now } = options;
   const { awaitMilliseconds, retryMilliseconds, pauseMilliseconds } = options;
   const own = () => ownBackends(nodeId, settings());
-  const blocksDirectory = blockDirectoryOf({ dataDir: dataDirectory });
+  const blocksDirectory = getBlockDirectory({ dataDir: dataDirectory });
   const tombstones = new Tombstones({
     store,
     log,
