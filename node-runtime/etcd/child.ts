@@ -23,7 +23,9 @@ export async function spawnEtcd(
   const command = [...launcher, path, "--config-file", plan.configFile];
   const env = { PATH: process.env["PATH"] ?? "" };
   try {
-    return await withTimerSlack(() => startProcess(command, { cwd: plan.dataDirectory, detached: true, env, take }));
+    return await withTimerSlack(() =>
+      startProcess(command, { cwd: plan.dataDirectory, detached: true, env, onLine: take }),
+    );
   } catch (error) {
     throw new EtcdError("etcd-missing", (error as Error).message, { cause: error });
   }

@@ -2,7 +2,7 @@
 import type { Logger } from "pino";
 import { z } from "zod";
 import { parseJson } from "../common/calls.ts";
-import { longestLine, type ProcessEnd } from "../process/child-process.ts";
+import { maxLineLength, type ProcessExit } from "../process/child-process.ts";
 import { EtcdError, type EtcdErrorCode } from "./errors.ts";
 import type { EtcdPlan } from "./plan.ts";
 
@@ -53,7 +53,7 @@ export class LogRelay {
       this.#log.debug({ line }, "etcd: stack");
       return undefined;
     }
-    this.#log[ending ? "debug" : "error"]({ line: line.slice(0, longestLine) }, "etcd wrote");
+    this.#log[ending ? "debug" : "error"]({ line: line.slice(0, maxLineLength) }, "etcd wrote");
     return line;
   };
 
@@ -178,7 +178,7 @@ const fatalLinePattern =
   /^(?:fatal|panic|dpanic): |^warn: (?:server error|failed to verify flags)|^(?!(?:debug|info|warn|error): )/;
 
 /** Determines the cause of an unexpected exit. */
-export function diagnose({ code, signal, lastLines }: ProcessEnd, plan: EtcdPlan): EtcdError {
+export function diagnose({ code, signal, lastLines }: ProcessExit, plan: EtcdPlan): EtcdError {
   const newest = [...lastLines].reverse();
   // Prefer the fatal lines, because earlier errors may have been transient.
   const fatalLines = newest.filter((line) => fatalLinePattern.test(line));

@@ -6,7 +6,7 @@ import { rename, rm } from "node:fs/promises";
 import { join } from "node:path";
 import type { Logger } from "pino";
 import { exists } from "../common/files.ts";
-import { endProcess, notedProcess, noteProcess, type ProcessIdentity } from "../process/process-identity.ts";
+import { terminateProcess, readPidFile, writePidFile, type ProcessIdentity } from "../process/process-identity.ts";
 import { EtcdError, fileError } from "./errors.ts";
 import type { EtcdPlan } from "./plan.ts";
 
@@ -19,7 +19,7 @@ export function getPidFile(dataDirectory: string): string {
 /** Writes the PID file. @throws EtcdError if the write fails */
 export async function recordProcess({ dataDirectory }: EtcdPaths, pid: number): Promise<void> {
   const file = getPidFile(dataDirectory);
-  await noteProcess(file, pid).catch((error: unknown) => {
+  await writePidFile(file, pid).catch((error: unknown) => {
     throw fileError(error, file, "storage.data_dir");
   });
 }
@@ -34,12 +34,12 @@ export async function removePidFile({ dataDirectory }: EtcdPaths): Promise<void>
  * there was such a process @throws EtcdError etcd-data-in-use if it does not exit
  */
 export async function stopLeftover(plan: EtcdPaths, log: Logger, limitMilliseconds: number): Promise<boolean> {
-  const found = (await notedProcess(getPidFile(plan.dataDirectory)))?.running;
+  const found = (await readPidFile(getPidFile(plan.dataDirectory)))?.running;
   const leftover = found !== undefined && isOurs(found, plan) ? found : undefined;
   if (leftover !== undefined) {
     const { pid } = leftover;
     log.warn({ pid }, "an etcd of an earlier run of this node is still there and is stopped");
-    if (!(await endProcess(leftover, limitMilliseconds))) {
+    if (!(await terminateProcess(leftover, limitMilliseconds))) {
       throw new EtcdError("etcd-data-in-use", `etcd of an earlier run (process ${pid}) does not end. Stop it`);
     }
   }

@@ -14,7 +14,7 @@ import { recordingLog } from "../node/testing/in-process-node.ts";
 import { locateEtcd } from "./binary.ts";
 import { recordProcess, stopLeftover } from "./leftover.ts";
 import { startManagedEtcd } from "./managed-etcd.ts";
-import { identify, waitUntilGone } from "../process/process-identity.ts";
+import { identifyProcess, waitForExit } from "../process/process-identity.ts";
 import { readEtcdTls } from "./child.ts";
 import { freePorts } from "../../test/support/ports.ts";
 import { addCleanup, startTestEtcd, TestCa, testDirectory, testPlan, waitForState } from "./testing/managed-etcd.ts";
@@ -123,7 +123,7 @@ test("stops during the restart backoff, and kills an etcd that does not exit", a
   const pid = runningPid(stuck);
   process.kill(pid, "SIGSTOP");
   await stuck.stop();
-  assert.equal(await identify(pid), undefined);
+  assert.equal(await identifyProcess(pid), undefined);
 });
 
 test("exposes etcd's metrics and reports when it is down", async (t) => {
@@ -161,10 +161,10 @@ test("an etcd that outlived its node is stopped at the next start", async (t) =>
   await put(plan, "kv/a", "1");
   node.kill("SIGKILL");
   await once(node, "exit");
-  assert.ok((await identify(etcdPid)) !== undefined);
+  assert.ok((await identifyProcess(etcdPid)) !== undefined);
   const { etcd } = await startTestEtcd(t, plan);
   await etcd.whenServing();
-  assert.equal(await identify(etcdPid), undefined);
+  assert.equal(await identifyProcess(etcdPid), undefined);
   assert.equal(await get(plan, "kv/a"), "1");
 });
 
@@ -173,11 +173,11 @@ test("etcd exits with its node, however the node exits", async (t) => {
   const binary = await locateEtcd();
   assert.notDeepEqual(binary.launcher, [], "this machine has setpriv of util-linux");
   const node = await startNodeProcess(plan, binary);
-  const identity = await identify(await readPid(plan));
+  const identity = await identifyProcess(await readPid(plan));
   assert.ok(identity !== undefined);
   node.kill("SIGKILL");
   await once(node, "exit");
-  assert.ok(await waitUntilGone(identity, 10_000));
+  assert.ok(await waitForExit(identity, 10_000));
 });
 
 test("signals only the process in the PID file", async (t) => {
@@ -199,7 +199,7 @@ test("signals only the process in the PID file", async (t) => {
   await writeFile(file, "{");
   assert.equal(await stopLeftover(plan, log, 1_000), false);
   assert.equal(bystander.exitCode, null);
-  assert.ok((await identify(bystander.pid)) !== undefined);
+  assert.ok((await identifyProcess(bystander.pid)) !== undefined);
 });
 
 test("three TLS members form a cluster, reject clients without a certificate, and leave when removed", async (t) => {

@@ -7,7 +7,7 @@ import { createServer, isIP } from "node:net";
 import { dirname } from "node:path";
 import { commonHostOf } from "@quorumkit/schema";
 import type { Logger } from "pino";
-import type { PauseLimits } from "../process/child-process.ts";
+import type { BackoffLimits } from "../process/child-process.ts";
 import { replaceFile } from "../common/files.ts";
 import { type DirectoryLock, lockDirectory } from "../store/embedded/lock.ts";
 import { readMaterial } from "../tls/material.ts";
@@ -25,13 +25,13 @@ export interface ManagedEtcdOptions {
   /** How long etcd may take to stop before it is killed. Default 15,000 ms. */
   stopLimitMilliseconds?: number;
   /** Delay between restarts. Default 100 ms to 10 s, with jitter. */
-  backoff?: PauseLimits;
+  backoff?: BackoffLimits;
   /** Aborts a startup that is still waiting for other members. */
   signal?: AbortSignal;
 }
 
 const defaultStopLimit = 15_000;
-const defaultBackoff: PauseLimits = { first: 100, most: 10_000 };
+const defaultBackoff: BackoffLimits = { first: 100, most: 10_000 };
 
 /**
  * Starts etcd on the plan's data directory and keeps it running until `stop`. Resolves once the member participates in Raft.

@@ -1,6 +1,6 @@
 /** Supervises the node's own etcd. */
 import type { Logger } from "pino";
-import type { ChildProcess, PauseLimits, ProcessEnd } from "../process/child-process.ts";
+import type { ChildProcess, BackoffLimits, ProcessExit } from "../process/child-process.ts";
 import { type ProcessState, ProcessSupervisor, RestartRequested } from "../process/supervisor.ts";
 import type { EtcdBinary } from "./binary.ts";
 import { spawnEtcd, waitUntilServing, waitUntilInRaft } from "./child.ts";
@@ -22,7 +22,7 @@ interface EtcdSupervisorOptions {
   log: Logger;
   binary: EtcdBinary;
   stopLimitMilliseconds: number;
-  backoff: PauseLimits;
+  backoff: BackoffLimits;
   /** Called once, at the end of `stop`. */
   release: () => void;
 }
@@ -106,7 +106,7 @@ export class EtcdSupervisor extends ProcessSupervisor<EtcdError> {
     }
   }
 
-  protected async diagnose(end: ProcessEnd): Promise<EtcdError> {
+  protected async diagnose(end: ProcessExit): Promise<EtcdError> {
     this.#memberId ??= this.#relay?.memberId;
     await removePidFile(this.plan).catch(() => undefined);
     return diagnose(end, this.plan);

@@ -3,30 +3,30 @@ import { spawn, type SpawnOptions } from "node:child_process";
 import { once } from "node:events";
 import { ExponentialBackoff, type IBackoff } from "cockatiel";
 
-const keptLines = 20;
+const maxRetainedLines = 20;
 /** Retained lines, and lines that are logged verbatim, are truncated to this length. */
-export const longestLine = 500;
+export const maxLineLength = 500;
 
 /** Splits a process's output into lines and retains the last ones for the exit report. */
 export class ProcessOutput {
   /** Oldest first. */
   readonly lastLines: string[] = [];
-  readonly #take: (line: string) => string | undefined;
-  #rest = "";
+  readonly #onLine: (line: string) => string | undefined;
+  #partialLine = "";
 
-  /** @param take writes a line to the node's log and returns the text to retain */
-  constructor(take: (line: string) => string | undefined) {
-    this.#take = take;
+  /** @param onLine writes a line to the node's log and returns the text to retain */
+  constructor(onLine: (line: string) => string | undefined) {
+    this.#onLine = onLine;
   }
 
   write(chunk: string): void {
-    const lines = (this.#rest + chunk).split("\n");
-    this.#rest = lines.pop() ?? "";
+    const lines = (this.#partialLine + chunk).split("\n");
+    this.#partialLine = lines.pop() ?? "";
     for (const line of lines) {
-      const kept = line.trim() === "" ? undefined : this.#take(line.trim());
+      const kept = line.trim() === "" ? undefined : this.#onLine(line.trim());
       if (kept === undefined) continue;
-      this.lastLines.push(kept.slice(0, longestLine));
-      if (this.lastLines.length > keptLines) this.lastLines.shift();
+      this.lastLines.push(kept.slice(0, maxLineLength));
+      if (this.lastLines.length > maxRetainedLines) this.lastLines.shift();
     }
   }
 
@@ -36,7 +36,7 @@ export class ProcessOutput {
   }
 }
 
-export interface ProcessEnd {
+export interface ProcessExit {
   code: number | null;
   signal: NodeJS.Signals | null;
   /** The last lines of output. */
@@ -46,15 +46,15 @@ export interface ProcessEnd {
 export interface ChildProcess {
   readonly pid: number;
   /** Never rejects. */
-  readonly ended: Promise<ProcessEnd>;
+  readonly ended: Promise<ProcessExit>;
   /** Sends SIGTERM. After the limit, calls `onTimeout` and sends SIGKILL. Resolves when the process has exited. */
-  readonly end: (limitMilliseconds: number, onLate?: () => void) => Promise<void>;
+  readonly end: (limitMilliseconds: number, onTimeout?: () => void) => Promise<void>;
   readonly kill: () => void;
 }
 
 interface ChildOptions extends Pick<SpawnOptions, "cwd" | "env" | "detached"> {
   /** See {@link ProcessOutput}. `stopping` is true once the process has been signalled to stop. */
-  take: (line: string, ending: boolean) => string | undefined;
+  onLine: (line: string, stopping: boolean) => string | undefined;
   /** Cleanup that runs after exit but before the output closes, because other processes may hold the pipes open. */
   afterExit?: (pid: number) => Promise<void>;
 }
@@ -62,11 +62,11 @@ interface ChildOptions extends Pick<SpawnOptions, "cwd" | "env" | "detached"> {
 /** Spawns a program with its arguments. @throws Error if it cannot be started */
 export async function startProcess(
   [program = "", ...parameters]: readonly string[],
-  { take, afterExit, ...options }: ChildOptions,
+  { onLine, afterExit, ...options }: ChildOptions,
 ): Promise<ChildProcess> {
   const child = spawn(program, parameters, { ...options, stdio: ["ignore", "pipe", "pipe"] });
-  let ending = false;
-  const output = new ProcessOutput((line) => take(line, ending));
+  let stopping = false;
+  const output = new ProcessOutput((line) => onLine(line, stopping));
   for (const stream of [child.stdout, child.stderr]) {
     stream.setEncoding("utf8").on("data", (chunk: string) => {
       output.write(chunk);
@@ -78,7 +78,7 @@ export async function startProcess(
     throw new Error(`${program} could not be started: ${(error as Error).message}`, { cause: error });
   });
   const { pid = 0 } = child;
-  const ended = (async (): Promise<ProcessEnd> => {
+  const ended = (async (): Promise<ProcessExit> => {
     await exited;
     await afterExit?.(pid);
     await closed;
@@ -86,16 +86,16 @@ export async function startProcess(
     return { code: child.exitCode, signal: child.signalCode, lastLines: output.lastLines };
   })();
   const kill = (): void => {
-    ending = true;
+    stopping = true;
     child.kill("SIGKILL");
   };
   return {
     ...{ pid, ended, kill },
-    end: async (limitMilliseconds, onLate) => {
-      ending = true;
+    end: async (limitMilliseconds, onTimeout) => {
+      stopping = true;
       child.kill("SIGTERM");
       const timer = setTimeout(() => {
-        onLate?.();
+        onTimeout?.();
         kill();
       }, limitMilliseconds);
       await ended;
@@ -105,27 +105,27 @@ export async function startProcess(
 }
 
 /** A process that ran this long counts as healthy, which resets the backoff. */
-const wellMilliseconds = 30_000;
+const stableRunMilliseconds = 30_000;
 
 /** Initial and maximum delay, in milliseconds. */
-export interface PauseLimits {
+export interface BackoffLimits {
   first: number;
   most: number;
 }
 
 /** Exponential backoff with jitter between restarts of a failing program. */
-export class RestartPauses {
+export class RestartBackoff {
   readonly #backoff: ExponentialBackoff<unknown>;
   #latest: IBackoff<unknown> | undefined;
   #failures = 0;
 
-  constructor({ first, most }: PauseLimits) {
+  constructor({ first, most }: BackoffLimits) {
     this.#backoff = new ExponentialBackoff({ initialDelay: first, maxDelay: most });
   }
 
   /** @returns the delay in milliseconds and the number of consecutive failures, including this one */
   next(ranMilliseconds: number): { pause: number; failures: number } {
-    if (ranMilliseconds > wellMilliseconds) this.reset();
+    if (ranMilliseconds > stableRunMilliseconds) this.reset();
     this.#failures += 1;
     this.#latest = this.#latest?.next(undefined) ?? this.#backoff.next();
     return { pause: Math.round(this.#latest.duration), failures: this.#failures };

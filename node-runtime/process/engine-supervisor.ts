@@ -12,8 +12,14 @@ import {
 } from "@quorumkit/schema/internal/workloads.ts";
 import type { Logger } from "pino";
 import { type Environment, locateProgram } from "../common/programs.ts";
-import { type ChildProcess, longestLine, type PauseLimits, type ProcessEnd, startProcess } from "./child-process.ts";
-import { endProcess, identify, notedProcess, noteProcess, signalAndWait } from "./process-identity.ts";
+import {
+  type ChildProcess,
+  maxLineLength,
+  type BackoffLimits,
+  type ProcessExit,
+  startProcess,
+} from "./child-process.ts";
+import { terminateProcess, identifyProcess, readPidFile, writePidFile, signalAndWait } from "./process-identity.ts";
 import { ProcessSupervisor } from "./supervisor.ts";
 
 interface EngineOptions {
@@ -24,7 +30,7 @@ interface EngineOptions {
   environment: Environment;
   log: Logger;
   /** Default: 500 ms to 30 s. */
-  backoff?: PauseLimits;
+  backoff?: BackoffLimits;
   /** The time between SIGTERM and SIGKILL. Default: 10,000. */
   stopMilliseconds?: number;
 }
@@ -82,7 +88,7 @@ export class EngineSupervisor extends ProcessSupervisor {
       // A separate process group makes the workers findable.
       detached: true,
       env: { ...Object.fromEntries(inherited), ...env },
-      take: (line) => logEngineLine(engine, line, log),
+      onLine: (line) => logEngineLine(engine, line, log),
       // Workers would keep the output pipes open.
       afterExit: (pid) => this.#killWorkers(pid, binary),
     });
@@ -94,7 +100,7 @@ export class EngineSupervisor extends ProcessSupervisor {
     const timeout = parseDuration(startTimeout);
     const deadline = performance.now() + timeout;
     this.setState({ phase: "starting", serving: false, pid });
-    await noteProcess(this.#pidFile, pid, binary).catch((error: unknown) => {
+    await writePidFile(this.#pidFile, pid, binary).catch((error: unknown) => {
       this.log.warn({ reason: (error as Error).message }, `the process of ${this.#name} can't be noted`);
     });
     for (let ready = false; !ready;) {
@@ -109,7 +115,7 @@ export class EngineSupervisor extends ProcessSupervisor {
     this.setState({ phase: "running", serving: true, pid });
   }
 
-  protected async diagnose({ code, signal, lastLines }: ProcessEnd): Promise<Error> {
+  protected async diagnose({ code, signal, lastLines }: ProcessExit): Promise<Error> {
     await rm(this.#pidFile, { force: true }).catch(() => undefined);
     const status = signal === null ? `code ${code ?? "?"}` : `signal ${signal}`;
     const message = [`it ended with ${status}`, ...lastLines.slice(-1)].join(": ");
@@ -131,12 +137,12 @@ export class EngineSupervisor extends ProcessSupervisor {
   /** An engine or its workers may have outlived a killed node. They would still use the port and the memory. */
   async #stopOrphans(): Promise<void> {
     const { stopMilliseconds = defaultStopMilliseconds } = this.#options;
-    const noted = await notedProcess(this.#pidFile);
-    if (noted?.binary === undefined) return;
-    const { pid, binary, running } = noted;
+    const recorded = await readPidFile(this.#pidFile);
+    if (recorded?.binary === undefined) return;
+    const { pid, binary, running } = recorded;
     if (running !== undefined) {
       this.log.warn({ pid }, `${this.#name} of an earlier run of this node is still there and is stopped`);
-      if (!(await endProcess(running, stopMilliseconds))) {
+      if (!(await terminateProcess(running, stopMilliseconds))) {
         throw new Error(`${this.#name} of an earlier run (process ${pid}) does not end. Stop it`);
       }
     }
@@ -148,7 +154,7 @@ export class EngineSupervisor extends ProcessSupervisor {
     const { workerArgument } = this.#options.engine;
     if (workerArgument === undefined) return;
     for (const pid of await listProcessGroup(group)) {
-      const worker = await identify(pid);
+      const worker = await identifyProcess(pid);
       if (worker?.command[0] !== binary || !worker.command.includes(workerArgument)) continue;
       await signalAndWait(worker, "SIGKILL", 5_000);
     }
@@ -178,7 +184,7 @@ export function locateEngine(
 
 /** Logs a line of the engine's output. @returns the line if it may explain an exit */
 export function logEngineLine(engine: EngineSpec, line: string, log: Logger): string | undefined {
-  const text = line.slice(0, longestLine);
+  const text = line.slice(0, maxLineLength);
   const record = engine.parseLog?.(text);
   const level = record?.level ?? "debug";
   log[level]({ [engine.kind.replaceAll("-", "_")]: text }, `${engineTitle(engine)}: ${record?.message ?? text}`);

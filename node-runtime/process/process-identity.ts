@@ -15,7 +15,7 @@ export interface ProcessIdentity {
 }
 
 /** Looks up a process by PID. Returns undefined if it does not exist or is a zombie. */
-export async function identify(pid: number): Promise<ProcessIdentity | undefined> {
+export async function identifyProcess(pid: number): Promise<ProcessIdentity | undefined> {
   try {
     return await (process.platform === "linux" ? identifyLinux(pid) : identifyPosix(pid));
   } catch {
@@ -51,9 +51,9 @@ async function identifyPosix(pid: number): Promise<ProcessIdentity | undefined> 
 }
 
 /** Waits until a process has exited. @returns false on timeout */
-export async function waitUntilGone({ pid, startedAt }: ProcessIdentity, milliseconds: number): Promise<boolean> {
+export async function waitForExit({ pid, startedAt }: ProcessIdentity, milliseconds: number): Promise<boolean> {
   const deadline = performance.now() + milliseconds;
-  while ((await identify(pid))?.startedAt === startedAt) {
+  while ((await identifyProcess(pid))?.startedAt === startedAt) {
     if (performance.now() >= deadline) return false;
     await delay(20);
   }
@@ -71,31 +71,35 @@ export async function signalAndWait(
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code !== "ESRCH") throw error;
   }
-  return waitUntilGone(identity, milliseconds);
+  return waitForExit(identity, milliseconds);
 }
 
 /** Sends SIGTERM, then SIGKILL after the limit. @returns whether the process has exited */
-export async function endProcess(identity: ProcessIdentity, limitMilliseconds: number): Promise<boolean> {
+export async function terminateProcess(identity: ProcessIdentity, limitMilliseconds: number): Promise<boolean> {
   return (
     (await signalAndWait(identity, "SIGTERM", limitMilliseconds)) || (await signalAndWait(identity, "SIGKILL", 5_000))
   );
 }
 
-const note = z.object({ pid: z.int().min(2), started_at: z.string().min(1), binary: z.string().min(1).optional() });
+const pidFileSchema = z.object({
+  pid: z.int().min(2),
+  started_at: z.string().min(1),
+  binary: z.string().min(1).optional(),
+});
 
 /** Records a process so that a later run of the node can terminate it. Does nothing if it has already exited. */
-export async function noteProcess(file: string, pid: number, binary?: string): Promise<void> {
-  const identity = await identify(pid);
+export async function writePidFile(file: string, pid: number, binary?: string): Promise<void> {
+  const identity = await identifyProcess(pid);
   if (identity === undefined) return;
   await writeFile(file, `${JSON.stringify({ pid, started_at: identity.startedAt, binary })}\n`, { mode: 0o600 });
 }
 
 /** Reads a PID file. `running` is undefined if the process has exited, even if its PID has been reused. */
-export async function notedProcess(
+export async function readPidFile(
   file: string,
 ): Promise<{ pid: number; binary?: string | undefined; running: ProcessIdentity | undefined } | undefined> {
-  const { data } = note.safeParse(parseJson(await readFile(file, "utf8").catch(() => "")));
+  const { data } = pidFileSchema.safeParse(parseJson(await readFile(file, "utf8").catch(() => "")));
   if (data === undefined) return undefined;
-  const identity = await identify(data.pid);
+  const identity = await identifyProcess(data.pid);
   return { ...data, running: identity?.startedAt === data.started_at ? identity : undefined };
 }

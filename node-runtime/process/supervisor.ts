@@ -1,7 +1,7 @@
 /** Keeps one child process running. A subclass defines how the process is spawned, probed and diagnosed. */
 import { setTimeout as delay } from "node:timers/promises";
 import type { Logger } from "pino";
-import { type ChildProcess, type PauseLimits, type ProcessEnd, RestartPauses } from "./child-process.ts";
+import { type ChildProcess, type BackoffLimits, type ProcessExit, RestartBackoff } from "./child-process.ts";
 
 export interface ProcessState<Failure extends Error = Error> {
   /** `removed` (the process must not run again) and `stopped` are final. */
@@ -24,7 +24,7 @@ export interface SupervisorOptions {
   /** The subject of log messages, such as "etcd". */
   name: string;
   log: Logger;
-  backoff: PauseLimits;
+  backoff: BackoffLimits;
   /** The time between SIGTERM and SIGKILL, in `stop` and in `restart`. */
   stopLimitMilliseconds: number;
   restartLimitMilliseconds: number;
@@ -33,7 +33,7 @@ export interface SupervisorOptions {
 export abstract class ProcessSupervisor<Failure extends Error = Error> {
   protected readonly log: Logger;
   readonly #options: SupervisorOptions;
-  readonly #pauses: RestartPauses;
+  readonly #pauses: RestartBackoff;
   readonly #listeners = new Set<StateListener<Failure>>();
   readonly #shutdown = new AbortController();
   #state: ProcessState<Failure> = { phase: "starting", serving: false };
@@ -46,7 +46,7 @@ export abstract class ProcessSupervisor<Failure extends Error = Error> {
   constructor(options: SupervisorOptions) {
     this.#options = options;
     this.log = options.log;
-    this.#pauses = new RestartPauses(options.backoff);
+    this.#pauses = new RestartBackoff(options.backoff);
   }
 
   /** A rejection counts as a failed start. */
@@ -54,7 +54,7 @@ export abstract class ProcessSupervisor<Failure extends Error = Error> {
   /** Sets the state as the process becomes ready. A rejection before `exited` aborts kills the process. */
   protected abstract probe(child: ChildProcess, exited: AbortSignal): Promise<void>;
   /** Cleans up after an exit. Never rejects. @returns why the process exited */
-  protected abstract diagnose(end: ProcessEnd): Promise<Failure>;
+  protected abstract diagnose(end: ProcessExit): Promise<Failure>;
   /** Converts a rejection of `spawn` or `probe`, or one of the supervisor's own errors. */
   protected abstract toFailure(error: Error): Failure;
   protected abstract logFailure(failure: Failure, retry: { retry_in_ms: number; failures: number }): void;

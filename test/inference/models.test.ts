@@ -8,7 +8,7 @@ import process from "node:process";
 import { createInterface } from "node:readline";
 import { test, type TestContext } from "node:test";
 import { ollama } from "@quorumkit/schema/internal/workloads.ts";
-import { identify } from "../../node-runtime/process/process-identity.ts";
+import { identifyProcess } from "../../node-runtime/process/process-identity.ts";
 import { recordingLog, temporaryDirectory, testConfig } from "../../node-runtime/node/testing/in-process-node.ts";
 import { EngineSupervisor } from "../../node-runtime/process/engine-supervisor.ts";
 import { provideTinyModel } from "../support/ollama/tiny-model.ts";
@@ -186,7 +186,7 @@ test("the next node process stops a managed Ollama that outlived its node", asyn
   assert.ok((await generate(url, "tiny")) > 0);
   node.kill("SIGKILL");
   await once(node, "exit");
-  assert.notEqual(await identify(pid), undefined);
+  assert.notEqual(await identifyProcess(pid), undefined);
   const { log, records } = recordingLog();
   const server = new EngineSupervisor({ engine: ollama, config: () => config, environment: process.env, log });
   t.after(() => server.stop());

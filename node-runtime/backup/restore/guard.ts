@@ -11,7 +11,7 @@ import { PeerClient } from "../../cluster/peer-auth/peer-client.ts";
 import { readPeerTls } from "../../cluster/peer-auth/peer-tls.ts";
 import { PeerSigner } from "../../cluster/peer-auth/signer.ts";
 import { tryReadJson } from "../../common/files.ts";
-import { notedProcess } from "../../process/process-identity.ts";
+import { readPidFile } from "../../process/process-identity.ts";
 import { getPidFile } from "../../etcd/leftover.ts";
 import { lockDirectory, type DirectoryLock } from "../../store/embedded/lock.ts";
 import { BackupError } from "../errors.ts";
@@ -47,7 +47,7 @@ export async function requireStopped(paths: DataPaths): Promise<void> {
       );
     }
   }
-  const orphan = (await notedProcess(getPidFile(dataDirectory)))?.running;
+  const orphan = (await readPidFile(getPidFile(dataDirectory)))?.running;
   if (orphan === undefined) return;
   throw new BackupError(
     "restore-target-in-use",

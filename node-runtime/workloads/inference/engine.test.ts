@@ -6,7 +6,7 @@ import { test, type TestContext } from "node:test";
 import process from "node:process";
 import { ollama } from "@quorumkit/schema/internal/workloads.ts";
 import { freePorts } from "../../../test/support/ports.ts";
-import { identify } from "../../process/process-identity.ts";
+import { identifyProcess } from "../../process/process-identity.ts";
 import { recordingLog, temporaryDirectory, testConfig } from "../../node/testing/in-process-node.ts";
 import type { ProcessState } from "../../process/supervisor.ts";
 import { ProcessOutput } from "../../process/child-process.ts";
@@ -95,12 +95,12 @@ test("restarts a killed server and kills its model processes", async (t) => {
   process.kill(pid, "SIGKILL");
   const { reason } = await become("backing-off");
   assert.match(reason?.message ?? "", /signal SIGKILL/);
-  assert.equal(await identify(model), undefined);
+  assert.equal(await identifyProcess(model), undefined);
   const again = await become("running");
   assert.notEqual(again.pid, pid);
   assert.equal(modelServer.restarts, 1);
   await modelServer.stop();
-  assert.equal(await identify(again.pid ?? 0), undefined);
+  assert.equal(await identifyProcess(again.pid ?? 0), undefined);
   assert.equal(modelServer.state.phase, "stopped");
 });
 
@@ -120,7 +120,7 @@ test("kills a server that does not respond in time", async (t) => {
   assert.ok(pid !== undefined);
   const { reason } = await become("backing-off");
   assert.match(reason?.message ?? "", /did not answer within 1000 ms \(inference\.model_server\.start_timeout\)/);
-  assert.equal(await identify(pid), undefined);
+  assert.equal(await identifyProcess(pid), undefined);
 });
 
 test("kills a server that ignores SIGTERM", async (t) => {
@@ -128,7 +128,7 @@ test("kills a server that ignores SIGTERM", async (t) => {
   await modelServer.start();
   const { pid } = await become("running");
   await modelServer.stop();
-  assert.equal(await identify(pid ?? 0), undefined);
+  assert.equal(await identifyProcess(pid ?? 0), undefined);
   assert.ok(records.some(({ msg }) => msg === "the model server did not end in time and is killed"));
 });
 
@@ -148,7 +148,7 @@ test("a second start spawns nothing, and concurrent restarts replace the process
   await modelServer.start();
   const { pid } = await become("running");
   await Promise.all([modelServer.restart("it hangs"), modelServer.restart("it still hangs")]);
-  assert.equal(await identify(pid ?? 0), undefined);
+  assert.equal(await identifyProcess(pid ?? 0), undefined);
   assert.deepEqual([modelServer.state.phase, modelServer.restarts], ["running", 1]);
 });
 
@@ -167,7 +167,7 @@ test("does not signal a process that reuses a recorded PID", async (t) => {
   await writeFile(`${directory}/model-server/server.pid`, JSON.stringify(note));
   await modelServer.start();
   await become("running");
-  assert.notEqual(await identify(process.ppid), undefined);
+  assert.notEqual(await identifyProcess(process.ppid), undefined);
   assert.ok(!records.some(({ msg }) => String(msg).includes("of an earlier run")));
 });
 
@@ -184,7 +184,7 @@ test("stops processes that outlived a killed node before starting a new one", as
   await second.modelServer.start();
   await second.become("running");
   // A zombie process has an empty command line.
-  for (const ended of [pid, model]) assert.deepEqual((await identify(ended))?.command ?? [], []);
+  for (const ended of [pid, model]) assert.deepEqual((await identifyProcess(ended))?.command ?? [], []);
 });
 
 test("prefers the config, then QUORUMKIT_OLLAMA, then the PATH", async (t) => {

@@ -23,7 +23,7 @@ import { readLocalData } from "../../../cluster/formation/records.ts";
 import { locateEtcd } from "../../../etcd/binary.ts";
 import { commitWholeLog } from "../../../etcd/log/commit.ts";
 import { etcdConfigYaml, type EtcdPlan, logDirectory, planEtcd } from "../../../etcd/plan.ts";
-import { type ProcessEnd, startProcess } from "../../../process/child-process.ts";
+import { type ProcessExit, startProcess } from "../../../process/child-process.ts";
 import { EtcdClient } from "../../../store/etcd/client.ts";
 import { everything } from "../../../store/etcd/convert.ts";
 import type { Store } from "../../../store/store.ts";
@@ -167,8 +167,8 @@ async function runForceNewCluster(
     if (/"level":"(?:fatal|panic|error)"|panic:/.test(line)) fatal = line;
     return line;
   };
-  const child = await startProcess([program, "--config-file", file], { cwd: folder, take });
-  let exit: ProcessEnd | undefined;
+  const child = await startProcess([program, "--config-file", file], { cwd: folder, onLine: take });
+  let exit: ProcessExit | undefined;
   void child.ended.then((end) => {
     exit = end;
   });
@@ -198,7 +198,7 @@ async function runForceNewCluster(
   }
 }
 
-function describeExit({ code, signal, lastLines }: ProcessEnd, fatal: string | undefined): string {
+function describeExit({ code, signal, lastLines }: ProcessExit, fatal: string | undefined): string {
   const status = signal ?? `exit code ${String(code)}`;
   return `etcd ended (${status}) before it was a cluster of its own: ${fatal ?? lastLines.at(-1) ?? ""}`;
 }

@@ -7,7 +7,7 @@ import { readLockHolder } from "../../../backup/restore/guard.ts";
 import { recoveryDirectory } from "../../../backup/settings.ts";
 import { formationPath, memberPath } from "../../../cluster/formation/records.ts";
 import { exists } from "../../../common/files.ts";
-import { identify, type ProcessIdentity, signalAndWait } from "../../../process/process-identity.ts";
+import { identifyProcess, type ProcessIdentity, signalAndWait } from "../../../process/process-identity.ts";
 import { lockDirectory } from "../../../store/embedded/lock.ts";
 import type { NodeApiClient } from "../../../cluster/ask.ts";
 import { removeNode, waitUntilReady } from "./cluster-calls.ts";
@@ -122,7 +122,7 @@ export async function findNodeProcess(
   }
   candidates.delete(process.pid);
   for (const pid of candidates) {
-    const found = await identify(pid);
+    const found = await identifyProcess(pid);
     if (found !== undefined && (await isNode(found, wanted))) return found;
   }
   return undefined;
@@ -146,7 +146,7 @@ async function isNode({ pid, command }: ProcessIdentity, wanted: readonly string
 
 /** Whether this is the node's container, which exits with the node and is restarted by its supervisor. */
 export async function isSupervised(): Promise<boolean> {
-  const first = await identify(1);
+  const first = await identifyProcess(1);
   return first?.command.some((word) => /quorumkit-node/.test(word)) === true && first.command.includes("start");
 }
 
