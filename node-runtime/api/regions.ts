@@ -6,21 +6,21 @@ import type { ZodTypeProvider } from "fastify-type-provider-zod";
 import { z } from "zod";
 import { onTerminate, terminateRequest } from "../http/access/open-requests.ts";
 import { ApiProblem, problemResponses } from "../http/problem.ts";
-import { digestOfCopy } from "../regions/copied.ts";
-import { feed } from "../regions/feed.ts";
+import { digestReplicatedKeys } from "../regions/copied.ts";
+import { streamReplication } from "../regions/feed.ts";
 import {
-  digestForm,
-  type Line,
+  digestSchema,
+  type StreamLine,
   type Outcome,
-  overviewForm,
-  positionForm,
+  overviewSchema,
+  positionSchema,
   regionsPath,
-  setAsideForm,
-  statusForm,
+  unreplicatedWritesSchema,
+  regionStatusSchema,
 } from "../regions/forms.ts";
 import type { Regions } from "../regions/index.ts";
-import { drill, failOver, type Say, switchTo } from "../regions/procedures.ts";
-import { clearSetAside, listSetAside } from "../regions/set-aside.ts";
+import { runFailoverDrill, failOver, type ProgressReporter, switchOver } from "../regions/procedures.ts";
+import { clearUnreplicated, listUnreplicated } from "../regions/set-aside.ts";
 import { readState } from "../regions/state.ts";
 import { type AppDeps, getCluster } from "./deps.ts";
 import { evaluateReadiness } from "./judgement.ts";
@@ -49,14 +49,14 @@ export function requirePrimaryRegion(app: FastifyInstance, { regions }: AppDeps)
     const { config } = request.routeOptions;
     if (config.anyRegion === true) return;
     if (request.method !== "GET" && request.method !== "HEAD") {
-      if (standing.held() === undefined) throw standing.refusal("not-applied");
+      if (standing.primaryRevision() === undefined) throw standing.rejection("not-applied");
     } else if ((request.query as { consistency?: unknown }).consistency !== "stale" || !standing.state?.position) {
       await standing.confirm();
     }
     if (config.stream !== true && config.waits !== true) return;
-    const held = standing.held();
+    const held = standing.primaryRevision();
     const timer = setInterval(() => {
-      if (standing.held() !== held) terminateRequest(reply, standing.refusal("not-applied"));
+      if (standing.primaryRevision() !== held) terminateRequest(reply, standing.rejection("not-applied"));
     }, 1_000);
     reply.raw.once("close", () => {
       clearInterval(timer);
@@ -69,7 +69,11 @@ function dnsCheckRoutes(parent: FastifyInstance, deps: AppDeps): void {
   const standing = deps.regions?.region.standing;
   const hasQuorum = () => getCluster(deps).raftStatus().leader !== null;
   const checks = [
-    [regionChecks.primary, "Whether this region takes writes", () => !standing || standing.held() !== undefined],
+    [
+      regionChecks.primary,
+      "Whether this region takes writes",
+      () => !standing || standing.primaryRevision() !== undefined,
+    ],
     [regionChecks.readable, "Whether this region has all data", () => !standing || Boolean(standing.state?.position)],
   ] as const;
   for (const [path, summary, passes] of checks) {
@@ -96,12 +100,14 @@ function inspectionRoutes(parent: FastifyInstance, deps: AppDeps): void {
     config: { access: "admin", untimed: true, audited: false } as const,
     schema: { tags, summary, response: { 200: response, ...errorResponses } },
   });
-  app.get(regionsPath, routeOptions("All regions, as this one sees them", overviewForm), () =>
+  app.get(regionsPath, routeOptions("All regions, as this one sees them", overviewSchema), () =>
     requireRegions(deps).overview(),
   );
-  app.get(`${regionsPath}/status`, routeOptions("This region", statusForm), () => requireRegions(deps).region.status());
-  app.get(`${regionsPath}/digest`, routeOptions("Digest of the keys and tasks of this region", digestForm), () =>
-    digestOfCopy(requireRegions(deps).region.parts.store),
+  app.get(`${regionsPath}/status`, routeOptions("This region", regionStatusSchema), () =>
+    requireRegions(deps).region.status(),
+  );
+  app.get(`${regionsPath}/digest`, routeOptions("Digest of the keys and tasks of this region", digestSchema), () =>
+    digestReplicatedKeys(requireRegions(deps).region.parts.store),
   );
   app.get(
     `${regionsPath}/set-aside`,
@@ -110,10 +116,10 @@ function inspectionRoutes(parent: FastifyInstance, deps: AppDeps): void {
       schema: {
         ...{ tags, summary: "Writes of this region that a failover left behind" },
         querystring: z.strictObject({ cursor: z.string().max(100).optional() }),
-        response: { 200: setAsideForm, ...problemResponses(400), ...errorResponses },
+        response: { 200: unreplicatedWritesSchema, ...problemResponses(400), ...errorResponses },
       },
     },
-    ({ query }) => listSetAside(requireRegions(deps).region.parts.store, query.cursor),
+    ({ query }) => listUnreplicated(requireRegions(deps).region.parts.store, query.cursor),
   );
   app.delete(
     `${regionsPath}/set-aside`,
@@ -126,7 +132,7 @@ function inspectionRoutes(parent: FastifyInstance, deps: AppDeps): void {
       },
     },
     async ({ query: { count } }) => {
-      if (await clearSetAside(requireRegions(deps).region.parts.store, count)) return { cleared: count };
+      if (await clearUnreplicated(requireRegions(deps).region.parts.store, count)) return { cleared: count };
       throw new ApiProblem(
         "conflict",
         `there are not ${count} writes set aside, or more are being set aside; list them again`,
@@ -142,7 +148,7 @@ function streamRoute(parent: FastifyInstance, deps: AppDeps): void {
       config: { access: "admin", stream: true },
       schema: {
         ...{ tags, summary: "Every change after a position, for a standby" },
-        body: z.strictObject({ epoch: z.int(), position: positionForm.nullable() }),
+        body: z.strictObject({ epoch: z.int(), position: positionSchema.nullable() }),
         response: ndjsonResponses(
           "Changes, a JSON document on each line. An interrupted stream ends with a line of type error",
         ),
@@ -163,9 +169,9 @@ function streamRoute(parent: FastifyInstance, deps: AppDeps): void {
         abort.abort(problem);
       });
       const signal = AbortSignal.any([deps.drain, abort.signal]);
-      const lines = async function* (): AsyncGenerator<Line, void> {
+      const lines = async function* (): AsyncGenerator<StreamLine, void> {
         try {
-          yield* feed(store, { ...state, position }, body.position, signal);
+          yield* streamReplication(store, { ...state, position }, body.position, signal);
         } catch (error) {
           if (!signal.aborted) deps.log.warn({ reason: (error as Error).message }, "the stream to a standby has ended");
           const { message } = (signal.aborted ? signal.reason : error) as Error;
@@ -188,7 +194,10 @@ function procedureRoutes(parent: FastifyInstance, deps: AppDeps): void {
       response: ndjsonResponses("A JSON document on each line: step, then outcome or error"),
     },
   });
-  const run = (reply: FastifyReply, procedure: (region: Regions["region"], report: Say) => Promise<Outcome>) => {
+  const run = (
+    reply: FastifyReply,
+    procedure: (region: Regions["region"], report: ProgressReporter) => Promise<Outcome>,
+  ) => {
     const { region } = requireRegions(deps);
     const aborted = new Promise<never>((_resolve, reject) => {
       onTerminate(reply, ({ message }) => {
@@ -206,7 +215,7 @@ function procedureRoutes(parent: FastifyInstance, deps: AppDeps): void {
       "Make a standby the primary, with every write; asked of the primary",
       z.strictObject({ to: z.string() }),
     ),
-    async ({ body }, reply) => run(reply, (region, report) => switchTo(region, body.to, report)),
+    async ({ body }, reply) => run(reply, (region, report) => switchOver(region, body.to, report)),
   );
   app.post(
     `${regionsPath}/fail-over`,
@@ -216,12 +225,12 @@ function procedureRoutes(parent: FastifyInstance, deps: AppDeps): void {
   app.post(
     `${regionsPath}/drill`,
     routeOptions("Give the primary up, measure the failover, and take it back", z.strictObject({})),
-    async (_request, reply) => run(reply, drill),
+    async (_request, reply) => run(reply, runFailoverDrill),
   );
 }
 
 /** The work continues if the client disconnects. A keepalive each second stops proxies from closing the stream. */
-function streamProgress(work: (report: Say) => Promise<Outcome>, { log }: AppDeps): AsyncIterable<object> {
+function streamProgress(work: (report: ProgressReporter) => Promise<Outcome>, { log }: AppDeps): AsyncIterable<object> {
   const lines = new Readable({ objectMode: true, read: () => undefined });
   const timer = setInterval(() => lines.push({}), 1_000).unref();
   let ended = false;

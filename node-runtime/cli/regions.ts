@@ -3,14 +3,14 @@ import { readFile } from "node:fs/promises";
 import { z } from "zod";
 import { clockLeewayMilliseconds } from "../cluster/peer-auth/signer.ts";
 import { parseJson } from "../common/calls.ts";
-import { CallError, Calls } from "../regions/calls.ts";
+import { CallError, RegionHttpClient } from "../regions/calls.ts";
 import {
   comparePositions,
   type Outcome,
   type Overview,
-  overviewForm,
+  overviewSchema,
   regionsPath,
-  setAsideForm,
+  unreplicatedWritesSchema,
 } from "../regions/forms.ts";
 import { runProcedure } from "../regions/others.ts";
 import {
@@ -37,7 +37,7 @@ type RegionOverview = Overview["regions"][number];
 interface RegionsContext {
   options: RegionsOptions;
   output: Output;
-  calls: Calls;
+  calls: RegionHttpClient;
   token: string | undefined;
   overview: Overview;
 }
@@ -60,7 +60,7 @@ export type RegionsCommand = keyof typeof commands;
 export async function regionsCommand(name: RegionsCommand, options: RegionsOptions, output: Output): Promise<void> {
   const { QUORUMKIT_ADMIN_TOKEN: given, QUORUMKIT_ADMIN_TOKEN_FILE: file } = process.env;
   const token = given ?? (await readOptionalFile("QUORUMKIT_ADMIN_TOKEN_FILE", file))?.trim();
-  const calls = new Calls(await readOptionalFile("--ca-file", options.caFile));
+  const calls = new RegionHttpClient(await readOptionalFile("--ca-file", options.caFile));
   try {
     await commands[name]({ options, output, calls, token, overview: await fetchOverview(calls, options.url, token) });
   } catch (error) {
@@ -77,9 +77,13 @@ async function readOptionalFile(source: string, file: string | undefined): Promi
   });
 }
 
-async function fetchOverview(calls: Calls, urls: readonly string[], token: string | undefined): Promise<Overview> {
+async function fetchOverview(
+  calls: RegionHttpClient,
+  urls: readonly string[],
+  token: string | undefined,
+): Promise<Overview> {
   const requests = urls.map((url) =>
-    calls.json({ url, path: regionsPath, token, answer: overviewForm, timeoutMilliseconds }),
+    calls.json({ url, path: regionsPath, token, answer: overviewSchema, timeoutMilliseconds }),
   );
   return Promise.any(requests).catch((error: unknown) => {
     const errors = (error as AggregateError).errors as CallError[];
@@ -182,7 +186,7 @@ async function listUnreplicated(context: RegionsContext): Promise<void> {
   let uncertain = 0;
   for (let cursor: string | null = ""; cursor !== null;) {
     const path: string = `${regionsPath}/set-aside?cursor=${encodeURIComponent(cursor)}`;
-    const page = await calls.json({ url, path, token, answer: setAsideForm, timeoutMilliseconds });
+    const page = await calls.json({ url, path, token, answer: unreplicatedWritesSchema, timeoutMilliseconds });
     for (const { value, ...write } of page.writes) {
       // Prints the value verbatim to preserve number precision. JSON allows line breaks only between tokens.
       const text =

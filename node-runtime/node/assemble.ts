@@ -145,9 +145,7 @@ export async function assemble(loaded: LoadedConfig, options: StartOptions): Pro
   const term = (): number => node.engine?.term() ?? 0;
   const regions =
     config.multiRegion?.mode === "standby"
-      ? await (
-          await import("../regions/index.ts")
-        ).makeRegions({ config: live, store, metrics, log, leads: isLeader, now })
+      ? await (await import("../regions/index.ts")).createRegions({ config: live, store, metrics, log, isLeader, now })
       : undefined;
   const { data } = getWorkload(config.system);
   const fenced = hasReplicatedData(data) ? regions : undefined;
@@ -158,7 +156,8 @@ export async function assemble(loaded: LoadedConfig, options: StartOptions): Pro
   const slot = createWorkload(() => ({
     ...{ nodeId, config: () => live.current, store: workloadStore, metrics, log, quotas, term },
     now: () => now() - clockOffset(),
-    outOfStep: () => clockOffset() !== 0 || (fenced !== undefined && fenced.region.standing.held() === undefined),
+    outOfStep: () =>
+      clockOffset() !== 0 || (fenced !== undefined && fenced.region.standing.primaryRevision() === undefined),
     onConfig: (listener: () => void) => live.subscribe(listener),
     peers: signer && {
       authorize: async (request) => `Bearer ${(await signer.signRequest(request)).signature}`,

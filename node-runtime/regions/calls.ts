@@ -12,46 +12,46 @@ export class CallError extends Error {
   /** The code from the problem document. */
   readonly code: unknown;
 
-  constructor(message: string, answer?: { status: number; code: unknown }) {
+  constructor(message: string, response?: { status: number; code: unknown }) {
     super(message);
-    this.status = answer?.status;
-    this.code = answer?.code;
+    this.status = response?.status;
+    this.code = response?.code;
   }
 }
 
-export interface Call<Answer> {
+export interface Call<Body> {
   readonly url: string;
   readonly path: string;
   readonly token: string | undefined;
   readonly method?: "GET" | "POST" | "PUT" | "DELETE";
   readonly body?: unknown;
-  readonly answer: z.ZodType<Answer>;
+  readonly answer: z.ZodType<Body>;
   /** Total timeout for a JSON response; idle timeout for a streamed one. */
   readonly timeoutMilliseconds: number;
   readonly signal?: AbortSignal | undefined;
 }
 
-export class Calls {
+export class RegionHttpClient {
   readonly #agent: Agent;
 
-  /** @param authority a CA certificate in PEM, trusted in addition to the default CAs */
-  constructor(authority: string | undefined) {
-    this.#agent = new Agent(authority === undefined ? {} : { connect: { ca: [...rootCertificates, authority] } });
+  /** @param ca a CA certificate in PEM, trusted in addition to the default CAs */
+  constructor(ca: string | undefined) {
+    this.#agent = new Agent(ca === undefined ? {} : { connect: { ca: [...rootCertificates, ca] } });
   }
 
   /** @throws CallError */
-  async json<Answer>(call: Call<Answer>): Promise<Answer> {
+  async json<Body>(call: Call<Body>): Promise<Body> {
     const timeout = AbortSignal.timeout(call.timeoutMilliseconds);
     try {
       const body = await this.#send(call, AbortSignal.any([timeout, call.signal ?? timeout]));
-      return read(call, await body.text());
+      return parseResponse(call, await body.text());
     } catch (error) {
-      throw failure(call, error);
+      throw toCallError(call, error);
     }
   }
 
   /** Yields the lines that arrive together. @throws CallError */
-  async *lines<Answer>(call: Call<Answer>): AsyncGenerator<Answer[], void> {
+  async *lines<Body>(call: Call<Body>): AsyncGenerator<Body[], void> {
     try {
       const body = await this.#send(call, call.signal);
       const decoder = new TextDecoder();
@@ -60,10 +60,10 @@ export class Calls {
         const lines = decoder.decode(chunk, { stream: true }).split("\n");
         lines[0] = rest + (lines[0] ?? "");
         rest = lines.pop() ?? "";
-        if (lines.length > 0) yield lines.map((line) => read(call, line));
+        if (lines.length > 0) yield lines.map((line) => parseResponse(call, line));
       }
     } catch (error) {
-      throw failure(call, error);
+      throw toCallError(call, error);
     }
   }
 
@@ -89,13 +89,13 @@ export class Calls {
   }
 }
 
-function read<Answer>({ url, answer }: Call<Answer>, text: string): Answer {
-  const { data, success } = answer.safeParse(parseJson(text));
+function parseResponse<Body>({ url, answer: schema }: Call<Body>, text: string): Body {
+  const { data, success } = schema.safeParse(parseJson(text));
   if (success) return data;
   throw new CallError(`${url}: its answer is not what this version expects`, { status: 200, code: undefined });
 }
 
-function failure({ url }: Call<unknown>, error: unknown): CallError {
+function toCallError({ url }: Call<unknown>, error: unknown): CallError {
   if (error instanceof CallError) return error;
   const { name, message } = error as Error;
   const reason = name.endsWith("TimeoutError")

@@ -11,15 +11,15 @@ const replicated: readonly Pick<ReplicatedKeyspace, "prefix" | "isClientWrite">[
 ];
 
 /** In key order, which the digest of a replica depends on. */
-export const copiedPrefixes: readonly string[] = replicated.map(({ prefix }) => prefix).sort(compareKeys);
+export const replicatedPrefixes: readonly string[] = replicated.map(({ prefix }) => prefix).sort(compareKeys);
 
 /** @param value null if the key was deleted */
 export function isClientWrite(key: string, value: string | null): boolean {
   return replicated.some((keyspace) => key.startsWith(keyspace.prefix) && keyspace.isClientWrite(key, value));
 }
 
-export function isCopied(key: string): boolean {
-  return copiedPrefixes.some((prefix) => key.startsWith(prefix));
+export function isReplicated(key: string): boolean {
+  return replicatedPrefixes.some((prefix) => key.startsWith(prefix));
 }
 
 /** All keys in [`start`, `end`) at `revision`. */
@@ -32,7 +32,7 @@ export interface Page {
 
 const pageCharacters = 512 * 1024;
 const firstPageKeys = 16;
-const mostPageKeys = 1_000;
+const maxPageKeys = 1_000;
 
 /** Yields pages that cover a key range without gaps. Each page is read on demand. */
 export async function* pagesBetween(store: Store, first: string, last: string): AsyncGenerator<Page, void> {
@@ -42,27 +42,27 @@ export async function* pagesBetween(store: Store, first: string, last: string): 
     const end = more ? `${entries.at(-1)?.key ?? start}\0` : last;
     yield { start, end, entries, revision };
     const characters = entries.reduce((sum, { key, value }) => sum + key.length + value.length, 1);
-    limit = Math.max(1, Math.min(mostPageKeys, 4 * limit, Math.floor((pageCharacters * entries.length) / characters)));
+    limit = Math.max(1, Math.min(maxPageKeys, 4 * limit, Math.floor((pageCharacters * entries.length) / characters)));
     start = end;
   }
 }
 
-export function pagesOf(store: Store, prefix: string): AsyncGenerator<Page, void> {
+export function pagesWithPrefix(store: Store, prefix: string): AsyncGenerator<Page, void> {
   return pagesBetween(store, prefix, prefixEnd(prefix) ?? prefix);
 }
 
-export async function* copiedPages(store: Store): AsyncGenerator<Page, void> {
-  for (const prefix of copiedPrefixes) yield* pagesOf(store, prefix);
+export async function* replicatedPages(store: Store): AsyncGenerator<Page, void> {
+  for (const prefix of replicatedPrefixes) yield* pagesWithPrefix(store, prefix);
 }
 
 export async function isEmpty(store: Store): Promise<boolean> {
-  for await (const { entries } of copiedPages(store)) if (entries.length > 0) return false;
+  for await (const { entries } of replicatedPages(store)) if (entries.length > 0) return false;
   return true;
 }
 
 /** The digest depends only on keys and values. There must be no concurrent writes. */
-export async function digestOfCopy(store: Store): Promise<{ keys: number; digest: string }> {
+export async function digestReplicatedKeys(store: Store): Promise<{ keys: number; digest: string }> {
   const digest = new StateDigest();
-  for await (const { entries } of copiedPages(store)) for (const entry of entries) digest.add(entry);
+  for await (const { entries } of replicatedPages(store)) for (const entry of entries) digest.add(entry);
   return { keys: digest.items, digest: digest.finish() };
 }

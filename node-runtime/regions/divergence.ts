@@ -4,9 +4,9 @@
  */
 import { RevisionCompactedError } from "../store/errors.ts";
 import type { Store, WatchEvent } from "../store/store.ts";
-import { isCopied } from "./copied.ts";
-import { type Position, positionForm, sameSource } from "./forms.ts";
-import { type HeldState, stateKey } from "./state.ts";
+import { isReplicated } from "./copied.ts";
+import { type Position, positionSchema, sameSource } from "./forms.ts";
+import { type VersionedState, stateKey } from "./state.ts";
 
 /** Revisions are those of this region's own store. Changes between the two bounds may or may not have been replicated. */
 interface Bounds {
@@ -33,7 +33,7 @@ const unknownBounds: Bounds = { replicatedUpTo: 0, unreplicatedAfter: Number.POS
  */
 export async function findDivergence(
   store: Store,
-  state: HeldState,
+  state: VersionedState,
   primary: { source: Position; forks: readonly Position[] },
 ): Promise<Divergence | undefined> {
   const { position } = state;
@@ -47,7 +47,7 @@ export async function findDivergence(
     : boundsAt(store, state, fork));
   const deletions = new Map<string, number>();
   const complete = await scanHistory(store, state, bounds.replicatedUpTo, (event) => {
-    if (event.type === "delete" && isCopied(event.key)) deletions.set(event.key, event.modRevision);
+    if (event.type === "delete" && isReplicated(event.key)) deletions.set(event.key, event.modRevision);
   });
   const direct = fork !== undefined && fork === primary.forks.at(-1);
   return { ...bounds, direct, deletions, deletionsIncomplete: !complete };
@@ -56,7 +56,7 @@ export async function findDivergence(
 /** The primary does not descend from any state of this region's epoch, but the two may share an earlier epoch. */
 async function boundsOfAbandonedEpoch(
   store: Store,
-  state: HeldState,
+  state: VersionedState,
   position: Position,
   primaryForks: readonly Position[],
 ): Promise<Bounds> {
@@ -72,19 +72,19 @@ async function boundsOfAbandonedEpoch(
 }
 
 /** Translates a position into revisions of this store. A standby commits in batches, and one batch may span the position. */
-async function boundsAt(store: Store, state: HeldState, fork: Position): Promise<Bounds> {
+async function boundsAt(store: Store, state: VersionedState, fork: Position): Promise<Bounds> {
   if (fork.life === state.life) return { replicatedUpTo: fork.revision, unreplicatedAfter: fork.revision };
   let { replicatedUpTo, unreplicatedAfter } = unknownBounds;
   let firstReached: number | undefined;
   await scanHistory(store, state, 0, (event) => {
     if (event.type !== "put" || event.entry.key !== stateKey) return;
     const { value, modRevision } = event.entry;
-    const then = positionForm.safeParse((JSON.parse(value) as { position: unknown }).position).data;
-    if (then === undefined || !sameSource(then, fork)) return;
-    if (then.revision <= fork.revision) replicatedUpTo = modRevision;
-    if (then.revision >= fork.revision) firstReached ??= then.revision;
+    const recorded = positionSchema.safeParse((JSON.parse(value) as { position: unknown }).position).data;
+    if (recorded === undefined || !sameSource(recorded, fork)) return;
+    if (recorded.revision <= fork.revision) replicatedUpTo = modRevision;
+    if (recorded.revision >= fork.revision) firstReached ??= recorded.revision;
     // A staged batch records its position twice: before and after its keys are written.
-    if (then.revision === firstReached) unreplicatedAfter = modRevision;
+    if (recorded.revision === firstReached) unreplicatedAfter = modRevision;
   });
   return { replicatedUpTo, unreplicatedAfter };
 }
@@ -92,7 +92,7 @@ async function boundsAt(store: Store, state: HeldState, fork: Position): Promise
 /** Visits the retained events after a revision, up to the state's revision. Returns false if compaction removed any. */
 async function scanHistory(
   store: Store,
-  state: HeldState,
+  state: VersionedState,
   after: number,
   visit: (event: WatchEvent) => void,
 ): Promise<boolean> {

@@ -6,31 +6,31 @@ import { setTimeout as delay } from "node:timers/promises";
 import { RevisionCompactedError } from "../store/errors.ts";
 import type { Store, WatchBatch } from "../store/store.ts";
 import { keyOf, revisionOf } from "../store/watcher.ts";
-import { copiedPages, isCopied } from "./copied.ts";
-import { type Change, type Line, type Position, sameSource } from "./forms.ts";
-import { beatKey, type HeldState, stateKey, withLatestBeat } from "./state.ts";
+import { replicatedPages, isReplicated } from "./copied.ts";
+import { type Change, type StreamLine, type Position, sameSource } from "./forms.ts";
+import { heartbeatKey, type VersionedState, stateKey, withLatestHeartbeat } from "./state.ts";
 
 /** Pause between two lines, so that the writes in between are sent and committed as one batch. */
 const pauseMilliseconds = 25;
 
 /** Ends when the signal aborts, or after the last write of a primary that steps down. */
-export async function* feed(
+export async function* streamReplication(
   store: Store,
-  state: HeldState & { position: Position },
-  theirs: Position | null,
+  state: VersionedState & { position: Position },
+  standbyPosition: Position | null,
   signal: AbortSignal,
-): AsyncGenerator<Line, void> {
+): AsyncGenerator<StreamLine, void> {
   const ended = new AbortController();
-  const open = (from: Position) => Changes.after(store, state, from, AbortSignal.any([signal, ended.signal]));
+  const open = (from: Position) => ChangeReader.after(store, state, from, AbortSignal.any([signal, ended.signal]));
   try {
-    const from = theirs && ownPosition(state, theirs);
-    let changes = from === null ? undefined : await open(from).catch(unlessCompacted);
+    const from = standbyPosition && translatePosition(state, standbyPosition);
+    let changes = from === null ? undefined : await open(from).catch(ignoreCompacted);
     yield { type: "head", image: changes === undefined, source: state.position, forks: state.forks };
     if (changes === undefined) {
-      const start = (await withLatestBeat(store, state.position)) ?? state.position;
+      const start = (await withLatestHeartbeat(store, state.position)) ?? state.position;
       const { revision } = await store.range({ prefix: stateKey, keysOnly: true });
       changes = await open({ ...start, revision: state.role === "primary" ? revision : start.revision });
-      yield* image(store, state.base, changes);
+      yield* streamImage(store, state.base, changes);
     }
     yield { type: "changes", changes: [], position: changes.position };
     while (!changes.ended) {
@@ -43,14 +43,17 @@ export async function* feed(
 }
 
 /** Translates a standby's position into this primary's revisions. Returns null if the replica has a different history. */
-function ownPosition({ position, forks, base }: HeldState & { position: Position }, theirs: Position): Position | null {
-  if (sameSource(theirs, position)) return theirs;
+function translatePosition(
+  { position, forks, base }: VersionedState & { position: Position },
+  standbyPosition: Position,
+): Position | null {
+  if (sameSource(standbyPosition, position)) return standbyPosition;
   const fork = forks.at(-1);
-  const isFork = fork !== undefined && sameSource(theirs, fork) && theirs.revision === fork.revision;
-  return isFork ? { ...position, revision: base, beat: theirs.beat } : null;
+  const isFork = fork !== undefined && sameSource(standbyPosition, fork) && standbyPosition.revision === fork.revision;
+  return isFork ? { ...position, revision: base, beat: standbyPosition.beat } : null;
 }
 
-function unlessCompacted(error: unknown): undefined {
+function ignoreCompacted(error: unknown): undefined {
   if (!(error instanceof RevisionCompactedError)) throw error;
 }
 
@@ -58,8 +61,8 @@ function unlessCompacted(error: unknown): undefined {
  * Streams pages read at different revisions, each followed by the changes up to its revision. Together they form the state
  * at the last revision. The history only needs to reach back one page, however long the transfer takes.
  */
-async function* image(store: Store, base: number, changes: Changes): AsyncGenerator<Line, void> {
-  for await (const { start, end, entries, revision } of copiedPages(store)) {
+async function* streamImage(store: Store, base: number, changes: ChangeReader): AsyncGenerator<StreamLine, void> {
+  for await (const { start, end, entries, revision } of replicatedPages(store)) {
     const sent = entries.map(({ key, value, modRevision }): [string, string, boolean] => [
       key,
       value,
@@ -77,7 +80,7 @@ async function* image(store: Store, base: number, changes: Changes): AsyncGenera
 }
 
 /** Watches a primary's store until the region's state changes, which ends its writes. */
-class Changes {
+class ChangeReader {
   position: Position;
   ended: boolean;
   readonly stateRevision: number;
@@ -85,7 +88,7 @@ class Changes {
   /** The last revision, if the primary has already stepped down. */
   readonly #last: number;
 
-  private constructor(batches: AsyncIterator<WatchBatch>, state: HeldState, from: Position) {
+  private constructor(batches: AsyncIterator<WatchBatch>, state: VersionedState, from: Position) {
     this.#batches = batches;
     this.#last = state.role === "primary" ? Number.POSITIVE_INFINITY : (state.position?.revision ?? 0);
     this.stateRevision = state.revision;
@@ -94,9 +97,9 @@ class Changes {
   }
 
   /** @throws RevisionCompactedError */
-  static async after(store: Store, state: HeldState, from: Position, signal: AbortSignal): Promise<Changes> {
+  static async after(store: Store, state: VersionedState, from: Position, signal: AbortSignal): Promise<ChangeReader> {
     const watch = store.watch({ prefix: "", fromRevision: from.revision + 1, joined: true, signal });
-    const changes = new Changes(watch[Symbol.asyncIterator](), state, from);
+    const changes = new ChangeReader(watch[Symbol.asyncIterator](), state, from);
     changes.#first = await changes.#batches.next();
     return changes;
   }
@@ -110,15 +113,15 @@ class Changes {
     this.#first = undefined;
     if (next.done === true) throw new Error("the stream was ended");
     const { events } = next.value;
-    const left = events.find((event) => keyOf(event) === stateKey && revisionOf(event) > this.stateRevision);
-    const last = Math.min(this.#last, left === undefined ? Number.POSITIVE_INFINITY : revisionOf(left));
+    const stateChange = events.find((event) => keyOf(event) === stateKey && revisionOf(event) > this.stateRevision);
+    const last = Math.min(this.#last, stateChange === undefined ? Number.POSITIVE_INFINITY : revisionOf(stateChange));
     const changes = new Map<string, string | null>();
     let { beat } = this.position;
     for (const event of events) {
       if (revisionOf(event) > last) break;
       const [key, value] = [keyOf(event), event.type === "put" ? event.entry.value : null];
-      if (key === beatKey) beat = Number(value);
-      else if (isCopied(key)) changes.set(key, value);
+      if (key === heartbeatKey) beat = Number(value);
+      else if (isReplicated(key)) changes.set(key, value);
     }
     this.position = { ...this.position, revision: Math.min(next.value.revision, last), beat };
     this.ended = this.position.revision === last;

@@ -13,9 +13,9 @@ async function fenced(t: TestContext) {
   const own = await openTestStore(t);
   const { state } = await readState(own);
   const fence = {
-    held: (): number | undefined => state.revision,
+    primaryRevision: (): number | undefined => state.revision,
     shift: () => shift,
-    refusal: (outcome: string) => new ApiProblem("no-primary", outcome),
+    rejection: (outcome: string) => new ApiProblem("no-primary", outcome),
   };
   return { own, state, fence, store: fencedStore(own, fence) };
 }
@@ -30,7 +30,7 @@ test("a node that believes it is the primary writes nothing once the region's ro
 test("does not acknowledge a write during which the lease expires, and starts no later write", async (t) => {
   const { own, fence, store } = await fenced(t);
   const writing = store.txn({ then: [put] });
-  fence.held = () => undefined;
+  fence.primaryRevision = () => undefined;
   await assert.rejects(writing, { message: "unknown" });
   await assert.rejects(store.txn({ then: [put] }), { message: "not-applied" });
   assert.equal((await own.get("kv/a"))?.version, 1);

@@ -6,14 +6,14 @@
 import type { ApiProblem } from "../http/problem.ts";
 import { RevisionCompactedError, type WriteOutcome } from "../store/errors.ts";
 import type { Compare, Entry, OperationResult, Store, TxnRequest, WatchEvent, WatchOptions } from "../store/store.ts";
-import { stateKey, unchanged } from "./state.ts";
+import { stateKey, stateUnchanged } from "./state.ts";
 
 /** A node's view of its region's role. */
 export interface Fence {
   /** Returns the revision of the state that marks the region as primary; undefined if it is not, or the lease has expired. */
-  held(): number | undefined;
+  primaryRevision(): number | undefined;
   shift(): number;
-  refusal(outcome: WriteOutcome): ApiProblem;
+  rejection(outcome: WriteOutcome): ApiProblem;
 }
 
 export function fencedStore(store: Store, fence: Fence): Store {
@@ -46,17 +46,17 @@ async function fencedTxn(store: Store, fence: Fence, { compare = [], then = [], 
   if (otherwise.some(({ operation }) => operation !== "get" && operation !== "range")) {
     throw new Error("`else` is also done where the region is not the primary, so it can only read");
   }
-  const held = fence.held();
-  if (held === undefined) throw fence.refusal("not-applied");
+  const held = fence.primaryRevision();
+  if (held === undefined) throw fence.rejection("not-applied");
   const shift = fence.shift();
   const { succeeded, revision, results } = await store.txn({
-    compare: [...compare.map((each) => unshifted(each, shift)), unchanged(held)],
+    compare: [...compare.map((each) => unshifted(each, shift)), stateUnchanged(held)],
     then,
     else: [...otherwise, { operation: "get", key: stateKey }],
   });
   const state = succeeded ? undefined : results.at(-1);
-  if (state?.operation === "get" && state.entry?.modRevision !== held) throw fence.refusal("not-applied");
-  if (fence.held() !== held) throw fence.refusal(succeeded ? "unknown" : "not-applied");
+  if (state?.operation === "get" && state.entry?.modRevision !== held) throw fence.rejection("not-applied");
+  if (fence.primaryRevision() !== held) throw fence.rejection(succeeded ? "unknown" : "not-applied");
   const own = succeeded ? results : results.slice(0, -1);
   return { succeeded, revision: revision + shift, results: own.map((result) => shiftedResult(result, shift)) };
 }

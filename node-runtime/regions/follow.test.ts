@@ -4,15 +4,15 @@ import { test, type TestContext } from "node:test";
 import { pino } from "pino";
 import type { Store } from "../store/store.ts";
 import { openTestStore } from "../workloads/tasks/testing/nodes.ts";
-import { copiedPages } from "./copied.ts";
-import { Copy } from "./copy.ts";
-import { feed } from "./feed.ts";
+import { replicatedPages } from "./copied.ts";
+import { ReplicaWriter } from "./copy.ts";
+import { streamReplication } from "./feed.ts";
 import { follow } from "./follow.ts";
-import { type Line, lineForm } from "./forms.ts";
-import { listSetAside } from "./set-aside.ts";
+import { type StreamLine, streamLineSchema } from "./forms.ts";
+import { listUnreplicated } from "./set-aside.ts";
 import { readState, stopWrites } from "./state.ts";
 
-const stateOf = async (store: Store) => (await readState(store)).state;
+const getState = async (store: Store) => (await readState(store)).state;
 
 async function write(store: Store, values: Record<string, string | null>): Promise<void> {
   const then = Object.entries(values).map(([key, value]) =>
@@ -21,16 +21,16 @@ async function write(store: Store, values: Record<string, string | null>): Promi
   await store.txn({ then });
 }
 
-async function keysOf(store: Store): Promise<Record<string, string>> {
+async function readKeys(store: Store): Promise<Record<string, string>> {
   const keys: Record<string, string> = {};
-  for await (const { entries } of copiedPages(store)) for (const { key, value } of entries) keys[key] = value;
+  for await (const { entries } of replicatedPages(store)) for (const { key, value } of entries) keys[key] = value;
   return keys;
 }
 
 async function promote(store: Store, epoch: number): Promise<Store> {
-  const copy = await Copy.take(store, await stateOf(store));
-  const { life, position, forks } = copy.state;
-  await copy.change({
+  const replica = await ReplicaWriter.acquire(store, await getState(store));
+  const { life, position, forks } = replica.state;
+  await replica.updateState({
     ...{ role: "primary", as_of_now: true, position: { epoch, life, revision: 0, shift: 0, beat: 0 } },
     forks: position === null ? forks : [...forks, position],
   });
@@ -38,18 +38,23 @@ async function promote(store: Store, epoch: number): Promise<Store> {
 }
 
 /** Replicates until the standby has caught up with the primary. @returns whether a full image was sent */
-async function catchUp(standby: Store, primary: Store, onLine?: (line: Line) => Promise<void>): Promise<boolean> {
+async function catchUp(standby: Store, primary: Store, onLine?: (line: StreamLine) => Promise<void>): Promise<boolean> {
   let image = false;
-  const state = await stateOf(primary);
+  const state = await getState(primary);
   const { position: own } = state;
   assert.ok(own);
   await follow({
-    ...{ store: standby, state: await stateOf(standby), log: pino({ level: "silent" }) },
+    ...{ store: standby, state: await getState(standby), log: pino({ level: "silent" }) },
     async *open(position) {
-      for await (const line of feed(primary, { ...state, position: own }, position, new AbortController().signal)) {
+      for await (const line of streamReplication(
+        primary,
+        { ...state, position: own },
+        position,
+        new AbortController().signal,
+      )) {
         await onLine?.(line);
         image ||= line.type === "head" && line.image;
-        yield [lineForm.parse(JSON.parse(JSON.stringify(line)))];
+        yield [streamLineSchema.parse(JSON.parse(JSON.stringify(line)))];
         if (line.type === "changes" && line.position?.revision === (await readState(primary)).now) return;
       }
     },
@@ -68,13 +73,13 @@ const many = (count: number, value: string) =>
   Object.fromEntries(Array.from({ length: count }, (_, index) => [`kv/${index}`, value]));
 
 /** Returns the unreplicated writes by key. Uncertain values are wrapped, so that every comparison also checks that flag. */
-async function lostIn(store: Store): Promise<Record<string, unknown>> {
-  const { writes } = await listSetAside(store);
+async function readUnreplicated(store: Store): Promise<Record<string, unknown>> {
+  const { writes } = await listUnreplicated(store);
   return Object.fromEntries(writes.map(({ key, value, uncertain }) => [key, uncertain ? { uncertain: value } : value]));
 }
 
 async function demote(store: Store): Promise<void> {
-  await stopWrites(store, await stateOf(store), { role: "standby" });
+  await stopWrites(store, await getState(store), { role: "standby" });
 }
 
 /** East fails over to west, and west to eu, before east has caught up. */
@@ -94,7 +99,7 @@ test("replicates keys and tasks, including the largest, but no regional data", a
   await write(east, { [`kv/${"k".repeat(4_093)}`]: `a${"😀".repeat(262_143)}`, "kv/a": null });
   await write(east, { "kv/quotes": '"\n'.repeat(524_288), "cluster/events/1": "{}" });
   assert.equal(await catchUp(west, east), false);
-  assert.deepEqual(await keysOf(west), await keysOf(east));
+  assert.deepEqual(await readKeys(west), await readKeys(east));
   assert.deepEqual([await west.get("quotas/a"), await west.get("cluster/events/1")], [null, null]);
 });
 
@@ -108,7 +113,7 @@ test("the initial sync is correct even if keys change during it", async (t) => {
     await write(east, { "kv/0": `${page}`, "kv/99": `${page}`, [`kv/${page}`]: null, [`kv/new-${page}`]: "new" });
   });
   assert.ok(page > 2);
-  assert.deepEqual(await keysOf(west), await keysOf(east));
+  assert.deepEqual(await readKeys(west), await readKeys(east));
 });
 
 for (const compacted of [false, true]) {
@@ -130,8 +135,8 @@ for (const compacted of [false, true]) {
         () => true,
         () => false,
       );
-      await Copy.take(west, await stateOf(west));
-      const values = new Set(Object.values(await keysOf(west)));
+      await ReplicaWriter.acquire(west, await getState(west));
+      const values = new Set(Object.values(await readKeys(west)));
       assert.equal(values.size, 1);
       seen.add(values.has(`${allowed}`) ? "new" : "old");
       assert.deepEqual((await west.range({ prefix: "regions/staged/" })).entries, []);
@@ -139,18 +144,18 @@ for (const compacted of [false, true]) {
       await catchUp(west, east);
     }
     assert.deepEqual([...seen], ["old", "new"]);
-    assert.deepEqual(await lostIn(west), {});
+    assert.deepEqual(await readUnreplicated(west), {});
   });
 }
 
 test("after a switchover, the old primary resumes from its last position", async (t) => {
   const { east, west } = await pair(t);
   await write(east, { "kv/b": "2" });
-  await stopWrites(east, await stateOf(east), { role: "leaving" });
+  await stopWrites(east, await getState(east), { role: "leaving" });
   await catchUp(west, east);
   await write(await promote(west, 2), { "kv/c": "3" });
   assert.equal(await catchUp(east, west), false);
-  assert.deepEqual(await keysOf(east), { "kv/a": "1", "kv/b": "2", "kv/c": "3" });
+  assert.deepEqual(await readKeys(east), { "kv/a": "1", "kv/b": "2", "kv/c": "3" });
 });
 
 test("the old primary and a standby that was ahead save exactly the writes that the new primary never received", async (t) => {
@@ -160,19 +165,24 @@ test("the old primary and a standby that was ahead save exactly the writes that 
   await write(east, { "kv/a": "lost", "kv/b": null, "kv/e": "lost", "tasks/task/1": "lost", "tasks/queue/1": "" });
   await catchUp(eu, east);
   await write(await promote(west, 2), { "kv/c": "2", "kv/d": null, "kv/e": "2", "kv/f": "2" });
-  await stopWrites(east, await stateOf(east), { role: "standby" });
+  await stopWrites(east, await getState(east), { role: "standby" });
   for (const store of [east, eu]) {
     assert.equal(await catchUp(store, west), true);
-    assert.deepEqual(await keysOf(store), await keysOf(west));
-    assert.deepEqual(await lostIn(store), { "kv/a": "lost", "kv/b": null, "kv/e": "lost", "tasks/task/1": "lost" });
+    assert.deepEqual(await readKeys(store), await readKeys(west));
+    assert.deepEqual(await readUnreplicated(store), {
+      "kv/a": "lost",
+      "kv/b": null,
+      "kv/e": "lost",
+      "tasks/task/1": "lost",
+    });
   }
 });
 
 test("after two failovers, keys that the intermediate primary created are not listed as deleted", async (t) => {
   const { east, eu } = await failOverTwice(t, { "kv/a": "lost", "kv/b": null });
   await catchUp(east, eu);
-  assert.deepEqual(await keysOf(east), await keysOf(eu));
-  assert.deepEqual(await lostIn(east), { "kv/a": "lost", "kv/b": null });
+  assert.deepEqual(await readKeys(east), await readKeys(eu));
+  assert.deepEqual(await readUnreplicated(east), { "kv/a": "lost", "kv/b": null });
 });
 
 test("after two failovers and a compaction, deletions are marked as uncertain", async (t) => {
@@ -180,7 +190,7 @@ test("after two failovers and a compaction, deletions are marked as uncertain", 
   await east.compact((await readState(east)).now);
   await catchUp(east, eu);
   const deleted = { uncertain: null };
-  assert.deepEqual(await lostIn(east), { "kv/a": "lost", "kv/b": deleted, "kv/new": deleted });
+  assert.deepEqual(await readUnreplicated(east), { "kv/a": "lost", "kv/b": deleted, "kv/new": deleted });
 });
 
 test("after one failover, a deletion is certain without the history", async (t) => {
@@ -190,7 +200,7 @@ test("after one failover, a deletion is certain without the history", async (t) 
   await demote(east);
   await east.compact((await readState(east)).now);
   await catchUp(east, west);
-  assert.deepEqual(await lostIn(east), { "kv/a": null });
+  assert.deepEqual(await readUnreplicated(east), { "kv/a": null });
 });
 
 test("a deletion is listed although the new primary has changed the key; a task removed by retention is not", async (t) => {
@@ -199,7 +209,7 @@ test("a deletion is listed although the new primary has changed the key; a task 
   await write(await promote(west, 2), { "kv/a": "2" });
   await demote(east);
   await catchUp(east, west);
-  assert.deepEqual(await lostIn(east), { "kv/a": null });
+  assert.deepEqual(await readUnreplicated(east), { "kv/a": null });
 });
 
 test("a primary that its successor never followed lists only its own writes", async (t) => {
@@ -211,7 +221,7 @@ test("a primary that its successor never followed lists only its own writes", as
   await write(await promote(eu, 3), { "kv/c": "3" });
   await demote(west);
   await catchUp(west, eu);
-  assert.deepEqual(await lostIn(west), { "kv/a": "lost", "kv/b": null });
+  assert.deepEqual(await readUnreplicated(west), { "kv/a": "lost", "kv/b": null });
 });
 
 test("a standby marks a value as uncertain if its batch spans the fork and the new primary has changed the key", async (t) => {
@@ -225,7 +235,11 @@ test("a standby marks a value as uncertain if its batch spans the fork and the n
   await catchUp(eu, east);
   await write(await promote(west, 2), { "kv/replicated": "2" });
   await catchUp(eu, west);
-  assert.deepEqual(await lostIn(eu), { "kv/a": "lost", "kv/later": "lost", "kv/replicated": { uncertain: "1" } });
+  assert.deepEqual(await readUnreplicated(eu), {
+    "kv/a": "lost",
+    "kv/later": "lost",
+    "kv/replicated": { uncertain: "1" },
+  });
 });
 
 test("everything that differs from a restored primary is uncertain", async (t) => {
@@ -235,25 +249,28 @@ test("everything that differs from a restored primary is uncertain", async (t) =
   await write(restored, { "kv/a": "1", "kv/b": "1" });
   await demote(east);
   await catchUp(east, await promote(restored, 2));
-  assert.deepEqual(await lostIn(east), { "kv/a": { uncertain: "undone" }, "kv/b": { uncertain: null } });
+  assert.deepEqual(await readUnreplicated(east), { "kv/a": { uncertain: "undone" }, "kv/b": { uncertain: null } });
 });
 
 test("entries that an earlier version stored are listed as uncertain", async (t) => {
   const store = await openTestStore(t);
   await write(store, { "regions/set-aside/keys/0000000001/digest": "kv/a" });
-  assert.deepEqual(await lostIn(store), { "kv/a": { uncertain: null } });
+  assert.deepEqual(await readUnreplicated(store), { "kv/a": { uncertain: null } });
 });
 
 test("saves the data that a standby had before it first replicated, instead of dropping it", async (t) => {
   const [{ east }, eu] = [await pair(t), await openTestStore(t)];
   await write(eu, { "kv/own": "1" });
   await catchUp(eu, east);
-  assert.deepEqual([await keysOf(eu), await lostIn(eu)], [{ "kv/a": "1" }, { "kv/own": { uncertain: "1" } }]);
+  assert.deepEqual(
+    [await readKeys(eu), await readUnreplicated(eu)],
+    [{ "kv/a": "1" }, { "kv/own": { uncertain: "1" } }],
+  );
 });
 
 test("a former leader cannot write to the replica", async (t) => {
   const { west } = await pair(t);
-  const old = await Copy.take(west, await stateOf(west));
-  await Copy.take(west, await stateOf(west));
+  const old = await ReplicaWriter.acquire(west, await getState(west));
+  await ReplicaWriter.acquire(west, await getState(west));
   await assert.rejects(old.commit([["kv/a", "late"]], {}), { name: "StateChangedError" });
 });

@@ -2,45 +2,45 @@
 import type { Logger } from "pino";
 import type { Store } from "../store/store.ts";
 import { CallError } from "./calls.ts";
-import { copiedPrefixes, isEmpty, pagesBetween } from "./copied.ts";
-import { Copy } from "./copy.ts";
+import { replicatedPrefixes, isEmpty, pagesBetween } from "./copied.ts";
+import { ReplicaWriter } from "./copy.ts";
 import { type Divergence, findDivergence } from "./divergence.ts";
-import type { Change, Line, Position } from "./forms.ts";
-import { countSetAside, setAside, type UnreplicatedWrite } from "./set-aside.ts";
-import type { HeldState } from "./state.ts";
+import type { Change, StreamLine, Position } from "./forms.ts";
+import { recountUnreplicated, saveUnreplicated, type UnreplicatedWrite } from "./set-aside.ts";
+import type { VersionedState } from "./state.ts";
 
-type Head = Extract<Line, { type: "head" }>;
-type Entries = Extract<Line, { type: "entries" }>;
+type Head = Extract<StreamLine, { type: "head" }>;
+type Entries = Extract<StreamLine, { type: "entries" }>;
 
 /** Handles the lines of an image until it is complete. */
-interface Image {
+interface ImageSink {
   entries(line: Entries): Promise<void>;
   changes(changes: readonly Change[]): Promise<void>;
-  whole(): Promise<void>;
+  complete(): Promise<void>;
 }
 
-interface Following {
+interface FollowOptions {
   store: Store;
-  state: HeldState;
+  state: VersionedState;
   /** Opens the stream at a position and yields its lines in batches. */
-  open: (position: Position | null) => AsyncIterable<readonly Line[]>;
+  open: (position: Position | null) => AsyncIterable<readonly StreamLine[]>;
   log: Pick<Logger, "info" | "warn">;
 }
 
 /** Replicates until the stream ends. @throws StateChangedError, StoreError, CallError */
-export async function follow({ store, state, open, log }: Following): Promise<void> {
-  const copy = await Copy.take(store, state);
+export async function follow({ store, state, open, log }: FollowOptions): Promise<void> {
+  const replica = await ReplicaWriter.acquire(store, state);
   let forks = state.forks;
-  let image: Image | undefined;
+  let image: ImageSink | undefined;
   let interruption: string | undefined;
-  for await (const lines of open(copy.state.position)) {
+  for await (const lines of open(replica.state.position)) {
     const pages: (readonly Change[])[] = [];
     let position: Position | undefined;
     for (const line of lines) {
       if (line.type === "error") interruption = line.error;
       else if (line.type === "head") {
         ({ forks } = line);
-        if (line.image) image = await beginImage(store, copy, line, log);
+        if (line.image) image = await beginImage(store, replica, line, log);
       } else if (line.type === "entries") await image?.entries(line);
       else if (line.position === null) await image?.changes(line.changes);
       else {
@@ -49,8 +49,8 @@ export async function follow({ store, state, open, log }: Following): Promise<vo
       }
     }
     if (position === undefined) continue;
-    await image?.whole();
-    await copy.commit(pages.flat(), { position, forks, seeding: false });
+    await image?.complete();
+    await replica.commit(pages.flat(), { position, forks, seeding: false });
     if (image !== undefined) log.info({ epoch: position.epoch }, "this region has a whole copy of the primary");
     image = undefined;
   }
@@ -58,19 +58,24 @@ export async function follow({ store, state, open, log }: Following): Promise<vo
   if (interruption !== undefined) throw new CallError(interruption);
 }
 
-async function beginImage(store: Store, copy: Copy, head: Head, log: Following["log"]): Promise<Image> {
-  const { position, seeding } = copy.state;
-  if (position === null && (seeding || (await isEmpty(store)))) return seed(copy);
-  const divergence = await findDivergence(store, copy.state, head);
+async function beginImage(
+  store: Store,
+  replica: ReplicaWriter,
+  head: Head,
+  log: FollowOptions["log"],
+): Promise<ImageSink> {
+  const { position, seeding } = replica.state;
+  if (position === null && (seeding || (await isEmpty(store)))) return seed(replica);
+  const divergence = await findDivergence(store, replica.state, head);
   return {
     entries: async (line) => {
-      const { changes, lost } = await differences(store, line, divergence);
-      await setAside(copy, position?.epoch ?? 0, lost);
-      await copy.stage(changes);
+      const { changes, lost } = await diffRange(store, line, divergence);
+      await saveUnreplicated(replica, position?.epoch ?? 0, lost);
+      await replica.stage(changes);
     },
-    changes: (changes) => copy.stage(changes),
-    whole: async () => {
-      const count = divergence === undefined ? 0 : await countSetAside(store, copy);
+    changes: (changes) => replica.stage(changes),
+    complete: async () => {
+      const count = divergence === undefined ? 0 : await recountUnreplicated(store, replica);
       if (count > 0)
         log.warn({ count }, "writes that the primary never got are set aside: quorumkit regions set-aside");
     },
@@ -78,29 +83,29 @@ async function beginImage(store: Store, copy: Copy, head: Head, log: Following["
 }
 
 /** There is no consistent state to preserve, so nothing is staged and the initial sync needs no extra disk space. */
-async function seed(copy: Copy): Promise<Image> {
-  await copy.change(
+async function seed(replica: ReplicaWriter): Promise<ImageSink> {
+  await replica.updateState(
     { seeding: true },
-    copiedPrefixes.map((prefix) => ({ operation: "deleteRange", prefix })),
+    replicatedPrefixes.map((prefix) => ({ operation: "deleteRange", prefix })),
   );
   return {
-    entries: ({ entries }) => copy.write(entries.map(([key, value]) => [key, value])),
-    changes: (changes) => copy.write(changes),
-    whole: () => Promise.resolve(),
+    entries: ({ entries }) => replica.write(entries.map(([key, value]) => [key, value])),
+    changes: (changes) => replica.write(changes),
+    complete: () => Promise.resolve(),
   };
 }
 
 /** Returns the changes that bring a key range in line with the primary, and the local writes that they undo. */
-async function differences(store: Store, { start, end, entries }: Entries, divergence: Divergence | undefined) {
-  const theirs = new Map(entries.map(([key, value, inherited]) => [key, { value, inherited }]));
+async function diffRange(store: Store, { start, end, entries }: Entries, divergence: Divergence | undefined) {
+  const primaryEntries = new Map(entries.map(([key, value, inherited]) => [key, { value, inherited }]));
   const changes: Change[] = [];
   const lost: UnreplicatedWrite[] = [];
   for await (const page of pagesBetween(store, start, end)) {
     for (const { key, value, modRevision } of page.entries) {
-      const { value: wanted = null, inherited = false } = theirs.get(key) ?? {};
-      theirs.delete(key);
-      if (wanted === value) continue;
-      changes.push([key, wanted]);
+      const { value: primaryValue = null, inherited = false } = primaryEntries.get(key) ?? {};
+      primaryEntries.delete(key);
+      if (primaryValue === value) continue;
+      changes.push([key, primaryValue]);
       if (divergence === undefined || modRevision <= divergence.replicatedUpTo) continue;
       lost.push({
         key,
@@ -109,7 +114,7 @@ async function differences(store: Store, { start, end, entries }: Entries, diver
       });
     }
   }
-  for (const [key, { value, inherited }] of theirs) {
+  for (const [key, { value, inherited }] of primaryEntries) {
     changes.push([key, value]);
     if (divergence === undefined) continue;
     // A key that is missing here was either deleted here or created after the fork, possibly by an intermediate primary.

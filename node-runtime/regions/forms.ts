@@ -4,14 +4,14 @@ import { z } from "zod";
 export const regionsPath = "/api/v1/regions";
 
 /** A replica's position: a revision in the store of one epoch's primary. */
-export const positionForm = z.object({
+export const positionSchema = z.object({
   epoch: z.int(),
   life: z.string().describe("Of that primary's store"),
   revision: z.int(),
   shift: z.int().describe("What that primary adds to revisions that clients see"),
   beat: z.number().describe("The latest time that it had written, in milliseconds since the epoch"),
 });
-export type Position = z.output<typeof positionForm>;
+export type Position = z.output<typeof positionSchema>;
 
 /** Whether both positions refer to revisions of the same primary. */
 export function sameSource(one: Position, other: Pick<Position, "epoch" | "life">): boolean {
@@ -24,7 +24,7 @@ export function comparePositions(one: Position, other: Position): number {
 }
 
 /** Identifies the primary. The witnesses store it, and each lease renewal rewrites it. */
-export const recordForm = z.object({
+export const primaryRecordSchema = z.object({
   epoch: z.int(),
   region: z.string(),
   /** The store's incarnation. A region that has lost its data has a new one, and is then not the primary. */
@@ -36,9 +36,9 @@ export const recordForm = z.object({
   /** Fixed for the epoch, so that the holder and the standbys use the same duration. */
   lease_ms: z.number(),
 });
-export type PrimaryRecord = z.output<typeof recordForm>;
+export type PrimaryRecord = z.output<typeof primaryRecordSchema>;
 
-export const drillForm = z.object({
+export const drillSchema = z.object({
   at: z.iso.datetime(),
   ok: z.boolean().nullable().describe("Null until it has ended"),
   taken_by: z.string().nullable(),
@@ -46,56 +46,56 @@ export const drillForm = z.object({
   rpo_seconds: z.number().nullable().describe("The lag of that region when the drill began"),
   error: z.string().nullable(),
 });
-export type Drill = z.output<typeof drillForm>;
+export type Drill = z.output<typeof drillSchema>;
 
 /** The status that a region reports. */
-export const statusForm = z.object({
+export const regionStatusSchema = z.object({
   region: z.string(),
   role: z.enum(["primary", "leaving", "standby"]),
   writable: z.boolean(),
   reason: z.string().nullable().describe("What is in the way; null where all is as it should be"),
   life: z.string(),
-  position: positionForm.nullable().describe("Null where it has no whole copy"),
+  position: positionSchema.nullable().describe("Null where it has no whole copy"),
   lag_seconds: z.number().nullable().describe("Null where it is not known"),
   witnessed: z.boolean().describe("Whether the witnesses answer"),
   primary: z.object({ region: z.string(), epoch: z.int() }).nullable().describe("As the witnesses last said"),
   set_aside: z.int().describe("Writes that a failover left behind here"),
   time: z.number().describe("Milliseconds since the epoch"),
 });
-export type RegionStatus = z.output<typeof statusForm>;
+export type RegionStatus = z.output<typeof regionStatusSchema>;
 
 /** All regions, as seen from one of them. */
-export const overviewForm = z.object({
+export const overviewSchema = z.object({
   first_primary: z.string(),
   automated_failover: z.boolean(),
   rto_target_seconds: z.number(),
   rpo_target_seconds: z.number(),
-  drill: drillForm.nullable(),
+  drill: drillSchema.nullable(),
   regions: z.array(
     z.object({
       name: z.string(),
       url: z.string(),
-      status: statusForm.nullable(),
+      status: regionStatusSchema.nullable(),
       error: z.string().nullable(),
       round_trip_ms: z.number().nullable(),
       clock_lead_ms: z.number().nullable().describe("How far its clock is ahead of that of the region that asks"),
     }),
   ),
 });
-export type Overview = z.output<typeof overviewForm>;
+export type Overview = z.output<typeof overviewSchema>;
 
-export const digestForm = z.object({ keys: z.int(), digest: z.string() });
+export const digestSchema = z.object({ keys: z.int(), digest: z.string() });
 
 /** A key and its value, which is null if the key was deleted. */
 export type Change = readonly [key: string, value: string | null];
 
 /** A line of the primary's replication stream. */
-export const lineForm = z.discriminatedUnion("type", [
+export const streamLineSchema = z.discriminatedUnion("type", [
   /**
    * `forks`: the position at which each primary up to this one was promoted, oldest first. If `image` is set, all keys
    * follow, interleaved with the changes.
    */
-  z.object({ type: z.literal("head"), image: z.boolean(), source: positionForm, forks: z.array(positionForm) }),
+  z.object({ type: z.literal("head"), image: z.boolean(), source: positionSchema, forks: z.array(positionSchema) }),
   /** All keys in [`start`, `end`). `inherited`: unchanged since this primary was promoted. */
   z.object({
     type: z.literal("entries"),
@@ -107,30 +107,30 @@ export const lineForm = z.discriminatedUnion("type", [
   z.object({
     type: z.literal("changes"),
     changes: z.array(z.tuple([z.string(), z.string().nullable()]).readonly()),
-    position: positionForm.nullable(),
+    position: positionSchema.nullable(),
   }),
   /** The last line of an interrupted stream. */
   z.object({ type: z.literal("error"), error: z.string() }),
 ]);
-export type Line = z.output<typeof lineForm>;
+export type StreamLine = z.output<typeof streamLineSchema>;
 
-export const outcomeForm = z.object({
+export const outcomeSchema = z.object({
   primary: z.string(),
   /** How long no region accepted writes. For a failover, how long the procedure waited. */
   seconds: z.number(),
   /** The span of writes that may have been lost; null if unknown. */
   lost_seconds: z.number().nullable(),
 });
-export type Outcome = z.output<typeof outcomeForm>;
+export type Outcome = z.output<typeof outcomeSchema>;
 
 /** A line of the response to a switchover, a failover or a drill. An empty one is a keepalive. */
-export const progressForm = z.object({
+export const progressSchema = z.object({
   step: z.string().optional(),
-  outcome: outcomeForm.optional(),
+  outcome: outcomeSchema.optional(),
   error: z.string().optional(),
 });
 
-export const setAsideForm = z.object({
+export const unreplicatedWritesSchema = z.object({
   writes: z.array(
     z.object({
       epoch: z.int().describe("Of the primary that answered it"),

@@ -9,15 +9,15 @@ import { type Metrics, oncePerScrape, type Unlabelled } from "../metrics/metrics
 import type { Store } from "../store/store.ts";
 import { readPem } from "../tls/material.ts";
 import { liveSettings } from "../workloads/live-settings.ts";
-import { Calls } from "./calls.ts";
+import { RegionHttpClient } from "./calls.ts";
 import { fencedStore } from "./fenced-store.ts";
 import type { Overview } from "./forms.ts";
-import { othersAt } from "./others.ts";
+import { createRemoteRegions } from "./others.ts";
 import { startProbes } from "./probes.ts";
-import { drill } from "./procedures.ts";
+import { runFailoverDrill } from "./procedures.ts";
 import { Region } from "./region.ts";
-import { settingsOf } from "./settings.ts";
-import { witnessesAt } from "./witnesses.ts";
+import { getRegionSettings } from "./settings.ts";
+import { createWitnesses } from "./witnesses.ts";
 
 export interface Regions {
   readonly region: Region;
@@ -29,26 +29,28 @@ export interface Regions {
   close(): Promise<void>;
 }
 
-interface RegionsParts {
+interface RegionsDeps {
   config: LiveConfig;
   store: Store;
   metrics: Metrics;
   log: Logger;
-  leads: () => boolean;
+  isLeader: () => boolean;
   now: () => number;
 }
 
-const drillLookMilliseconds = 10_000;
+const drillPollMilliseconds = 10_000;
 
-export async function makeRegions({ config, store, metrics, log, leads, now }: RegionsParts): Promise<Regions> {
-  const settings = liveSettings(() => config.current, settingsOf);
+export async function createRegions({ config, store, metrics, log, isLeader, now }: RegionsDeps): Promise<Regions> {
+  const settings = liveSettings(() => config.current, getRegionSettings);
   const { caFile } = settings();
-  const calls = new Calls(caFile === undefined ? undefined : String(await readPem("multi_region.ca_file", caFile)));
+  const calls = new RegionHttpClient(
+    caFile === undefined ? undefined : String(await readPem("multi_region.ca_file", caFile)),
+  );
   const region = new Region({
-    ...{ store, settings, leads, log },
+    ...{ store, settings, isLeader, log },
     clock: () => ({ steady: performance.now(), wall: now() }),
-    others: othersAt(calls, settings, () => config.credentials.adminToken),
-    witnesses: witnessesAt(calls, () => {
+    others: createRemoteRegions(calls, settings, () => config.credentials.adminToken),
+    witnesses: createWitnesses(calls, () => {
       const { cluster, witnesses: urls, witnessToken: token, timeout: timeoutMilliseconds } = settings();
       return { cluster, urls, token, timeoutMilliseconds };
     }),
@@ -59,9 +61,9 @@ export async function makeRegions({ config, store, metrics, log, leads, now }: R
   return {
     region,
     store: fencedStore(store, region.standing),
-    overview: () => overviewOf(region),
+    overview: () => getOverview(region),
     start: async () => {
-      await withTimeout(region.standing.look(), settings().timeout).catch(() => undefined);
+      await withTimeout(region.standing.poll(), settings().timeout).catch(() => undefined);
       region.start();
       drills = drillOnSchedule(region, new Date(now()));
       probes = startProbes(metrics, region);
@@ -74,46 +76,51 @@ export async function makeRegions({ config, store, metrics, log, leads, now }: R
 
 /** A drill stops writes, so a missed drill is skipped rather than run at an unscheduled time. */
 function drillOnSchedule(region: Region, started: Date): Loop {
-  const { witnesses, settings, leads, clock, log } = region.parts;
-  let looked = started;
+  const { witnesses, settings, isLeader, clock, log } = region.parts;
+  let lastCheck = started;
   return new Loop({
     round: async () => {
-      const [since, now] = [looked, new Date(clock().wall)];
-      looked = now;
+      const [since, now] = [lastCheck, new Date(clock().wall)];
+      lastCheck = now;
       region.drill = (await witnesses.drill.read()).value;
       const { drillSchedule: schedule } = settings();
       const last = new Date(Math.max(since.getTime(), Date.parse(region.drill?.at ?? "") || 0));
-      if (schedule !== undefined && isDue(schedule, last, now) && leads() && region.standing.held() !== undefined) {
-        drill(region, (step) => {
+      if (
+        schedule !== undefined &&
+        isDue(schedule, last, now) &&
+        isLeader() &&
+        region.standing.primaryRevision() !== undefined
+      ) {
+        runFailoverDrill(region, (step) => {
           log.info({ step }, "drill of a failover");
         }).catch((error: unknown) => {
           log.error({ reason: (error as Error).message }, "the drill of a failover has failed");
         });
       }
-      return drillLookMilliseconds;
+      return drillPollMilliseconds;
     },
     // The lease loop already reports unreachable witnesses.
     onError: () => undefined,
-    backoffMilliseconds: { first: 1_000, most: drillLookMilliseconds },
+    backoffMilliseconds: { first: 1_000, most: drillPollMilliseconds },
   });
 }
 
-async function overviewOf(region: Region): Promise<Overview> {
+async function getOverview(region: Region): Promise<Overview> {
   const { settings, others, clock, witnesses } = region.parts;
   const { region: own, regions, primary, automated, rto, rpo } = settings();
-  const ask = async ({ name, url }: (typeof regions)[number]): Promise<Overview["regions"][number]> => {
-    const nothing = { name, url, status: null, error: null, round_trip_ms: null, clock_lead_ms: null };
+  const queryRegion = async ({ name, url }: (typeof regions)[number]): Promise<Overview["regions"][number]> => {
+    const empty = { name, url, status: null, error: null, round_trip_ms: null, clock_lead_ms: null };
     try {
-      if (name === own) return { ...nothing, status: await region.status() };
+      if (name === own) return { ...empty, status: await region.status() };
       // The first request only sets up the connection.
       await others.status(name);
-      const asked = clock();
+      const sentAt = clock();
       const status = await others.status(name);
-      const took = clock().steady - asked.steady;
-      const lead = status.time - asked.wall - took / 2;
-      return { ...nothing, status, round_trip_ms: Math.round(took), clock_lead_ms: Math.round(lead) };
+      const took = clock().steady - sentAt.steady;
+      const clockOffset = status.time - sentAt.wall - took / 2;
+      return { ...empty, status, round_trip_ms: Math.round(took), clock_lead_ms: Math.round(clockOffset) };
     } catch (error) {
-      return { ...nothing, error: (error as Error).message };
+      return { ...empty, error: (error as Error).message };
     }
   };
   const latest = witnesses.drill.read().then(
@@ -123,7 +130,7 @@ async function overviewOf(region: Region): Promise<Overview> {
   return {
     ...{ first_primary: primary, automated_failover: automated },
     ...{ rto_target_seconds: rto / 1000, rpo_target_seconds: rpo / 1000 },
-    regions: await Promise.all(regions.map(ask)),
+    regions: await Promise.all(regions.map(queryRegion)),
     drill: await latest,
   };
 }
@@ -132,14 +139,14 @@ function registerGauges(metrics: Metrics, region: Region): void {
   const { standing } = region;
   const { settings, clock } = region.parts;
   type Value = number | boolean | null | undefined;
-  const gauge = (definition: Unlabelled<"gauge">, valueOf: () => Value | Promise<Value>): void => {
+  const gauge = (definition: Unlabelled<"gauge">, getValue: () => Value | Promise<Value>): void => {
     metrics.gauge(definition, async (series) => {
-      const value = await valueOf();
+      const value = await getValue();
       if (value === null || value === undefined) series.remove();
       else series.set(Number(value));
     });
   };
-  gauge(nodeMetrics.regionPrimary, () => standing.held() !== undefined);
+  gauge(nodeMetrics.regionPrimary, () => standing.primaryRevision() !== undefined);
   gauge(nodeMetrics.regionEpoch, () => standing.record?.epoch ?? 0);
   gauge(nodeMetrics.regionWitnessed, () => standing.failure === undefined);
   gauge(nodeMetrics.regionPrimaryAlive, () => standing.primaryAlive);

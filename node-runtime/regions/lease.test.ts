@@ -8,28 +8,28 @@ const at = (steady: number, wall = steady) => ({ steady, wall });
 
 test("the first read grants no lease, because the record's age is unknown", () => {
   const lease = new Lease();
-  assert.equal(lease.read(7, at(0), at(10), 2_000), false);
-  assert.equal(lease.holds(at(10), 15_000), false);
+  assert.equal(lease.recordRead(7, at(0), at(10), 2_000), false);
+  assert.equal(lease.isValid(at(10), 15_000), false);
 });
 
 test("a renewal by another node counts from the start of the previous read", () => {
   const lease = new Lease();
-  lease.read(7, at(1_000), at(1_200), 2_000);
-  assert.equal(lease.read(8, at(2_000), at(2_200), 2_000), true);
-  assert.deepEqual([lease.holds(at(15_999), 15_000), lease.holds(at(16_000), 15_000)], [true, false]);
+  lease.recordRead(7, at(1_000), at(1_200), 2_000);
+  assert.equal(lease.recordRead(8, at(2_000), at(2_200), 2_000), true);
+  assert.deepEqual([lease.isValid(at(15_999), 15_000), lease.isValid(at(16_000), 15_000)], [true, false]);
 });
 
 test("the lease expires by either clock", () => {
   const lease = new Lease();
-  lease.written(8, at(0), at(100));
-  assert.equal(lease.holds(at(1_000, 15_000), 15_000), false, "the machine has slept");
-  assert.equal(lease.holds(at(15_000, -60_000), 15_000), false, "the time was set back");
+  lease.recordWrite(8, at(0), at(100));
+  assert.equal(lease.isValid(at(1_000, 15_000), 15_000), false, "the machine has slept");
+  assert.equal(lease.isValid(at(15_000, -60_000), 15_000), false, "the time was set back");
 });
 
 test("time without witnesses does not count as waiting", () => {
   const lease = new Lease();
-  lease.read(7, at(0), at(0), 2_000);
-  lease.read(7, at(600_000), at(600_000), 2_000);
+  lease.recordRead(7, at(0), at(0), 2_000);
+  lease.recordRead(7, at(600_000), at(600_000), 2_000);
   assert.equal(lease.unchangedFor, 2_000);
 });
 
@@ -44,10 +44,10 @@ test("no node holds the lease once a standby has waited for it to expire, regard
         const node = [...holders, standby][who] ?? standby;
         const asked = at(now);
         now += before + after;
-        if (renews && node !== standby) node.written((revision += 1), asked, at(now));
-        else node.read(revision, asked, at(now), 20_000);
+        if (renews && node !== standby) node.recordWrite((revision += 1), asked, at(now));
+        else node.recordRead(revision, asked, at(now), 20_000);
         if (node !== standby || standby.unchangedFor < takeOverMilliseconds(15_000)) continue;
-        assert.ok(holders.every((holder) => !holder.holds(at(now), 15_000)));
+        assert.ok(holders.every((holder) => !holder.isValid(at(now), 15_000)));
       }
     }),
     { numRuns: 500 },

@@ -11,7 +11,7 @@ export interface Instant {
 
 export class Lease {
   /** The latest response: the record's revision, and the times of the request and the response. */
-  #seen: { revision: number; asked: Instant; answered: Instant } | undefined;
+  #lastRead: { revision: number; asked: Instant; answered: Instant } | undefined;
   /** The record was written after this time. */
   #writtenAfter: Instant | undefined;
   #unchangedFor = 0;
@@ -21,12 +21,12 @@ export class Lease {
    * waiting, because the primary could not renew either while the witnesses were unreachable.
    * @returns whether the record has changed since the previous read
    */
-  read(revision: number, asked: Instant, answered: Instant, longestGap: number): boolean {
-    const before = this.#seen;
-    this.#seen = { revision, asked, answered };
+  recordRead(revision: number, sentAt: Instant, receivedAt: Instant, maxGap: number): boolean {
+    const before = this.#lastRead;
+    this.#lastRead = { revision, asked: sentAt, answered: receivedAt };
     if (before === undefined) return false;
     if (before.revision === revision) {
-      this.#unchangedFor += Math.min(answered.steady - before.answered.steady, longestGap);
+      this.#unchangedFor += Math.min(receivedAt.steady - before.answered.steady, maxGap);
       return false;
     }
     this.#writtenAfter = before.asked;
@@ -35,14 +35,14 @@ export class Lease {
   }
 
   /** Records that this node has written the record. */
-  written(revision: number, asked: Instant, answered: Instant): void {
-    this.#seen = { revision, asked, answered };
-    this.#writtenAfter = asked;
+  recordWrite(revision: number, sentAt: Instant, receivedAt: Instant): void {
+    this.#lastRead = { revision, asked: sentAt, answered: receivedAt };
+    this.#writtenAfter = sentAt;
     this.#unchangedFor = 0;
   }
 
   /** Whether it is certain that no other region has replaced the last seen record. */
-  holds(now: Instant, leaseMilliseconds: number): boolean {
+  isValid(now: Instant, leaseMilliseconds: number): boolean {
     const since = this.#writtenAfter;
     return since !== undefined && Math.max(now.steady - since.steady, now.wall - since.wall) < leaseMilliseconds;
   }

@@ -1,74 +1,78 @@
 /** Client for the APIs of the other regions. */
 import type { z } from "zod";
-import { CallError, type Calls } from "./calls.ts";
+import { CallError, type RegionHttpClient } from "./calls.ts";
 import {
-  digestForm,
-  type Line,
-  lineForm,
+  digestSchema,
+  type StreamLine,
+  streamLineSchema,
   type Outcome,
   type Position,
-  progressForm,
+  progressSchema,
   regionsPath,
   type RegionStatus,
-  statusForm,
+  regionStatusSchema,
 } from "./forms.ts";
-import type { Settings } from "./settings.ts";
+import type { RegionSettings } from "./settings.ts";
 
 /** The primary sends a line every second, so a stream that is idle for this long is dead even if TCP is still connected. */
-const silenceMilliseconds = 10_000;
+const idleTimeoutMilliseconds = 10_000;
 
 /** All methods except `statuses` throw CallError. */
-export interface Others {
+export interface RemoteRegions {
   status(region: string): Promise<RegionStatus>;
   /** Omits the regions that do not respond. */
   statuses(except?: string): Promise<RegionStatus[]>;
-  digest(region: string): Promise<z.output<typeof digestForm>>;
+  digest(region: string): Promise<z.output<typeof digestSchema>>;
   stream(
     region: string,
     from: { epoch: number; position: Position | null },
     signal: AbortSignal,
-  ): AsyncIterable<Line[]>;
+  ): AsyncIterable<StreamLine[]>;
   run(region: string, procedure: "switch" | "fail-over", body: object): Promise<Outcome>;
 }
 
-export function othersAt(calls: Calls, settings: () => Settings, token: () => string | undefined): Others {
-  const at = (region: string, path: string) => {
+export function createRemoteRegions(
+  client: RegionHttpClient,
+  settings: () => RegionSettings,
+  token: () => string | undefined,
+): RemoteRegions {
+  const endpoint = (region: string, path: string) => {
     const url = settings().regions.find(({ name }) => name === region)?.url;
     if (url === undefined) throw new CallError(`there is no region ${region} in multi_region.regions`);
     return { url, path: `${regionsPath}/${path}`, token: token() };
   };
   const status = async (region: string): Promise<RegionStatus> => {
-    const call = { ...at(region, "status"), answer: statusForm, timeoutMilliseconds: settings().timeout };
-    const answer = await calls.json(call);
-    if (answer.region !== region) throw new CallError(`${call.url} leads to ${answer.region}, not to ${region}`);
-    return answer;
+    const call = { ...endpoint(region, "status"), answer: regionStatusSchema, timeoutMilliseconds: settings().timeout };
+    const response = await client.json(call);
+    if (response.region !== region) throw new CallError(`${call.url} leads to ${response.region}, not to ${region}`);
+    return response;
   };
   return {
     status,
     statuses: async (except) => {
-      const asked = settings().regions.filter(({ name }) => name !== settings().region && name !== except);
-      const answers = await Promise.allSettled(asked.map(({ name }) => status(name)));
-      return answers.flatMap((answer) => (answer.status === "fulfilled" ? [answer.value] : []));
+      const remote = settings().regions.filter(({ name }) => name !== settings().region && name !== except);
+      const responses = await Promise.allSettled(remote.map(({ name }) => status(name)));
+      return responses.flatMap((response) => (response.status === "fulfilled" ? [response.value] : []));
     },
     digest: (region) =>
-      calls.json({ ...at(region, "digest"), answer: digestForm, timeoutMilliseconds: settings().rto }),
+      client.json({ ...endpoint(region, "digest"), answer: digestSchema, timeoutMilliseconds: settings().rto }),
     stream: (region, body, signal) =>
-      calls.lines({
-        ...{ ...at(region, "stream"), method: "POST", body, signal },
-        ...{ answer: lineForm, timeoutMilliseconds: silenceMilliseconds },
+      client.lines({
+        ...{ ...endpoint(region, "stream"), method: "POST", body, signal },
+        ...{ answer: streamLineSchema, timeoutMilliseconds: idleTimeoutMilliseconds },
       }),
-    run: (region, procedure, body) => runProcedure(calls, { ...at(region, procedure), body }, () => undefined),
+    run: (region, procedure, body) => runProcedure(client, { ...endpoint(region, procedure), body }, () => undefined),
   };
 }
 
 /** Requests a switchover, a failover or a drill, and waits for it to finish. @throws CallError */
 export async function runProcedure(
-  calls: Calls,
+  client: RegionHttpClient,
   call: { url: string; path: string; token: string | undefined; body: object },
   onStep: (step: string) => void,
 ): Promise<Outcome> {
-  const timeoutMilliseconds = silenceMilliseconds;
-  for await (const lines of calls.lines({ ...call, method: "POST", answer: progressForm, timeoutMilliseconds })) {
+  const timeoutMilliseconds = idleTimeoutMilliseconds;
+  for await (const lines of client.lines({ ...call, method: "POST", answer: progressSchema, timeoutMilliseconds })) {
     for (const { step, outcome, error } of lines) {
       if (step !== undefined) onStep(step);
       if (error !== undefined) throw new CallError(error);

@@ -21,7 +21,7 @@ export function startProbes(metrics: Metrics, region: Region): Loop {
       witnessUp.reset();
       for (const { url, up } of reachable) witnessUp.set({ witness: url }, Number(up));
       // A deposed primary keeps its role until it reaches the witnesses, but it rejects writes and is harmless.
-      const own = region.standing.held() === undefined ? 0 : 1;
+      const own = region.standing.primaryRevision() === undefined ? 0 : 1;
       primaries.set(own + statuses.filter(({ writable }) => writable).length);
       return probeMilliseconds;
     },

@@ -1,83 +1,84 @@
 /** Operator procedures: switchover, failover and drill. If interrupted at any point, each converges to exactly one primary. */
 import { setTimeout as delay } from "node:timers/promises";
 import { formatDuration, takeOverMilliseconds } from "@quorumkit/schema";
-import { digestOfCopy } from "./copied.ts";
+import { digestReplicatedKeys } from "./copied.ts";
 import { comparePositions, type Drill, type Outcome, type RegionStatus, sameSource } from "./forms.ts";
 import type { Region } from "./region.ts";
-import { isCalled, isOwn, type Look } from "./standing.ts";
-import { type HeldState, stopWrites, writeState } from "./state.ts";
-import { lossOf, nextRecord, objection } from "./succession.ts";
+import { isPromotionPending, isOwnRecord, type LeaseView } from "./standing.ts";
+import { type VersionedState, stopWrites, writeState } from "./state.ts";
+import { estimateLoss, nextRecord, findPromotionBlocker } from "./succession.ts";
 
 /** Reports a step to the caller. */
-export type Say = (step: string) => void;
+export type ProgressReporter = (step: string) => void;
 
 const pollMilliseconds = 100;
 /** Timeout for a standby to receive the last writes, and to start as the primary. */
 const stepMilliseconds = 30_000;
 
 /** Promotes a standby without losing writes. Runs on the primary. */
-export async function switchTo(region: Region, target: string, say: Say): Promise<Outcome> {
+export async function switchOver(region: Region, target: string, report: ProgressReporter): Promise<Outcome> {
   const { others, settings, store, clock } = region.parts;
   const primary = await requirePrimary(region);
   if (target === settings().region) throw new Error(`${target} is the primary already`);
-  requireFit(region, primary, await others.status(target));
+  requirePromotable(region, primary, await others.status(target));
   const begin = clock().steady;
-  await leave(region, primary, say, async (state) => {
-    const status = await caughtUp(region, state, target, say);
+  await withWritesStopped(region, primary, report, async (state) => {
+    const status = await waitForCatchUp(region, state, target, report);
     if (settings().validate) {
-      const [own, theirs] = await Promise.all([digestOfCopy(store), others.digest(target)]);
+      const [own, theirs] = await Promise.all([digestReplicatedKeys(store), others.digest(target)]);
       if (own.digest !== theirs.digest) {
         throw new Error(`the data of ${target} (${theirs.keys} keys) is not that of the primary (${own.keys} keys)`);
       }
-      say(`both have the same ${own.keys} keys`);
+      report(`both have the same ${own.keys} keys`);
     }
-    await until(region, `the witnesses name ${target}`, stepMilliseconds, async () => {
-      const look = await region.standing.look();
-      if (!isOwn(state, look.record)) return true;
-      return (await region.standing.replace(look, nextRecord(look.record, status, settings()))) || undefined;
+    await pollUntil(region, `the witnesses name ${target}`, stepMilliseconds, async () => {
+      const view = await region.standing.poll();
+      if (!isOwnRecord(state, view.record)) return true;
+      return (await region.standing.replace(view, nextRecord(view.record, status, settings()))) || undefined;
     });
   });
-  await takesWrites(region, target, stepMilliseconds);
+  await waitUntilWritable(region, target, stepMilliseconds);
   return { primary: target, seconds: secondsSince(region, begin), lost_seconds: 0 };
 }
 
 /** Replaces a failed primary once its lease has expired. Runs on a standby. */
-export async function failOver(region: Region, force: boolean, say: Say): Promise<Outcome> {
+export async function failOver(region: Region, force: boolean, report: ProgressReporter): Promise<Outcome> {
   const { others, settings, clock } = region.parts;
   const { standing } = region;
   const name = settings().region;
   const begin = clock().steady;
-  const lookAgain = () => until(region, "the witnesses answer", stepMilliseconds, () => standing.look());
-  const isNamed = ({ state, record }: Look) => isOwn(state, record) || isCalled(state, record);
-  let look = await lookAgain();
-  const { recordRevision } = look;
-  if (isNamed(look)) throw new Error(`${name} is the primary already`);
-  if (!look.expired) say(`waiting for the lease of ${look.record?.region ?? "an earlier primary"} to end`);
-  const loss = lossOf(look.record, look.state.position);
-  while (!look.expired && !isNamed(look)) {
-    if (look.recordRevision !== recordRevision) {
-      const primary = look.record?.region ?? "another region";
+  const pollWitnesses = () => pollUntil(region, "the witnesses answer", stepMilliseconds, () => standing.poll());
+  const isNamed = ({ state, record }: LeaseView) => isOwnRecord(state, record) || isPromotionPending(state, record);
+  let view = await pollWitnesses();
+  const { recordRevision } = view;
+  if (isNamed(view)) throw new Error(`${name} is the primary already`);
+  if (!view.expired) report(`waiting for the lease of ${view.record?.region ?? "an earlier primary"} to end`);
+  const loss = estimateLoss(view.record, view.state.position);
+  while (!view.expired && !isNamed(view)) {
+    if (view.recordRevision !== recordRevision) {
+      const primary = view.record?.region ?? "another region";
       throw new Error(`${primary} is the primary, and alive. Fix: quorumkit regions switch --to ${name}`);
     }
     await delay(settings().round);
-    look = await lookAgain();
+    view = await pollWitnesses();
   }
-  const { state, record } = look;
-  if (!isNamed(look)) {
+  const { state, record } = view;
+  if (!isNamed(view)) {
     if (state.seeding) throw new Error(`${name} has only a part of its first copy. Fix: choose another region`);
     const statuses = await others.statuses(record?.region);
     // The operator chose this region, so only a newer replica can block the choice.
     const newer = statuses.filter(
       ({ position }) => position && state.position && comparePositions(position, state.position) > 0,
     );
-    const against = objection(record, state.position, newer, settings());
-    if (against !== undefined && !force) throw new Error(`${against}. Fix: choose another region, or --force`);
+    const objectionReason = findPromotionBlocker(record, state.position, newer, settings());
+    if (objectionReason !== undefined && !force)
+      throw new Error(`${objectionReason}. Fix: choose another region, or --force`);
     const known = statuses.map(({ position }) => position);
     const next = nextRecord(record, { ...state, region: name }, { ...settings(), known });
-    if (!(await standing.replace(look, next)))
+    if (!(await standing.replace(view, next)))
       throw new Error("another region came first; see quorumkit regions status");
   }
-  await until(region, `${name} takes writes`, stepMilliseconds, () => Promise.resolve(standing.held()));
+  await pollUntil(region, `${name} takes writes`, stepMilliseconds, () => Promise.resolve(standing.primaryRevision()));
   return { primary: name, seconds: secondsSince(region, begin), lost_seconds: loss && loss / 1000 };
 }
 
@@ -85,7 +86,7 @@ export async function failOver(region: Region, force: boolean, say: Say): Promis
  * Runs a real failover: the primary stops writes and lets its lease expire, a standby is promoted as usual, and then it
  * switches back. The standby receives the last writes first, so nothing is lost; its lag before that is the RPO.
  */
-export async function drill(region: Region, say: Say): Promise<Outcome> {
+export async function runFailoverDrill(region: Region, report: ProgressReporter): Promise<Outcome> {
   const { witnesses, clock } = region.parts;
   const primary = await requirePrimary(region);
   const at = new Date(clock().wall).toISOString();
@@ -93,13 +94,13 @@ export async function drill(region: Region, say: Say): Promise<Outcome> {
   const revision = await witnesses.drill.write(result, (await witnesses.drill.read()).revision);
   if (revision === undefined) throw new Error("another drill has just begun");
   try {
-    const outcome = await giveUp(region, primary, say);
+    const outcome = await relinquishPrimary(region, primary, report);
     Object.assign(result, {
       taken_by: outcome.primary,
       rto_seconds: outcome.seconds,
       rpo_seconds: outcome.lost_seconds,
     });
-    await takeBack(region, outcome.primary, say);
+    await switchBack(region, outcome.primary, report);
     result.ok = true;
     return outcome;
   } catch (error) {
@@ -111,104 +112,104 @@ export async function drill(region: Region, say: Say): Promise<Outcome> {
   }
 }
 
-async function giveUp(region: Region, primary: HeldState, say: Say): Promise<Outcome> {
+async function relinquishPrimary(region: Region, primary: VersionedState, report: ProgressReporter): Promise<Outcome> {
   const { others, settings, store, clock } = region.parts;
   const before = await others.statuses();
   const [best] = before.toSorted((a, b) => (a.lag_seconds ?? Infinity) - (b.lag_seconds ?? Infinity));
   if (best === undefined) throw new Error("no standby answers");
-  requireFit(region, primary, best);
+  requirePromotable(region, primary, best);
   const begin = clock().steady;
-  const successor = await leave(region, primary, say, async (state) => {
-    await caughtUp(region, state, best.region, say);
+  const successor = await withWritesStopped(region, primary, report, async (state) => {
+    await waitForCatchUp(region, state, best.region, report);
     await writeState(store, state, { leaving: state.leaving && { ...state.leaving, renews: false } });
-    say("it renews its lease no more");
+    report("it renews its lease no more");
     // Wait for the last renewal to complete, or the standby would see it as a sign that the primary is alive.
     if (!settings().automated) {
       await delay(2 * settings().round + settings().timeout);
       await others.run(best.region, "fail-over", {});
     }
     const limit = takeOverMilliseconds(region.standing.record?.lease_ms ?? 0) + stepMilliseconds;
-    return until(region, "a standby takes over", limit, () => {
+    return pollUntil(region, "a standby takes over", limit, () => {
       const { record } = region.standing;
       return Promise.resolve(record?.life === state.life ? undefined : record?.region);
     });
   });
-  await takesWrites(region, successor, stepMilliseconds);
-  say(`${successor} takes writes`);
+  await waitUntilWritable(region, successor, stepMilliseconds);
+  report(`${successor} takes writes`);
   const lag = before.find(({ region: name }) => name === successor)?.lag_seconds ?? null;
   return { primary: successor, seconds: secondsSince(region, begin), lost_seconds: lag };
 }
 
-async function takeBack(region: Region, from: string, say: Say): Promise<void> {
+async function switchBack(region: Region, from: string, report: ProgressReporter): Promise<void> {
   const { others, settings } = region.parts;
   const { region: name, rto } = settings();
-  await until(region, `${name} follows ${from}`, Math.max(rto, stepMilliseconds), async () => {
+  await pollUntil(region, `${name} follows ${from}`, Math.max(rto, stepMilliseconds), async () => {
     const { position, primary } = await region.status();
     return (position !== null && position.epoch === primary?.epoch && primary.region === from) || undefined;
   });
   const { seconds } = await others.run(from, "switch", { to: name });
-  say(`${name} is the primary again, after ${seconds.toFixed(1)} s without writes`);
+  report(`${name} is the primary again, after ${seconds.toFixed(1)} s without writes`);
 }
 
-async function requirePrimary(region: Region): Promise<HeldState> {
-  const { state } = await region.standing.look();
-  if (region.standing.held() === state.revision) return state;
+async function requirePrimary(region: Region): Promise<VersionedState> {
+  const { state } = await region.standing.poll();
+  if (region.standing.primaryRevision() === state.revision) return state;
   throw new Error(`${region.parts.settings().region} is not the primary; see quorumkit regions status`);
 }
 
-function requireFit({ parts }: Region, primary: HeldState, status: RegionStatus): void {
+function requirePromotable({ parts }: Region, primary: VersionedState, status: RegionStatus): void {
   const { region, position, lag_seconds: lag, witnessed, reason } = status;
   const { lagThreshold } = parts.settings();
   const follows = position !== null && primary.position !== null && sameSource(position, primary.position);
   if (!witnessed || !follows) throw new Error(`${region} can't take over: ${reason ?? "it has no whole copy yet"}`);
   if ((lag ?? 0) * 1000 <= lagThreshold) return;
-  const most = formatDuration(lagThreshold);
-  throw new Error(`${region} is ${Math.round(lag ?? 0)} s behind, more than replication_lag_threshold (${most})`);
+  const threshold = formatDuration(lagThreshold);
+  throw new Error(`${region} is ${Math.round(lag ?? 0)} s behind, more than replication_lag_threshold (${threshold})`);
 }
 
 /** Stops writes during `work`, and resumes them if it fails. If this node dies, the leader resumes them later. */
-async function leave<Result>(
+async function withWritesStopped<Result>(
   region: Region,
-  primary: HeldState,
-  say: Say,
-  work: (state: HeldState) => Promise<Result>,
+  primary: VersionedState,
+  report: ProgressReporter,
+  work: (state: VersionedState) => Promise<Result>,
 ): Promise<Result> {
   const { store, settings, clock } = region.parts;
   const { region: name, rto, lease } = settings();
-  const longest = Math.max(rto / 2, takeOverMilliseconds(lease) + 2 * stepMilliseconds);
-  const leaving = { until: clock().wall + longest, renews: true };
+  const maxDuration = Math.max(rto / 2, takeOverMilliseconds(lease) + 2 * stepMilliseconds);
+  const leaving = { until: clock().wall + maxDuration, renews: true };
   const state = await stopWrites(store, primary, { role: "leaving", leaving });
-  say(`${name} takes no more writes`);
+  report(`${name} takes no more writes`);
   try {
     return await work(state);
   } catch (error) {
-    await until(region, "the witnesses answer", stepMilliseconds, async () => {
-      const look = await region.standing.look();
-      await region.resume(look);
-      return isOwn(state, look.record) ? undefined : true;
+    await pollUntil(region, "the witnesses answer", stepMilliseconds, async () => {
+      const view = await region.standing.poll();
+      await region.resume(view);
+      return isOwnRecord(state, view.record) ? undefined : true;
     });
     const primary = region.standing.record?.region ?? name;
     throw new Error(`${(error as Error).message}; ${primary} is the primary`, { cause: error });
   }
 }
 
-async function caughtUp(
+async function waitForCatchUp(
   region: Region,
-  { position: last }: HeldState,
+  { position: last }: VersionedState,
   target: string,
-  say: Say,
+  report: ProgressReporter,
 ): Promise<RegionStatus> {
-  const status = await until(region, `${target} has the last write`, stepMilliseconds, async () => {
+  const status = await pollUntil(region, `${target} has the last write`, stepMilliseconds, async () => {
     const status = await region.parts.others.status(target);
     const { position } = status;
     return position && last && sameSource(position, last) && position.revision >= last.revision ? status : undefined;
   });
-  say(`${target} has every write`);
+  report(`${target} has every write`);
   return status;
 }
 
-async function takesWrites(region: Region, name: string, limit: number): Promise<void> {
-  await until(
+async function waitUntilWritable(region: Region, name: string, limit: number): Promise<void> {
+  await pollUntil(
     region,
     `${name} takes writes`,
     limit,
@@ -217,24 +218,24 @@ async function takesWrites(region: Region, name: string, limit: number): Promise
 }
 
 /** Polls until `check` returns a value, and retries after errors. */
-async function until<Result>(
+async function pollUntil<Result>(
   { parts: { clock } }: Region,
-  what: string,
+  condition: string,
   limit: number,
-  ask: () => Promise<Result | undefined>,
+  check: () => Promise<Result | undefined>,
 ): Promise<Result> {
   const end = clock().steady + limit;
   let reason = "";
   while (clock().steady < end) {
     try {
-      const answer = await ask();
-      if (answer !== undefined) return answer;
+      const value = await check();
+      if (value !== undefined) return value;
     } catch (error) {
       reason = ` (${(error as Error).message})`;
     }
     await delay(pollMilliseconds, undefined, { ref: false });
   }
-  throw new Error(`waited ${Math.round(limit / 1000)} s in vain until ${what}${reason}`);
+  throw new Error(`waited ${Math.round(limit / 1000)} s in vain until ${condition}${reason}`);
 }
 
 function secondsSince({ parts }: Region, begin: number): number {

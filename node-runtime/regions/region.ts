@@ -5,68 +5,68 @@
 import type { Logger } from "pino";
 import { Loop } from "../common/loop.ts";
 import type { Store } from "../store/store.ts";
-import { Copy } from "./copy.ts";
+import { ReplicaWriter } from "./copy.ts";
 import { follow } from "./follow.ts";
 import type { Drill, PrimaryRecord, RegionStatus } from "./forms.ts";
 import type { Instant } from "./lease.ts";
-import type { Others } from "./others.ts";
-import { setAsideCount } from "./set-aside.ts";
-import type { Settings } from "./settings.ts";
-import { isCalled, isOwn, type Look, Standing } from "./standing.ts";
+import type { RemoteRegions } from "./others.ts";
+import { readUnreplicatedCount } from "./set-aside.ts";
+import type { RegionSettings } from "./settings.ts";
+import { isPromotionPending, isOwnRecord, type LeaseView, RoleTracker } from "./standing.ts";
 import {
-  type HeldState,
-  putBeat,
+  type VersionedState,
+  putHeartbeat,
   readState,
   StateChangedError,
   stopWrites,
-  withLatestBeat,
+  withLatestHeartbeat,
   writeFenced,
   writeState,
 } from "./state.ts";
-import { nextRecord, objection } from "./succession.ts";
+import { nextRecord, findPromotionBlocker } from "./succession.ts";
 import type { Witnesses } from "./witnesses.ts";
 
-export interface RegionParts {
+export interface RegionDeps {
   store: Store;
   witnesses: Witnesses;
-  others: Others;
-  settings: () => Settings;
+  others: RemoteRegions;
+  settings: () => RegionSettings;
   /** Whether this node is its region's leader. */
-  leads: () => boolean;
+  isLeader: () => boolean;
   clock: () => Instant;
   log: Logger;
 }
 
 const beatMilliseconds = 1_000;
 /** Number of forks kept. For a replica that predates them, all differences are saved as unreplicated writes. */
-const keptForks = 16;
+const maxForks = 16;
 
 export class Region {
-  readonly parts: RegionParts;
-  readonly standing: Standing;
+  readonly parts: RegionDeps;
+  readonly standing: RoleTracker;
   /** The latest drill, as last read by this node. */
   drill: Drill | null = null;
   #loops: Loop[] = [];
   #following: { epoch: number; stop: AbortController; ended: Promise<void> } | undefined;
   /** The problem that currently blocks the leader. It is logged when it changes. */
-  #trouble: string | undefined;
+  #problem: string | undefined;
 
-  constructor(parts: RegionParts) {
+  constructor(parts: RegionDeps) {
     this.parts = parts;
-    this.standing = new Standing({ ...parts, record: parts.witnesses.primary });
+    this.standing = new RoleTracker({ ...parts, record: parts.witnesses.primary });
   }
 
   /** Does not wait: a region starts regardless of the other regions. */
   start(): void {
     const { settings, log } = this.parts;
-    const onError = (error: unknown, row: number): void => {
-      if (row > 1 || error instanceof StateChangedError) return;
+    const onError = (error: unknown, consecutiveFailures: number): void => {
+      if (consecutiveFailures > 1 || error instanceof StateChangedError) return;
       log.warn({ reason: (error as Error).message }, "the role of this region can't be settled");
     };
     const backoffMilliseconds = { first: 100, most: settings().round };
     this.#loops = [
       new Loop({ round: () => this.#round(), onError, backoffMilliseconds }),
-      new Loop({ round: () => this.#beat(), onError, backoffMilliseconds }),
+      new Loop({ round: () => this.#heartbeat(), onError, backoffMilliseconds }),
     ];
   }
 
@@ -80,52 +80,52 @@ export class Region {
     const { store, settings, clock } = this.parts;
     const { state, now } = await readState(store);
     const { record, failure } = this.standing;
-    const writable = this.standing.held() === state.revision;
+    const writable = this.standing.primaryRevision() === state.revision;
     const position =
       state.role === "primary"
-        ? await withLatestBeat(store, state.position && { ...state.position, revision: now })
+        ? await withLatestHeartbeat(store, state.position && { ...state.position, revision: now })
         : state.position;
     const time = clock().wall;
     return {
       ...{ region: settings().region, role: state.role, life: state.life, writable, position, time },
-      reason: failure ?? this.#trouble ?? (this.standing.primarySilent ? "no region renews the primary's lease" : null),
+      reason: failure ?? this.#problem ?? (this.standing.primarySilent ? "no region renews the primary's lease" : null),
       lag_seconds: writable ? 0 : position && Math.max(0, time - position.beat) / 1000,
       witnessed: failure === undefined,
       primary: record && { region: record.region, epoch: record.epoch },
-      set_aside: await setAsideCount(store),
+      set_aside: await readUnreplicatedCount(store),
     };
   }
 
   /** Cancels this region's step-down. Nothing was written in the meantime, so revisions are unchanged. */
-  async resume(look: Look): Promise<void> {
-    const { state, record } = look;
-    if (state.role !== "leaving" || record === null || !isOwn(state, record)) return;
-    await this.standing.replace(look, { ...record, epoch: record.epoch + 1 });
+  async resume(view: LeaseView): Promise<void> {
+    const { state, record } = view;
+    if (state.role !== "leaving" || record === null || !isOwnRecord(state, record)) return;
+    await this.standing.replace(view, { ...record, epoch: record.epoch + 1 });
   }
 
   async #round(): Promise<number> {
-    const { leads, settings } = this.parts;
-    const look = await this.standing.look();
-    if (!leads()) {
-      this.#trouble = undefined;
+    const { isLeader, settings } = this.parts;
+    const view = await this.standing.poll();
+    if (!isLeader()) {
+      this.#problem = undefined;
       await this.#stopFollowing();
-    } else if (await this.#settle(look)) return 0;
+    } else if (await this.#reconcile(view)) return 0;
     return settings().round;
   }
 
   /** Reconciles the region's role with the record. @returns whether anything changed */
-  async #settle(look: Look): Promise<boolean> {
+  async #reconcile(view: LeaseView): Promise<boolean> {
     const { store, clock, log } = this.parts;
-    const { state, record } = look;
-    if (record === null) return this.#found(look);
-    if (isOwn(state, record)) {
-      this.#trouble = undefined;
+    const { state, record } = view;
+    if (record === null) return this.#bootstrap(view);
+    if (isOwnRecord(state, record)) {
+      this.#problem = undefined;
       if (state.leaving === null || clock().wall < state.leaving.until) return false;
-      await this.resume(look);
-    } else if (isCalled(state, record)) await this.#promote(record);
+      await this.resume(view);
+    } else if (isPromotionPending(state, record)) await this.#promote(record);
     else if (state.role === "standby") {
-      if (!look.expired) this.#follow(record, state);
-      return look.expired && this.#succeed(look, record);
+      if (!view.expired) this.#follow(record, state);
+      return view.expired && this.#failOver(view, record);
     } else {
       const standby = { role: "standby", leaving: null } as const;
       await (state.role === "primary" ? stopWrites : writeState)(store, state, standby);
@@ -135,19 +135,19 @@ export class Region {
   }
 
   /** Elects the first primary only if there never was one. A record lost by the witnesses must not promote that region again. */
-  async #found(look: Look): Promise<boolean> {
+  async #bootstrap(view: LeaseView): Promise<boolean> {
     const { settings, others } = this.parts;
     const { region, primary, lease } = settings();
-    const { state } = look;
+    const { state } = view;
     const used = (await others.statuses()).some(({ position }) => position !== null);
     if (used || state.position !== null || state.seeding) {
-      this.#say(
+      this.#reportProblem(
         "the witnesses have lost the record of the primary: choose one with quorumkit regions fail-over --force",
       );
       return false;
     }
-    if (region === primary) return this.standing.replace(look, nextRecord(null, { ...state, region }, { lease }));
-    this.#say(`it waits for ${primary} to be the first primary`);
+    if (region === primary) return this.standing.replace(view, nextRecord(null, { ...state, region }, { lease }));
+    this.#reportProblem(`it waits for ${primary} to be the first primary`);
     return false;
   }
 
@@ -156,28 +156,33 @@ export class Region {
     const { store, clock, log } = this.parts;
     await this.#stopFollowing();
     const { state } = await readState(store);
-    if (!isCalled(state, record)) return;
-    const copy = await Copy.take(store, state);
+    if (!isPromotionPending(state, record)) return;
+    const replica = await ReplicaWriter.acquire(store, state);
     const beat = clock().wall;
     const position = { epoch, life: state.life, revision: 0, shift, beat };
-    const forks = [...state.forks, ...(state.position === null ? [] : [state.position])].slice(-keptForks);
-    await copy.change({ role: "primary", position, as_of_now: true, shift, forks, leaving: null }, [putBeat(beat)]);
+    const forks = [...state.forks, ...(state.position === null ? [] : [state.position])].slice(-maxForks);
+    await replica.updateState({ role: "primary", position, as_of_now: true, shift, forks, leaving: null }, [
+      putHeartbeat(beat),
+    ]);
     log.warn({ epoch }, "this region is the primary now");
   }
 
   /** The primary is gone. It is not contacted, because it has already fenced itself. */
-  async #succeed(look: Look, record: PrimaryRecord): Promise<boolean> {
+  async #failOver(view: LeaseView, record: PrimaryRecord): Promise<boolean> {
     const { settings, others, store } = this.parts;
     const { region, automated, lease } = settings();
     const statuses = automated ? await others.statuses(record.region) : [];
     const { state } = await readState(store);
-    const against = automated ? objection(record, state.position, statuses, settings()) : "automated_failover is off";
-    if (against === undefined) return this.standing.replace(look, nextRecord(record, { ...state, region }, { lease }));
-    this.#say(`${record.region} is gone, and this region doesn't take over: ${against}`);
+    const objectionReason = automated
+      ? findPromotionBlocker(record, state.position, statuses, settings())
+      : "automated_failover is off";
+    if (objectionReason === undefined)
+      return this.standing.replace(view, nextRecord(record, { ...state, region }, { lease }));
+    this.#reportProblem(`${record.region} is gone, and this region doesn't take over: ${objectionReason}`);
     return false;
   }
 
-  #follow({ epoch, region: primary }: PrimaryRecord, state: HeldState): void {
+  #follow({ epoch, region: primary }: PrimaryRecord, state: VersionedState): void {
     const { store, others, log, settings } = this.parts;
     if (this.#following !== undefined) {
       if (this.#following.epoch !== epoch) this.#following.stop.abort();
@@ -185,21 +190,21 @@ export class Region {
     }
     if (primary === settings().region) return;
     const stop = new AbortController();
-    const mended = (): void => {
-      this.#trouble = undefined;
+    const clearProblem = (): void => {
+      this.#problem = undefined;
     };
     const ended = follow({
       ...{ store, state, log },
       async *open(position) {
         for await (const lines of others.stream(primary, { epoch, position }, stop.signal)) {
-          mended();
+          clearProblem();
           yield lines;
         }
       },
     })
       .catch((error: unknown) => {
         if (stop.signal.aborted || error instanceof StateChangedError) return;
-        this.#say(`it can't follow ${primary}: ${(error as Error).message}`);
+        this.#reportProblem(`it can't follow ${primary}: ${(error as Error).message}`);
       })
       .finally(() => (this.#following = undefined));
     this.#following = { epoch, stop, ended };
@@ -210,15 +215,15 @@ export class Region {
     await this.#following?.ended;
   }
 
-  async #beat(): Promise<number> {
-    const { store, leads, clock } = this.parts;
-    const held = this.standing.held();
-    if (held !== undefined && leads()) await writeFenced(store, held, [putBeat(clock().wall)]);
+  async #heartbeat(): Promise<number> {
+    const { store, isLeader, clock } = this.parts;
+    const held = this.standing.primaryRevision();
+    if (held !== undefined && isLeader()) await writeFenced(store, held, [putHeartbeat(clock().wall)]);
     return beatMilliseconds;
   }
 
-  #say(trouble: string): void {
-    if (trouble !== this.#trouble) this.parts.log.warn(trouble);
-    this.#trouble = trouble;
+  #reportProblem(problem: string): void {
+    if (problem !== this.#problem) this.parts.log.warn(problem);
+    this.#problem = problem;
   }
 }

@@ -36,51 +36,70 @@ async function startRegions(t: TestContext, recovery: object = {}, api: object =
     const dataDirectory = (empty ? undefined : nodes.get(name)?.dataDirectory) ?? (await temporaryDirectory(t));
     nodes.set(name, await startTestNode(t, config, { dataDirectory, ports: { api: ports[name], metrics: 0 } }));
   };
-  const ask = (name: Name, path: string, method = "GET", body?: unknown) =>
+  const request = (name: Name, path: string, method = "GET", body?: unknown) =>
     askJson(`${url(name)}/api/v1/${path}`, { method, headers, body });
-  const reaches = (name: Name, holds: (status: RegionStatus) => boolean) =>
-    until(`${name}: ${holds.toString()}`, 20_000, async () => {
-      const status = (await ask(name, "regions/status")).body as RegionStatus;
-      if (holds(status)) return status;
+  const waitForStatus = (name: Name, predicate: (status: RegionStatus) => boolean) =>
+    until(`${name}: ${predicate.toString()}`, 20_000, async () => {
+      const status = (await request(name, "regions/status")).body as RegionStatus;
+      if (predicate(status)) return status;
       throw new Error(JSON.stringify(status));
     });
-  const command = async (at: Name, ...words: string[]) => {
-    const said: string[] = [];
-    const say = (text: string) => void said.push(text);
+  const command = async (at: Name, ...args: string[]) => {
+    const printed: string[] = [];
+    const say = (text: string) => void printed.push(text);
     const output = { json: false, out: say, err: say, style: (_: unknown, text: string) => text };
-    return { code: await main(["regions", ...words, "--url", url(at)], output), said: said.join("\n") };
+    return { code: await main(["regions", ...args, "--url", url(at)], output), said: printed.join("\n") };
   };
-  const has = (name: Name, key: string) =>
+  const waitForKey = (name: Name, key: string) =>
     until(
       `${name} has ${key}`,
       20_000,
-      async () => (await ask(name, `kv/${key}?consistency=stale`)).status === 200 || undefined,
+      async () => (await request(name, `kv/${key}?consistency=stale`)).status === 200 || undefined,
     );
-  const reports = (name: Name, sample: string) =>
+  const waitForMetric = (name: Name, sample: string) =>
     until(`${name} reports ${sample}`, 20_000, async () => {
       const text = await (await fetch(`http://127.0.0.1:${nodes.get(name)?.metricsPort ?? 0}/metrics`)).text();
       return text.includes(`\ncoordinator_${sample}\n`) || undefined;
     });
   for (const name of ["witness", "east", "west"] as const) await start(name);
-  await reaches("east", ({ writable }) => writable);
-  assert.equal((await ask("east", "kv/first", "PUT", 1)).status, 200);
-  await has("west", "first");
-  return { url, start, stop: async (name: Name) => nodes.get(name)?.stop(), ask, reaches, command, has, reports };
+  await waitForStatus("east", ({ writable }) => writable);
+  assert.equal((await request("east", "kv/first", "PUT", 1)).status, 200);
+  await waitForKey("west", "first");
+  return {
+    url,
+    start,
+    stop: async (name: Name) => nodes.get(name)?.stop(),
+    ask: request,
+    reaches: waitForStatus,
+    command,
+    has: waitForKey,
+    reports: waitForMetric,
+  };
 }
 
 test("without automated_failover, an operator fails over and can retrieve the unreplicated writes", async (t) => {
-  const { start, stop, ask, reaches, command, has } = await startRegions(t, { automated_failover: false });
+  const {
+    start,
+    stop,
+    ask: request,
+    reaches: waitForStatus,
+    command,
+    has: waitForKey,
+  } = await startRegions(t, { automated_failover: false });
   await stop("west");
-  await ask("east", "kv/late", "PUT", { text: "two\nlines" });
-  await ask("east", "kv/first", "DELETE");
+  await request("east", "kv/late", "PUT", { text: "two\nlines" });
+  await request("east", "kv/first", "DELETE");
   await stop("east");
   await start("west");
-  await reaches("west", ({ reason }) => reason?.endsWith("doesn't take over: automated_failover is off") === true);
-  assert.equal((await ask("west", "kv/a", "PUT", 1)).status, 503);
+  await waitForStatus(
+    "west",
+    ({ reason }) => reason?.endsWith("doesn't take over: automated_failover is off") === true,
+  );
+  assert.equal((await request("west", "kv/a", "PUT", 1)).status, 503);
   assert.match((await command("west", "fail-over")).said, /^west is the primary\. It lacks writes of about/);
   await start("east");
-  await reaches("east", ({ set_aside: count, role }) => role === "standby" && count === 2);
-  await has("east", "first");
+  await waitForStatus("east", ({ set_aside: count, role }) => role === "standby" && count === 2);
+  await waitForKey("east", "first");
   assert.deepEqual((await command("west", "set-aside", "--region", "east")).said.split("\n").toSorted(), [
     '{"epoch":1,"key":"kv/first","uncertain":false,"deleted":true,"value":null}',
     '{"epoch":1,"key":"kv/late","uncertain":false,"deleted":false,"value":{"text":"two\\nlines"}}',
@@ -96,72 +115,77 @@ test("without automated_failover, an operator fails over and can retrieve the un
 });
 
 test("a replica that lags by more than rpo_target is promoted only by force", async (t) => {
-  const { start, stop, reaches, command } = await startRegions(t, {
+  const {
+    start,
+    stop,
+    reaches: waitForStatus,
+    command,
+  } = await startRegions(t, {
     rpo_target: "2s",
     replication_lag_threshold: "2s",
   });
   await stop("west");
   const since = Date.now();
-  await reaches("east", ({ position }) => (position?.beat ?? 0) > since + 4_000);
+  await waitForStatus("east", ({ position }) => (position?.beat ?? 0) > since + 4_000);
   await stop("east");
   await start("west");
-  await reaches("west", ({ reason }) => reason?.includes("more than rpo_target allows (2s)") === true);
+  await waitForStatus("west", ({ reason }) => reason?.includes("more than rpo_target allows (2s)") === true);
   assert.match((await command("west", "fail-over")).said, /more than rpo_target allows \(2s\)\. Fix: .* --force$/);
   assert.equal((await command("west", "fail-over", "--force")).code, 0);
 });
 
 test("a primary that restarts without its data is no longer the primary", async (t) => {
-  const { start, stop, reaches, has } = await startRegions(t);
+  const { start, stop, reaches: waitForStatus, has: waitForKey } = await startRegions(t);
   await stop("east");
   await start("east", { empty: true });
-  await reaches("west", ({ writable }) => writable);
-  await has("east", "first");
-  assert.equal((await reaches("east", () => true)).role, "standby");
+  await waitForStatus("west", ({ writable }) => writable);
+  await waitForKey("east", "first");
+  assert.equal((await waitForStatus("east", () => true)).role, "standby");
 });
 
 test("writes stop without witnesses and resume in the same region; if the record is lost, an operator decides", async (t) => {
-  const { start, stop, ask, reaches, command, has } = await startRegions(t);
+  const { start, stop, ask: request, reaches: waitForStatus, command, has: waitForKey } = await startRegions(t);
   await stop("witness");
-  await reaches("east", ({ writable }) => !writable);
-  assert.equal(((await ask("east", "kv/a", "PUT", 1)).body as { code: string }).code, "no-primary");
+  await waitForStatus("east", ({ writable }) => !writable);
+  assert.equal(((await request("east", "kv/a", "PUT", 1)).body as { code: string }).code, "no-primary");
   await start("witness");
-  assert.equal((await reaches("east", ({ writable }) => writable)).primary?.epoch, 1);
+  assert.equal((await waitForStatus("east", ({ writable }) => writable)).primary?.epoch, 1);
   assert.equal((await command("east", "switch", "--to", "west")).code, 0);
   await stop("witness");
   await start("witness", { empty: true });
-  await reaches("east", ({ reason }) => reason?.includes("have lost the record") === true);
+  await waitForStatus("east", ({ reason }) => reason?.includes("have lost the record") === true);
   assert.equal((await command("east", "fail-over", "--to", "west")).code, 1);
   assert.equal((await command("east", "fail-over", "--to", "west", "--force")).code, 0);
-  assert.equal((await ask("west", "kv/second", "PUT", 2)).status, 200);
-  await has("east", "second");
+  assert.equal((await request("west", "kv/second", "PUT", 2)).status, 200);
+  await waitForKey("east", "second");
 });
 
 test("two primaries with different witnesses both report the split brain, and the runbook's steps end it", async (t) => {
-  const { start, stop, ask, reaches, command, reports } = await startRegions(t);
-  await reports("west", "region_primaries 1");
+  const { start, stop, ask: request, reaches: waitForStatus, command, reports: waitForMetric } = await startRegions(t);
+  await waitForMetric("west", "region_primaries 1");
   await stop("west");
   await start("other-witness");
   await start("west", { witnessedBy: "other-witness" });
   assert.equal((await command("west", "fail-over", "--to", "west", "--force")).code, 0);
   for (const name of ["east", "west"] as const) {
-    assert.equal((await ask(name, `kv/${name}`, "PUT", 1)).status, 200);
-    await reports(name, "region_primaries 2");
+    assert.equal((await request(name, `kv/${name}`, "PUT", 1)).status, 200);
+    await waitForMetric(name, "region_primaries 2");
   }
   assert.match((await command("east", "status")).said, /split brain: east and west each accept writes/);
   await stop("west");
   await start("west");
-  await reaches("west", ({ role, set_aside: count }) => role === "standby" && count === 1);
+  await waitForStatus("west", ({ role, set_aside: count }) => role === "standby" && count === 1);
   assert.match((await command("east", "set-aside", "--region", "west")).said, /"key":"kv\/west"/);
-  for (const name of ["east", "west"] as const) await reports(name, "region_primaries 1");
+  for (const name of ["east", "west"] as const) await waitForMetric(name, "region_primaries 1");
 });
 
 test("a switchover ends the old primary's watches, and the new primary rejects their revisions", async (t) => {
-  const { url, ask, command } = await startRegions(t);
-  const { mod_revision: revision } = (await ask("east", "kv/first")).body as { mod_revision: number };
+  const { url, ask: request, command } = await startRegions(t);
+  const { mod_revision: revision } = (await request("east", "kv/first")).body as { mod_revision: number };
   const watch = await fetch(`${url("east")}/api/v1/kv-watch`, { headers });
   assert.equal((await command("east", "switch", "--to", "west")).code, 0);
   assert.match(await watch.text(), /event: error\n.*"code":"no(t-|-)primary"/);
-  assert.equal((await ask("west", `kv-watch?from_revision=${revision + 1}`)).status, 410);
+  assert.equal((await request("west", `kv-watch?from_revision=${revision + 1}`)).status, 410);
 });
 
 for (const { path, body, last } of [
@@ -188,9 +212,11 @@ for (const { path, body, last } of [
 }
 
 test("runs a drill on its schedule", async (t) => {
-  const { ask } = await startRegions(t, { drill_schedule: "* * * * *" });
+  const { ask: request } = await startRegions(t, { drill_schedule: "* * * * *" });
   const drill = await until("a drill has ended", 90_000, async () => {
-    const { drill } = (await ask("west", "regions")).body as { drill: { ok: boolean | null; taken_by: string } | null };
+    const { drill } = (await request("west", "regions")).body as {
+      drill: { ok: boolean | null; taken_by: string } | null;
+    };
     return typeof drill?.ok === "boolean" ? drill : undefined;
   });
   assert.deepEqual([drill.ok, drill.taken_by], [true, "west"]);

@@ -3,9 +3,9 @@ import { createHash } from "node:crypto";
 import type { z } from "zod";
 import { prefixEnd } from "../store/keys.ts";
 import type { Store } from "../store/store.ts";
-import { isClientWrite, pagesOf } from "./copied.ts";
-import type { Copy } from "./copy.ts";
-import type { Change, setAsideForm } from "./forms.ts";
+import { isClientWrite, pagesWithPrefix } from "./copied.ts";
+import type { ReplicaWriter } from "./copy.ts";
+import type { Change, unreplicatedWritesSchema } from "./forms.ts";
 
 const root = "regions/set-aside/";
 /**
@@ -28,7 +28,11 @@ export interface UnreplicatedWrite {
 }
 
 /** Idempotent. */
-export async function setAside(copy: Copy, epoch: number, writes: readonly UnreplicatedWrite[]): Promise<void> {
+export async function saveUnreplicated(
+  replica: ReplicaWriter,
+  epoch: number,
+  writes: readonly UnreplicatedWrite[],
+): Promise<void> {
   const listed = writes
     .filter(({ key, value }) => isClientWrite(key, value))
     .map((write) => {
@@ -36,8 +40,8 @@ export async function setAside(copy: Copy, epoch: number, writes: readonly Unrep
       return { ...write, name: `${String(epoch).padStart(10, "0")}/${digest}` };
     });
   // Values come first: after a crash, a key without its value would be listed as a deletion.
-  await copy.write(listed.map(({ name, value }) => [valuesPrefix + name, value]));
-  await copy.write(
+  await replica.write(listed.map(({ name, value }) => [valuesPrefix + name, value]));
+  await replica.write(
     listed.flatMap(({ name, key, certain }): Change[] => [
       [keysPrefix + name, key],
       [certainPrefix + name, certain ? "true" : null],
@@ -46,18 +50,18 @@ export async function setAside(copy: Copy, epoch: number, writes: readonly Unrep
 }
 
 /** Recounts the writes and stores the count for the status and metrics. */
-export async function countSetAside(store: Store, copy: Copy): Promise<number> {
+export async function recountUnreplicated(store: Store, replica: ReplicaWriter): Promise<number> {
   let count = 0;
-  for await (const { entries } of pagesOf(store, keysPrefix)) count += entries.length;
-  await copy.write([[countKey, String(count)]]);
+  for await (const { entries } of pagesWithPrefix(store, keysPrefix)) count += entries.length;
+  await replica.write([[countKey, String(count)]]);
   return count;
 }
 
-export async function setAsideCount(store: Store): Promise<number> {
+export async function readUnreplicatedCount(store: Store): Promise<number> {
   return Number((await store.get(countKey, { consistency: "stale" }))?.value ?? 0);
 }
 
-export async function listSetAside(store: Store, cursor = ""): Promise<z.output<typeof setAsideForm>> {
+export async function listUnreplicated(store: Store, cursor = ""): Promise<z.output<typeof unreplicatedWritesSchema>> {
   const interval = { start: `${keysPrefix}${cursor}\0`, end: prefixEnd(keysPrefix) ?? "" };
   const { entries, more } = await store.range({ ...interval, limit: pageWrites });
   const names = entries.map(({ key }) => key.slice(keysPrefix.length));
@@ -76,14 +80,14 @@ export async function listSetAside(store: Store, cursor = ""): Promise<z.output<
  * Clears the writes only if their number matches `expectedCount` and no more are being saved. @returns whether they were
  * cleared
  */
-export async function clearSetAside(store: Store, seen: number): Promise<boolean> {
+export async function clearUnreplicated(store: Store, expectedCount: number): Promise<boolean> {
   let [count, newest] = [0, 0];
   const counted = await store.get(countKey);
-  for await (const { entries } of pagesOf(store, keysPrefix)) {
+  for await (const { entries } of pagesWithPrefix(store, keysPrefix)) {
     count += entries.length;
     newest = Math.max(newest, ...entries.map(({ modRevision }) => modRevision));
   }
-  if (count !== seen || newest > (counted?.modRevision ?? 0)) return false;
+  if (count !== expectedCount || newest > (counted?.modRevision ?? 0)) return false;
   await store.txn({ then: [{ operation: "deleteRange", prefix: root }] });
   return true;
 }

@@ -1,14 +1,14 @@
 /** The config's `multi_region` section, with durations in milliseconds. */
 import { type NodeConfig, parseDuration } from "@quorumkit/schema";
 
-export type Settings = ReturnType<typeof settingsOf>;
+export type RegionSettings = ReturnType<typeof getRegionSettings>;
 
-export function settingsOf({ multiRegion, cluster }: NodeConfig) {
+export function getRegionSettings({ multiRegion, cluster }: NodeConfig) {
   if (multiRegion === undefined) throw new Error("the config has no multi_region");
-  const { disasterRecovery: recovery, ...places } = multiRegion;
+  const { disasterRecovery: recovery, ...topology } = multiRegion;
   const lease = parseDuration(recovery.lease);
   return {
-    ...places,
+    ...topology,
     cluster: cluster.name,
     lease,
     /** Interval between two polls of the record. */

@@ -7,13 +7,13 @@ import type { Store } from "../store/store.ts";
 import type { Fence } from "./fenced-store.ts";
 import type { PrimaryRecord } from "./forms.ts";
 import { type Instant, Lease } from "./lease.ts";
-import type { Settings } from "./settings.ts";
-import { type HeldState, readState, stateKey } from "./state.ts";
+import type { RegionSettings } from "./settings.ts";
+import { type VersionedState, readState, stateKey } from "./state.ts";
 import type { WitnessedKey } from "./witnesses.ts";
 
 /** The result of one poll. The record is read after the state, so it is never older than the state. */
-export interface Look {
-  readonly state: HeldState;
+export interface LeaseView {
+  readonly state: VersionedState;
   /** The revision of the region's store. */
   readonly now: number;
   readonly record: PrimaryRecord | null;
@@ -22,47 +22,47 @@ export interface Look {
   readonly expired: boolean;
 }
 
-interface StandingParts {
+interface RoleTrackerDeps {
   store: Store;
   record: WitnessedKey<PrimaryRecord>;
-  settings: () => Settings;
+  settings: () => RegionSettings;
   clock: () => Instant;
 }
 
 /** Whether the record names this region's incarnation as primary for the epoch in its state. */
-export function isOwn(state: HeldState, record: PrimaryRecord | null): boolean {
+export function isOwnRecord(state: VersionedState, record: PrimaryRecord | null): boolean {
   return state.role !== "standby" && record?.life === state.life && record.epoch === state.position?.epoch;
 }
 
 /** Whether the record names this region for an epoch that it has not started yet. */
-export function isCalled(state: HeldState, record: PrimaryRecord | null): boolean {
+export function isPromotionPending(state: VersionedState, record: PrimaryRecord | null): boolean {
   return record?.life === state.life && record.epoch > (state.position?.epoch ?? 0);
 }
 
-export class Standing implements Fence {
+export class RoleTracker implements Fence {
   /** Undefined before the first poll. */
-  state: HeldState | undefined;
+  state: VersionedState | undefined;
   record: PrimaryRecord | null = null;
   /** Why the latest poll failed. */
   failure: string | undefined = "it has not asked the witnesses yet";
-  readonly #parts: StandingParts;
+  readonly #deps: RoleTrackerDeps;
   readonly #lease = new Lease();
-  readonly #turns = new Mutex();
+  readonly #mutex = new Mutex();
 
-  constructor(parts: StandingParts) {
-    this.#parts = parts;
+  constructor(deps: RoleTrackerDeps) {
+    this.#deps = deps;
   }
 
   /**
    * Polls the state and the record, and renews the lease if it is this region's and no other node has just renewed it. Any
    * node with a quorum can renew, so the lease survives an election within the region. @throws StoreError, CallError
    */
-  look(): Promise<Look> {
-    return this.#turns.runExclusive(async () => {
+  poll(): Promise<LeaseView> {
+    return this.#mutex.runExclusive(async () => {
       try {
-        const look = await this.#look();
+        const view = await this.#poll();
         this.failure = undefined;
-        return look;
+        return view;
       } catch (error) {
         this.failure = (error as Error).message;
         throw error;
@@ -70,19 +70,19 @@ export class Standing implements Fence {
     });
   }
 
-  async #look(): Promise<Look> {
-    const { store, clock, settings } = this.#parts;
+  async #poll(): Promise<LeaseView> {
+    const { store, clock, settings } = this.#deps;
     const { state, now } = await readState(store);
     this.state = state;
-    const asked = clock();
-    const { value: record, revision } = await this.#parts.record.read();
-    const renewed = this.#lease.read(revision, asked, clock(), 2 * settings().round);
+    const sentAt = clock();
+    const { value: record, revision } = await this.#deps.record.read();
+    const renewed = this.#lease.recordRead(revision, sentAt, clock(), 2 * settings().round);
     this.record = record;
-    const look = { state, now, record, recordRevision: revision, expired: this.#expired };
-    if (renewed || record === null || !isOwn(state, record) || state.leaving?.renews === false) return look;
-    const beat = state.role === "primary" ? asked.wall : record.beat;
+    const view = { state, now, record, recordRevision: revision, expired: this.#expired };
+    if (renewed || record === null || !isOwnRecord(state, record) || state.leaving?.renews === false) return view;
+    const beat = state.role === "primary" ? sentAt.wall : record.beat;
     const written = await this.#write({ ...record, revision: now, beat }, revision);
-    return { ...look, record: this.record, recordRevision: written ?? revision, expired: false };
+    return { ...view, record: this.record, recordRevision: written ?? revision, expired: false };
   }
 
   /**
@@ -90,27 +90,27 @@ export class Standing implements Fence {
    * @returns whether it was written
    * @throws CallError
    */
-  replace({ recordRevision }: Look, record: PrimaryRecord): Promise<boolean> {
-    return this.#turns.runExclusive(async () => (await this.#write(record, recordRevision)) !== undefined);
+  replace({ recordRevision }: LeaseView, record: PrimaryRecord): Promise<boolean> {
+    return this.#mutex.runExclusive(async () => (await this.#write(record, recordRevision)) !== undefined);
   }
 
   async #write(record: PrimaryRecord, revision: number): Promise<number | undefined> {
-    const { clock } = this.#parts;
-    const asked = clock();
-    const written = await this.#parts.record.write(record, revision);
+    const { clock } = this.#deps;
+    const sentAt = clock();
+    const written = await this.#deps.record.write(record, revision);
     if (written === undefined) return undefined;
-    this.#lease.written(written, asked, clock());
+    this.#lease.recordWrite(written, sentAt, clock());
     this.record = record;
     return written;
   }
 
   get #expired(): boolean {
-    return this.#lease.unchangedFor >= takeOverMilliseconds(this.record?.lease_ms ?? this.#parts.settings().lease);
+    return this.#lease.unchangedFor >= takeOverMilliseconds(this.record?.lease_ms ?? this.#deps.settings().lease);
   }
 
   /** Whether some region has been observed to renew its lease. */
   get primaryAlive(): boolean {
-    return this.record !== null && this.#lease.holds(this.#parts.clock(), this.record.lease_ms);
+    return this.record !== null && this.#lease.isValid(this.#deps.clock(), this.record.lease_ms);
   }
 
   /** Whether no region has been observed to renew for an entire lease. A node that has just started has observed neither. */
@@ -118,9 +118,11 @@ export class Standing implements Fence {
     return this.record === null || this.#lease.unchangedFor >= this.record.lease_ms;
   }
 
-  held(): number | undefined {
+  primaryRevision(): number | undefined {
     const { state } = this;
-    return state?.role === "primary" && isOwn(state, this.record) && this.primaryAlive ? state.revision : undefined;
+    return state?.role === "primary" && isOwnRecord(state, this.record) && this.primaryAlive
+      ? state.revision
+      : undefined;
   }
 
   shift(): number {
@@ -132,12 +134,12 @@ export class Standing implements Fence {
    * ApiProblem, StoreError
    */
   async confirm(): Promise<void> {
-    const entry = await this.#parts.store.get(stateKey);
-    if (entry === null || entry.modRevision !== this.held()) throw this.refusal("not-applied");
+    const entry = await this.#deps.store.get(stateKey);
+    if (entry === null || entry.modRevision !== this.primaryRevision()) throw this.rejection("not-applied");
   }
 
-  refusal(outcome: WriteOutcome): ApiProblem {
-    const { region, regions } = this.#parts.settings();
+  rejection(outcome: WriteOutcome): ApiProblem {
+    const { region, regions } = this.#deps.settings();
     const primary = regions.find(({ name }) => name === this.record?.region && name !== region);
     const headers = { connection: "close", "retry-after": "1" };
     if (primary !== undefined && this.primaryAlive && outcome === "not-applied") {
@@ -145,8 +147,8 @@ export class Standing implements Fence {
       const members = { outcome, primary: primary.name, primary_url: primary.url };
       return new ApiProblem("not-primary", detail, { headers, members });
     }
-    const why = this.failure === undefined ? "" : ": it can't tell who is";
-    return new ApiProblem("no-primary", `${region} is not the primary now${why}; try again`, {
+    const reason = this.failure === undefined ? "" : ": it can't tell who is";
+    return new ApiProblem("no-primary", `${region} is not the primary now${reason}; try again`, {
       headers,
       members: { outcome },
     });

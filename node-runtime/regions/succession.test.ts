@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Position, RegionStatus } from "./forms.ts";
-import { nextRecord, objection } from "./succession.ts";
+import { nextRecord, findPromotionBlocker } from "./succession.ts";
 
 const record = { epoch: 3, region: "east", life: "e", shift: 5_000, revision: 90, beat: 100_000, lease_ms: 15_000 };
 const position = (revision: number, more = {}): Position => ({
@@ -15,29 +15,29 @@ const position = (revision: number, more = {}): Position => ({
 const regions = ["east", "west", "eu"].map((name) => ({ name, url: "" }));
 const other = (region: string, at: Position | null, witnessed = true) =>
   ({ region, position: at, witnessed }) as RegionStatus;
-const against = (region: string, own: Position | null, ...others: RegionStatus[]) =>
-  objection(record, own, others, { region, regions, rpo: 60_000 });
+const blocker = (region: string, own: Position | null, ...others: RegionStatus[]) =>
+  findPromotionBlocker(record, own, others, { region, regions, rpo: 60_000 });
 
 test("promotes the newest replica, and the earlier region in a tie", () => {
-  assert.match(against("west", position(80), other("eu", position(81))) ?? "", /^eu has a copy/);
-  assert.equal(against("eu", position(81), other("west", position(80))), undefined);
-  assert.equal(against("west", position(80), other("eu", position(80))), undefined);
-  assert.match(against("eu", position(80), other("west", position(80))) ?? "", /^west has a copy/);
-  assert.equal(against("eu", position(1), other("west", position(999, { epoch: 2 }))), undefined);
+  assert.match(blocker("west", position(80), other("eu", position(81))) ?? "", /^eu has a copy/);
+  assert.equal(blocker("eu", position(81), other("west", position(80))), undefined);
+  assert.equal(blocker("west", position(80), other("eu", position(80))), undefined);
+  assert.match(blocker("eu", position(80), other("west", position(80))) ?? "", /^west has a copy/);
+  assert.equal(blocker("eu", position(1), other("west", position(999, { epoch: 2 }))), undefined);
 });
 
 test("does not wait for a region that cannot be promoted", () => {
-  assert.equal(against("west", position(80), other("eu", position(81), false)), undefined);
-  assert.equal(against("eu", position(80), other("west", null)), undefined);
+  assert.equal(blocker("west", position(80), other("eu", position(81), false)), undefined);
+  assert.equal(blocker("eu", position(80), other("west", null)), undefined);
 });
 
 test("does not promote a replica whose lag is unknown or too high", () => {
-  assert.equal(against("west", null), "west has no whole copy");
+  assert.equal(blocker("west", null), "west has no whole copy");
   assert.equal(
-    against("west", position(1, { beat: 39_000 })),
+    blocker("west", position(1, { beat: 39_000 })),
     "the copy of west is 1m1s behind, more than rpo_target allows (1m0s)",
   );
-  assert.match(objection(null, position(1), [], { region: "west", regions, rpo: 1 }) ?? "", /no record/);
+  assert.match(findPromotionBlocker(null, position(1), [], { region: "west", regions, rpo: 1 }) ?? "", /no record/);
 });
 
 test("the next primary's epoch and revisions exceed all known ones", () => {

@@ -1,7 +1,7 @@
 /** Decides which region may become the primary, and with which record. Pure. */
 import { formatDuration } from "@quorumkit/schema";
 import { comparePositions, type Position, type PrimaryRecord, type RegionStatus } from "./forms.ts";
-import type { Settings } from "./settings.ts";
+import type { RegionSettings } from "./settings.ts";
 
 /** More revisions than a primary commits between its last renewal and its failure. */
 const revisionMargin = 1_000_000_000;
@@ -24,25 +24,25 @@ export function nextRecord(
 }
 
 /** Returns the milliseconds of writes that a replica lacks, by the primary's clock; null if unknown. */
-export function lossOf(record: PrimaryRecord | null, position: Position | null): number | null {
+export function estimateLoss(record: PrimaryRecord | null, position: Position | null): number | null {
   return record === null || position === null ? null : Math.max(0, record.beat - position.beat);
 }
 
 /** Returns why this region should not replace a failed primary, or undefined if it should. */
-export function objection(
+export function findPromotionBlocker(
   record: PrimaryRecord | null,
   own: Position | null,
   others: readonly RegionStatus[],
-  { region, regions, rpo }: Pick<Settings, "region" | "regions" | "rpo">,
+  { region, regions, rpo }: Pick<RegionSettings, "region" | "regions" | "rpo">,
 ): string | undefined {
   if (record === null) return "the witnesses have no record of a primary, so nobody knows which copy is the newest";
-  const loss = lossOf(record, own);
+  const loss = estimateLoss(record, own);
   if (own === null || loss === null) return `${region} has no whole copy`;
-  const place = (name: string) => regions.findIndex((each) => each.name === name);
+  const rank = (name: string) => regions.findIndex((each) => each.name === name);
   // A region that cannot reach the witnesses cannot be promoted. Its extra writes are later saved as unreplicated.
   const better = others.find(
     ({ region: name, position, witnessed }) =>
-      witnessed && position !== null && (comparePositions(position, own) || place(region) - place(name)) > 0,
+      witnessed && position !== null && (comparePositions(position, own) || rank(region) - rank(name)) > 0,
   );
   if (loss > rpo) {
     const behind = formatDuration(Math.ceil(loss / 1000) * 1000);

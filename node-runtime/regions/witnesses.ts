@@ -3,8 +3,8 @@
  * API.
  */
 import { z } from "zod";
-import { CallError, type Calls } from "./calls.ts";
-import { type Drill, drillForm, type PrimaryRecord, recordForm } from "./forms.ts";
+import { CallError, type RegionHttpClient } from "./calls.ts";
+import { type Drill, drillSchema, type PrimaryRecord, primaryRecordSchema } from "./forms.ts";
 
 /** A value and its key's revision; null and 0 if the key does not exist. */
 export interface Witnessed<Value> {
@@ -33,25 +33,25 @@ interface WitnessSettings {
   readonly timeoutMilliseconds: number;
 }
 
-const pathOf = (cluster: string, name: string): string => `/api/v1/kv/regions/${cluster}/${name}`;
+const keyPath = (cluster: string, name: string): string => `/api/v1/kv/regions/${cluster}/${name}`;
 
-export function witnessesAt(calls: Calls, settings: () => WitnessSettings): Witnesses {
+export function createWitnesses(client: RegionHttpClient, settings: () => WitnessSettings): Witnesses {
   /** The witness that responded last is tried first. */
   let first = 0;
 
-  async function ask<Answer>(
+  async function request<Body>(
     name: string,
-    call: { method?: "PUT"; body?: unknown; answer: z.ZodType<Answer> },
-    expected: { code: string; answer: Answer },
-  ): Promise<Answer> {
+    call: { method?: "PUT"; body?: unknown; answer: z.ZodType<Body> },
+    expected: { code: string; answer: Body },
+  ): Promise<Body> {
     const { cluster, urls, token, timeoutMilliseconds } = settings();
-    const path = pathOf(cluster, name);
+    const path = keyPath(cluster, name);
     const reasons: string[] = [];
     // A write is never retried, because the retry could conflict with its own first attempt and report a lost race.
     const ordered = [...urls.slice(first), ...urls.slice(0, first)].slice(0, call.method === "PUT" ? 1 : undefined);
     for (const url of ordered) {
       try {
-        return await calls.json({ ...call, url, path, token, timeoutMilliseconds });
+        return await client.json({ ...call, url, path, token, timeoutMilliseconds });
       } catch (error) {
         if (error instanceof CallError && error.code === expected.code) return expected.answer;
         reasons.push((error as Error).message);
@@ -61,24 +61,28 @@ export function witnessesAt(calls: Calls, settings: () => WitnessSettings): Witn
     throw new CallError(`no witness with a majority answers (${reasons.join("; ")})`);
   }
 
-  const key = <Value>(name: string, form: z.ZodType<Value>): WitnessedKey<Value> => ({
+  const key = <Value>(name: string, schema: z.ZodType<Value>): WitnessedKey<Value> => ({
     read: async () => {
-      const answer = z.object({ value: form.nullable(), mod_revision: z.int() });
-      const found = await ask(name, { answer }, { code: "not-found", answer: { value: null, mod_revision: 0 } });
+      const responseSchema = z.object({ value: schema.nullable(), mod_revision: z.int() });
+      const found = await request(
+        name,
+        { answer: responseSchema },
+        { code: "not-found", answer: { value: null, mod_revision: 0 } },
+      );
       return { value: found.value, revision: found.mod_revision };
     },
     write: async (body, revision) => {
       const call = { method: "PUT", body, answer: z.object({ mod_revision: z.int().optional() }) } as const;
       const path = `${name}?compare_revision=${revision}`;
-      return (await ask(path, call, { code: "compare-failed", answer: {} })).mod_revision;
+      return (await request(path, call, { code: "compare-failed", answer: {} })).mod_revision;
     },
   });
   const probe: Witnesses["probe"] = () => {
     const { cluster, urls, token, timeoutMilliseconds } = settings();
-    const call = { path: pathOf(cluster, "primary"), token, timeoutMilliseconds, answer: z.object({}) };
+    const call = { path: keyPath(cluster, "primary"), token, timeoutMilliseconds, answer: z.object({}) };
     return Promise.all(
       urls.map(async (url) => {
-        const up = await calls.json({ ...call, url }).then(
+        const up = await client.json({ ...call, url }).then(
           () => true,
           (error: unknown) => error instanceof CallError && error.code === "not-found",
         );
@@ -86,5 +90,5 @@ export function witnessesAt(calls: Calls, settings: () => WitnessSettings): Witn
       }),
     );
   };
-  return { primary: key("primary", recordForm), drill: key("drill", drillForm), probe };
+  return { primary: key("primary", primaryRecordSchema), drill: key("drill", drillSchema), probe };
 }
