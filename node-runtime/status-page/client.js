@@ -5,22 +5,22 @@
  */
 
 /** The node did not respond, or the response did not come from the node. */
-export class NoAnswerError extends Error {}
+export class NoResponseError extends Error {}
 
 /**
  * @template Body
- * @typedef {{ ok: true, body: Body } | { ok: false, status: number, detail: string }} Answer
+ * @typedef {{ ok: true, body: Body } | { ok: false, status: number, detail: string }} ApiResult
  */
 
 /** Longer than the timeout of the node's own checks. */
-const limitMilliseconds = 8_000;
+const timeoutMs = 8_000;
 
 export class Client {
   /** @type {string | undefined} */
   #credential;
 
   /** @param {string | undefined} credential API key or token */
-  use(credential) {
+  setCredential(credential) {
     this.#credential = credential;
   }
 
@@ -28,68 +28,68 @@ export class Client {
     return this.#credential !== undefined;
   }
 
-  /** Needs no credential. A 503 response has the same body format. @returns {Promise<Answer<Ready>>} */
+  /** Needs no credential. A 503 response has the same body format. @returns {Promise<ApiResult<Ready>>} */
   ready() {
     return this.get("/api/v1/ready", [503]);
   }
 
-  /** @returns {Promise<Answer<Health>>} */
+  /** @returns {Promise<ApiResult<Health>>} */
   health() {
     return this.get("/api/v1/health/detailed");
   }
 
-  /** @returns {Promise<Answer<Load>>} */
+  /** @returns {Promise<ApiResult<Load>>} */
   load() {
     return this.get("/api/v1/load");
   }
 
-  /** @returns {Promise<Answer<Status>>} */
+  /** @returns {Promise<ApiResult<Status>>} */
   status() {
     return this.get("/api/status");
   }
 
-  /** @returns {Promise<Answer<Nodes>>} */
+  /** @returns {Promise<ApiResult<Nodes>>} */
   nodes() {
     return this.get("/api/v1/nodes");
   }
 
-  /** @returns {Promise<Answer<Version>>} */
+  /** @returns {Promise<ApiResult<Version>>} */
   version() {
     return this.get("/api/v1/version");
   }
 
-  /** @returns {Promise<Answer<Config>>} */
+  /** @returns {Promise<ApiResult<Config>>} */
   config() {
     return this.get("/api/v1/config");
   }
 
-  /** @returns {Promise<Answer<Replication>>} */
+  /** @returns {Promise<ApiResult<Replication>>} */
   replication() {
     return this.get("/api/v1/cluster/replication");
   }
 
-  /** @returns {Promise<Answer<Conditions>>} */
+  /** @returns {Promise<ApiResult<Conditions>>} */
   conditions() {
     return this.get("/api/v1/cluster/conditions");
   }
 
-  /** Reads the entire state of every member, so call it rarely. @returns {Promise<Answer<Integrity>>} */
+  /** Reads the entire state of every member, so call it rarely. @returns {Promise<ApiResult<Integrity>>} */
   integrity() {
     return this.get("/api/v1/cluster/integrity");
   }
 
-  /** @returns {Promise<Answer<ClusterEvents>>} */
+  /** @returns {Promise<ApiResult<ClusterEvents>>} */
   clusterEvents() {
     return this.get("/api/v1/cluster/events?limit=20");
   }
 
   /**
    * @template Body
-   * @param {string} path @param {readonly number[]} [also] non-2xx statuses with the same body format
-   * @returns {Promise<Answer<Body>>}
-   * @throws {NoAnswerError}
+   * @param {string} path @param {readonly number[]} [extraStatuses] non-2xx statuses with the same body format
+   * @returns {Promise<ApiResult<Body>>}
+   * @throws {NoResponseError}
    */
-  async get(path, also = []) {
+  async get(path, extraStatuses = []) {
     const credential = this.#credential;
     /** @type {Record<string, string>} */
     const headers = credential === undefined ? {} : { authorization: `Bearer ${credential}` };
@@ -99,14 +99,14 @@ export class Client {
         cache: "no-store",
         credentials: "omit",
         redirect: "error",
-        signal: AbortSignal.timeout(limitMilliseconds),
+        signal: AbortSignal.timeout(timeoutMs),
       });
       const body = /** @type {unknown} */ (await response.json());
-      if (response.ok || also.includes(response.status)) return { ok: true, body: /** @type {Body} */ (body) };
+      if (response.ok || extraStatuses.includes(response.status)) return { ok: true, body: /** @type {Body} */ (body) };
       const { detail = `the node answers ${response.status}` } = /** @type {{ detail?: string }} */ (body);
       return { ok: false, status: response.status, detail };
     } catch (error) {
-      throw new NoAnswerError(path, { cause: error });
+      throw new NoResponseError(path, { cause: error });
     }
   }
 }

@@ -1,14 +1,14 @@
 /** The cluster panel: members, conditions, data integrity, backups and events. */
-import { age, byId, element, fill, setText, table } from "./dom.js";
+import { age, byId, element, render, setText, table } from "./dom.js";
 import { formatDetail, formatName, formatNumber } from "./format.js";
 
 /**
- * @import { Client, Answer } from "./client.js"
+ * @import { Client, ApiResult } from "./client.js"
  * @import { ClusterEvents, Conditions, Integrity, Replication } from "./answers.d.ts"
  */
 
 /** An integrity check reads the entire state of every member. */
-const compareMilliseconds = 60_000;
+const integrityIntervalMs = 60_000;
 
 export class ClusterPanel {
   #client;
@@ -23,7 +23,7 @@ export class ClusterPanel {
 
   /** Fetches and renders the panel. Hides it if the node returns no cluster status. @returns {Promise<void>} */
   async refresh() {
-    const compare = Date.now() - this.#comparedAt > compareMilliseconds;
+    const compare = Date.now() - this.#comparedAt > integrityIntervalMs;
     const [replication, conditions, events, integrity] = await Promise.all([
       this.#client.replication(),
       this.#client.conditions(),
@@ -35,25 +35,25 @@ export class ClusterPanel {
       this.#integrity = integrity.body;
       this.#comparedAt = Date.now();
     }
-    const members = bodyOf(replication);
+    const members = getBody(replication);
     byId("cluster").hidden = members === undefined;
     if (members === undefined) return;
     showMembers(members, this.#integrity);
-    showConditions(bodyOf(conditions));
-    showBackups(bodyOf(conditions));
-    showHistory(bodyOf(events));
+    showConditions(getBody(conditions));
+    showBackups(getBody(conditions));
+    showHistory(getBody(events));
   }
 }
 
-/** @template Body @param {Answer<Body>} answer */
-function bodyOf(answer) {
-  return answer.ok ? answer.body : undefined;
+/** @template Body @param {ApiResult<Body>} response */
+function getBody(response) {
+  return response.ok ? response.body : undefined;
 }
 
 /** @param {Replication} replication @param {Integrity | undefined} integrity */
 function showMembers({ leader, term, members }, integrity) {
   setText(byId("cluster-standing"), leader === null ? "no leader" : `${leader} leads in term ${term}`);
-  fill(byId("member-list"), { members, integrity }, () => [
+  render(byId("member-list"), { members, integrity }, () => [
     table(
       ["Node", "Role", "State", "Lag", "Revision", "Database", "Checksum"],
       members.map((member) => {
@@ -74,18 +74,18 @@ function showMembers({ leader, term, members }, integrity) {
       "Members of the cluster",
     ),
   ]);
-  const words = {
+  const messages = {
     consistent: `The states are the same, compared at revision ${formatNumber(integrity?.revision ?? 0)}.`,
     divergent: `The states differ: ${integrity?.reason ?? ""}`,
     unknown: `The states were not compared: ${integrity?.reason ?? ""}`,
   };
-  setText(byId("cluster-states"), integrity === undefined ? "" : words[integrity.status]);
+  setText(byId("cluster-states"), integrity === undefined ? "" : messages[integrity.status]);
 }
 
 /** @param {Conditions | undefined} conditions */
 function showConditions(conditions) {
   const findings = conditions?.findings ?? [];
-  fill(byId("conditions"), findings, () =>
+  render(byId("conditions"), findings, () =>
     findings.map(({ condition, node, evidence, since }) =>
       element(
         "li",
@@ -102,9 +102,9 @@ function showConditions(conditions) {
 /** @param {Conditions | undefined} conditions */
 function showBackups(conditions) {
   const latest = conditions?.backups ?? undefined;
-  const place = byId("cluster-backups");
-  place.hidden = latest === undefined;
-  fill(place, latest, () =>
+  const container = byId("cluster-backups");
+  container.hidden = latest === undefined;
+  render(container, latest, () =>
     [
       ["Full backup: ", latest?.last_success],
       [", changes: ", latest?.covered_until],
@@ -114,16 +114,16 @@ function showBackups(conditions) {
 }
 
 /** Fields that every event has, or that only programs read. */
-const common = new Set(["id", "sequence", "type", "at", "written_by", "member_id"]);
+const hiddenFields = new Set(["id", "sequence", "type", "at", "written_by", "member_id"]);
 
-/** @param {ClusterEvents | undefined} answer */
-function showHistory(answer) {
-  const events = answer?.events ?? [];
-  fill(byId("history-list"), events, () => {
+/** @param {ClusterEvents | undefined} response */
+function showHistory(response) {
+  const events = response?.events ?? [];
+  render(byId("history-list"), events, () => {
     if (events.length === 0) return [element("p", { class: "hint" }, "Nothing has happened yet.")];
     const rows = events.map((event) => {
       const details = Object.entries(event)
-        .filter(([key, value]) => !common.has(key) && value !== null && typeof value !== "object")
+        .filter(([key, value]) => !hiddenFields.has(key) && value !== null && typeof value !== "object")
         .map(([key, value]) => `${formatName(key)}: ${String(value)}`);
       return [age(event.at), formatName(event.type), details.join(", ")];
     });

@@ -1,5 +1,5 @@
 /** The config panel: the effective config, grouped and searchable. The node omits secrets. */
-import { byId, element, fill, setText } from "./dom.js";
+import { byId, element, render, setText } from "./dom.js";
 import { flatten, matches } from "./flatten.js";
 
 /**
@@ -16,9 +16,9 @@ let groups = [];
 export function showConfig(config) {
   byId("config").hidden = false;
   setText(byId("config-origin"), config.file === null ? "" : `from ${[config.file].flat().join(", ")}`);
-  fill(byId("config-groups"), [config.config], () => {
+  render(byId("config-groups"), [config.config], () => {
     const open = new Set(groups.filter(({ group }) => group.open).map(({ group }) => group.dataset["name"]));
-    groups = Object.entries(config.config).map(([name, value]) => makeGroup(name, value));
+    groups = Object.entries(config.config).map(([name, value]) => createGroup(name, value));
     for (const { group } of groups) group.open = open.has(group.dataset["name"]);
     return groups.map(({ group }) => group);
   });
@@ -26,7 +26,7 @@ export function showConfig(config) {
 }
 
 /** @param {string} name @param {unknown} value */
-function makeGroup(name, value) {
+function createGroup(name, value) {
   const rows = flatten(value, name).map((option) => ({
     option,
     row: element(
@@ -55,14 +55,14 @@ function search() {
   const text = byId("config-search", HTMLInputElement).value.trim();
   let found = 0;
   for (const { group, count, rows } of groups) {
-    let here = 0;
+    let inGroup = 0;
     for (const { option, row } of rows) {
       row.hidden = text !== "" && !matches(option, text);
-      if (!row.hidden) here += 1;
+      if (!row.hidden) inGroup += 1;
     }
-    found += here;
-    group.hidden = here === 0;
-    setText(count, text === "" ? String(rows.length) : `${here} of ${rows.length}`);
+    found += inGroup;
+    group.hidden = inGroup === 0;
+    setText(count, text === "" ? String(rows.length) : `${inGroup} of ${rows.length}`);
     if (text === "") {
       if (group.dataset["opened"] !== undefined) group.open = false;
       delete group.dataset["opened"];
@@ -74,6 +74,6 @@ function search() {
   setText(byId("config-found"), text === "" ? "" : found === 1 ? "1 option" : `${found} options`);
 }
 
-export function startSearch() {
+export function initSearch() {
   byId("config-search").addEventListener("input", search);
 }

@@ -9,10 +9,10 @@ import { formatAgo, formatDateTime } from "./format.js";
  * @returns {HTMLElementTagNameMap[Tag]}
  */
 export function element(tag, attributes = {}, ...children) {
-  const made = document.createElement(tag);
-  for (const [name, value] of Object.entries(attributes)) made.setAttribute(name, value);
-  made.append(...children);
-  return made;
+  const created = document.createElement(tag);
+  for (const [name, value] of Object.entries(attributes)) created.setAttribute(name, value);
+  created.append(...children);
+  return created;
 }
 
 /**
@@ -20,11 +20,11 @@ export function element(tag, attributes = {}, ...children) {
  * @param {Tag} tag @param {Record<string, string | number>} [attributes] @param {Child[]} children
  * @returns {SVGElementTagNameMap[Tag]}
  */
-export function drawing(tag, attributes = {}, ...children) {
-  const made = document.createElementNS("http://www.w3.org/2000/svg", tag);
-  for (const [name, value] of Object.entries(attributes)) made.setAttribute(name, String(value));
-  made.append(...children);
-  return made;
+export function svgElement(tag, attributes = {}, ...children) {
+  const created = document.createElementNS("http://www.w3.org/2000/svg", tag);
+  for (const [name, value] of Object.entries(attributes)) created.setAttribute(name, String(value));
+  created.append(...children);
+  return created;
 }
 
 /**
@@ -50,18 +50,18 @@ export function setText(target, text) {
 }
 
 /** @type {WeakMap<Element, string>} */
-const shown = new WeakMap();
+const renderedKeys = new WeakMap();
 
 /**
  * Rebuilds an element's content only if its inputs have changed, which preserves focus, selection and scroll position.
  *
- * @param {Element} target @param {unknown} shows everything that the content depends on
+ * @param {Element} target @param {unknown} inputs everything that the content depends on
  * @param {() => Child[]} build
  */
-export function fill(target, shows, build) {
-  const key = JSON.stringify(shows);
-  if (shown.get(target) === key) return;
-  shown.set(target, key);
+export function render(target, inputs, build) {
+  const key = JSON.stringify(inputs);
+  if (renderedKeys.get(target) === key) return;
+  renderedKeys.set(target, key);
   target.replaceChildren(...build());
 }
 
@@ -71,9 +71,9 @@ export function fill(target, shows, build) {
  * @param {string} time RFC 3339
  */
 export function age(time) {
-  const made = element("time", { datetime: time, title: formatDateTime(new Date(time)), "data-age": "" });
-  made.textContent = formatAgo(Date.now() - Date.parse(time));
-  return made;
+  const created = element("time", { datetime: time, title: formatDateTime(new Date(time)), "data-age": "" });
+  created.textContent = formatAgo(Date.now() - Date.parse(time));
+  return created;
 }
 
 /** Refreshes every {@link age} element. */

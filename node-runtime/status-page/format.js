@@ -25,7 +25,7 @@ export function formatBytes(bytes) {
  *
  * @param {number} seconds
  */
-export function formatSpan(seconds) {
+export function formatDuration(seconds) {
   if (seconds < 1) return `${(Math.max(0, Math.floor(seconds * 10)) / 10).toFixed(1)} s`;
   const whole = Math.floor(seconds);
   if (whole < 60) return `${whole} s`;
@@ -99,7 +99,7 @@ export function formatDetail(name, value) {
 }
 
 /** Formatters by name suffix. @type {Readonly<Record<string, (value: number) => string>>} */
-const formats = { ms: (value) => `${formatNumber(value)} ms`, bytes: formatBytes, seconds: formatSpan };
+const formats = { ms: (value) => `${formatNumber(value)} ms`, bytes: formatBytes, seconds: formatDuration };
 
 /** @param {unknown} value */
 export function formatValue(value) {

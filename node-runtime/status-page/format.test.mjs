@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { formatAgo, formatBytes, formatDetail, formatName, formatNumber, formatSpan, shortId } from "./format.js";
+import { formatAgo, formatBytes, formatDetail, formatName, formatNumber, formatDuration, shortId } from "./format.js";
 
 test("numbers have three significant digits, and all integer digits from 100 up", () => {
   const cases = [
@@ -34,7 +34,7 @@ test("durations show their two largest units", () => {
     [3_661, "1 h 1 min"],
     [200_000, "2 d 7 h"],
   ];
-  for (const [value, text] of cases) assert.equal(formatSpan(value), text);
+  for (const [value, text] of cases) assert.equal(formatDuration(value), text);
 });
 
 test("ages are coarse and tolerate a clock that is ahead", () => {

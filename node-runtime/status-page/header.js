@@ -1,6 +1,6 @@
 /** The page header: the node's name, health and connection status. */
 import { byId, setText } from "./dom.js";
-import { formatClock, formatName, formatSpan } from "./format.js";
+import { formatClock, formatName, formatDuration } from "./format.js";
 
 /** @import { Health, Ready, Status } from "./answers.d.ts" */
 
@@ -10,7 +10,7 @@ import { formatClock, formatName, formatSpan } from "./format.js";
  * @param {{ ready: Ready | undefined, health: Health | undefined, answering: boolean }} known
  * @returns {{ word: string, level: "healthy" | "degraded" | "unhealthy" | "unknown" }}
  */
-export function stateOf({ ready, health, answering }) {
+export function summarizeState({ ready, health, answering }) {
   if (!answering) return { word: "No answer", level: "unhealthy" };
   if (ready === undefined) return { word: "Connecting", level: "unknown" };
   if (health === undefined)
@@ -21,10 +21,10 @@ export function stateOf({ ready, health, answering }) {
   return { word: formatName(health.status), level: health.status };
 }
 
-/** @param {{ ready: Ready | undefined, health: Health | undefined, status: Status | undefined, answering: boolean, answeredAt: number }} known */
-export function showHeader(known) {
-  const { ready, health, status, answering, answeredAt } = known;
-  const { word, level } = stateOf(known);
+/** @param {{ ready: Ready | undefined, health: Health | undefined, status: Status | undefined, answering: boolean, answeredAt: number }} snapshot */
+export function showHeader(snapshot) {
+  const { ready, health, status, answering, answeredAt } = snapshot;
+  const { word, level } = summarizeState(snapshot);
   setText(byId("state"), word);
   byId("state").className = `state ${level}`;
   byId("lamp").className = `lamp ${level}`;
@@ -34,8 +34,8 @@ export function showHeader(known) {
   const cluster = status === undefined ? [] : [`cluster ${status.cluster}`, status.role];
   setText(byId("subtitle"), [`system ${ready.system}`, ...cluster, `version ${ready.version}`].join(" · "));
   // Uses the uptime that the node reports, because the browser's clock may differ from the node's.
-  const sinceAnswer = answering ? Date.now() - answeredAt : 0;
-  const uptime = health === undefined ? [] : [`up ${formatSpan(health.uptime_seconds + sinceAnswer / 1000)}`];
+  const sinceResponse = answering ? Date.now() - answeredAt : 0;
+  const uptime = health === undefined ? [] : [`up ${formatDuration(health.uptime_seconds + sinceResponse / 1000)}`];
   setText(byId("freshness"), [...uptime, `answered at ${formatClock(new Date(answeredAt))}`].join(" · "));
   const title = `${word}: ${name}`;
   if (document.title !== title) document.title = title;
@@ -50,7 +50,7 @@ export function showConnection({ answering, answeredAt, due }) {
   const since =
     answeredAt === 0
       ? "No answer from the node yet."
-      : `No answer since ${formatClock(new Date(answeredAt))} (${formatSpan((now - answeredAt) / 1000)}). What is shown here is from then.`;
+      : `No answer since ${formatClock(new Date(answeredAt))} (${formatDuration((now - answeredAt) / 1000)}). What is shown here is from then.`;
   const wait = Math.ceil((due - now) / 1000);
   setText(byId("no-answer-text"), since);
   setText(byId("next-try"), wait > 0 ? `Next try in ${wait} s.` : "Trying…");

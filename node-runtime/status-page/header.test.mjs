@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { showHeader, stateOf } from "./header.js";
+import { showHeader, summarizeState } from "./header.js";
 
 test("the state reflects the most severe condition", () => {
   const ready = { ready: true };
@@ -23,7 +23,7 @@ test("the state reflects the most severe condition", () => {
     ],
     [{ ready, health: { phase: "ready", status: "healthy" }, answering: false }, "No answer", "unhealthy"],
   ];
-  for (const [known, word, level] of cases) assert.deepEqual(stateOf(known), { word, level });
+  for (const [known, word, level] of cases) assert.deepEqual(summarizeState(known), { word, level });
 });
 
 test("name-not-in-heading: the heading and tab show the node's name, or its ID until the name is known", (t) => {

@@ -6,7 +6,7 @@ import { chartWindow } from "./scale.js";
 
 /**
  * @import { Column, Load } from "./answers.d.ts"
- * @import { Shape } from "./chart.js"
+ * @import { ChartSpec } from "./chart.js"
  */
 
 const mebibyte = 1024 ** 2;
@@ -14,8 +14,8 @@ const mebibyte = 1024 ** 2;
 /** Counts of finished tasks only grow, so the chart shows these states. */
 const openStates = ["pending", "running", "scheduled"];
 
-/** @type {readonly { shape: Shape, columns: (load: Load) => Column[], factor?: number }[]} */
-const figures = [
+/** @type {readonly { shape: ChartSpec, columns: (load: Load) => Column[], factor?: number }[]} */
+const chartDefinitions = [
   {
     shape: { title: "Requests", unit: "/s", least: 10, lines: ["requests"] },
     columns: (load) => [load.requests_per_second],
@@ -49,7 +49,7 @@ const figures = [
   },
 ];
 
-const tasksShape = { title: "Open tasks", unit: "", least: 10, lines: openStates };
+const tasksChartSpec = { title: "Open tasks", unit: "", least: 10, lines: openStates };
 
 /** @type {Chart[]} */
 let charts = [];
@@ -59,25 +59,25 @@ let tasksChart;
 /** @param {Load} load */
 export function showLoad(load) {
   byId("load").hidden = false;
-  const places = byId("charts");
+  const container = byId("charts");
   if (charts.length === 0) {
-    charts = figures.map(({ shape }) => new Chart(shape));
-    places.append(...charts.map((chart) => chart.element));
+    charts = chartDefinitions.map(({ shape }) => new Chart(shape));
+    container.append(...charts.map((chart) => chart.element));
   }
   const times = load.times.map((time) => Date.parse(time));
   const windowMilliseconds = chartWindow(times, load.window_seconds * 1000);
   const minutes = formatNumber(windowMilliseconds / 60_000);
   setText(byId("load-window"), `last ${minutes} minutes, one point every ${load.interval_seconds} s`);
   const common = { times, windowMilliseconds, gap: load.interval_seconds * 2500 };
-  for (const [index, { columns, factor = 1 }] of figures.entries()) {
+  for (const [index, { columns, factor = 1 }] of chartDefinitions.entries()) {
     const lines = columns(load).map((column) => column.map((value) => (value === null ? null : value * factor)));
     charts[index]?.show({ ...common, lines });
   }
   const { tasks } = load;
   if (tasks === null) return;
   if (tasksChart === undefined) {
-    tasksChart = new Chart(tasksShape);
-    places.append(tasksChart.element);
+    tasksChart = new Chart(tasksChartSpec);
+    container.append(tasksChart.element);
   }
   tasksChart.show({ ...common, lines: openStates.map((state) => tasks[state] ?? []) });
 }

@@ -1,5 +1,5 @@
 /** The node panel: identity and health. */
-import { age, byId, element, fill } from "./dom.js";
+import { age, byId, element, render } from "./dom.js";
 import { formatDateTime, formatDetail, formatName, formatNumber } from "./format.js";
 
 /** @import { Check, Config, Health, Nodes, Ready, Status, Version } from "./answers.d.ts" */
@@ -13,15 +13,15 @@ import { formatDateTime, formatDetail, formatName, formatNumber } from "./format
  */
 
 /** @param {Ready} ready @param {Details} details */
-export function showFacts(ready, { status, nodes, version, config }) {
+export function showNodeInfo(ready, { status, nodes, version, config }) {
   const self = nodes?.nodes.find((node) => node.self);
-  const place = [self?.region, self?.zone, self?.rack].filter((part) => typeof part === "string").join(" / ");
+  const placement = [self?.region, self?.zone, self?.rack].filter((part) => typeof part === "string").join(" / ");
   const labels = Object.entries(self?.labels ?? {}).map(([name, value]) => `${name}=${value}`);
   const built = version === undefined ? "" : ` (Node.js ${version.node}, SQLite ${version.sqlite})`;
   const others = status?.members.filter((member) => !member.self).map((member) => member.node_id) ?? [];
   const reload = ready.config.last_reload;
   /** @type {[string, string | undefined][]} */
-  const facts = [
+  const fields = [
     ["Node", ready.node_id],
     ["Name", status?.name === ready.node_id ? undefined : status?.name],
     ["Cluster", status?.cluster],
@@ -37,7 +37,7 @@ export function showFacts(ready, { status, nodes, version, config }) {
     ["API", self?.address],
     ["Metrics", metricsAddress(config)],
     ["Peer id", self?.peer_id ?? undefined],
-    ["Place", place],
+    ["Place", placement],
     ["Labels", labels.join(", ")],
     ["Store", status === undefined ? undefined : `${status.engine}, revision ${formatNumber(status.commit_index)}`],
     ["Config", `generation ${ready.config.generation}, ${ready.config.checksum.slice(0, 12)}`],
@@ -48,9 +48,9 @@ export function showFacts(ready, { status, nodes, version, config }) {
         : `${formatDateTime(new Date(reload.at))}: ${reload.ok ? "applied" : `refused, ${reload.error ?? ""}`}`,
     ],
   ];
-  const known = facts.filter((fact) => fact[1] !== undefined && fact[1] !== "");
-  fill(byId("facts"), known, () =>
-    known.map(([name, value]) => element("div", {}, element("dt", {}, name), element("dd", {}, value ?? ""))),
+  const present = fields.filter((field) => field[1] !== undefined && field[1] !== "");
+  render(byId("facts"), present, () =>
+    present.map(([name, value]) => element("div", {}, element("dt", {}, name), element("dd", {}, value ?? ""))),
   );
 }
 
@@ -64,27 +64,27 @@ function metricsAddress(config) {
 /** @param {Ready} ready @param {Health | undefined} health undefined if the node denies access */
 export function showHealth(ready, health) {
   const reasons = [...new Set([...ready.reasons, ...(health?.reasons ?? [])])];
-  fill(byId("reasons"), reasons, () => reasons.map((reason) => element("li", {}, reason)));
+  render(byId("reasons"), reasons, () => reasons.map((reason) => element("li", {}, reason)));
   const checks = health?.checks ?? [];
-  fill(byId("checks"), checks, () => checks.map(checkRow));
+  render(byId("checks"), checks, () => checks.map(checkRow));
   byId("health").hidden = reasons.length + checks.length === 0;
 }
 
 /** @param {Check} check */
 function checkRow({ name, status, reason, details = {} }) {
-  const figures = Object.entries(details).map(([key, value]) => {
+  const values = Object.entries(details).map(([key, value]) => {
     if (typeof value === "string" && /^\d{4}-\d\d-\d\dT/.test(value)) {
       return element("span", { class: "figure" }, `${formatName(key)} `, element("b", {}, age(value)));
     }
-    const shown = formatDetail(key, value);
-    return element("span", { class: "figure" }, `${shown.name} `, element("b", {}, shown.value));
+    const formatted = formatDetail(key, value);
+    return element("span", { class: "figure" }, `${formatted.name} `, element("b", {}, formatted.value));
   });
   return element(
     "li",
     { class: "check", "data-check": name },
     element("span", { class: `mark ${status}` }, status),
     element("span", { class: "check-name" }, formatName(name)),
-    element("span", { class: "figures" }, ...figures),
+    element("span", { class: "figures" }, ...values),
     ...(reason === undefined ? [] : [element("span", { class: "reason" }, reason)]),
   );
 }

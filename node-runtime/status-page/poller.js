@@ -1,14 +1,14 @@
 /** Polls at a fixed interval while the page is visible, and backs off after failures. */
 
-const paceMilliseconds = 3_000;
+const intervalMs = 3_000;
 
 /**
  * Returns the delay after this many consecutive failures.
  *
  * @param {number} failures
  */
-export function waitAfter(failures) {
-  return Math.min(paceMilliseconds * 1.5 ** Math.max(0, failures - 1), 5 * paceMilliseconds);
+export function backoffDelay(failures) {
+  return Math.min(intervalMs * 1.5 ** Math.max(0, failures - 1), 5 * intervalMs);
 }
 
 export class Poller {
@@ -29,16 +29,16 @@ export class Poller {
   start() {
     document.addEventListener("visibilitychange", () => {
       if (document.hidden) clearTimeout(this.#timer);
-      else this.now();
+      else this.pollNow();
     });
     window.addEventListener("online", () => {
-      this.now();
+      this.pollNow();
     });
-    this.now();
+    this.pollNow();
   }
 
   /** Polls immediately, or right after the poll in progress. */
-  now() {
+  pollNow() {
     clearTimeout(this.#timer);
     if (this.#running) this.#again = true;
     else void this.#run();
@@ -51,14 +51,14 @@ export class Poller {
     this.#failures = succeeded ? 0 : this.#failures + 1;
     if (this.#again) {
       this.#again = false;
-      this.now();
+      this.pollNow();
       return;
     }
     if (document.hidden) return;
-    const wait = waitAfter(this.#failures);
+    const wait = backoffDelay(this.#failures);
     this.due = Date.now() + wait;
     this.#timer = setTimeout(() => {
-      this.now();
+      this.pollNow();
     }, wait);
   }
 }

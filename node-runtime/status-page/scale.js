@@ -3,10 +3,10 @@
 /**
  * Rounds the top of an axis up to 1, 2, 2.5 or 5 times a power of ten.
  *
- * @param {number} highest @param {number} least the minimum axis range
+ * @param {number} highest @param {number} minimum the minimum axis range
  */
-export function axisTop(highest, least) {
-  const wanted = Math.max(highest, least);
+export function axisTop(highest, minimum) {
+  const wanted = Math.max(highest, minimum);
   const power = 10 ** Math.floor(Math.log10(wanted));
   const factor = [1, 2, 2.5, 5, 10].find((step) => step * power >= wanted * (1 - 1e-9)) ?? 10;
   return Number((factor * power).toPrecision(3));
@@ -23,17 +23,17 @@ export function axisTop(highest, least) {
  */
 export function linePath(values, times, { x, y, gap }) {
   let path = "";
-  let before = -Infinity;
+  let previous = -Infinity;
   for (const [index, value] of values.entries()) {
     const time = times[index];
     if (value === null || time === undefined) {
-      before = -Infinity;
+      previous = -Infinity;
       continue;
     }
-    const place = `${x(time).toFixed(1)} ${y(value).toFixed(1)}`;
+    const point = `${x(time).toFixed(1)} ${y(value).toFixed(1)}`;
     // A move followed by a zero-length line draws an isolated sample as a dot.
-    path += time - before <= gap ? `L${place}` : `M${place}h0`;
-    before = time;
+    path += time - previous <= gap ? `L${point}` : `M${point}h0`;
+    previous = time;
   }
   return path;
 }
@@ -55,9 +55,9 @@ export function nearest(times, wanted) {
 /**
  * Returns a third, two thirds or all of the retention, so that a recently started node's samples fill the chart.
  *
- * @param {readonly number[]} times ascending, milliseconds @param {number} whole milliseconds
+ * @param {readonly number[]} times ascending, milliseconds @param {number} retention milliseconds
  */
-export function chartWindow(times, whole) {
+export function chartWindow(times, retention) {
   const covered = (times.at(-1) ?? 0) - (times[0] ?? 0);
-  return [whole / 3, (whole / 3) * 2].find((part) => covered <= part) ?? whole;
+  return [retention / 3, (retention / 3) * 2].find((part) => covered <= part) ?? retention;
 }

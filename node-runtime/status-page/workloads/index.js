@@ -4,7 +4,7 @@ import { tasksPanel } from "./tasks/panel.js";
 
 /**
  * @import { Health, Ready } from "../answers.d.ts"
- * @import { Answer, Client } from "../client.js"
+ * @import { ApiResult, Client } from "../client.js"
  */
 
 /**
@@ -12,7 +12,7 @@ import { tasksPanel } from "./tasks/panel.js";
  * @property {Client} client
  * @property {Ready} ready
  * @property {Health} health
- * @property {<Body>(what: string, response: Answer<Body>) => Body | undefined} take returns the body, or reports the error
+ * @property {<Body>(what: string, response: ApiResult<Body>) => Body | undefined} take returns the body, or reports the error
  */
 
 /**

@@ -30,7 +30,7 @@ export function modelGrid(backends, models) {
     size: model.size,
     copies: model.copies.length,
     wanted: model.wanted_copies,
-    cells: nodes.map((node) => cellOf(node, model, byId)),
+    cells: nodes.map((node) => toCell(node, model, byId)),
   }));
   const lacks = (/** @type {Row} */ { copies, wanted }) => Number(copies < wanted);
   return { nodes, rows: rows.sort((a, b) => lacks(b) - lacks(a) || natural.compare(a.name, b.name)) };
@@ -40,17 +40,17 @@ export function modelGrid(backends, models) {
  * @param {string} node @param {Model} model @param {ReadonlyMap<string, Backend>} byId
  * @returns {Cell}
  */
-function cellOf(node, { name, digest, copies }, byId) {
-  const own = copies.filter((copy) => copy.node_id === node);
-  const holders = own.flatMap(({ backend }) => byId.get(backend) ?? []);
-  const memory = holders.map(({ models }) => models.find((one) => one.name === name)?.loaded?.size_vram ?? 0);
+function toCell(node, { name, digest, copies }, byId) {
+  const nodeCopies = copies.filter((copy) => copy.node_id === node);
+  const servers = nodeCopies.flatMap(({ backend }) => byId.get(backend) ?? []);
+  const memory = servers.map(({ models }) => models.find((model) => model.name === name)?.loaded?.size_vram ?? 0);
   return {
     node,
-    state: own.length === 0 ? "none" : own.some(({ loaded }) => loaded) ? "loaded" : "copy",
-    usable: holders.some(({ healthy, draining }) => healthy && !draining),
-    current: own.some((copy) => copy.digest === digest),
+    state: nodeCopies.length === 0 ? "none" : nodeCopies.some(({ loaded }) => loaded) ? "loaded" : "copy",
+    usable: servers.some(({ healthy, draining }) => healthy && !draining),
+    current: nodeCopies.some((copy) => copy.digest === digest),
     memory: memory.reduce((sum, bytes) => sum + bytes, 0),
-    backends: own.map(({ backend }) => backend),
+    backends: nodeCopies.map(({ backend }) => backend),
   };
 }
 
@@ -67,8 +67,8 @@ export function shortNames(names) {
     names.length > 1 &&
     shared < parts.length - 1 &&
     names.every((name) => {
-      const own = name.split("-");
-      return own[shared] === parts[shared] && own.length > shared + 1;
+      const segments = name.split("-");
+      return segments[shared] === parts[shared] && segments.length > shared + 1;
     })
   ) {
     shared += 1;

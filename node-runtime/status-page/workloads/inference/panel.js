@@ -1,26 +1,26 @@
 /** The panel of the `inference` workload: model servers, their models and request statistics. */
-import { byId, drawing, element, fill, setText, table } from "../../dom.js";
+import { byId, svgElement, element, render, setText, table } from "../../dom.js";
 import { formatBytes, formatNumber } from "../../format.js";
 import { modelGrid, shortNames } from "./model-grid.js";
 
 /**
  * @import { Backend, Backends, InferenceStats, Models } from "../../answers.d.ts"
- * @import { Answer } from "../../client.js"
+ * @import { ApiResult } from "../../client.js"
  * @import { Child } from "../../dom.js"
  * @import { Cell, Grid, Row } from "./model-grid.js"
  */
 
 /** With more nodes than this, the columns are narrow. */
-const wideColumns = 6;
+const maxWideColumns = 6;
 
 /** @type {{ backends?: Backends | undefined, models?: Models | undefined, stats?: InferenceStats | undefined }} */
-let known = {};
+let snapshot = {};
 
 /** @type {import("../index.js").WorkloadPanel} */
 export const inferencePanel = {
   async refresh({ client, ready, take }) {
     if (ready.system !== "ollamamax") return;
-    /** @type {[Answer<Backends>, Answer<Models>, Answer<InferenceStats>]} */
+    /** @type {[ApiResult<Backends>, ApiResult<Models>, ApiResult<InferenceStats>]} */
     const [backends, models, stats] = await Promise.all([
       client.get("/api/v1/inference/backends"),
       client.get("/api/v1/inference/models"),
@@ -28,18 +28,22 @@ export const inferencePanel = {
     ]);
     // A node without the workload has no such routes.
     if (!backends.ok && backends.status === 404) return;
-    known = { backends: take("backends", backends), models: take("models", models), stats: take("inference", stats) };
+    snapshot = {
+      backends: take("backends", backends),
+      models: take("models", models),
+      stats: take("inference", stats),
+    };
   },
   show() {
-    byId("inference").hidden = known.backends === undefined;
-    if (known.backends === undefined) return;
-    const { backends } = known.backends;
-    if (known.stats !== undefined) showStats(known.stats);
+    byId("inference").hidden = snapshot.backends === undefined;
+    if (snapshot.backends === undefined) return;
+    const { backends } = snapshot.backends;
+    if (snapshot.stats !== undefined) showStats(snapshot.stats);
     showBackends(backends);
-    if (known.models !== undefined) showModels(modelGrid(backends, known.models.models));
+    if (snapshot.models !== undefined) showModels(modelGrid(backends, snapshot.models.models));
   },
   clear() {
-    known = {};
+    snapshot = {};
   },
 };
 
@@ -47,27 +51,27 @@ export const inferencePanel = {
 function showStats(stats) {
   const { time_to_first_token_ms: first, overhead_ms: overhead } = stats;
   /** @type {[string, string][]} */
-  const figures = [
+  const entries = [
     ["Requests", `${formatNumber(stats.requests_per_second)} /s`],
     ["Tokens", `${formatNumber(stats.tokens_per_second)} /s`],
     ["In flight", formatNumber(stats.in_flight)],
     ["Queued", formatNumber(stats.queued)],
-    ["First token p50", milliseconds(first.p50)],
-    ["First token p95", milliseconds(first.p95)],
-    ["Overhead p50", milliseconds(overhead.p50)],
-    ["Overhead p99", milliseconds(overhead.p99)],
+    ["First token p50", formatLatency(first.p50)],
+    ["First token p95", formatLatency(first.p95)],
+    ["Overhead p50", formatLatency(overhead.p50)],
+    ["Overhead p99", formatLatency(overhead.p99)],
     ["Retries", formatNumber(stats.retries)],
     ["Answers cut", formatNumber(stats.cut_streams)],
   ];
-  const places = byId("inference-stats");
-  fill(places, figures.length, () =>
-    figures.map(([name]) => element("div", {}, element("dt", {}, name), element("dd", {}))),
+  const container = byId("inference-stats");
+  render(container, entries.length, () =>
+    entries.map(([name]) => element("div", {}, element("dt", {}, name), element("dd", {}))),
   );
-  for (const [index, place] of places.querySelectorAll("dd").entries()) setText(place, figures[index]?.[1] ?? "");
+  for (const [index, cell] of container.querySelectorAll("dd").entries()) setText(cell, entries[index]?.[1] ?? "");
 }
 
 /** @param {number | null} value */
-function milliseconds(value) {
+function formatLatency(value) {
   if (value === null) return "–";
   return value < 1_000 ? `${formatNumber(value)} ms` : `${formatNumber(value / 1_000)} s`;
 }
@@ -76,7 +80,7 @@ function milliseconds(value) {
 function showBackends(backends) {
   const healthy = backends.filter((backend) => backend.healthy).length;
   setText(byId("backend-count"), backends.length === 0 ? "" : `${healthy} of ${backends.length} healthy`);
-  fill(byId("backend-list"), backends, () => {
+  render(byId("backend-list"), backends, () => {
     if (backends.length === 0) {
       return [
         element("p", { class: "hint" }, "No model server is known. inference.backends of the config names them."),
@@ -93,10 +97,10 @@ function backendCells(backend) {
   const loaded = models.filter((model) => model.loaded !== null).length;
   return [
     element("span", { class: "backend" }, id, ...(version === null ? [] : [" ", element("code", {}, version)])),
-    stateOf(backend),
+    renderState(backend),
     element("span", { class: `mark ${breakerLevels[breaker]}` }, breaker),
-    loadOf(backend),
-    milliseconds(backend.latency_ms),
+    renderLoad(backend),
+    formatLatency(backend.latency_ms),
     `${models.length}${loaded === 0 ? "" : `, ${loaded} loaded`}`,
     via === "direct" ? url : local ? "this node" : `through ${node}`,
   ];
@@ -105,7 +109,7 @@ function backendCells(backend) {
 const breakerLevels = { closed: "healthy", open: "unhealthy", "half-open": "degraded" };
 
 /** @param {Backend} backend */
-function stateOf({ healthy, draining, reason, warmth }) {
+function renderState({ healthy, draining, reason, warmth }) {
   const [word, level] = !healthy ? ["down", "unhealthy"] : draining ? ["drained", "degraded"] : ["healthy", "healthy"];
   const remarks = [
     ...(reason === null ? [] : [reason]),
@@ -123,22 +127,22 @@ function stateOf({ healthy, draining, reason, warmth }) {
 const barWidth = 64;
 
 /** @param {Backend} backend */
-function loadOf({ load, in_flight: own, max_concurrent: limit }) {
+function renderLoad({ load, in_flight: localInFlight, max_concurrent: limit }) {
   const share = Math.min(1, load / Math.max(1, limit));
-  const bar = drawing(
+  const bar = svgElement(
     "svg",
     { class: "bar", width: barWidth, height: 8, "aria-hidden": "true" },
-    drawing("rect", { class: "room", width: barWidth, height: 8, rx: 4 }),
-    drawing("rect", { class: share < 1 ? "used" : "used full", width: share * barWidth, height: 8, rx: 4 }),
+    svgElement("rect", { class: "room", width: barWidth, height: 8, rx: 4 }),
+    svgElement("rect", { class: share < 1 ? "used" : "used full", width: share * barWidth, height: 8, rx: 4 }),
   );
-  const title = `${own} of them from this node`;
+  const title = `${localInFlight} of them from this node`;
   return element("span", { class: "load", title }, bar, ` ${formatNumber(load)}/${formatNumber(limit)}`);
 }
 
 /** @param {Grid} grid */
 function showModels({ nodes, rows }) {
   const lacking = rows.filter(({ copies, wanted }) => copies < wanted).length;
-  const { prefix } = headingsOf(nodes);
+  const { prefix } = getHeadings(nodes);
   const parts = [
     String(rows.length),
     ...(lacking === 0 ? [] : [`${lacking} with fewer copies than wanted`]),
@@ -146,21 +150,21 @@ function showModels({ nodes, rows }) {
   ];
   setText(byId("model-count"), rows.length === 0 ? "" : parts.join(", "));
   byId("model-key").hidden = rows.length === 0;
-  fill(byId("model-grid"), [nodes, rows], () => {
+  render(byId("model-grid"), [nodes, rows], () => {
     if (rows.length === 0) return [element("p", { class: "hint" }, "No model server has a model yet.")];
     return [gridTable(nodes, rows)];
   });
 }
 
 /** @param {readonly string[]} nodes */
-function headingsOf(nodes) {
-  const narrow = nodes.length > wideColumns;
+function getHeadings(nodes) {
+  const narrow = nodes.length > maxWideColumns;
   return { narrow, ...(narrow ? shortNames(nodes) : { prefix: "", names: nodes }) };
 }
 
 /** @param {readonly string[]} nodes @param {readonly Row[]} rows */
 function gridTable(nodes, rows) {
-  const { narrow, names } = headingsOf(nodes);
+  const { narrow, names } = getHeadings(nodes);
   const heading = (/** @type {string} */ text, /** @type {string} */ kind = "") =>
     element("th", { scope: "col", ...(kind === "" ? {} : { class: kind }) }, text);
   const columns = nodes.map((node, index) => {
@@ -190,14 +194,14 @@ function gridTable(nodes, rows) {
 /** @param {Cell} cell @param {boolean} narrow @returns {Child[]} */
 function cellContent({ state, usable, current, memory, backends }, narrow) {
   if (state === "none") return [element("span", { class: "unseen" }, "no copy")];
-  const words = [
+  const description = [
     state === "loaded" ? `loaded${memory > 0 ? `, ${formatBytes(memory)} in memory` : ""}` : "copy",
     ...(current ? [] : ["another version"]),
     ...(usable ? [] : ["out of the rotation"]),
   ].join(", ");
-  const look = ["dot", state, ...(current ? [] : ["older"]), ...(usable ? [] : ["out"])].join(" ");
-  const dot = element("span", { class: look, "aria-hidden": "true" });
-  const title = `${backends.join(", ")}: ${words}`;
+  const classes = ["dot", state, ...(current ? [] : ["older"]), ...(usable ? [] : ["out"])].join(" ");
+  const dot = element("span", { class: classes, "aria-hidden": "true" });
+  const title = `${backends.join(", ")}: ${description}`;
   const shown = !narrow && memory > 0 ? [" ", element("span", { "aria-hidden": "true" }, formatBytes(memory))] : [];
-  return [element("span", { title }, dot, ...shown, element("span", { class: "unseen" }, words))];
+  return [element("span", { title }, dot, ...shown, element("span", { class: "unseen" }, description))];
 }

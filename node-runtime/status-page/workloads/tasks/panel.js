@@ -1,14 +1,14 @@
 /** The panel of the `tasks` workload: tasks, maintenance mode and recent operations. */
-import { age, byId, element, fill, setText, table } from "../../dom.js";
-import { formatClock, formatName, formatNumber, formatSpan, shortId } from "../../format.js";
+import { age, byId, element, render, setText, table } from "../../dom.js";
+import { formatClock, formatName, formatNumber, formatDuration, shortId } from "../../format.js";
 
 /** @import { Health, Operations, Task, Tasks, TasksActivity } from "../../answers.d.ts" */
-/** @import { Answer } from "../../client.js" */
+/** @import { ApiResult } from "../../client.js" */
 
 const rows = 12;
 
 /** @type {string | undefined} */
-let chosen;
+let selectedState;
 /** @type {TasksActivity | undefined} */
 let latest;
 
@@ -16,7 +16,7 @@ let latest;
 export const tasksPanel = {
   async refresh({ client, health, take }) {
     if (getActivity(health) === undefined) return;
-    /** @type {[Answer<Tasks>, Answer<Operations>]} */
+    /** @type {[ApiResult<Tasks>, ApiResult<Operations>]} */
     const [tasks, operations] = await Promise.all([client.get(tasksPath()), client.get(operationsPath)]);
     const list = take("tasks", tasks);
     if (list !== undefined) showTasks(list.tasks);
@@ -41,40 +41,42 @@ function getActivity(health) {
 
 /** Returns the path of the task list: newest first, except that pending and scheduled tasks are in ascending order. */
 function tasksPath() {
-  if (chosen === undefined) return `/api/v1/tasks?limit=${rows}&order=descending`;
-  const waiting = chosen === "pending" || chosen === "scheduled";
-  return `/api/v1/tasks?limit=${rows}&status=${encodeURIComponent(chosen)}&order=${waiting ? "ascending" : "descending"}`;
+  if (selectedState === undefined) return `/api/v1/tasks?limit=${rows}&order=descending`;
+  const waiting = selectedState === "pending" || selectedState === "scheduled";
+  return `/api/v1/tasks?limit=${rows}&status=${encodeURIComponent(selectedState)}&order=${waiting ? "ascending" : "descending"}`;
 }
 
 const operationsPath = `/api/v1/operations?limit=${rows}&order=descending`;
 
-/** @param {TasksActivity | undefined} activity undefined for other workloads @param {() => void} choose reloads the tasks */
-function showCounts(activity, choose) {
+/** @param {TasksActivity | undefined} activity undefined for other workloads @param {() => void} onSelect reloads the tasks */
+function showCounts(activity, onSelect) {
   byId("tasks").hidden = activity === undefined;
   byId("operations").hidden = activity === undefined;
   showMaintenance(activity);
   if (activity === undefined) return;
   const { depth, limit, oldest_pending_seconds: oldest } = activity.queue;
-  const waits = oldest === null ? "nothing pending" : `the oldest pending one has waited ${formatSpan(oldest)}`;
+  const waits = oldest === null ? "nothing pending" : `the oldest pending one has waited ${formatDuration(oldest)}`;
   setText(byId("queue"), `${formatNumber(depth)} of at most ${formatNumber(limit)} wait, ${waits}`);
-  const places = byId("counts");
-  fill(places, Object.keys(activity.counts), () => Object.keys(activity.counts).map((state) => tile(state, choose)));
-  for (const button of places.querySelectorAll("button")) {
+  const container = byId("counts");
+  render(container, Object.keys(activity.counts), () =>
+    Object.keys(activity.counts).map((state) => tile(state, onSelect)),
+  );
+  for (const button of container.querySelectorAll("button")) {
     const state = button.dataset["state"] ?? "";
-    const figure = button.querySelector("b");
-    if (figure !== null) setText(figure, formatNumber(activity.counts[state] ?? 0));
-    button.setAttribute("aria-pressed", String(state === chosen));
+    const counter = button.querySelector("b");
+    if (counter !== null) setText(counter, formatNumber(activity.counts[state] ?? 0));
+    button.setAttribute("aria-pressed", String(state === selectedState));
   }
 }
 
-/** @param {string} state @param {() => void} choose */
-function tile(state, choose) {
-  const made = element("button", { type: "button", class: "tile", "data-state": state }, element("b"), ` ${state}`);
-  made.addEventListener("click", () => {
-    chosen = chosen === state ? undefined : state;
-    choose();
+/** @param {string} state @param {() => void} onSelect */
+function tile(state, onSelect) {
+  const button = element("button", { type: "button", class: "tile", "data-state": state }, element("b"), ` ${state}`);
+  button.addEventListener("click", () => {
+    selectedState = selectedState === state ? undefined : state;
+    onSelect();
   });
-  return made;
+  return button;
 }
 
 /** @param {TasksActivity | undefined} activity */
@@ -84,19 +86,21 @@ function showMaintenance(activity) {
   banner.hidden = !enabled;
   if (!enabled || since === null) return;
   const running = activity?.counts["running"] ?? 0;
-  const left = running === 0 ? "none runs any more" : `${formatNumber(running)} still run`;
-  fill(banner, [since, reason, left], () => [
+  const remaining = running === 0 ? "none runs any more" : `${formatNumber(running)} still run`;
+  render(banner, [since, reason, remaining], () => [
     element("strong", {}, "Maintenance"),
-    ` since ${formatClock(new Date(since))}${reason === null ? "" : `: ${reason}`}. No tasks are taken or given out; ${left}.`,
+    ` since ${formatClock(new Date(since))}${reason === null ? "" : `: ${reason}`}. No tasks are taken or given out; ${remaining}.`,
   ]);
 }
 
 /** @param {readonly Task[]} tasks */
 function showTasks(tasks) {
-  fill(byId("task-list"), [chosen, tasks], () => {
+  render(byId("task-list"), [selectedState, tasks], () => {
     if (tasks.length === 0)
-      return [element("p", { class: "hint" }, chosen === undefined ? "No tasks yet." : `No task is ${chosen}.`)];
-    const caption = chosen === undefined ? "Latest tasks" : `Tasks that are ${chosen}`;
+      return [
+        element("p", { class: "hint" }, selectedState === undefined ? "No tasks yet." : `No task is ${selectedState}.`),
+      ];
+    const caption = selectedState === undefined ? "Latest tasks" : `Tasks that are ${selectedState}`;
     return [table(["Task", "State", "Priority", "Attempts", "Worker", "Submitted"], tasks.map(taskCells), caption)];
   });
 }
@@ -104,7 +108,7 @@ function showTasks(tasks) {
 /** @param {Task} task */
 function taskCells(task) {
   return [
-    subject(task.type, task.id, task.error?.message),
+    taskLabel(task.type, task.id, task.error?.message),
     element("span", { class: `tag ${task.status}` }, task.status),
     formatNumber(task.priority),
     `${task.attempts}/${task.max_attempts}`,
@@ -115,14 +119,14 @@ function taskCells(task) {
 
 /** @param {Operations["operations"]} operations */
 function showOperations(operations) {
-  fill(byId("operation-list"), operations, () => {
+  render(byId("operation-list"), operations, () => {
     if (operations.length === 0) return [element("p", { class: "hint" }, "Nothing has been done yet.")];
     const cells = operations.map((operation) => [
       age(operation.at),
       formatName(operation.action),
       operation.task_id === null
         ? (operation.reason ?? "–")
-        : subject(operation.type ?? "", operation.task_id, operation.reason ?? undefined),
+        : taskLabel(operation.type ?? "", operation.task_id, operation.reason ?? undefined),
       operation.from === null && operation.to === null ? "–" : `${operation.from ?? "new"} → ${operation.to ?? "gone"}`,
       operation.actor,
     ]);
@@ -131,7 +135,7 @@ function showOperations(operations) {
 }
 
 /** @param {string} type @param {string} id @param {string | undefined} remark */
-function subject(type, id, remark) {
+function taskLabel(type, id, remark) {
   const short = element("code", { title: id }, shortId(id));
   return element(
     "span",
