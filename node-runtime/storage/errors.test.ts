@@ -8,7 +8,7 @@ import { BackupError } from "../backup/errors.ts";
 const store = { owner: backupStoreOwner, description: "s3://backups/orders" };
 
 /** An error as the AWS SDK throws it. */
-function answer(name: string, status: number, message = name): Error {
+function sdkError(name: string, status: number, message = name): Error {
   return Object.assign(new Error(message), { name, $metadata: { httpStatusCode: status } });
 }
 
@@ -17,7 +17,7 @@ function failure(code: string): Error {
 }
 
 test("translates file system errors into messages with advice", () => {
-  const told = [
+  const cases = [
     ["ENOSPC", "backup-storage-full", /has no room left: free some/],
     ["EDQUOT", "backup-storage-full", /is over its quota: raise it/],
     ["EACCES", "backup-permission", /give it to the user that the node runs as/],
@@ -27,7 +27,7 @@ test("translates file system errors into messages with advice", () => {
     ["EIO", "backup-storage-unavailable", /failed \(EIO\): check that it is mounted/],
     ["ESTALE", "backup-storage-unavailable", /check that it is mounted/],
   ] as const;
-  for (const [code, expected, sentence] of told) {
+  for (const [code, expected, sentence] of cases) {
     const error = filesystemError(backupStoreOwner, "/mnt/backups", "writing full/x.data", failure(code));
     assert.ok(error instanceof BackupError);
     assert.equal(error.code, expected);
@@ -37,25 +37,25 @@ test("translates file system errors into messages with advice", () => {
 });
 
 test("translates S3 errors into messages with advice", () => {
-  const told = [
-    [answer("NoSuchBucket", 404), "backup-config", /doesn't exist: make it/],
-    [answer("InvalidAccessKeyId", 403), "backup-permission", /check backup\.storage\.access_key_id/],
-    [answer("SignatureDoesNotMatch", 403), "backup-permission", /check backup\.storage\.access_key_id/],
-    [answer("AccessDenied", 403), "backup-permission", /grant them s3:ListBucket/],
-    [answer("UnknownError", 403), "backup-permission", /grant them s3:ListBucket/],
-    [answer("QuotaExceeded", 403), "backup-storage-full", /has no room left: raise its quota/],
-    [answer("XMinioStorageFull", 507), "backup-storage-full", /has no room left/],
-    [answer("UnknownError", 507), "backup-storage-full", /has no room left/],
-    [answer("InternalError", 500, "write: no space left on device"), "backup-storage-full", /has no room left/],
-    [answer("InternalError", 500), "backup-storage-unavailable", /failed \(InternalError/],
-    [answer("PermanentRedirect", 301), "backup-config", /set backup\.storage\.region/],
-    [answer("RequestTimeTooSkewed", 403), "backup-config", /set its clock/],
-    [answer("CredentialsProviderError", 0), "backup-config", /set backup\.storage\.access_key_id/],
-    [answer("TimeoutError", 0), "backup-storage-unavailable", /doesn't answer in time/],
+  const cases = [
+    [sdkError("NoSuchBucket", 404), "backup-config", /doesn't exist: make it/],
+    [sdkError("InvalidAccessKeyId", 403), "backup-permission", /check backup\.storage\.access_key_id/],
+    [sdkError("SignatureDoesNotMatch", 403), "backup-permission", /check backup\.storage\.access_key_id/],
+    [sdkError("AccessDenied", 403), "backup-permission", /grant them s3:ListBucket/],
+    [sdkError("UnknownError", 403), "backup-permission", /grant them s3:ListBucket/],
+    [sdkError("QuotaExceeded", 403), "backup-storage-full", /has no room left: raise its quota/],
+    [sdkError("XMinioStorageFull", 507), "backup-storage-full", /has no room left/],
+    [sdkError("UnknownError", 507), "backup-storage-full", /has no room left/],
+    [sdkError("InternalError", 500, "write: no space left on device"), "backup-storage-full", /has no room left/],
+    [sdkError("InternalError", 500), "backup-storage-unavailable", /failed \(InternalError/],
+    [sdkError("PermanentRedirect", 301), "backup-config", /set backup\.storage\.region/],
+    [sdkError("RequestTimeTooSkewed", 403), "backup-config", /set its clock/],
+    [sdkError("CredentialsProviderError", 0), "backup-config", /set backup\.storage\.access_key_id/],
+    [sdkError("TimeoutError", 0), "backup-storage-unavailable", /doesn't answer in time/],
     [failure("ECONNREFUSED"), "backup-storage-unavailable", /can't be reached: check backup\.storage\.endpoint/],
     [failure("ENOTFOUND"), "backup-storage-unavailable", /can't be reached/],
   ] as const;
-  for (const [cause, expected, sentence] of told) {
+  for (const [cause, expected, sentence] of cases) {
     const error = bucketError(store, "writing full/x.data", cause);
     assert.ok(error instanceof BackupError);
     assert.equal(error.code, expected, cause.name);
@@ -65,27 +65,27 @@ test("translates S3 errors into messages with advice", () => {
 });
 
 test("names the option if a service rejects or requires checksums", () => {
-  const told = [
-    [answer("NotImplemented", 501, "A header is not implemented"), true, /set backup\.storage\.checksums to false/],
-    [answer("InvalidArgument", 400, "Unsupported header 'x-amz-checksum-crc32'"), true, /checksums to false/],
+  const cases = [
+    [sdkError("NotImplemented", 501, "A header is not implemented"), true, /set backup\.storage\.checksums to false/],
+    [sdkError("InvalidArgument", 400, "Unsupported header 'x-amz-checksum-crc32'"), true, /checksums to false/],
     [
-      answer("InvalidRequest", 400, "Missing header: x-amz-checksum-*"),
+      sdkError("InvalidRequest", 400, "Missing header: x-amz-checksum-*"),
       false,
       /set backup\.storage\.checksums to true/,
     ],
-    [answer("NotImplemented", 501, "A header is not implemented"), false, /failed \(NotImplemented/],
-    [answer("BadDigest", 400, "The CRC32 checksum did not match"), true, /failed \(BadDigest/],
+    [sdkError("NotImplemented", 501, "A header is not implemented"), false, /failed \(NotImplemented/],
+    [sdkError("BadDigest", 400, "The CRC32 checksum did not match"), true, /failed \(BadDigest/],
   ] as const;
-  for (const [cause, sent, sentence] of told) {
+  for (const [cause, sent, sentence] of cases) {
     assert.match(bucketError(store, "writing full/x.data", cause, sent).message, sentence);
   }
 });
 
 test("names the missing permission if access is denied", () => {
-  const refused = answer("AccessDenied", 403);
-  const rightFor = (deed: string): string | undefined =>
-    /needs (.*): AccessDenied\)$/.exec(bucketError(store, deed, refused).message)?.[1];
-  assert.equal(rightFor("reading key"), "s3:GetObject");
-  assert.equal(rightFor("removing full/x.data"), "s3:DeleteObject");
-  assert.equal(rightFor("ending uploads to full"), "s3:ListBucketMultipartUploads and s3:AbortMultipartUpload");
+  const denied = sdkError("AccessDenied", 403);
+  const permissionFor = (action: string): string | undefined =>
+    /needs (.*): AccessDenied\)$/.exec(bucketError(store, action, denied).message)?.[1];
+  assert.equal(permissionFor("reading key"), "s3:GetObject");
+  assert.equal(permissionFor("removing full/x.data"), "s3:DeleteObject");
+  assert.equal(permissionFor("ending uploads to full"), "s3:ListBucketMultipartUploads and s3:AbortMultipartUpload");
 });

@@ -10,7 +10,7 @@ import { backupStoreOwner } from "../backup/repository/location.ts";
 const minute = 60_000;
 
 /** A store that does not respond until it is woken, like a network file system whose server is down. */
-function hangingPlace(description: string): { place: ObjectStore; wake: () => void; taken: () => string } {
+function hangingStore(description: string): { place: ObjectStore; wake: () => void; taken: () => string } {
   let wake = (): void => undefined;
   let taken = "";
   const awake = new Promise<void>((resolve) => {
@@ -38,7 +38,7 @@ function hangingPlace(description: string): { place: ObjectStore; wake: () => vo
 }
 
 /** Advances the mock clock and lets all resulting callbacks run. */
-async function pass(t: TestContext, milliseconds: number): Promise<void> {
+async function advanceTime(t: TestContext, milliseconds: number): Promise<void> {
   await turn();
   t.mock.timers.tick(milliseconds);
   await turn();
@@ -46,8 +46,8 @@ async function pass(t: TestContext, milliseconds: number): Promise<void> {
 
 test("a hanging write fails, releases its content, and never appears complete afterwards", async (t) => {
   t.mock.timers.enable({ apis: ["setTimeout"] });
-  const { place, wake, taken } = hangingPlace("/mnt/hangs");
-  const patient = new TimeoutObjectStore(place, minute);
+  const { place, wake, taken } = hangingStore("/mnt/hangs");
+  const store = new TimeoutObjectStore(place, minute);
   let released = false;
   async function* content(): AsyncGenerator<Uint8Array> {
     try {
@@ -57,30 +57,30 @@ test("a hanging write fails, releases its content, and never appears complete af
       released = true;
     }
   }
-  const refused = assert.rejects(patient.put("full/x.data", content()), {
+  const refused = assert.rejects(store.put("full/x.data", content()), {
     code: "backup-storage-unavailable",
     message:
       "the backup storage /mnt/hangs has moved nothing for 60 s: check that its server runs and can be reached (writing full/x.data)",
   });
-  await pass(t, minute);
+  await advanceTime(t, minute);
   await refused;
   assert.ok(released);
 
   // Each call would block one of the few threads that the node needs for its other files.
-  await assert.rejects(patient.list("full"), { message: /has not answered yet what it was asked before/ });
+  await assert.rejects(store.list("full"), { message: /has not answered yet what it was asked before/ });
   wake();
   await turn();
   assert.equal(taken(), "one");
-  assert.deepEqual(await patient.list("full"), []);
+  assert.deepEqual(await store.list("full"), []);
 });
 
 test("a slow operation does not fail while it progresses or while its content is being produced", async (t) => {
   t.mock.timers.enable({ apis: ["setTimeout"] });
-  const { place, wake, taken } = hangingPlace("/mnt/slow");
+  const { place, wake, taken } = hangingStore("/mnt/slow");
   wake();
   async function* content(): AsyncGenerator<Uint8Array> {
     for (const text of ["one", "two", "three"]) {
-      await pass(t, 2 * minute);
+      await advanceTime(t, 2 * minute);
       yield Buffer.from(text);
     }
   }
@@ -94,29 +94,29 @@ test("a read that hangs fails", async (t) => {
     yield* singleChunk(Buffer.from("one"));
     await new Promise(() => undefined);
   }
-  const { place } = hangingPlace("/mnt/stuck");
+  const { place } = hangingStore("/mnt/stuck");
   const content = await new TimeoutObjectStore({ ...place, get: () => Promise.resolve(stuck()) }, minute).get(
     "full/x.data",
   );
   const blocks = content?.[Symbol.asyncIterator]();
   assert.equal((await blocks?.next())?.done, false);
   const refused = assert.rejects(blocks?.next() ?? Promise.resolve(), { message: /has moved nothing for 60 s/ });
-  await pass(t, minute);
+  await advanceTime(t, minute);
   await refused;
 });
 
 test("a retry fails fast if the store is still unavailable", async (t) => {
   t.mock.timers.enable({ apis: ["setTimeout"] });
-  const { place, wake } = hangingPlace("/mnt/away");
+  const { place, wake } = hangingStore("/mnt/away");
   let failure: BackupError | undefined = new BackupError("backup-storage-unavailable", "it timed out");
   const list = (): Promise<never[]> => (failure === undefined ? Promise.resolve([]) : Promise.reject(failure));
-  const patient = new TimeoutObjectStore({ ...place, list }, minute);
-  await assert.rejects(patient.list("full"), { message: "it timed out" });
-  const refused = assert.rejects(patient.list("full"), { message: /has moved nothing for 10 s/ });
-  await pass(t, minute / 6);
+  const store = new TimeoutObjectStore({ ...place, list }, minute);
+  await assert.rejects(store.list("full"), { message: "it timed out" });
+  const refused = assert.rejects(store.list("full"), { message: /has moved nothing for 10 s/ });
+  await advanceTime(t, minute / 6);
   await refused;
   failure = undefined;
   wake();
   await turn();
-  assert.deepEqual(await patient.list("full"), []);
+  assert.deepEqual(await store.list("full"), []);
 });

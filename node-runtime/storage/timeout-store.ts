@@ -101,17 +101,17 @@ export class TimeoutObjectStore implements ObjectStore {
     const timer = new IdleTimer(limit);
     const done = work(timer);
     const outcome = await Promise.race([done.then((result) => ({ result })), timer.expired]).finally(() => {
-      timer.end();
+      timer.stop();
     });
     if (outcome !== undefined) return outcome.result;
     trackStalled(this.description, done);
     throw this.#timeoutError(action, `has moved nothing for ${limit / 1000} s`);
   }
 
-  #timeoutError(action: string, what: string): Error {
+  #timeoutError(action: string, problem: string): Error {
     return this.owner.createError(
       "storage-unavailable",
-      `the ${this.owner.name} storage ${this.description} ${what}: check that its server runs and can be reached (${action})`,
+      `the ${this.owner.name} storage ${this.description} ${problem}: check that its server runs and can be reached (${action})`,
     );
   }
 }
@@ -135,7 +135,7 @@ class IdleTimer {
         resolve(undefined);
       };
     });
-    this.#begin();
+    this.#start();
   }
 
   /** Restarts the timer for each block. The time that the source needs to produce a block does not count. */
@@ -144,11 +144,11 @@ class IdleTimer {
     this.#source = source;
     try {
       for (;;) {
-        this.end();
+        this.stop();
         // Truncated content must not look complete to a store that resumes.
         if (this.#isExpired) throw new Error("the operation has timed out");
         const next = await source.next();
-        this.#begin();
+        this.#start();
         if (next.done === true) return;
         yield next.value;
       }
@@ -157,11 +157,11 @@ class IdleTimer {
     }
   }
 
-  end(): void {
+  stop(): void {
     clearTimeout(this.#timer);
   }
 
-  #begin(): void {
+  #start(): void {
     this.#timer = setTimeout(this.#expire, this.#limit);
   }
 }

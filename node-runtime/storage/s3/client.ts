@@ -1,7 +1,7 @@
 /** The S3 client of one bucket and prefix: its credentials, region, timeouts and error translation. */
 import { createHash } from "node:crypto";
 import { DeleteObjectCommand, paginateListObjectsV2, S3Client, type _Object } from "@aws-sdk/client-s3";
-import { bucketError, bucketRegionOf, isMissing } from "./errors.ts";
+import { bucketError, findBucketRegion, isMissing } from "./errors.ts";
 import type { StoreOwner } from "../object-store.ts";
 
 export interface BucketStorage {
@@ -76,7 +76,7 @@ export class BucketClient {
     try {
       return await request();
     } catch (error) {
-      const region = bucketRegionOf(error);
+      const region = findBucketRegion(error);
       if (region === undefined) throw error;
       this.#s3.destroy();
       this.#s3 = createS3Client({ ...this.#storage, region });
@@ -138,6 +138,6 @@ function staticCredentials(
 }
 
 /** Every service verifies Content-MD5, which detects corruption in transit. */
-export function bodyOf(bytes: Uint8Array): { Body: Uint8Array; ContentLength: number; ContentMD5: string } {
+export function bodyWithMd5(bytes: Uint8Array): { Body: Uint8Array; ContentLength: number; ContentMD5: string } {
   return { Body: bytes, ContentLength: bytes.length, ContentMD5: createHash("md5").update(bytes).digest("base64") };
 }

@@ -16,8 +16,8 @@ for (const [behavior, intercept] of Object.entries(services)) {
   test(`exactly one concurrent writer creates an object if the service ${behavior} If-None-Match`, async (t) => {
     const s3 = await MockS3.start(t);
     s3.intercept = intercept;
-    const places = await Promise.all([0, 1, 2].map(() => s3.objectStore()));
-    const created = await Promise.all(places.map((place, index) => place.putIfAbsent("key", Buffer.from([index]))));
+    const stores = await Promise.all([0, 1, 2].map(() => s3.objectStore()));
+    const created = await Promise.all(stores.map((store, index) => store.putIfAbsent("key", Buffer.from([index]))));
     assert.equal(created.filter(Boolean).length, 1);
     assert.deepEqual([...s3.objects.keys()], ["key"]);
     assert.deepEqual(s3.objects.get("key")?.body, Buffer.from([created.indexOf(true)]));
@@ -53,13 +53,13 @@ test("the lock of a crashed writer blocks others until it expires", async (t) =>
   const s3 = await MockS3.start(t);
   s3.intercept = services.rejects;
   t.mock.method(Math, "random", () => 0);
-  const place = await s3.objectStore();
+  const store = await s3.objectStore();
   s3.store("key.lock-crashed", Buffer.from("lock"));
-  await assert.rejects(place.putIfAbsent("key", Buffer.from("x")), {
+  await assert.rejects(store.putIfAbsent("key", Buffer.from("x")), {
     message: /^cannot lock key .* after 10 minutes$/,
   });
   s3.store("key.lock-crashed", Buffer.from("lock"), new Date(Date.now() - 11 * 60_000));
-  assert.equal(await place.putIfAbsent("key", Buffer.from("x")), true);
+  assert.equal(await store.putIfAbsent("key", Buffer.from("x")), true);
 });
 
 test("encrypted backups work without conditional writes", async (t) => {

@@ -3,7 +3,7 @@ import { randomBytes } from "node:crypto";
 import { setTimeout as delay } from "node:timers/promises";
 import { PutObjectCommand } from "@aws-sdk/client-s3";
 import { ExponentialBackoff, handleWhen, retry } from "cockatiel";
-import { bodyOf, type BucketClient } from "./client.ts";
+import { bodyWithMd5, type BucketClient } from "./client.ts";
 import { describeError, isPreconditionFailed } from "./errors.ts";
 
 /** Longer than one upload can take with all of its retries. */
@@ -34,7 +34,7 @@ export async function supportsConditionalWrites(client: BucketClient, name: stri
 
 /** @returns whether the object was created */
 export async function createConditionally(client: BucketClient, name: string, content: Uint8Array): Promise<boolean> {
-  const command = new PutObjectCommand({ ...client.address(name), ...bodyOf(content), IfNoneMatch: "*" });
+  const command = new PutObjectCommand({ ...client.address(name), ...bodyWithMd5(content), IfNoneMatch: "*" });
   try {
     await retryConflicts.execute(() => client.s3.send(command));
     return true;
@@ -51,7 +51,7 @@ export async function createConditionally(client: BucketClient, name: string, co
  */
 export async function createWithLock(client: BucketClient, name: string, content: Uint8Array): Promise<boolean> {
   const put = (target: string, bytes: Uint8Array): Promise<unknown> =>
-    client.s3.send(new PutObjectCommand({ ...client.address(target), ...bodyOf(bytes) }));
+    client.s3.send(new PutObjectCommand({ ...client.address(target), ...bodyWithMd5(bytes) }));
   for (let attempt = 0; attempt < lockAttempts; attempt += 1) {
     if (attempt > 0) await delay(Math.random() * 25 * 2 ** attempt);
     const lock = uniqueName(`${name}.lock-`);

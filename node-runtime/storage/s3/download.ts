@@ -16,7 +16,7 @@ export interface DownloadSource {
 
 /** Undefined if the object does not exist. Reading the content can throw too. */
 export function download(client: BucketClient, source: DownloadSource): Promise<AsyncIterable<Uint8Array> | undefined> {
-  return client.run(actionOf(source), async () => {
+  return client.run(describeAction(source), async () => {
     try {
       const request = { ...client.address(source.name), VersionId: source.versionId };
       return resumable(client, source, await client.s3.send(new GetObjectCommand(request)));
@@ -44,7 +44,7 @@ export async function* readFrom(
   // A service may ignore If-Match or Range, so the response decides which object and which bytes these are.
   const partial = response.$metadata.httpStatusCode === 206;
   let position = partial ? Number(/^bytes (\d+)-/.exec(response.ContentRange ?? "")?.[1]) : 0;
-  for await (const block of contentOf(response)) {
+  for await (const block of getBody(response)) {
     if (response.ETag !== etag) throw failure(changed);
     if (!(position <= offset)) throw failure("cannot be resumed, because the service returned the wrong byte range");
     const skip = Math.max(0, offset - position);
@@ -59,7 +59,7 @@ async function* resumable(
   first: GetObjectCommandOutput,
 ): AsyncGenerator<Uint8Array> {
   const { ETag: etag, ContentLength: size } = first;
-  let content = contentOf(first);
+  let content = getBody(first);
   let offset = 0;
   for (let retries = 0; ; retries += 1) {
     try {
@@ -71,7 +71,7 @@ async function* resumable(
       if (size === undefined || offset >= size) return;
       throw new Error(`the response ended after ${offset} of ${size} bytes`);
     } catch (error) {
-      const failure = bucketError(client, actionOf(source), error);
+      const failure = bucketError(client, describeAction(source), error);
       const transient = failure !== error && client.owner.failureKind(failure) === "storage-unavailable";
       // Without an ETag, nothing proves that the rest belongs to the same object.
       if (!transient || etag === undefined || offset === size || retries === maxRetries) throw failure;
@@ -81,10 +81,10 @@ async function* resumable(
   }
 }
 
-function contentOf({ Body }: GetObjectCommandOutput): AsyncIterable<Uint8Array> {
+function getBody({ Body }: GetObjectCommandOutput): AsyncIterable<Uint8Array> {
   return Body as AsyncIterable<Uint8Array>;
 }
 
-function actionOf({ name, versionId }: DownloadSource): string {
+function describeAction({ name, versionId }: DownloadSource): string {
   return versionId === undefined ? `reading ${name}` : `reading a version of ${name}`;
 }

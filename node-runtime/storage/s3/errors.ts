@@ -4,7 +4,7 @@ import type { FailureKind, ObjectStore } from "../object-store.ts";
 /** `{options}` and `{freeSpaceAdvice}` in the advice are placeholders for those properties of the store's owner. */
 type Diagnosis = readonly [kind: FailureKind, advice: string];
 
-const keys: Diagnosis = [
+const badCredentials: Diagnosis = [
   "permission",
   "doesn't know these credentials: check {options}.access_key_id and {options}.secret_access_key, and for temporary credentials {options}.session_token or AWS_SESSION_TOKEN",
 ];
@@ -23,9 +23,9 @@ const unreachable: Diagnosis = ["storage-unavailable", "can't be reached: check 
 const known: Readonly<Record<string, Diagnosis>> = {
   NoSuchBucket: ["config", "doesn't exist: make it, or correct {options}.bucket"],
   InvalidBucketName: ["config", "has a name that isn't one: correct {options}.bucket"],
-  InvalidAccessKeyId: keys,
-  SignatureDoesNotMatch: keys,
-  InvalidToken: keys,
+  InvalidAccessKeyId: badCredentials,
+  SignatureDoesNotMatch: badCredentials,
+  InvalidToken: badCredentials,
   ExpiredToken: ["permission", "was used with credentials that have expired: renew them"],
   CredentialsProviderError: [
     "config",
@@ -125,7 +125,7 @@ export function isPreconditionFailed(error: unknown): boolean {
 }
 
 /** Returns the bucket's actual region if the error indicates that the request went to a different one. */
-export function bucketRegionOf(error: unknown): string | undefined {
+export function findBucketRegion(error: unknown): string | undefined {
   const { name, status } = describeError(error);
   if (known[name] !== wrongRegion && status !== 301 && status !== 307) return undefined;
   const { $response, Region } = error as { $response?: { headers?: Record<string, string> }; Region?: string };

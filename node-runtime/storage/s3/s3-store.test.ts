@@ -12,11 +12,11 @@ import { backupStoreOwner } from "../../backup/repository/location.ts";
 /** A service that accepts an object, or responds with a status, a code and a message. */
 async function bucketAt(
   t: TestContext,
-  refuse: (headers: IncomingHttpHeaders) => [number, string, string] | undefined,
+  reject: (headers: IncomingHttpHeaders) => [number, string, string] | undefined,
   checksums?: boolean,
 ): Promise<ObjectStore> {
   const server = createServer((request, response) => {
-    const [status, code, message] = refuse(request.headers) ?? [200, "", ""];
+    const [status, code, message] = reject(request.headers) ?? [200, "", ""];
     request.resume().on("end", () => {
       response.writeHead(status, { "content-type": "application/xml" });
       response.end(status === 200 ? "" : `<Error><Code>${code}</Code><Message>${message}</Message></Error>`);
@@ -25,33 +25,33 @@ async function bucketAt(
   await once(server.listen(0, "127.0.0.1"), "listening");
   const endpoint = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
   const keys = { accessKeyId: "somebody", secretAccessKey: "secret" };
-  const place = openS3Store(backupStoreOwner, { bucket: "backups", endpoint, checksums, ...keys }, "orders");
+  const store = openS3Store(backupStoreOwner, { bucket: "backups", endpoint, checksums, ...keys }, "orders");
   t.after(async () => {
-    await place.close();
+    await store.close();
     server.close();
   });
-  return place;
+  return store;
 }
 
 const checksum = "x-amz-checksum-crc32";
-const write = (place: ObjectStore): Promise<void> => place.put("full/x.data", singleChunk(Buffer.from("content")));
+const write = (store: ObjectStore): Promise<void> => store.put("full/x.data", singleChunk(Buffer.from("content")));
 
 test("writes without checksums to a service that rejects them", async (t) => {
-  const refuse = (headers: IncomingHttpHeaders): [number, string, string] | undefined =>
+  const reject = (headers: IncomingHttpHeaders): [number, string, string] | undefined =>
     checksum in headers ? [501, "NotImplemented", "A header implies functionality that is not there"] : undefined;
-  await write(await bucketAt(t, refuse));
-  await write(await bucketAt(t, refuse, false));
-  await assert.rejects(write(await bucketAt(t, refuse, true)), {
+  await write(await bucketAt(t, reject));
+  await write(await bucketAt(t, reject, false));
+  await assert.rejects(write(await bucketAt(t, reject, true)), {
     code: "backup-config",
     message: /doesn't take the CRC32 checksums of objects: set backup\.storage\.checksums to false/,
   });
 });
 
 test("sends checksums to a service that requires them if the option is set", async (t) => {
-  const refuse = (headers: IncomingHttpHeaders): [number, string, string] | undefined =>
+  const reject = (headers: IncomingHttpHeaders): [number, string, string] | undefined =>
     checksum in headers ? undefined : [400, "InvalidRequest", "x-amz-checksum- header is required"];
-  await write(await bucketAt(t, refuse, true));
-  await assert.rejects(write(await bucketAt(t, refuse)), {
+  await write(await bucketAt(t, reject, true));
+  await assert.rejects(write(await bucketAt(t, reject)), {
     code: "backup-config",
     message: /asks for CRC32 checksums of objects: set backup\.storage\.checksums to true/,
   });

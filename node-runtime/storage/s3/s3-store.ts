@@ -9,7 +9,7 @@ import {
   PutObjectCommand,
   UploadPartCommand,
 } from "@aws-sdk/client-s3";
-import { bodyOf, BucketClient, type BucketStorage } from "./client.ts";
+import { bodyWithMd5, BucketClient, type BucketStorage } from "./client.ts";
 import { createConditionally, createWithLock, supportsConditionalWrites } from "./create.ts";
 import { download } from "./download.ts";
 import { describeError } from "./errors.ts";
@@ -75,7 +75,7 @@ export class S3ObjectStore implements ObjectStore {
     const body = first.done === true ? Buffer.alloc(0) : first.value;
     if (body.length < partBytes) {
       await this.client.run(`writing ${name}`, async () => {
-        await this.client.s3.send(new PutObjectCommand({ ...this.client.address(name), ...bodyOf(body) }));
+        await this.client.s3.send(new PutObjectCommand({ ...this.client.address(name), ...bodyWithMd5(body) }));
       });
     } else {
       await this.putMultipart(name, body, parts);
@@ -156,7 +156,7 @@ export class S3ObjectStore implements ObjectStore {
         const parts: CompletedPart[] = [];
         const send = async (body: Uint8Array): Promise<void> => {
           const PartNumber = parts.length + 1;
-          const part = new UploadPartCommand({ ...upload, PartNumber, ...bodyOf(body) });
+          const part = new UploadPartCommand({ ...upload, PartNumber, ...bodyWithMd5(body) });
           const { ETag, ChecksumCRC32 } = await this.client.s3.send(part);
           parts.push({ PartNumber, ETag, ChecksumCRC32 });
         };

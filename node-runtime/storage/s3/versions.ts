@@ -108,19 +108,19 @@ export class S3SnapshotStore implements ObjectStore {
   }
 
   put(): Promise<never> {
-    return this.#refuseWrite();
+    return this.#rejectWrite();
   }
 
   putIfAbsent(): Promise<never> {
-    return this.#refuseWrite();
+    return this.#rejectWrite();
   }
 
   remove(): Promise<never> {
-    return this.#refuseWrite();
+    return this.#rejectWrite();
   }
 
   abortUploads(): Promise<never> {
-    return this.#refuseWrite();
+    return this.#rejectWrite();
   }
 
   close(): Promise<void> {
@@ -134,7 +134,7 @@ export class S3SnapshotStore implements ObjectStore {
     return objects;
   }
 
-  #refuseWrite(): Promise<never> {
+  #rejectWrite(): Promise<never> {
     const message = `the view of ${this.description} as of ${this.#at.toISOString()} is read-only`;
     return Promise.reject(this.owner.createError("config", message));
   }
