@@ -10,13 +10,13 @@ import type { StoreStatus } from "../store/store.ts";
 import type { HealthCheck } from "../common/health-check.ts";
 import { stuckMilliseconds, type EventLoopMonitor } from "../common/event-loop.ts";
 import type { CertificateSet } from "../tls/certificates.ts";
-import type { LateStore } from "../store/late-store.ts";
+import type { DeferredStore } from "../store/late-store.ts";
 import { withTimeout } from "../common/phases.ts";
 import type { NodeState } from "./node-state.ts";
 
 interface HealthSources {
   state: NodeState;
-  store: Pick<LateStore, "opened" | "status">;
+  store: Pick<DeferredStore, "opened" | "status">;
   slot: WorkloadSlot;
   loop: Pick<EventLoopMonitor, "delay" | "stuck">;
   config: LiveConfig;

@@ -151,7 +151,7 @@ export class EtcdMaintenance {
    */
   async defragment(signal: AbortSignal): Promise<void> {
     await this.#options.client.defragment({ timeoutMilliseconds: defragmentTimeoutMilliseconds, signal });
-    await this.#options.monitor.look();
+    await this.#options.monitor.poll();
   }
 
   /**
@@ -171,7 +171,7 @@ export class EtcdMaintenance {
     } finally {
       for (const { client } of members) client.close();
     }
-    await monitor.look();
+    await monitor.poll();
     return progress.join("; ");
   }
 

@@ -6,7 +6,7 @@ import { isCompacted } from "../store/etcd/failures.ts";
 
 interface FreeSpaceMember {
   readonly name: string;
-  readonly client: Pick<EtcdClient, "status" | "compact" | "defragment" | "alarms" | "disarm">;
+  readonly client: Pick<EtcdClient, "status" | "compact" | "defragment" | "alarms" | "disarmAlarm">;
 }
 
 interface FreeSpaceOptions {
@@ -71,7 +71,7 @@ export async function freeSpace(
   }
   const { alarms } = await last.client.alarms({ signal });
   for (const { memberID, alarm } of alarms) {
-    if (alarm === "NOSPACE") await last.client.disarm(memberID, alarm, { signal });
+    if (alarm === "NOSPACE") await last.client.disarmAlarm(memberID, alarm, { signal });
   }
   onProgress("the cluster takes writes");
   if (unreachable.length > 0) onProgress(`${unreachable.join(", ")} did not answer: do it again when it is back`);

@@ -21,7 +21,7 @@ function createFakeEtcd(
       get current() {
         return view();
       },
-      look: () => Promise.resolve(view()),
+      poll: () => Promise.resolve(view()),
     },
     client: {
       compact: (revision) => {

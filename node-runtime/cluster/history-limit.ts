@@ -6,12 +6,12 @@ import { setTimeout as delay } from "node:timers/promises";
 import type { Logger } from "pino";
 import { Loop } from "../common/loop.ts";
 import type { EtcdClient } from "../store/etcd/client.ts";
-import { isCompacted, noAnswer } from "../store/etcd/failures.ts";
+import { isCompacted, createUnresponsiveError } from "../store/etcd/failures.ts";
 import type { MemberMonitor, MemberView } from "../store/etcd/monitor.ts";
 
 interface HistoryCompactorOptions {
   client: Pick<EtcdClient, "compact">;
-  monitor: Pick<MemberMonitor, "current" | "look">;
+  monitor: Pick<MemberMonitor, "current" | "poll">;
   /** Revisions to retain while there is enough space. */
   keptRevisions: number;
   /** Number of live keys. */
@@ -80,7 +80,7 @@ export class HistoryCompactor {
     let view = monitor.current;
     if (view === undefined || view.leaderId !== view.memberId || view.quotaBytes === 0) return;
     // While writes are arriving, the monitor's cached view may be stale.
-    if (view.revision !== this.#lastRevision) view = (await monitor.look()) ?? view;
+    if (view.revision !== this.#lastRevision) view = (await monitor.poll()) ?? view;
     this.#lastRevision = view.revision;
     await this.#compactIfOverThreshold(view);
     await this.#compactAfterDeletes(view);
@@ -88,8 +88,8 @@ export class HistoryCompactor {
 
   /** Compacts the history before a revision, in steps so that writes can proceed in between. */
   async compactBefore(revision: number): Promise<void> {
-    const view = await this.#options.monitor.look();
-    if (view === undefined) throw noAnswer();
+    const view = await this.#options.monitor.poll();
+    if (view === undefined) throw createUnresponsiveError();
     await this.#compactInSteps(view, revision, 0);
   }
 
@@ -136,7 +136,7 @@ export class HistoryCompactor {
       kept = Math.max(minKeptRevisions, Math.floor(kept * (1 - Math.min(maxStepRatio, targetBytes / sizeInUseBytes))));
       if (!(await this.#compact(Math.min(last, revision - kept)))) continue;
       await delay(commitDelayMilliseconds);
-      view = (await this.#options.monitor.look()) ?? view;
+      view = (await this.#options.monitor.poll()) ?? view;
       // Each compaction scans all live data, so take larger steps if the revisions turn out to be small.
       targetBytes = sizeInUseBytes - view.sizeInUseBytes < stepBytes / 4 ? targetBytes * 2 : stepBytes;
     }

@@ -48,7 +48,7 @@ test("identifies the member whose database file was corrupted", async (t) => {
   // etcd's leader assumes that its own data is correct, so its alarm may name any member or none.
   const { members } = await asked.membership.members();
   const idOf = (name: string) => members.find(({ nodeId }) => nodeId === name)?.id ?? "";
-  for (const id of ["0", idOf(third)]) await client.raise(id, "CORRUPT");
+  for (const id of ["0", idOf(third)]) await client.activateAlarm(id, "CORRUPT");
   assert.deepEqual((await asked.integrity.check()).differing, [victim]);
   const { alarms } = await client.alarms();
   assert.deepEqual(

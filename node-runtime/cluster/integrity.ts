@@ -23,7 +23,7 @@ export interface IntegrityReport {
 }
 
 interface IntegrityCheckerOptions {
-  client: Pick<EtcdAdmin, "alarms" | "raise" | "disarm">;
+  client: Pick<EtcdAdmin, "alarms" | "activateAlarm" | "disarmAlarm">;
   rollCaller: Pick<MemberStatusPoller, "pollFresh">;
   clients: MemberClients;
   nodeId: string;
@@ -86,8 +86,8 @@ export class IntegrityChecker {
       ({ alarm, memberID }) => alarm === "CORRUPT" && (memberID === noMemberId || agreeing.includes(memberID)),
     );
     if (misplaced.length === 0) return;
-    for (const { memberId } of diverged) await client.raise(memberId, "CORRUPT");
-    for (const { memberID } of misplaced) await client.disarm(memberID, "CORRUPT");
+    for (const { memberId } of diverged) await client.activateAlarm(memberId, "CORRUPT");
+    for (const { memberID } of misplaced) await client.disarmAlarm(memberID, "CORRUPT");
   }
 
   /** Logs the divergence and records one event for it. */

@@ -35,7 +35,7 @@ import { RequestMeter } from "../metrics/request-meter.ts";
 import type { MetricsServer } from "../metrics/server.ts";
 import { createPeerToPeer, restartPeerToPeer } from "../p2p/phase.ts";
 import { ConditionMonitor } from "../fault-tolerance/reconciler/diagnosis/watch.ts";
-import { LateStore } from "../store/late-store.ts";
+import { DeferredStore } from "../store/late-store.ts";
 import { restrictWrites } from "../store/restricted-store.ts";
 import { CertificateSet } from "../tls/certificates.ts";
 import type { RunningApi } from "./api.ts";
@@ -120,7 +120,7 @@ export async function assemble(loaded: LoadedConfig, options: StartOptions): Pro
   const live = new LiveConfig(loaded, { log, now, load: createConfigLoader(options) });
   const metrics = new Metrics(systems[config.system].metricPrefix);
   const writeDuration = metrics.histogram(nodeMetrics.writeDuration);
-  const store = new LateStore((milliseconds) => {
+  const store = new DeferredStore((milliseconds) => {
     writeDuration.observe(milliseconds / 1000);
   });
   const state = new NodeState();

@@ -1,7 +1,7 @@
 /** The keys that are replicated to standby regions. Events, quotas and logins are regional. */
 import { keyspaces, type ReplicatedKeyspace } from "@quorumkit/schema/internal/workloads.ts";
 import { StateDigest } from "../backup/repository/state-digest.ts";
-import { compareKeys, prefixEnd } from "../store/keys.ts";
+import { compareKeys, getPrefixEnd } from "../store/keys.ts";
 import type { Entry, Store } from "../store/store.ts";
 
 /** The keyspace of the key-value API, which every system has, and the keyspaces that workloads declare. */
@@ -48,7 +48,7 @@ export async function* pagesBetween(store: Store, first: string, last: string): 
 }
 
 export function pagesWithPrefix(store: Store, prefix: string): AsyncGenerator<Page, void> {
-  return pagesBetween(store, prefix, prefixEnd(prefix) ?? prefix);
+  return pagesBetween(store, prefix, getPrefixEnd(prefix) ?? prefix);
 }
 
 export async function* replicatedPages(store: Store): AsyncGenerator<Page, void> {

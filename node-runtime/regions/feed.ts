@@ -5,7 +5,7 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { RevisionCompactedError } from "../store/errors.ts";
 import type { Store, WatchBatch } from "../store/store.ts";
-import { keyOf, revisionOf } from "../store/watcher.ts";
+import { getEventKey, getEventRevision } from "../store/watcher.ts";
 import { replicatedPages, isReplicated } from "./copied.ts";
 import { type Change, type StreamLine, type Position, sameSource } from "./forms.ts";
 import { heartbeatKey, type VersionedState, stateKey, withLatestHeartbeat } from "./state.ts";
@@ -113,13 +113,18 @@ class ChangeReader {
     this.#first = undefined;
     if (next.done === true) throw new Error("the stream was ended");
     const { events } = next.value;
-    const stateChange = events.find((event) => keyOf(event) === stateKey && revisionOf(event) > this.stateRevision);
-    const last = Math.min(this.#last, stateChange === undefined ? Number.POSITIVE_INFINITY : revisionOf(stateChange));
+    const stateChange = events.find(
+      (event) => getEventKey(event) === stateKey && getEventRevision(event) > this.stateRevision,
+    );
+    const last = Math.min(
+      this.#last,
+      stateChange === undefined ? Number.POSITIVE_INFINITY : getEventRevision(stateChange),
+    );
     const changes = new Map<string, string | null>();
     let { beat } = this.position;
     for (const event of events) {
-      if (revisionOf(event) > last) break;
-      const [key, value] = [keyOf(event), event.type === "put" ? event.entry.value : null];
+      if (getEventRevision(event) > last) break;
+      const [key, value] = [getEventKey(event), event.type === "put" ? event.entry.value : null];
       if (key === heartbeatKey) beat = Number(value);
       else if (isReplicated(key)) changes.set(key, value);
     }

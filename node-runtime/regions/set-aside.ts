@@ -1,7 +1,7 @@
 /** Writes that a region has but the new primary never received. They stay in that region until an operator clears them. */
 import { createHash } from "node:crypto";
 import type { z } from "zod";
-import { prefixEnd } from "../store/keys.ts";
+import { getPrefixEnd } from "../store/keys.ts";
 import type { Store } from "../store/store.ts";
 import { isClientWrite, pagesWithPrefix } from "./copied.ts";
 import type { ReplicaWriter } from "./copy.ts";
@@ -62,7 +62,7 @@ export async function readUnreplicatedCount(store: Store): Promise<number> {
 }
 
 export async function listUnreplicated(store: Store, cursor = ""): Promise<z.output<typeof unreplicatedWritesSchema>> {
-  const interval = { start: `${keysPrefix}${cursor}\0`, end: prefixEnd(keysPrefix) ?? "" };
+  const interval = { start: `${keysPrefix}${cursor}\0`, end: getPrefixEnd(keysPrefix) ?? "" };
   const { entries, more } = await store.range({ ...interval, limit: pageWrites });
   const names = entries.map(({ key }) => key.slice(keysPrefix.length));
   const writes = await Promise.all(

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import fc from "fast-check";
-import { compareKeys, intervalContains, prefixEnd } from "./keys.ts";
+import { compareKeys, intervalContains, getPrefixEnd } from "./keys.ts";
 
 /** Well-formed strings with characters near the boundaries at which UTF-16 and UTF-8 order differ. */
 const text = fc.string({
@@ -27,15 +27,15 @@ describe("keys", () => {
   });
 
   it("computes the exact end of a prefix", () => {
-    assert.equal(prefixEnd("a"), "b");
-    assert.equal(prefixEnd("a\u{10ffff}"), "b");
-    assert.equal(prefixEnd("\u{d7ff}"), "\u{e000}");
-    assert.equal(prefixEnd("\u{ffff}"), "\u{10000}");
-    assert.equal(prefixEnd("\u{10ffff}"), null);
-    assert.equal(prefixEnd(""), null);
+    assert.equal(getPrefixEnd("a"), "b");
+    assert.equal(getPrefixEnd("a\u{10ffff}"), "b");
+    assert.equal(getPrefixEnd("\u{d7ff}"), "\u{e000}");
+    assert.equal(getPrefixEnd("\u{ffff}"), "\u{10000}");
+    assert.equal(getPrefixEnd("\u{10ffff}"), null);
+    assert.equal(getPrefixEnd(""), null);
     fc.assert(
       fc.property(text, text, (prefix, key) => {
-        assert.equal(intervalContains({ start: prefix, end: prefixEnd(prefix) }, key), key.startsWith(prefix));
+        assert.equal(intervalContains({ start: prefix, end: getPrefixEnd(prefix) }, key), key.startsWith(prefix));
       }),
     );
   });

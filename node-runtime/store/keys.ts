@@ -29,7 +29,7 @@ export function compareKeys(left: string, right: string): number {
 }
 
 /** Returns the smallest string greater than all strings that start with `prefix`, or null if there is none. */
-export function prefixEnd(prefix: string): string | null {
+export function getPrefixEnd(prefix: string): string | null {
   const points = Array.from(prefix, (character) => character.codePointAt(0) ?? 0);
   for (let last = points.pop(); last !== undefined; last = points.pop()) {
     if (last === lastCodePoint) continue;
@@ -39,8 +39,8 @@ export function prefixEnd(prefix: string): string | null {
   return null;
 }
 
-export function selectionInterval(selection: KeySelection): KeyInterval {
-  if ("prefix" in selection) return { start: selection.prefix, end: prefixEnd(selection.prefix) };
+export function toKeyInterval(selection: KeySelection): KeyInterval {
+  if ("prefix" in selection) return { start: selection.prefix, end: getPrefixEnd(selection.prefix) };
   return { start: selection.start, end: selection.end ?? null };
 }
 

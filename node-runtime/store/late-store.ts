@@ -21,7 +21,7 @@ import type {
   WatchOptions,
 } from "./store.ts";
 
-export class LateStore implements Store {
+export class DeferredStore implements Store {
   #store: Store | undefined;
   #closed = false;
   readonly #onWrite: (milliseconds: number) => void;
@@ -46,46 +46,46 @@ export class LateStore implements Store {
   }
 
   get(key: string, options?: ReadOptions): Promise<Entry | null> {
-    return this.#inner().get(key, options);
+    return this.#requireStore().get(key, options);
   }
 
   range(options: RangeOptions): Promise<RangeResult> {
-    return this.#inner().range(options);
+    return this.#requireStore().range(options);
   }
 
   async txn(request: TxnRequest): Promise<TxnResult> {
     const begin = performance.now();
-    const result = await this.#inner().txn(request);
+    const result = await this.#requireStore().txn(request);
     this.#onWrite(performance.now() - begin);
     return result;
   }
 
   watch(options: WatchOptions): AsyncIterable<WatchBatch> {
-    return this.#inner().watch(options);
+    return this.#requireStore().watch(options);
   }
 
   grantLease(ttlMilliseconds: number): Promise<Lease> {
-    return this.#inner().grantLease(ttlMilliseconds);
+    return this.#requireStore().grantLease(ttlMilliseconds);
   }
 
   keepAliveLease(id: LeaseId): Promise<Lease> {
-    return this.#inner().keepAliveLease(id);
+    return this.#requireStore().keepAliveLease(id);
   }
 
   revokeLease(id: LeaseId): Promise<{ readonly revision: number }> {
-    return this.#inner().revokeLease(id);
+    return this.#requireStore().revokeLease(id);
   }
 
   compact(revision: number): Promise<void> {
-    return this.#inner().compact(revision);
+    return this.#requireStore().compact(revision);
   }
 
   async checksum(): Promise<Checksum> {
-    return this.#inner().checksum();
+    return this.#requireStore().checksum();
   }
 
   async status(): Promise<StoreStatus> {
-    return this.#inner().status();
+    return this.#requireStore().status();
   }
 
   async close(): Promise<void> {
@@ -93,7 +93,7 @@ export class LateStore implements Store {
     await this.#store?.close();
   }
 
-  #inner(): Store {
+  #requireStore(): Store {
     if (this.#closed) throw new StoreClosedError();
     if (this.#store === undefined) throw new StoreUnavailableError("the store is not open yet", "not-applied");
     return this.#store;

@@ -1,19 +1,19 @@
 /** The state of one watch in an engine's watch hub: its position and the batches that its consumer has not yet taken. */
-import { intervalContains, selectionInterval } from "./keys.ts";
+import { intervalContains, toKeyInterval } from "./keys.ts";
 import type { WatchBatch, WatchEvent, WatchOptions } from "./store.ts";
 
 /** A watch whose consumer lags by this many batches gets no more live events and later catches up from the history. */
 const maximumPending = 256;
 
-export class Watcher<Shown = WatchEvent> {
+export class Watcher<Output = WatchEvent> {
   readonly options: WatchOptions;
   /** The next revision to process. All earlier revisions are delivered or pending. */
   cursor = 0;
   /** Revision of the latest emitted batch. */
   reported = 0;
-  readonly #pending: { revision: number; readonly events: Shown[] }[] = [];
+  readonly #pending: { revision: number; readonly events: Output[] }[] = [];
   /** With `joined`, all pending revisions share one batch. */
-  #waiting = 0;
+  #pendingRevisions = 0;
   readonly #matches: (key: string) => boolean;
   readonly #withPrevious: boolean;
   #wake: (() => void) | undefined;
@@ -24,8 +24,8 @@ export class Watcher<Shown = WatchEvent> {
     this.#withPrevious = options.previousValue ?? false;
   }
 
-  get crowded(): boolean {
-    return this.#waiting >= maximumPending;
+  get isBacklogged(): boolean {
+    return this.#pendingRevisions >= maximumPending;
   }
 
   get hasPending(): boolean {
@@ -40,32 +40,32 @@ export class Watcher<Shown = WatchEvent> {
 
   /** Queues a progress notification. */
   pushProgress(revision: number): void {
-    this.#batchFor(revision);
-    this.#told(revision);
+    this.#getBatch(revision);
+    this.#markReported(revision);
   }
 
   /** Returns the next pending batch, or undefined if there is none. */
-  take(): WatchBatch<Shown> | undefined {
+  take(): WatchBatch<Output> | undefined {
     const batch = this.#pending.shift();
-    this.#waiting = this.#pending.length;
+    this.#pendingRevisions = this.#pending.length;
     return batch;
   }
 
   /** Returns the event list for a revision: a new batch, or the pending batch if `joined` is set. */
-  #batchFor(revision: number): Shown[] {
-    const [waiting] = this.#pending;
-    if (this.options.joined === true && waiting !== undefined) {
-      waiting.revision = revision;
-      return waiting.events;
+  #getBatch(revision: number): Output[] {
+    const [pendingBatch] = this.#pending;
+    if (this.options.joined === true && pendingBatch !== undefined) {
+      pendingBatch.revision = revision;
+      return pendingBatch.events;
     }
-    const events: Shown[] = [];
+    const events: Output[] = [];
     this.#pending.push({ revision, events });
     return events;
   }
 
-  #told(revision: number): void {
+  #markReported(revision: number): void {
     this.reported = revision;
-    this.#waiting += 1;
+    this.#pendingRevisions += 1;
     this.wake();
   }
 
@@ -82,21 +82,21 @@ export class Watcher<Shown = WatchEvent> {
   }
 
   /** Emits the matching events of a revision, at most once. Allocates nothing if no event matches. */
-  protected lookAt<Event>(
+  protected dispatch<Event>(
     revision: number,
     events: readonly Event[],
-    keyOf: (event: Event) => string,
-    shown: (event: Event, revision: number, withPrevious: boolean) => Shown,
+    getEventKey: (event: Event) => string,
+    toOutput: (event: Event, revision: number, withPrevious: boolean) => Output,
   ): void {
     if (revision < this.cursor) return;
     this.cursor = revision + 1;
-    let batch: Shown[] | undefined;
+    let batch: Output[] | undefined;
     for (const event of events) {
-      if (!this.#matches(keyOf(event))) continue;
-      batch ??= this.#batchFor(revision);
-      batch.push(shown(event, revision, this.#withPrevious));
+      if (!this.#matches(getEventKey(event))) continue;
+      batch ??= this.#getBatch(revision);
+      batch.push(toOutput(event, revision, this.#withPrevious));
     }
-    if (batch !== undefined) this.#told(revision);
+    if (batch !== undefined) this.#markReported(revision);
   }
 }
 
@@ -109,14 +109,14 @@ function keyMatcher(options: WatchOptions): (key: string) => boolean {
     const { prefix } = options;
     return (key) => key.startsWith(prefix);
   }
-  const interval = selectionInterval(options);
+  const interval = toKeyInterval(options);
   return (key) => intervalContains(interval, key);
 }
 
-export function keyOf(event: WatchEvent): string {
+export function getEventKey(event: WatchEvent): string {
   return event.type === "put" ? event.entry.key : event.key;
 }
 
-export function revisionOf(event: WatchEvent): number {
+export function getEventRevision(event: WatchEvent): number {
   return event.type === "put" ? event.entry.modRevision : event.modRevision;
 }

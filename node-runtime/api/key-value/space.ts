@@ -1,7 +1,7 @@
 /** The JSON keyspace in the store. Keys have their own prefix, and values are the JSON text as received. */
 import { parseJson } from "../../common/calls.ts";
 import { ApiProblem } from "../../http/problem.ts";
-import { prefixEnd } from "../../store/keys.ts";
+import { getPrefixEnd } from "../../store/keys.ts";
 import type { Compare, Consistency, Entry, Store, WatchEvent } from "../../store/store.ts";
 
 export const keyspacePrefix = "kv/";
@@ -131,7 +131,7 @@ interface Cursor {
  */
 export async function listPage(store: Store, request: ListRequest): Promise<string> {
   const cursor = request.cursor === undefined ? undefined : decodeCursor(request.cursor, request.prefix);
-  const end = prefixEnd(keyspacePrefix + request.prefix);
+  const end = getPrefixEnd(keyspacePrefix + request.prefix);
   let start = cursor === undefined ? keyspacePrefix + request.prefix : `${cursor.after}\0`;
   let revision = cursor?.revision;
   let characters = 0;

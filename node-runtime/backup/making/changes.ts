@@ -3,7 +3,7 @@ import { keyspaces } from "@quorumkit/schema/internal/workloads.ts";
 import { identityKey } from "../../cluster/claim.ts";
 import { admittedPrefix, leadershipIntentKey, nodesPrefix, rejoinsPrefix, rosterKey } from "../../cluster/keys.ts";
 import type { WatchBatch, WatchEvent } from "../../store/store.ts";
-import { keyOf, revisionOf } from "../../store/watcher.ts";
+import { getEventKey, getEventRevision } from "../../store/watcher.ts";
 import { ChangeLines } from "../repository/lines.ts";
 import type { ChangeBatch } from "../types.ts";
 
@@ -46,10 +46,10 @@ export async function* stateChanges<Event>(
 
 /** Requires a watch that includes previous values. */
 export function addEvent(event: WatchEvent, lines: ChangeLines): void {
-  const key = keyOf(event);
+  const key = getEventKey(event);
   if (isExcluded(key)) return;
   const value = event.type === "put" && event.entry.lease === null ? event.entry.value : null;
-  if (value !== null || canHaveBeenState(event)) lines.add(revisionOf(event), key, value);
+  if (value !== null || canHaveBeenState(event)) lines.add(getEventRevision(event), key, value);
 }
 
 /** Whether the key may have been part of the state before. Assumes so if the previous value is unavailable. */

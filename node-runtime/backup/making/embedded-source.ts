@@ -1,9 +1,9 @@
 /** Reads the embedded store's state in a transaction on a separate connection, without blocking writes. */
 import type { DatabaseSync } from "node:sqlite";
 import { setImmediate as nextTurn } from "node:timers/promises";
-import { onlyPut, type StoredRevisions, toWatchEvent } from "../../store/embedded/history.ts";
+import { extractSinglePut, type StoredRevisions, toWatchEvent } from "../../store/embedded/history.ts";
 import { Queries } from "../../store/embedded/queries.ts";
-import { openForReading, readable } from "../../store/embedded/schema.ts";
+import { openForReading, translateReadErrors } from "../../store/embedded/schema.ts";
 import { StoreClosedError } from "../../store/errors.ts";
 import type { WatchBatch } from "../../store/store.ts";
 import type { ChangeLines } from "../repository/lines.ts";
@@ -44,16 +44,16 @@ function addCommits(commits: readonly StoredRevisions[], lines: ChangeLines): vo
 function addRows(stored: StoredRevisions, lines: ChangeLines): void {
   let revision = stored.first;
   for (const row of stored.rows) {
-    const put = onlyPut(row);
+    const put = extractSinglePut(row);
     if (put === undefined)
-      for (const event of stored.eventsOf(revision)) addEvent(toWatchEvent(event, revision, true), lines);
+      for (const event of stored.getEvents(revision)) addEvent(toWatchEvent(event, revision, true), lines);
     else if (!isExcluded(put.key)) lines.addPair(revision, put.pair);
     revision += 1;
   }
 }
 
 function openImage(file: string, now: () => number): StateImage {
-  return readable(() => {
+  return translateReadErrors(() => {
     const database = openForReading(file);
     try {
       database.exec("BEGIN");
@@ -87,7 +87,7 @@ class EmbeddedImage implements StateImage {
       let characters = 0;
       while (page.length < pageKeys && characters < pageCharacters) {
         this.#requireOpen();
-        const row = readable(() => rows.next());
+        const row = translateReadErrors(() => rows.next());
         if (row.done === true) {
           more = false;
           break;

@@ -1,11 +1,11 @@
 /** Reads etcd's state in pages at one revision, without blocking writes. */
 import { RevisionCompactedError, StoreClosedError } from "../../store/errors.ts";
 import type { EtcdClient } from "../../store/etcd/client.ts";
-import { absentKey, everything } from "../../store/etcd/convert.ts";
+import { absentKey, allKeys } from "../../store/etcd/convert.ts";
 import { isCompacted, toReadError } from "../../store/etcd/failures.ts";
 import type { RangeRequest, RangeResponse } from "../../store/etcd/generated/messages.ts";
 import type { Store, WatchEvent } from "../../store/store.ts";
-import { revisionOf } from "../../store/watcher.ts";
+import { getEventRevision } from "../../store/watcher.ts";
 import type { ChangeLines } from "../repository/lines.ts";
 import type { ChangeBatch, StateEntry, StateImage, StateSource } from "../types.ts";
 import { ReadBarriers } from "./barriers.ts";
@@ -42,7 +42,7 @@ async function* timedChanges(
   const barriers = new ReadBarriers(async () => Number((await client.range({ key: absentKey })).header.revision), now);
   const add = (events: readonly WatchEvent[], lines: ChangeLines): void => {
     const [first] = events;
-    if (first !== undefined) lines.setTimes(lines.at, barriers.earliest(revisionOf(first)));
+    if (first !== undefined) lines.setTimes(lines.at, barriers.earliest(getEventRevision(first)));
     for (const event of events) addEvent(event, lines);
   };
   try {
@@ -69,7 +69,7 @@ class EtcdImage implements StateImage {
   /** The first page is a linearizable read that fixes the revision, so the image has all earlier acknowledged writes. */
   static async open(client: Pick<EtcdClient, "range">, now: () => number): Promise<EtcdImage> {
     try {
-      const first = await client.range({ ...everything, limit: firstPageKeys });
+      const first = await client.range({ ...allKeys, limit: firstPageKeys });
       return new EtcdImage(client, first, new Date(now()));
     } catch (error) {
       throw toReadError(error);
@@ -89,7 +89,7 @@ class EtcdImage implements StateImage {
       if (!page.more || last === undefined) return;
       page = await this.#read({
         key: Buffer.concat([last.key, Buffer.from([0])]),
-        range_end: everything.range_end,
+        range_end: allKeys.range_end,
         limit: nextLimit(page),
         revision: this.revision,
       });

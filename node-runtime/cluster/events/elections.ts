@@ -90,7 +90,7 @@ export function determineElectionCause(
 }
 
 interface ElectionRecorderOptions {
-  monitor: Pick<MemberMonitor, "current" | "look" | "subscribe">;
+  monitor: Pick<MemberMonitor, "current" | "poll" | "subscribe">;
   store: Pick<Store, "get">;
   chronicle: Pick<EventRecorder, "enqueue">;
   events: Pick<EventLog, "list">;
@@ -160,7 +160,7 @@ export class ElectionRecorder {
     const id = `election/${election.term}`;
     // etcd reports a leader slightly before its term, so the view may have contained a later term's leader. Confirm now,
     // because the event may be queued for a long time. Refresh twice, because the first may already be in flight.
-    const confirmation = won ? monitor.look().then(() => monitor.look()) : Promise.resolve(undefined);
+    const confirmation = won ? monitor.poll().then(() => monitor.poll()) : Promise.resolve(undefined);
     return {
       id,
       build: async () => {

@@ -64,7 +64,7 @@ function diffRosters(before: Roster, after: Roster, source: { at: Date; by: stri
 }
 
 interface RosterReconcilerOptions {
-  client: Pick<EtcdAdmin, "alarms" | "disarm">;
+  client: Pick<EtcdAdmin, "alarms" | "disarmAlarm">;
   directory: MemberDirectory;
   store: Pick<Store, "get">;
   events: EventLog;

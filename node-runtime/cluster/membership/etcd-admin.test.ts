@@ -9,7 +9,7 @@ test("disarms the alarm of a removed member, and leaves one that names no member
     const disarmed: string[] = [];
     const client = {
       alarms: () => Promise.resolve({ alarms: up("0", "1", "9") }),
-      disarm: (id: string) => Promise.resolve(disarmed.push(id)),
+      disarmAlarm: (id: string) => Promise.resolve(disarmed.push(id)),
     };
     const left = await disarmOrphanedAlarms(client as never, [{ id: "1" }, { id: "2" }], includeUnattributed);
     return { taken: disarmed, left: left.map(({ memberID }) => memberID) };

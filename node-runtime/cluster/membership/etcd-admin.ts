@@ -15,8 +15,8 @@ export type EtcdAdmin = Pick<
   | "status"
   | "hashKv"
   | "alarms"
-  | "raise"
-  | "disarm"
+  | "activateAlarm"
+  | "disarmAlarm"
   | "moveLeader"
   | "close"
 >;
@@ -76,14 +76,14 @@ export const noMemberId = "0";
  * @returns the remaining alarms
  */
 export async function disarmOrphanedAlarms(
-  client: Pick<EtcdAdmin, "alarms" | "disarm">,
+  client: Pick<EtcdAdmin, "alarms" | "disarmAlarm">,
   members: readonly Pick<Member, "id">[],
   includeUnattributed = false,
 ): Promise<AlarmResponse["alarms"]> {
   const { alarms } = await client.alarms();
   const isOrphaned = ({ memberID }: AlarmMember): boolean =>
     memberID === noMemberId ? includeUnattributed : !members.some(({ id }) => id === memberID);
-  for (const { memberID, alarm } of alarms.filter(isOrphaned)) await client.disarm(memberID, alarm);
+  for (const { memberID, alarm } of alarms.filter(isOrphaned)) await client.disarmAlarm(memberID, alarm);
   return alarms.filter((alarm) => !isOrphaned(alarm));
 }
 

@@ -14,7 +14,7 @@ interface LeadershipTransfererOptions {
   store: Pick<Store, "txn">;
   clients: MemberClients;
   rollCaller: MemberStatusPoller;
-  monitor: Pick<MemberMonitor, "look">;
+  monitor: Pick<MemberMonitor, "poll">;
   now: () => number;
   /** Awaited after the intent is recorded and before the transfer. */
   beforeTransfer?: ((poll: MemberStatusPoll) => Promise<void>) | undefined;
@@ -59,7 +59,7 @@ export class LeadershipTransferer {
       await this.#clearIntent();
       throw toApiProblem(error, `the leadership can't be moved to ${getMemberName(target.member)}`);
     }
-    await monitor.look();
+    await monitor.poll();
     return { moved: true, leader: target.member, previous };
   }
 

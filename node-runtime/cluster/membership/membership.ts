@@ -26,7 +26,7 @@ import type { MemberReport, MemberStatusPoller } from "./roll-call.ts";
 
 interface MemberRemoverOptions {
   nodeId: string;
-  client: Pick<EtcdAdmin, "memberRemove" | "alarms" | "disarm">;
+  client: Pick<EtcdAdmin, "memberRemove" | "alarms" | "disarmAlarm">;
   clients: MemberClients;
   directory: MemberDirectory;
   rollCaller: MemberStatusPoller;

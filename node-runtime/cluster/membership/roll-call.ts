@@ -1,5 +1,5 @@
 /** Polls the status of every member. */
-import { alarmIn, hasAlarm } from "../../store/etcd/alarms.ts";
+import { parseAlarm, hasAlarm } from "../../store/etcd/alarms.ts";
 import type { StatusResponse } from "../../store/etcd/generated/messages.ts";
 import type { MemberDirectory } from "./etcd-admin.ts";
 import type { MemberClients } from "./member-clients.ts";
@@ -106,8 +106,8 @@ function attributeAlarms(reports: readonly MemberReport[]): MemberReport[] {
   const allComplaints = [...new Set(reports.flatMap((report) => report.complaints))];
   return reports.map((report) => {
     const complaints = [
-      ...report.complaints.filter((complaint) => alarmIn(complaint) === undefined),
-      ...allComplaints.filter((complaint) => alarmIn(complaint)?.memberId === report.member.id),
+      ...report.complaints.filter((complaint) => parseAlarm(complaint) === undefined),
+      ...allComplaints.filter((complaint) => parseAlarm(complaint)?.memberId === report.member.id),
     ];
     return { ...report, complaints, healthy: report.healthy && !hasAlarm(complaints, "CORRUPT") };
   });

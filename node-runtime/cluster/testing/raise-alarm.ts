@@ -12,7 +12,7 @@ export async function raiseAlarm(
   const url = tls === undefined ? engineUrl : engineUrl.replace(/^http:/, "https:");
   const client = new EtcdClient({ endpoints: [url], timeoutMilliseconds: 30_000, ...certificates });
   try {
-    await client.raise(memberId, alarm);
+    await client.activateAlarm(memberId, alarm);
   } finally {
     client.close();
   }

@@ -28,7 +28,7 @@ test("a cluster bootstrapped from a member's WAL has every acknowledged write, i
   await Promise.all([leader.kill(), survivor.kill()]);
 
   assert.ok(await commitWholeLog(join(survivor.directory, "member", "wal")));
-  await survivor.startAlone();
+  await survivor.startAsNewCluster();
   const alone = new EtcdClient({ endpoints: [survivor.clientUrl], timeoutMilliseconds: 5_000 });
   t.after(() => {
     alone.close();

@@ -53,7 +53,7 @@ export async function openEmbeddedEngine({
     const term = await claimData(store, config);
     await recordElection(store, config.node.id, term);
     const applySizeLimit = (): void => {
-      store.limitTo(parseSize(live.current.storage.maxSize));
+      store.setSizeLimit(parseSize(live.current.storage.maxSize));
     };
     // The config may have been reloaded in the meantime.
     applySizeLimit();

@@ -126,7 +126,7 @@ export function waitUntilVoting(
     const unsubscribe = monitor.subscribe(check);
     signal.addEventListener("abort", abort, { once: true });
     if (signal.aborted) abort();
-    else monitor.look().then(check, reject);
+    else monitor.poll().then(check, reject);
   });
 }
 

@@ -12,14 +12,14 @@ import {
 } from "../errors.ts";
 import { LatencyRecorder } from "../latency.ts";
 import {
-  type Changes,
+  type CommitChanges,
   type CommittedState,
   type FromWorker,
   type OpenedState,
   startWriteThread,
   type WorkerSettings,
-  type WriteAnswer,
-  type WriteRefusal,
+  type WriteResponse,
+  type WriteRejection,
   type WriteRequest,
   type WriteThreadHandle,
 } from "./write-thread.ts";
@@ -30,18 +30,18 @@ const maximumBatchRequests = 128;
 const maximumBatchBytes = 4 * 1024 * 1024;
 const probeIntervalMilliseconds = 1000;
 
-type Accepted = Exclude<WriteAnswer, WriteRefusal>;
+type AcceptedResponse = Exclude<WriteResponse, WriteRejection>;
 
-interface Waiting {
+interface PendingWrite {
   readonly request: WriteRequest;
   readonly bytes: number;
-  readonly resolve: (answer: WriteAnswer) => void;
+  readonly resolve: (response: WriteResponse) => void;
   readonly reject: (error: Error) => void;
 }
 
 interface CommitterEvents {
   /** Called after each commit, before its requests are resolved. */
-  committed(state: CommittedState, changes: Changes): void;
+  committed(state: CommittedState, changes: CommitChanges): void;
   /** Called when writes work again after a failure. Cached state may be outdated. */
   recovered(state: OpenedState): void;
   healthChanged(healthy: boolean, error: StoreFailure | null): void;
@@ -53,16 +53,16 @@ export interface StoreFailure {
   readonly at: Date;
 }
 
-function refusalError(answer: WriteRefusal): StoreError {
-  switch (answer.kind) {
+function toRejectionError(response: WriteRejection): StoreError {
+  switch (response.kind) {
     case "full":
-      return new StoreFullError(answer.maximumBytes);
+      return new StoreFullError(response.maximumBytes);
     case "lease-not-found":
-      return new LeaseNotFoundError(answer.lease);
+      return new LeaseNotFoundError(response.lease);
     case "compacted":
-      return new RevisionCompactedError(answer.revision, answer.compactRevision);
+      return new RevisionCompactedError(response.revision, response.compactRevision);
     case "in-future":
-      return new RevisionInFutureError(answer.revision, answer.currentRevision);
+      return new RevisionInFutureError(response.revision, response.currentRevision);
   }
 }
 
@@ -71,12 +71,12 @@ export class Committer {
   readonly #events: CommitterEvents;
   readonly latency = new LatencyRecorder();
   #thread: WriteThreadHandle | null = null;
-  #queue: Waiting[] = [];
+  #queue: PendingWrite[] = [];
   /**
    * The batch being committed. Only one at a time: a second in-flight batch was no faster in measurements, and on a slow
    * disk it would halve the number of writes per fsync.
    */
-  #inFlight: readonly Waiting[] = [];
+  #inFlight: readonly PendingWrite[] = [];
   #flushScheduled = false;
   /** The reason why writes are currently rejected; null if they are accepted. */
   #failure: StoreFailure | null = null;
@@ -116,18 +116,18 @@ export class Committer {
   }
 
   /** @throws the request's rejection error; StoreUnavailableError; StoreClosedError */
-  async submit<Kind extends Accepted["kind"]>(
+  async submit<Kind extends AcceptedResponse["kind"]>(
     request: WriteRequest & { readonly kind: Kind },
     bytes = 0,
-  ): Promise<Extract<Accepted, { readonly kind: Kind }>> {
+  ): Promise<Extract<AcceptedResponse, { readonly kind: Kind }>> {
     if (this.#draining) throw new StoreClosedError();
-    if (this.#failure !== null) throw this.#unavailable(this.#failure, "not-applied");
-    const answer = await new Promise<WriteAnswer>((resolve, reject) => {
+    if (this.#failure !== null) throw this.#createUnavailableError(this.#failure, "not-applied");
+    const response = await new Promise<WriteResponse>((resolve, reject) => {
       this.#queue.push({ request, bytes, resolve, reject });
       this.#scheduleFlush();
     });
-    if (answer.kind === request.kind) return answer as Extract<Accepted, { readonly kind: Kind }>;
-    throw refusalError(answer as WriteRefusal);
+    if (response.kind === request.kind) return response as Extract<AcceptedResponse, { readonly kind: Kind }>;
+    throw toRejectionError(response as WriteRejection);
   }
 
   /** Rejects new requests and waits for the accepted ones. */
@@ -160,15 +160,15 @@ export class Committer {
     if (thread === null || this.#failure !== null || this.#queue.length === 0) return;
     let bytes = 0;
     let count = 0;
-    for (const waiting of this.#queue) {
+    for (const pending of this.#queue) {
       if (count === maximumBatchRequests || bytes > maximumBatchBytes) break;
-      bytes += waiting.bytes;
+      bytes += pending.bytes;
       count += 1;
     }
     const batch = this.#queue.slice(0, count);
     this.#queue = this.#queue.slice(count);
     this.#inFlight = batch;
-    const requests = JSON.stringify(batch.map((waiting) => waiting.request));
+    const requests = JSON.stringify(batch.map((pending) => pending.request));
     thread.send({ kind: "batch", requests, maximumBytes: this.#settings().maximumBytes });
   }
 
@@ -178,14 +178,14 @@ export class Committer {
         const batch = this.#inFlight;
         this.#inFlight = [];
         if (message.commitMilliseconds !== null) this.latency.record(message.commitMilliseconds);
-        const answers = JSON.parse(message.answers) as WriteAnswer[];
+        const responses = JSON.parse(message.answers) as WriteResponse[];
         this.#events.committed(message.state, message.changes);
-        batch.forEach((waiting, index) => {
-          const answer = answers[index];
-          if (answer !== undefined) waiting.resolve(answer);
+        batch.forEach((pending, index) => {
+          const response = responses[index];
+          if (response !== undefined) pending.resolve(response);
         });
         if (this.#queue.length > 0) this.#scheduleFlush();
-        this.#settle();
+        this.#notifyIfDrained();
         return;
       }
       case "failed":
@@ -203,7 +203,7 @@ export class Committer {
     }
   }
 
-  #unavailable(failure: StoreFailure, outcome: WriteOutcome): StoreUnavailableError {
+  #createUnavailableError(failure: StoreFailure, outcome: WriteOutcome): StoreUnavailableError {
     const certainty = outcome === "unknown" ? "it is not known whether this write was stored" : "nothing was written";
     return new StoreUnavailableError(`the store cannot write (${failure.message}); ${certainty}`, outcome);
   }
@@ -218,13 +218,13 @@ export class Committer {
     this.#inFlight = [];
     const queued = this.#queue;
     this.#queue = [];
-    for (const waiting of failed) waiting.reject(this.#unavailable(failure, outcome));
-    for (const waiting of queued) waiting.reject(this.#unavailable(failure, "not-applied"));
+    for (const pending of failed) pending.reject(this.#createUnavailableError(failure, outcome));
+    for (const pending of queued) pending.reject(this.#createUnavailableError(failure, "not-applied"));
     if (wasHealthy) {
       this.#events.healthChanged(false, failure);
       if (code !== "store_corrupt") void this.#probeUntilRecovered();
     }
-    this.#settle();
+    this.#notifyIfDrained();
   }
 
   async #probeUntilRecovered(): Promise<void> {
@@ -257,7 +257,7 @@ export class Committer {
     this.#events.healthChanged(true, this.#lastFailure);
   }
 
-  #settle(): void {
+  #notifyIfDrained(): void {
     if (this.#queue.length === 0 && this.#inFlight.length === 0) this.#drained?.();
   }
 }

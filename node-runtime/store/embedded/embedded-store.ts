@@ -2,7 +2,7 @@
 import { stat } from "node:fs/promises";
 import { join, resolve } from "node:path";
 import { StoreClosedError, StoreFullError } from "../errors.ts";
-import { selectionInterval } from "../keys.ts";
+import { toKeyInterval } from "../keys.ts";
 import type {
   Checksum,
   Entry,
@@ -35,9 +35,9 @@ import { computeChecksum, Reader, type Snapshot, writeSnapshot } from "./reader.
 import { openForReading } from "./schema.ts";
 import { usedShare } from "./space.ts";
 import { WatchHub } from "./watch.ts";
-import type { Additions, Changes, CommittedState } from "./write-thread.ts";
+import type { GrowthRestrictions, CommitChanges, CommittedState } from "./write-thread.ts";
 
-interface EmbeddedParts {
+interface EmbeddedStoreComponents {
   readonly file: string;
   readonly lock: DirectoryLock;
   readonly committer: Committer;
@@ -50,9 +50,9 @@ interface EmbeddedParts {
 }
 
 /** Delay between cleanup steps, which leaves most of the write thread's time for writes. */
-const tidyPauseMilliseconds = 20;
+const cleanupDelayMilliseconds = 20;
 
-async function fileSize(path: string): Promise<number> {
+async function getFileSize(path: string): Promise<number> {
   return stat(path).then(
     ({ size }) => size,
     () => 0,
@@ -62,28 +62,28 @@ async function fileSize(path: string): Promise<number> {
 /** The single-host store; see `openEmbeddedStore`. */
 class EmbeddedStore implements Store {
   readonly limits = storeLimits;
-  readonly #parts: EmbeddedParts;
+  readonly #components: EmbeddedStoreComponents;
   #state: CommittedState;
   /** Set while live data is at the limit. */
   #full: StoreFailure | null = null;
   /** Set from scheduling a cleanup step until that step completes. */
-  #tidying: NodeJS.Timeout | undefined;
+  #cleanupTimer: NodeJS.Timeout | undefined;
   #closing: Promise<void> | null = null;
   /** Checksums and snapshots in progress. `close` waits for them. */
-  readonly #copies = new Set<Promise<unknown>>();
+  readonly #activeScans = new Set<Promise<unknown>>();
 
-  constructor(parts: EmbeddedParts, opened: CommittedState) {
-    this.#parts = parts;
+  constructor(components: EmbeddedStoreComponents, opened: CommittedState) {
+    this.#components = components;
     this.#state = opened;
     this.committed(opened);
   }
 
   /** Called after each commit, before its writes are acknowledged. */
-  committed(state: CommittedState, changes?: Changes): void {
+  committed(state: CommittedState, changes?: CommitChanges): void {
     this.#state = state;
-    this.#parts.hub.advance(state.revision, changes);
-    this.#judgeRoom();
-    if (state.untidy) this.#tidy();
+    this.#components.hub.advance(state.revision, changes);
+    this.#updateFullState();
+    if (state.untidy) this.#scheduleCleanup();
   }
 
   /**
@@ -95,10 +95,10 @@ class EmbeddedStore implements Store {
   }
 
   /** Changes the database size limit. */
-  limitTo(bytes: number): void {
-    this.#parts.limit.bytes = bytes;
-    this.#judgeRoom();
-    this.#tidy();
+  setSizeLimit(bytes: number): void {
+    this.#components.limit.bytes = bytes;
+    this.#updateFullState();
+    this.#scheduleCleanup();
   }
 
   /**
@@ -108,8 +108,8 @@ class EmbeddedStore implements Store {
   get(key: string, { consistency }: ReadOptions = {}): Promise<Entry | null> {
     return this.#run(() => {
       checkKey("key", key, this.limits);
-      const { reader } = this.#parts;
-      return consistency === "stale" ? reader.get(key) : reader.getWithOthers(key);
+      const { reader } = this.#components;
+      return consistency === "stale" ? reader.get(key) : reader.getBatched(key);
     });
   }
 
@@ -117,14 +117,14 @@ class EmbeddedStore implements Store {
     return this.#run(() => {
       checkSelection("", options, this.limits);
       checkRangeShape("", options);
-      return this.#parts.reader.range(selectionInterval(options), options);
+      return this.#components.reader.range(toKeyInterval(options), options);
     });
   }
 
   txn(request: TxnRequest): Promise<TxnResult> {
     return this.#run(async () => {
       const bytes = checkTransaction(request, this.limits);
-      const { result } = await this.#parts.committer.submit({ kind: "txn", request }, bytes);
+      const { result } = await this.#components.committer.submit({ kind: "txn", request }, bytes);
       return result;
     });
   }
@@ -134,7 +134,7 @@ class EmbeddedStore implements Store {
     if ("key" in options) checkKey("key", options.key, this.limits);
     else checkSelection("", options, this.limits);
     if (options.fromRevision !== undefined) checkPositiveInteger("fromRevision", options.fromRevision);
-    return this.#parts.hub.watch(options);
+    return this.#components.hub.watch(options);
   }
 
   /** Watches all keys and yields raw history rows, for backups. */
@@ -145,48 +145,48 @@ class EmbeddedStore implements Store {
   ): AsyncIterable<WatchBatch<StoredRevisions>> {
     this.#assertOpen();
     checkPositiveInteger("fromRevision", fromRevision);
-    return this.#parts.hub.revisions(fromRevision, signal, now);
+    return this.#components.hub.revisions(fromRevision, signal, now);
   }
 
   grantLease(ttlMilliseconds: number): Promise<Lease> {
-    return this.#run(() => this.#parts.leases.grant(ttlMilliseconds));
+    return this.#run(() => this.#components.leases.grant(ttlMilliseconds));
   }
 
   keepAliveLease(id: LeaseId): Promise<Lease> {
     return this.#run(() => {
       checkLeaseId("lease", id);
-      return this.#parts.leases.keepAlive(id);
+      return this.#components.leases.keepAlive(id);
     });
   }
 
   revokeLease(id: LeaseId): Promise<{ readonly revision: number }> {
     return this.#run(() => {
       checkLeaseId("lease", id);
-      return this.#parts.leases.revoke(id);
+      return this.#components.leases.revoke(id);
     });
   }
 
   compact(revision: number): Promise<void> {
     return this.#run(async () => {
       checkPositiveInteger("revision", revision);
-      await this.#parts.committer.submit({ kind: "compact", revision });
+      await this.#components.committer.submit({ kind: "compact", revision });
     });
   }
 
   checksum(): Promise<Checksum> {
-    return this.#run(() => this.#copy(computeChecksum(this.#parts.file)));
+    return this.#run(() => this.#trackScan(computeChecksum(this.#components.file)));
   }
 
   /** Copies the store at one revision to a new local file, for backups. @throws InvalidRequestError if the path exists */
   snapshotTo(path: string): Promise<Snapshot> {
-    return this.#run(() => this.#copy(writeSnapshot(this.#parts.file, path)));
+    return this.#run(() => this.#trackScan(writeSnapshot(this.#components.file, path)));
   }
 
   status(): Promise<StoreStatus> {
     return this.#run(async () => {
-      const { committer, reader, file } = this.#parts;
+      const { committer, reader, file } = this.#components;
       const { revision, compactRevision, keys } = reader.state();
-      const [sizeBytes, walBytes] = await Promise.all([fileSize(file), fileSize(`${file}-wal`)]);
+      const [sizeBytes, walBytes] = await Promise.all([getFileSize(file), getFileSize(`${file}-wal`)]);
       return {
         engine: "embedded",
         revision,
@@ -194,7 +194,7 @@ class EmbeddedStore implements Store {
         keys,
         sizeBytes,
         walBytes,
-        usedShare: usedShare(this.#state.liveBytes, this.#parts.limit.bytes),
+        usedShare: usedShare(this.#state.liveBytes, this.#components.limit.bytes),
         healthy: committer.healthy && this.#full === null,
         lastError: (committer.healthy ? this.#full : null) ?? committer.lastFailure,
         commitLatency: committer.latency.summary(),
@@ -208,12 +208,12 @@ class EmbeddedStore implements Store {
   }
 
   async #close(): Promise<void> {
-    const { leases, committer, hub, reader, lock } = this.#parts;
-    clearTimeout(this.#tidying);
+    const { leases, committer, hub, reader, lock } = this.#components;
+    clearTimeout(this.#cleanupTimer);
     leases.close();
     const written = committer.drain();
     hub.close();
-    await Promise.allSettled(this.#copies);
+    await Promise.allSettled(this.#activeScans);
     await written;
     // Close the reader first: only the last connection to close removes the WAL, and a read-only one cannot.
     reader.close();
@@ -230,39 +230,39 @@ class EmbeddedStore implements Store {
     return work();
   }
 
-  async #copy<Result>(work: Promise<Result>): Promise<Result> {
-    this.#copies.add(work);
+  async #trackScan<Result>(work: Promise<Result>): Promise<Result> {
+    this.#activeScans.add(work);
     try {
       return await work;
     } finally {
-      this.#copies.delete(work);
+      this.#activeScans.delete(work);
     }
   }
 
-  #judgeRoom(): void {
-    const full = usedShare(this.#state.liveBytes, this.#parts.limit.bytes) >= 1;
+  #updateFullState(): void {
+    const full = usedShare(this.#state.liveBytes, this.#components.limit.bytes) >= 1;
     if (full === (this.#full !== null)) return;
-    const { committer, onHealthChange } = this.#parts;
-    const { message } = new StoreFullError(this.#parts.limit.bytes);
+    const { committer, onHealthChange } = this.#components;
+    const { message } = new StoreFullError(this.#components.limit.bytes);
     this.#full = full ? { code: "no_space", message, at: new Date() } : null;
     if (committer.healthy) onHealthChange?.(!full, this.#full);
   }
 
   /** Every batch trims the history. This continues trimming while no writes arrive, and releases free pages. */
-  #tidy(): void {
+  #scheduleCleanup(): void {
     if (this.#closing !== null) return;
-    this.#tidying ??= setTimeout(() => {
-      this.#parts.committer.submit({ kind: "tidy" }).then(
+    this.#cleanupTimer ??= setTimeout(() => {
+      this.#components.committer.submit({ kind: "tidy" }).then(
         () => {
-          this.#tidying = undefined;
-          if (this.#state.untidy) this.#tidy();
+          this.#cleanupTimer = undefined;
+          if (this.#state.untidy) this.#scheduleCleanup();
         },
         // The committer reports the failure, and its recovery triggers the next attempt.
         () => {
-          this.#tidying = undefined;
+          this.#cleanupTimer = undefined;
         },
       );
-    }, tidyPauseMilliseconds);
+    }, cleanupDelayMilliseconds);
   }
 }
 
@@ -274,7 +274,7 @@ interface EmbeddedStoreOptions {
   /** Database size limit, excluding the WAL. Default: none. */
   readonly maximumBytes?: number;
   /** The writes to reject at that limit. Default: all writes that add data. */
-  readonly additions?: Additions;
+  readonly additions?: GrowthRestrictions;
   /** Interval of progress notifications for idle watches. Default 5000. */
   readonly progressIntervalMilliseconds?: number;
   /** Files up to this size get a full integrity check on open, larger files a partial one. Default 256 MiB. */

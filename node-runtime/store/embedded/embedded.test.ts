@@ -1,10 +1,10 @@
 import { rm } from "node:fs/promises";
 import { describeStoreContract, type StoreUnderTest } from "../testing/contract.ts";
 import { openEmbeddedStore } from "./embedded-store.ts";
-import { makeMemoryDirectory } from "./testing/memory-directory.ts";
+import { createMemoryDirectory } from "./testing/memory-directory.ts";
 
 async function open(): Promise<StoreUnderTest> {
-  const directory = await makeMemoryDirectory();
+  const directory = await createMemoryDirectory();
   const options = { directory, progressIntervalMilliseconds: 50 };
   const first = await openEmbeddedStore(options);
   let current = first;

@@ -1,22 +1,22 @@
 /** Runs each batch of requests in one SQLite transaction. This is the only writer of the file. */
 import type { DatabaseSync, StatementSync } from "node:sqlite";
 import type { WriteOutcome } from "../errors.ts";
-import { compareKeys, selectionInterval } from "../keys.ts";
+import { compareKeys, toKeyInterval } from "../keys.ts";
 import type { Compare, CompareOperator, Entry, LeaseId, Operation, OperationResult, TxnRequest } from "../store.ts";
-import { deleteEvent, encodeEvents, putEvent, type StoredEvent } from "./history.ts";
+import { createDeleteEvent, encodeEvents, createPutEvent, type StoredEvent } from "./history.ts";
 import { Queries } from "./queries.ts";
-import type { Space } from "./space.ts";
+import type { SpaceManager } from "./space.ts";
 import type {
-  Additions,
-  Changes,
+  GrowthRestrictions,
+  CommitChanges,
   CommittedState,
   OpenedState,
   StoreState,
-  WriteAnswer,
+  WriteResponse,
   WriteRequest,
 } from "./write-thread.ts";
 
-function orderHolds(order: number, operator: CompareOperator): boolean {
+function matchesOperator(order: number, operator: CompareOperator): boolean {
   switch (operator) {
     case "=":
       return order === 0;
@@ -29,22 +29,22 @@ function orderHolds(order: number, operator: CompareOperator): boolean {
   }
 }
 
-function compareHolds(compare: Compare, entry: Entry | null): boolean {
+function evaluateCompare(compare: Compare, entry: Entry | null): boolean {
   switch (compare.target) {
     case "value":
-      return entry !== null && orderHolds(compareKeys(entry.value, compare.value), compare.operator);
+      return entry !== null && matchesOperator(compareKeys(entry.value, compare.value), compare.operator);
     case "lease": {
       const difference = BigInt(entry?.lease ?? 0) - BigInt(compare.value ?? 0);
-      return orderHolds(Number(difference), compare.operator);
+      return matchesOperator(Number(difference), compare.operator);
     }
     default:
-      return orderHolds((entry?.[compare.target] ?? 0) - compare.value, compare.operator);
+      return matchesOperator((entry?.[compare.target] ?? 0) - compare.value, compare.operator);
   }
 }
 
 /** Returns whether all comparisons are true for the entries that `get` returns. */
-function comparesHold(compares: readonly Compare[], get: (key: string) => Entry | null): boolean {
-  return compares.every((compare) => compareHolds(compare, get(compare.key)));
+function evaluateCompares(compares: readonly Compare[], get: (key: string) => Entry | null): boolean {
+  return compares.every((compare) => evaluateCompare(compare, get(compare.key)));
 }
 
 /** A whole batch failed. The state is unchanged. */
@@ -58,13 +58,13 @@ export class BatchFailure extends Error {
 }
 
 interface BatchResult {
-  readonly answers: readonly WriteAnswer[];
+  readonly answers: readonly WriteResponse[];
   readonly commitMilliseconds: number | null;
-  readonly changes: Changes;
+  readonly changes: CommitChanges;
 }
 
 /** Larger events are not sent with the responses, because often no watch needs them. */
-const mostSentCharacters = 100_000;
+const maxInlineEventCharacters = 100_000;
 
 /** The changes of the running batch so far. */
 class Batch {
@@ -78,11 +78,11 @@ class Batch {
     this.written = true;
     for (const [, key] of events) this.#roots.add(key.slice(0, key.indexOf("/") + 1));
     this.#characters += text.length;
-    if (this.#characters <= mostSentCharacters) this.#texts.push(text);
+    if (this.#characters <= maxInlineEventCharacters) this.#texts.push(text);
   }
 
-  get changes(): Changes {
-    const events = this.#characters <= mostSentCharacters ? this.#texts.join("\n") : null;
+  get changes(): CommitChanges {
+    const events = this.#characters <= maxInlineEventCharacters ? this.#texts.join("\n") : null;
     return { roots: [...this.#roots], events };
   }
 }
@@ -90,11 +90,11 @@ class Batch {
 export class Executor {
   readonly #database: DatabaseSync;
   readonly #queries: Queries;
-  readonly #space: Space;
-  readonly #additions: Additions;
+  readonly #space: SpaceManager;
+  readonly #additions: GrowthRestrictions;
   readonly #put: StatementSync;
   readonly #delete: StatementSync;
-  readonly #remember: StatementSync;
+  readonly #insertHistory: StatementSync;
   readonly #saveState: StatementSync;
   #state: StoreState;
   #leases: Map<LeaseId, number>;
@@ -103,7 +103,7 @@ export class Executor {
   /** The running batch. `written` is set once it changes anything, so that its commit is written to disk. */
   #batch = new Batch();
 
-  constructor(database: DatabaseSync, space: Space, additions: Additions) {
+  constructor(database: DatabaseSync, space: SpaceManager, additions: GrowthRestrictions) {
     this.#space = space;
     this.#additions = additions;
     this.#database = database;
@@ -113,7 +113,7 @@ export class Executor {
          value = excluded.value, mod_revision = excluded.mod_revision, version = excluded.version, lease = excluded.lease`,
     );
     this.#delete = database.prepare("DELETE FROM live WHERE key = ?");
-    this.#remember = database.prepare("INSERT INTO history VALUES (?, ?)");
+    this.#insertHistory = database.prepare("INSERT INTO history VALUES (?, ?)");
     this.#saveState = database.prepare("UPDATE meta SET revision = ?, compact_revision = ?, keys = ?");
     this.#state = this.#queries.state();
     this.#leases = this.#loadLeases();
@@ -137,7 +137,7 @@ export class Executor {
       this.#database.exec("BEGIN IMMEDIATE");
       // Trim first: watches have received every revision of earlier batches, but none of this batch.
       this.#trim();
-      const answers = requests.map((request) => this.#answer(request));
+      const answers = requests.map((request) => this.#execute(request));
       if (this.#batch.written) {
         this.#saveState.run(this.#state.revision, this.#state.compactRevision, this.#state.keys);
         this.#space.measure();
@@ -171,7 +171,7 @@ export class Executor {
     return new Map(rows.map((row) => [String(row["id"]), Number(row["ttl_milliseconds"])]));
   }
 
-  #answer(request: WriteRequest): WriteAnswer {
+  #execute(request: WriteRequest): WriteResponse {
     switch (request.kind) {
       case "txn":
         return this.#transaction(request.request);
@@ -187,37 +187,37 @@ export class Executor {
     }
   }
 
-  #transaction(request: TxnRequest): WriteAnswer {
-    const succeeded = comparesHold(request.compare ?? [], (key) => this.#queries.get(key));
+  #transaction(request: TxnRequest): WriteResponse {
+    const succeeded = evaluateCompares(request.compare ?? [], (key) => this.#queries.get(key));
     const operations = (succeeded ? request.then : request.else) ?? [];
     for (const operation of operations) {
       // Check before the first change, so that a rejected transaction needs no rollback.
       if (operation.operation !== "put" || operation.lease === undefined) continue;
       if (!this.#leases.has(operation.lease)) return { kind: "lease-not-found", lease: operation.lease };
     }
-    if (this.#space.full && operations.some((operation) => this.#adds(operation))) {
+    if (this.#space.full && operations.some((operation) => this.#addsData(operation))) {
       return { kind: "full", maximumBytes: this.#space.maximumBytes };
     }
-    const results = operations.map((operation) => this.#operate(operation));
+    const results = operations.map((operation) => this.#executeOperation(operation));
     this.#closeRevision();
     return { kind: "txn", result: { succeeded, revision: this.#state.revision, results } };
   }
 
-  #adds(operation: Operation): boolean {
+  #addsData(operation: Operation): boolean {
     if (operation.operation !== "put") return false;
     const { key, value } = operation;
     const before = this.#queries.get(key);
-    const within = (prefix: string): boolean => key.startsWith(prefix);
-    if (before === null) return this.#additions.keys.some(within);
-    return this.#additions.values.some(within) && Buffer.byteLength(value) > Buffer.byteLength(before.value);
+    const hasPrefix = (prefix: string): boolean => key.startsWith(prefix);
+    if (before === null) return this.#additions.keys.some(hasPrefix);
+    return this.#additions.values.some(hasPrefix) && Buffer.byteLength(value) > Buffer.byteLength(before.value);
   }
 
-  #operate(operation: Operation): OperationResult {
+  #executeOperation(operation: Operation): OperationResult {
     switch (operation.operation) {
       case "get":
         return { operation: "get", entry: this.#queries.get(operation.key) };
       case "range":
-        return { operation: "range", ...this.#queries.range(selectionInterval(operation), operation) };
+        return { operation: "range", ...this.#queries.range(toKeyInterval(operation), operation) };
       case "put": {
         const previous = this.#queries.get(operation.key);
         this.#putEntry(operation.key, operation.value, operation.lease ?? null, previous);
@@ -230,7 +230,7 @@ export class Executor {
         return { operation: "delete", deleted, previous: operation.previous === true ? previous : null };
       }
       case "deleteRange": {
-        const { entries } = this.#queries.range(selectionInterval(operation), {});
+        const { entries } = this.#queries.range(toKeyInterval(operation), {});
         for (const entry of entries) this.#deleteEntry(entry);
         const previous = operation.previous === true ? entries : [];
         return { operation: "deleteRange", deleted: entries.length, previous };
@@ -243,13 +243,13 @@ export class Executor {
     const createRevision = previous?.createRevision ?? modRevision;
     const version = (previous?.version ?? 0) + 1;
     this.#put.run(key, value, createRevision, modRevision, version, lease === null ? null : Number(lease));
-    this.#events.push(putEvent({ key, value, createRevision, modRevision, version, lease }, previous));
+    this.#events.push(createPutEvent({ key, value, createRevision, modRevision, version, lease }, previous));
     if (previous === null) this.#state = { ...this.#state, keys: this.#state.keys + 1 };
   }
 
   #deleteEntry(entry: Entry): void {
     this.#delete.run(entry.key);
-    this.#events.push(deleteEvent(entry));
+    this.#events.push(createDeleteEvent(entry));
     this.#state = { ...this.#state, keys: this.#state.keys - 1 };
   }
 
@@ -258,14 +258,14 @@ export class Executor {
     if (this.#events.length === 0) return;
     const revision = this.#state.revision + 1;
     const events = encodeEvents(this.#events);
-    this.#remember.run(revision, events);
-    this.#space.remembered(events);
+    this.#insertHistory.run(revision, events);
+    this.#space.recordHistoryRow(events);
     this.#batch.add(this.#events, events);
     this.#events = [];
     this.#state = { ...this.#state, revision };
   }
 
-  #grant(ttlMilliseconds: number): WriteAnswer {
+  #grant(ttlMilliseconds: number): WriteResponse {
     const insert = this.#database.prepare("INSERT INTO lease (ttl_milliseconds) VALUES (?)");
     const lease = String(insert.run(ttlMilliseconds).lastInsertRowid);
     // If the batch fails, `probe` reloads this map before any other request runs.
@@ -274,16 +274,16 @@ export class Executor {
     return { kind: "grant", lease };
   }
 
-  #revoke(lease: LeaseId): WriteAnswer {
+  #revoke(lease: LeaseId): WriteResponse {
     if (!this.#leases.delete(lease)) return { kind: "lease-not-found", lease };
-    for (const entry of this.#queries.leased(Number(lease))) this.#deleteEntry(entry);
+    for (const entry of this.#queries.getByLease(Number(lease))) this.#deleteEntry(entry);
     this.#closeRevision();
     this.#database.prepare("DELETE FROM lease WHERE id = ?").run(Number(lease));
     this.#batch.written = true;
     return { kind: "revoke", revision: this.#state.revision };
   }
 
-  #compact(revision: number): WriteAnswer {
+  #compact(revision: number): WriteResponse {
     const { revision: currentRevision, compactRevision } = this.#state;
     if (revision <= compactRevision) return { kind: "compacted", revision, compactRevision };
     if (revision > currentRevision) return { kind: "in-future", revision, currentRevision };

@@ -11,17 +11,17 @@ import type { Worker } from "node:worker_threads";
 import { put, rejectsWith, run, startWatch } from "../testing/contract/harness.ts";
 import { StoreCorruptError, StoreFormatError, StoreLockedError, type StoreUnavailableError } from "../errors.ts";
 import { openEmbeddedStore } from "./embedded-store.ts";
-import { makeMemoryDirectory } from "./testing/memory-directory.ts";
+import { createMemoryDirectory } from "./testing/memory-directory.ts";
 
 const writerFile = join(import.meta.dirname, "testing", "writer-process.ts");
 
-type Told = [kind: string, key: string, code: string, outcome: string, readable: boolean];
+type WriterReport = [kind: string, key: string, code: string, outcome: string, readable: boolean];
 
 class Writer {
-  readonly told: Told[] = [];
+  readonly told: WriterReport[] = [];
   readonly child: ChildProcess;
   readonly #ended: Promise<unknown>;
-  #waiting: { enough: (told: readonly Told[]) => boolean; resolve: () => void } | null = null;
+  #waiting: { enough: (told: readonly WriterReport[]) => boolean; resolve: () => void } | null = null;
 
   constructor(directory: string) {
     const child = spawn(process.execPath, [writerFile, directory], { stdio: ["ignore", "pipe", "inherit"] });
@@ -30,7 +30,7 @@ class Writer {
   }
 
   readonly #hear = (line: string): void => {
-    this.told.push(JSON.parse(line) as Told);
+    this.told.push(JSON.parse(line) as WriterReport);
     if (this.#waiting?.enough(this.told) === true) this.#waiting.resolve();
   };
 
@@ -38,7 +38,7 @@ class Writer {
     return this.told.filter(([each]) => each === kind).length;
   }
 
-  async until(enough: (told: readonly Told[]) => boolean): Promise<void> {
+  async until(enough: (told: readonly WriterReport[]) => boolean): Promise<void> {
     if (enough(this.told)) return;
     const heard = new Promise<void>((resolve) => {
       this.#waiting = { enough, resolve };
@@ -55,7 +55,7 @@ class Writer {
 
 function inDirectory(title: string, body: (directory: string) => Promise<void>): void {
   it(title, { timeout: 300_000 }, async () => {
-    const directory = await makeMemoryDirectory();
+    const directory = await createMemoryDirectory();
     try {
       await body(directory);
     } finally {
@@ -74,7 +74,7 @@ async function withWriter(directory: string, body: (writer: Writer) => Promise<v
   }
 }
 
-async function assertAllKept(directory: string, told: readonly Told[]): Promise<void> {
+async function assertAcknowledgedWritesPersist(directory: string, told: readonly WriterReport[]): Promise<void> {
   const store = await openEmbeddedStore({ directory });
   try {
     const { entries } = await store.range({ prefix: "", keysOnly: true });
@@ -90,7 +90,7 @@ async function assertAllKept(directory: string, told: readonly Told[]): Promise<
 }
 
 /** Creates a store with some data and closes it. @returns the path of its file */
-async function makeStore(directory: string): Promise<string> {
+async function createStore(directory: string): Promise<string> {
   const store = await openEmbeddedStore({ directory });
   for (let index = 0; index < 50; index += 1) {
     await put(store, `k${index}`, "x".repeat(1000));
@@ -101,12 +101,12 @@ async function makeStore(directory: string): Promise<string> {
 
 describe("embedded store under faults", () => {
   inDirectory("a clean close leaves one complete file and no log", async (directory) => {
-    const file = await makeStore(directory);
+    const file = await createStore(directory);
     assert.ok(!existsSync(`${file}-wal`));
   });
 
   inDirectory("kill -9 under load loses nothing acknowledged, and does not block the next open", async (directory) => {
-    const told: Told[] = [];
+    const told: WriterReport[] = [];
     for (let round = 1; round <= 3; round += 1) {
       // Each round rewrites the keys of the earlier rounds and then adds more.
       await withWriter(directory, async (writer) => {
@@ -114,7 +114,7 @@ describe("embedded store under faults", () => {
         await writer.kill();
         told.push(...writer.told);
       });
-      await assertAllKept(directory, told);
+      await assertAcknowledgedWritesPersist(directory, told);
     }
   });
 
@@ -136,7 +136,7 @@ describe("embedded store under faults", () => {
       const before = writer.count("acknowledged");
       await writer.until(() => writer.count("acknowledged") >= before + 100);
       await writer.kill();
-      await assertAllKept(directory, writer.told);
+      await assertAcknowledgedWritesPersist(directory, writer.told);
     });
   });
 
@@ -192,7 +192,7 @@ describe("embedded store under faults", () => {
         if (outcome.status === "fulfilled") assert.ok(kept);
         else if ((outcome.reason as StoreUnavailableError).outcome === "not-applied") assert.ok(!kept);
       }
-      const watched = await watch.through(revision);
+      const watched = await watch.readThrough(revision);
       assert.equal(watched.length, (await store.range({ prefix: "" })).entries.length - 1);
       await watch.close();
       assert.deepEqual(health, [false, true]);
@@ -204,7 +204,7 @@ describe("embedded store under faults", () => {
   });
 
   inDirectory("damaged files are refused, and left as they are", async (directory) => {
-    const file = await makeStore(directory);
+    const file = await createStore(directory);
     const handle = await open(file, "r+");
     const { size } = await stat(file);
     await handle.write(Buffer.alloc(size - 8192, 0x5a), 0, size - 8192, 8192);
@@ -222,7 +222,7 @@ describe("embedded store under faults", () => {
   });
 
   inDirectory("newer formats and other databases are refused", async (directory) => {
-    const file = await makeStore(directory);
+    const file = await createStore(directory);
     const database = new DatabaseSync(file);
     database.exec("INSERT INTO schema_version VALUES (99, '')");
     await assert.rejects(openEmbeddedStore({ directory }), (error: unknown) => {
@@ -239,7 +239,7 @@ describe("embedded store under faults", () => {
     const store = await openEmbeddedStore({ directory, historyLimit: 100 });
     const { revision } = await put(store, "a", "0");
     const watch = await startWatch(store, { key: "a" });
-    const watched = watch.through(revision + 1000);
+    const watched = watch.readThrough(revision + 1000);
     for (let value = 1; value <= 1000; value += 1) await put(store, "a", String(value));
     assert.equal((await watched).length, 1000);
     await watch.close();

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import fc from "fast-check";
 import { StoreUnavailableError } from "../errors.ts";
 import type { Entry } from "../store.ts";
-import { deleteEvent, encodeEvents, onlyPut, putEvent, StoredRevisions } from "./history.ts";
+import { createDeleteEvent, encodeEvents, extractSinglePut, createPutEvent, StoredRevisions } from "./history.ts";
 
 const entry = (key: string, value: string): Entry => ({
   key,
@@ -18,7 +18,7 @@ test("extracts a revision's single put from its row", () => {
   const value = '{"a":["b",1],"c":"\\ é\u{1f600}\n\u0001"}';
   for (const previous of [null, entry("kv/a", '[["x"],["y"]]')]) {
     const expected = { key: "kv/a", pair: JSON.stringify(["kv/a", value]).slice(1, -1) };
-    assert.deepEqual(onlyPut(encodeEvents([putEvent(entry("kv/a", value), previous)])), expected);
+    assert.deepEqual(extractSinglePut(encodeEvents([createPutEvent(entry("kv/a", value), previous)])), expected);
   }
 });
 
@@ -44,13 +44,13 @@ test("extraction matches full decoding for arbitrary keys and values", () => {
     .tuple(fc.oneof(fc.constant("kv/a"), text), text, fc.option(fc.constant("7"), { freq: 2 }))
     .map(([key, value, lease]) => ({ ...entry(key, value), lease }));
   const event = fc.oneof(
-    fc.tuple(anyEntry, fc.option(anyEntry)).map(([now, before]) => putEvent(now, before)),
-    anyEntry.map(deleteEvent),
+    fc.tuple(anyEntry, fc.option(anyEntry)).map(([now, before]) => createPutEvent(now, before)),
+    anyEntry.map(createDeleteEvent),
   );
   let cut = 0;
   fc.assert(
     fc.property(fc.array(event, { minLength: 1, maxLength: 2 }), (events) => {
-      const put = onlyPut(encodeEvents(events));
+      const put = extractSinglePut(encodeEvents(events));
       if (put === undefined) return;
       cut += 1;
       const [[type, key, value, , , lease] = [], ...others] = events;
@@ -65,7 +65,7 @@ test("extraction matches full decoding for arbitrary keys and values", () => {
 test("does not pass on a corrupted value", () => {
   for (const value of ["\0", "\\x", "\\u12", '"']) {
     const row = `[["put","kv/a","${value}",1,1,null,null]]`;
-    assert.equal(onlyPut(row), undefined);
-    assert.throws(() => new StoredRevisions(2, [row]).eventsOf(2), StoreUnavailableError);
+    assert.equal(extractSinglePut(row), undefined);
+    assert.throws(() => new StoredRevisions(2, [row]).getEvents(2), StoreUnavailableError);
   }
 });

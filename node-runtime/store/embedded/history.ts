@@ -1,6 +1,6 @@
 /** The JSON encoding of a revision's events in the history table. */
 import type { Entry, WatchEvent } from "../store.ts";
-import { readable } from "./schema.ts";
+import { translateReadErrors } from "./schema.ts";
 
 type PreviousRow = readonly [
   value: string,
@@ -22,22 +22,22 @@ export type StoredEvent =
     ]
   | readonly [type: "delete", key: string, previous: PreviousRow];
 
-function previousRow(entry: Entry): PreviousRow {
+function toPreviousRow(entry: Entry): PreviousRow {
   return [entry.value, entry.createRevision, entry.modRevision, entry.version, entry.lease];
 }
 
-function previousEntry(key: string, row: PreviousRow): Entry {
+function toPreviousEntry(key: string, row: PreviousRow): Entry {
   const [value, createRevision, modRevision, version, lease] = row;
   return { key, value, createRevision, modRevision, version, lease };
 }
 
-export function putEvent(entry: Entry, previous: Entry | null): StoredEvent {
+export function createPutEvent(entry: Entry, previous: Entry | null): StoredEvent {
   const { key, value, createRevision, version, lease } = entry;
-  return ["put", key, value, createRevision, version, lease, previous === null ? null : previousRow(previous)];
+  return ["put", key, value, createRevision, version, lease, previous === null ? null : toPreviousRow(previous)];
 }
 
-export function deleteEvent(previous: Entry): StoredEvent {
-  return ["delete", previous.key, previousRow(previous)];
+export function createDeleteEvent(previous: Entry): StoredEvent {
+  return ["delete", previous.key, toPreviousRow(previous)];
 }
 
 export function encodeEvents(events: readonly StoredEvent[]): string {
@@ -49,21 +49,21 @@ export function decodeEvents(text: string): readonly StoredEvent[] {
 }
 
 /** Matches a put without a lease, up to the end of its value. The key must have no escapes and the value must be valid JSON. */
-const plainPut =
+const plainPutPattern =
   // eslint-disable-next-line no-control-regex -- JSON has them only as escapes
   /\[\["put","[^"\\\0-\x1f]*","[^"\\\0-\x1f]*(?:\\(?:["\\bfnrt]|u[\da-f]{4})[^"\\\0-\x1f]*)*"(?=,\d+,\d+,null,)/y;
 const keyStart = '[["put","'.length;
 /** The regular expression uses stack space for each escape. */
-const longestPlainPut = 100_000;
+const maxPlainPutLength = 100_000;
 
 /**
  * Fast path for the common row, a single put without a lease: extracts its key and the JSON `"key","value"`. Returns
  * undefined for all other rows and for a few such rows too.
  */
-export function onlyPut(row: string): { key: string; pair: string } | undefined {
-  plainPut.lastIndex = 0;
-  if (row.length > longestPlainPut || !plainPut.test(row)) return undefined;
-  const end = plainPut.lastIndex;
+export function extractSinglePut(row: string): { key: string; pair: string } | undefined {
+  plainPutPattern.lastIndex = 0;
+  if (row.length > maxPlainPutLength || !plainPutPattern.test(row)) return undefined;
+  const end = plainPutPattern.lastIndex;
   // This sequence would start a second event.
   if (row.includes('],["', end)) return undefined;
   return { key: row.slice(keyStart, row.indexOf('"', keyStart)), pair: row.slice(keyStart - 1, end) };
@@ -85,9 +85,9 @@ export class StoredRevisions {
   }
 
   /** Decodes each row once for all watches. @throws StoreError if the row is corrupted */
-  eventsOf(revision: number): readonly StoredEvent[] {
+  getEvents(revision: number): readonly StoredEvent[] {
     const index = revision - this.first;
-    return (this.#events[index] ??= readable(() => decodeEvents(this.rows[index] ?? "")));
+    return (this.#events[index] ??= translateReadErrors(() => decodeEvents(this.rows[index] ?? "")));
   }
 }
 
@@ -95,8 +95,8 @@ export function toWatchEvent(stored: StoredEvent, revision: number, withPrevious
   if (stored[0] === "put") {
     const [type, key, value, createRevision, version, lease, row] = stored;
     const entry: Entry = { key, value, createRevision, modRevision: revision, version, lease };
-    return { type, entry, previous: withPrevious && row !== null ? previousEntry(key, row) : null };
+    return { type, entry, previous: withPrevious && row !== null ? toPreviousEntry(key, row) : null };
   }
   const [type, key, row] = stored;
-  return { type, key, modRevision: revision, previous: withPrevious ? previousEntry(key, row) : null };
+  return { type, key, modRevision: revision, previous: withPrevious ? toPreviousEntry(key, row) : null };
 }

@@ -9,11 +9,11 @@ import type { Committer } from "./committer.ts";
 import type { OpenedState } from "./write-thread.ts";
 
 /** The maximum delay of a Node.js timer. Longer waits are split. */
-const longestTimer = 2 ** 31 - 1;
+const maxTimerMilliseconds = 2 ** 31 - 1;
 /** Retry delay if an expiry could not be committed. */
 const retryMilliseconds = 1000;
 
-interface HeldLease {
+interface TrackedLease {
   readonly ttlMilliseconds: number;
   /** On the monotonic clock (performance.now). */
   deadline: number;
@@ -23,7 +23,7 @@ interface HeldLease {
 
 export class LeaseClock {
   readonly #committer: Committer;
-  readonly #leases = new Map<LeaseId, HeldLease>();
+  readonly #leases = new Map<LeaseId, TrackedLease>();
   #timer: NodeJS.Timeout | null = null;
   #timerAt = Infinity;
   #closed = false;
@@ -39,28 +39,28 @@ export class LeaseClock {
       if (!known.has(lease)) this.#leases.delete(lease);
     }
     for (const { lease, ttlMilliseconds } of state.leases) {
-      if (!this.#leases.has(lease)) this.#hold(lease, ttlMilliseconds);
+      if (!this.#leases.has(lease)) this.#track(lease, ttlMilliseconds);
     }
   }
 
   async grant(ttlMilliseconds: number): Promise<Lease> {
     checkPositiveInteger("ttlMilliseconds", ttlMilliseconds, maximumLeaseMilliseconds);
     const { lease } = await this.#committer.submit({ kind: "grant", ttlMilliseconds });
-    this.#hold(lease, ttlMilliseconds);
+    this.#track(lease, ttlMilliseconds);
     return { id: lease, ttlMilliseconds };
   }
 
   async keepAlive(id: LeaseId): Promise<Lease> {
     if (this.#closed) throw new StoreClosedError();
-    const held = this.#leases.get(id);
-    if (held === undefined) throw new LeaseNotFoundError(id);
-    if (held.ending !== null || held.deadline <= performance.now()) {
+    const tracked = this.#leases.get(id);
+    if (tracked === undefined) throw new LeaseNotFoundError(id);
+    if (tracked.ending !== null || tracked.deadline <= performance.now()) {
       // The lease has expired. Report that only after its keys are deleted.
-      await (held.ending ?? this.#end(id, held));
+      await (tracked.ending ?? this.#expire(id, tracked));
       throw new LeaseNotFoundError(id);
     }
-    held.deadline = performance.now() + held.ttlMilliseconds;
-    return { id, ttlMilliseconds: held.ttlMilliseconds };
+    tracked.deadline = performance.now() + tracked.ttlMilliseconds;
+    return { id, ttlMilliseconds: tracked.ttlMilliseconds };
   }
 
   async revoke(id: LeaseId): Promise<{ revision: number }> {
@@ -74,7 +74,7 @@ export class LeaseClock {
     if (this.#timer !== null) clearTimeout(this.#timer);
   }
 
-  #hold(lease: LeaseId, ttlMilliseconds: number): void {
+  #track(lease: LeaseId, ttlMilliseconds: number): void {
     const deadline = performance.now() + ttlMilliseconds;
     this.#leases.set(lease, { ttlMilliseconds, deadline, ending: null });
     this.#wakeAt(deadline);
@@ -89,34 +89,34 @@ export class LeaseClock {
       () => {
         this.#timer = null;
         this.#timerAt = Infinity;
-        this.#endExpired();
+        this.#revokeExpired();
       },
-      Math.min(milliseconds, longestTimer),
+      Math.min(milliseconds, maxTimerMilliseconds),
     );
     this.#timer.unref();
   }
 
   /** Revokes expired leases. A keep-alive never resets the timer; this method sees the later deadline and reschedules. */
-  #endExpired(): void {
+  #revokeExpired(): void {
     const now = performance.now();
     let next = Infinity;
-    for (const [id, held] of this.#leases) {
-      if (held.ending !== null) continue;
-      if (held.deadline > now) {
-        next = Math.min(next, held.deadline);
+    for (const [id, tracked] of this.#leases) {
+      if (tracked.ending !== null) continue;
+      if (tracked.deadline > now) {
+        next = Math.min(next, tracked.deadline);
         continue;
       }
       // The store reports the failure, and #expire has scheduled a retry.
-      this.#end(id, held).catch(() => undefined);
+      this.#expire(id, tracked).catch(() => undefined);
     }
     if (next !== Infinity) this.#wakeAt(next);
   }
 
-  #end(id: LeaseId, held: HeldLease): Promise<void> {
-    held.ending = this.revoke(id)
+  #expire(id: LeaseId, tracked: TrackedLease): Promise<void> {
+    tracked.ending = this.revoke(id)
       .then(() => undefined)
       .catch((error: unknown) => {
-        held.ending = null;
+        tracked.ending = null;
         if (error instanceof LeaseNotFoundError) {
           this.#leases.delete(id);
           return;
@@ -124,6 +124,6 @@ export class LeaseClock {
         this.#wakeAt(performance.now() + retryMilliseconds);
         throw error;
       });
-    return held.ending;
+    return tracked.ending;
   }
 }

@@ -21,16 +21,16 @@ function syncDirectory(directory: string): void {
 
 function prepareDirectory(directory: string): void {
   try {
-    const firstMade = mkdirSync(directory, { recursive: true, mode: 0o700 });
+    const firstCreated = mkdirSync(directory, { recursive: true, mode: 0o700 });
     // New directories survive a power loss only once their parents are synced too.
-    if (firstMade !== undefined) {
-      for (let path = directory; path.length >= firstMade.length; path = dirname(path)) syncDirectory(dirname(path));
+    if (firstCreated !== undefined) {
+      for (let path = directory; path.length >= firstCreated.length; path = dirname(path)) syncDirectory(dirname(path));
     }
     syncDirectory(directory);
   } catch (error) {
     const reason = error instanceof Error ? error.message : String(error);
-    const mend = (error as NodeJS.ErrnoException).code === "EACCES" ? `. ${formatChownHint(directory)}` : "";
-    throw new InvalidRequestError(`data directory ${directory} cannot be used: ${reason}${mend}`, { cause: error });
+    const hint = (error as NodeJS.ErrnoException).code === "EACCES" ? `. ${formatChownHint(directory)}` : "";
+    throw new InvalidRequestError(`data directory ${directory} cannot be used: ${reason}${hint}`, { cause: error });
   }
 }
 

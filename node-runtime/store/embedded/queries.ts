@@ -55,7 +55,7 @@ export class Queries {
     return { entries: rows.map(toEntry), more };
   }
 
-  leased(lease: number): Entry[] {
+  getByLease(lease: number): Entry[] {
     const rows = this.#prepare(`SELECT ${columns(false)} FROM live WHERE lease = ? ORDER BY key`).all(lease);
     return (rows as unknown as EntryRow[]).map(toEntry);
   }

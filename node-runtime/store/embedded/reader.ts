@@ -10,7 +10,7 @@ import type { KeyInterval } from "../keys.ts";
 import type { Checksum, Entry, RangeResult, RangeShape } from "../store.ts";
 import { StoredRevisions } from "./history.ts";
 import { Queries } from "./queries.ts";
-import { openForReading, readable } from "./schema.ts";
+import { openForReading, translateReadErrors } from "./schema.ts";
 import type { StoreState } from "./write-thread.ts";
 
 /**
@@ -23,7 +23,7 @@ export class Reader {
   readonly #history: StatementSync;
   readonly #begin: StatementSync;
   readonly #end: StatementSync;
-  #asked: { readonly key: string; readonly answer: PromiseWithResolvers<Entry | null> }[] = [];
+  #pendingGets: { readonly key: string; readonly answer: PromiseWithResolvers<Entry | null> }[] = [];
 
   constructor(database: DatabaseSync) {
     this.#database = database;
@@ -37,15 +37,15 @@ export class Reader {
   }
 
   get(key: string): Entry | null {
-    return readable(() => this.#queries.get(key));
+    return translateReadErrors(() => this.#queries.get(key));
   }
 
   /** Batches all reads of this event loop iteration, so that they share one lock and resolve together. */
-  getWithOthers(key: string): Promise<Entry | null> {
+  getBatched(key: string): Promise<Entry | null> {
     const answer = Promise.withResolvers<Entry | null>();
-    if (this.#asked.push({ key, answer }) === 1) {
+    if (this.#pendingGets.push({ key, answer }) === 1) {
       setImmediate(() => {
-        this.#answerAll();
+        this.#flushGets();
       });
     }
     return answer.promise;
@@ -59,7 +59,7 @@ export class Reader {
   }
 
   state(): StoreState {
-    return readable(() => this.#queries.state());
+    return translateReadErrors(() => this.#queries.state());
   }
 
   /** Returns up to `limit` revisions from the history, and the revision from which the history is complete. */
@@ -73,26 +73,26 @@ export class Reader {
   }
 
   close(): void {
-    this.#answerAll();
+    this.#flushGets();
     this.#database.close();
   }
 
-  #answerAll(): void {
-    const asked = this.#asked.splice(0);
+  #flushGets(): void {
+    const pending = this.#pendingGets.splice(0);
     const read = (): void => {
-      for (const { key, answer } of asked) answer.resolve(this.get(key));
+      for (const { key, answer } of pending) answer.resolve(this.get(key));
     };
     try {
-      if (asked.length > 1) this.#snapshot(read);
+      if (pending.length > 1) this.#snapshot(read);
       else read();
     } catch (error) {
-      for (const { answer } of asked) answer.reject(error);
+      for (const { answer } of pending) answer.reject(error);
     }
   }
 
   /** Runs `read` against a single revision. */
   #snapshot<Result>(read: () => Result): Result {
-    return readable(() => {
+    return translateReadErrors(() => {
       this.#begin.run();
       try {
         return read();

@@ -56,7 +56,7 @@ export function isCorruption(error: unknown): boolean {
 }
 
 /** Returns the single number that a statement yields, or 0 if there is none. */
-export function pragmaNumber(database: DatabaseSync, statement: string): number {
+export function queryNumber(database: DatabaseSync, statement: string): number {
   const value = Object.values(database.prepare(statement).get() ?? {})[0];
   return typeof value === "number" ? value : 0;
 }
@@ -71,25 +71,25 @@ function checkFilePresent(file: string): void {
 }
 
 function checkIntegrity(database: DatabaseSync, file: string, quickCheckLimitBytes: number): void {
-  const whole = statSync(file).size <= quickCheckLimitBytes;
-  const checks = whole ? ["quick_check(1)"] : ["meta", "lease", "schema_version"].map((t) => `quick_check('${t}')`);
+  const fullCheck = statSync(file).size <= quickCheckLimitBytes;
+  const checks = fullCheck ? ["quick_check(1)"] : ["meta", "lease", "schema_version"].map((t) => `quick_check('${t}')`);
   for (const check of checks) {
     const finding = Object.values(database.prepare(`PRAGMA ${check}`).get() ?? {})[0];
     if (finding !== "ok") throw new StoreCorruptError(`${file} is damaged: ${String(finding)}; restore a backup`);
   }
 }
 
-function formatVersion(database: DatabaseSync, file: string): number {
-  const tables = pragmaNumber(database, "SELECT count(*) FROM sqlite_schema");
+function readFormatVersion(database: DatabaseSync, file: string): number {
+  const tables = queryNumber(database, "SELECT count(*) FROM sqlite_schema");
   if (tables === 0) return 0;
-  if (pragmaNumber(database, "PRAGMA application_id") !== applicationId) {
+  if (queryNumber(database, "PRAGMA application_id") !== applicationId) {
     throw new StoreFormatError(`${file} is an SQLite database, but not a quorumkit store; use another data directory`);
   }
-  return pragmaNumber(database, "SELECT max(version) FROM schema_version");
+  return queryNumber(database, "SELECT max(version) FROM schema_version");
 }
 
 function migrate(database: DatabaseSync, file: string): void {
-  const found = formatVersion(database, file);
+  const found = readFormatVersion(database, file);
   if (found > migrations.length) {
     throw new StoreFormatError(
       `${file} has format ${found}, written by a newer version; this one knows formats up to ${migrations.length}`,
@@ -144,17 +144,17 @@ export function openForWriting(file: string, quickCheckLimitBytes: number): Data
 }
 
 /** Vacuuming a larger file would delay startup for too long. */
-const largestRewriteBytes = 1024 ** 3;
+const maxVacuumBytes = 1024 ** 3;
 
 /**
  * Vacuums a file from an earlier release so that it can release free pages. The format is unchanged. This is one
  * transaction, so a crash or failure leaves the file intact. Does nothing if the file is too large or the disk lacks space
  * for the copy and its WAL.
  */
-export function makeShrinkable(database: DatabaseSync, file: string, usedBytes: number): void {
+export function enableIncrementalVacuum(database: DatabaseSync, file: string, usedBytes: number): void {
   const directory = dirname(file);
   const { bavail, bsize } = statfsSync(directory);
-  if (usedBytes > largestRewriteBytes || bavail * bsize < 3 * usedBytes) return;
+  if (usedBytes > maxVacuumBytes || bavail * bsize < 3 * usedBytes) return;
   try {
     // The copy belongs neither in memory nor in a container's /tmp.
     database.exec(`
@@ -165,12 +165,12 @@ export function makeShrinkable(database: DatabaseSync, file: string, usedBytes: 
     `);
   } finally {
     database.exec("PRAGMA temp_store_directory = ''; PRAGMA temp_store = MEMORY");
-    emptyLog(database);
+    truncateWal(database);
   }
 }
 
 /** Checkpoints the WAL and truncates both files, as far as readers allow. Never waits for a reader. */
-export function emptyLog(database: DatabaseSync): void {
+export function truncateWal(database: DatabaseSync): void {
   database.exec("PRAGMA busy_timeout = 0");
   try {
     database.exec("PRAGMA wal_checkpoint(TRUNCATE)");
@@ -187,7 +187,7 @@ export function openForReading(file: string): DatabaseSync {
 }
 
 /** Runs a read and translates SQLite errors. @throws StoreCorruptError, StoreUnavailableError */
-export function readable<Result>(read: () => Result): Result {
+export function translateReadErrors<Result>(read: () => Result): Result {
   try {
     return read();
   } catch (error) {

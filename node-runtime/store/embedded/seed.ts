@@ -22,7 +22,7 @@ export class EmbeddedSeed {
   readonly #insert: StatementSync;
   readonly #revision: number;
   #keys = 0;
-  #open = 0;
+  #uncommittedCharacters = 0;
 
   /**
    * @param file a path that does not exist yet
@@ -39,10 +39,10 @@ export class EmbeddedSeed {
     if (!this.#database.isTransaction) this.#database.exec("BEGIN IMMEDIATE");
     for (const { key, value } of entries) {
       this.#insert.run(key, value, this.#revision, this.#revision);
-      this.#open += key.length + value.length;
+      this.#uncommittedCharacters += key.length + value.length;
     }
     this.#keys += entries.length;
-    if (this.#open >= commitCharacters) this.#commit();
+    if (this.#uncommittedCharacters >= commitCharacters) this.#commit();
   }
 
   /** Records the revision and closes the file, which is then a valid store. */
@@ -56,7 +56,7 @@ export class EmbeddedSeed {
 
   #commit(): void {
     this.#database.exec("COMMIT; PRAGMA wal_checkpoint(PASSIVE)");
-    this.#open = 0;
+    this.#uncommittedCharacters = 0;
   }
 
   /** Closes the file. Idempotent. */

@@ -8,14 +8,14 @@ import { put, run, startWatch } from "../testing/contract/harness.ts";
 import { RevisionCompactedError, StoreFullError } from "../errors.ts";
 import type { Store } from "../store.ts";
 import { openEmbeddedStore } from "./embedded-store.ts";
-import { makeMemoryDirectory } from "./testing/memory-directory.ts";
+import { createMemoryDirectory } from "./testing/memory-directory.ts";
 
 const large = "x".repeat(100_000);
 const megabyte = 1_000_000;
 
 /** Returns a fixture that can reopen the store in one directory repeatedly. */
-async function place(t: TestContext) {
-  const directory = await makeMemoryDirectory();
+async function createFixture(t: TestContext) {
+  const directory = await createMemoryDirectory();
   let store: Awaited<ReturnType<typeof openEmbeddedStore>> | undefined;
   t.after(async () => {
     await store?.close();
@@ -29,11 +29,11 @@ async function place(t: TestContext) {
   return { open, file: join(directory, "store.sqlite") };
 }
 
-async function fill(store: Store, count: number, keyOf: (index: number) => string): Promise<void> {
-  for (let index = 0; index < count; index += 1) await put(store, keyOf(index), large);
+async function fill(store: Store, count: number, getKey: (index: number) => string): Promise<void> {
+  for (let index = 0; index < count; index += 1) await put(store, getKey(index), large);
 }
 
-async function untilBelow(store: Store, bytes: number): Promise<void> {
+async function waitForSizeBelow(store: Store, bytes: number): Promise<void> {
   await until("the files have shrunk", 30_000, async () => {
     const { sizeBytes, walBytes } = await store.status();
     return Number(sizeBytes) + Number(walBytes) < bytes || undefined;
@@ -41,9 +41,9 @@ async function untilBelow(store: Store, bytes: number): Promise<void> {
 }
 
 test("retains fewer large revisions: a watch that keeps up misses none and a late watch gets a compaction error", async (t) => {
-  const store = await (await place(t)).open({ historyLimit: 100 });
+  const store = await (await createFixture(t)).open({ historyLimit: 100 });
   const watch = await startWatch(store, { key: "one" });
-  const watched = watch.through(51);
+  const watched = watch.readThrough(51);
   await fill(store, 50, () => "one");
   assert.equal((await watched).length, 50);
   await watch.close();
@@ -55,22 +55,22 @@ test("retains fewer large revisions: a watch that keeps up misses none and a lat
 });
 
 test("shrinks the file and the WAL after a large deletion", async (t) => {
-  const store = await (await place(t)).open({ historyLimit: 100 });
+  const store = await (await createFixture(t)).open({ historyLimit: 100 });
   await fill(store, 100, (index) => `gone/${index}`);
   await put(store, "stays", large);
   await run(store, { operation: "deleteRange", prefix: "gone/" });
   await put(store, "later", "1");
-  await untilBelow(store, 2 * megabyte);
+  await waitForSizeBelow(store, 2 * megabyte);
   assert.equal((await store.get("stays"))?.value, large);
 });
 
 test("at the limit, trims the history and then rejects growing writes, even after a restart, until space is freed", async (t) => {
-  const { open } = await place(t);
-  const told: boolean[] = [];
+  const { open } = await createFixture(t);
+  const healthChanges: boolean[] = [];
   const options = {
     maximumBytes: 3 * megabyte,
     additions: { keys: ["kv/", "task/"], values: ["kv/"] },
-    onHealthChange: (healthy: boolean) => told.push(healthy),
+    onHealthChange: (healthy: boolean) => healthChanges.push(healthy),
   };
   let store = await open(options);
   await put(store, "task/1", "waits");
@@ -81,7 +81,7 @@ test("at the limit, trims the history and then rejects growing writes, even afte
   );
   store = await open(options);
   const { keys, healthy, lastError, sizeBytes } = await store.status();
-  assert.deepEqual([healthy, lastError?.code, told], [false, "no_space", [false, false]]);
+  assert.deepEqual([healthy, lastError?.code, healthChanges], [false, "no_space", [false, false]]);
   assert.ok(keys > 25 && Number(sizeBytes) < 3.5 * megabyte, `${keys} keys in ${String(sizeBytes)} bytes`);
 
   const before = await store.checksum();
@@ -93,17 +93,17 @@ test("at the limit, trims the history and then rejects growing writes, even afte
   await put(store, "kv/0", large);
   await put(store, "task/1", "has ended well");
   await run(store, { operation: "put", key: "own", value: "1", lease: (await store.grantLease(60_000)).id });
-  store.limitTo(4 * megabyte);
+  store.setSizeLimit(4 * megabyte);
   await put(store, "kv/more", large);
-  store.limitTo(3 * megabyte);
+  store.setSizeLimit(3 * megabyte);
   await assert.rejects(put(store, "kv/new", "1"), StoreFullError);
   await run(store, { operation: "deleteRange", prefix: "kv/1" });
   await put(store, "kv/new", "1");
-  assert.deepEqual(told.slice(2), [true, false, true]);
+  assert.deepEqual(healthChanges.slice(2), [true, false, true]);
 });
 
 test("vacuums a non-shrinkable file from an earlier release and keeps all its data", async (t) => {
-  const { open, file } = await place(t);
+  const { open, file } = await createFixture(t);
   let store = await open({});
   await run(store, { operation: "put", key: "leased", value: "1", lease: (await store.grantLease(600_000)).id });
   await fill(store, 50, (index) => `key/${index % 3}`);
@@ -117,5 +117,5 @@ test("vacuums a non-shrinkable file from an earlier release and keeps all its da
   store = await open({ historyLimit: 100 });
   assert.ok(store.canShrink);
   assert.deepEqual(await store.checksum(), before);
-  await untilBelow(store, 2 * megabyte);
+  await waitForSizeBelow(store, 2 * megabyte);
 });

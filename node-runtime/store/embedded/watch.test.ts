@@ -50,7 +50,7 @@ test("does not decode rows for a revision watch or for other watches that they c
   t.after(() => {
     hub.close();
   });
-  const decoded = t.mock.method(StoredRevisions.prototype, "eventsOf");
+  const decoded = t.mock.method(StoredRevisions.prototype, "getEvents");
   const tasks = hub.watch({ prefix: "tasks/" })[Symbol.asyncIterator]();
   const all = hub.revisions(2, t.signal)[Symbol.asyncIterator]();
   await Promise.all([tasks.next(), all.next()]);

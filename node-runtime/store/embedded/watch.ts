@@ -5,18 +5,18 @@ import type { WatchBatch, WatchEvent, WatchOptions } from "../store.ts";
 import { Watcher as StoreWatcher } from "../watcher.ts";
 import { type StoredEvent, StoredRevisions, toWatchEvent } from "./history.ts";
 import type { Reader } from "./reader.ts";
-import type { Changes } from "./write-thread.ts";
+import type { CommitChanges } from "./write-thread.ts";
 
 /** Revisions read from the history per step. */
 const historyStep = 256;
 
 /** One watch. It receives live events while it keeps up, and otherwise catches up from the history. */
-abstract class Watcher<Shown = unknown> extends StoreWatcher<Shown> {
+abstract class Watcher<Output = unknown> extends StoreWatcher<Output> {
   /** @param isLive whether the writers of these revisions still wait for their responses */
-  abstract look(stored: StoredRevisions, isLive: boolean): void;
+  abstract consume(stored: StoredRevisions, isLive: boolean): void;
 
   /** Returns whether a key with this prefix could be among the watched keys. */
-  concerns(root: string): boolean {
+  mayMatch(root: string): boolean {
     const { options } = this;
     if ("key" in options) return options.key.startsWith(root);
     return !("prefix" in options) || options.prefix.startsWith(root) || root.startsWith(options.prefix);
@@ -24,9 +24,9 @@ abstract class Watcher<Shown = unknown> extends StoreWatcher<Shown> {
 }
 
 class EventWatcher extends Watcher<WatchEvent> {
-  look(stored: StoredRevisions): void {
+  consume(stored: StoredRevisions): void {
     for (let revision = stored.first; revision <= stored.last; revision += 1) {
-      this.lookAt(revision, stored.eventsOf(revision), keyOf, toWatchEvent);
+      this.dispatch(revision, stored.getEvents(revision), getStoredEventKey, toWatchEvent);
     }
   }
 }
@@ -40,18 +40,18 @@ class RevisionWatcher extends Watcher<StoredRevisions> {
     this.#now = now;
   }
 
-  look(stored: StoredRevisions, isLive: boolean): void {
+  consume(stored: StoredRevisions, isLive: boolean): void {
     const { first, last, rows } = stored;
     const unseen = this.cursor <= first ? stored : new StoredRevisions(last, rows.slice(this.cursor - first));
     if (isLive) unseen.publishedAt = this.#now();
-    this.lookAt(last, [unseen], anyKey, asItIs);
+    this.dispatch(last, [unseen], emptyKey, identity);
   }
 }
 
-const anyKey = (): string => "";
-const asItIs = (stored: StoredRevisions): StoredRevisions => stored;
+const emptyKey = (): string => "";
+const identity = (stored: StoredRevisions): StoredRevisions => stored;
 
-function keyOf([, key]: StoredEvent): string {
+function getStoredEventKey([, key]: StoredEvent): string {
   return key;
 }
 
@@ -60,7 +60,7 @@ export class WatchHub {
   readonly #progressInterval: NodeJS.Timeout;
   /** Every revision up to this one has been delivered to the synced watches. */
   #tail: number;
-  readonly #following = new Set<Watcher>();
+  readonly #synced = new Set<Watcher>();
   /** All watches being iterated, to be woken when the store closes. */
   readonly #iterated = new Set<Watcher>();
   #closed = false;
@@ -78,40 +78,40 @@ export class WatchHub {
    * Publishes the revisions committed up to `revision`. @param changes the changes of the last commit, if it is the only
    * commit since the previous call
    */
-  advance(revision: number, changes?: Changes): void {
-    const concerned = [...this.#following].filter(
-      (watcher) => changes?.roots.some((root) => watcher.concerns(root)) ?? true,
+  advance(revision: number, changes?: CommitChanges): void {
+    const affected = [...this.#synced].filter(
+      (watcher) => changes?.roots.some((root) => watcher.mayMatch(root)) ?? true,
     );
     try {
-      if (concerned.length === 0) this.#passed(revision);
+      if (affected.length === 0) this.#advanceTail(revision);
       else if (typeof changes?.events === "string")
-        this.#show(concerned, [new StoredRevisions(revision, changes.events.split("\n"))], revision);
-      while (this.#tail < revision && this.#following.size > 0) this.#followStep(concerned, revision);
+        this.#publish(affected, [new StoredRevisions(revision, changes.events.split("\n"))], revision);
+      while (this.#tail < revision && this.#synced.size > 0) this.#publishFromHistory(affected, revision);
     } catch {
       // The commit is unaffected. Each watch reads the history itself and gets the error if it persists.
-      for (const watcher of this.#following) watcher.wake();
-      this.#following.clear();
+      for (const watcher of this.#synced) watcher.wake();
+      this.#synced.clear();
     }
     this.#tail = Math.max(this.#tail, revision);
   }
 
-  #followStep(concerned: readonly Watcher[], revision: number): void {
+  #publishFromHistory(affected: readonly Watcher[], revision: number): void {
     const { revisions } = this.#reader.history(this.#tail + 1, revision, historyStep);
-    const following = concerned.filter((watcher) => this.#following.has(watcher));
-    this.#show(following, revisions, revisions.at(-1)?.last ?? revision);
+    const stillSynced = affected.filter((watcher) => this.#synced.has(watcher));
+    this.#publish(stillSynced, revisions, revisions.at(-1)?.last ?? revision);
   }
 
-  #show(watchers: readonly Watcher[], revisions: readonly StoredRevisions[], last: number): void {
+  #publish(watchers: readonly Watcher[], revisions: readonly StoredRevisions[], last: number): void {
     for (const stored of revisions) {
-      for (const watcher of watchers) watcher.look(stored, true);
+      for (const watcher of watchers) watcher.consume(stored, true);
     }
-    this.#passed(last);
+    this.#advanceTail(last);
   }
 
-  #passed(revision: number): void {
+  #advanceTail(revision: number): void {
     this.#tail = revision;
-    for (const watcher of this.#following) {
-      if (watcher.crowded) this.#following.delete(watcher);
+    for (const watcher of this.#synced) {
+      if (watcher.isBacklogged) this.#synced.delete(watcher);
       else watcher.cursor = Math.max(watcher.cursor, this.#tail + 1);
     }
   }
@@ -139,10 +139,10 @@ export class WatchHub {
     for (const watcher of this.#iterated) watcher.wake();
   }
 
-  async *#iterate<Shown>(
-    watcher: Watcher<Shown>,
+  async *#iterate<Output>(
+    watcher: Watcher<Output>,
     signal: AbortSignal | undefined,
-  ): AsyncGenerator<WatchBatch<Shown>, void> {
+  ): AsyncGenerator<WatchBatch<Output>, void> {
     const onAbort = (): void => {
       watcher.wake();
     };
@@ -157,19 +157,19 @@ export class WatchHub {
           const { compactRevision } = this.#reader.state();
           if (watcher.cursor < compactRevision) throw new RevisionCompactedError(watcher.cursor, compactRevision);
           // From here on, a compaction cannot affect a watch that needs no history.
-          if (watcher.cursor > this.#tail) this.#following.add(watcher);
+          if (watcher.cursor > this.#tail) this.#synced.add(watcher);
           yield { revision: watcher.reported, events: [] };
           continue;
         }
         const batch = watcher.take();
         if (batch !== undefined) yield batch;
-        else if (this.#following.has(watcher)) await watcher.wait();
+        else if (this.#synced.has(watcher)) await watcher.wait();
         else await this.#catchUp(watcher);
       }
     } finally {
       signal?.removeEventListener("abort", onAbort);
       this.#iterated.delete(watcher);
-      this.#following.delete(watcher);
+      this.#synced.delete(watcher);
     }
   }
 
@@ -178,18 +178,18 @@ export class WatchHub {
     if (watcher.cursor <= this.#tail) {
       const { revisions, compactRevision } = this.#reader.history(watcher.cursor, this.#tail, historyStep);
       if (watcher.cursor < compactRevision) throw new RevisionCompactedError(watcher.cursor, compactRevision);
-      for (const stored of revisions) watcher.look(stored, false);
+      for (const stored of revisions) watcher.consume(stored, false);
       if (watcher.cursor <= this.#tail) {
         // A long history with few matches must not block the event loop.
         await nextTurn();
         return;
       }
     }
-    this.#following.add(watcher);
+    this.#synced.add(watcher);
   }
 
   #reportProgress(): void {
-    for (const watcher of this.#following) {
+    for (const watcher of this.#synced) {
       if (watcher.hasPending || watcher.reported >= this.#tail || watcher.cursor > this.#tail + 1) continue;
       watcher.pushProgress(this.#tail);
     }

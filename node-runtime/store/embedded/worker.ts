@@ -4,15 +4,15 @@ import { parentPort, workerData, type MessagePort } from "node:worker_threads";
 import { StoreError } from "../errors.ts";
 import { BatchFailure, Executor } from "./executor.ts";
 import type { FromWorker, ToWorker, WorkerFailure, WorkerSettings, WriteRequest } from "./write-thread.ts";
-import { emptyLog, isCorruption, makeShrinkable, openForWriting } from "./schema.ts";
-import { Space } from "./space.ts";
+import { truncateWal, isCorruption, enableIncrementalVacuum, openForWriting } from "./schema.ts";
+import { SpaceManager } from "./space.ts";
 
 /** Number of uncheckpointed WAL pages that triggers a checkpoint: 16 MiB of 4 KiB pages. */
 const checkpointPages = 4000;
 /** SQLite before 3.51 (bundled with Node.js up to 24.13) treats NOOP as a real checkpoint. */
-const knowsNoop = "3.51".localeCompare(process.versions["sqlite"] ?? "", "en", { numeric: true }) <= 0;
+const supportsNoopCheckpoint = "3.51".localeCompare(process.versions["sqlite"] ?? "", "en", { numeric: true }) <= 0;
 
-function failure(error: unknown): WorkerFailure {
+function toWorkerFailure(error: unknown): WorkerFailure {
   const cause = error instanceof BatchFailure ? error.cause : error;
   const outcome = error instanceof BatchFailure ? error.outcome : "unknown";
   const message = cause instanceof Error ? cause.message : String(cause);
@@ -22,7 +22,7 @@ function failure(error: unknown): WorkerFailure {
 class WriteThread {
   readonly #port: MessagePort;
   readonly #database: DatabaseSync;
-  readonly #space: Space;
+  readonly #space: SpaceManager;
   readonly #executor: Executor;
   /** Set by a failure; nothing is written until a probe has succeeded. */
   #broken: WorkerFailure | null = null;
@@ -31,10 +31,10 @@ class WriteThread {
     this.#port = port;
     this.#database = database;
     // Fall back to SQLite's automatic checkpoint, which delays the commit that exceeds the threshold.
-    if (!knowsNoop) database.exec(`PRAGMA wal_autocheckpoint = ${checkpointPages}`);
-    this.#space = new Space(database, settings.historyLimit, settings.maximumBytes);
+    if (!supportsNoopCheckpoint) database.exec(`PRAGMA wal_autocheckpoint = ${checkpointPages}`);
+    this.#space = new SpaceManager(database, settings.historyLimit, settings.maximumBytes);
     this.#executor = new Executor(database, this.#space, settings.additions);
-    if (!this.#executor.state.canShrink) this.#rewrite(settings.file);
+    if (!this.#executor.state.canShrink) this.#vacuum(settings.file);
     port.on("message", (message: ToWorker) => {
       this.#handle(message);
     });
@@ -42,10 +42,10 @@ class WriteThread {
   }
 
   /** Trims the history first, so that it is not copied. If the vacuum fails, the file still works and the next start retries. */
-  #rewrite(file: string): void {
+  #vacuum(file: string): void {
     try {
       while (this.#executor.state.untidy) this.#executor.run([]);
-      makeShrinkable(this.#database, file, this.#space.usedBytes);
+      enableIncrementalVacuum(this.#database, file, this.#space.usedBytes);
     } catch {
       if (this.#database.isTransaction) this.#database.exec("ROLLBACK");
     }
@@ -83,7 +83,7 @@ class WriteThread {
       const state = this.#executor.state;
       this.#send({ kind: "committed", answers: JSON.stringify(answers), state, commitMilliseconds, changes });
     } catch (error) {
-      this.#broken = failure(error);
+      this.#broken = toWorkerFailure(error);
       this.#send(this.#broken);
       return;
     }
@@ -96,7 +96,7 @@ class WriteThread {
       this.#broken = null;
       this.#send({ kind: "opened", state: this.#executor.opened });
     } catch (error) {
-      this.#broken = failure(error);
+      this.#broken = toWorkerFailure(error);
       this.#send(this.#broken);
     }
   }
@@ -104,8 +104,8 @@ class WriteThread {
   /** Checkpoints the WAL after the response has been sent. A failure loses nothing, because the data is still in the WAL. */
   #checkpoint(shrunk: boolean): void {
     try {
-      if (shrunk) emptyLog(this.#database);
-      if (!knowsNoop) return;
+      if (shrunk) truncateWal(this.#database);
+      if (!supportsNoopCheckpoint) return;
       const log = this.#database.prepare("PRAGMA wal_checkpoint(NOOP)").get();
       if (Number(log?.["log"]) - Number(log?.["checkpointed"]) < checkpointPages) return;
       this.#database.exec("PRAGMA wal_checkpoint(PASSIVE)");

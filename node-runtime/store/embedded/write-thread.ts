@@ -15,16 +15,16 @@ export type WriteRequest =
   /** One step of the pending cleanup that reduces the file size. */
   | { readonly kind: "tidy" };
 
-export type WriteAnswer =
+export type WriteResponse =
   | { readonly kind: "txn"; readonly result: TxnResult }
   | { readonly kind: "grant"; readonly lease: LeaseId }
   | { readonly kind: "revoke"; readonly revision: number }
   | { readonly kind: "compact" }
   | { readonly kind: "tidy" }
-  | WriteRefusal;
+  | WriteRejection;
 
 /** The request violated a rule that depends on the data. It changed nothing and does not affect the rest of its batch. */
-export type WriteRefusal =
+export type WriteRejection =
   | { readonly kind: "full"; readonly maximumBytes: number }
   | { readonly kind: "lease-not-found"; readonly lease: LeaseId }
   | { readonly kind: "compacted"; readonly revision: number; readonly compactRevision: number }
@@ -49,7 +49,7 @@ export interface SpaceState {
 export type CommittedState = StoreState & SpaceState;
 
 /** The changes of a commit, for the watches. */
-export interface Changes {
+export interface CommitChanges {
   /** The prefixes of the changed keys, up to the first slash (empty if a key has none). */
   readonly roots: readonly string[];
   /** The commit's history rows, one per line, which saves a read from the history. Null if they are too long. */
@@ -57,7 +57,7 @@ export interface Changes {
 }
 
 /** The writes that a full store rejects, by key prefix. All other writes are allowed, because recovery needs them. */
-export interface Additions {
+export interface GrowthRestrictions {
   /** No key may be created under these prefixes. */
   readonly keys: readonly string[];
   /** No value may grow under these prefixes. */
@@ -76,7 +76,7 @@ export interface WorkerSettings {
   readonly historyLimit: number;
   /** The initial database size limit. Each batch can change it. */
   readonly maximumBytes: number;
-  readonly additions: Additions;
+  readonly additions: GrowthRestrictions;
 }
 
 /** Requests and responses are sent as JSON text, which measured cheaper than a structured clone of many small objects. */
@@ -92,7 +92,7 @@ export type FromWorker =
       readonly kind: "committed";
       readonly answers: string;
       readonly state: CommittedState;
-      readonly changes: Changes;
+      readonly changes: CommitChanges;
       /** Duration of the COMMIT (write and fsync); null if nothing had to be written. */
       readonly commitMilliseconds: number | null;
     }
@@ -123,7 +123,7 @@ export interface WriteThreadHandle {
   close(): Promise<void>;
 }
 
-function refusal(code: string, message: string): Error {
+function toOpenError(code: string, message: string): Error {
   if (code === "store_corrupt") return new StoreCorruptError(message);
   if (code === "store_format") return new StoreFormatError(message);
   return new StoreUnavailableError(`cannot open the store: ${message}`, "not-applied");
@@ -172,7 +172,7 @@ export function startWriteThread(
         opened = true;
         resolve({ thread, state: message.state });
       } else if (message.kind === "refused") {
-        reject(refusal(message.code, message.message));
+        reject(toOpenError(message.code, message.message));
       }
     });
     let reason: string | null = null;

@@ -8,12 +8,12 @@ export interface Alarm {
 }
 
 /** Returns undefined if the status error is not an alarm. */
-export function alarmIn(complaint: string): Alarm | undefined {
-  const [, memberId = "0", kind] = /(?:memberID:(\d+)\s+)?alarm:(NOSPACE|CORRUPT)/.exec(complaint) ?? [];
+export function parseAlarm(statusError: string): Alarm | undefined {
+  const [, memberId = "0", kind] = /(?:memberID:(\d+)\s+)?alarm:(NOSPACE|CORRUPT)/.exec(statusError) ?? [];
   return kind === undefined ? undefined : { memberId, kind: kind as Alarm["kind"] };
 }
 
 /** Returns whether any member has this alarm. Either kind blocks writes on all members. */
-export function hasAlarm(complaints: readonly string[], kind: Alarm["kind"]): boolean {
-  return complaints.some((complaint) => alarmIn(complaint)?.kind === kind);
+export function hasAlarm(statusErrors: readonly string[], kind: Alarm["kind"]): boolean {
+  return statusErrors.some((statusError) => parseAlarm(statusError)?.kind === kind);
 }

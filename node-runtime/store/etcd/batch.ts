@@ -1,5 +1,5 @@
 /** Combines several client transactions into one etcd transaction and splits its response. */
-import { compareKeys, intervalContains, type KeyInterval, selectionInterval } from "../keys.ts";
+import { compareKeys, intervalContains, type KeyInterval, toKeyInterval } from "../keys.ts";
 import type { Operation, TxnRequest, TxnResult } from "../store.ts";
 import { isEmptyInterval, toCompare, toRequestOp, toResult } from "./convert.ts";
 import type { TxnRequest as WireRequest, TxnResponse as WireResponse } from "./generated/messages.ts";
@@ -114,7 +114,7 @@ export interface Footprint {
   readonly writtenIntervals: readonly KeyInterval[];
 }
 
-export function footprintOf(request: TxnRequest): Footprint {
+export function computeFootprint(request: TxnRequest): Footprint {
   const reads = (request.compare ?? []).map(({ key }) => key);
   const footprint = { reads, writes: [], readIntervals: [], writtenIntervals: [] };
   for (const operation of request.then ?? []) addOperation(footprint, operation);
@@ -123,14 +123,14 @@ export function footprintOf(request: TxnRequest): Footprint {
   return footprint;
 }
 
-interface GrowingFootprint {
+interface MutableFootprint {
   reads: string[];
   writes: string[];
   readIntervals: KeyInterval[];
   writtenIntervals: KeyInterval[];
 }
 
-function addOperation(footprint: GrowingFootprint, operation: Operation): void {
+function addOperation(footprint: MutableFootprint, operation: Operation): void {
   switch (operation.operation) {
     case "get":
       footprint.reads.push(operation.key);
@@ -141,7 +141,7 @@ function addOperation(footprint: GrowingFootprint, operation: Operation): void {
       break;
     case "range":
     case "deleteRange": {
-      const interval = selectionInterval(operation);
+      const interval = toKeyInterval(operation);
       if (isEmptyInterval(interval)) return;
       if (operation.operation === "range") footprint.readIntervals.push(interval);
       else footprint.writtenIntervals.push(interval);
@@ -150,13 +150,13 @@ function addOperation(footprint: GrowingFootprint, operation: Operation): void {
 }
 
 function overlap(left: KeyInterval, right: KeyInterval): boolean {
-  const startsBefore = (one: KeyInterval, other: KeyInterval): boolean =>
-    other.end === null || compareKeys(one.start, other.end) < 0;
+  const startsBefore = (candidate: KeyInterval, other: KeyInterval): boolean =>
+    other.end === null || compareKeys(candidate.start, other.end) < 0;
   return startsBefore(left, right) && startsBefore(right, left);
 }
 
-function some<Item>(items: Iterable<Item>, holds: (item: Item) => boolean): boolean {
-  for (const item of items) if (holds(item)) return true;
+function some<Item>(items: Iterable<Item>, predicate: (item: Item) => boolean): boolean {
+  for (const item of items) if (predicate(item)) return true;
   return false;
 }
 
@@ -209,25 +209,29 @@ export class FootprintIndex {
 
   conflicts({ reads, writes, readIntervals, writtenIntervals }: Footprint): boolean {
     return (
-      writes.some((key) => this.#writes.has(key) || this.#reads.has(key) || this.#isIn(this.#readIntervals, key)) ||
+      writes.some(
+        (key) => this.#writes.has(key) || this.#reads.has(key) || this.#containsKey(this.#readIntervals, key),
+      ) ||
       reads.some((key) => this.#writes.has(key)) ||
-      [reads, writes].some((keys) => keys.some((key) => this.#isIn(this.#writtenIntervals, key))) ||
-      readIntervals.some((one) => this.#writes.anyIn(one) || this.#overlaps(this.#writtenIntervals, one)) ||
+      [reads, writes].some((keys) => keys.some((key) => this.#containsKey(this.#writtenIntervals, key))) ||
+      readIntervals.some(
+        (candidate) => this.#writes.anyIn(candidate) || this.#overlaps(this.#writtenIntervals, candidate),
+      ) ||
       writtenIntervals.some(
-        (one) =>
-          this.#writes.anyIn(one) ||
-          this.#reads.anyIn(one) ||
-          this.#overlaps(this.#readIntervals, one) ||
-          this.#overlaps(this.#writtenIntervals, one),
+        (candidate) =>
+          this.#writes.anyIn(candidate) ||
+          this.#reads.anyIn(candidate) ||
+          this.#overlaps(this.#readIntervals, candidate) ||
+          this.#overlaps(this.#writtenIntervals, candidate),
       )
     );
   }
 
-  #isIn(intervals: ReadonlySet<KeyInterval>, key: string): boolean {
+  #containsKey(intervals: ReadonlySet<KeyInterval>, key: string): boolean {
     return intervals.size > 0 && some(intervals, (interval) => intervalContains(interval, key));
   }
 
-  #overlaps(intervals: ReadonlySet<KeyInterval>, one: KeyInterval): boolean {
-    return some(intervals, (other) => overlap(one, other));
+  #overlaps(intervals: ReadonlySet<KeyInterval>, candidate: KeyInterval): boolean {
+    return some(intervals, (other) => overlap(candidate, other));
   }
 }

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import fc from "fast-check";
-import { compareKeys, intervalContains, selectionInterval } from "../keys.ts";
+import { compareKeys, intervalContains, toKeyInterval } from "../keys.ts";
 import type { Compare, Entry, KeySelection, Operation, OperationResult, TxnRequest, TxnResult } from "../store.ts";
 import { TestCluster } from "./testing/etcd-cluster.ts";
 import { openTestStore, type TestStore } from "./testing/store.ts";
@@ -35,7 +35,7 @@ class SequentialModel {
   }
 
   #select(selection: KeySelection): Entry[] {
-    const interval = selectionInterval(selection);
+    const interval = toKeyInterval(selection);
     const entries = [...this.#live.values()].filter(({ key }) => intervalContains(interval, key));
     return entries.sort((left, right) => compareKeys(left.key, right.key));
   }
@@ -68,7 +68,7 @@ class SequentialModel {
   }
 }
 
-function changes({ results }: TxnResult): boolean {
+function hasChanges({ results }: TxnResult): boolean {
   return results.some((result) => result.operation === "put" || ("deleted" in result && result.deleted > 0));
 }
 
@@ -124,7 +124,7 @@ test("batched transactions behave like sequential ones", { timeout: 300_000 }, a
         .sort(
           (left, right) =>
             left.result.revision - right.result.revision ||
-            Number(changes(right.result)) - Number(changes(left.result)),
+            Number(hasChanges(right.result)) - Number(hasChanges(left.result)),
         );
       const model = new SequentialModel();
       for (const { request, result } of order) assert.deepEqual(result, model.run(request, result.revision));
@@ -162,11 +162,11 @@ test("batches large transactions only up to etcd's size limit", async () => {
   });
   const results = await Promise.all([...requests, ...many].map((request) => opened.store.txn(request)));
   assert.ok(results.every(({ succeeded }) => succeeded));
-  const keysOf = async (prefix: string): Promise<number> =>
+  const countKeys = async (prefix: string): Promise<number> =>
     (await opened.store.range({ prefix, keysOnly: true })).entries.length;
-  assert.equal(await keysOf("large/"), requests.length);
+  assert.equal(await countKeys("large/"), requests.length);
   assert.equal(
-    await keysOf("many/"),
+    await countKeys("many/"),
     many.reduce((sum, { then = [] }) => sum + then.length, 0),
   );
 });

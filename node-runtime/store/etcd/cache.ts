@@ -19,31 +19,31 @@ export class SortedKeys {
 
   /** The key must not be present yet. */
   add(key: string): void {
-    const index = Math.max(0, this.#blockOf(key));
+    const index = Math.max(0, this.#findBlock(key));
     const block = this.#blocks[index];
     if (block === undefined) {
       this.#blocks.push([key]);
       return;
     }
-    block.splice(firstNotBelow(block, key), 0, key);
+    block.splice(lowerBound(block, key), 0, key);
     if (block.length > maximumBlock) this.#blocks.splice(index + 1, 0, block.splice(maximumBlock / 2));
   }
 
   delete(key: string): void {
-    const index = this.#blockOf(key);
+    const index = this.#findBlock(key);
     const block = this.#blocks[index];
     if (block === undefined) return;
-    const position = firstNotBelow(block, key);
+    const position = lowerBound(block, key);
     if (block[position] !== key) return;
     block.splice(position, 1);
     if (block.length === 0) this.#blocks.splice(index, 1);
   }
 
   *ascending({ start, end }: KeyInterval): Generator<string, void> {
-    const first = Math.max(0, this.#blockOf(start));
+    const first = Math.max(0, this.#findBlock(start));
     for (let index = first; index < this.#blocks.length; index += 1) {
       const block = this.#blocks[index] ?? [];
-      const from = index === first ? firstNotBelow(block, start) : 0;
+      const from = index === first ? lowerBound(block, start) : 0;
       for (let position = from; position < block.length; position += 1) {
         const key = block[position] ?? "";
         if (end !== null && compareKeys(key, end) >= 0) return;
@@ -53,10 +53,10 @@ export class SortedKeys {
   }
 
   *descending({ start, end }: KeyInterval): Generator<string, void> {
-    const last = end === null ? this.#blocks.length - 1 : this.#blockOf(end);
+    const last = end === null ? this.#blocks.length - 1 : this.#findBlock(end);
     for (let index = last; index >= 0; index -= 1) {
       const block = this.#blocks[index] ?? [];
-      const from = end !== null && index === last ? firstNotBelow(block, end) : block.length;
+      const from = end !== null && index === last ? lowerBound(block, end) : block.length;
       for (let position = from - 1; position >= 0; position -= 1) {
         const key = block[position] ?? "";
         if (compareKeys(key, start) < 0) return;
@@ -66,7 +66,7 @@ export class SortedKeys {
   }
 
   /** Returns the index of the last block that starts at or before the key, or -1 if there is none. */
-  #blockOf(key: string): number {
+  #findBlock(key: string): number {
     let low = 0;
     let high = this.#blocks.length;
     while (low < high) {
@@ -79,7 +79,7 @@ export class SortedKeys {
 }
 
 /** Returns the position of the first key that is not less than `key`. */
-function firstNotBelow(block: readonly string[], key: string): number {
+function lowerBound(block: readonly string[], key: string): number {
   let low = 0;
   let high = block.length;
   while (low < high) {

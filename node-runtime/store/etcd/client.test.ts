@@ -13,7 +13,7 @@ import { test, type TestContext } from "node:test";
 import { setImmediate as turn } from "node:timers/promises";
 import { freePorts } from "../../../test/support/ports.ts";
 import { EtcdClient } from "./client.ts";
-import { failureKind } from "./failures.ts";
+import { classifyFailure } from "./failures.ts";
 import { type EtcdCallError, status } from "./grpc/status.ts";
 import { Writer } from "./grpc/wire.ts";
 
@@ -56,13 +56,13 @@ function begin(
   });
 }
 
-async function blobsOf(client: EtcdClient): Promise<string[]> {
+async function readSnapshotBlobs(client: EtcdClient): Promise<string[]> {
   const blobs: string[] = [];
   for await (const { blob } of client.snapshot()) blobs.push(blob.toString());
   return blobs;
 }
 
-function failureOf(call: Promise<unknown>): Promise<EtcdCallError> {
+function getFailure(call: Promise<unknown>): Promise<EtcdCallError> {
   return call.then(
     () => assert.fail("the call was answered"),
     (error: unknown) => error as EtcdCallError,
@@ -77,7 +77,7 @@ test("reassembles messages however they were split in transit", async (t) => {
     for (let at = 0; at < 30; at += 3) await new Promise((sent) => stream.write(all.subarray(at, at + 3), sent));
     stream.end(all.subarray(30));
   });
-  assert.deepEqual(await blobsOf(client), texts);
+  assert.deepEqual(await readSnapshotBlobs(client), texts);
 });
 
 test("fails a stream that ends without a status or in the middle of a message", async (t) => {
@@ -87,7 +87,7 @@ test("fails a stream that ends without a status or in the middle of a message", 
   ];
   for (const ending of endings) {
     const { client } = await start(t, ending);
-    await assert.rejects(blobsOf(client), /cut off|within a message/);
+    await assert.rejects(readSnapshotBlobs(client), /cut off|within a message/);
   }
 });
 
@@ -96,15 +96,17 @@ test("reports etcd's code and message, and sends hasleader only on calls that ne
     if (hasleader === undefined) begin(stream).end(framed(2, "3.6.0"));
     else stream.respond({ "grpc-status": "14", "grpc-message": "no leader: 100%25 %C3%A4" }, { endStream: true });
   });
-  const { code, details } = await failureOf(client.txn({}));
+  const { code, details } = await getFailure(client.txn({}));
   assert.deepEqual([code, details], [status.UNAVAILABLE, "no leader: 100% ä"]);
   assert.equal((await client.status()).version, "3.6.0");
 });
 
 test("classifies a write without a connection as unsent, and tries the next endpoint", async (t) => {
-  const [nobody = 0] = await freePorts(1);
-  const { client } = await start(t, (stream) => begin(stream).end(framed(2, "3.6.0")), [`http://127.0.0.1:${nobody}`]);
-  assert.equal(failureKind(await failureOf(client.txn({}))), "unsent");
+  const [unusedPort = 0] = await freePorts(1);
+  const { client } = await start(t, (stream) => begin(stream).end(framed(2, "3.6.0")), [
+    `http://127.0.0.1:${unusedPort}`,
+  ]);
+  assert.equal(classifyFailure(await getFailure(client.txn({}))), "unsent");
   assert.equal((await client.status()).version, "3.6.0");
 });
 
@@ -120,7 +122,7 @@ test("treats a write's outcome as unknown if its connection or stream ends, and 
     (stream) => begin(stream).end(framed(2, "3.6.0")),
   ];
   const { client } = await start(t, (stream, headers) => steps.shift()?.(stream, headers));
-  for (let step = 0; step < 3; step += 1) assert.equal(failureKind(await failureOf(client.txn({}))), "unknown");
+  for (let step = 0; step < 3; step += 1) assert.equal(classifyFailure(await getFailure(client.txn({}))), "unknown");
   assert.equal((await client.status()).version, "3.6.0");
 });
 
@@ -133,9 +135,9 @@ test("ends a cancelled or timed-out call on both sides", async (t) => {
     });
     abort.abort();
   });
-  assert.equal((await failureOf(client.txn({}, { signal: abort.signal }))).code, status.CANCELLED);
+  assert.equal((await getFailure(client.txn({}, { signal: abort.signal }))).code, status.CANCELLED);
   assert.equal(await ended.promise, constants.NGHTTP2_CANCEL);
-  assert.equal((await failureOf(client.txn({}, { timeoutMilliseconds: 1 }))).code, status.DEADLINE_EXCEEDED);
+  assert.equal((await getFailure(client.txn({}, { timeoutMilliseconds: 1 }))).code, status.DEADLINE_EXCEEDED);
 });
 
 test("after a reconnect, completes an in-flight call and then closes its connection", async (t) => {
@@ -155,12 +157,12 @@ test("after a reconnect, completes an in-flight call and then closes its connect
 });
 
 test("closing also fails a call on a replaced connection", async (t) => {
-  const came = Promise.withResolvers<undefined>();
+  const received = Promise.withResolvers<undefined>();
   const { client } = await start(t, () => {
-    came.resolve(undefined);
+    received.resolve(undefined);
   });
-  const earlier = failureOf(client.status());
-  await came.promise;
+  const earlier = getFailure(client.status());
+  await received.promise;
   client.reconnect();
   client.close();
   assert.equal((await earlier).code, status.UNAVAILABLE);
@@ -168,12 +170,12 @@ test("closing also fails a call on a replaced connection", async (t) => {
 
 test("fails a connection's streams if a ping gets no response", async (t) => {
   t.mock.timers.enable({ apis: ["setTimeout"] });
-  const came = Promise.withResolvers<undefined>();
+  const received = Promise.withResolvers<undefined>();
   const { client } = await start(t, () => {
-    came.resolve(undefined);
+    received.resolve(undefined);
   });
   const failed = once(client.watch(), "error");
-  await came.promise;
+  await received.promise;
   // The event loop does not run between the two ticks, so the response cannot arrive.
   t.mock.timers.tick(5_000);
   t.mock.timers.tick(3_000);
@@ -182,10 +184,10 @@ test("fails a connection's streams if a ping gets no response", async (t) => {
 
 test("closing fails in-flight and later calls", async (t) => {
   const { client } = await start(t, () => undefined);
-  const earlier = failureOf(client.status());
+  const earlier = getFailure(client.status());
   await turn();
   client.close();
   assert.equal((await earlier).code, status.UNAVAILABLE);
-  assert.equal((await failureOf(client.status())).sent, false);
+  assert.equal((await getFailure(client.status())).sent, false);
   await once(client.watch(), "error");
 });

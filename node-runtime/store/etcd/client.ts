@@ -19,7 +19,7 @@ import type {
   WatchRequest,
   WatchResponse,
 } from "./generated/messages.ts";
-import { ask, Exchange, type Target } from "./grpc/call.ts";
+import { callUnary, StreamingCall, type CallTarget } from "./grpc/call.ts";
 import { Connection, type EtcdTls } from "./grpc/connection.ts";
 import { EtcdCallError, status } from "./grpc/status.ts";
 import type { Method } from "./grpc/wire.ts";
@@ -45,7 +45,7 @@ interface CallOptions {
 }
 
 /** For calls that a member can serve without a leader. */
-const anyMember = false;
+const noLeaderRequired = false;
 
 export class EtcdClient {
   readonly #options: EtcdClientOptions;
@@ -118,29 +118,29 @@ export class EtcdClient {
 
   /** Queries the endpoint itself, which responds even without a leader. */
   status(options?: CallOptions): Promise<StatusResponse> {
-    return this.#call(methods.status, {}, options, anyMember);
+    return this.#call(methods.status, {}, options, noLeaderRequired);
   }
 
   /** Returns the hash of the endpoint's own state at a revision (0 for the current one). */
   hashKv(revision: number, options?: CallOptions): Promise<HashKVResponse> {
-    return this.#call(methods.hashKV, { revision }, options, anyMember);
+    return this.#call(methods.hashKV, { revision }, options, noLeaderRequired);
   }
 
   alarms(options?: CallOptions): Promise<AlarmResponse> {
     return this.#call(methods.alarm, { action: "GET" }, options);
   }
 
-  raise(memberId: string, alarm: AlarmMember["alarm"], options?: CallOptions): Promise<AlarmResponse> {
+  activateAlarm(memberId: string, alarm: AlarmMember["alarm"], options?: CallOptions): Promise<AlarmResponse> {
     return this.#call(methods.alarm, { action: "ACTIVATE", memberID: memberId, alarm }, options);
   }
 
-  disarm(memberId: string, alarm: AlarmMember["alarm"], options?: CallOptions): Promise<AlarmResponse> {
+  disarmAlarm(memberId: string, alarm: AlarmMember["alarm"], options?: CallOptions): Promise<AlarmResponse> {
     return this.#call(methods.alarm, { action: "DEACTIVATE", memberID: memberId, alarm }, options);
   }
 
   /** Releases free space to the file system. The endpoint serves no other requests meanwhile. */
   defragment(options?: CallOptions): Promise<{ header: ResponseHeader }> {
-    return this.#call(methods.defragment, {}, options, anyMember);
+    return this.#call(methods.defragment, {}, options, noLeaderRequired);
   }
 
   /** The endpoint must be the leader. */
@@ -149,18 +149,18 @@ export class EtcdClient {
   }
 
   /** Opens one stream for any number of watches. Errors are emitted as the stream's `error` event. */
-  watch(): Exchange<WatchRequest, WatchResponse> {
+  watch(): StreamingCall<WatchRequest, WatchResponse> {
     return this.#stream(methods.watch);
   }
 
   /** Opens one stream for any number of leases. */
-  leaseKeepAlive(): Exchange<LeaseKeepAliveRequest, LeaseKeepAliveResponse> {
+  leaseKeepAlive(): StreamingCall<LeaseKeepAliveRequest, LeaseKeepAliveResponse> {
     return this.#stream(methods.leaseKeepAlive);
   }
 
   /** Streams the endpoint's database file. The last 32 bytes are the SHA-256 of the rest. */
   snapshot(): AsyncIterable<SnapshotResponse> {
-    const stream = new Exchange(this.#target(methods.snapshot, anyMember));
+    const stream = new StreamingCall(this.#target(methods.snapshot, noLeaderRequired));
     stream.write({}, true);
     return stream;
   }
@@ -196,7 +196,7 @@ export class EtcdClient {
     for (const connection of this.#open) connection.drop("the client was closed");
   }
 
-  #target<Request, Response>(method: Method<Request, Response>, needsLeader: boolean): Target<Request, Response> {
+  #target<Request, Response>(method: Method<Request, Response>, needsLeader: boolean): CallTarget<Request, Response> {
     const endpoint = this.#endpoints[this.#current];
     if (endpoint === undefined) throw new Error("an etcd client needs at least one endpoint");
     let connection = this.#connections.get(endpoint);
@@ -209,8 +209,8 @@ export class EtcdClient {
     return { connection, method, needsLeader };
   }
 
-  #stream<Request, Response>(method: Method<Request, Response>): Exchange<Request, Response> {
-    const stream = new Exchange(this.#target(method, true));
+  #stream<Request, Response>(method: Method<Request, Response>): StreamingCall<Request, Response> {
+    const stream = new StreamingCall(this.#target(method, true));
     this.#streams.add(stream);
     stream.once("close", () => this.#streams.delete(stream));
     return stream;
@@ -224,7 +224,7 @@ export class EtcdClient {
   ): Promise<Response> {
     const used = this.#current;
     try {
-      return await ask(this.#target(method, needsLeader), request, timeoutMilliseconds, signal);
+      return await callUnary(this.#target(method, needsLeader), request, timeoutMilliseconds, signal);
     } catch (error) {
       if (error instanceof EtcdCallError && error.code === status.UNAVAILABLE && used === this.#current) this.rotate();
       throw error;

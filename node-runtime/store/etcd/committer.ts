@@ -12,25 +12,25 @@ import {
   encodeBatch,
   type Footprint,
   FootprintIndex,
-  footprintOf,
+  computeFootprint,
   isConditional,
 } from "./batch.ts";
 import type { EtcdClient } from "./client.ts";
-import { failureKind, toStoreError, unavailable } from "./failures.ts";
-import { Gathering } from "./gathering.ts";
+import { classifyFailure, toStoreError, createUnavailableError } from "./failures.ts";
+import { BatchLinger } from "./gathering.ts";
 import type { Leadership } from "./health.ts";
 
 /** Concurrent etcd transactions. In measurements, fewer left the disks idle and more led to small batches. */
-const maximumFlights = 3;
+const maxInFlightBatches = 3;
 /** Maximum number of queued transactions scanned for one batch. */
 const maximumScan = 512;
 /** Delay before resending a transaction that never reached a leader. */
 const resendMilliseconds = 20;
 /** Batches in flight during a leader change are aborted after this delay, because their responses were most likely lost. */
-const changeGraceMilliseconds = 300;
+const leaderChangeGraceMilliseconds = 300;
 
 /** A queued or in-flight client transaction. */
-interface Member {
+interface PendingTxn {
   readonly request: TxnRequest;
   readonly bytes: number;
   readonly footprint: Footprint;
@@ -41,11 +41,11 @@ interface Member {
   alone: boolean;
   sent: boolean;
   /** Its entry in the pending list; undefined once it has settled. */
-  place: InFlightEntry<Member> | undefined;
+  place: InFlightEntry<PendingTxn> | undefined;
 }
 
-interface Flight {
-  readonly members: readonly Member[];
+interface InFlightBatch {
+  readonly members: readonly PendingTxn[];
   readonly abort: AbortController;
 }
 
@@ -62,13 +62,13 @@ interface CommitterOptions {
 
 export class Committer {
   readonly #options: CommitterOptions;
-  #queue: Member[] = [];
+  #queue: PendingTxn[] = [];
   /** All unsettled transactions, in deadline order. */
-  readonly #unanswered = new InFlightList<Member>();
-  readonly #inFlight = new FootprintIndex();
+  readonly #pending = new InFlightList<PendingTxn>();
+  readonly #inFlightFootprints = new FootprintIndex();
   /** The batches that count towards the concurrency limit. */
-  readonly #flights = new InFlightList<Flight>();
-  readonly #gathering = new Gathering(() => {
+  readonly #inFlightBatches = new InFlightList<InFlightBatch>();
+  readonly #linger = new BatchLinger(() => {
     this.#scheduleDispatch();
   });
   /** The last batch left transactions in the queue, so the next one does not linger. */
@@ -76,7 +76,7 @@ export class Committer {
   #dispatching: NodeJS.Immediate | undefined;
   #deadlineTimer: NodeJS.Timeout | undefined;
   /** Set while sending is paused for a leadership transfer. */
-  #holding: NodeJS.Timeout | undefined;
+  #holdTimer: NodeJS.Timeout | undefined;
   #closed = false;
   #drained: (() => void) | undefined;
   readonly #unsubscribe: () => void;
@@ -85,12 +85,12 @@ export class Committer {
     this.#options = options;
     this.#unsubscribe = options.leadership.subscribe({
       changed: () => {
-        this.#abandonFlights();
+        this.#abandonBatches();
         this.#release();
       },
       lost: () => {
         // A leadership transfer briefly has no leader.
-        if (this.#holding === undefined) this.#refuseQueue();
+        if (this.#holdTimer === undefined) this.#rejectQueueIfUnavailable();
       },
     });
   }
@@ -98,27 +98,27 @@ export class Committer {
   /** The caller must validate the request first. @throws the other errors of `Store.txn` */
   submit(request: TxnRequest, bytes: number): Promise<TxnResult> {
     if (this.#closed) throw new StoreClosedError();
-    if (this.#holding === undefined) this.#options.leadership.check();
-    const member: Member = {
+    if (this.#holdTimer === undefined) this.#options.leadership.assertAvailable();
+    const txn: PendingTxn = {
       request,
       bytes,
-      footprint: footprintOf(request),
+      footprint: computeFootprint(request),
       answer: Promise.withResolvers(),
       deadline: performance.now() + this.#options.requestTimeoutMilliseconds,
       alone: false,
       sent: false,
       place: undefined,
     };
-    member.place = this.#unanswered.add(member);
-    this.#queue.push(member);
+    txn.place = this.#pending.add(txn);
+    this.#queue.push(txn);
     this.#armDeadline();
     this.#scheduleDispatch();
-    return member.answer.promise;
+    return txn.answer.promise;
   }
 
   /** Pauses sending until there is a new leader, for at most half the request timeout. */
   hold(): void {
-    this.#holding ??= setTimeout(() => {
+    this.#holdTimer ??= setTimeout(() => {
       this.#release();
     }, this.#options.requestTimeoutMilliseconds / 2).unref();
   }
@@ -126,20 +126,20 @@ export class Committer {
   /** Rejects new transactions and waits for the pending ones. */
   async close(): Promise<void> {
     this.#closed = true;
-    if (this.#unanswered.size > 0) {
+    if (this.#pending.size > 0) {
       await new Promise<void>((resolve) => {
         this.#drained = resolve;
       });
     }
     this.#unsubscribe();
     clearTimeout(this.#deadlineTimer);
-    for (const { abort } of this.#flights.items) abort.abort();
+    for (const { abort } of this.#inFlightBatches.items) abort.abort();
   }
 
   #release(): void {
-    clearTimeout(this.#holding);
-    this.#holding = undefined;
-    this.#refuseQueue();
+    clearTimeout(this.#holdTimer);
+    this.#holdTimer = undefined;
+    this.#rejectQueueIfUnavailable();
     this.#scheduleDispatch();
   }
 
@@ -148,171 +148,174 @@ export class Committer {
     if (this.#dispatching !== undefined) return;
     this.#dispatching = setImmediate(() => {
       this.#dispatching = undefined;
-      while (this.#holding === undefined && this.#queue.length > 0 && this.#flights.size < maximumFlights) {
+      while (
+        this.#holdTimer === undefined &&
+        this.#queue.length > 0 &&
+        this.#inFlightBatches.size < maxInFlightBatches
+      ) {
         const isFull = this.#backlog || this.#queue.length >= this.#options.maximumBatch;
-        if (!isFull && !this.#gathering.isComplete(this.#queue.length)) return;
-        const members = this.#takeBatch();
+        if (!isFull && !this.#linger.shouldSend(this.#queue.length)) return;
+        const txns = this.#takeBatch();
         this.#backlog = this.#queue.length > 0;
-        if (members.length === 0) return;
-        void this.#fly(members);
+        if (txns.length === 0) return;
+        void this.#sendBatch(txns);
       }
     });
   }
 
   /** Takes the transactions that can be sent now. Those that conflict with an earlier one keep their position in the queue. */
-  #takeBatch(): Member[] {
-    const batch: Member[] = [];
-    const left: Member[] = [];
+  #takeBatch(): PendingTxn[] {
+    const batch: PendingTxn[] = [];
+    const deferred: PendingTxn[] = [];
     const waiting = new FootprintIndex();
     // etcd does not count the writes of nested transactions against its quota.
-    const nests = !this.#options.leadership.isNearlyFull;
+    const canNest = !this.#options.leadership.isNearlyFull;
     const size = new BatchSize(this.#options.maximumBatch);
     let position = 0;
     for (; position < this.#queue.length && position < maximumScan; position += 1) {
-      const member = this.#queue[position];
-      if (member === undefined || size.full) break;
-      if (member.place === undefined) continue;
-      const mayGo = !this.#inFlight.conflicts(member.footprint) && !waiting.conflicts(member.footprint);
-      const alone = member.alone || (!nests && isConditional(member.request));
-      if (!mayGo || (alone && batch.length > 0)) {
-        waiting.add(member.footprint);
-        left.push(member);
+      const txn = this.#queue[position];
+      if (txn === undefined || size.full) break;
+      if (txn.place === undefined) continue;
+      const isConflictFree = !this.#inFlightFootprints.conflicts(txn.footprint) && !waiting.conflicts(txn.footprint);
+      const alone = txn.alone || (!canNest && isConditional(txn.request));
+      if (!isConflictFree || (alone && batch.length > 0)) {
+        waiting.add(txn.footprint);
+        deferred.push(txn);
         continue;
       }
-      if (!size.add(member)) break;
-      this.#inFlight.add(member.footprint);
-      batch.push(member);
+      if (!size.add(txn)) break;
+      this.#inFlightFootprints.add(txn.footprint);
+      batch.push(txn);
       if (alone) {
         position += 1;
         break;
       }
     }
-    this.#queue = left.concat(this.#queue.slice(position));
+    this.#queue = deferred.concat(this.#queue.slice(position));
     return batch;
   }
 
-  async #fly(members: readonly Member[]): Promise<void> {
-    const flight: Flight = { members, abort: new AbortController() };
-    const place = this.#flights.add(flight);
-    for (const member of members) member.sent = true;
-    this.#gathering.sent();
-    const requests = members.map(({ request }) => request);
+  async #sendBatch(txns: readonly PendingTxn[]): Promise<void> {
+    const inFlightBatch: InFlightBatch = { members: txns, abort: new AbortController() };
+    const entry = this.#inFlightBatches.add(inFlightBatch);
+    for (const txn of txns) txn.sent = true;
+    this.#linger.recordSend();
+    const requests = txns.map(({ request }) => request);
     const started = performance.now();
     const full = this.#options.leadership.isFull;
     try {
       const response = await this.#options.client.txn(encodeBatch(requests), {
         timeoutMilliseconds: this.#options.requestTimeoutMilliseconds,
-        signal: flight.abort.signal,
+        signal: inFlightBatch.abort.signal,
       });
       const results = decodeBatch(requests, response);
       const took = performance.now() - started;
       this.#options.committed(Number(response.header.revision), took);
-      this.#gathering.answered(this.#unanswered.size, took);
-      for (const [index, member] of members.entries()) {
+      this.#linger.recordResponse(this.#pending.size, took);
+      for (const [index, txn] of txns.entries()) {
         const result = results[index];
-        if (result !== undefined) this.#resolve(member, result);
+        if (result !== undefined) this.#resolve(txn, result);
       }
     } catch (error) {
-      this.#flightFailed(members, error, full);
+      this.#handleBatchFailure(txns, error, full);
     } finally {
-      this.#flights.remove(place);
+      this.#inFlightBatches.remove(entry);
       this.#scheduleDispatch();
     }
   }
 
-  #flightFailed(members: readonly Member[], error: unknown, full: boolean): void {
-    const kind = failureKind(error, full);
+  #handleBatchFailure(txns: readonly PendingTxn[], error: unknown, full: boolean): void {
+    const kind = classifyFailure(error, full);
     if (kind === "unsent") {
-      void this.#resend(members, error);
+      void this.#resend(txns, error);
       return;
     }
-    if (kind !== "unknown" && members.length > 1) {
-      this.#requeue(members, true);
+    if (kind !== "unknown" && txns.length > 1) {
+      this.#requeue(txns, true);
       return;
     }
     if (kind !== "lease") this.#options.failed(error);
-    for (const member of members)
-      this.#reject(member, kind === "lease" ? leaseError(member) : toStoreError(error, full));
+    for (const txn of txns) this.#reject(txn, kind === "lease" ? createLeaseError(txn) : toStoreError(error, full));
   }
 
   /** The batch had no effect, so resend it as long as there is a leader and its deadlines allow. */
-  async #resend(members: readonly Member[], error: unknown): Promise<void> {
-    await Promise.all([this.#options.leadership.look(), pause(resendMilliseconds)]);
-    if (this.#options.leadership.problem() === undefined) {
-      this.#requeue(members, false);
+  async #resend(txns: readonly PendingTxn[], error: unknown): Promise<void> {
+    await Promise.all([this.#options.leadership.refresh(), pause(resendMilliseconds)]);
+    if (this.#options.leadership.getError() === undefined) {
+      this.#requeue(txns, false);
       return;
     }
     this.#options.failed(error);
-    for (const member of members) this.#reject(member, this.#options.leadership.problem() ?? toStoreError(error));
+    for (const txn of txns) this.#reject(txn, this.#options.leadership.getError() ?? toStoreError(error));
   }
 
-  #requeue(members: readonly Member[], alone: boolean): void {
-    const unanswered = members.filter(({ place }) => place !== undefined);
-    for (const member of unanswered) {
-      this.#inFlight.remove(member.footprint);
-      member.sent = false;
-      member.alone ||= alone;
+  #requeue(txns: readonly PendingTxn[], alone: boolean): void {
+    const stillPending = txns.filter(({ place: entry }) => entry !== undefined);
+    for (const txn of stillPending) {
+      this.#inFlightFootprints.remove(txn.footprint);
+      txn.sent = false;
+      txn.alone ||= alone;
     }
-    this.#queue.unshift(...unanswered);
+    this.#queue.unshift(...stillPending);
     this.#scheduleDispatch();
   }
 
   /** Lets new transactions overtake the batches that were most likely lost in the leader change. */
-  #abandonFlights(): void {
-    for (let place = this.#flights.oldest; place !== undefined; place = this.#flights.oldest) {
-      const { abort } = place.item;
-      this.#flights.remove(place);
+  #abandonBatches(): void {
+    for (let entry = this.#inFlightBatches.oldest; entry !== undefined; entry = this.#inFlightBatches.oldest) {
+      const { abort } = entry.item;
+      this.#inFlightBatches.remove(entry);
       setTimeout(() => {
         abort.abort();
-      }, changeGraceMilliseconds).unref();
+      }, leaderChangeGraceMilliseconds).unref();
     }
     this.#scheduleDispatch();
   }
 
-  #refuseQueue(): void {
-    const problem = this.#options.leadership.problem();
+  #rejectQueueIfUnavailable(): void {
+    const problem = this.#options.leadership.getError();
     if (problem === undefined) return;
-    for (const member of this.#queue.splice(0)) this.#reject(member, problem);
+    for (const txn of this.#queue.splice(0)) this.#reject(txn, problem);
   }
 
   #armDeadline(): void {
-    const { oldest } = this.#unanswered;
+    const { oldest } = this.#pending;
     if (this.#deadlineTimer !== undefined || oldest === undefined) return;
     this.#deadlineTimer = setTimeout(
       () => {
         this.#deadlineTimer = undefined;
-        this.#endOverdue();
+        this.#rejectOverdue();
         this.#armDeadline();
       },
       Math.max(1, oldest.item.deadline - performance.now()),
     );
   }
 
-  #endOverdue(): void {
+  #rejectOverdue(): void {
     const now = performance.now();
-    for (let place = this.#unanswered.oldest; place !== undefined; place = this.#unanswered.oldest) {
-      const member = place.item;
-      if (member.deadline > now) break;
-      const error = unavailable("etcd didn't answer in time", member.sent ? "unknown" : "not-applied");
+    for (let entry = this.#pending.oldest; entry !== undefined; entry = this.#pending.oldest) {
+      const txn = entry.item;
+      if (txn.deadline > now) break;
+      const error = createUnavailableError("etcd didn't answer in time", txn.sent ? "unknown" : "not-applied");
       this.#options.failed(error);
-      this.#reject(member, error);
+      this.#reject(txn, error);
     }
   }
 
-  #resolve(member: Member, result: TxnResult): void {
-    if (this.#settle(member)) member.answer.resolve(result);
+  #resolve(txn: PendingTxn, result: TxnResult): void {
+    if (this.#settle(txn)) txn.answer.resolve(result);
   }
 
-  #reject(member: Member, error: Error): void {
-    if (this.#settle(member)) member.answer.reject(error);
+  #reject(txn: PendingTxn, error: Error): void {
+    if (this.#settle(txn)) txn.answer.reject(error);
   }
 
-  #settle(member: Member): boolean {
-    if (member.place === undefined) return false;
-    this.#unanswered.remove(member.place);
-    member.place = undefined;
-    if (member.sent) this.#inFlight.remove(member.footprint);
-    if (this.#unanswered.size === 0) {
+  #settle(txn: PendingTxn): boolean {
+    if (txn.place === undefined) return false;
+    this.#pending.remove(txn.place);
+    txn.place = undefined;
+    if (txn.sent) this.#inFlightFootprints.remove(txn.footprint);
+    if (this.#pending.size === 0) {
       clearTimeout(this.#deadlineTimer);
       this.#deadlineTimer = undefined;
       this.#drained?.();
@@ -322,7 +325,7 @@ export class Committer {
 }
 
 /** etcd does not report which lease is missing, so the error names the transaction's first lease. */
-function leaseError({ request }: Member): LeaseNotFoundError {
+function createLeaseError({ request }: PendingTxn): LeaseNotFoundError {
   const operations = [...(request.then ?? []), ...(request.else ?? [])];
   const lease = operations.map((operation) => (operation.operation === "put" ? operation.lease : undefined));
   return new LeaseNotFoundError(lease.find((id) => id !== undefined) ?? "0");

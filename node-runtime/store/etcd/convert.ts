@@ -1,5 +1,5 @@
 /** Converts between the store's types and etcd's messages. */
-import { compareKeys, selectionInterval, type KeyInterval } from "../keys.ts";
+import { compareKeys, toKeyInterval, type KeyInterval } from "../keys.ts";
 import type {
   Compare,
   CompareOperator,
@@ -30,19 +30,19 @@ export interface KeyBytes {
 const zero = Buffer.from([0]);
 
 /** An empty range that etcd accepts. */
-const nothing: KeyBytes = { key: Buffer.from([0, 0]), range_end: Buffer.from([0, 0]) };
+const emptyRange: KeyBytes = { key: Buffer.from([0, 0]), range_end: Buffer.from([0, 0]) };
 
 /** A key that the node never writes. Reading it is a cheap way to get the revision. */
 export const absentKey = Buffer.from([0xff]);
 
-export const everything: KeyBytes = { key: zero, range_end: zero };
+export const allKeys: KeyBytes = { key: zero, range_end: zero };
 
 export function isEmptyInterval({ start, end }: KeyInterval): boolean {
   return end !== null && compareKeys(start === "" ? "\0" : start, end) >= 0;
 }
 
 /** Encodes a non-empty interval. */
-export function intervalBytes({ start, end }: KeyInterval): KeyBytes {
+export function toKeyBytes({ start, end }: KeyInterval): KeyBytes {
   return { key: start === "" ? zero : Buffer.from(start), range_end: end === null ? zero : Buffer.from(end) };
 }
 
@@ -65,9 +65,9 @@ export function toWatchEvent({ type, kv, prev_kv }: Event): WatchEvent {
 }
 
 export function toRangeRequest(selection: KeySelection, shape: RangeShape): RangeRequest {
-  const interval = selectionInterval(selection);
+  const interval = toKeyInterval(selection);
   return {
-    ...(isEmptyInterval(interval) ? nothing : intervalBytes(interval)),
+    ...(isEmptyInterval(interval) ? emptyRange : toKeyBytes(interval)),
     limit: shape.limit ?? 0,
     sort_order: shape.order === "descending" ? "DESCEND" : "NONE",
     keys_only: shape.keysOnly ?? false,
@@ -91,10 +91,10 @@ export function toRequestOp(operation: Operation): RequestOp {
     case "delete":
       return { request_delete_range: { key: operation.key, prev_kv: operation.previous ?? false } };
     case "deleteRange": {
-      const interval = selectionInterval(operation);
+      const interval = toKeyInterval(operation);
       // etcd's overlap check does not handle empty intervals. An empty read has the same effect.
-      if (isEmptyInterval(interval)) return { request_range: nothing };
-      return { request_delete_range: { ...intervalBytes(interval), prev_kv: operation.previous ?? false } };
+      if (isEmptyInterval(interval)) return { request_range: emptyRange };
+      return { request_delete_range: { ...toKeyBytes(interval), prev_kv: operation.previous ?? false } };
     }
   }
 }

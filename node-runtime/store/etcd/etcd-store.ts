@@ -29,8 +29,15 @@ import {
 } from "../validate.ts";
 import type { EtcdClient } from "./client.ts";
 import { Committer } from "./committer.ts";
-import { failureKind, isCompacted, isFutureRevision, noAnswer, toReadError, toStoreError } from "./failures.ts";
-import { Feed, type FeedOptions } from "./feed.ts";
+import {
+  classifyFailure,
+  isCompacted,
+  isFutureRevision,
+  createUnresponsiveError,
+  toReadError,
+  toStoreError,
+} from "./failures.ts";
+import { ChangeFeed, type ChangeFeedOptions } from "./feed.ts";
 import { Leadership, type StoreFailure, StoreHealth } from "./health.ts";
 import { Leases } from "./leases.ts";
 import type { MemberMonitor } from "./monitor.ts";
@@ -39,14 +46,14 @@ import { CompactionProbe } from "./watch-call.ts";
 import { WatchHub } from "./watch-hub.ts";
 
 /** Maximum time that `status` waits for the feed to catch up with the acknowledged writes. */
-const statusPatienceMilliseconds = 1000;
+const statusWaitMilliseconds = 1000;
 
-interface EtcdStoreParts {
+interface EtcdStoreComponents {
   readonly client: EtcdClient;
   readonly monitor: MemberMonitor;
   readonly leadership: Leadership;
   readonly health: StoreHealth;
-  readonly feed: Feed;
+  readonly feed: ChangeFeed;
   readonly hub: WatchHub;
   readonly reader: Reader;
   readonly committer: Committer;
@@ -58,42 +65,42 @@ interface EtcdStoreParts {
 /** The multi-host store; see `openEtcdStore`. */
 export class EtcdStore implements Store {
   readonly limits = storeLimits;
-  readonly #parts: EtcdStoreParts;
+  readonly #components: EtcdStoreComponents;
   #closing: Promise<void> | null = null;
   /** In-flight calls. `close` waits for them. */
   readonly #running = new InFlightList<Promise<unknown>>();
 
-  constructor(parts: EtcdStoreParts) {
-    this.#parts = parts;
+  constructor(components: EtcdStoreComponents) {
+    this.#components = components;
   }
 
   /** Whether reads are served from memory. False while the data exceeds `cacheBytes`. */
   get cached(): boolean {
-    return this.#parts.feed.cache !== null;
+    return this.#components.feed.cache !== null;
   }
 
   async get(key: string, { consistency = "linearizable" }: ReadOptions = {}): Promise<Entry | null> {
     this.#assertOpen();
     checkKey("key", key, this.limits);
-    return this.#parts.reader.get(key, consistency);
+    return this.#components.reader.get(key, consistency);
   }
 
   async range(options: RangeOptions): Promise<RangeResult> {
     this.#assertOpen();
     checkSelection("", options, this.limits);
     checkRangeShape("", options);
-    return this.#parts.reader.range(options, options, options.consistency ?? "linearizable");
+    return this.#components.reader.range(options, options, options.consistency ?? "linearizable");
   }
 
   async txn(request: TxnRequest): Promise<TxnResult> {
     this.#assertOpen();
     const bytes = checkTransaction(request, this.limits);
-    return this.#parts.committer.submit(request, bytes);
+    return this.#components.committer.submit(request, bytes);
   }
 
   /** Pauses writes for an upcoming leadership transfer, for at most half the request timeout. */
   holdWrites(): void {
-    this.#parts.committer.hold();
+    this.#components.committer.hold();
   }
 
   watch(options: WatchOptions): AsyncIterable<WatchBatch> {
@@ -101,41 +108,41 @@ export class EtcdStore implements Store {
     if ("key" in options) checkKey("key", options.key, this.limits);
     else checkSelection("", options, this.limits);
     if (options.fromRevision !== undefined) checkPositiveInteger("fromRevision", options.fromRevision);
-    return this.#parts.hub.watch(options);
+    return this.#components.hub.watch(options);
   }
 
   grantLease(ttlMilliseconds: number): Promise<Lease> {
     return this.#run(() => {
       checkPositiveInteger("ttlMilliseconds", ttlMilliseconds, maximumLeaseMilliseconds);
-      return this.#parts.leases.grant(ttlMilliseconds);
+      return this.#components.leases.grant(ttlMilliseconds);
     });
   }
 
   keepAliveLease(id: LeaseId): Promise<Lease> {
     return this.#run(() => {
       checkLeaseId("lease", id);
-      return this.#parts.leases.keepAlive(id);
+      return this.#components.leases.keepAlive(id);
     });
   }
 
   revokeLease(id: LeaseId): Promise<{ readonly revision: number }> {
     return this.#run(() => {
       checkLeaseId("lease", id);
-      return this.#parts.leases.revoke(id);
+      return this.#components.leases.revoke(id);
     });
   }
 
   compact(revision: number): Promise<void> {
     return this.#run(async () => {
       checkPositiveInteger("revision", revision);
-      const { client, leadership, probe, feed, health, requestTimeoutMilliseconds } = this.#parts;
-      leadership.check();
+      const { client, leadership, probe, feed, health, requestTimeoutMilliseconds } = this.#components;
+      leadership.assertAvailable();
       try {
         await client.compact(revision, { timeoutMilliseconds: requestTimeoutMilliseconds });
       } catch (error) {
         if (isCompacted(error)) throw new RevisionCompactedError(revision, await probe.compactRevision());
         if (isFutureRevision(error)) throw new RevisionInFutureError(revision, feed.tail);
-        if (failureKind(error) !== "refused") health.failed(error);
+        if (classifyFailure(error) !== "refused") health.failed(error);
         throw toStoreError(error);
       }
     });
@@ -144,19 +151,19 @@ export class EtcdStore implements Store {
   /** Returns this member's HashKV. It also covers the retained history, so it matches only if that matches too. */
   checksum(): Promise<Checksum> {
     return this.#run(async () => {
-      const { hash, header } = await this.#ask(this.#parts.client.hashKv(0, this.#timeout()));
+      const { hash, header } = await this.#awaitRead(this.#components.client.hashKv(0, this.#timeout()));
       return { revision: Number(header.revision), checksum: hash.toString(16).padStart(8, "0") };
     });
   }
 
   status(): Promise<StoreStatus> {
     return this.#run(async () => {
-      const { feed, health, monitor, probe } = this.#parts;
+      const { feed, health, monitor, probe } = this.#components;
       // Fail fast if the member is known to be unresponsive, so that frequent callers such as probes do not wait.
       const { current } = monitor;
-      if (current === undefined) throw noAnswer();
-      await withTimeout(feed.reach(health.acknowledged), statusPatienceMilliseconds).catch(() => undefined);
-      const compactRevision = await this.#ask(probe.compactRevision());
+      if (current === undefined) throw createUnresponsiveError();
+      await withTimeout(feed.waitForRevision(health.acknowledged), statusWaitMilliseconds).catch(() => undefined);
+      const compactRevision = await this.#awaitRead(probe.compactRevision());
       return {
         engine: "etcd",
         revision: Math.max(feed.tail, health.acknowledged),
@@ -177,7 +184,7 @@ export class EtcdStore implements Store {
   }
 
   async #close(): Promise<void> {
-    const { committer, hub, feed, leases, reader, health } = this.#parts;
+    const { committer, hub, feed, leases, reader, health } = this.#components;
     hub.close();
     await committer.close();
     await Promise.allSettled(this.#running.items);
@@ -188,14 +195,14 @@ export class EtcdStore implements Store {
   }
 
   #timeout(): { timeoutMilliseconds: number } {
-    return { timeoutMilliseconds: this.#parts.requestTimeoutMilliseconds };
+    return { timeoutMilliseconds: this.#components.requestTimeoutMilliseconds };
   }
 
-  async #ask<Answer>(question: Promise<Answer>): Promise<Answer> {
+  async #awaitRead<Result>(call: Promise<Result>): Promise<Result> {
     try {
-      return await question;
+      return await call;
     } catch (error) {
-      this.#parts.health.failed(error);
+      this.#components.health.failed(error);
       throw toReadError(error);
     }
   }
@@ -207,11 +214,11 @@ export class EtcdStore implements Store {
   async #run<Result>(work: () => Result | Promise<Result>): Promise<Result> {
     this.#assertOpen();
     const running = Promise.resolve().then(work);
-    const place = this.#running.add(running);
+    const entry = this.#running.add(running);
     try {
       return await running;
     } finally {
-      this.#running.remove(place);
+      this.#running.remove(entry);
     }
   }
 }
@@ -231,9 +238,9 @@ export interface EtcdStoreOptions {
   readonly onHealthChange?: (healthy: boolean, error: StoreFailure | null) => void;
 }
 
-async function openFeed(options: FeedOptions, health: StoreHealth): Promise<Feed> {
+async function openFeed(options: ChangeFeedOptions, health: StoreHealth): Promise<ChangeFeed> {
   try {
-    return await Feed.open(options);
+    return await ChangeFeed.open(options);
   } catch (error) {
     health.close();
     throw toReadError(error);
@@ -250,7 +257,7 @@ export async function openEtcdStore(options: EtcdStoreOptions): Promise<EtcdStor
   checkPositiveInteger("maximumBatch", maximumBatch, 128);
   checkPositiveInteger("requestTimeoutMilliseconds", requestTimeoutMilliseconds);
   checkPositiveInteger("progressIntervalMilliseconds", progressIntervalMilliseconds);
-  if (monitor.current === undefined) await monitor.look();
+  if (monitor.current === undefined) await monitor.poll();
   const leadership = new Leadership(monitor);
   const health = new StoreHealth({ monitor, leadership, onHealthChange });
   const failed = (error: unknown): void => {
@@ -259,13 +266,13 @@ export async function openEtcdStore(options: EtcdStoreOptions): Promise<EtcdStor
   const feed = await openFeed({ client, leadership, cacheBytes, failed }, health);
   const common = { client, leadership, requestTimeoutMilliseconds, failed };
   const probe = new CompactionProbe(client, requestTimeoutMilliseconds);
-  const barrier = new ReadBarrier({ ...common, reach: (revision) => feed.reach(revision) });
+  const barrier = new ReadBarrier({ ...common, waitForRevision: (revision) => feed.waitForRevision(revision) });
   const currentRevision = (): Promise<number> =>
-    leadership.problem() === undefined ? barrier.pass() : Promise.resolve(Math.max(feed.tail, health.acknowledged));
+    leadership.getError() === undefined ? barrier.wait() : Promise.resolve(Math.max(feed.tail, health.acknowledged));
   const { recent, tail } = feed;
   const hub = new WatchHub({ client, probe, recent, tail, progressIntervalMilliseconds, currentRevision });
   // No event can have arrived since the feed was opened, because this is the same event loop iteration.
-  feed.follow(hub);
+  feed.setListener(hub);
   const committed = (revision: number, milliseconds: number): void => {
     health.committed(revision, milliseconds);
   };

@@ -12,7 +12,7 @@ import { EtcdCallError, status } from "./grpc/status.ts";
  */
 type FailureKind = "lease" | "refused" | "unsent" | "unknown";
 
-const lastingCodes: ReadonlySet<number> = new Set([
+const permanentCodes: ReadonlySet<number> = new Set([
   status.INVALID_ARGUMENT,
   status.OUT_OF_RANGE,
   status.FAILED_PRECONDITION,
@@ -24,14 +24,14 @@ const lastingCodes: ReadonlySet<number> = new Set([
 ]);
 
 /** @param full whether the NOSPACE alarm was active before the call, in which case etcd rejects writes before proposing them */
-export function failureKind(error: unknown, full = false): FailureKind {
+export function classifyFailure(error: unknown, full = false): FailureKind {
   if (!(error instanceof EtcdCallError) || (isSpaceExceeded(error) && !full)) return "unknown";
   const { code, details } = error;
   if (code === status.NOT_FOUND && details.includes("lease not found")) return "lease";
   // etcd's Raft node dropped it before it reached any log, during a leadership transfer or without a leader.
   if (details.includes("raft proposal dropped") || details.includes("no leader")) return "unsent";
   if (!error.sent) return "unsent";
-  if (lastingCodes.has(code)) return "refused";
+  if (permanentCodes.has(code)) return "refused";
   return "unknown";
 }
 
@@ -47,31 +47,36 @@ export function isFutureRevision(error: unknown): boolean {
 export function toStoreError(error: unknown, full = false): StoreError {
   if (error instanceof StoreError) return error;
   if (!(error instanceof EtcdCallError)) {
-    return unavailable(error instanceof Error ? error.message : "the store failed", "unknown", error);
+    return createUnavailableError(error instanceof Error ? error.message : "the store failed", "unknown", error);
   }
   const { code, details } = error;
-  if (details.includes("no leader")) return noQuorum(error);
+  if (details.includes("no leader")) return createNoQuorumError(error);
   if (code === status.DATA_LOSS) {
-    return corruptAlarm(error);
+    return createCorruptAlarmError(error);
   }
   if (isSpaceExceeded(error)) {
     const advice = "quorumkit-node free-space makes room, as far as keys were deleted or overwritten";
-    return unavailable(`etcd's space quota is used up; ${advice}`, full ? "not-applied" : "unknown", error);
+    return createUnavailableError(`etcd's space quota is used up; ${advice}`, full ? "not-applied" : "unknown", error);
   }
-  if (code === status.CANCELLED) return unavailable("the leader changed while this was under way", "unknown", error);
-  if (code === status.DEADLINE_EXCEEDED) return unavailable("etcd didn't answer in time", "unknown", error);
-  return unavailable(`etcd: ${details}`, failureKind(error) === "unknown" ? "unknown" : "not-applied", error);
+  if (code === status.CANCELLED)
+    return createUnavailableError("the leader changed while this was under way", "unknown", error);
+  if (code === status.DEADLINE_EXCEEDED) return createUnavailableError("etcd didn't answer in time", "unknown", error);
+  return createUnavailableError(
+    `etcd: ${details}`,
+    classifyFailure(error) === "unknown" ? "unknown" : "not-applied",
+    error,
+  );
 }
 
 /** Like `toStoreError`, but for a read, whose outcome is always `not-applied`. */
 export function toReadError(error: unknown): StoreError {
   const known = toStoreError(error);
   if (!(known instanceof StoreUnavailableError)) return known;
-  return unavailable(known.message, "not-applied", known.cause);
+  return createUnavailableError(known.message, "not-applied", known.cause);
 }
 
 /** Returns a short failure code for the status. */
-export function failureCode(error: StoreError): string {
+export function getFailureCode(error: StoreError): string {
   const { cause } = error;
   if (cause instanceof EtcdCallError && cause.code === status.DATA_LOSS) return "corrupt_alarm";
   return isSpaceExceeded(cause) ? "no_space" : error.code;
@@ -86,22 +91,22 @@ function isSpaceExceeded(error: unknown): boolean {
 }
 
 /** With this alarm all members reject writes, including those with intact data. */
-export function corruptAlarm(cause?: unknown): StoreUnavailableError {
+export function createCorruptAlarmError(cause?: unknown): StoreUnavailableError {
   const why = "etcd has found that the data of a member differs, and refuses writes until that member is removed";
-  return unavailable(why, "not-applied", cause);
+  return createUnavailableError(why, "not-applied", cause);
 }
 
 /** The local member is known to be unresponsive. */
-export function noAnswer(): StoreUnavailableError {
-  return unavailable("this node's etcd member doesn't answer", "not-applied");
+export function createUnresponsiveError(): StoreUnavailableError {
+  return createUnavailableError("this node's etcd member doesn't answer", "not-applied");
 }
 
-export function noQuorum(cause?: unknown): NoQuorumError {
+export function createNoQuorumError(cause?: unknown): NoQuorumError {
   return new NoQuorumError("this node's etcd member knows of no leader: no majority of the members is in reach", {
     cause,
   });
 }
 
-export function unavailable(message: string, outcome: WriteOutcome, cause?: unknown): StoreUnavailableError {
+export function createUnavailableError(message: string, outcome: WriteOutcome, cause?: unknown): StoreUnavailableError {
   return new StoreUnavailableError(message, outcome, { cause });
 }

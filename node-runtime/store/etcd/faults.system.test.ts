@@ -61,7 +61,7 @@ class Writers {
 }
 
 /** Asserts that the store rejects requests locally, without calling etcd. */
-async function assertRefusedAtOnce(
+async function assertRejectedImmediately(
   { mock }: TestContext,
   { client }: TestStore,
   requests: readonly (() => Promise<unknown>)[],
@@ -75,7 +75,7 @@ async function assertRefusedAtOnce(
   assert.equal(calls.flatMap((call) => call.mock.calls).length, 0, "etcd was not asked");
 }
 
-async function assertKept({ store }: TestStore, writers: Writers): Promise<void> {
+async function assertAcknowledgedWritesPersist({ store }: TestStore, writers: Writers): Promise<void> {
   const { entries } = await store.range({ prefix: "w/", keysOnly: true });
   const there = new Map(entries.map(({ key, version }) => [key, version]));
   assert.deepEqual(
@@ -96,11 +96,11 @@ async function assertKept({ store }: TestStore, writers: Writers): Promise<void>
   );
 }
 
-for (const place of ["a follower", "every member"]) {
-  test(`loses no acknowledged write if the leader crashes during writes through ${place}`, { timeout }, async (t) => {
+for (const via of ["a follower", "every member"]) {
+  test(`loses no acknowledged write if the leader crashes during writes through ${via}`, { timeout }, async (t) => {
     const cluster = await startCluster(t, { members: 3 });
     const { leader, followers } = await cluster.roles();
-    const endpoints = place === "a follower" ? followers.slice(0, 1).map((one) => one.clientUrl) : cluster.endpoints;
+    const endpoints = via === "a follower" ? followers.slice(0, 1).map((one) => one.clientUrl) : cluster.endpoints;
     const opened = await openAt(t, endpoints);
     const writers = new Writers(opened, 16);
     await eventually("writes go", () => writers.acknowledged.length > 500);
@@ -115,17 +115,17 @@ for (const place of ["a follower", "every member"]) {
     t.diagnostic(
       `${writers.acknowledged.length} done, ${writers.unknown.length} unknown, ${writers.notApplied.length} refused`,
     );
-    await assertKept(opened, writers);
+    await assertAcknowledgedWritesPersist(opened, writers);
   });
 }
 
-for (const place of ["the leader", "a follower"]) {
-  test(`rejects no write through ${place} during a leadership transfer`, { timeout }, async (t) => {
+for (const via of ["the leader", "a follower"]) {
+  test(`rejects no write through ${via} during a leadership transfer`, { timeout }, async (t) => {
     const cluster = await startCluster(t, { members: 3 });
     const { leader, followers } = await cluster.roles();
     const [follower, target] = followers;
     assert.ok(follower !== undefined && target !== undefined);
-    const opened = await openAt(t, [place === "the leader" ? leader.clientUrl : follower.clientUrl]);
+    const opened = await openAt(t, [via === "the leader" ? leader.clientUrl : follower.clientUrl]);
     const targetId = (await openAt(t, [target.clientUrl])).monitor.current?.memberId ?? "0";
     const atLeader = new EtcdClient({ endpoints: [leader.clientUrl], timeoutMilliseconds: 5000 });
     t.after(() => {
@@ -143,7 +143,7 @@ for (const place of ["the leader", "a follower"]) {
     t.diagnostic(
       `${writers.unknown.length} unknown, ${writers.notApplied.length} refused, ${leaderless} times without a leader`,
     );
-    await assertKept(opened, writers);
+    await assertAcknowledgedWritesPersist(opened, writers);
     if (leaderless === 0) assert.deepEqual(writers.notApplied, []);
   });
 }
@@ -165,7 +165,7 @@ test(
     await Promise.all([leader.kill(), other.kill()]);
     await eventually("the loss is noticed", () => monitor.current?.leaderId === null);
     const lease = "1";
-    await assertRefusedAtOnce(t, opened, [
+    await assertRejectedImmediately(t, opened, [
       () => store.txn({ then: [{ operation: "put", key: "a", value: "2" }] }),
       () => store.get("a"),
       () => store.range({ prefix: "" }),
@@ -222,7 +222,7 @@ test("times out requests to a hung member", { timeout }, async (t) => {
       assert.equal(result.reason.outcome, outcome);
     }
     await eventually("the monitor notices", () => monitor.current === undefined);
-    await assertRefusedAtOnce(t, opened, [() => store.txn({})]);
+    await assertRejectedImmediately(t, opened, [() => store.txn({})]);
     assert.equal((await store.get("a", { consistency: "stale" }))?.value, "1");
   } finally {
     member.thaw();

@@ -3,7 +3,7 @@ import { StoreClosedError } from "../errors.ts";
 import type { Entry, WatchEvent } from "../store.ts";
 import { Cache, entryBytes } from "./cache.ts";
 import type { EtcdClient } from "./client.ts";
-import { everything, toEntry } from "./convert.ts";
+import { allKeys, toEntry } from "./convert.ts";
 import type { Leadership } from "./health.ts";
 import { RecentRevisions, type RevisionEvents } from "./revisions.ts";
 import { Backoff, WatchCall } from "./watch-call.ts";
@@ -14,15 +14,15 @@ const firstPageKeys = 64;
 const maximumPageKeys = 4096;
 
 /** All keys at one revision. `entries` is null if they exceed the size limit. */
-interface Loaded {
+interface KeySnapshot {
   readonly revision: number;
   readonly keys: number;
   readonly entries: readonly Entry[] | null;
 }
 
 /** Counts the endpoint's keys without loading them. Works without a leader. @throws EtcdCallError */
-async function countAll(client: EtcdClient): Promise<Loaded> {
-  const { header, count } = await client.range({ ...everything, count_only: true, serializable: true });
+async function countAll(client: EtcdClient): Promise<KeySnapshot> {
+  const { header, count } = await client.range({ ...allKeys, count_only: true, serializable: true });
   return { revision: Number(header.revision), keys: Number(count), entries: null };
 }
 
@@ -30,15 +30,15 @@ async function countAll(client: EtcdClient): Promise<Loaded> {
  * Reads all of the endpoint's keys in pages, at one revision. Works without a leader. @throws EtcdCallError, also if the
  * revision is compacted meanwhile, in which case start over
  */
-async function loadAll(client: EtcdClient, maximumBytes: number): Promise<Loaded> {
+async function loadAll(client: EtcdClient, maximumBytes: number): Promise<KeySnapshot> {
   if (maximumBytes === 0) return countAll(client);
   const entries: Entry[] = [];
   let revision = 0;
   let keys = 0;
   let bytes = 0;
   let limit = firstPageKeys;
-  for (let key = everything.key; ;) {
-    const page = await client.range({ key, range_end: everything.range_end, limit, revision, serializable: true });
+  for (let key = allKeys.key; ;) {
+    const page = await client.range({ key, range_end: allKeys.range_end, limit, revision, serializable: true });
     if (revision === 0) [revision, keys] = [Number(page.header.revision), Number(page.count)];
     for (const kv of page.kvs) {
       const entry = toEntry(kv);
@@ -54,30 +54,30 @@ async function loadAll(client: EtcdClient, maximumBytes: number): Promise<Loaded
 }
 
 /** A dropped cache is restored when the data is smaller than this fraction of the cache limit. */
-const comebackFraction = 0.75;
+const cacheRestoreFraction = 0.75;
 /** Interval between attempts to restore the cache if the data size is unknown. */
-const comebackMilliseconds = 300_000;
+const cacheRestoreMilliseconds = 300_000;
 
 /** Buffer size for recent revisions. Restoring the cache needs all revisions that arrived while it was loading. */
 const recentBytes = { withCache: 1024 * 1024, withoutCache: 4 * 1024 * 1024 };
 
-export interface FeedOptions {
+export interface ChangeFeedOptions {
   readonly client: EtcdClient;
   readonly leadership: Leadership;
   readonly cacheBytes: number;
   readonly failed: (error: unknown) => void;
 }
 
-interface FeedListener {
+interface ChangeFeedListener {
   /** Called for each revision, in order. */
   publish(item: RevisionEvents): void;
   /** Called if revisions were missed. The feed continues after `tail`. */
   missed(tail: number): void;
 }
 
-export class Feed {
+export class ChangeFeed {
   readonly recent: RecentRevisions;
-  readonly #options: FeedOptions;
+  readonly #options: ChangeFeedOptions;
   /** Null while the data exceeds the cache limit. */
   #cache: Cache | null;
   /** Total data size while there is no cache, if known. */
@@ -86,16 +86,16 @@ export class Feed {
   #keys: number;
   #call: WatchCall | undefined;
   #retry: NodeJS.Timeout | undefined;
-  #comeback: NodeJS.Timeout | undefined;
+  #restoreTimer: NodeJS.Timeout | undefined;
   #loading = false;
   #resyncing = false;
   readonly #backoff = new Backoff();
   #waiting: { revision: number; reached: PromiseWithResolvers<void> }[] = [];
-  #listener: FeedListener | undefined;
+  #listener: ChangeFeedListener | undefined;
   #closed = false;
   readonly #unsubscribe: () => void;
 
-  private constructor(options: FeedOptions, { revision, keys, entries }: Loaded) {
+  private constructor(options: ChangeFeedOptions, { revision, keys, entries }: KeySnapshot) {
     this.#options = options;
     this.#cache = entries === null ? null : new Cache(revision, entries);
     this.#tail = revision;
@@ -107,12 +107,12 @@ export class Feed {
       },
     });
     this.#connect();
-    this.#scheduleComeback();
+    this.#scheduleCacheRestore();
   }
 
   /** @throws EtcdCallError if the endpoint cannot be read */
-  static async open(options: FeedOptions): Promise<Feed> {
-    return new Feed(options, await loadAll(options.client, options.cacheBytes));
+  static async open(options: ChangeFeedOptions): Promise<ChangeFeed> {
+    return new ChangeFeed(options, await loadAll(options.client, options.cacheBytes));
   }
 
   get cache(): Cache | null {
@@ -130,12 +130,12 @@ export class Feed {
   }
 
   /** Sets the single listener for future revisions. */
-  follow(listener: FeedListener): void {
+  setListener(listener: ChangeFeedListener): void {
     this.#listener = listener;
   }
 
   /** Resolves when the feed has reached the revision. */
-  async reach(revision: number): Promise<void> {
+  async waitForRevision(revision: number): Promise<void> {
     if (revision <= this.#tail) return;
     if (this.#closed) throw new StoreClosedError();
     const reached = Promise.withResolvers<undefined>();
@@ -148,7 +148,7 @@ export class Feed {
     this.#unsubscribe();
     this.#call?.close();
     clearTimeout(this.#retry);
-    clearTimeout(this.#comeback);
+    clearTimeout(this.#restoreTimer);
     for (const { reached } of this.#waiting.splice(0)) reached.reject(new StoreClosedError());
   }
 
@@ -156,14 +156,14 @@ export class Feed {
     clearTimeout(this.#retry);
     this.#retry = undefined;
     this.#call?.close();
-    const request = { ...everything, start_revision: this.#tail + 1, prev_kv: this.#cache === null };
+    const request = { ...allKeys, start_revision: this.#tail + 1, prev_kv: this.#cache === null };
     this.#call = new WatchCall(this.#options.client, request, {
       created: () => {
         this.#backoff.reset();
       },
       revisions: (revisions) => {
-        for (const one of revisions) this.#publish(one);
-        this.#keepSize();
+        for (const item of revisions) this.#publish(item);
+        this.#enforceCacheLimit();
       },
       compacted: () => {
         void this.#resync();
@@ -196,9 +196,9 @@ export class Feed {
   #advance(revision: number): void {
     this.#tail = revision;
     if (this.#waiting.length === 0) return;
-    const reached = this.#waiting.filter((one) => one.revision <= revision);
-    this.#waiting = this.#waiting.filter((one) => one.revision > revision);
-    for (const one of reached) one.reached.resolve();
+    const reached = this.#waiting.filter((item) => item.revision <= revision);
+    this.#waiting = this.#waiting.filter((item) => item.revision > revision);
+    for (const item of reached) item.reached.resolve();
   }
 
   #countBytes(events: readonly WatchEvent[]): void {
@@ -211,30 +211,30 @@ export class Feed {
   }
 
   /** Drops the cache if it has grown too large, and restores it when the data fits again. */
-  #keepSize(): void {
+  #enforceCacheLimit(): void {
     const { cacheBytes } = this.#options;
     if (this.#cache !== null && this.#cache.bytes > cacheBytes) {
       this.#bytes = this.#cache.bytes;
       this.#cache = null;
       // Without the cache, etcd has to supply the previous entries.
       this.#connect();
-      this.#scheduleComeback();
-    } else if (this.#cache === null && this.#bytes !== null && this.#bytes < cacheBytes * comebackFraction) {
-      void this.#bringBack();
+      this.#scheduleCacheRestore();
+    } else if (this.#cache === null && this.#bytes !== null && this.#bytes < cacheBytes * cacheRestoreFraction) {
+      void this.#restoreCache();
     }
   }
 
-  #scheduleComeback(): void {
+  #scheduleCacheRestore(): void {
     if (this.#cache !== null || this.#options.cacheBytes === 0) return;
-    clearTimeout(this.#comeback);
-    this.#comeback = setTimeout(() => {
-      if (this.#bytes === null) void this.#bringBack();
-      else this.#scheduleComeback();
-    }, comebackMilliseconds);
-    this.#comeback.unref();
+    clearTimeout(this.#restoreTimer);
+    this.#restoreTimer = setTimeout(() => {
+      if (this.#bytes === null) void this.#restoreCache();
+      else this.#scheduleCacheRestore();
+    }, cacheRestoreMilliseconds);
+    this.#restoreTimer.unref();
   }
 
-  async #bringBack(): Promise<void> {
+  async #restoreCache(): Promise<void> {
     if (this.#loading) return;
     this.#loading = true;
     try {
@@ -249,7 +249,7 @@ export class Feed {
       this.#options.failed(error);
     } finally {
       this.#loading = false;
-      this.#scheduleComeback();
+      this.#scheduleCacheRestore();
     }
   }
 
@@ -266,11 +266,11 @@ export class Feed {
     this.#listener?.missed(loaded.revision);
     this.#advance(loaded.revision);
     this.#connect();
-    this.#scheduleComeback();
+    this.#scheduleCacheRestore();
   }
 
   /** @returns null if the feed was closed */
-  async #reload(): Promise<Loaded | null> {
+  async #reload(): Promise<KeySnapshot | null> {
     const { client, cacheBytes } = this.#options;
     for (;;) {
       if (this.#isClosed()) return null;

@@ -5,47 +5,47 @@
  */
 
 /** Fewer requests than this never linger: there is little to save, and only their latency matters. */
-const fewest = 8;
+const minRequestsToLinger = 8;
 /** Maximum linger time after a response. */
-const returnMilliseconds = 10;
+const maxLingerMilliseconds = 10;
 /** A slower call (distant members, slow disk) delays the next call by no more than this. */
-const flightMilliseconds = 20;
+const maxInFlightWaitMilliseconds = 20;
 
-export class Gathering {
-  readonly #goOn: () => void;
+export class BatchLinger {
+  readonly #onTimeout: () => void;
   readonly #now: () => number;
   #expected = 0;
   #until = 0;
   #timer: NodeJS.Timeout | undefined;
 
-  /** @param goOn called when a deferred caller should call `shouldSend` again */
-  constructor(goOn: () => void, now: () => number = () => performance.now()) {
-    this.#goOn = goOn;
+  /** @param onTimeout called when a deferred caller should call `shouldSend` again */
+  constructor(onTimeout: () => void, now: () => number = () => performance.now()) {
+    this.#onTimeout = onTimeout;
     this.#now = now;
   }
 
-  sent(): void {
-    this.#waitFor(flightMilliseconds);
+  recordSend(): void {
+    this.#waitFor(maxInFlightWaitMilliseconds);
   }
 
   /**
-   * Lingers for at most twice the duration of the completed call. @param crowd the requests that the call completed plus all
+   * Lingers for at most twice the duration of the completed call. @param openRequests the requests that the call completed plus all
    * other open requests
    */
-  answered(crowd: number, milliseconds: number): void {
-    this.#expected = crowd < fewest ? 0 : crowd;
-    this.#waitFor(Math.min(2 * milliseconds, returnMilliseconds));
+  recordResponse(openRequests: number, milliseconds: number): void {
+    this.#expected = openRequests < minRequestsToLinger ? 0 : openRequests;
+    this.#waitFor(Math.min(2 * milliseconds, maxLingerMilliseconds));
   }
 
   /** Returns whether this many waiting requests should be sent now. */
-  isComplete(waiting: number): boolean {
+  shouldSend(waiting: number): boolean {
     if (waiting >= this.#expected) return true;
-    const left = this.#until - this.#now();
-    if (left <= 0) return true;
+    const remaining = this.#until - this.#now();
+    if (remaining <= 0) return true;
     this.#timer ??= setTimeout(() => {
       this.#waitFor(0);
-      this.#goOn();
-    }, left);
+      this.#onTimeout();
+    }, remaining);
     return false;
   }
 

@@ -3,7 +3,14 @@ import type { StoreError } from "../errors.ts";
 import { LatencyRecorder } from "../latency.ts";
 import type { StoreStatus } from "../store.ts";
 import { hasAlarm } from "./alarms.ts";
-import { corruptAlarm, failureCode, noAnswer, noQuorum, toStoreError, unavailable } from "./failures.ts";
+import {
+  createCorruptAlarmError,
+  getFailureCode,
+  createUnresponsiveError,
+  createNoQuorumError,
+  toStoreError,
+  createUnavailableError,
+} from "./failures.ts";
 import type { MemberMonitor, MemberView } from "./monitor.ts";
 
 interface LeadershipListener {
@@ -13,12 +20,12 @@ interface LeadershipListener {
   lost?(): void;
 }
 
-function problemOf(view: MemberView | undefined): StoreError | undefined {
-  if (view === undefined) return noAnswer();
-  if (view.leaderId === null) return noQuorum();
+function getMemberError(view: MemberView | undefined): StoreError | undefined {
+  if (view === undefined) return createUnresponsiveError();
+  if (view.leaderId === null) return createNoQuorumError();
   if (view.learner) {
     const why = "it gets the data, but takes no requests before it is promoted";
-    return unavailable(`this node's etcd member is a learner: ${why}`, "not-applied");
+    return createUnavailableError(`this node's etcd member is a learner: ${why}`, "not-applied");
   }
   return undefined;
 }
@@ -35,13 +42,13 @@ export class Leadership {
   }
 
   /** Returns the reason why requests cannot be served now, or undefined if they can. */
-  problem(): StoreError | undefined {
-    return problemOf(this.#monitor.current);
+  getError(): StoreError | undefined {
+    return getMemberError(this.#monitor.current);
   }
 
   /** @throws the error from `getError`, if any */
-  check(): void {
-    const problem = this.problem();
+  assertAvailable(): void {
+    const problem = this.getError();
     if (problem !== undefined) throw problem;
   }
 
@@ -56,15 +63,19 @@ export class Leadership {
     return this.isFull || (quotaBytes > 0 && sizeBytes > quotaBytes * nearlyFullShare);
   }
 
-  async look(): Promise<void> {
-    await this.#monitor.look();
+  async refresh(): Promise<void> {
+    await this.#monitor.poll();
   }
 
   subscribe(listener: LeadershipListener): () => void {
     return this.#monitor.subscribe((view, before) => {
-      const problem = problemOf(view);
+      const problem = getMemberError(view);
       if (problem !== undefined) listener.lost?.();
-      else if (view?.leaderId !== before?.leaderId || view?.term !== before?.term || problemOf(before) !== undefined) {
+      else if (
+        view?.leaderId !== before?.leaderId ||
+        view?.term !== before?.term ||
+        getMemberError(before) !== undefined
+      ) {
         listener.changed?.();
       }
     });
@@ -91,14 +102,14 @@ export class StoreHealth {
 
   constructor(options: StoreHealthOptions) {
     this.#options = options;
-    this.#healthy = this.#problem() === undefined;
+    this.#healthy = this.#findProblem() === undefined;
     this.#unsubscribe = options.monitor.subscribe(() => {
-      this.#judge();
+      this.#evaluate();
     });
   }
 
   get healthy(): boolean {
-    return this.#problem() === undefined;
+    return this.#findProblem() === undefined;
   }
 
   get lastError(): StoreFailure | null {
@@ -112,33 +123,34 @@ export class StoreHealth {
 
   /** Records a failed call and polls the member. */
   failed(error: unknown): void {
-    this.#remember(toStoreError(error));
-    void this.#options.leadership.look();
+    this.#recordError(toStoreError(error));
+    void this.#options.leadership.refresh();
   }
 
   close(): void {
     this.#unsubscribe();
   }
 
-  #judge(): void {
-    const problem = this.#problem();
+  #evaluate(): void {
+    const problem = this.#findProblem();
     const healthy = problem === undefined;
-    if (problem !== undefined) this.#remember(problem.error, problem.code);
+    if (problem !== undefined) this.#recordError(problem.error, problem.code);
     if (healthy === this.#healthy) return;
     this.#healthy = healthy;
     this.#options.onHealthChange?.(healthy, healthy ? null : this.#lastError);
   }
 
-  #remember(error: StoreError, code = failureCode(error)): void {
+  #recordError(error: StoreError, code = getFailureCode(error)): void {
     this.#lastError = { code, message: error.message, at: new Date() };
   }
 
-  #problem(): { error: StoreError; code?: string } | undefined {
+  #findProblem(): { error: StoreError; code?: string } | undefined {
     const { leadership, monitor } = this.#options;
-    const error = leadership.problem();
+    const error = leadership.getError();
     if (error !== undefined) return { error };
-    if (hasAlarm(monitor.current?.errors ?? [], "CORRUPT")) return { error: corruptAlarm(), code: "corrupt_alarm" };
+    if (hasAlarm(monitor.current?.errors ?? [], "CORRUPT"))
+      return { error: createCorruptAlarmError(), code: "corrupt_alarm" };
     if (!leadership.isFull) return undefined;
-    return { error: unavailable("etcd's space quota is used up", "not-applied"), code: "no_space" };
+    return { error: createUnavailableError("etcd's space quota is used up", "not-applied"), code: "no_space" };
   }
 }

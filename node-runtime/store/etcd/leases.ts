@@ -2,7 +2,7 @@
 import { LeaseNotFoundError, StoreClosedError } from "../errors.ts";
 import type { Lease, LeaseId } from "../store.ts";
 import type { EtcdClient } from "./client.ts";
-import { failureKind, toStoreError, unavailable } from "./failures.ts";
+import { classifyFailure, toStoreError, createUnavailableError } from "./failures.ts";
 import type { Leadership } from "./health.ts";
 import type { LeaseKeepAliveResponse } from "./generated/messages.ts";
 
@@ -13,7 +13,7 @@ interface LeasesOptions {
   readonly failed: (error: unknown) => void;
 }
 
-interface Waiting {
+interface PendingKeepAlive {
   readonly answer: PromiseWithResolvers<Lease>;
   readonly timer: NodeJS.Timeout;
 }
@@ -24,7 +24,7 @@ export class Leases {
   readonly #options: LeasesOptions;
   #stream: KeepAliveStream | undefined;
   /** By lease, in request order, which is also the response order. */
-  readonly #waiting = new Map<LeaseId, Waiting[]>();
+  readonly #waiting = new Map<LeaseId, PendingKeepAlive[]>();
 
   constructor(options: LeasesOptions) {
     this.#options = options;
@@ -33,27 +33,27 @@ export class Leases {
   /** etcd's TTLs are whole seconds, with a minimum that grows with its election timeout. */
   async grant(ttlMilliseconds: number): Promise<Lease> {
     const { client, leadership } = this.#options;
-    leadership.check();
+    leadership.assertAvailable();
     const granted = await this.#call(client.leaseGrant(Math.ceil(ttlMilliseconds / 1000), this.#callOptions()));
     return toLease(granted);
   }
 
   async revoke(id: LeaseId): Promise<{ revision: number }> {
     const { client, leadership } = this.#options;
-    leadership.check();
+    leadership.assertAvailable();
     try {
       const { header } = await this.#call(client.leaseRevoke(id, this.#callOptions()));
       return { revision: Number(header.revision) };
     } catch (error) {
-      throw error instanceof Error && failureKind(error.cause) === "lease" ? new LeaseNotFoundError(id) : error;
+      throw error instanceof Error && classifyFailure(error.cause) === "lease" ? new LeaseNotFoundError(id) : error;
     }
   }
 
   keepAlive(id: LeaseId): Promise<Lease> {
-    this.#options.leadership.check();
+    this.#options.leadership.assertAvailable();
     const answer = Promise.withResolvers<Lease>();
     const timer = setTimeout(() => {
-      this.#fail(unavailable("etcd didn't answer in time", "unknown"));
+      this.#fail(createUnavailableError("etcd didn't answer in time", "unknown"));
     }, this.#options.requestTimeoutMilliseconds);
     const waiting = this.#waiting.get(id) ?? [];
     waiting.push({ answer, timer });
@@ -74,7 +74,7 @@ export class Leases {
     try {
       return await call;
     } catch (error) {
-      if (failureKind(error) !== "lease") this.#options.failed(error);
+      if (classifyFailure(error) !== "lease") this.#options.failed(error);
       throw toStoreError(error);
     }
   }
@@ -85,14 +85,14 @@ export class Leases {
     stream.on("data", (response: LeaseKeepAliveResponse) => {
       this.#receive(response);
     });
-    const lose = (error: unknown): void => {
+    const onStreamLost = (error: unknown): void => {
       if (this.#stream !== stream) return;
       this.#options.failed(error);
       this.#fail(toStoreError(error));
     };
-    stream.on("error", lose);
+    stream.on("error", onStreamLost);
     stream.on("end", () => {
-      lose(unavailable("etcd ended the stream that keeps leases alive", "unknown"));
+      onStreamLost(createUnavailableError("etcd ended the stream that keeps leases alive", "unknown"));
     });
     this.#stream = stream;
     return stream;

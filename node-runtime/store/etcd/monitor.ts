@@ -32,7 +32,7 @@ export interface MemberMonitor {
   /** Undefined while the member is unresponsive. */
   readonly current: MemberView | undefined;
   /** Polls now. @returns the member's status, or undefined if it does not respond */
-  look(): Promise<MemberView | undefined>;
+  poll(): Promise<MemberView | undefined>;
   /** Calls the listener whenever leader, term, learner, errors or reachability change. @returns a function that unsubscribes */
   subscribe(listener: (view: MemberView | undefined, before: MemberView | undefined) => void): () => void;
   close(): void;
@@ -46,37 +46,37 @@ interface MemberMonitorOptions {
 }
 
 /** The client reconnects after this long without any response. */
-const silenceMilliseconds = 10_000;
+const reconnectAfterMilliseconds = 10_000;
 
 type Listener = (view: MemberView | undefined, before: MemberView | undefined) => void;
 
 /** Polls immediately and then until closed. Does not keep the process alive. */
 export function startMemberMonitor(client: EtcdClient, options: MemberMonitorOptions = {}): MemberMonitor {
   const monitor = new PollingMonitor(client, options);
-  void monitor.look();
+  void monitor.poll();
   return monitor;
 }
 
-function toView(answer: StatusResponse): MemberView {
+function toView(response: StatusResponse): MemberView {
   return {
-    clusterId: answer.header.cluster_id,
-    memberId: answer.header.member_id,
-    leaderId: answer.leader === "0" ? null : answer.leader,
-    term: Number(answer.raftTerm),
-    raftIndex: Number(answer.raftIndex),
-    appliedIndex: Number(answer.raftAppliedIndex),
-    learner: answer.isLearner,
-    version: answer.version,
-    revision: Number(answer.header.revision),
-    sizeBytes: Number(answer.dbSize),
-    sizeInUseBytes: Number(answer.dbSizeInUse),
-    quotaBytes: Number(answer.dbSizeQuota),
-    errors: answer.errors,
+    clusterId: response.header.cluster_id,
+    memberId: response.header.member_id,
+    leaderId: response.leader === "0" ? null : response.leader,
+    term: Number(response.raftTerm),
+    raftIndex: Number(response.raftIndex),
+    appliedIndex: Number(response.raftAppliedIndex),
+    learner: response.isLearner,
+    version: response.version,
+    revision: Number(response.header.revision),
+    sizeBytes: Number(response.dbSize),
+    sizeInUseBytes: Number(response.dbSizeInUse),
+    quotaBytes: Number(response.dbSizeQuota),
+    errors: response.errors,
   };
 }
 
 /** Returns the fields whose changes trigger the listeners. */
-function essence(view: MemberView | undefined): unknown {
+function getSignificantFields(view: MemberView | undefined): unknown {
   if (view === undefined) return undefined;
   const { memberId, leaderId, term, learner, errors } = view;
   return { memberId, leaderId, term, learner, errors };
@@ -88,9 +88,9 @@ class PollingMonitor implements MemberMonitor {
   readonly #timeoutMilliseconds: number;
   readonly #listeners = new Set<Listener>();
   #current: MemberView | undefined;
-  #looking: Promise<MemberView | undefined> | undefined;
+  #polling: Promise<MemberView | undefined> | undefined;
   #timer: NodeJS.Timeout | undefined;
-  #heardAt = performance.now();
+  #lastResponseAt = performance.now();
   #closed = false;
 
   constructor(client: EtcdClient, { intervalMilliseconds = 250, timeoutMilliseconds = 2000 }: MemberMonitorOptions) {
@@ -103,16 +103,16 @@ class PollingMonitor implements MemberMonitor {
     return this.#current;
   }
 
-  look(): Promise<MemberView | undefined> {
+  poll(): Promise<MemberView | undefined> {
     if (this.#closed) return Promise.resolve(this.#current);
     clearTimeout(this.#timer);
-    this.#looking ??= this.#look().finally(() => {
-      this.#looking = undefined;
+    this.#polling ??= this.#updateView().finally(() => {
+      this.#polling = undefined;
       if (this.#closed) return;
-      this.#timer = setTimeout(() => void this.look(), this.#intervalMilliseconds);
+      this.#timer = setTimeout(() => void this.poll(), this.#intervalMilliseconds);
       this.#timer.unref();
     });
-    return this.#looking;
+    return this.#polling;
   }
 
   subscribe(listener: Listener): () => void {
@@ -128,28 +128,28 @@ class PollingMonitor implements MemberMonitor {
     this.#listeners.clear();
   }
 
-  async #look(): Promise<MemberView | undefined> {
-    const view = await this.#ask();
+  async #updateView(): Promise<MemberView | undefined> {
+    const view = await this.#fetchStatus();
     if (this.#closed) return this.#current;
     const now = performance.now();
-    const isLost = view === undefined && now - this.#heardAt > silenceMilliseconds;
+    const isLost = view === undefined && now - this.#lastResponseAt > reconnectAfterMilliseconds;
     if (isLost) this.#client.reconnect();
-    if (isLost || view !== undefined) this.#heardAt = now;
+    if (isLost || view !== undefined) this.#lastResponseAt = now;
     const before = this.#current;
     this.#current = view;
-    if (!isDeepStrictEqual(essence(view), essence(before))) {
+    if (!isDeepStrictEqual(getSignificantFields(view), getSignificantFields(before))) {
       for (const listener of this.#listeners) listener(view, before);
     }
     return view;
   }
 
   /** Tries each endpoint until one reports a leader, and leaves the client on that endpoint. */
-  async #ask(): Promise<MemberView | undefined> {
-    const asked = new Set<string>();
+  async #fetchStatus(): Promise<MemberView | undefined> {
+    const tried = new Set<string>();
     let leaderless: MemberView | undefined;
-    while (!asked.has(this.#client.endpoint) && !this.#closed) {
+    while (!tried.has(this.#client.endpoint) && !this.#closed) {
       const { endpoint } = this.#client;
-      asked.add(endpoint);
+      tried.add(endpoint);
       try {
         const view = toView(await this.#client.status({ timeoutMilliseconds: this.#timeoutMilliseconds }));
         if (view.leaderId !== null) return view;

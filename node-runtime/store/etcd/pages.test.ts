@@ -3,35 +3,35 @@ import { test } from "node:test";
 import type { KeyInterval } from "../keys.ts";
 import type { RangeShape } from "../store.ts";
 import { Cache } from "./cache.ts";
-import { Pages } from "./pages.ts";
+import { RangePager } from "./pages.ts";
 
 const all = { start: "t/", end: "t0" };
-const keyOf = (index: number): string => `t/${String(index).padStart(6, "0")}`;
-const entryOf = (key: string) => ({ key, value: key, createRevision: 1, modRevision: 1, version: 1, lease: null });
+const formatKey = (index: number): string => `t/${String(index).padStart(6, "0")}`;
+const createEntry = (key: string) => ({ key, value: key, createRevision: 1, modRevision: 1, version: 1, lease: null });
 
 /** Simulates etcd and counts the keys that it would scan. */
 function start(size: number) {
   const state = new Cache(
     1,
-    Array.from({ length: size }, (_, index) => entryOf(keyOf(index))),
+    Array.from({ length: size }, (_, index) => createEntry(formatKey(index))),
   );
-  const pages = new Pages();
-  let passed = 0;
+  const pages = new RangePager();
+  let scanned = 0;
   const read = (interval: KeyInterval, shape: RangeShape) => {
     const count = state.range(interval, {}).entries.length;
-    passed += count;
+    scanned += count;
     return Promise.resolve({ page: state.range(interval, shape), count });
   };
   return {
     put: (index: number) =>
-      state.apply(state.revision + 1, [{ type: "put", entry: entryOf(keyOf(index)), previous: null }]),
+      state.apply(state.revision + 1, [{ type: "put", entry: createEntry(formatKey(index)), previous: null }]),
     remove: (index: number) =>
-      state.apply(state.revision + 1, [{ type: "delete", key: keyOf(index), modRevision: 1, previous: null }]),
+      state.apply(state.revision + 1, [{ type: "delete", key: formatKey(index), modRevision: 1, previous: null }]),
     /** Asserts that the page is correct. @returns the number of keys scanned for it */
     cost: async (shape: RangeShape): Promise<number> => {
-      passed = 0;
+      scanned = 0;
       assert.deepEqual(await pages.read(all, shape, read), state.range(all, shape));
-      return passed;
+      return scanned;
     },
   };
 }

@@ -9,15 +9,15 @@ import type { KeyInterval } from "../keys.ts";
 import type { RangeResult, RangeShape } from "../store.ts";
 
 /** Reads a range and also returns its total key count. */
-type Read = (interval: KeyInterval, shape: RangeShape) => Promise<{ page: RangeResult; count: number }>;
+type RangeReader = (interval: KeyInterval, shape: RangeShape) => Promise<{ page: RangeResult; count: number }>;
 
 /** Requests with at least this limit are passed through unchanged. */
-const longPage = 1_024;
+const largePageLimit = 1_024;
 /** Maximum number of remembered ranges. Paginating adds a new range with each page. */
-const mostRanges = 256;
+const maxCachedRanges = 256;
 
 /** The part of a large range that is searched for its page. */
-interface Near {
+interface NarrowedRange {
   readonly interval: KeyInterval;
   /** The interval is still large, so the next read narrows it. */
   readonly large: boolean;
@@ -27,31 +27,31 @@ interface Near {
  * Returns the key count from which a range is large, and the number of keys to read ahead. Both are small if etcd reads
  * values.
  */
-function sizesFor(limit: number, { order, keysOnly = false }: RangeShape): { many: number; ahead: number } {
+function getThresholds(limit: number, { order, keysOnly = false }: RangeShape): { many: number; ahead: number } {
   if (order === "descending") return { many: 2 * limit + 32, ahead: 16 };
-  return { many: 2 * longPage, ahead: keysOnly ? 256 : Math.max(16, limit) };
+  return { many: 2 * largePageLimit, ahead: keysOnly ? 256 : Math.max(16, limit) };
 }
 
-export class Pages {
-  readonly #near = new Map<string, Near>();
+export class RangePager {
+  readonly #hints = new Map<string, NarrowedRange>();
 
-  async read(interval: KeyInterval, shape: RangeShape, read: Read): Promise<RangeResult> {
+  async read(interval: KeyInterval, shape: RangeShape, read: RangeReader): Promise<RangeResult> {
     const { limit, order } = shape;
-    if (limit === undefined || limit >= longPage) return (await read(interval, shape)).page;
-    const { many, ahead } = sizesFor(limit, shape);
+    if (limit === undefined || limit >= largePageLimit) return (await read(interval, shape)).page;
+    const { many, ahead } = getThresholds(limit, shape);
     const name = JSON.stringify([interval.start, interval.end, order, limit]);
-    const near = this.#near.get(name);
-    if (near?.large !== true) {
-      const asked = near?.interval ?? interval;
-      const { page, count } = await read(asked, shape);
-      if (count >= many) this.#remember(name, { interval: asked, large: true });
-      if (near === undefined || page.more) return page;
+    const hint = this.#hints.get(name);
+    if (hint?.large !== true) {
+      const queried = hint?.interval ?? interval;
+      const { page, count } = await read(queried, shape);
+      if (count >= many) this.#remember(name, { interval: queried, large: true });
+      if (hint === undefined || page.more) return page;
     }
     const longer = { ...shape, limit: limit + ahead };
-    const within = near.large ? await read(near.interval, longer) : undefined;
-    const { page, count } = within?.page.more === true ? within : await read(interval, longer);
+    const narrowedResult = hint.large ? await read(hint.interval, longer) : undefined;
+    const { page, count } = narrowedResult?.page.more === true ? narrowedResult : await read(interval, longer);
     const last = page.entries.at(-1)?.key;
-    if (last === undefined || count < many) this.#near.delete(name);
+    if (last === undefined || count < many) this.#hints.delete(name);
     else {
       const narrowed = order === "descending" ? { ...interval, start: last } : { ...interval, end: `${last}\0` };
       this.#remember(name, { interval: narrowed, large: false });
@@ -59,8 +59,8 @@ export class Pages {
     return { ...page, entries: page.entries.slice(0, limit), more: page.more || page.entries.length > limit };
   }
 
-  #remember(name: string, near: Near): void {
-    if (this.#near.size >= mostRanges && !this.#near.has(name)) this.#near.clear();
-    this.#near.set(name, near);
+  #remember(name: string, hint: NarrowedRange): void {
+    if (this.#hints.size >= maxCachedRanges && !this.#hints.has(name)) this.#hints.clear();
+    this.#hints.set(name, hint);
   }
 }

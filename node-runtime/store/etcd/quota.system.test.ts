@@ -38,8 +38,8 @@ test("a full etcd rejects writes with a quota error but still allows deletes", {
 
   await store.compact((await store.status()).revision);
   await client.defragment();
-  await client.disarm(monitor.current?.memberId ?? "0", "NOSPACE");
-  await monitor.look();
+  await client.disarmAlarm(monitor.current?.memberId ?? "0", "NOSPACE");
+  await monitor.poll();
   assert.equal((await store.status()).healthy, true);
   await put("small", "1");
 });

@@ -1,29 +1,29 @@
 /** Linearizable reads, served from the cache if there is one. */
 import { setTimeout as pause } from "node:timers/promises";
 import { InFlightList, type InFlightEntry } from "../../common/in-flight.ts";
-import { selectionInterval } from "../keys.ts";
+import { toKeyInterval } from "../keys.ts";
 import type { Consistency, Entry, KeySelection, RangeResult, RangeShape } from "../store.ts";
 import type { EtcdClient } from "./client.ts";
 import { absentKey, toEntry, toRangeEntries, toRangeRequest } from "./convert.ts";
-import { toReadError, unavailable } from "./failures.ts";
-import type { Feed } from "./feed.ts";
-import { Gathering } from "./gathering.ts";
+import { toReadError, createUnavailableError } from "./failures.ts";
+import type { ChangeFeed } from "./feed.ts";
+import { BatchLinger } from "./gathering.ts";
 import type { Leadership } from "./health.ts";
-import { Pages } from "./pages.ts";
+import { RangePager } from "./pages.ts";
 import type { RangeRequest, RangeResponse } from "./generated/messages.ts";
 
 /** Concurrent barrier requests to etcd. With one, all reads that arrive meanwhile share the next request. */
-const maximumFlights = 1;
+const maxInFlightBarriers = 1;
 /** Retry delay for a barrier that failed although there is a leader. */
 const retryMilliseconds = 20;
 
 /** Reads that wait for the same barrier. */
-interface Group {
+interface ReadGroup {
   readonly passed: PromiseWithResolvers<number>;
   readonly timer: NodeJS.Timeout;
   reads: number;
   /** Its entry in the list of pending groups; undefined once it has settled. */
-  place: InFlightEntry<Group> | undefined;
+  place: InFlightEntry<ReadGroup> | undefined;
 }
 
 interface ReadBarrierOptions {
@@ -31,7 +31,7 @@ interface ReadBarrierOptions {
   readonly leadership: Leadership;
   readonly requestTimeoutMilliseconds: number;
   /** Waits until a revision can be read. */
-  readonly reach: (revision: number) => Promise<void>;
+  readonly waitForRevision: (revision: number) => Promise<void>;
   readonly failed: (error: unknown) => void;
 }
 
@@ -42,12 +42,12 @@ interface ReadBarrierOptions {
 export class ReadBarrier {
   readonly #options: ReadBarrierOptions;
   /** The group that new reads join. */
-  #next: Group | undefined;
-  readonly #groups = new InFlightList<Group>();
-  readonly #gathering = new Gathering(() => {
+  #next: ReadGroup | undefined;
+  readonly #groups = new InFlightList<ReadGroup>();
+  readonly #linger = new BatchLinger(() => {
     this.#scheduleStart();
   });
-  #flights = 0;
+  #inFlight = 0;
   #starting: NodeJS.Immediate | undefined;
   readonly #unsubscribe: () => void;
 
@@ -55,7 +55,7 @@ export class ReadBarrier {
     this.#options = options;
     this.#unsubscribe = options.leadership.subscribe({
       lost: () => {
-        const problem = this.#options.leadership.problem();
+        const problem = this.#options.leadership.getError();
         if (problem !== undefined) this.#failAll(problem);
       },
     });
@@ -65,8 +65,8 @@ export class ReadBarrier {
    * @returns a revision that includes everything acknowledged before the call
    * @throws NoQuorumError, StoreUnavailableError
    */
-  pass(): Promise<number> {
-    this.#options.leadership.check();
+  wait(): Promise<number> {
+    this.#options.leadership.assertAvailable();
     this.#next ??= this.#newGroup();
     this.#next.reads += 1;
     this.#scheduleStart();
@@ -78,11 +78,11 @@ export class ReadBarrier {
     this.#failAll(error);
   }
 
-  #newGroup(): Group {
-    const group: Group = {
+  #newGroup(): ReadGroup {
+    const group: ReadGroup = {
       passed: Promise.withResolvers(),
       timer: setTimeout(() => {
-        this.#fail(group, unavailable("etcd didn't answer in time", "not-applied"));
+        this.#fail(group, createUnavailableError("etcd didn't answer in time", "not-applied"));
       }, this.#options.requestTimeoutMilliseconds),
       reads: 0,
       place: undefined,
@@ -93,21 +93,21 @@ export class ReadBarrier {
 
   /** Defers the start to the end of this event loop iteration, so that all its reads share one barrier. */
   #scheduleStart(): void {
-    if (this.#flights >= maximumFlights || this.#next === undefined || this.#starting !== undefined) return;
+    if (this.#inFlight >= maxInFlightBarriers || this.#next === undefined || this.#starting !== undefined) return;
     this.#starting = setImmediate(() => {
       this.#starting = undefined;
       const group = this.#next;
-      if (group === undefined || this.#flights >= maximumFlights || !this.#gathering.isComplete(group.reads)) return;
+      if (group === undefined || this.#inFlight >= maxInFlightBarriers || !this.#linger.shouldSend(group.reads)) return;
       this.#next = undefined;
       void this.#run(group);
     });
   }
 
-  async #run(group: Group): Promise<void> {
+  async #run(group: ReadGroup): Promise<void> {
     try {
-      const revision = await this.#ask(group);
+      const revision = await this.#fetchRevision(group);
       if (revision === undefined) return;
-      await this.#options.reach(revision);
+      await this.#options.waitForRevision(revision);
       this.#end(group);
       group.passed.resolve(revision);
     } catch (error) {
@@ -116,19 +116,19 @@ export class ReadBarrier {
   }
 
   /** The request is read-only, so it is retried until the leader is lost or the group times out. */
-  async #ask(group: Group): Promise<number | undefined> {
+  async #fetchRevision(group: ReadGroup): Promise<number | undefined> {
     const { client, leadership, requestTimeoutMilliseconds: timeoutMilliseconds } = this.#options;
-    this.#flights += 1;
+    this.#inFlight += 1;
     try {
       while (group.place !== undefined) {
         try {
           const started = performance.now();
           const { header } = await client.range({ key: absentKey }, { timeoutMilliseconds });
-          this.#gathering.answered(group.reads + (this.#next?.reads ?? 0), performance.now() - started);
+          this.#linger.recordResponse(group.reads + (this.#next?.reads ?? 0), performance.now() - started);
           return Number(header.revision);
         } catch (error) {
-          await Promise.all([leadership.look(), pause(retryMilliseconds)]);
-          const problem = leadership.problem();
+          await Promise.all([leadership.refresh(), pause(retryMilliseconds)]);
+          const problem = leadership.getError();
           if (problem === undefined) continue;
           this.#options.failed(error);
           throw problem;
@@ -136,12 +136,12 @@ export class ReadBarrier {
       }
       return undefined;
     } finally {
-      this.#flights -= 1;
+      this.#inFlight -= 1;
       this.#scheduleStart();
     }
   }
 
-  #fail(group: Group, error: Error): void {
+  #fail(group: ReadGroup, error: Error): void {
     if (group === this.#next) this.#next = undefined;
     if (this.#end(group)) group.passed.reject(error);
   }
@@ -150,7 +150,7 @@ export class ReadBarrier {
     for (const group of this.#groups.items) this.#fail(group, error);
   }
 
-  #end(group: Group): boolean {
+  #end(group: ReadGroup): boolean {
     if (group.place === undefined) return false;
     clearTimeout(group.timer);
     this.#groups.remove(group.place);
@@ -162,7 +162,7 @@ export class ReadBarrier {
 interface ReaderOptions {
   readonly client: EtcdClient;
   readonly leadership: Leadership;
-  readonly feed: Feed;
+  readonly feed: ChangeFeed;
   readonly barrier: ReadBarrier;
   readonly requestTimeoutMilliseconds: number;
   readonly failed: (error: unknown) => void;
@@ -171,29 +171,32 @@ interface ReaderOptions {
 /** Reads from the cache if there is one, otherwise from etcd. */
 export class Reader {
   readonly #options: ReaderOptions;
-  readonly #pages = new Pages();
+  readonly #pager = new RangePager();
   /** The latest revision served to a stale read. */
-  #shown = 0;
+  #servedRevision = 0;
 
   constructor(options: ReaderOptions) {
     this.#options = options;
   }
 
   async get(key: string, consistency: Consistency): Promise<Entry | null> {
-    if (consistency === "linearizable" && this.#options.feed.cache !== null) await this.#options.barrier.pass();
+    if (consistency === "linearizable" && this.#options.feed.cache !== null) await this.#options.barrier.wait();
     const { cache } = this.#options.feed;
-    if (cache !== null && this.#isShowable(cache.revision)) return cache.get(key);
-    const response = await this.#ask({ key }, consistency);
+    if (cache !== null && this.#tryAdvanceRevision(cache.revision)) return cache.get(key);
+    const response = await this.#fetchRange({ key }, consistency);
     const found = response.kvs[0];
     return found === undefined ? null : toEntry(found);
   }
 
   async range(selection: KeySelection, shape: RangeShape, consistency: Consistency): Promise<RangeResult> {
-    if (consistency === "linearizable" && this.#options.feed.cache !== null) await this.#options.barrier.pass();
+    if (consistency === "linearizable" && this.#options.feed.cache !== null) await this.#options.barrier.wait();
     const { cache } = this.#options.feed;
-    if (cache !== null && this.#isShowable(cache.revision)) return cache.range(selectionInterval(selection), shape);
-    return this.#pages.read(selectionInterval(selection), shape, async ({ start, end }, asked) => {
-      const response = await this.#ask(toRangeRequest(end === null ? { start } : { start, end }, asked), consistency);
+    if (cache !== null && this.#tryAdvanceRevision(cache.revision)) return cache.range(toKeyInterval(selection), shape);
+    return this.#pager.read(toKeyInterval(selection), shape, async ({ start, end }, pageShape) => {
+      const response = await this.#fetchRange(
+        toRangeRequest(end === null ? { start } : { start, end }, pageShape),
+        consistency,
+      );
       const page = { ...toRangeEntries(response), revision: Number(response.header.revision) };
       return { page, count: Number(response.count) };
     });
@@ -204,21 +207,21 @@ export class Reader {
   }
 
   /** Keeps reads monotonic, whether they come from the cache or from etcd. */
-  #isShowable(revision: number): boolean {
-    if (revision < this.#shown) return false;
-    this.#shown = revision;
+  #tryAdvanceRevision(revision: number): boolean {
+    if (revision < this.#servedRevision) return false;
+    this.#servedRevision = revision;
     return true;
   }
 
-  async #ask(request: RangeRequest, consistency: Consistency): Promise<RangeResponse> {
+  async #fetchRange(request: RangeRequest, consistency: Consistency): Promise<RangeResponse> {
     if (consistency === "stale") {
       const response = await this.#range({ ...request, serializable: true });
-      if (this.#isShowable(Number(response.header.revision))) return response;
+      if (this.#tryAdvanceRevision(Number(response.header.revision))) return response;
       // This endpoint lags behind an endpoint that was read earlier.
     }
-    this.#options.leadership.check();
+    this.#options.leadership.assertAvailable();
     const response = await this.#range(request);
-    this.#shown = Math.max(this.#shown, Number(response.header.revision));
+    this.#servedRevision = Math.max(this.#servedRevision, Number(response.header.revision));
     return response;
   }
 

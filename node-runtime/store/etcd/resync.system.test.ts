@@ -18,7 +18,7 @@ before(async () => {
 after(() => cluster.stop());
 
 /** Opens an empty store behind a proxy, and a second store with a direct connection. */
-async function pair(
+async function openStorePair(
   t: TestContext,
   options: Partial<EtcdStoreOptions> = {},
 ): Promise<{ proxy: TcpProxy; opened: TestStore; direct: Store }> {
@@ -43,37 +43,37 @@ async function putMany(store: Store, count: number, value = ""): Promise<number>
   return last;
 }
 
-async function lost({ monitor }: TestStore): Promise<void> {
+async function waitForDisconnect({ monitor }: TestStore): Promise<void> {
   await eventually("the cut is noticed", () => monitor.current === undefined);
 }
 
-function revisionsOf(batches: readonly WatchBatch[]): number[] {
+function getRevisions(batches: readonly WatchBatch[]): number[] {
   return batches.map(({ revision }) => revision);
 }
 
 function assertWithoutGap(batches: readonly WatchBatch[], first: number, last: number): void {
   assert.deepEqual(
-    revisionsOf(batches),
+    getRevisions(batches),
     Array.from({ length: last - first + 1 }, (_, index) => first + index),
   );
 }
 
 test("the cache and the watches resume without a gap after a disconnect", { timeout }, async (t) => {
-  const { proxy, opened, direct } = await pair(t);
+  const { proxy, opened, direct } = await openStorePair(t);
   const watch = await startWatch(opened.store, { prefix: "r/", previousValue: true });
   const first = (await putMany(direct, 5)) - 4;
   for (let cut = 0; cut < 3; cut += 1) {
     proxy.cut();
     await putMany(direct, 50);
-    proxy.mend();
+    proxy.restore();
     await putMany(direct, 5);
   }
   proxy.cut();
-  await lost(opened);
+  await waitForDisconnect(opened);
   const last = await putMany(direct, 5);
   assert.notEqual((await opened.store.get("r/4", { consistency: "stale" }))?.modRevision, last);
-  proxy.mend();
-  const batches = await watch.through(last);
+  proxy.restore();
+  const batches = await watch.readThrough(last);
   assertWithoutGap(batches, first, last);
   // By then each of the ten keys has been written.
   for (const event of batches.slice(15).flatMap(({ events }) => events))
@@ -84,8 +84,8 @@ test("the cache and the watches resume without a gap after a disconnect", { time
 });
 
 /** Returns the error that ends the watch. */
-async function failureOf(watch: WatchReader): Promise<unknown> {
-  return watch.through(Number.MAX_SAFE_INTEGER).catch((error: unknown) => error);
+async function getFailure(watch: WatchReader): Promise<unknown> {
+  return watch.readThrough(Number.MAX_SAFE_INTEGER).catch((error: unknown) => error);
 }
 
 for (const cacheBytes of [64 * 1024 * 1024, 0]) {
@@ -94,18 +94,18 @@ for (const cacheBytes of [64 * 1024 * 1024, 0]) {
     `after a compaction during a disconnect, ${name} is correct and watches get an error`,
     { timeout },
     async (t) => {
-      const { proxy, opened, direct } = await pair(t, { cacheBytes });
+      const { proxy, opened, direct } = await openStorePair(t, { cacheBytes });
       await putMany(direct, 20);
       const watch = await startWatch(opened.store, { prefix: "r/" });
       const before = await opened.store.get("r/0");
       proxy.cut();
-      await lost(opened);
+      await waitForDisconnect(opened);
       const last = await putMany(direct, 100);
       await direct.txn({ then: [{ operation: "delete", key: "r/1" }] });
       await direct.compact(last);
       if (cacheBytes > 0) assert.deepEqual(await opened.store.get("r/0", { consistency: "stale" }), before);
-      const failed = failureOf(watch);
-      proxy.mend();
+      const failed = getFailure(watch);
+      proxy.restore();
       await eventually("it is connected", () => opened.monitor.current !== undefined);
       const wanted = await direct.range({ prefix: "" });
       assert.deepEqual(await opened.store.range({ prefix: "" }), wanted);
@@ -114,7 +114,7 @@ for (const cacheBytes of [64 * 1024 * 1024, 0]) {
       assert.ok(error instanceof RevisionCompactedError, String(error));
       assert.equal(error.compactRevision, last);
       const again = await startWatch(opened.store, { prefix: "r/", fromRevision: last });
-      assert.deepEqual(revisionsOf(await again.through(last + 1)), [last, last + 1]);
+      assert.deepEqual(getRevisions(await again.readThrough(last + 1)), [last, last + 1]);
       await again.close();
       assert.partialDeepStrictEqual(await opened.store.status(), {
         compactRevision: last,
@@ -125,7 +125,7 @@ for (const cacheBytes of [64 * 1024 * 1024, 0]) {
 }
 
 test("drops the cache if the data is too large and restores it when the data fits", { timeout }, async (t) => {
-  const { opened, direct } = await pair(t, { cacheBytes: 200_000 });
+  const { opened, direct } = await openStorePair(t, { cacheBytes: 200_000 });
   const { store } = opened;
   const watch = await startWatch(store, { prefix: "", previousValue: true });
   const first = (await store.status()).revision + 1;
@@ -154,7 +154,7 @@ test("drops the cache if the data is too large and restores it when the data fit
   assert.equal(store.cached, true);
   assert.deepEqual(await store.range({ prefix: "" }), await direct.range({ prefix: "" }));
   const last = (await store.status()).revision;
-  const batches = await watch.through(last);
+  const batches = await watch.readThrough(last);
   assertWithoutGap(batches, first, last);
   for (const { events } of batches) {
     for (const event of events) {
@@ -166,7 +166,7 @@ test("drops the cache if the data is too large and restores it when the data fit
 });
 
 test("a watch from an old revision receives large revisions intact, then live events", { timeout }, async (t) => {
-  const { opened, direct } = await pair(t);
+  const { opened, direct } = await openStorePair(t);
   const value = "v".repeat(100 * 1024);
   const count = 8;
   const first = (await direct.range({ prefix: "", limit: 1 })).revision + 1;
@@ -180,7 +180,7 @@ test("a watch from an old revision receives large revisions intact, then live ev
   t.after(() => late.close());
   const watch = await startWatch(late.store, { prefix: "large/", fromRevision: first, previousValue: true });
   const last = (await direct.txn({ then: [{ operation: "put", key: "large/0", value: "" }] })).revision;
-  const batches = await watch.through(last);
+  const batches = await watch.readThrough(last);
   assertWithoutGap(batches, first, last);
   assert.deepEqual(
     batches.map(({ events }) => events.length),
@@ -191,12 +191,12 @@ test("a watch from an old revision receives large revisions intact, then live ev
 });
 
 test("a consumer that stalls for thousands of revisions receives them all", { timeout }, async (t) => {
-  const { opened } = await pair(t);
+  const { opened } = await openStorePair(t);
   const watch = await startWatch(opened.store, { prefix: "r/", previousValue: true });
   const last = await putMany(opened.store, 3000);
   const first = last - 2999;
   const begun = await watch.nextEvents();
   const more = await putMany(opened.store, 500);
-  assertWithoutGap([begun, ...(await watch.through(more))], first, more);
+  assertWithoutGap([begun, ...(await watch.readThrough(more))], first, more);
   await watch.close();
 });

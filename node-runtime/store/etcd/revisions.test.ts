@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { RecentRevisions, type RevisionEvents } from "./revisions.ts";
 
-function written(revision: number, value: string): RevisionEvents {
+function createRevisionEvents(revision: number, value: string): RevisionEvents {
   const entry = { key: "a", value, createRevision: 1, modRevision: revision, version: revision, lease: null };
   return { revision, events: [{ type: "put", entry, previous: null }] };
 }
@@ -13,7 +13,8 @@ test("keeps the latest revisions within the count and size limits", () => {
     ["x".repeat(1_000_000), 20, 17],
   ] as const) {
     const recent = new RecentRevisions(0);
-    for (let revision = 1; revision <= last; revision += 1) recent.push(written(revision, value), 4 * 1024 * 1024);
+    for (let revision = 1; revision <= last; revision += 1)
+      recent.push(createRevisionEvents(revision, value), 4 * 1024 * 1024);
     const since = (revision: number) => recent.since(revision)?.map((item) => item.revision);
     assert.equal(since(first - 1), undefined);
     assert.equal(since(first)?.length, last - first + 1);

@@ -1,6 +1,6 @@
 /** Reassembles revisions from etcd watch responses and buffers the most recent ones. */
 import type { WatchEvent } from "../store.ts";
-import { revisionOf } from "../watcher.ts";
+import { getEventRevision } from "../watcher.ts";
 import { entryBytes } from "./cache.ts";
 import { toWatchEvent } from "./convert.ts";
 import type { WatchResponse } from "./generated/messages.ts";
@@ -20,7 +20,7 @@ export class RevisionJoiner {
     const complete: RevisionEvents[] = [];
     for (const wire of response.events) {
       const event = toWatchEvent(wire);
-      const revision = revisionOf(event);
+      const revision = getEventRevision(event);
       if (revision !== this.#revision) {
         if (this.#events.length > 0) complete.push({ revision: this.#revision, events: this.#events });
         this.#events = [];
@@ -39,7 +39,7 @@ export class RevisionJoiner {
 
 const maximumRevisions = 1024;
 
-function bytesOf({ events }: RevisionEvents): number {
+function getRevisionBytes({ events }: RevisionEvents): number {
   return events.reduce((sum, event) => {
     const own = event.type === "put" ? entryBytes(event.entry) : 0;
     return sum + own + (event.previous === null ? 0 : entryBytes(event.previous));
@@ -59,7 +59,7 @@ export class RecentRevisions {
 
   /** @param maximumBytes the new size limit of the whole buffer */
   push(item: RevisionEvents, maximumBytes: number): void {
-    const bytes = bytesOf(item);
+    const bytes = getRevisionBytes(item);
     this.#items.push({ item, bytes });
     this.#bytes += bytes;
     while (this.#items.length > maximumRevisions || this.#bytes > maximumBytes) {

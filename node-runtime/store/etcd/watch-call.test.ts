@@ -7,13 +7,13 @@ import { CompactionProbe } from "./watch-call.ts";
 
 test("resolves a compact revision query while a concurrent query is in progress", async () => {
   const compacted = 500;
-  const refusal = new EtcdCallError("Range", { code: 11, details: "required revision has been compacted" });
+  const rejection = new EtcdCallError("Range", { code: 11, details: "required revision has been compacted" });
   const reads: (() => void)[] = [];
   const client = {
     range: () =>
       new Promise((_resolve, reject) => {
         reads.push(() => {
-          reject(refusal);
+          reject(rejection);
         });
       }),
     watch: () => {

@@ -28,7 +28,7 @@ export class WatchCall {
   readonly #endpoint: string;
   readonly #events: WatchCallEvents;
   readonly #joiner = new RevisionJoiner();
-  #over = false;
+  #closed = false;
 
   constructor(client: EtcdClient, request: CreateRequest, events: WatchCallEvents) {
     this.#client = client;
@@ -39,16 +39,16 @@ export class WatchCall {
       this.#receive(response);
     });
     this.#stream.on("error", (error) => {
-      this.#lose(error);
+      this.#fail(error);
     });
     this.#stream.on("end", () => {
-      this.#lose(new Error("etcd ended the watch"));
+      this.#fail(new Error("etcd ended the watch"));
     });
     this.#stream.write({ create_request: { ...request, watch_id: watchId, fragment: true } });
   }
 
   requestProgress(): void {
-    if (!this.#over) this.#stream.write({ progress_request: {} });
+    if (!this.#closed) this.#stream.write({ progress_request: {} });
   }
 
   pause(): void {
@@ -60,13 +60,13 @@ export class WatchCall {
   }
 
   close(): void {
-    if (this.#over) return;
-    this.#over = true;
+    if (this.#closed) return;
+    this.#closed = true;
     this.#stream.cancel();
   }
 
   #receive(response: WatchResponse): void {
-    if (this.#over) return;
+    if (this.#closed) return;
     if (response.canceled) {
       const compactRevision = Number(response.compact_revision);
       this.close();
@@ -79,8 +79,8 @@ export class WatchCall {
     else this.#events.progress?.(Number(response.header.revision));
   }
 
-  #lose(error: unknown): void {
-    if (this.#over) return;
+  #fail(error: unknown): void {
+    if (this.#closed) return;
     this.close();
     if (this.#client.endpoint === this.#endpoint) this.#client.rotate();
     this.#events.lost(error);
@@ -118,7 +118,7 @@ export class CompactionProbe {
     // Read once: a concurrent caller may advance it, and a watch from the new value would never be rejected.
     const revision = Math.max(1, this.#known);
     if (!(await this.isCompacted(revision))) return this.#known;
-    const learned = await this.#learn(revision);
+    const learned = await this.#queryCompactRevision(revision);
     this.#known = Math.max(this.#known, learned);
     return this.#known;
   }
@@ -138,7 +138,7 @@ export class CompactionProbe {
   }
 
   /** etcd rejects a watch from a compacted revision and includes the compact revision in the response. */
-  #learn(compacted: number): Promise<number> {
+  #queryCompactRevision(compacted: number): Promise<number> {
     return new Promise((resolve, reject) => {
       const events = {
         revisions: () => undefined,

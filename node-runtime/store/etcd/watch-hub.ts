@@ -1,16 +1,16 @@
 /** Delivers the feed's revisions to the watches. */
 import { RevisionCompactedError, StoreClosedError } from "../errors.ts";
-import { selectionInterval } from "../keys.ts";
+import { toKeyInterval } from "../keys.ts";
 import type { WatchBatch, WatchEvent, WatchOptions } from "../store.ts";
-import { keyOf, Watcher as StoreWatcher } from "../watcher.ts";
+import { getEventKey, Watcher as StoreWatcher } from "../watcher.ts";
 import type { EtcdClient } from "./client.ts";
-import { intervalBytes, isEmptyInterval, type KeyBytes } from "./convert.ts";
+import { toKeyBytes, isEmptyInterval, type KeyBytes } from "./convert.ts";
 import { toReadError } from "./failures.ts";
 import type { RecentRevisions, RevisionEvents } from "./revisions.ts";
 import { Backoff, type CompactionProbe, WatchCall } from "./watch-call.ts";
 
 /** etcd responds to a progress request only if the watch has caught up, and drops it otherwise. */
-const askMilliseconds = 50;
+const progressRequestMilliseconds = 50;
 
 interface CatchUpEvents {
   /** The watcher's cursor has advanced. */
@@ -18,8 +18,8 @@ interface CatchUpEvents {
   compacted(compactRevision: number): void;
 }
 
-function bytesOf({ options }: Watcher): { key: Buffer } | KeyBytes {
-  return "key" in options ? { key: Buffer.from(options.key) } : intervalBytes(selectionInterval(options));
+function getWatchedKeyBytes({ options }: Watcher): { key: Buffer } | KeyBytes {
+  return "key" in options ? { key: Buffer.from(options.key) } : toKeyBytes(toKeyInterval(options));
 }
 
 /** Feeds a watcher from etcd's history through a dedicated etcd watch, which resumes from the cursor if it is lost. */
@@ -53,15 +53,19 @@ class CatchUp {
 
   #connect(): void {
     const { cursor, options } = this.#watcher;
-    const request = { ...bytesOf(this.#watcher), start_revision: cursor, prev_kv: options.previousValue ?? false };
+    const request = {
+      ...getWatchedKeyBytes(this.#watcher),
+      start_revision: cursor,
+      prev_kv: options.previousValue ?? false,
+    };
     this.#call = new WatchCall(this.#client, request, {
       created: () => {
         this.#backoff.reset();
-        this.#askForProgress();
+        this.#pollProgress();
       },
       revisions: (revisions) => {
-        for (const one of revisions) this.#watcher.look(one);
-        if (this.#watcher.crowded && !this.#paused) {
+        for (const item of revisions) this.#watcher.consume(item);
+        if (this.#watcher.isBacklogged && !this.#paused) {
           this.#paused = true;
           this.#call?.pause();
         }
@@ -83,12 +87,12 @@ class CatchUp {
     });
   }
 
-  #askForProgress(): void {
+  #pollProgress(): void {
     this.#call?.requestProgress();
     clearTimeout(this.#timer);
     this.#timer = setTimeout(() => {
-      this.#askForProgress();
-    }, askMilliseconds);
+      this.#pollProgress();
+    }, progressRequestMilliseconds);
   }
 }
 
@@ -101,15 +105,15 @@ class Watcher extends StoreWatcher {
   readonly stopped = Promise.withResolvers<undefined>();
 
   get selectsNothing(): boolean {
-    return !("key" in this.options) && isEmptyInterval(selectionInterval(this.options));
+    return !("key" in this.options) && isEmptyInterval(toKeyInterval(this.options));
   }
 
-  look({ revision, events }: RevisionEvents): void {
-    this.lookAt(revision, events, keyOf, shown);
+  consume({ revision, events }: RevisionEvents): void {
+    this.dispatch(revision, events, getEventKey, toConsumerEvent);
   }
 }
 
-function shown(event: WatchEvent, _revision: number, withPrevious: boolean): WatchEvent {
+function toConsumerEvent(event: WatchEvent, _revision: number, withPrevious: boolean): WatchEvent {
   return withPrevious || event.previous === null ? event : { ...event, previous: null };
 }
 
@@ -127,7 +131,7 @@ export class WatchHub {
   readonly #options: WatchHubOptions;
   /** Every revision up to this one has been delivered to the synced watches. */
   #tail: number;
-  readonly #following = new Set<Watcher>();
+  readonly #synced = new Set<Watcher>();
   /** All watches being iterated. */
   readonly #iterated = new Set<Watcher>();
   readonly #progress: NodeJS.Timeout;
@@ -144,10 +148,10 @@ export class WatchHub {
 
   publish(item: RevisionEvents): void {
     this.#tail = item.revision;
-    for (const watcher of this.#following) {
-      if (watcher.crowded) this.#following.delete(watcher);
+    for (const watcher of this.#synced) {
+      if (watcher.isBacklogged) this.#synced.delete(watcher);
       else {
-        watcher.look(item);
+        watcher.consume(item);
         watcher.cursor = Math.max(watcher.cursor, item.revision + 1);
       }
     }
@@ -156,9 +160,9 @@ export class WatchHub {
   /** The feed has skipped to `tail`. Each affected watch reads the gap itself, or fails if it has been compacted. */
   missed(tail: number): void {
     this.#tail = tail;
-    for (const watcher of this.#following) {
+    for (const watcher of this.#synced) {
       if (watcher.cursor > tail) continue;
-      this.#following.delete(watcher);
+      this.#synced.delete(watcher);
       watcher.wake();
     }
   }
@@ -194,12 +198,12 @@ export class WatchHub {
         const batch = watcher.take();
         if (batch !== undefined) yield batch;
         else if (this.#isFed(watcher)) await watcher.wait();
-        else this.#follow(watcher);
+        else this.#attachToFeed(watcher);
       }
     } finally {
       signal?.removeEventListener("abort", onAbort);
       this.#iterated.delete(watcher);
-      this.#following.delete(watcher);
+      this.#synced.delete(watcher);
       watcher.catchUp?.close();
     }
   }
@@ -222,29 +226,29 @@ export class WatchHub {
     // Read before attaching: revisions that are already available are reported in their own batches.
     const { reported } = watcher;
     // The watch may have been cancelled meanwhile.
-    if (this.#iterated.has(watcher)) this.#follow(watcher);
+    if (this.#iterated.has(watcher)) this.#attachToFeed(watcher);
     return reported;
   }
 
   #isFed(watcher: Watcher): boolean {
     watcher.catchUp?.resume();
-    return watcher.catchUp !== undefined || this.#following.has(watcher);
+    return watcher.catchUp !== undefined || this.#synced.has(watcher);
   }
 
   /** Attaches the watch to the feed, after catching up from the recent revisions or else from etcd's history. */
-  #follow(watcher: Watcher): void {
-    const nothing = watcher.cursor > this.#tail || watcher.selectsNothing;
-    const missing = nothing ? [] : this.#options.recent.since(watcher.cursor);
+  #attachToFeed(watcher: Watcher): void {
+    const needsNoHistory = watcher.cursor > this.#tail || watcher.selectsNothing;
+    const missing = needsNoHistory ? [] : this.#options.recent.since(watcher.cursor);
     if (missing === null) {
       this.#catchUp(watcher);
       return;
     }
     for (const item of missing) {
-      if (watcher.crowded) return;
-      watcher.look(item);
+      if (watcher.isBacklogged) return;
+      watcher.consume(item);
     }
     watcher.cursor = Math.max(watcher.cursor, this.#tail + 1);
-    this.#following.add(watcher);
+    this.#synced.add(watcher);
   }
 
   #catchUp(watcher: Watcher): void {
@@ -263,7 +267,7 @@ export class WatchHub {
   }
 
   #reportProgress(): void {
-    for (const watcher of this.#following) {
+    for (const watcher of this.#synced) {
       if (watcher.hasPending || watcher.reported >= this.#tail || watcher.cursor > this.#tail + 1) continue;
       watcher.pushProgress(this.#tail);
     }

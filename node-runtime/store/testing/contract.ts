@@ -14,11 +14,11 @@ export type { OpenStore, StoreUnderTest } from "./contract/harness.ts";
  * The contract that every `Store` engine must satisfy. `openEmpty` returns a new, empty store with no other writers, a
  * progress interval of at most 100 ms and a history of at least 1000 revisions.
  */
-export function describeStoreContract(name: string, openNew: OpenStore): void {
+export function describeStoreContract(name: string, openEmpty: OpenStore): void {
   describe(`store contract: ${name}`, () => {
-    const open = shareStore(openNew);
+    const open = shareStore(openEmpty);
     describeTransactions(open);
-    describeRanges(open, openNew);
+    describeRanges(open, openEmpty);
     describeLimits(open);
     describeWatches(open);
     describeLeases(open);

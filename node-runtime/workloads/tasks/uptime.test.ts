@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { describe, it, type TestContext } from "node:test";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { NoQuorumError } from "../../store/errors.ts";
-import { LateStore } from "../../store/late-store.ts";
+import { DeferredStore } from "../../store/late-store.ts";
 import type { StoreStatus } from "../../store/store.ts";
 import type { SubmissionBody } from "./task-service.ts";
 import { makeNode, openTestStore } from "./testing/nodes.ts";
@@ -18,7 +18,7 @@ async function setUp(test: TestContext, submission: Partial<SubmissionBody> = {}
     status: {} as Partial<StoreStatus>,
     disk: Promise.resolve(),
   };
-  const store = new LateStore();
+  const store = new DeferredStore();
   store.open(inner);
   store.get = (key) => (cluster.quorum ? inner.get(key) : Promise.reject(new NoQuorumError("no quorum")));
   store.status = async () => ({ ...(await inner.status()), ...cluster.status });

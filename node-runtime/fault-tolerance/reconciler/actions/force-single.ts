@@ -25,7 +25,7 @@ import { commitWholeLog } from "../../../etcd/log/commit.ts";
 import { etcdConfigYaml, type EtcdPlan, logDirectory, planEtcd } from "../../../etcd/plan.ts";
 import { type ProcessExit, startProcess } from "../../../process/child-process.ts";
 import { EtcdClient } from "../../../store/etcd/client.ts";
-import { everything } from "../../../store/etcd/convert.ts";
+import { allKeys } from "../../../store/etcd/convert.ts";
 import type { Store } from "../../../store/store.ts";
 import { ActionError } from "./cluster-calls.ts";
 
@@ -183,7 +183,7 @@ async function runForceNewCluster(
         const { members } = await client.memberList(true);
         const names = members.map(({ name }) => name).join(", ");
         if (members.length !== 1) throw new ActionError(`etcd still names ${names} as members`);
-        const { header, count } = await client.range({ ...everything, count_only: true });
+        const { header, count } = await client.range({ ...allKeys, count_only: true });
         await writeSnapshot(client, snapshot);
         return { revision: Number(header.revision), keys: Number(count) };
       } catch (error) {

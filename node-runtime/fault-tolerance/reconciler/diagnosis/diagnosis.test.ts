@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
-import { corruptAlarm } from "../../../store/etcd/failures.ts";
+import { createCorruptAlarmError } from "../../../store/etcd/failures.ts";
 import { conditionNames } from "./conditions.ts";
 import { diagnose, type Diagnosis, emptyHistory } from "./diagnosis.ts";
 import type { ClusterFacts, LocalFacts } from "../state/cluster-facts.ts";
@@ -143,7 +143,7 @@ const cases: readonly [string, readonly string[], readonly ClusterFacts[]][] = [
   [
     "etcd says CORRUPT and not of whom",
     ["state-divergence cluster"],
-    [clusterFacts(3, { "node-1": { reasons: [`the store takes no writes: ${corruptAlarm().message}`] } })],
+    [clusterFacts(3, { "node-1": { reasons: [`the store takes no writes: ${createCorruptAlarmError().message}`] } })],
   ],
   [
     "etcd says NOSPACE",

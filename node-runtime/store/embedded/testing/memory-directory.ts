@@ -6,6 +6,6 @@ import { join } from "node:path";
 const memory = "/dev/shm";
 
 /** Creates a directory, on tmpfs if available. An fsync to a busy disk can take seconds and matters only if the host crashes. */
-export function makeMemoryDirectory(): Promise<string> {
+export function createMemoryDirectory(): Promise<string> {
   return mkdtemp(join(existsSync(memory) ? memory : tmpdir(), "quorumkit-store-"));
 }

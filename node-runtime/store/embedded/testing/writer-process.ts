@@ -11,7 +11,7 @@ import { openEmbeddedStore } from "../embedded-store.ts";
 const store = await openEmbeddedStore({ directory: process.argv[2] ?? "" });
 
 /** Writes directly to the descriptor, so that a kill loses little output. Waits for a slow reader. */
-async function tell(...line: unknown[]): Promise<void> {
+async function report(...line: unknown[]): Promise<void> {
   for (;;) {
     try {
       writeSync(1, `${JSON.stringify(line)}\n`);
@@ -23,19 +23,19 @@ async function tell(...line: unknown[]): Promise<void> {
   }
 }
 
-await tell("opened");
+await report("opened");
 
 async function writeForever(caller: number): Promise<never> {
   for (let index = 0; ; index += 1) {
     const key = `${caller}/${index}`;
     try {
       await store.txn({ then: [{ operation: "put", key, value: key.padEnd(500, ".") }] });
-      await tell("acknowledged", key);
+      await report("acknowledged", key);
     } catch (error) {
       if (!(error instanceof StoreUnavailableError)) throw error;
       const { entries } = await store.range({ prefix: "", limit: 1 });
       const { healthy } = await store.status();
-      await tell("refused", key, error.code, error.outcome, entries.length === 1 && !healthy);
+      await report("refused", key, error.code, error.outcome, entries.length === 1 && !healthy);
       await delay(50);
     }
   }

@@ -6,7 +6,7 @@ import { type ClientHttp2Session, type ClientHttp2Stream, constants, type Incomi
 import { unescape } from "node:querystring";
 import { Readable } from "node:stream";
 import type { InFlightEntry } from "../../../common/in-flight.ts";
-import type { Connection, Passenger } from "./connection.ts";
+import type { Connection, ConnectionCall } from "./connection.ts";
 import { EtcdCallError, status } from "./status.ts";
 import { type Method, noBytes, Reader, Writer } from "./wire.ts";
 
@@ -14,7 +14,7 @@ import { type Method, noBytes, Reader, Writer } from "./wire.ts";
 const prefixBytes = 5;
 
 /** The method to call and the connection to use. */
-export interface Target<Request, Response> {
+export interface CallTarget<Request, Response> {
   readonly connection: Connection;
   readonly method: Method<Request, Response>;
   /** If true, a member without a leader rejects the call immediately instead of blocking. */
@@ -27,9 +27,9 @@ interface Listener<Response> {
   ended(error: EtcdCallError | undefined): void;
 }
 
-class Call<Request, Response> implements Passenger {
-  place: InFlightEntry<Passenger> | undefined;
-  readonly #target: Target<Request, Response>;
+class Call<Request, Response> implements ConnectionCall {
+  place: InFlightEntry<ConnectionCall> | undefined;
+  readonly #target: CallTarget<Request, Response>;
   /** Cleared at the end: a stream survives until a full GC and would otherwise retain all requests and responses. */
   #listener: Listener<Response> | undefined;
   #stream: ClientHttp2Stream | undefined;
@@ -39,14 +39,14 @@ class Call<Request, Response> implements Passenger {
   #parts: Buffer[] = [];
   #length = 0;
   #needed = prefixBytes;
-  #verdict: IncomingHttpHeaders = {};
+  #statusHeaders: IncomingHttpHeaders = {};
 
-  constructor(target: Target<Request, Response>, listener: Listener<Response>) {
+  constructor(target: CallTarget<Request, Response>, listener: Listener<Response>) {
     this.#target = target;
     this.#listener = listener;
   }
 
-  get #over(): boolean {
+  get #isEnded(): boolean {
     return this.#listener === undefined;
   }
 
@@ -64,25 +64,25 @@ class Call<Request, Response> implements Passenger {
     this.#write(bytes, last);
   }
 
-  board(session: ClientHttp2Session): void {
-    if (this.#over) return;
+  onConnected(session: ClientHttp2Session): void {
+    if (this.#isEnded) return;
     const { method, needsLeader } = this.#target;
     const headers = { ":method": "POST", ":path": method.path, "content-type": "application/grpc", te: "trailers" };
     // The server sent GOAWAY before the first call.
     if (session.closed || session.destroyed) {
-      this.lose("the other side has closed it");
+      this.onConnectionLost("the other side has closed it");
       return;
     }
     const stream = session.request(needsLeader ? { ...headers, hasleader: "true" } : headers);
     this.#stream = stream;
     // A call that is rejected immediately has its status in the headers.
-    const judge = (verdict: IncomingHttpHeaders): void => {
-      this.#verdict = verdict;
+    const recordStatus = (received: IncomingHttpHeaders): void => {
+      this.#statusHeaders = received;
     };
     const finish = (): void => {
       this.#finish();
     };
-    stream.on("response", judge).on("trailers", judge);
+    stream.on("response", recordStatus).on("trailers", recordStatus);
     stream.on("data", (bytes: Buffer) => {
       this.#receive(bytes);
     });
@@ -90,14 +90,14 @@ class Call<Request, Response> implements Passenger {
     for (const [bytes, last] of this.#unsent.splice(0)) this.#write(bytes, last);
   }
 
-  lose(why: string): void {
+  onConnectionLost(reason: string): void {
     const sent = this.#stream !== undefined;
-    this.fail(status.UNAVAILABLE, `${sent ? "the connection has ended" : "there is no connection"}: ${why}`, sent);
+    this.fail(status.UNAVAILABLE, `${sent ? "the connection has ended" : "there is no connection"}: ${reason}`, sent);
   }
 
   /** Fails the call locally and cancels it on etcd. */
   fail(code: number, details: string, sent = true): void {
-    if (this.#over) return;
+    if (this.#isEnded) return;
     this.#stream?.close(constants.NGHTTP2_CANCEL);
     this.#end(new EtcdCallError(this.#target.method.name, { code, details, sent }));
   }
@@ -133,7 +133,7 @@ class Call<Request, Response> implements Passenger {
   }
 
   #deliver(message: Buffer): void {
-    if (this.#over) return;
+    if (this.#isEnded) return;
     let response: Response;
     try {
       response = this.#target.method.read(new Reader(message), message.length);
@@ -145,10 +145,10 @@ class Call<Request, Response> implements Passenger {
   }
 
   #finish(): void {
-    if (this.#over) return;
-    const { "grpc-status": code, "grpc-message": message = "", ":status": answered } = this.#verdict;
-    if (code === undefined && answered !== undefined && Number(answered) !== 200) {
-      this.fail(status.UNAVAILABLE, `the answer is not one of gRPC: it has the status ${String(answered)}`);
+    if (this.#isEnded) return;
+    const { "grpc-status": code, "grpc-message": message = "", ":status": httpStatus } = this.#statusHeaders;
+    if (code === undefined && httpStatus !== undefined && Number(httpStatus) !== 200) {
+      this.fail(status.UNAVAILABLE, `the answer is not one of gRPC: it has the status ${String(httpStatus)}`);
     } else if (code === undefined) this.fail(status.UNAVAILABLE, "the call was cut off");
     else if (Number(code) !== status.OK) this.fail(Number(code), unescape(String(message)));
     else if (this.#length > 0) this.fail(status.INTERNAL, "the answer ends within a message");
@@ -167,22 +167,22 @@ class Call<Request, Response> implements Passenger {
 }
 
 /** Performs a unary call. @throws EtcdCallError */
-export function ask<Request, Response>(
-  target: Target<Request, Response>,
+export function callUnary<Request, Response>(
+  target: CallTarget<Request, Response>,
   request: Request,
   timeoutMilliseconds: number,
   signal: AbortSignal | undefined,
 ): Promise<Response> {
   return new Promise((resolve, reject) => {
-    let answer: Response | undefined;
+    let result: Response | undefined;
     const call = new Call(target, {
       message: (response) => {
-        answer = response;
+        result = response;
       },
       ended: (error) => {
         clearTimeout(timer);
         signal?.removeEventListener("abort", cancel);
-        if (error === undefined && answer !== undefined) resolve(answer);
+        if (error === undefined && result !== undefined) resolve(result);
         else reject(error ?? new EtcdCallError(target.method.name, { code: status.INTERNAL, details: "no answer" }));
       },
     });
@@ -203,10 +203,10 @@ export function ask<Request, Response>(
 }
 
 /** A bidirectional streaming call. Failures are emitted as an `error` event with an {@link EtcdCallError}. */
-export class Exchange<Request, Response> extends Readable {
+export class StreamingCall<Request, Response> extends Readable {
   readonly #call: Call<Request, Response>;
 
-  constructor(target: Target<Request, Response>) {
+  constructor(target: CallTarget<Request, Response>) {
     super({ objectMode: true });
     this.#call = new Call(target, {
       message: (response) => {

@@ -10,12 +10,12 @@ export interface EtcdTls {
 }
 
 /** The interface through which a connection drives a call. */
-export interface Passenger {
+export interface ConnectionCall {
   /** Set by the connection. */
-  place: InFlightEntry<Passenger> | undefined;
+  place: InFlightEntry<ConnectionCall> | undefined;
   /** The connection is established. No data of the call has been sent before this. */
-  board(session: ClientHttp2Session): void;
-  lose(why: string): void;
+  onConnected(session: ClientHttp2Session): void;
+  onConnectionLost(reason: string): void;
 }
 
 /** A new attempt resolves the address again and does not inherit TCP's growing backoff. */
@@ -26,13 +26,13 @@ const pongMilliseconds = 3_000;
 /** Flow control window for a response. HTTP/2's default of 64 KB would stall large responses on every round trip. */
 const windowBytes = 1024 * 1024;
 /** HTTP/2 has 2^30 stream IDs for calls. A busy member would exhaust them within weeks. */
-const mostCalls = 2 ** 29;
+const maxCalls = 2 ** 29;
 
 export class Connection {
   readonly #session: ClientHttp2Session;
-  readonly #calls = new InFlightList<Passenger>();
+  readonly #calls = new InFlightList<ConnectionCall>();
   #timer: NodeJS.Timeout;
-  #made = 0;
+  #callCount = 0;
   #ready = false;
   #retired = false;
 
@@ -58,8 +58,8 @@ export class Connection {
       if (session.destroyed) return;
       this.#ready = true;
       session.setLocalWindowSize(4 * windowBytes);
-      this.#pingLater();
-      for (const call of this.#calls.items) call.board(session);
+      this.#schedulePing();
+      for (const call of this.#calls.items) call.onConnected(session);
     });
   }
 
@@ -68,20 +68,20 @@ export class Connection {
     return !this.#retired && !this.#session.closed && !this.#session.destroyed;
   }
 
-  add(call: Passenger): void {
+  add(call: ConnectionCall): void {
     if (this.#session.destroyed) {
-      call.lose("it was closed");
+      call.onConnectionLost("it was closed");
       return;
     }
     call.place = this.#calls.add(call);
     if (this.#calls.size === 1) this.#session.ref();
-    this.#made += 1;
-    if (this.#made >= mostCalls) this.#retired = true;
-    if (this.#ready) call.board(this.#session);
+    this.#callCount += 1;
+    if (this.#callCount >= maxCalls) this.#retired = true;
+    if (this.#ready) call.onConnected(this.#session);
   }
 
   /** A connection without calls does not keep the process alive. */
-  remove({ place }: Passenger): void {
+  remove({ place }: ConnectionCall): void {
     if (place === undefined) return;
     this.#calls.remove(place);
     if (this.#calls.size > 0) return;
@@ -96,31 +96,31 @@ export class Connection {
   }
 
   /** Closes immediately and fails all calls. */
-  drop(why: string): void {
+  drop(reason: string): void {
     this.#retired = true;
     clearTimeout(this.#timer);
-    for (const call of this.#calls.items) call.lose(why);
+    for (const call of this.#calls.items) call.onConnectionLost(reason);
     this.#session.destroy();
   }
 
-  #pingLater(): void {
+  #schedulePing(): void {
     clearTimeout(this.#timer);
     this.#timer = setTimeout(() => {
       if (this.#session.destroyed) return;
       if (this.#calls.size === 0) {
-        this.#pingLater();
+        this.#schedulePing();
         return;
       }
       this.#timer = this.#dropAfter(pongMilliseconds, "a ping was not answered");
       this.#session.ping((error) => {
-        if (error === null) this.#pingLater();
+        if (error === null) this.#schedulePing();
       });
     }, pingMilliseconds).unref();
   }
 
-  #dropAfter(milliseconds: number, why: string): NodeJS.Timeout {
+  #dropAfter(milliseconds: number, reason: string): NodeJS.Timeout {
     return setTimeout(() => {
-      this.drop(why);
+      this.drop(reason);
     }, milliseconds).unref();
   }
 }

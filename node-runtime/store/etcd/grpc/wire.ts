@@ -29,8 +29,8 @@ export class Reader {
     const value = this.number();
     if (value <= Number.MAX_SAFE_INTEGER) return String(value);
     const digits = this.#bytes.subarray(start, this.position);
-    const whole = digits.reduceRight((sum, byte) => (sum << 7n) | BigInt(byte & 0x7f), 0n);
-    return String(signed ? BigInt.asIntN(64, whole) : whole);
+    const combined = digits.reduceRight((sum, byte) => (sum << 7n) | BigInt(byte & 0x7f), 0n);
+    return String(signed ? BigInt.asIntN(64, combined) : combined);
   }
 
   /** Reads a length prefix and returns the end position of that field. @throws RangeError */
@@ -59,16 +59,16 @@ export class Reader {
   }
 }
 
-const longest = 10;
+const maxVarintBytes = 10;
 
 /** Writes fields. A tag is the field number times 8, plus the wire type. */
 export class Writer {
   #bytes = Buffer.allocUnsafe(256);
   #position: number;
 
-  /** @param room bytes to leave free at the start */
-  constructor(room: number) {
-    this.#position = room;
+  /** @param headroom bytes to leave free at the start */
+  constructor(headroom: number) {
+    this.#position = headroom;
   }
 
   get written(): Buffer {
@@ -77,7 +77,7 @@ export class Writer {
 
   /** @param value a string is decimal and may use all 64 bits */
   integer(tag: number, value: number | string): void {
-    this.#reserve(2 * longest);
+    this.#reserve(2 * maxVarintBytes);
     this.#number(tag);
     if (typeof value === "number" && value >= 0) {
       this.#number(value);
@@ -104,10 +104,10 @@ export class Writer {
     const start = this.#position;
     write(this, message);
     const length = this.#position - start;
-    let further = 0;
-    for (let rest = length; rest >= 0x80; rest = Math.floor(rest / 0x80)) further += 1;
-    this.#reserve(further);
-    if (further > 0) this.#bytes.copyWithin(start + further, start, this.#position);
+    let extraBytes = 0;
+    for (let rest = length; rest >= 0x80; rest = Math.floor(rest / 0x80)) extraBytes += 1;
+    this.#reserve(extraBytes);
+    if (extraBytes > 0) this.#bytes.copyWithin(start + extraBytes, start, this.#position);
     this.#position = start - 1;
     this.#number(length);
     this.#position += length;

@@ -5,10 +5,10 @@ import { openTestStore } from "./store.ts";
 /** Starts a new cluster and opens a store on the selected endpoints. */
 export async function openContractCluster(
   members: number,
-  endpointsOf: (cluster: TestCluster) => readonly string[] | Promise<readonly string[]>,
+  selectEndpoints: (cluster: TestCluster) => readonly string[] | Promise<readonly string[]>,
 ): Promise<StoreUnderTest> {
   const cluster = await TestCluster.start({ members });
-  const endpoints = await endpointsOf(cluster);
+  const endpoints = await selectEndpoints(cluster);
   const first = await openTestStore(endpoints);
   let current = first;
   return {

@@ -46,13 +46,13 @@ export class TestMember {
   }
 
   /** Starts with `--force-new-cluster`, which drops all other members. */
-  async startAlone(): Promise<void> {
+  async startAsNewCluster(): Promise<void> {
     this.start(["--force-new-cluster"]);
     await this.ready();
   }
 
-  start(more: readonly string[] = []): void {
-    const child = spawn(etcdBinary(), [...this.#arguments, ...more], { stdio: ["ignore", "ignore", "pipe"] });
+  start(extraArguments: readonly string[] = []): void {
+    const child = spawn(etcdBinary(), [...this.#arguments, ...extraArguments], { stdio: ["ignore", "ignore", "pipe"] });
     child.stderr.on("data", (text: Buffer) => {
       this.#errors = `${this.#errors}${text.toString()}`.slice(-4000);
     });
@@ -111,14 +111,14 @@ export class TestCluster {
   static async start({ members: count = 1, flags = [], durable = false }: ClusterOptions = {}): Promise<TestCluster> {
     const directory = await mkdtemp(join(tmpdir(), "quorumkit-etcd-"));
     const ports = await freePorts(2 * count);
-    const urlOf = (index: number): string => `http://127.0.0.1:${ports[index] ?? 0}`;
-    const initial = Array.from({ length: count }, (_, index) => `m${index}=${urlOf(2 * index + 1)}`).join(",");
+    const getUrl = (index: number): string => `http://127.0.0.1:${ports[index] ?? 0}`;
+    const initial = Array.from({ length: count }, (_, index) => `m${index}=${getUrl(2 * index + 1)}`).join(",");
     const members = Array.from({ length: count }, (_, index) => {
-      const [clientUrl, peerUrl] = [urlOf(2 * index), urlOf(2 * index + 1)];
-      const own = join(directory, `m${index}`);
-      return new TestMember(`m${index}`, clientUrl, peerUrl, own, [
+      const [clientUrl, peerUrl] = [getUrl(2 * index), getUrl(2 * index + 1)];
+      const dataDirectory = join(directory, `m${index}`);
+      return new TestMember(`m${index}`, clientUrl, peerUrl, dataDirectory, [
         `--name=m${index}`,
-        `--data-dir=${own}`,
+        `--data-dir=${dataDirectory}`,
         `--listen-client-urls=${clientUrl}`,
         `--advertise-client-urls=${clientUrl}`,
         `--listen-peer-urls=${peerUrl}`,

@@ -4,10 +4,10 @@ import { setTimeout as pause } from "node:timers/promises";
 const limitSeconds = 60;
 
 /** Polls until `check` returns true. @throws on timeout */
-export async function eventually(what: string, check: () => boolean | Promise<boolean>): Promise<void> {
+export async function eventually(description: string, check: () => boolean | Promise<boolean>): Promise<void> {
   const deadline = performance.now() + limitSeconds * 1000;
   while (!(await check())) {
-    if (performance.now() > deadline) throw new Error(`not within ${limitSeconds} s: ${what}`);
+    if (performance.now() > deadline) throw new Error(`not within ${limitSeconds} s: ${description}`);
     await pause(5);
   }
 }

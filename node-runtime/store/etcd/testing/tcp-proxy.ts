@@ -8,14 +8,14 @@ export class TcpProxy {
   #open = true;
 
   private constructor(port: number) {
-    this.#server = createServer((near) => {
+    this.#server = createServer((downstream) => {
       if (!this.#open) {
-        near.destroy();
+        downstream.destroy();
         return;
       }
-      const far = connect(port, "127.0.0.1");
-      this.#join(near, far);
-      this.#join(far, near);
+      const upstream = connect(port, "127.0.0.1");
+      this.#join(downstream, upstream);
+      this.#join(upstream, downstream);
     });
   }
 
@@ -38,7 +38,7 @@ export class TcpProxy {
     for (const socket of this.#sockets) socket.destroy();
   }
 
-  mend(): void {
+  restore(): void {
     this.#open = true;
   }
 

@@ -66,7 +66,7 @@ export function describeConcurrency(open: OpenStore): void {
           [...new Set(revisions)].toSorted((left, right) => left - right),
           Array.from({ length: last - base }, (_, index) => base + 1 + index),
         );
-        const batches = await watch.through(last);
+        const batches = await watch.readThrough(last);
         const seen = batches.flatMap(({ revision, events }) =>
           events.map((event) => `${event.type === "put" ? event.entry.key : event.key}@${revision}`),
         );

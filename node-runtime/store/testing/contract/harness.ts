@@ -14,11 +14,11 @@ export interface StoreUnderTest {
 export type OpenStore = () => Promise<StoreUnderTest>;
 
 /** Reuses one store across tests and empties it for each, because starting an engine takes longer than most tests. */
-export function shareStore(openNew: OpenStore): OpenStore {
+export function shareStore(openEmpty: OpenStore): OpenStore {
   let shared: StoreUnderTest;
   let current: Store;
   before(async () => {
-    shared = await openNew();
+    shared = await openEmpty();
     current = shared.store;
   });
   after(() => shared.dispose());
@@ -110,7 +110,7 @@ export class WatchReader {
   }
 
   /** Reads until a batch reaches `revision`, and returns the batches that have events. */
-  async through(revision: number): Promise<WatchBatch[]> {
+  async readThrough(revision: number): Promise<WatchBatch[]> {
     const batches: WatchBatch[] = [];
     for (;;) {
       const batch = await this.next();

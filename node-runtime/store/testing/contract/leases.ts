@@ -6,50 +6,53 @@ import type { LeaseId, Store } from "../../store.ts";
 import { currentRevision, put, rejectsWith, startWatch, withStore, type OpenStore } from "./harness.ts";
 
 /** A TTL that never expires during a test. */
-const long = 600_000;
+const longTtl = 600_000;
 /** A TTL that tests wait out. etcd rounds it up to one second. */
-const brief = 200;
+const shortTtl = 200;
 
-async function keysOf(store: Store): Promise<string[]> {
+async function listKeys(store: Store): Promise<string[]> {
   return (await store.range({ prefix: "" })).entries.map(({ key }) => key);
 }
 
 /** A busy host may delay a test until its lease expires, but a lease must never expire early. */
-function assertEnded(error: unknown, earliest: number): void {
+function assertExpired(error: unknown, earliest: number): void {
   assert.ok(error instanceof LeaseNotFoundError, String(error));
   assert.ok(performance.now() >= earliest, "not before its time");
 }
 
 /** Writes a key with a short lease. Retries with a new lease if it expires before the write. */
-async function putBriefly(store: Store, key: string): Promise<{ id: LeaseId; revision: number; earliestEnd: number }> {
+async function putWithShortLease(
+  store: Store,
+  key: string,
+): Promise<{ id: LeaseId; revision: number; earliestEnd: number }> {
   for (;;) {
-    const asked = performance.now();
-    const { id, ttlMilliseconds } = await store.grantLease(brief);
-    const earliestEnd = asked + ttlMilliseconds;
+    const requestedAt = performance.now();
+    const { id, ttlMilliseconds } = await store.grantLease(shortTtl);
+    const earliestEnd = requestedAt + ttlMilliseconds;
     try {
       const { revision } = await put(store, key, "1", id);
       return { id, revision, earliestEnd };
     } catch (error) {
-      assertEnded(error, earliestEnd);
+      assertExpired(error, earliestEnd);
     }
   }
 }
 
 /** Keeps a short lease alive for twice its TTL. @returns false if it expired before it could be renewed */
-async function outlivesItsTime(store: Store): Promise<boolean> {
+async function outlivesTtl(store: Store): Promise<boolean> {
   let renewed = performance.now();
-  const { id, ttlMilliseconds } = await store.grantLease(brief);
+  const { id, ttlMilliseconds } = await store.grantLease(shortTtl);
   const end = performance.now() + 2 * ttlMilliseconds;
   while (renewed < end) {
     await pause(ttlMilliseconds / 10);
-    const asked = performance.now();
+    const requestedAt = performance.now();
     try {
       await store.keepAliveLease(id);
     } catch (error) {
-      assertEnded(error, renewed + ttlMilliseconds);
+      assertExpired(error, renewed + ttlMilliseconds);
       return false;
     }
-    renewed = asked;
+    renewed = requestedAt;
   }
   return true;
 }
@@ -58,10 +61,10 @@ export function describeLeases(open: OpenStore): void {
   describe("leases", () => {
     withStore(open, "grants what was asked for, or more, and changes no revision", async (store) => {
       const base = await currentRevision(store);
-      const first = await store.grantLease(long);
-      const second = await store.grantLease(long);
+      const first = await store.grantLease(longTtl);
+      const second = await store.grantLease(longTtl);
       assert.notEqual(first.id, second.id);
-      assert.ok(first.ttlMilliseconds >= long);
+      assert.ok(first.ttlMilliseconds >= longTtl);
       assert.deepEqual(await store.keepAliveLease(first.id), first);
       await store.revokeLease(second.id);
       assert.equal(await currentRevision(store), base);
@@ -69,15 +72,15 @@ export function describeLeases(open: OpenStore): void {
 
     withStore(open, "revoking deletes the attached keys in one revision", async (store) => {
       const base = await currentRevision(store);
-      const { id } = await store.grantLease(long);
+      const { id } = await store.grantLease(longTtl);
       const watch = await startWatch(store, { prefix: "" });
       await put(store, "b", "1", id);
       await put(store, "a", "1", id);
       await put(store, "c", "1");
       assert.equal((await store.get("a"))?.lease, id);
       assert.deepEqual(await store.revokeLease(id), { revision: base + 4 });
-      assert.deepEqual(await keysOf(store), ["c"]);
-      const batch = (await watch.through(base + 4)).at(-1);
+      assert.deepEqual(await listKeys(store), ["c"]);
+      const batch = (await watch.readThrough(base + 4)).at(-1);
       const deleted = batch?.events.map((event) => (event.type === "delete" ? event.key : "put"));
       assert.deepEqual(deleted?.toSorted(), ["a", "b"]);
       await watch.close();
@@ -87,20 +90,20 @@ export function describeLeases(open: OpenStore): void {
     });
 
     withStore(open, "a put without the lease detaches the key, one with another moves it", async (store) => {
-      const [first, second] = [await store.grantLease(long), await store.grantLease(long)];
+      const [first, second] = [await store.grantLease(longTtl), await store.grantLease(longTtl)];
       await put(store, "kept", "1", first.id);
       await put(store, "moved", "1", first.id);
       await put(store, "kept", "2");
       await put(store, "moved", "2", second.id);
       await store.revokeLease(first.id);
-      assert.deepEqual(await keysOf(store), ["kept", "moved"]);
+      assert.deepEqual(await listKeys(store), ["kept", "moved"]);
       assert.equal((await store.get("kept"))?.lease, null);
       await store.revokeLease(second.id);
-      assert.deepEqual(await keysOf(store), ["kept"]);
+      assert.deepEqual(await listKeys(store), ["kept"]);
     });
 
     withStore(open, "a lease that is not kept alive ends, and watches see its keys go", async (store) => {
-      const { id, revision, earliestEnd } = await putBriefly(store, "a");
+      const { id, revision, earliestEnd } = await putWithShortLease(store, "a");
       const watch = await startWatch(store, { key: "a", fromRevision: revision + 1 });
       const batch = await watch.nextEvents();
       assert.ok(performance.now() >= earliestEnd, "not before its time");
@@ -115,19 +118,19 @@ export function describeLeases(open: OpenStore): void {
 
     withStore(open, "a lease that is kept alive outlives its time", async (store) => {
       let outlived = false;
-      while (!outlived) outlived = await outlivesItsTime(store);
+      while (!outlived) outlived = await outlivesTtl(store);
     });
 
     withStore(open, "leases survive a reopen and still end", async (store, underTest) => {
-      const lasting = await store.grantLease(long);
+      const lasting = await store.grantLease(longTtl);
       await put(store, "lasting", "1", lasting.id);
-      const { revision } = await putBriefly(store, "ending");
+      const { revision } = await putWithShortLease(store, "ending");
       const reopened = await underTest.reopen();
       assert.deepEqual(await reopened.keepAliveLease(lasting.id), lasting);
       const watch = await startWatch(reopened, { prefix: "", fromRevision: revision + 1 });
       assert.equal((await watch.nextEvents()).events[0]?.type, "delete");
       await watch.close();
-      assert.deepEqual(await keysOf(reopened), ["lasting"]);
+      assert.deepEqual(await listKeys(reopened), ["lasting"]);
     });
   });
 }

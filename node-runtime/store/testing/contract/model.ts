@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe } from "node:test";
 import fc from "fast-check";
-import { compareKeys, intervalContains, selectionInterval } from "../../keys.ts";
+import { compareKeys, intervalContains, toKeyInterval } from "../../keys.ts";
 import type {
   Compare,
   Entry,
@@ -29,7 +29,7 @@ class Model {
   }
 
   txn(compare: Compare | null, thenOperations: readonly Operation[], elseOperations: readonly Operation[]): TxnResult {
-    const succeeded = compare === null || this.#holds(compare);
+    const succeeded = compare === null || this.#evaluate(compare);
     const events: WatchBatch["events"][number][] = [];
     const results = (succeeded ? thenOperations : elseOperations).map((operation) => this.#apply(operation, events));
     if (events.length > 0) {
@@ -39,13 +39,13 @@ class Model {
     return { succeeded, revision: this.revision, results };
   }
 
-  #holds(compare: Compare): boolean {
+  #evaluate(compare: Compare): boolean {
     if (compare.target !== "version") throw new Error("the model compares versions");
     return (this.#live.get(compare.key)?.version ?? 0) === compare.value;
   }
 
   #select(selection: KeySelection): Entry[] {
-    const interval = selectionInterval(selection);
+    const interval = toKeyInterval(selection);
     return this.entries.filter(({ key }) => intervalContains(interval, key));
   }
 
@@ -79,15 +79,15 @@ class Model {
       case "delete":
       case "deleteRange": {
         const single = operation.operation === "delete";
-        const doomed = single
+        const deletedEntries = single
           ? [this.#live.get(operation.key)].filter((entry) => entry !== undefined)
           : this.#select(operation);
-        for (const previous of doomed) {
+        for (const previous of deletedEntries) {
           this.#live.delete(previous.key);
           events.push({ type: "delete", key: previous.key, modRevision, previous });
         }
-        if (single) return { operation: "delete", deleted: doomed.length, previous: doomed[0] ?? null };
-        return { operation: "deleteRange", deleted: doomed.length, previous: doomed };
+        if (single) return { operation: "delete", deleted: deletedEntries.length, previous: deletedEntries[0] ?? null };
+        return { operation: "deleteRange", deleted: deletedEntries.length, previous: deletedEntries };
       }
     }
   }
@@ -135,7 +135,7 @@ const step = fc.oneof(
 type Step = typeof step extends fc.Arbitrary<infer Value> ? Value : never;
 const script = fc.array(step, { maxLength: 25 });
 
-async function play(store: Store, steps: readonly Step[]): Promise<void> {
+async function runScript(store: Store, steps: readonly Step[]): Promise<void> {
   await store.txn({ then: [{ operation: "deleteRange", prefix: "" }] });
   const base = await currentRevision(store);
   const model = new Model(base);
@@ -143,12 +143,16 @@ async function play(store: Store, steps: readonly Step[]): Promise<void> {
   const joined = await startWatch(store, { prefix: "", previousValue: true, joined: true });
   let compacted = 0;
   try {
-    for (const one of steps) {
-      if (one.kind === "txn") {
-        const request = { compare: one.compare === null ? [] : [one.compare], then: one.then, else: one.else };
-        assert.deepEqual(await store.txn(request), model.txn(one.compare, one.then, one.else));
-      } else if (model.revision - one.back > Math.max(base, compacted)) {
-        compacted = model.revision - one.back;
+    for (const current of steps) {
+      if (current.kind === "txn") {
+        const request = {
+          compare: current.compare === null ? [] : [current.compare],
+          then: current.then,
+          else: current.else,
+        };
+        assert.deepEqual(await store.txn(request), model.txn(current.compare, current.then, current.else));
+      } else if (model.revision - current.back > Math.max(base, compacted)) {
+        compacted = model.revision - current.back;
         await store.compact(compacted);
       }
       const { revision, entries } = model;
@@ -156,8 +160,8 @@ async function play(store: Store, steps: readonly Step[]): Promise<void> {
     }
     assert.equal((await store.status()).keys, model.entries.length);
     if (model.revision > base) {
-      assert.deepEqual(await watch.through(model.revision), model.batches, "the live watch");
-      const events = (await joined.through(model.revision)).flatMap((batch) => batch.events);
+      assert.deepEqual(await watch.readThrough(model.revision), model.batches, "the live watch");
+      const events = (await joined.readThrough(model.revision)).flatMap((batch) => batch.events);
       assert.deepEqual(
         events,
         model.batches.flatMap((batch) => batch.events),
@@ -166,7 +170,7 @@ async function play(store: Store, steps: readonly Step[]): Promise<void> {
       const from = Math.max(base + 1, compacted);
       const replay = await startWatch(store, { prefix: "", previousValue: true, fromRevision: from });
       const kept = model.batches.filter(({ revision }) => revision >= from);
-      assert.deepEqual(await replay.through(model.revision), kept, "the watch of the history");
+      assert.deepEqual(await replay.readThrough(model.revision), kept, "the watch of the history");
       await replay.close();
     }
   } finally {
@@ -180,7 +184,7 @@ export function describeModel(open: OpenStore): void {
     withStore(open, "random operations, watches and compactions do what a plain map does", async (store) => {
       // A failure prints its seed and path. Pass them to fc.assert to reproduce it.
       await fc.assert(
-        fc.asyncProperty(script, (steps) => play(store, steps)),
+        fc.asyncProperty(script, (steps) => runScript(store, steps)),
         { numRuns: 100 },
       );
     });

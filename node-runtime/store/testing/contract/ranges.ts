@@ -36,7 +36,7 @@ async function fill(store: Store, names: readonly string[]): Promise<void> {
   await run(store, ...names.toReversed().map((key) => ({ operation: "put" as const, key, value: `value of ${key}` })));
 }
 
-export function describeRanges(open: OpenStore, openNew: OpenStore): void {
+export function describeRanges(open: OpenStore, openEmpty: OpenStore): void {
   describe("ranges", () => {
     withStore(open, "orders keys by UTF-8 bytes, both ways", async (store) => {
       await fill(store, unusualKeys);
@@ -105,7 +105,7 @@ export function describeRanges(open: OpenStore, openNew: OpenStore): void {
       assert.equal((await store.status()).keys, 0);
     });
 
-    withStore(openNew, "a checksum depends on the data and its revisions alone", async (store, underTest) => {
+    withStore(openEmpty, "a checksum depends on the data and its revisions alone", async (store, underTest) => {
       await fill(store, unusualKeys);
       const first = await store.checksum();
       assert.equal(first.revision, await currentRevision(store));
@@ -115,7 +115,7 @@ export function describeRanges(open: OpenStore, openNew: OpenStore): void {
       assert.equal(second.revision, revision);
       assert.notEqual(second.checksum, first.checksum);
       assert.deepEqual(await (await underTest.reopen()).checksum(), second);
-      const other = await openNew();
+      const other = await openEmpty();
       try {
         await fill(other.store, unusualKeys);
         await put(other.store, "a", "value of a");

@@ -107,8 +107,8 @@ export function describeTransactions(open: OpenStore): void {
       await put(store, "a", "m", lease.id);
       const current = await store.get("a");
       assert.ok(current !== null);
-      for (const [compare, held] of comparesOf(current)) {
-        assert.equal((await store.txn({ compare: [compare] })).succeeded, held, JSON.stringify(compare));
+      for (const [compare, expected] of generateCompareCases(current)) {
+        assert.equal((await store.txn({ compare: [compare] })).succeeded, expected, JSON.stringify(compare));
       }
     });
 
@@ -160,7 +160,7 @@ export function describeTransactions(open: OpenStore): void {
   });
 }
 
-function* comparesOf(current: Entry): Generator<[Compare, boolean]> {
+function* generateCompareCases(current: Entry): Generator<[Compare, boolean]> {
   const { key, version, createRevision, modRevision, lease } = current;
   for (const [target, value] of Object.entries({ version, createRevision, modRevision }) as [
     "version" | "createRevision" | "modRevision",

@@ -75,7 +75,7 @@ export function describeWatches(open: OpenStore): void {
       for (const [index, { options, wanted }] of selections.entries()) {
         const replay = await startWatch(store, { ...options, fromRevision: base + 1 });
         for (const watch of [live[index], replay]) {
-          const batches = (await watch?.through(base + keys.length)) ?? [];
+          const batches = (await watch?.readThrough(base + keys.length)) ?? [];
           const seen = batches.flatMap(({ events }) => events.map((e) => (e.type === "put" ? e.entry.key : e.key)));
           assert.deepEqual(seen, wanted);
           await watch?.close();
@@ -88,7 +88,7 @@ export function describeWatches(open: OpenStore): void {
       await putMany(store, 300);
       const watch = await startWatch(store, { prefix: "many/", fromRevision: base + 51 });
       const writing = putMany(store, 300);
-      const batches = await watch.through(base + 600);
+      const batches = await watch.readThrough(base + 600);
       await writing;
       assert.deepEqual(
         batches.map(({ revision }) => revision),
@@ -110,7 +110,7 @@ export function describeWatches(open: OpenStore): void {
       const base = await currentRevision(store);
       const watch = await startWatch(store, { prefix: "many/" });
       await putMany(store, 700);
-      const batches = await watch.through(base + 700);
+      const batches = await watch.readThrough(base + 700);
       assert.deepEqual(
         batches.map(({ revision }) => revision),
         Array.from({ length: 700 }, (_, index) => base + 1 + index),
@@ -132,13 +132,13 @@ export function describeWatches(open: OpenStore): void {
     withStore(open, "reports progress past what it does not select", async (store) => {
       const watch = await startWatch(store, { key: "quiet" });
       const { revision } = await put(store, "other", "1");
-      assert.deepEqual(await watch.through(revision), []);
+      assert.deepEqual(await watch.readThrough(revision), []);
       await watch.close();
     });
 
     withStore(open, "ends when aborted, and at once if it was before", async (store) => {
       const watch = await startWatch(store, { prefix: "" });
-      const waiting = watch.through(Number.MAX_SAFE_INTEGER);
+      const waiting = watch.readThrough(Number.MAX_SAFE_INTEGER);
       await watch.close();
       await assert.rejects(waiting, /ended early/);
       const aborted = store.watch({ prefix: "", signal: AbortSignal.abort() })[Symbol.asyncIterator]();

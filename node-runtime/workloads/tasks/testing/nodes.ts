@@ -7,7 +7,7 @@ import { readNodeConfig, type NodeConfig } from "@quorumkit/schema";
 import { pino } from "pino";
 import { Metrics } from "../../../metrics/metrics.ts";
 import { openEmbeddedStore } from "../../../store/embedded/embedded-store.ts";
-import { LateStore } from "../../../store/late-store.ts";
+import { DeferredStore } from "../../../store/late-store.ts";
 import type { Entry, ReadOptions, Store } from "../../../store/store.ts";
 import { createTasksWorkload, type TasksWorkload } from "../index.ts";
 import { ledgerPrefix } from "../layout.ts";
@@ -83,7 +83,7 @@ export interface SeenRead {
 /** Wraps a store so that `onRead` is called for each read, after it has run and before it resolves. */
 export function watchReads(store: Store, seen: (read: SeenRead) => void | Promise<void>): Store {
   let underWay = 0;
-  const watched = new LateStore();
+  const watched = new DeferredStore();
   watched.open(store);
   const show = async (key: string, options: ReadOptions, reading: Promise<readonly (Entry | null)[]>) => {
     const atOnce = (underWay += 1);
