@@ -7,7 +7,7 @@ import { parseDuration, type NodeConfig } from "@quorumkit/schema";
 import type { FastifyInstance, FastifyServerFactory } from "fastify";
 import { resolveListenHost, listensOnLoopback } from "../common/networks.ts";
 import type { CertificateFiles } from "../tls/certificates.ts";
-import { followCertificates, secureContextOf } from "../tls/server-options.ts";
+import { reloadCertificatesOnChange, getSecureContextOptions } from "../tls/server-options.ts";
 import { reservedConnections } from "./connections.ts";
 
 /** Ports that override those in the config. 0 selects a free port. */
@@ -76,10 +76,10 @@ function createHttpsServer(
   const { verifyPeer } = config.api.tls;
   const clients = { requestCert: verifyPeer, rejectUnauthorized: verifyPeer };
   const server = createSecureServer(
-    { ...options, ...clients, ...secureContextOf(config, certificates.current) },
+    { ...options, ...clients, ...getSecureContextOptions(config, certificates.current) },
     listener,
   );
-  followCertificates(server, config, certificates);
+  reloadCertificatesOnChange(server, config, certificates);
   return server;
 }
 

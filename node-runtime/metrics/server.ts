@@ -11,7 +11,7 @@ import { resolveListenHost } from "../common/networks.ts";
 import type { HostAllowlist } from "../common/own-names.ts";
 import { GracefulShutdown } from "../common/graceful-shutdown.ts";
 import type { CertificateFiles } from "../tls/certificates.ts";
-import { followCertificates, secureContextOf } from "../tls/server-options.ts";
+import { reloadCertificatesOnChange, getSecureContextOptions } from "../tls/server-options.ts";
 import type { Metrics } from "./metrics.ts";
 
 export interface MetricsServer {
@@ -77,8 +77,8 @@ export async function startMetricsServer(
 
 function createHttpServer(tls: MetricsTls | undefined, listener: RequestListener) {
   if (tls === undefined) return createServer(listener);
-  const server = createSecureServer(secureContextOf(tls.config, tls.certificates.current), listener);
-  followCertificates(server, tls.config, tls.certificates);
+  const server = createSecureServer(getSecureContextOptions(tls.config, tls.certificates.current), listener);
+  reloadCertificatesOnChange(server, tls.config, tls.certificates);
   return server;
 }
 

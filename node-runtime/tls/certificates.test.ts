@@ -10,7 +10,7 @@ import { readMaterial } from "./material.ts";
 import { writeTestCertificate } from "./testing/certificates.ts";
 
 /** Returns the certificate that a server presents and the negotiated protocol. */
-async function shownBy(port: number | undefined, options: { maxVersion?: "TLSv1.2" } = {}) {
+async function getServerCertificate(port: number | undefined, options: { maxVersion?: "TLSv1.2" } = {}) {
   const socket = connect({ host: "127.0.0.1", port: port ?? 0, rejectUnauthorized: false, ...options });
   try {
     await once(socket, "secureConnect");
@@ -22,7 +22,7 @@ async function shownBy(port: number | undefined, options: { maxVersion?: "TLSv1.
 }
 
 /** Resolves with the first log record that has the given message. */
-async function logged(records: Record<string, unknown>[], message: string): Promise<Record<string, unknown>> {
+async function waitForLogRecord(records: Record<string, unknown>[], message: string): Promise<Record<string, unknown>> {
   for (;;) {
     const found = records.find(({ msg }) => msg === message);
     if (found !== undefined) return found;
@@ -36,27 +36,27 @@ test("API and metrics serve a renewed certificate without a restart, and ignore 
   const tls = { enabled: true, cert_file: certFile, key_file: keyFile, min_version: "TLSv1.3" };
   const node = await startTestNode(t, { api: { tls }, monitoring: { tls: true } });
   for (const port of [node.tlsPort, node.metricsPort]) {
-    assert.deepEqual(await shownBy(port), { name: "first", protocol: "TLSv1.3" });
-    await assert.rejects(shownBy(port, { maxVersion: "TLSv1.2" }), /alert|ECONNRESET/i);
+    assert.deepEqual(await getServerCertificate(port), { name: "first", protocol: "TLSv1.3" });
+    await assert.rejects(getServerCertificate(port, { maxVersion: "TLSv1.2" }), /alert|ECONNRESET/i);
   }
 
   const { notAfter } = await writeTestCertificate(directory, { name: "second", days: 40 });
-  const record = await logged(node.records, "certificate taken over");
+  const record = await waitForLogRecord(node.records, "certificate taken over");
   assert.equal(record["not_after"], notAfter.toISOString());
-  for (const port of [node.tlsPort, node.metricsPort]) assert.equal((await shownBy(port)).name, "second");
+  for (const port of [node.tlsPort, node.metricsPort]) assert.equal((await getServerCertificate(port)).name, "second");
 
   await writeFile(certFile, "not a certificate");
-  const refusal = await logged(node.records, "changed certificate refused; the old one is kept");
+  const refusal = await waitForLogRecord(node.records, "changed certificate refused; the old one is kept");
   assert.match(String(refusal["reason"]), /^api\.tls\.cert_file: .*node\.crt holds no certificate in PEM$/);
-  for (const port of [node.tlsPort, node.metricsPort]) assert.equal((await shownBy(port)).name, "second");
+  for (const port of [node.tlsPort, node.metricsPort]) assert.equal((await getServerCertificate(port)).name, "second");
 });
 
 test("a reload also rechecks the certificates", async (t) => {
   const directory = await temporaryDirectory(t);
   const paths = await writeTestCertificate(directory);
   const { log } = recordingLog();
-  let passed = 0;
-  const now = () => Date.now() + passed;
+  let elapsed = 0;
+  const now = () => Date.now() + elapsed;
   const files = await CertificateFiles.open({ use: "api", option: "api.tls", paths, log, now });
   t.after(() => {
     files.close();
@@ -70,7 +70,7 @@ test("a reload also rechecks the certificates", async (t) => {
   assert.deepEqual(files.notAfter, notAfter);
   // An expired certificate does not replace a valid one.
   await writeTestCertificate(directory, { days: 10 });
-  passed = 20 * 86_400_000;
+  elapsed = 20 * 86_400_000;
   assert.equal(await files.check(), false);
   assert.deepEqual(files.notAfter, notAfter);
 });

@@ -31,7 +31,7 @@ export class CertificateFiles {
   #current: CertificateMaterial;
   #settling: NodeJS.Timeout | undefined;
   #checking: Promise<boolean> = Promise.resolve(false);
-  #refused = "";
+  #lastRejection = "";
 
   /** Reads the files and starts watching them. @throws Error that names the option and the file */
   static async open(settings: CertificateSettings): Promise<CertificateFiles> {
@@ -44,7 +44,7 @@ export class CertificateFiles {
     this.#settings = settings;
     this.#current = material;
     const files = Object.values(settings.paths).filter((path): path is string => typeof path === "string");
-    for (const directory of new Set(files.map((path) => dirname(path)))) this.#follow(directory);
+    for (const directory of new Set(files.map((path) => dirname(path)))) this.#watchDirectory(directory);
     this.#timer = setInterval(() => void this.check(), checkMilliseconds);
     this.#timer.unref();
   }
@@ -85,23 +85,24 @@ export class CertificateFiles {
         throw new Error(`${option}.cert_file: ${paths.certFile ?? ""} has expired at ${found.notAfter.toISOString()}`);
       }
       this.#current = found;
-      this.#refused = "";
+      this.#lastRejection = "";
       log.info({ use, not_after: found.notAfter.toISOString() }, "certificate taken over");
       for (const listener of this.#listeners) listener(found);
       return true;
     } catch (error) {
       const reason = describeError(error);
       // Log each distinct problem once, not on every check.
-      if (reason !== this.#refused) log.error({ use, reason }, "changed certificate refused; the old one is kept");
-      this.#refused = reason;
+      if (reason !== this.#lastRejection)
+        log.error({ use, reason }, "changed certificate refused; the old one is kept");
+      this.#lastRejection = reason;
       return false;
     }
   }
 
   /** Watches the directory instead of the file, because files are replaced by renaming and symlinks by retargeting. */
-  #follow(directory: string): void {
+  #watchDirectory(directory: string): void {
     const { log, use } = this.#settings;
-    const lost = (error: unknown): void => {
+    const onWatchError = (error: unknown): void => {
       log.warn(
         { use, reason: describeError(error) },
         "changes of certificates are noticed later: no watch on their directory",
@@ -113,10 +114,10 @@ export class CertificateFiles {
         this.#settling = setTimeout(() => void this.check(), settleMilliseconds);
         this.#settling.unref();
       });
-      watcher.on("error", lost);
+      watcher.on("error", onWatchError);
       this.#watchers.push(watcher);
     } catch (error) {
-      lost(error);
+      onWatchError(error);
     }
   }
 }
@@ -172,7 +173,7 @@ export class CertificateSet {
       days: Math.floor((notAfter.getTime() - this.#now()) / dayMilliseconds),
     }));
     const details = Object.fromEntries(days.map((each) => [`${each.use}_days_left`, each.days]));
-    const soonest = days.reduce((least, each) => (each.days < least.days ? each : least));
+    const soonest = days.reduce((earliest, each) => (each.days < earliest.days ? each : earliest));
     if (soonest.days >= warningDays) return { name: "certificates", status: "healthy", details };
     const expired = soonest.days < 0;
     const reason = expired

@@ -59,11 +59,13 @@ export async function readMaterial(option: string, paths: CertificatePaths): Pro
 }
 
 /** Returns whether the first certificate covers all DNS names and IP addresses of the second. */
-export function coversNamesOf(
-  one: Pick<CertificateMaterial, "cert">,
+export function coversSubjectAltNames(
+  certificate: Pick<CertificateMaterial, "cert">,
   other: Pick<CertificateMaterial, "cert">,
 ): boolean {
-  const [own, wanted] = [one, other].map(({ cert }) => new X509Certificate(cert).subjectAltName?.split(", ") ?? []);
+  const [own, wanted] = [certificate, other].map(
+    ({ cert }) => new X509Certificate(cert).subjectAltName?.split(", ") ?? [],
+  );
   return wanted?.every((name) => own?.includes(name)) === true;
 }
 
@@ -76,20 +78,20 @@ export async function readPem(option: string, path: string): Promise<Buffer> {
   }
 }
 
-/** Parses the certificates in a PEM file. @param place prefix for error messages */
-function parseChain(place: string, pem: Buffer): [X509Certificate, ...X509Certificate[]] {
+/** Parses the certificates in a PEM file. @param label prefix for error messages */
+function parseChain(label: string, pem: Buffer): [X509Certificate, ...X509Certificate[]] {
   const blocks = pem.toString("latin1").match(/-----BEGIN CERTIFICATE-----[\s\S]+?-----END CERTIFICATE-----/g) ?? [];
   try {
     const [first, ...others] = blocks.map((block) => new X509Certificate(block));
     if (first !== undefined) return [first, ...others];
   } catch (error) {
-    throw new Error(`${place} holds a broken certificate`, { cause: error });
+    throw new Error(`${label} holds a broken certificate`, { cause: error });
   }
-  throw new Error(`${place} holds no certificate in PEM`);
+  throw new Error(`${label} holds no certificate in PEM`);
 }
 
 /** Members are also each other's clients. With a server-only certificate, a node would wait for its peers forever. */
-function checkUsage(place: string, certificate: X509Certificate): void {
+function checkUsage(label: string, certificate: X509Certificate): void {
   // Without the extension, the certificate is valid for both uses.
   const keyUsage = certificate.keyUsage as string[] | undefined;
   if (keyUsage === undefined) return;
@@ -98,60 +100,60 @@ function checkUsage(place: string, certificate: X509Certificate): void {
     .map(([name]) => name);
   if (missing.length === 0) return;
   throw new Error(
-    `${place}: its extended key usage lacks ${missing.join(" and ")}; issue one with serverAuth and clientAuth`,
+    `${label}: its extended key usage lacks ${missing.join(" and ")}; issue one with serverAuth and clientAuth`,
   );
 }
 
-function checkKey(place: string, pem: Buffer, certificate: X509Certificate): void {
+function checkKey(label: string, pem: Buffer, certificate: X509Certificate): void {
   let matches: boolean;
   try {
     matches = certificate.checkPrivateKey(createPrivateKey(pem));
   } catch (error) {
     const { code } = error as NodeJS.ErrnoException;
     const encrypted = code === "ERR_MISSING_PASSPHRASE";
-    throw new Error(`${place} ${encrypted ? "is encrypted; it must be plain" : "holds no private key in PEM"}`, {
+    throw new Error(`${label} ${encrypted ? "is encrypted; it must be plain" : "holds no private key in PEM"}`, {
       cause: error,
     });
   }
-  if (!matches) throw new Error(`${place} is not the key of the certificate`);
+  if (!matches) throw new Error(`${label} is not the key of the certificate`);
 }
 
 // Pure functions that identify CAs by a fingerprint that stays the same if a CA is renewed with the same key.
 
 /** Returns the distinct CA fingerprints of a bundle. */
-export function anchorsIn(bundle: Buffer): string[] {
-  return [...new Set(parseChain("the authorities", bundle).map(nameOf))];
+export function getCaFingerprints(bundle: Buffer): string[] {
+  return [...new Set(parseChain("the authorities", bundle).map(computeCaFingerprint))];
 }
 
 /** Returns the fingerprint of the CA in `ca` that the certificate chains to, or undefined if there is none. */
-export function anchorOf({ cert, ca }: Pick<CertificateMaterial, "cert" | "ca">): string | undefined {
+export function findIssuingCaFingerprint({ cert, ca }: Pick<CertificateMaterial, "cert" | "ca">): string | undefined {
   if (ca === undefined) return undefined;
   const trusted = parseChain("the authorities", ca);
-  const [first, ...between] = parseChain("the certificate", cert);
+  const [first, ...intermediates] = parseChain("the certificate", cert);
   for (let current: X509Certificate | undefined = first; current !== undefined;) {
     const issued: X509Certificate = current;
-    const anchor = trusted.find((authority) => isIssuer(authority, issued));
-    if (anchor !== undefined) return nameOf(anchor);
+    const anchor = trusted.find((issuer) => isIssuer(issuer, issued));
+    if (anchor !== undefined) return computeCaFingerprint(anchor);
     // Each intermediate is used only once, so that a cycle terminates.
-    const next = between.findIndex((authority) => isIssuer(authority, issued));
-    current = next < 0 ? undefined : between.splice(next, 1)[0];
+    const next = intermediates.findIndex((issuer) => isIssuer(issuer, issued));
+    current = next < 0 ? undefined : intermediates.splice(next, 1)[0];
   }
   return undefined;
 }
 
 /** Successive CAs may have the same name, so the signature must be verified too. */
-function isIssuer(authority: X509Certificate, issued: X509Certificate): boolean {
-  return issued.checkIssued(authority) && issued.verify(authority.publicKey);
+function isIssuer(issuer: X509Certificate, issued: X509Certificate): boolean {
+  return issued.checkIssued(issuer) && issued.verify(issuer.publicKey);
 }
 
-function nameOf({ subject, publicKey }: X509Certificate): string {
+function computeCaFingerprint({ subject, publicKey }: X509Certificate): string {
   const key = publicKey.export({ type: "spki", format: "der" });
   return createHash("sha256").update(subject).update("\0").update(key).digest("base64url").slice(0, 16);
 }
 
 /** Merges two CA bundles. If a CA is in both, the version from `newer` is used. */
-export function joinBundles(newer: Buffer, older: Buffer): string {
-  const known = new Set(anchorsIn(newer));
-  const further = parseChain("the authorities", older).filter((authority) => !known.has(nameOf(authority)));
-  return [newer.toString().trimEnd(), ...further.map(String), ""].join("\n").replaceAll(/\n{2,}/g, "\n");
+export function mergeCaBundles(newer: Buffer, older: Buffer): string {
+  const known = new Set(getCaFingerprints(newer));
+  const olderOnly = parseChain("the authorities", older).filter((issuer) => !known.has(computeCaFingerprint(issuer)));
+  return [newer.toString().trimEnd(), ...olderOnly.map(String), ""].join("\n").replaceAll(/\n{2,}/g, "\n");
 }

@@ -5,7 +5,10 @@ import type { CertificateFiles } from "./certificates.ts";
 import type { CertificateMaterial } from "./material.ts";
 
 /** Builds the options from api.tls, security.tls and the given certificates. */
-export function secureContextOf({ api, security }: NodeConfig, material: CertificateMaterial): SecureContextOptions {
+export function getSecureContextOptions(
+  { api, security }: NodeConfig,
+  material: CertificateMaterial,
+): SecureContextOptions {
   const { cert, key, ca } = material;
   const { ciphers, preferServerCiphers } = security.tls;
   return {
@@ -19,9 +22,9 @@ export function secureContextOf({ api, security }: NodeConfig, material: Certifi
 }
 
 /** Applies each new certificate to a server until it closes. Open connections keep their certificate. */
-export function followCertificates(server: TlsServer, config: NodeConfig, files: CertificateFiles): void {
-  const end = files.onChange((material) => {
-    server.setSecureContext(secureContextOf(config, material));
+export function reloadCertificatesOnChange(server: TlsServer, config: NodeConfig, files: CertificateFiles): void {
+  const unsubscribe = files.onChange((material) => {
+    server.setSecureContext(getSecureContextOptions(config, material));
   });
-  server.once("close", end);
+  server.once("close", unsubscribe);
 }

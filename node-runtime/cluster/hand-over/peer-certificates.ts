@@ -7,12 +7,12 @@ import type { Logger } from "pino";
 import { writeTextDurably } from "../durable-file.ts";
 import { CertificateFiles } from "../../tls/certificates.ts";
 import {
-  anchorOf,
-  anchorsIn,
+  findIssuingCaFingerprint,
+  getCaFingerprints,
   type CertificateMaterial,
   type CertificatePaths,
-  coversNamesOf,
-  joinBundles,
+  coversSubjectAltNames,
+  mergeCaBundles,
   readMaterial,
 } from "../../tls/material.ts";
 import { type RotatableCredential, isSameSet, type CredentialSet } from "./next-step.ts";
@@ -163,7 +163,7 @@ export class PeerCertificates implements RotatableCredential {
     const accepts = await this.#writeCaBundle(before.ca);
     const { shows } = this.#wanted;
     const { shows: previouslyPresented } = toCredentialSet(before);
-    const isValid = before.notAfter.getTime() > now() && coversNamesOf(before, this.#source.current);
+    const isValid = before.notAfter.getTime() > now() && coversSubjectAltNames(before, this.#source.current);
     const keepsPrevious =
       previouslyPresented !== shows && shows !== unknownCa && isValid && !(await this.#isCurrentRejected());
     if (!keepsPrevious) await this.#writeCertificate();
@@ -196,9 +196,9 @@ export class PeerCertificates implements RotatableCredential {
    */
   async #writeCaBundle(extraCas?: Buffer): Promise<string[]> {
     const { ca = Buffer.alloc(0) } = this.#source.current;
-    const text = extraCas === undefined ? ca.toString() : joinBundles(ca, extraCas);
+    const text = extraCas === undefined ? ca.toString() : mergeCaBundles(ca, extraCas);
     await writeTextDurably(this.files.caFile, text);
-    return anchorsIn(Buffer.from(text));
+    return getCaFingerprints(Buffer.from(text));
   }
 
   #runExclusive<Result>(work: () => Promise<Result>): Promise<Result> {
@@ -212,5 +212,8 @@ export class PeerCertificates implements RotatableCredential {
 
 function toCredentialSet(material: CertificateMaterial): CredentialSet {
   const { ca } = material;
-  return { accepts: ca === undefined ? [] : anchorsIn(ca), shows: anchorOf(material) ?? unknownCa };
+  return {
+    accepts: ca === undefined ? [] : getCaFingerprints(ca),
+    shows: findIssuingCaFingerprint(material) ?? unknownCa,
+  };
 }
