@@ -12,7 +12,7 @@ import type { ProcessSupervisor } from "../process/supervisor.ts";
 import type { Store } from "../store/store.ts";
 
 /** Credentials for a workload's requests to other nodes. */
-export interface PeerWays {
+export interface PeerTransport {
   /** Returns a single-use `authorization` value, signed with the join token, for a request to another node. */
   authorize: (request: RequestParts) => Promise<string>;
   /** Returns the TLS material for connections to other nodes. It is reread when the certificates change. */
@@ -30,7 +30,7 @@ export interface WorkloadContext {
   metrics: Metrics;
   log: Logger;
   /** Undefined if the node has no join token, and therefore no peers. */
-  peers: PeerWays | undefined;
+  peers: PeerTransport | undefined;
   /** Fetches blocks from other nodes. */
   p2p: () => Pick<P2pView, "fetchBlock">;
   /** Supervises the declared engine, which the node starts before the workload. Undefined if the node does not run it. */

@@ -7,7 +7,7 @@ import { Readable } from "node:stream";
 import { type Dispatcher, Pool } from "undici";
 import type { PeerTls } from "../../../cluster/peer-auth/peer-tls.ts";
 import { computeDigestInChunks, computeDigest } from "../../../cluster/peer-auth/signer.ts";
-import type { PeerWays } from "../../workload.ts";
+import type { PeerTransport } from "../../workload.ts";
 import type { Backend } from "../types.ts";
 import type { Attempt } from "./attempt.ts";
 import { loadHeader } from "./failure.ts";
@@ -173,10 +173,10 @@ export interface ControlRequest {
 
 export class BackendClient {
   readonly #pools: Pools;
-  readonly #peers: PeerWays | undefined;
+  readonly #peers: PeerTransport | undefined;
 
   /** @param peers undefined for a node without a join token */
-  constructor(peers: PeerWays | undefined) {
+  constructor(peers: PeerTransport | undefined) {
     this.#pools = new Pools(peers?.tls);
     this.#peers = peers;
   }

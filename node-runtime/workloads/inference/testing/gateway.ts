@@ -17,7 +17,7 @@ import { getRequestId, createRequestLogger } from "../../../http/request.ts";
 import { Metrics } from "../../../metrics/metrics.ts";
 import { recordingLog } from "../../../node/testing/in-process-node.ts";
 import type { Store } from "../../../store/store.ts";
-import type { PeerWays } from "../../workload.ts";
+import type { PeerTransport } from "../../workload.ts";
 import { registerInferenceApi } from "../api/index.ts";
 import { catalogOf } from "../fleet/catalog.ts";
 import { modelKey, withTag } from "../model-name.ts";
@@ -319,7 +319,7 @@ function readConfig(wire: Record<string, unknown>): NodeConfig {
   return value;
 }
 
-function peerWays(signer: PeerSigner): PeerWays {
+function peerWays(signer: PeerSigner): PeerTransport {
   return {
     authorize: async (request) => `Bearer ${(await signer.signRequest(request)).signature}`,
     tls: () => Promise.resolve({ minVersion: "TLSv1.2" }),
