@@ -12,7 +12,7 @@ import type { Store } from "../../node-runtime/store/store.ts";
 import { ClusterFleet, type LiveFleet } from "../../node-runtime/workloads/inference/fleet/fleet.ts";
 import { jsonFetcher } from "../../node-runtime/workloads/inference/fleet/ask.ts";
 import { BackendClient } from "../../node-runtime/workloads/inference/proxy/backend-client.ts";
-import { createModelKeeping, type ModelKeeping } from "../../node-runtime/workloads/inference/models/index.ts";
+import { createModelManager, type ModelManager } from "../../node-runtime/workloads/inference/models/index.ts";
 import { inferenceSettings } from "../../node-runtime/workloads/inference/settings.ts";
 import { startOllama, type RunningOllama } from "../support/ollama/ollama.ts";
 
@@ -20,7 +20,7 @@ export interface ModelNode {
   nodeId: string;
   ollama: RunningOllama;
   fleet: LiveFleet;
-  keeping: ModelKeeping;
+  keeping: ModelManager;
   metrics: Metrics;
   peer: TestPeer;
   records: Record<string, unknown>[];
@@ -70,7 +70,7 @@ export async function startModelNode(
       nodeUrl: () => url,
       fetchJson: jsonFetcher(client),
     });
-    const keeping = createModelKeeping({
+    const keeping = createModelManager({
       ...{ nodeId, dataDirectory: directory, fleet, store, metrics, log, now: Date.now },
       settings: () => settings,
       client,

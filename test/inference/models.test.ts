@@ -108,7 +108,7 @@ test("a model that was deleted while a node was down does not return with that n
   await first.fleet.refresh("local");
   await whenFleet(second.fleet, () => copies(second, "tiny:latest").length === 2, "two copies");
   await second.stop();
-  await first.keeping.forget("tiny");
+  await first.keeping.markDeleted("tiny");
   await whenFleet(first.fleet, () => copies(first, "tiny:latest").length === 0, "no copy on the first");
   assert.notEqual(await tagOf(second.ollama.url, "tiny:latest"), undefined);
   await second.start();
@@ -118,7 +118,7 @@ test("a model that was deleted while a node was down does not return with that n
   assert.equal(await tagOf(first.ollama.url, "tiny:latest"), undefined);
   // Once recreated, the model behaves like any other.
   await provideTinyModel(first.ollama.url, "tiny", { seed: 9 });
-  await first.keeping.remember("tiny");
+  await first.keeping.clearTombstone("tiny");
   await first.fleet.refresh("local");
   await whenFleet(second.fleet, () => copies(second, "tiny:latest").length === 2, "two copies again");
 });

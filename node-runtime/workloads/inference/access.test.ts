@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { temporaryDirectory } from "../../node/testing/in-process-node.ts";
 import { openEmbeddedStore } from "../../store/embedded/embedded-store.ts";
 import { NoQuorumError } from "../../store/errors.ts";
-import { backend, copyOf, errorIn, lines, post, startGateway, startStandIn } from "./testing/gateway.ts";
+import { backend, fakeCopy, getErrorMessage, lines, post, startGateway, startStubBackend } from "./testing/gateway.ts";
 
 const noon = Date.parse("2026-03-10T12:00:00Z");
 const key = "sk-limited-0123456789abcdef";
@@ -17,17 +17,17 @@ function security(apiKey: Record<string, unknown>): Record<string, unknown> {
 }
 
 test("a key can list and use only its allowed models", async (t) => {
-  const server = await startStandIn(t, lines(done));
-  const models = ["tiny:latest", "llama3.2:1b", "llama3.2:3b", "secret:latest"].map((name) => copyOf(name));
+  const server = await startStubBackend(t, lines(done));
+  const models = ["tiny:latest", "llama3.2:1b", "llama3.2:3b", "secret:latest"].map((name) => fakeCopy(name));
   const config = security({ inference: { models: ["llama3.2:*", "tiny"] } });
   const gateway = await startGateway(t, { backends: [backend({ url: server.url, models })], config });
   const tags = (await (await fetch(`${gateway.url}/api/tags`, { headers })).json()) as { models: { name: string }[] };
   assert.deepEqual(tags.models.map(({ name }) => name).sort(), ["llama3.2:1b", "llama3.2:3b", "tiny:latest"]);
   assert.equal((await post(gateway, "/api/chat", chat, headers)).status, 200);
   for (const model of ["secret", "SECRET:latest", "tiny:7b"]) {
-    const answer = await post(gateway, "/api/chat", { ...chat, model }, headers);
-    assert.equal(answer.status, 403);
-    assert.match(errorIn(answer), /the API key may not use the model/);
+    const response = await post(gateway, "/api/chat", { ...chat, model }, headers);
+    assert.equal(response.status, 403);
+    assert.match(getErrorMessage(response), /the API key may not use the model/);
   }
   const unknown = await post(gateway, "/api/show", { model: "llama3.2:7b" }, headers);
   assert.equal(unknown.status, 404);
@@ -38,7 +38,7 @@ test("a key can list and use only its allowed models", async (t) => {
 });
 
 test("X-Priority can lower the key's priority but not raise it", async (t) => {
-  const server = await startStandIn(t, lines(done));
+  const server = await startStubBackend(t, lines(done));
   const backends = [backend({ url: server.url })];
   const gateway = await startGateway(t, { backends, config: security({}) });
   for (const wanted of ["high", "low", "Normal", undefined]) {
@@ -55,7 +55,7 @@ test("X-Priority can lower the key's priority but not raise it", async (t) => {
 test("charges tokens to the daily quota after the response, and returns 429 once it is exhausted", async (t) => {
   const store = await openEmbeddedStore({ directory: await temporaryDirectory(t) });
   t.after(() => store.close());
-  const server = await startStandIn(t, lines(done));
+  const server = await startStubBackend(t, lines(done));
   const config = security({ quotas: { tokens_per_day: 100 } });
   const backends = [backend({ url: server.url })];
   const gateway = await startGateway(t, { backends, config, store, now: () => noon });
@@ -66,14 +66,14 @@ test("charges tokens to the daily quota after the response, and returns 429 once
   assert.equal((await post(other, "/api/chat", chat, headers)).status, 200, "the one that uses the last is answered");
   await other.quotas.settled(quota);
   for (const each of [gateway, other]) {
-    const refused = await post(each, "/api/chat", chat, headers);
+    const rejected = await post(each, "/api/chat", chat, headers);
     // A node may still hold tokens that it leased earlier.
-    if (refused.status === 200) await each.quotas.settled(quota);
+    if (rejected.status === 200) await each.quotas.settled(quota);
   }
-  const refused = await post(gateway, "/api/chat", chat, headers);
-  assert.equal(refused.status, 429);
-  assert.equal(refused.headers.get("retry-after"), "43200");
-  assert.match(errorIn(refused), /may use 100 tokens in a day/);
+  const rejected = await post(gateway, "/api/chat", chat, headers);
+  assert.equal(rejected.status, 429);
+  assert.equal(rejected.headers.get("retry-after"), "43200");
+  assert.match(getErrorMessage(rejected), /may use 100 tokens in a day/);
   const openAi = await post(gateway, "/v1/chat/completions", chat, headers);
   assert.match(openAi.text, /"code":"insufficient_quota"/);
 });
@@ -86,7 +86,7 @@ test("keeps serving while the store is down, and charges the tokens later", asyn
     txn: (request: Parameters<typeof real.txn>[0]) =>
       down ? Promise.reject(new NoQuorumError("no quorum")) : real.txn(request),
   };
-  const server = await startStandIn(t, lines(done));
+  const server = await startStubBackend(t, lines(done));
   const config = security({ quotas: { tokens_per_day: 100 } });
   const gateway = await startGateway(t, { backends: [backend({ url: server.url })], config, store, now: () => noon });
   for (let round = 0; round < 2; round += 1) {

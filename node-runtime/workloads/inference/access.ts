@@ -7,25 +7,25 @@ import type { InferenceSettings } from "./settings.ts";
 import type { Fleet, ModelCopy, Priority } from "./types.ts";
 import { inferenceProblem } from "./problems.ts";
 
-export type MayUse = (model: string) => boolean;
+export type ModelFilter = (model: string) => boolean;
 
-const any: MayUse = () => true;
-const checks = new WeakMap<PrincipalLimits, MayUse>();
+const allowAll: ModelFilter = () => true;
+const filters = new WeakMap<PrincipalLimits, ModelFilter>();
 
 /** Returns a filter for the tagged model names that a key may see and use. Case-insensitive, like Ollama. */
-export function mayUseOf(limits: PrincipalLimits | null): MayUse {
-  if (limits === null || limits.models.length === 0) return any;
-  let check = checks.get(limits);
+export function getModelFilter(limits: PrincipalLimits | null): ModelFilter {
+  if (limits === null || limits.models.length === 0) return allowAll;
+  let check = filters.get(limits);
   if (check === undefined) {
-    const patterns = limits.models.map(patternOf);
+    const patterns = limits.models.map(globToRegExp);
     check = (model) => patterns.some((pattern) => pattern.test(model));
-    checks.set(limits, check);
+    filters.set(limits, check);
   }
   return check;
 }
 
 /** A pattern without a tag means `latest`, like a model name. A pattern that ends with `*` matches any tag. */
-function patternOf(glob: string): RegExp {
+function globToRegExp(glob: string): RegExp {
   const full = glob.includes("*") ? glob : withTag(glob);
   const source = full
     .split("*")
@@ -35,7 +35,7 @@ function patternOf(glob: string): RegExp {
 }
 
 /** Returns the served build of each model that a key may see. */
-export function visibleModels(fleet: Pick<Fleet, "models" | "served">, mayUse: MayUse): ModelCopy[] {
+export function visibleModels(fleet: Pick<Fleet, "models" | "served">, mayUse: ModelFilter): ModelCopy[] {
   return fleet
     .models()
     .filter(mayUse)
@@ -43,7 +43,7 @@ export function visibleModels(fleet: Pick<Fleet, "models" | "served">, mayUse: M
 }
 
 /** @throws ApiProblem model-not-allowed */
-export function requireAllowed(model: string, mayUse: MayUse): void {
+export function requireAllowed(model: string, mayUse: ModelFilter): void {
   if (mayUse(model)) return;
   throw inferenceProblem("model-not-allowed", `the API key may not use the model '${model}'; its models are listed`, {
     members: { field: "model" },
@@ -56,17 +56,17 @@ const ranks: Readonly<Record<Priority, number>> = { high: 0, normal: 1, low: 2 }
  * Returns the key's priority, or a lower one if the header requests it. @throws ApiProblem if the header is not a valid
  * priority
  */
-export function priorityOf(header: string | string[] | undefined, limits: PrincipalLimits | null): Priority {
+export function resolvePriority(header: string | string[] | undefined, limits: PrincipalLimits | null): Priority {
   const highest = limits?.priority ?? "normal";
   if (header === undefined) return highest;
-  const wanted = String(header).toLowerCase();
-  if (wanted !== "high" && wanted !== "normal" && wanted !== "low") {
+  const requested = String(header).toLowerCase();
+  if (requested !== "high" && requested !== "normal" && requested !== "low") {
     throw new ApiProblem(
       "invalid-request",
-      `headers x-priority: must be high, normal or low, not "${wanted.slice(0, 40)}"`,
+      `headers x-priority: must be high, normal or low, not "${requested.slice(0, 40)}"`,
     );
   }
-  return ranks[wanted] > ranks[highest] ? wanted : highest;
+  return ranks[requested] > ranks[highest] ? requested : highest;
 }
 
 // Size limits for the prompt and the output of a request.
@@ -74,7 +74,7 @@ export function priorityOf(header: string | string[] | undefined, limits: Princi
 type Limits = InferenceSettings["limits"];
 
 /** Request fields that hold images or earlier model output rather than user-written text. */
-const notText: ReadonlySet<string> = new Set(["images", "image_url", "context", "input_audio", "file"]);
+const nonTextFields: ReadonlySet<string> = new Set(["images", "image_url", "context", "input_audio", "file"]);
 
 /** @throws ApiProblem body-too-large if the request's text exceeds the limit */
 export function requireTextSize(body: Buffer, value: unknown, { maxPromptBytes }: Limits): void {
@@ -96,19 +96,19 @@ export function textBytes(value: unknown): number {
     if (typeof item === "string") bytes += Buffer.byteLength(item);
     else if (Array.isArray(item)) for (const part of item as unknown[]) rest.push(part ?? 0);
     else if (typeof item === "object" && item !== null) {
-      for (const [name, part] of Object.entries(item)) if (!notText.has(name)) rest.push((part as unknown) ?? 0);
+      for (const [name, part] of Object.entries(item)) if (!nonTextFields.has(name)) rest.push((part as unknown) ?? 0);
     }
   }
   return bytes;
 }
 
 /** @throws ApiProblem invalid-request if the request asks for too many tokens, or for an unlimited number */
-export function requireOutputTokens(field: string, wanted: unknown, { maxOutputTokens }: Limits): void {
-  if (maxOutputTokens === null || typeof wanted !== "number") return;
-  if (wanted >= 0 && wanted <= maxOutputTokens) return;
+export function requireOutputTokens(field: string, requested: unknown, { maxOutputTokens }: Limits): void {
+  if (maxOutputTokens === null || typeof requested !== "number") return;
+  if (requested >= 0 && requested <= maxOutputTokens) return;
   throw new ApiProblem(
     "invalid-request",
-    `body ${field}: ${wanted} tokens are asked for; inference.limits.max_output_tokens allows 0 to ${maxOutputTokens}`,
+    `body ${field}: ${requested} tokens are asked for; inference.limits.max_output_tokens allows 0 to ${maxOutputTokens}`,
     { members: { field } },
   );
 }
@@ -116,12 +116,12 @@ export function requireOutputTokens(field: string, wanted: unknown, { maxOutputT
 // The daily token quota of a key is checked before each request. proxy/tokens.ts counts the usage.
 
 /** Returns undefined if tokens remain. Synchronous if this node can decide locally. */
-export function tokenRefusal(
+export function checkTokenQuota(
   quotas: Pick<Quotas, "hasLeft" | "resetsAt">,
   quota: Quota,
   now: () => number,
 ): ApiProblem | undefined | Promise<ApiProblem | undefined> {
-  const refusal = (left: boolean) => (left ? undefined : quotaExceeded(quota, quotas.resetsAt(), now()));
-  const left = quotas.hasLeft(quota);
-  return left instanceof Promise ? left.then(refusal) : refusal(left);
+  const toRejection = (hasTokens: boolean) => (hasTokens ? undefined : quotaExceeded(quota, quotas.resetsAt(), now()));
+  const hasTokens = quotas.hasLeft(quota);
+  return hasTokens instanceof Promise ? hasTokens.then(toRejection) : toRejection(hasTokens);
 }

@@ -40,9 +40,9 @@ const backend = z.looseObject({
   models: z.array(model),
 });
 
-const backendsAnswer = z.looseObject({ backends: z.array(backend) });
+const backendsResponse = z.looseObject({ backends: z.array(backend) });
 
-const modelsAnswer = z.looseObject({
+const modelsResponse = z.looseObject({
   models: z.array(
     z.looseObject({
       name: z.string(),
@@ -56,11 +56,11 @@ const modelsAnswer = z.looseObject({
   ),
 });
 
-const drainAnswer = z.looseObject({ id: z.string(), draining: z.boolean() });
+const drainResponse = z.looseObject({ id: z.string(), draining: z.boolean() });
 
 export type ListedBackend = z.infer<typeof backend>;
 
-export type ListedModel = z.infer<typeof modelsAnswer>["models"][number];
+export type ListedModel = z.infer<typeof modelsResponse>["models"][number];
 
 /** Client for a running node's inference API. */
 class InferenceClient {
@@ -72,12 +72,12 @@ class InferenceClient {
 
   /** @throws CommandError */
   async backends(): Promise<ListedBackend[]> {
-    return (await this.#ask({ method: "GET", path: "/api/v1/inference/backends" }, backendsAnswer)).backends;
+    return (await this.#request({ method: "GET", path: "/api/v1/inference/backends" }, backendsResponse)).backends;
   }
 
   /** @throws CommandError */
   async models(): Promise<ListedModel[]> {
-    return (await this.#ask({ method: "GET", path: "/api/v1/inference/models" }, modelsAnswer)).models;
+    return (await this.#request({ method: "GET", path: "/api/v1/inference/models" }, modelsResponse)).models;
   }
 
   /** Starts or ends a drain. @throws CommandError */
@@ -87,16 +87,16 @@ class InferenceClient {
   ): Promise<void> {
     const [owner, own] = [node, name].map(encodeURIComponent);
     const path = `/api/v1/inference/backends/${owner ?? ""}/${own ?? ""}/${draining ? "drain" : "undrain"}`;
-    await this.#ask({ method: "POST", path }, drainAnswer);
+    await this.#request({ method: "POST", path }, drainResponse);
   }
 
-  async #ask<Answer>(request: NodeRequest, answer: z.ZodType<Answer>): Promise<Answer> {
+  async #request<Body>(request: NodeRequest, schema: z.ZodType<Body>): Promise<Body> {
     const { status, body } = await requestNode(this.#config, request);
     if (status !== 200) {
       const detail = typeof body["detail"] === "string" ? body["detail"] : `the node answered ${status}`;
       throw new CommandError(detail, exitCode.failure, { problem: body });
     }
-    const read = answer.safeParse(body);
+    const read = schema.safeParse(body);
     if (read.success) return read.data;
     const [problem] = read.error.issues;
     const where = problem === undefined || problem.path.length === 0 ? "its form" : problem.path.join(".");
@@ -109,7 +109,7 @@ class InferenceClient {
  * Creates a client for the node in the config files. @throws ConfigError if the files are invalid; CommandError if the node
  * runs a different workload
  */
-async function inferenceClient(files: readonly string[], output: Output): Promise<InferenceClient> {
+async function createInferenceClient(files: readonly string[], output: Output): Promise<InferenceClient> {
   const { config, warnings } = await checkConfig({ file: files, environment: process.env });
   if (warnings.length > 0) output.err(formatProblems(output, warnings));
   const { workload } = systems[config.system];
@@ -122,7 +122,7 @@ async function inferenceClient(files: readonly string[], output: Output): Promis
 
 /** @throws ConfigError, CommandError */
 export async function backendsCommand({ config: files }: { config: readonly string[] }, output: Output): Promise<void> {
-  const client = await inferenceClient(files, output);
+  const client = await createInferenceClient(files, output);
   const backends = await client.backends();
   printResult(output, { ok: true, backends }, describeBackends(backends, output));
 }
@@ -150,7 +150,7 @@ function backendRow(backend: ListedBackend): Cell[] {
   const { breaker, latency_ms: latency, models } = backend;
   return [
     backend.id,
-    stateOf(backend),
+    formatState(backend),
     breaker === "closed" ? breaker : { text: breaker, colour: breaker === "open" ? "red" : "yellow" },
     `${backend.load}/${backend.max_concurrent}`,
     latency === null ? "-" : `${latency < 10 ? latency.toFixed(1) : latency.toFixed(0)} ms`,
@@ -162,7 +162,7 @@ function backendRow(backend: ListedBackend): Cell[] {
   ];
 }
 
-function stateOf({ healthy, draining }: ListedBackend): Cell {
+function formatState({ healthy, draining }: ListedBackend): Cell {
   if (!healthy) return { text: draining ? "down, drained" : "down", colour: "red" };
   return draining ? { text: "drained", colour: "yellow" } : { text: "healthy", colour: "green" };
 }
@@ -171,7 +171,7 @@ function stateOf({ healthy, draining }: ListedBackend): Cell {
 
 /** @throws ConfigError, CommandError */
 export async function modelsCommand({ config: files }: { config: readonly string[] }, output: Output): Promise<void> {
-  const client = await inferenceClient(files, output);
+  const client = await createInferenceClient(files, output);
   const models = await client.models();
   printResult(output, { ok: true, models }, describeModels(models, output));
 }
@@ -193,7 +193,7 @@ function describeModels(models: readonly ListedModel[], output: Pick<Output, "st
 }
 
 function modelRow({ name, size, digest, copies, wanted_copies: wanted }: ListedModel): Cell[] {
-  const places = copies.map((copy) => {
+  const locations = copies.map((copy) => {
     const older = copy.digest === digest ? "" : " (another version)";
     return `${copy.backend}${copy.loaded ? "*" : ""}${older}`;
   });
@@ -204,7 +204,7 @@ function modelRow({ name, size, digest, copies, wanted_copies: wanted }: ListedM
     formatSize(size),
     copies.length < wanted ? { text: share, colour } : share,
     String(copies.filter(({ loaded }) => loaded).length),
-    places.length === 0 ? "-" : places.join(", "),
+    locations.length === 0 ? "-" : locations.join(", "),
   ];
 }
 
@@ -218,14 +218,14 @@ export interface DrainOptions {
 }
 
 /** Number of names to list if none is similar to the unknown name. */
-const listedNames = 10;
+const maxSuggestions = 10;
 
 /** @throws ConfigError; CommandError if there is no such model server or the node rejects the request */
 export async function drainCommand({ config: files, name, draining }: DrainOptions, output: Output): Promise<void> {
-  const client = await inferenceClient(files, output);
+  const client = await createInferenceClient(files, output);
   const backends = await client.backends();
-  if (!draining && isGone(name, backends)) {
-    await client.setDraining(partsOf(name), false);
+  if (!draining && mayBeRemovedBackend(name, backends)) {
+    await client.setDraining(parseBackendId(name), false);
     printResult(
       output,
       { ok: true, backends: [{ id: name, draining }] },
@@ -246,15 +246,19 @@ export async function drainCommand({ config: files, name, draining }: DrainOptio
     done.push(backend.id);
   }
   const changed = chosen.map(({ id, load }) => ({ id, draining, load }));
-  printResult(output, { ok: true, backends: changed }, chosen.map((backend) => describe(backend, draining)).join("\n"));
+  printResult(
+    output,
+    { ok: true, backends: changed },
+    chosen.map((backend) => describeDrain(backend, draining)).join("\n"),
+  );
 }
 
 /** Whether the name may belong to a drained model server that no node announces any more. */
-function isGone(name: string, backends: readonly ListedBackend[]): boolean {
+function mayBeRemovedBackend(name: string, backends: readonly ListedBackend[]): boolean {
   return /^[^/]+\/[^/]+$/.test(name) && !backends.some(({ id }) => id === name);
 }
 
-function partsOf(id: string): { node_id: string; name: string } {
+function parseBackendId(id: string): { node_id: string; name: string } {
   const [node = "", name = ""] = id.split("/");
   return { node_id: node, name };
 }
@@ -269,13 +273,13 @@ function chooseBackends(name: string, backends: readonly ListedBackend[]): Liste
     throw new CommandError("the cluster has no model server", exitCode.failure, { known });
   }
   const near = nearest(name, known);
-  const more = ids.length > listedNames ? `, and ${ids.length - listedNames} more` : "";
+  const more = ids.length > maxSuggestions ? `, and ${ids.length - maxSuggestions} more` : "";
   const hint =
-    near === undefined ? `there are ${ids.slice(0, listedNames).join(", ")}${more}` : `did you mean ${near}?`;
+    near === undefined ? `there are ${ids.slice(0, maxSuggestions).join(", ")}${more}` : `did you mean ${near}?`;
   throw new CommandError(`no model server or node is called ${show(name)}; ${hint}`, exitCode.failure, { known });
 }
 
-function describe({ id, load, draining: before }: ListedBackend, draining: boolean): string {
+function describeDrain({ id, load, draining: before }: ListedBackend, draining: boolean): string {
   if (!draining) return before ? `${id} gets requests again` : `${id} was not drained; it gets requests`;
   const rest = load === 0 ? "it works on none" : `it still works on ${count(load, "request")}`;
   return before ? `${id} was drained already; ${rest}` : `${id} gets no further requests; ${rest}`;

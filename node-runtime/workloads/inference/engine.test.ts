@@ -48,7 +48,7 @@ async function prepare(t: TestContext, { variables = {}, startTimeout = "5m", ..
   });
   t.after(() => modelServer.stop());
   /** Resolves with the next state in this phase. Each state is returned only once. */
-  const become = (phase: ProcessState["phase"]): Promise<ProcessState> =>
+  const waitForPhase = (phase: ProcessState["phase"]): Promise<ProcessState> =>
     new Promise((resolve) => {
       const look = (): void => {
         const position = states.findIndex((state) => state.phase === phase);
@@ -60,13 +60,18 @@ async function prepare(t: TestContext, { variables = {}, startTimeout = "5m", ..
       listeners.add(look);
       look();
     });
-  return { modelServer, become, port, directory, records };
+  return { modelServer, become: waitForPhase, port, directory, records };
 }
 
 test("runs with the configured variables and without the rest of the node's environment", async (t) => {
-  const { modelServer, become, port, directory } = await prepare(t, { variables: { OLLAMA_NUM_PARALLEL: "3" } });
+  const {
+    modelServer,
+    become: waitForPhase,
+    port,
+    directory,
+  } = await prepare(t, { variables: { OLLAMA_NUM_PARALLEL: "3" } });
   await modelServer.start();
-  await become("running");
+  await waitForPhase("running");
   const response = await fetch(`http://127.0.0.1:${port}/environment`);
   const environment = (await response.json()) as Record<string, string>;
   // Bash and Node.js, which run the fake Ollama, add variables of their own.
@@ -87,16 +92,16 @@ test("runs with the configured variables and without the rest of the node's envi
 });
 
 test("restarts a killed server and kills its model processes", async (t) => {
-  const { modelServer, become, port } = await prepare(t);
+  const { modelServer, become: waitForPhase, port } = await prepare(t);
   await modelServer.start();
-  const { pid } = await become("running");
+  const { pid } = await waitForPhase("running");
   assert.ok(pid !== undefined);
   const model = Number(await (await fetch(`http://127.0.0.1:${port}/load`)).text());
   process.kill(pid, "SIGKILL");
-  const { reason } = await become("backing-off");
+  const { reason } = await waitForPhase("backing-off");
   assert.match(reason?.message ?? "", /signal SIGKILL/);
   assert.equal(await identifyProcess(model), undefined);
-  const again = await become("running");
+  const again = await waitForPhase("running");
   assert.notEqual(again.pid, pid);
   assert.equal(modelServer.restarts, 1);
   await modelServer.stop();
@@ -105,28 +110,31 @@ test("restarts a killed server and kills its model processes", async (t) => {
 });
 
 test("restarts a crashing server repeatedly and reports its last output", async (t) => {
-  const { modelServer, become, records } = await prepare(t, { variables: { OLLAMA_TEST: "crash" } });
+  const { modelServer, become: waitForPhase, records } = await prepare(t, { variables: { OLLAMA_TEST: "crash" } });
   await modelServer.start();
-  assert.equal((await become("backing-off")).reason?.message, "it ended with code 3: Error: it is broken");
-  await become("backing-off");
+  assert.equal((await waitForPhase("backing-off")).reason?.message, "it ended with code 3: Error: it is broken");
+  await waitForPhase("backing-off");
   assert.ok(records.some(({ msg }) => msg === "model server: Error: it is broken"));
 });
 
 test("kills a server that does not respond in time", async (t) => {
-  const { modelServer, become } = await prepare(t, { variables: { OLLAMA_TEST: "silent" }, startTimeout: "1s" });
+  const { modelServer, become: waitForPhase } = await prepare(t, {
+    variables: { OLLAMA_TEST: "silent" },
+    startTimeout: "1s",
+  });
   await modelServer.start();
-  await become("starting");
-  const { pid } = await become("starting");
+  await waitForPhase("starting");
+  const { pid } = await waitForPhase("starting");
   assert.ok(pid !== undefined);
-  const { reason } = await become("backing-off");
+  const { reason } = await waitForPhase("backing-off");
   assert.match(reason?.message ?? "", /did not answer within 1000 ms \(inference\.model_server\.start_timeout\)/);
   assert.equal(await identifyProcess(pid), undefined);
 });
 
 test("kills a server that ignores SIGTERM", async (t) => {
-  const { modelServer, become, records } = await prepare(t, { variables: { OLLAMA_TEST: "stubborn" } });
+  const { modelServer, become: waitForPhase, records } = await prepare(t, { variables: { OLLAMA_TEST: "stubborn" } });
   await modelServer.start();
-  const { pid } = await become("running");
+  const { pid } = await waitForPhase("running");
   await modelServer.stop();
   assert.equal(await identifyProcess(pid ?? 0), undefined);
   assert.ok(records.some(({ msg }) => msg === "the model server did not end in time and is killed"));
@@ -143,10 +151,10 @@ test("reports a port in use with the option that sets it", async (t) => {
 });
 
 test("a second start spawns nothing, and concurrent restarts replace the process once", async (t) => {
-  const { modelServer, become } = await prepare(t);
+  const { modelServer, become: waitForPhase } = await prepare(t);
   await modelServer.start();
   await modelServer.start();
-  const { pid } = await become("running");
+  const { pid } = await waitForPhase("running");
   await Promise.all([modelServer.restart("it hangs"), modelServer.restart("it still hangs")]);
   assert.equal(await identifyProcess(pid ?? 0), undefined);
   assert.deepEqual([modelServer.state.phase, modelServer.restarts], ["running", 1]);
@@ -161,12 +169,12 @@ test("fails to start without the binary and names the fix", async (t) => {
 });
 
 test("does not signal a process that reuses a recorded PID", async (t) => {
-  const { modelServer, become, directory, records } = await prepare(t);
-  const note = { pid: process.ppid, started_at: "long ago", binary: "/x" };
+  const { modelServer, become: waitForPhase, directory, records } = await prepare(t);
+  const record = { pid: process.ppid, started_at: "long ago", binary: "/x" };
   await mkdir(`${directory}/model-server`);
-  await writeFile(`${directory}/model-server/server.pid`, JSON.stringify(note));
+  await writeFile(`${directory}/model-server/server.pid`, JSON.stringify(record));
   await modelServer.start();
-  await become("running");
+  await waitForPhase("running");
   assert.notEqual(await identifyProcess(process.ppid), undefined);
   assert.ok(!records.some(({ msg }) => String(msg).includes("of an earlier run")));
 });

@@ -2,14 +2,14 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Metrics } from "../../metrics/metrics.ts";
 import { InferenceMetrics } from "./metrics.ts";
-import { Figures, followRequests } from "./figures.ts";
+import { RequestStats, trackRequests } from "./figures.ts";
 
 void test("stats cover the last minute", () => {
   let now = 1_700_000_000_000;
-  const figures = new Figures(() => now);
+  const stats = new RequestStats(() => now);
   const requests = new InferenceMetrics(new Metrics("ollama_"), () => false);
-  const end = followRequests(figures, requests);
-  assert.deepEqual(figures.read(), {
+  const end = trackRequests(stats, requests);
+  assert.deepEqual(stats.read(), {
     requestsPerSecond: 0,
     tokensPerSecond: 0,
     timeToFirstTokenMilliseconds: { p50: null, p95: null },
@@ -22,10 +22,10 @@ void test("stats cover the last minute", () => {
       ...{ firstTokenMilliseconds: each <= 60 ? 100 : 1_000, outputTokens: 10, overheadMilliseconds: 0.5 },
     });
   }
-  requests.cut("node-1");
+  requests.interrupted("node-1");
   now += 45_000;
   const { requestsPerSecond, tokensPerSecond, timeToFirstTokenMilliseconds, overheadMilliseconds, ...rest } =
-    figures.read();
+    stats.read();
   assert.deepEqual([requestsPerSecond, tokensPerSecond], [2, 20]);
   assert.deepEqual(rest, { cutStreams: 1 });
   const near = (value: number | null, wanted: number) => Math.abs((value ?? NaN) / wanted - 1) < 0.03;
@@ -33,9 +33,9 @@ void test("stats cover the last minute", () => {
   assert.ok(near(timeToFirstTokenMilliseconds.p95, 1_000));
   assert.ok(near(overheadMilliseconds.p99, 0.5));
   now += 15_000;
-  assert.equal(figures.read().requestsPerSecond, 0);
-  assert.equal(figures.read().timeToFirstTokenMilliseconds.p50, null);
+  assert.equal(stats.read().requestsPerSecond, 0);
+  assert.equal(stats.read().timeToFirstTokenMilliseconds.p50, null);
   end();
-  requests.cut("node-1");
-  assert.equal(figures.read().cutStreams, 0);
+  requests.interrupted("node-1");
+  assert.equal(stats.read().cutStreams, 0);
 });

@@ -17,10 +17,10 @@ class RollingLatency {
     for (const histogram of this.#histograms) histogram.record(milliseconds);
   }
 
-  percentile(share: number, now: number): number | null {
+  percentile(quantile: number, now: number): number | null {
     this.#advance(now);
     // The histogram that is cleared next covers the longest period.
-    return this.#histograms[(this.#step + 1) % histograms]?.percentile(share) ?? null;
+    return this.#histograms[(this.#step + 1) % histograms]?.percentile(quantile) ?? null;
   }
 
   #advance(now: number): void {
@@ -31,7 +31,7 @@ class RollingLatency {
   }
 }
 
-export interface RecentFigures {
+export interface RecentStats {
   requestsPerSecond: number;
   tokensPerSecond: number;
   timeToFirstTokenMilliseconds: { p50: number | null; p95: number | null };
@@ -40,7 +40,7 @@ export interface RecentFigures {
 }
 
 /** Called for every request. It is on the hot path, so it does not allocate. */
-export class Figures {
+export class RequestStats {
   readonly #now: () => number;
   readonly #requests = new SlidingWindowCounter(windowSeconds);
   readonly #tokens = new SlidingWindowCounter(windowSeconds);
@@ -53,30 +53,30 @@ export class Figures {
   }
 
   /** Counts a finished request, regardless of its outcome. */
-  request(): void {
+  recordRequest(): void {
     this.#requests.add(this.#now());
   }
 
   /** Counts output tokens. */
-  tokens(count: number): void {
+  recordTokens(count: number): void {
     this.#tokens.add(this.#now(), count);
   }
 
   /** Records the time from the request to the first chunk of its response. */
-  firstToken(milliseconds: number): void {
+  recordFirstToken(milliseconds: number): void {
     this.#firstToken.record(milliseconds, this.#now());
   }
 
   /** Records the latency that the gateway added. */
-  overhead(milliseconds: number): void {
+  recordOverhead(milliseconds: number): void {
     this.#overhead.record(milliseconds, this.#now());
   }
 
-  cutStream(): void {
+  recordInterruption(): void {
     this.#cutStreams.add(this.#now());
   }
 
-  read(): RecentFigures {
+  read(): RecentStats {
     const now = this.#now();
     return {
       requestsPerSecond: this.#requests.sum(now) / windowSeconds,
@@ -92,19 +92,22 @@ export class Figures {
 }
 
 /** Records each request when it finishes. @returns an unsubscribe function */
-export function followRequests(figures: Figures, requests: Pick<InferenceMetrics, "onFinished" | "onCut">): () => void {
-  const ends = [
+export function trackRequests(
+  stats: RequestStats,
+  requests: Pick<InferenceMetrics, "onFinished" | "onInterrupted">,
+): () => void {
+  const unsubscribers = [
     requests.onFinished(({ outputTokens, firstTokenMilliseconds, overheadMilliseconds }) => {
-      figures.request();
-      if (outputTokens > 0) figures.tokens(outputTokens);
-      if (firstTokenMilliseconds !== null) figures.firstToken(firstTokenMilliseconds);
-      if (overheadMilliseconds !== null) figures.overhead(overheadMilliseconds);
+      stats.recordRequest();
+      if (outputTokens > 0) stats.recordTokens(outputTokens);
+      if (firstTokenMilliseconds !== null) stats.recordFirstToken(firstTokenMilliseconds);
+      if (overheadMilliseconds !== null) stats.recordOverhead(overheadMilliseconds);
     }),
-    requests.onCut(() => {
-      figures.cutStream();
+    requests.onInterrupted(() => {
+      stats.recordInterruption();
     }),
   ];
   return () => {
-    for (const end of ends) end();
+    for (const unsubscribe of unsubscribers) unsubscribe();
   };
 }

@@ -1,64 +1,70 @@
 /** Health checks and activity report of the inference workload. */
 import type { HealthCheck } from "../../common/health-check.ts";
 import type { ProcessState } from "../../process/supervisor.ts";
-import type { RecentFigures } from "./figures.ts";
+import type { RecentStats } from "./figures.ts";
 import type { Backend, Fleet, Scheduler } from "./types.ts";
 
-export interface HealthParts {
+export interface InferenceHealthDeps {
   nodeId: string;
   fleet: Pick<Fleet, "list" | "models">;
   scheduler: Pick<Scheduler, "queued">;
   queueLimit: () => number;
-  figures: () => RecentFigures;
+  stats: () => RecentStats;
   /** Undefined if the node does not manage a model server. */
   modelServer: () => ProcessState | undefined;
 }
 
 /** Fraction of the queue limit at which the queue is reported as degraded. */
-const queueWarning = 0.9;
+const queueWarningRatio = 0.9;
 
 /** The node can serve while any model server in the cluster is up, even if its own is down. */
-export function checkInference({ nodeId, fleet, scheduler, queueLimit }: HealthParts): HealthCheck[] {
+export function checkInference({ nodeId, fleet, scheduler, queueLimit }: InferenceHealthDeps): HealthCheck[] {
   const backends = fleet.list();
   const healthy = backends.filter((backend) => backend.healthy && backend.breaker === "closed");
-  const own = backends.filter((backend) => backend.local);
-  const down = own.filter((backend) => !backend.healthy);
+  const localBackends = backends.filter((backend) => backend.local);
+  const down = localBackends.filter((backend) => !backend.healthy);
   const details = { backends: backends.length, healthy: healthy.length, models: fleet.models().length };
   return [
     healthy.length > 0
       ? { name: "model_servers", status: "healthy", details }
-      : { name: "model_servers", status: "degraded", reason: noneHealthy(backends), details },
+      : { name: "model_servers", status: "degraded", reason: describeOutage(backends), details },
     down.length === 0
-      ? { name: "own_model_servers", status: "healthy", details: { backends: own.length } }
+      ? { name: "own_model_servers", status: "healthy", details: { backends: localBackends.length } }
       : {
           name: "own_model_servers",
           status: "degraded",
-          reason: `model servers of ${nodeId} don't answer: ${down.map(describe).join("; ")}`,
-          details: { backends: own.length, down: down.length },
+          reason: `model servers of ${nodeId} don't answer: ${down.map(describeBackend).join("; ")}`,
+          details: { backends: localBackends.length, down: down.length },
         },
     checkQueue(scheduler.queued, queueLimit()),
   ];
 }
 
-function noneHealthy(backends: readonly Backend[]): string {
+function describeOutage(backends: readonly Backend[]): string {
   if (backends.length === 0) return "the cluster has no model server: set inference.backends";
-  return `none of the ${backends.length} model servers answers: ${backends.map(describe).join("; ")}`;
+  return `none of the ${backends.length} model servers answers: ${backends.map(describeBackend).join("; ")}`;
 }
 
-function describe({ id, reason, breaker }: Backend): string {
+function describeBackend({ id, reason, breaker }: Backend): string {
   return `${id}: ${reason ?? (breaker === "closed" ? "no reason is known" : "its breaker is open")}`;
 }
 
 function checkQueue(queued: number, limit: number): HealthCheck {
   const details = { queued, limit };
-  if (queued < queueWarning * limit || queued === 0) return { name: "inference_queue", status: "healthy", details };
+  if (queued < queueWarningRatio * limit || queued === 0)
+    return { name: "inference_queue", status: "healthy", details };
   const reason = `the queue is ${queued >= limit ? "full" : "nearly full"}: ${queued} of ${limit} requests wait for a model server`;
   return { name: "inference_queue", status: "degraded", reason, details };
 }
 
 /** Reports this node's current inference activity. */
-export function describeInference({ fleet, scheduler, figures, modelServer }: HealthParts): Record<string, unknown> {
-  const { requestsPerSecond, tokensPerSecond } = figures();
+export function describeInference({
+  fleet,
+  scheduler,
+  stats,
+  modelServer,
+}: InferenceHealthDeps): Record<string, unknown> {
+  const { requestsPerSecond, tokensPerSecond } = stats();
   const server = modelServer();
   return {
     inference: {

@@ -7,15 +7,15 @@ import type { Workload, WorkloadContext } from "../workload.ts";
 import { registerInferenceApi } from "./api/index.ts";
 import { jsonFetcher } from "./fleet/ask.ts";
 import { ClusterFleet } from "./fleet/fleet.ts";
-import { checkInference, describeInference, type HealthParts } from "./health.ts";
+import { checkInference, describeInference, type InferenceHealthDeps } from "./health.ts";
 import { InferenceMetrics, registerServerMetrics } from "./metrics.ts";
-import { createModelKeeping } from "./models/index.ts";
-import { knock } from "./proxy/attempt.ts";
+import { createModelManager } from "./models/index.ts";
+import { pingBackend } from "./proxy/attempt.ts";
 import { BackendClient } from "./proxy/backend-client.ts";
-import { Figures, followRequests } from "./figures.ts";
+import { RequestStats, trackRequests } from "./figures.ts";
 import { inferenceRoutes } from "./routes.ts";
 import { RequestScheduler } from "./scheduling/scheduler.ts";
-import { inferenceSettings, nodeUrlOf } from "./settings.ts";
+import { inferenceSettings, getNodeUrl } from "./settings.ts";
 
 export function createInferenceWorkload(context: WorkloadContext): Workload {
   const { nodeId, config, store, metrics, log, peers, quotas, now, p2p, engine: modelServer } = context;
@@ -24,18 +24,18 @@ export function createInferenceWorkload(context: WorkloadContext): Workload {
   const client = new BackendClient(peers);
   const fleet = new ClusterFleet({
     ...{ nodeId, settings, store, metrics, log, now },
-    nodeUrl: () => nodeUrlOf(config()),
+    nodeUrl: () => getNodeUrl(config()),
     fetchJson: jsonFetcher(client),
-    probeThroughNode: (backend, signal) => knock(client, backend, signal),
+    probeThroughNode: (backend, signal) => pingBackend(client, backend, signal),
   });
   fleet.onChange(() => {
     client.retain(fleet.list());
   });
   const scheduler = new RequestScheduler({ fleet, settings, metrics, now });
   const requests = new InferenceMetrics(metrics, () => settings().genAiMetrics);
-  const figures = new Figures(now);
-  followRequests(figures, requests);
-  const keeping = createModelKeeping({
+  const figures = new RequestStats(now);
+  trackRequests(figures, requests);
+  const models = createModelManager({
     ...{ nodeId, dataDirectory, settings, fleet, store, client, p2p, metrics, log, now },
     p2pEnabled: () => peers !== undefined && p2pRuns(config()),
   });
@@ -45,38 +45,38 @@ export function createInferenceWorkload(context: WorkloadContext): Workload {
     if (phase === "running") void fleet.refresh(localBackend);
   });
   let unsubscribe: (() => void) | undefined;
-  const health: HealthParts = {
+  const health: InferenceHealthDeps = {
     ...{ nodeId, fleet, scheduler },
     queueLimit: () => settings().queue.maxLength,
-    figures: () => figures.read(),
+    stats: () => figures.read(),
     modelServer: () => modelServer?.state,
   };
   return {
     name: "inference",
     start: async () => {
       await fleet.start();
-      keeping.start();
+      models.start();
       unsubscribe = context.onConfig(() => {
-        keeping.wake();
+        models.wake();
       });
     },
     stop: async () => {
       unsubscribe?.();
       scheduler.stop();
-      await keeping.stop();
+      await models.stop();
       await fleet.stop();
       await client.close();
     },
     routes: (app: FastifyInstance) => {
-      inferenceRoutes(app, { fleet, scheduler, figures, wantedCopies: (model) => keeping.wanted().get(model) ?? 0 });
-      keeping.routes(app);
+      inferenceRoutes(app, { fleet, scheduler, figures, wantedCopies: (model) => models.wanted().get(model) ?? 0 });
+      models.routes(app);
       registerInferenceApi(app, {
         ...{ nodeId, scheduler, fleet, settings, metrics: requests, quotas, client, log, now },
-        largestBlobBytes: () => parseSize(config().storage.maxSize),
-        enter: (name, runner) => fleet.enter(name, runner),
+        maxBlobBytes: () => parseSize(config().storage.maxSize),
+        acquireSlot: (name, runner) => fleet.acquireSlot(name, runner),
         onLoad: (backend, load) => fleet.find(backend)?.reportLoad(load),
-        forget: (model) => keeping.forget(model),
-        remember: (model) => keeping.remember(model),
+        markDeleted: (model) => models.markDeleted(model),
+        clearTombstone: (model) => models.clearTombstone(model),
       });
     },
     engines: [

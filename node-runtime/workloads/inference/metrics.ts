@@ -19,18 +19,18 @@ export function registerFleetMetrics(
   metrics: Metrics,
   fleet: Pick<LiveFleet, "list" | "served">,
 ): (models: readonly string[]) => void {
-  const labelOf = (model: string): string => fleet.served(model)?.name ?? model;
-  const ofBackend = {
+  const modelLabel = (model: string): string => fleet.served(model)?.name ?? model;
+  const backendGauges = {
     backendHealthy: ({ healthy }: Backend) => Number(healthy),
     backendDraining: ({ draining }: Backend) => Number(draining),
-    breakerOpen: ({ breaker, hangs, failing }: LiveBackend) => {
-      const onTrial = hangs || failing.length > 0;
+    breakerOpen: ({ breaker, isHung, failing }: LiveBackend) => {
+      const onTrial = isHung || failing.length > 0;
       return breakerValues[breaker === "closed" && onTrial ? "half-open" : breaker];
     },
     inFlight: ({ inFlight }: Backend) => inFlight,
   };
-  for (const [name, value] of Object.entries(ofBackend)) {
-    metrics.gauge(inferenceMetrics[name as keyof typeof ofBackend], (gauge) => {
+  for (const [name, value] of Object.entries(backendGauges)) {
+    metrics.gauge(inferenceMetrics[name as keyof typeof backendGauges], (gauge) => {
       gauge.reset();
       for (const backend of fleet.list()) gauge.set({ backend: backend.id }, value(backend));
     });
@@ -38,21 +38,22 @@ export function registerFleetMetrics(
   metrics.gauge(inferenceMetrics.modelLoaded, (gauge) => {
     gauge.reset();
     for (const { id, models } of fleet.list()) {
-      for (const { name, loaded } of models) if (loaded !== null) gauge.set({ backend: id, model: labelOf(name) }, 1);
+      for (const { name, loaded } of models)
+        if (loaded !== null) gauge.set({ backend: id, model: modelLabel(name) }, 1);
     }
   });
   metrics.gauge(inferenceMetrics.modelCopies, (gauge) => {
     gauge.reset();
     const copies = new Map<string, number>();
     for (const { healthy, models } of fleet.list()) {
-      for (const name of models.map((copy) => labelOf(copy.name)))
+      for (const name of models.map((copy) => modelLabel(copy.name)))
         copies.set(name, (copies.get(name) ?? 0) + (healthy ? 1 : 0));
     }
     for (const [model, count] of copies) gauge.set({ model }, count);
   });
   const loads = metrics.counter(inferenceMetrics.modelLoads);
   return (models) => {
-    for (const model of models) loads.inc({ model: labelOf(model) });
+    for (const model of models) loads.inc({ model: modelLabel(model) });
   };
 }
 
@@ -66,10 +67,10 @@ export function registerServerMetrics(metrics: Metrics): () => void {
 }
 
 /** A copy is transferred from another node (`blocks`) or from its registry (`pull`). */
-type Way = "blocks" | "pull";
+type TransferMethod = "blocks" | "pull";
 
 export interface CopyMetrics {
-  transferred: (way: Way, outcome: "done" | "failed") => void;
+  transferred: (way: TransferMethod, outcome: "done" | "failed") => void;
   received: (bytes: number) => void;
 }
 
@@ -98,7 +99,7 @@ export function registerCopyMetrics(metrics: Metrics, wanted: () => ReadonlyMap<
 
 export type Operation = "generate" | "chat" | "embed";
 
-export type RefusalReason =
+export type RejectionReason =
   | "queue-full"
   | "queue-timeout"
   | "no-backend"
@@ -160,22 +161,22 @@ export class InferenceMetrics {
   readonly #overhead: TypedHistogram<never>;
   readonly #input: TypedCounter<"model">;
   readonly #output: TypedCounter<"model">;
-  readonly #refused: TypedCounter<"reason">;
+  readonly #rejected: TypedCounter<"reason">;
   readonly #retries: TypedCounter<"reason">;
   readonly #hedges: TypedCounter<"won">;
-  readonly #cut: TypedCounter<"node">;
+  readonly #interrupted: TypedCounter<"node">;
   readonly #counts = new Map<string, CounterSeries>();
   readonly #series = new Map<string, ModelSeries>();
   readonly #genAi = new Map<string, GenAiSeries>();
   readonly #listeners = new Set<(request: FinishedRequest) => void>();
-  readonly #cutListeners = new Set<() => void>();
-  readonly #genAiOn: () => boolean;
-  #makeGenAi: ((operation: Operation, model: string) => GenAiSeries) | undefined;
+  readonly #interruptionListeners = new Set<() => void>();
+  readonly #genAiEnabled: () => boolean;
+  #createGenAiSeries: ((operation: Operation, model: string) => GenAiSeries) | undefined;
 
   /** @param genAi whether to also export the metrics under OpenTelemetry's names; may change between calls */
   constructor(metrics: Metrics, genAi: () => boolean) {
     this.#metrics = metrics;
-    this.#genAiOn = genAi;
+    this.#genAiEnabled = genAi;
     this.#requests = metrics.counter(inferenceMetrics.requests);
     this.#seconds = metrics.histogram(inferenceMetrics.requestSeconds);
     this.#firstToken = metrics.histogram(inferenceMetrics.firstTokenSeconds);
@@ -183,14 +184,14 @@ export class InferenceMetrics {
     this.#overhead = metrics.histogram(inferenceMetrics.overheadSeconds);
     this.#input = metrics.counter(inferenceMetrics.inputTokens);
     this.#output = metrics.counter(inferenceMetrics.outputTokens);
-    this.#refused = metrics.counter(inferenceMetrics.refused);
+    this.#rejected = metrics.counter(inferenceMetrics.refused);
     this.#retries = metrics.counter(inferenceMetrics.retries);
     this.#hedges = metrics.counter(inferenceMetrics.hedges);
-    this.#cut = metrics.counter(inferenceMetrics.cutStreams);
-    if (genAi()) this.#makeGenAi = genAiMaker(metrics);
+    this.#interrupted = metrics.counter(inferenceMetrics.cutStreams);
+    if (genAi()) this.#createGenAiSeries = registerGenAiMetrics(metrics);
     // Initialize the series to 0 so that rate() sees the first increase.
     const reasons = ["queue-full", "queue-timeout", "no-backend", "unknown-model", "quota", "not-allowed", "too-large"];
-    for (const reason of [...reasons, "invalid"]) this.#refused.inc({ reason }, 0);
+    for (const reason of [...reasons, "invalid"]) this.#rejected.inc({ reason }, 0);
     for (const reason of ["unreachable", "error-answer", "busy"]) this.#retries.inc({ reason }, 0);
     for (const won of ["first", "second"]) this.#hedges.inc({ won }, 0);
   }
@@ -202,13 +203,13 @@ export class InferenceMetrics {
   }
 
   /** Subscribes to interrupted responses. @returns an unsubscribe function */
-  onCut(listener: () => void): () => void {
-    this.#cutListeners.add(listener);
-    return () => this.#cutListeners.delete(listener);
+  onInterrupted(listener: () => void): () => void {
+    this.#interruptionListeners.add(listener);
+    return () => this.#interruptionListeners.delete(listener);
   }
 
-  refused(reason: RefusalReason): void {
-    this.#refused.inc({ reason });
+  rejected(reason: RejectionReason): void {
+    this.#rejected.inc({ reason });
   }
 
   retried(reason: RetryReason): void {
@@ -219,27 +220,27 @@ export class InferenceMetrics {
     this.#hedges.inc({ won });
   }
 
-  cut(node: string): void {
-    this.#cut.inc({ node });
-    for (const listener of this.#cutListeners) listener();
+  interrupted(node: string): void {
+    this.#interrupted.inc({ node });
+    for (const listener of this.#interruptionListeners) listener();
   }
 
   finished(request: FinishedRequest): void {
     const { operation, model, milliseconds, firstTokenMilliseconds, inputTokens, outputTokens } = request;
-    this.#count(request).inc();
-    const series = this.#seriesOf(operation, model);
+    this.#getCounter(request).inc();
+    const series = this.#getSeries(operation, model);
     series.seconds.observe(milliseconds / 1000);
     if (request.overheadMilliseconds !== null) this.#overhead.observe(request.overheadMilliseconds / 1000);
     if (firstTokenMilliseconds !== null) series.firstToken.observe(firstTokenMilliseconds / 1000);
-    const tokenSeconds = tokenSecondsOf(request);
+    const tokenSeconds = secondsPerToken(request);
     if (tokenSeconds !== null) series.token.observe(tokenSeconds);
     if (inputTokens > 0) series.input.inc(inputTokens);
     if (outputTokens > 0) series.output.inc(outputTokens);
-    if (this.#genAiOn()) this.#observeGenAi(request, tokenSeconds);
+    if (this.#genAiEnabled()) this.#observeGenAi(request, tokenSeconds);
     for (const listener of this.#listeners) listener(request);
   }
 
-  #count({ operation, model, code, node }: FinishedRequest): CounterSeries {
+  #getCounter({ operation, model, code, node }: FinishedRequest): CounterSeries {
     const key = `${operation} ${code} ${node} ${model}`;
     let series = this.#counts.get(key);
     if (series === undefined) {
@@ -249,7 +250,7 @@ export class InferenceMetrics {
     return series;
   }
 
-  #seriesOf(operation: Operation, model: string): ModelSeries {
+  #getSeries(operation: Operation, model: string): ModelSeries {
     const key = `${operation} ${model}`;
     let series = this.#series.get(key);
     if (series === undefined) {
@@ -269,8 +270,8 @@ export class InferenceMetrics {
     const key = `${request.operation} ${request.model}`;
     let series = this.#genAi.get(key);
     if (series === undefined) {
-      this.#makeGenAi ??= genAiMaker(this.#metrics);
-      series = this.#makeGenAi(request.operation, request.model);
+      this.#createGenAiSeries ??= registerGenAiMetrics(this.#metrics);
+      series = this.#createGenAiSeries(request.operation, request.model);
       this.#genAi.set(key, series);
     }
     if (request.inputTokens > 0) series.input.observe(request.inputTokens);
@@ -282,14 +283,14 @@ export class InferenceMetrics {
 }
 
 /** Returns the time per token after the first; null if there were none or the response was not streamed. */
-function tokenSecondsOf({ milliseconds, firstTokenMilliseconds, outputTokens }: FinishedRequest): number | null {
+function secondsPerToken({ milliseconds, firstTokenMilliseconds, outputTokens }: FinishedRequest): number | null {
   if (firstTokenMilliseconds === null || outputTokens < 2) return null;
   const rest = milliseconds - firstTokenMilliseconds;
   return rest <= 0 ? null : rest / 1000 / (outputTokens - 1);
 }
 
 /** These metrics are rarely enabled, so they are registered on first use. */
-function genAiMaker(metrics: Metrics): (operation: Operation, model: string) => GenAiSeries {
+function registerGenAiMetrics(metrics: Metrics): (operation: Operation, model: string) => GenAiSeries {
   const usage = metrics.histogram(genAiMetrics.tokenUsage);
   const duration = metrics.histogram(genAiMetrics.requestDuration);
   const firstToken = metrics.histogram(genAiMetrics.timeToFirstToken);

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { parseModelName, registryOf, withTag } from "./model-name.ts";
+import { parseModelName, getRegistry, withTag } from "./model-name.ts";
 
 describe("model names", () => {
   it("get the default tag, and lose the default registry and namespace", () => {
@@ -20,11 +20,11 @@ describe("model names", () => {
   });
 
   it("identify their registry", () => {
-    assert.equal(registryOf("llama3"), "registry.ollama.ai");
-    assert.equal(registryOf("owner/llama3"), "registry.ollama.ai");
-    assert.equal(registryOf("HF.co/owner/model:Q4"), "hf.co");
-    assert.equal(registryOf("http://10.0.0.1:5000/owner/model"), "10.0.0.1:5000");
-    assert.equal(registryOf("file:///etc/passwd"), undefined);
+    assert.equal(getRegistry("llama3"), "registry.ollama.ai");
+    assert.equal(getRegistry("owner/llama3"), "registry.ollama.ai");
+    assert.equal(getRegistry("HF.co/owner/model:Q4"), "hf.co");
+    assert.equal(getRegistry("http://10.0.0.1:5000/owner/model"), "10.0.0.1:5000");
+    assert.equal(getRegistry("file:///etc/passwd"), undefined);
   });
 
   it("are rejected if Ollama would reject them", () => {

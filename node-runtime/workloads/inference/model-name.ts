@@ -22,8 +22,8 @@ export function parseModelName(text: string): ModelName | undefined {
   const colon = text.lastIndexOf(":");
   const path = colon > slash ? text.slice(0, colon) : text;
   const tag = colon > slash ? text.slice(colon + 1) : defaultTag;
-  const [front, model] = cutLast(path);
-  const [rest, namespace = defaultNamespace] = front === undefined ? [undefined, undefined] : cutLast(front);
+  const [front, model] = splitAtLastSlash(path);
+  const [rest, namespace = defaultNamespace] = front === undefined ? [undefined, undefined] : splitAtLastSlash(front);
   const host = rest?.replace(/^[a-z]+:\/\//i, "") ?? defaultRegistry;
   const valid =
     hostPattern.test(host) && namespacePattern.test(namespace) && partPattern.test(model) && partPattern.test(tag);
@@ -50,12 +50,12 @@ export function modelKey(name: string): string {
 }
 
 /** Returns the lowercase registry host of a name, or undefined if the name is invalid. */
-export function registryOf(name: string): string | undefined {
+export function getRegistry(name: string): string | undefined {
   return parseModelName(name)?.host.toLowerCase();
 }
 
 /** Splits at the last slash. The front is undefined if there is no slash. */
-function cutLast(text: string): [front: string | undefined, last: string] {
+function splitAtLastSlash(text: string): [front: string | undefined, last: string] {
   const slash = text.lastIndexOf("/");
   return slash === -1 ? [undefined, text] : [text.slice(0, slash), text.slice(slash + 1)];
 }

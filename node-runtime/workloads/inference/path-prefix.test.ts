@@ -6,7 +6,7 @@ import type { AddressInfo } from "node:net";
 import { text } from "node:stream/consumers";
 import { test, type TestContext } from "node:test";
 import { startTestNode } from "../../node/testing/in-process-node.ts";
-import { tagOf } from "./fleet/testing/fixtures.ts";
+import { tagEntry } from "./fleet/testing/fixtures.ts";
 
 const blob = `/api/blobs/sha256:${"a".repeat(64)}`;
 
@@ -19,7 +19,7 @@ async function startProxy(t: TestContext, modelsByPrefix: Readonly<Record<string
     const models = modelsByPrefix[prefix];
     if (models === undefined) return [404, { error: "not a backend" }];
     if (path === "/api/version") return [200, { version: "0.9.6" }];
-    if (path === "/api/tags") return [200, { models: [...models].map((name) => tagOf(name)) }];
+    if (path === "/api/tags") return [200, { models: [...models].map((name) => tagEntry(name)) }];
     if (path === "/api/ps") return [200, { models: [] }];
     if (path === blob) return [method === "HEAD" ? 404 : 201, {}];
     const { model = "" } = JSON.parse(body) as { model?: string };

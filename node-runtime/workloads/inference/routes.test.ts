@@ -5,18 +5,18 @@ import { serializerCompiler, validatorCompiler } from "fastify-type-provider-zod
 import type { z } from "zod";
 import { trackRoutes, registerErrorHandlers } from "../../http/error-handlers.ts";
 import { StoreUnavailableError } from "../../store/errors.ts";
-import { makeFleet, openTestStore, startStandIn, testSettings } from "./fleet/testing/fixtures.ts";
+import { createFleet, openTestStore, startStubOllama, testSettings } from "./fleet/testing/fixtures.ts";
 import { RequestScheduler } from "./scheduling/scheduler.ts";
 import { request } from "./scheduling/testing/scheduler.ts";
-import { Figures } from "./figures.ts";
-import { backendsAnswer, explainAnswer, inferenceRoutes, modelsAnswer, statsAnswer } from "./routes.ts";
+import { RequestStats } from "./figures.ts";
+import { backendsResponse, explainResponse, inferenceRoutes, modelsResponse, statsResponse } from "./routes.ts";
 
-async function makeApp(test: TestContext) {
+async function createApp(test: TestContext) {
   const store = await openTestStore(test);
-  const standIn = await startStandIn(test);
+  const standIn = await startStubOllama(test);
   standIn.processes = [{ name: "llama3:latest", size: 10, size_vram: 9, expires_at: "2026-01-01T00:00:00Z" }];
   const settings = testSettings({ backends: [{ name: "local", url: standIn.url, weight: 2 }] });
-  const { fleet, metrics } = makeFleet(test, store, { nodeId: "node-1", settings: () => settings });
+  const { fleet, metrics } = createFleet(test, store, { nodeId: "node-1", settings: () => settings });
   await fleet.start();
   const scheduler = new RequestScheduler({ fleet, settings: () => settings, metrics, now: Date.now });
   const app: FastifyInstance = fastify();
@@ -25,7 +25,7 @@ async function makeApp(test: TestContext) {
   app.decorateRequest("holderLimits", null);
   trackRoutes(app);
   registerErrorHandlers(app);
-  inferenceRoutes(app, { fleet, scheduler, figures: new Figures(Date.now), wantedCopies: () => 2 });
+  inferenceRoutes(app, { fleet, scheduler, figures: new RequestStats(Date.now), wantedCopies: () => 2 });
   test.after(async () => {
     scheduler.stop();
     await app.close();
@@ -36,12 +36,12 @@ async function makeApp(test: TestContext) {
 }
 
 /** Returns the body, which must match the OpenAPI schema exactly. */
-function bodyOf<Schema extends z.ZodType>(
-  answer: { body: string; statusCode: number },
+function parseBody<Schema extends z.ZodType>(
+  response: { body: string; statusCode: number },
   schema: Schema,
 ): z.output<Schema> {
-  assert.equal(answer.statusCode, 200, answer.body);
-  const body: unknown = JSON.parse(answer.body);
+  assert.equal(response.statusCode, 200, response.body);
+  const body: unknown = JSON.parse(response.body);
   const read = schema.parse(body);
   assert.deepEqual(read, body);
   return read;
@@ -49,8 +49,8 @@ function bodyOf<Schema extends z.ZodType>(
 
 describe("the inference routes", () => {
   it("list model servers and models", async (test) => {
-    const { get, standIn } = await makeApp(test);
-    const { backends } = bodyOf(await get("/backends"), backendsAnswer);
+    const { get, standIn } = await createApp(test);
+    const { backends } = parseBody(await get("/backends"), backendsResponse);
     assert.deepEqual(backends, [
       {
         ...{ id: "node-1/local", node_id: "node-1", name: "local", url: standIn.url, via: "node", version: "0.9.6" },
@@ -64,7 +64,7 @@ describe("the inference routes", () => {
         ],
       },
     ]);
-    const { models } = bodyOf(await get("/models"), modelsAnswer);
+    const { models } = parseBody(await get("/models"), modelsResponse);
     assert.deepEqual(models, [
       {
         ...{ name: "llama3:latest", digest: "b".repeat(64), size: 475_000, details: { family: "llama" } },
@@ -75,8 +75,8 @@ describe("the inference routes", () => {
   });
 
   it("explain hypothetical and past decisions", async (test) => {
-    const { get, scheduler } = await makeApp(test);
-    const dry = bodyOf(await get("/explain?model=llama3&priority=high"), explainAnswer);
+    const { get, scheduler } = await createApp(test);
+    const dry = parseBody(await get("/explain?model=llama3&priority=high"), explainResponse);
     assert.ok("decision" in dry);
     assert.deepEqual(
       [dry.decision.chosen, dry.decision.request_id, dry.decision.priority],
@@ -84,13 +84,13 @@ describe("the inference routes", () => {
     );
     assert.equal(dry.decision.candidates[0]?.parts["loaded"], 1_000);
     for (const requestId of ["one", "two"]) await scheduler.place(request({ requestId }));
-    const all = bodyOf(await get("/explain"), explainAnswer);
+    const all = parseBody(await get("/explain"), explainResponse);
     assert.ok("decisions" in all);
     assert.deepEqual(
       all.decisions.map((decision) => decision.request_id),
       ["two", "one"],
     );
-    const one = bodyOf(await get("/explain?request=one"), explainAnswer);
+    const one = parseBody(await get("/explain?request=one"), explainResponse);
     assert.ok("decisions" in one);
     assert.deepEqual(
       one.decisions.map((decision) => decision.request_id),
@@ -99,23 +99,23 @@ describe("the inference routes", () => {
   });
 
   it("reject invalid queries", async (test) => {
-    const { get } = await makeApp(test);
+    const { get } = await createApp(test);
     for (const [query, message] of [
       ["?model=a&request=b", /can't be given together with model/],
       ["?priority=urgent", /query priority/],
       ["?modle=a", /modle/],
     ] as const) {
-      const answer = await get(`/explain${query}`);
-      assert.equal(answer.statusCode, 400);
-      assert.match(answer.body, message);
+      const response = await get(`/explain${query}`);
+      assert.equal(response.statusCode, 400);
+      assert.match(response.body, message);
     }
   });
 
   it("drain and undrain a model server", async (test) => {
-    const { get, post, scheduler } = await makeApp(test);
+    const { get, post, scheduler } = await createApp(test);
     const drained = await post("/backends/node-1/local/drain");
     assert.deepEqual(drained.json(), { id: "node-1/local", draining: true });
-    assert.equal(bodyOf(await get("/backends"), backendsAnswer).backends[0]?.draining, true);
+    assert.equal(parseBody(await get("/backends"), backendsResponse).backends[0]?.draining, true);
     await assert.rejects(scheduler.place(request()), /draining/);
     assert.deepEqual((await post("/backends/node-1/local/undrain")).json(), { id: "node-1/local", draining: false });
     await scheduler.place(request());
@@ -125,16 +125,16 @@ describe("the inference routes", () => {
   });
 
   it("return 503 if a drain cannot be stored", async (test) => {
-    const { post, store, fleet } = await makeApp(test);
+    const { post, store, fleet } = await createApp(test);
     test.mock.method(store, "txn", () => Promise.reject(new StoreUnavailableError("no quorum", "not-applied")));
     assert.equal((await post("/backends/node-1/local/drain")).statusCode, 503);
     assert.equal(fleet.list()[0]?.draining, false);
   });
 
   it("return this node's stats", async (test) => {
-    const { get, scheduler } = await makeApp(test);
+    const { get, scheduler } = await createApp(test);
     await scheduler.place(request());
-    const stats = bodyOf(await get("/stats"), statsAnswer);
+    const stats = parseBody(await get("/stats"), statsResponse);
     assert.deepEqual([stats.queued, stats.in_flight, stats.overhead_ms], [0, 1, { p50: null, p99: null }]);
   });
 });

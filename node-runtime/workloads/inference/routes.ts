@@ -9,8 +9,8 @@ import { z } from "zod";
 import { invalidFields } from "../../http/error-handlers.ts";
 import { ApiProblem, problemResponses } from "../../http/problem.ts";
 import { sendJson } from "../../http/send-json.ts";
-import { type MayUse, mayUseOf, requireAllowed, visibleModels } from "./access.ts";
-import type { Figures, RecentFigures } from "./figures.ts";
+import { type ModelFilter, getModelFilter, requireAllowed, visibleModels } from "./access.ts";
+import type { RequestStats, RecentStats } from "./figures.ts";
 import type { LiveFleet } from "./fleet/fleet.ts";
 import type { LiveBackend } from "./fleet/live-backend.ts";
 import { modelKey } from "./model-name.ts";
@@ -21,7 +21,7 @@ const backendId = z.string().describe("`<node id>/<name>` of a model server");
 const milliseconds = z.number().nullable();
 const priority = z.enum(["high", "normal", "low"]);
 
-export const backendsAnswer = z
+export const backendsResponse = z
   .object({
     backends: z.array(
       z.object({
@@ -60,7 +60,7 @@ export const backendsAnswer = z
   })
   .describe("The model servers of the cluster, as this node sees them");
 
-export const modelsAnswer = z
+export const modelsResponse = z
   .object({
     models: z.array(
       z.object({
@@ -100,7 +100,7 @@ const decision = z.object({
   ),
 });
 
-export const explainAnswer = z
+export const explainResponse = z
   .union([z.object({ decision }), z.object({ decisions: z.array(decision) })])
   .describe("One decision where a model was given, else the latest ones, newest first");
 
@@ -109,9 +109,9 @@ const backendParams = z.object({
   name: z.string().min(1).max(63),
 });
 
-const drainAnswer = z.object({ id: backendId, draining: z.boolean() });
+const drainResponse = z.object({ id: backendId, draining: z.boolean() });
 
-export const statsAnswer = z
+export const statsResponse = z
   .object({
     queued: z.int(),
     in_flight: z.int(),
@@ -125,34 +125,40 @@ export const statsAnswer = z
   .describe("Requests of this node: queued and in flight now, the rest over the last minute");
 
 const base = "/api/v1/inference";
-const latestDecisions = 100;
+const maxDecisions = 100;
 const tags = ["inference"];
 
-interface InferenceRouteParts {
-  fleet: Pick<LiveFleet, "list" | "find" | "models" | "holders" | "served" | "drain" | "drained">;
+interface InferenceRouteDeps {
+  fleet: Pick<LiveFleet, "list" | "find" | "models" | "holders" | "served" | "drain" | "isDrained">;
   scheduler: Pick<StoppableScheduler, "explain" | "decisions" | "queued" | "recentRetries">;
-  figures: Pick<Figures, "read">;
+  figures: Pick<RequestStats, "read">;
   /** Returns the desired number of copies of a model. */
   wantedCopies: (model: string) => number;
 }
 
-export function inferenceRoutes(parent: FastifyInstance, parts: InferenceRouteParts): void {
+export function inferenceRoutes(parent: FastifyInstance, deps: InferenceRouteDeps): void {
   const app = parent.withTypeProvider<ZodTypeProvider>();
-  const { fleet, scheduler, figures, wantedCopies } = parts;
+  const { fleet, scheduler, figures: stats, wantedCopies } = deps;
   app.get(
     `${base}/backends`,
     {
-      schema: { tags, summary: "List model servers", response: { 200: backendsAnswer, ...problemResponses(401, 403) } },
+      schema: {
+        tags,
+        summary: "List model servers",
+        response: { 200: backendsResponse, ...problemResponses(401, 403) },
+      },
     },
     ({ holderLimits }, reply) => {
-      void sendJson(reply, { backends: fleet.list().map((backend) => backendBody(backend, mayUseOf(holderLimits))) });
+      void sendJson(reply, {
+        backends: fleet.list().map((backend) => backendBody(backend, getModelFilter(holderLimits))),
+      });
     },
   );
   app.get(
     `${base}/models`,
-    { schema: { tags, summary: "List models", response: { 200: modelsAnswer, ...problemResponses(401, 403) } } },
+    { schema: { tags, summary: "List models", response: { 200: modelsResponse, ...problemResponses(401, 403) } } },
     ({ holderLimits }, reply) => {
-      const served = visibleModels(fleet, mayUseOf(holderLimits));
+      const served = visibleModels(fleet, getModelFilter(holderLimits));
       const models = served.map((copy) => modelBody(copy, fleet.holders(copy.name), wantedCopies(copy.name)));
       void sendJson(reply, { models });
     },
@@ -166,11 +172,11 @@ export function inferenceRoutes(parent: FastifyInstance, parts: InferenceRoutePa
         description:
           "With `model`: what would be decided now, without sending anything. With `request`: the decisions of that request, while they are among the latest 1,000 of this node. Without either: the latest 100.",
         querystring: explainQuery,
-        response: { 200: explainAnswer, ...problemResponses(400, 401, 403) },
+        response: { 200: explainResponse, ...problemResponses(400, 401, 403) },
       },
     },
     ({ query: { model, prefix, priority = "normal", request }, holderLimits }, reply) => {
-      const mayUse = mayUseOf(holderLimits);
+      const mayUse = getModelFilter(holderLimits);
       if (model !== undefined && request !== undefined) {
         throw invalidFields([{ in: "query", field: "request", message: "can't be given together with model" }]);
       }
@@ -180,7 +186,7 @@ export function inferenceRoutes(parent: FastifyInstance, parts: InferenceRoutePa
         void sendJson(reply, { decision: decisionBody(decision) });
         return;
       }
-      const decisions = scheduler.decisions({ requestId: request, mayUse, limit: latestDecisions });
+      const decisions = scheduler.decisions({ requestId: request, mayUse, limit: maxDecisions });
       void sendJson(reply, { decisions: decisions.map(decisionBody) });
     },
   );
@@ -190,19 +196,19 @@ export function inferenceRoutes(parent: FastifyInstance, parts: InferenceRoutePa
       schema: {
         tags,
         summary: "Read this node's figures",
-        response: { 200: statsAnswer, ...problemResponses(401, 403) },
+        response: { 200: statsResponse, ...problemResponses(401, 403) },
       },
     },
     (_request, reply) => {
       const inFlight = fleet.list().reduce((sum, backend) => sum + backend.inFlight, 0);
       const now = { queued: scheduler.queued, in_flight: inFlight, retries: scheduler.recentRetries };
-      void sendJson(reply, { ...now, ...figuresBody(figures.read()) });
+      void sendJson(reply, { ...now, ...statsBody(stats.read()) });
     },
   );
   drainRoutes(parent, fleet);
 }
 
-function drainRoutes(parent: FastifyInstance, fleet: InferenceRouteParts["fleet"]): void {
+function drainRoutes(parent: FastifyInstance, fleet: InferenceRouteDeps["fleet"]): void {
   const app = parent.withTypeProvider<ZodTypeProvider>();
   for (const draining of [true, false]) {
     const description = "It gets no further requests, from any node, until it is undrained; those that it has go on.";
@@ -216,13 +222,13 @@ function drainRoutes(parent: FastifyInstance, fleet: InferenceRouteParts["fleet"
             ? { summary: "Drain a model server", description }
             : { summary: "Stop draining a model server" }),
           params: backendParams,
-          response: { 200: drainAnswer, ...problemResponses(401, 403, 404, 503) },
+          response: { 200: drainResponse, ...problemResponses(401, 403, 404, 503) },
         },
       },
       async ({ params: { node, name } }, reply) => {
         const id = `${node}/${name}`;
         // A drained backend may have left the list since.
-        const known = fleet.find(id) !== undefined || (!draining && fleet.drained(id));
+        const known = fleet.find(id) !== undefined || (!draining && fleet.isDrained(id));
         if (!known) throw unknownBackend(id, fleet);
         await fleet.drain(id, draining);
         return sendJson(reply, { id, draining });
@@ -238,7 +244,7 @@ function unknownBackend(id: string, fleet: Pick<LiveFleet, "list">): ApiProblem 
   return new ApiProblem("not-found", `there is no model server ${id}${hint}`);
 }
 
-function backendBody(backend: LiveBackend, mayUse: MayUse): Record<string, unknown> {
+function backendBody(backend: LiveBackend, mayUse: ModelFilter): Record<string, unknown> {
   return {
     id: backend.id,
     node_id: backend.nodeId,
@@ -247,7 +253,7 @@ function backendBody(backend: LiveBackend, mayUse: MayUse): Record<string, unkno
     via: backend.via,
     version: backend.version,
     healthy: backend.healthy,
-    reason: backend.reason ?? trialReason(backend, mayUse),
+    reason: backend.reason ?? describeDegradation(backend, mayUse),
     draining: backend.draining,
     breaker: backend.breaker,
     warmth: backend.warmth,
@@ -268,8 +274,8 @@ function backendBody(backend: LiveBackend, mayUse: MayUse): Record<string, unkno
   };
 }
 
-function trialReason({ hangs, failing }: LiveBackend, mayUse: MayUse): string | null {
-  if (hangs) return "it answers health questions, and no requests";
+function describeDegradation({ isHung, failing }: LiveBackend, mayUse: ModelFilter): string | null {
+  if (isHung) return "it answers health questions, and no requests";
   const names = failing
     .filter(({ model }) => mayUse(model))
     .map(({ model, loadOptions }) => (loadOptions === "" ? model : `${model} with ${loadOptions}`));
@@ -283,7 +289,7 @@ function modelBody(
   wantedCopies: number,
 ): Record<string, unknown> {
   const copies = holders.flatMap((backend) => {
-    const copy = backend.copyOf(name);
+    const copy = backend.findCopy(name);
     return copy === undefined ? [] : [{ backend, copy }];
   });
   return {
@@ -314,12 +320,12 @@ function decisionBody(decision: Decision): Record<string, unknown> {
   };
 }
 
-function figuresBody(figures: RecentFigures): Record<string, unknown> {
+function statsBody(stats: RecentStats): Record<string, unknown> {
   return {
-    requests_per_second: figures.requestsPerSecond,
-    tokens_per_second: figures.tokensPerSecond,
-    time_to_first_token_ms: figures.timeToFirstTokenMilliseconds,
-    overhead_ms: figures.overheadMilliseconds,
-    cut_streams: figures.cutStreams,
+    requests_per_second: stats.requestsPerSecond,
+    tokens_per_second: stats.tokensPerSecond,
+    time_to_first_token_ms: stats.timeToFirstTokenMilliseconds,
+    overhead_ms: stats.overheadMilliseconds,
+    cut_streams: stats.cutStreams,
   };
 }

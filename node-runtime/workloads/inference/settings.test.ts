@@ -1,23 +1,23 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { readNodeConfig } from "@quorumkit/schema";
-import { nodeUrlOf } from "./settings.ts";
+import { getNodeUrl } from "./settings.ts";
 
-function urlOf(api: Record<string, unknown>, node: Record<string, unknown> = {}): string {
+function nodeUrl(api: Record<string, unknown>, node: Record<string, unknown> = {}): string {
   const read = readNodeConfig({ system: "ollamamax", node: { id: "node-1", ...node }, api });
   if (!("value" in read) || read.value === undefined) throw new Error(JSON.stringify(read));
-  return nodeUrlOf(read.value);
+  return getNodeUrl(read.value);
 }
 
 test("a node's API URL is the address that other nodes use", () => {
   const tls = { enabled: true, cert_file: "/c", key_file: "/k" };
-  assert.equal(urlOf({ host: "127.0.0.1", port: 8081 }), "http://127.0.0.1:8081");
-  assert.equal(urlOf({ host: "::1", port: 8081 }), "http://[::1]:8081");
-  assert.equal(urlOf({ port: 8081 }, { address: "node-1.example" }), "http://node-1.example:8081");
+  assert.equal(nodeUrl({ host: "127.0.0.1", port: 8081 }), "http://127.0.0.1:8081");
+  assert.equal(nodeUrl({ host: "::1", port: 8081 }), "http://[::1]:8081");
+  assert.equal(nodeUrl({ port: 8081 }, { address: "node-1.example" }), "http://node-1.example:8081");
   assert.equal(
-    urlOf({ port: 8081, tls, tls_port: 8443 }, { address: "node-1.example" }),
+    nodeUrl({ port: 8081, tls, tls_port: 8443 }, { address: "node-1.example" }),
     "https://node-1.example:8443",
   );
   const served = { port: 8081, tls, tls_port: 8443, plain_http: "serve" };
-  assert.equal(urlOf(served, { address: "node-1.example" }), "http://node-1.example:8081");
+  assert.equal(nodeUrl(served, { address: "node-1.example" }), "http://node-1.example:8081");
 });

@@ -125,7 +125,7 @@ export function inferenceSettings({
 }
 
 /** Returns the advertised URL of this node's API, `http://host:port`. */
-export function nodeUrlOf({ node, api }: NodeConfig): string {
+export function getNodeUrl({ node, api }: NodeConfig): string {
   const securePort = api.plainHttp === "serve" ? undefined : tlsPortOf(api);
   return formatUrl(securePort === undefined ? "http" : "https", node.address ?? api.host, securePort ?? api.port);
 }

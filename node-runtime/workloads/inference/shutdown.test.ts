@@ -2,8 +2,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { startTestNode } from "../../node/testing/in-process-node.ts";
-import { tagOf } from "./fleet/testing/fixtures.ts";
-import { json, startStandIn } from "./testing/gateway.ts";
+import { tagEntry } from "./fleet/testing/fixtures.ts";
+import { json, startStubBackend } from "./testing/gateway.ts";
 
 const message = "the node is shutting down, and the request did not finish in time";
 const ollamaError = JSON.stringify({ error: message });
@@ -31,8 +31,8 @@ const cases: readonly { path: string; body: object; sent?: string; status: numbe
 test("shutdown ends every stream with its protocol's error record, and other requests with a 503", async (t) => {
   const allArrived = Promise.withResolvers<undefined>();
   const hanging: Promise<void>[] = [];
-  const backend = await startStandIn(t, (request, response) => {
-    if (request.method === "GET") json({ models: [tagOf("m:1")] })(request, response);
+  const backend = await startStubBackend(t, (request, response) => {
+    if (request.method === "GET") json({ models: [tagEntry("m:1")] })(request, response);
     else if (request.method === "HEAD") response.writeHead(404).end();
     else {
       const sent = cases.find(({ path }) => path === request.url)?.sent;

@@ -112,7 +112,7 @@ export interface Decision {
 }
 
 /** Omitted fields match every decision. */
-export interface WantedDecisions {
+export interface DecisionFilter {
   requestId?: string | undefined;
   mayUse?: (model: string) => boolean;
   limit?: number;
@@ -141,7 +141,7 @@ export interface Placement {
   backend: Backend;
   queueMilliseconds: number;
   /** Called for each chunk of a successful response. */
-  heard: () => void;
+  recordChunk: () => void;
   release: (outcome: Outcome) => void;
 }
 
@@ -153,11 +153,11 @@ export interface Scheduler {
    */
   place(request: PlacementRequest): Promise<Placement>;
   /** Takes one retry from the retry budget. Returns false if the budget is exhausted. */
-  mayRetry(): boolean;
+  tryAcquireRetry(): boolean;
   /** Returns the decision that the scheduler would take now, without side effects. */
   explain(request: Pick<PlacementRequest, "model" | "prefix" | "priority">): Decision;
   /** Returns the latest decisions, newest first. */
-  decisions(wanted?: WantedDecisions): readonly Decision[];
+  decisions(filter?: DecisionFilter): readonly Decision[];
   readonly queued: number;
 }
 

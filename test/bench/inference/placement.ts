@@ -1,5 +1,5 @@
 /** Measures how long the scheduler takes to place a request in a large fleet. */
-import { makeScheduler, request } from "../../../node-runtime/workloads/inference/scheduling/testing/scheduler.ts";
+import { createScheduler, request } from "../../../node-runtime/workloads/inference/scheduling/testing/scheduler.ts";
 
 export const placementBackends = 64;
 const [warmRounds, rounds] = [20_000, 50_000];
@@ -7,7 +7,7 @@ const [warmRounds, rounds] = [20_000, 50_000];
 /** @returns microseconds of CPU time */
 export async function measurePlacement(): Promise<number> {
   const ids = Array.from({ length: placementBackends }, (_, index) => `node-${index}/local`);
-  const { scheduler } = makeScheduler(
+  const { scheduler } = createScheduler(
     undefined,
     ids.map((id) => ({ id, maxConcurrent: 1_000 })),
   );

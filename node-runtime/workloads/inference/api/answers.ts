@@ -1,23 +1,23 @@
 /** Backend calls with buffered responses, which the gateway reads or combines itself. */
-import { ask, AskError, type WholeAnswer } from "../proxy/attempt.ts";
-import { type BackendRequest, question } from "../proxy/backend-client.ts";
+import { callBackend, AskError, type BufferedResponse } from "../proxy/attempt.ts";
+import { type BackendRequest, bodilessRequest } from "../proxy/backend-client.ts";
 import type { Backend, BackendId } from "../types.ts";
-import type { ApiParts } from "./index.ts";
+import type { InferenceApiDeps } from "./index.ts";
 
-export type AskingParts = Pick<ApiParts, "client" | "fleet" | "log">;
+export type BackendCallDeps = Pick<InferenceApiDeps, "client" | "fleet" | "log">;
 
 /** @returns undefined if the backend did not respond or returned a 5xx; the cause is logged */
-export async function answerOf(
-  { client, log }: AskingParts,
+export async function tryCallBackend(
+  { client, log }: BackendCallDeps,
   backend: Backend,
   outgoing: BackendRequest,
   throughNode = false,
-): Promise<WholeAnswer | undefined> {
+): Promise<BufferedResponse | undefined> {
   let cause: string;
   try {
-    const answer = await ask(client, backend, outgoing, { throughNode });
-    if (answer.status < 500) return answer;
-    cause = `answered ${answer.status}: ${answer.body.toString().slice(0, 500)}`;
+    const response = await callBackend(client, backend, outgoing, { throughNode });
+    if (response.status < 500) return response;
+    cause = `answered ${response.status}: ${response.body.toString().slice(0, 500)}`;
   } catch (error) {
     if (!(error instanceof AskError)) throw error;
     cause = error.message;
@@ -27,27 +27,27 @@ export async function answerOf(
 }
 
 /** Applies a change to each backend through its node, so that the node sees the change immediately. */
-export function changeAll(
-  parts: AskingParts,
+export function applyToAll(
+  deps: BackendCallDeps,
   backends: readonly Backend[],
   outgoing: BackendRequest,
-): Promise<{ id: BackendId; answer: WholeAnswer | undefined }[]> {
+): Promise<{ id: BackendId; answer: BufferedResponse | undefined }[]> {
   return Promise.all(
     backends.map(async (backend) => {
-      const answer = await answerOf(parts, backend, outgoing, true);
-      if (backend.local) await parts.fleet.refresh(backend.name);
-      return { id: backend.id, answer };
+      const response = await tryCallBackend(deps, backend, outgoing, true);
+      if (backend.local) await deps.fleet.refresh(backend.name);
+      return { id: backend.id, answer: response };
     }),
   );
 }
 
 /** @returns undefined if the backend gave no usable response */
 export async function hasBlob(
-  parts: AskingParts,
+  deps: BackendCallDeps,
   backend: Backend,
   digest: string,
   requestId: string,
 ): Promise<boolean | undefined> {
-  const answer = await answerOf(parts, backend, question("HEAD", `/api/blobs/${digest}`, requestId));
-  return answer === undefined ? undefined : answer.status === 200;
+  const response = await tryCallBackend(deps, backend, bodilessRequest("HEAD", `/api/blobs/${digest}`, requestId));
+  return response === undefined ? undefined : response.status === 200;
 }

@@ -3,30 +3,30 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import {
   backend,
-  copyOf,
-  errorIn,
+  fakeCopy,
+  getErrorMessage,
   json,
   lines,
   post,
   startGateway,
-  startStandIn,
+  startStubBackend,
   tiny,
-  type Answering,
-  type StandIn,
+  type StubHandler,
+  type StubBackend,
 } from "../testing/gateway.ts";
 import { NoBackendError, QueueFullError, QueueTimeoutError } from "../scheduling/errors.ts";
 
 const chat = { model: "tiny", messages: [{ role: "user", content: "hi" }] };
 const done = { model: "tiny", done: true, prompt_eval_count: 3, eval_count: 4 };
 
-async function openAiError(answer: { text: string }): Promise<Record<string, unknown>> {
-  const { error } = (await JSON.parse(answer.text)) as { error: Record<string, unknown> };
+async function openAiError(response: { text: string }): Promise<Record<string, unknown>> {
+  const { error } = (await JSON.parse(response.text)) as { error: Record<string, unknown> };
   assert.deepEqual(Object.keys(error), ["message", "type", "param", "code"]);
   return error;
 }
 
 test("reports what is wrong with a request and where, in the API's error format", async (t) => {
-  const server = await startStandIn(t, lines(done));
+  const server = await startStubBackend(t, lines(done));
   const config = { inference: { limits: { max_body: "4Ki", max_prompt: "1Ki", max_output_tokens: 100 } } };
   const gateway = await startGateway(t, { backends: [backend({ url: server.url })], config });
   const cases: [string, unknown, number, RegExp][] = [
@@ -49,16 +49,16 @@ test("reports what is wrong with a request and where, in the API's error format"
     ["/api/chat", { ...chat, model: "tiny:7b" }, 404, /'tiny:latest' \(on node-1\/local\)/],
   ];
   for (const [path, body, status, message] of cases) {
-    const answer = await post(gateway, path, body);
-    assert.equal(answer.status, status, `${JSON.stringify(body)}: ${answer.text}`);
-    assert.match(errorIn(answer), message);
+    const response = await post(gateway, path, body);
+    assert.equal(response.status, status, `${JSON.stringify(body)}: ${response.text}`);
+    assert.match(getErrorMessage(response), message);
   }
   assert.equal((await post(gateway, "/api/generate", { model: "tiny", images: ["x".repeat(2_000)] })).status, 200);
   assert.equal(server.seen.length, 1, "nothing else reached the backend");
   const form = { "content-type": "application/x-www-form-urlencoded" };
   assert.equal((await post(gateway, "/api/chat", chat, form)).status, 200, "as curl -d sends it");
-  const refused = await openAiError(await post(gateway, "/v1/chat/completions", { ...chat, max_tokens: 101 }));
-  assert.deepEqual([refused["type"], refused["param"]], ["invalid_request_error", "max_tokens"]);
+  const rejected = await openAiError(await post(gateway, "/v1/chat/completions", { ...chat, max_tokens: 101 }));
+  assert.deepEqual([rejected["type"], rejected["param"]], ["invalid_request_error", "max_tokens"]);
   const unknown = await openAiError(await post(gateway, "/v1/chat/completions", { ...chat, model: "tinny" }));
   assert.deepEqual(
     [unknown["type"], unknown["param"], unknown["code"]],
@@ -77,17 +77,17 @@ test("sends Retry-After if the queue is full, the wait times out or no backend i
   ];
   for (const [refusal, status, retryAfter] of cases) {
     gateway.scheduler.refusal = refusal;
-    const answer = await post(gateway, "/api/chat", chat);
-    assert.equal(answer.status, status);
-    assert.equal(answer.headers.get("retry-after"), retryAfter);
-    assert.doesNotMatch(errorIn(answer), /10\.1\.2\.3|secret/);
+    const response = await post(gateway, "/api/chat", chat);
+    assert.equal(response.status, status);
+    assert.equal(response.headers.get("retry-after"), retryAfter);
+    assert.doesNotMatch(getErrorMessage(response), /10\.1\.2\.3|secret/);
     await openAiError(await post(gateway, "/v1/completions", { model: "tiny", prompt: "" }));
   }
   gateway.scheduler.refusal = undefined;
-  const answer = await post(gateway, "/api/chat", chat);
-  assert.equal(answer.status, 503);
-  assert.equal(answer.headers.get("retry-after"), "2");
-  assert.match(errorIn(answer), /the model server node-1\/local can't be reached/);
+  const response = await post(gateway, "/api/chat", chat);
+  assert.equal(response.status, 503);
+  assert.equal(response.headers.get("retry-after"), "2");
+  assert.match(getErrorMessage(response), /the model server node-1\/local can't be reached/);
 });
 
 test("errors from the request hooks use the API's format too", async (t) => {
@@ -100,12 +100,12 @@ test("errors from the request hooks use the API's format too", async (t) => {
   const gateway = await startGateway(t, { backends: [], config });
   const stranger = await post(gateway, "/api/chat", chat);
   assert.equal(stranger.status, 401);
-  assert.match(errorIn(stranger), /send the admin token, an API key/);
+  assert.match(getErrorMessage(stranger), /send the admin token, an API key/);
   const error = await openAiError(await post(gateway, "/v1/chat/completions", chat));
   assert.deepEqual([error["type"], error["code"]], ["authentication_error", "invalid_api_key"]);
   const headers = { authorization: "Bearer sk-reader-0123456789abcdef" };
-  assert.match(errorIn(await post(gateway, "/api/chat", chat, headers)), /needs the permission data:inference/);
-  assert.match(errorIn(await post(gateway, "/api/pull", chat, headers)), /needs the permission cluster:models/);
+  assert.match(getErrorMessage(await post(gateway, "/api/chat", chat, headers)), /needs the permission data:inference/);
+  assert.match(getErrorMessage(await post(gateway, "/api/pull", chat, headers)), /needs the permission cluster:models/);
   gateway.serving.now = false;
   const early = await post(gateway, "/v1/embeddings", chat, headers);
   assert.equal(early.status, 503);
@@ -120,16 +120,16 @@ test("errors from the request hooks use the API's format too", async (t) => {
 });
 
 test("lists cover the entire cluster, with the newest copy of each model", async (t) => {
-  const old = copyOf("tiny:latest", { digest: "0".repeat(64), modifiedAt: "2025-01-01T00:00:00Z" });
+  const old = fakeCopy("tiny:latest", { digest: "0".repeat(64), modifiedAt: "2025-01-01T00:00:00Z" });
   const loaded = { sizeVramBytes: 5, sizeBytes: 6, expiresAt: "2026-03-01T12:00:00Z" };
   const longer = { ...loaded, expiresAt: "2026-03-01T13:00:00Z" };
-  const other = copyOf("hf.co/owner/model:Q4", { modifiedAt: "2026-04-01T00:00:00Z", loaded });
+  const other = fakeCopy("hf.co/owner/model:Q4", { modifiedAt: "2026-04-01T00:00:00Z", loaded });
   const backends = [
     backend({ url: "http://127.0.0.1:1", models: [{ ...old, loaded: longer }], version: "0.10.1" }),
     backend({
       url: "http://127.0.0.1:1",
       name: "b",
-      models: [copyOf("tiny:latest", { loaded }), other],
+      models: [fakeCopy("tiny:latest", { loaded }), other],
       version: "0.9.6",
     }),
     backend({ url: "http://127.0.0.1:1", name: "c", healthy: false, version: "0.5.0" }),
@@ -165,16 +165,16 @@ test("lists cover the entire cluster, with the newest copy of each model", async
 });
 
 test("show, copy and delete go to the holders; pull streams progress and refreshes the backend before it ends", async (t) => {
-  const first = await startStandIn(t, json({ modelfile: "FROM x" }));
-  const second = await startStandIn(t, json({ modelfile: "FROM x" }));
+  const first = await startStubBackend(t, json({ modelfile: "FROM x" }));
+  const second = await startStubBackend(t, json({ modelfile: "FROM x" }));
   const backends = [backend({ url: first.url }), backend({ url: second.url, name: "b", load: 3 })];
   const gateway = await startGateway(t, { backends });
   const shown = await post(gateway, "/api/show", { model: "tiny" });
   assert.deepEqual(JSON.parse(shown.text), { modelfile: "FROM x" });
-  first.answer = json({ error: "secret" }, 500);
+  first.handler = json({ error: "secret" }, 500);
   assert.equal((await post(gateway, "/api/show", { name: "tiny" })).headers.get("x-quorumkit-backend"), "node-1/b");
   assert.equal((await post(gateway, "/api/show", { model: "nothing" })).status, 404);
-  first.answer = json({});
+  first.handler = json({});
   assert.equal((await post(gateway, "/api/copy", { source: "tiny", destination: "big" })).status, 200);
   assert.deepEqual([first.seen.at(-1)?.url, second.seen.at(-1)?.url], ["/api/copy", "/api/copy"]);
   const remove = () =>
@@ -182,12 +182,12 @@ test("show, copy and delete go to the holders; pull streams progress and refresh
   assert.equal((await remove()).status, 200);
   assert.equal(second.seen.at(-1)?.method, "DELETE");
   assert.deepEqual(gateway.fleet.refreshed, ["local", "b", "local", "b"]);
-  second.answer = json({ error: "secret" }, 500);
+  second.handler = json({ error: "secret" }, 500);
   const failed = await remove();
   assert.equal(failed.status, 502);
   assert.match(await failed.text(), /not done on node-1\/b; ask again/);
   gateway.fleet.backends.pop();
-  first.answer = lines({ status: "pulling manifest" }, { status: "success" });
+  first.handler = lines({ status: "pulling manifest" }, { status: "success" });
   const pulled = await post(gateway, "/api/pull", { model: "tiny" });
   assert.equal(pulled.text, '{"status":"pulling manifest"}\n{"status":"success"}\n');
   assert.equal(gateway.fleet.refreshed.at(-1), "local");
@@ -197,28 +197,28 @@ test("show, copy and delete go to the holders; pull streams progress and refresh
     "forget tiny:latest",
     "remember tiny:latest",
   ]);
-  first.answer = lines({ status: "pulling manifest" }, { error: "pull model manifest: file does not exist" });
+  first.handler = lines({ status: "pulling manifest" }, { error: "pull model manifest: file does not exist" });
   assert.match((await post(gateway, "/api/pull", { model: "none" })).text, /file does not exist/);
-  first.answer = lines({ status: "verifying sha256 digest" });
+  first.handler = lines({ status: "verifying sha256 digest" });
   assert.match(
     (await post(gateway, "/api/pull", { model: "none" })).text,
     /digest"}\n{"error":"the model server broke off/,
   );
-  first.answer = json({ error: "pull model manifest: file does not exist" }, 500);
+  first.handler = json({ error: "pull model manifest: file does not exist" }, 500);
   assert.equal((await post(gateway, "/api/pull", { model: "none", stream: false })).status, 404);
   assert.equal(gateway.kept.length, 4, "what failed isn't there");
-  first.answer = json({ error: "secret" }, 500);
+  first.handler = json({ error: "secret" }, 500);
   const broken = await post(gateway, "/api/pull", { model: "tiny" });
   assert.equal(broken.status, 502);
   assert.doesNotMatch(broken.text, /secret/);
 });
 
 test("pulls models only from configured registries", async (t) => {
-  const server = await startStandIn(t, lines({ status: "success" }));
+  const server = await startStubBackend(t, lines({ status: "success" }));
   const config = { inference: { pulls: { registries: ["registry.ollama.ai", "hf.co"] } } };
   const gateway = await startGateway(t, { backends: [backend({ url: server.url })], config });
   const digest = `sha256:${"0".repeat(64)}`;
-  const refused: [string, unknown, number][] = [
+  const rejected: [string, unknown, number][] = [
     ["/api/pull", { model: "http://127.0.0.1:9000/owner/model" }, 403],
     ["/api/pull", { model: "169.254.169.254/latest/meta-data" }, 403],
     ["/api/pull", { model: "127.0.0.1:8080/owner/model" }, 403],
@@ -239,10 +239,10 @@ test("pulls models only from configured registries", async (t) => {
     ["/api/pull", '{"model":"tiny","insecure":true,"\\u0069nsecure":null}', 400],
     ["/api/copy", { source: "tiny", destination: "http://x/y" }, 400],
   ];
-  for (const [path, body, status] of refused) {
-    const answer = await post(gateway, path, body);
-    assert.equal(answer.status, status, `${path} ${JSON.stringify(body)}: ${answer.text}`);
-    errorIn(answer);
+  for (const [path, body, status] of rejected) {
+    const response = await post(gateway, path, body);
+    assert.equal(response.status, status, `${path} ${JSON.stringify(body)}: ${response.text}`);
+    getErrorMessage(response);
   }
   assert.equal(server.seen.length, 0);
   const models = [
@@ -252,7 +252,7 @@ test("pulls models only from configured registries", async (t) => {
     "tiny:latest",
     "new:latest",
   ];
-  gateway.fleet.backends = [backend({ url: server.url, models: models.map((name) => copyOf(name)) })];
+  gateway.fleet.backends = [backend({ url: server.url, models: models.map((name) => fakeCopy(name)) })];
   for (const model of ["tiny", "owner/model:1b", "hf.co/owner/model:Q4_K_M", "HF.co/owner/model"]) {
     assert.equal((await post(gateway, "/api/pull", { model })).status, 200, model);
   }
@@ -265,7 +265,7 @@ test("pulls models only from configured registries", async (t) => {
 });
 
 test("streams blobs to the backend on which the model is created", async (t) => {
-  const server = await startStandIn(t, (seen, response) =>
+  const server = await startStubBackend(t, (seen, response) =>
     response.writeHead(seen.method === "HEAD" ? 404 : 201).end(),
   );
   const gateway = await startGateway(t, { backends: [backend({ url: server.url })] });
@@ -278,7 +278,7 @@ test("streams blobs to the backend on which the model is created", async (t) => 
 });
 
 test("does not add the configured keep_alive to requests, because the last value sent applies to all clients", async (t) => {
-  const server = await startStandIn(t, lines(done));
+  const server = await startStubBackend(t, lines(done));
   const config = { inference: { keep_alive: "1h" } };
   const gateway = await startGateway(t, { backends: [backend({ url: server.url })], config });
   await post(gateway, "/api/chat", ' {"model":"tiny"}');
@@ -290,32 +290,32 @@ test("does not add the configured keep_alive to requests, because the last value
 });
 
 test("rejects cross-site model changes and inference, in the API's error format", async (t) => {
-  const server = await startStandIn(t, lines(done));
+  const server = await startStubBackend(t, lines(done));
   const gateway = await startGateway(t, { backends: [backend({ url: server.url })] });
   const headers = { origin: "https://elsewhere.example", "content-type": "text/plain" };
   const pull = await post(gateway, "/api/pull", { model: "tiny" }, headers);
   assert.equal(pull.status, 403);
-  assert.match(errorIn(pull), /^pages of https:\/\/elsewhere\.example may not ask models/);
+  assert.match(getErrorMessage(pull), /^pages of https:\/\/elsewhere\.example may not ask models/);
   assert.equal((await post(gateway, "/v1/chat/completions", { model: "tiny", messages: [] }, headers)).status, 403);
   assert.equal(server.seen.length, 0);
 });
 
 test("creates a model on the backend that has its blobs or its source model", async (t) => {
   const digest = `sha256:${"1".repeat(64)}`;
-  const answering =
-    (hasBlob: boolean): Answering =>
+  const respondWith =
+    (hasBlob: boolean): StubHandler =>
     (seen, response) => {
       if (seen.method === "HEAD") response.writeHead(hasBlob ? 200 : 404).end();
       else lines({ status: "success" })(seen, response);
     };
-  const without = await startStandIn(t, answering(false));
-  const having = await startStandIn(t, answering(true));
+  const without = await startStubBackend(t, respondWith(false));
+  const having = await startStubBackend(t, respondWith(true));
   const backends = [
     backend({ url: without.url, name: "a" }),
-    backend({ url: having.url, name: "b", models: [copyOf("base:latest")] }),
+    backend({ url: having.url, name: "b", models: [fakeCopy("base:latest")] }),
   ];
   const gateway = await startGateway(t, { backends });
-  const created = async (body: Record<string, unknown>): Promise<StandIn | undefined> => {
+  const created = async (body: Record<string, unknown>): Promise<StubBackend | undefined> => {
     assert.equal((await post(gateway, "/api/create", { model: "tiny", ...body })).status, 200);
     return [without, having].find(({ seen }) => seen.splice(0).some(({ url }) => url === "/api/create"));
   };
@@ -325,7 +325,7 @@ test("creates a model on the backend that has its blobs or its source model", as
 });
 
 test("an allowed origin passes the preflight and can read responses and errors", async (t) => {
-  const server = await startStandIn(t, lines(done));
+  const server = await startStubBackend(t, lines(done));
   const origin = "https://chat.example";
   const key = "admin-token-2b8d5fe0c1a74396";
   const config = { inference: { allowed_origins: [origin] }, security: { auth: { enabled: true }, admin_token: key } };
@@ -359,9 +359,9 @@ test("an allowed origin passes the preflight and can read responses and errors",
 });
 
 test("sends an unload request to every backend that has the model loaded", async (t) => {
-  const answer = { model: "tiny", done: true, done_reason: "unload" };
-  const server = await startStandIn(t, json(answer));
-  const models = [copyOf(tiny, { loaded: { sizeBytes: 1, sizeVramBytes: 1, expiresAt: "" } })];
+  const response = { model: "tiny", done: true, done_reason: "unload" };
+  const server = await startStubBackend(t, json(response));
+  const models = [fakeCopy(tiny, { loaded: { sizeBytes: 1, sizeVramBytes: 1, expiresAt: "" } })];
   const backends = [
     backend({ url: server.url }),
     ...["a", "b"].map((name) => backend({ url: server.url, name, models })),
@@ -369,14 +369,14 @@ test("sends an unload request to every backend that has the model loaded", async
   const gateway = await startGateway(t, { backends });
   assert.deepEqual(
     JSON.parse((await post(gateway, "/api/generate", { model: "TINY", prompt: "", keep_alive: "0s" })).text),
-    answer,
+    response,
   );
   assert.equal(server.seen.length, 2);
   await post(gateway, "/api/chat", { ...chat, keep_alive: 0 });
   assert.equal(server.seen.length, 3, "one with a question is answered once");
-  server.answer = json({ error: "secret" }, 500);
+  server.handler = json({ error: "secret" }, 500);
   assert.match(
-    errorIn(await post(gateway, "/api/chat", { model: "tiny", keep_alive: 0 })),
+    getErrorMessage(await post(gateway, "/api/chat", { model: "tiny", keep_alive: 0 })),
     /still loaded on node-1\/a, node-1\/b/,
   );
 });

@@ -2,19 +2,19 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import { type IncomingMessage, request as requestHttp } from "node:http";
 import { test } from "node:test";
-import { backend, errorIn, json, post, startGateway, startStandIn } from "../testing/gateway.ts";
+import { backend, getErrorMessage, json, post, startGateway, startStubBackend } from "../testing/gateway.ts";
 
 test("joins a chunked body, and rejects an oversized Content-Length without waiting for the body", async (t) => {
-  const server = await startStandIn(t, json({ done: true }));
+  const server = await startStubBackend(t, json({ done: true }));
   const gateway = await startGateway(t, { backends: [backend({ url: server.url })] });
   const parts = ['{"model":"tiny",', '"prompt":"h', 'é"}'];
   const client = requestHttp(`${gateway.url}/api/generate`, { method: "POST" });
   for (const part of parts) client.write(part);
   client.end();
-  const [answer] = (await once(client, "response")) as [IncomingMessage];
-  assert.equal(answer.statusCode, 200);
+  const [response] = (await once(client, "response")) as [IncomingMessage];
+  assert.equal(response.statusCode, 200);
   assert.equal(server.seen[0]?.body, parts.join(""));
-  answer.resume();
+  response.resume();
   const large = requestHttp(`${gateway.url}/api/generate`, {
     ...{ method: "POST", headers: { "content-length": String(1024 * 1024 * 1024) } },
   });
@@ -27,14 +27,17 @@ test("joins a chunked body, and rejects an oversized Content-Length without wait
 });
 
 test("deep-payload: forwards an inference request unchanged, or rejects it if it is nested too deeply", async (t) => {
-  const server = await startStandIn(t, json({ done: true }));
+  const server = await startStubBackend(t, json({ done: true }));
   const gateway = await startGateway(t, { backends: [backend({ url: server.url })] });
   const odd = '{"model":"tiny", "context":[{"toString":1}], "options":{"seed":9007199254740993,"__proto__":1e400}}';
   assert.equal((await post(gateway, "/api/generate", odd)).status, 200);
   const content = "[".repeat(20_000) + "]".repeat(20_000);
   const deep = `{"model":"tiny","messages":[{"role":"user","content":${content}}]}`;
   assert.equal((await post(gateway, "/v1/chat/completions", deep)).status, 400);
-  assert.match(errorIn(await post(gateway, "/api/chat", deep)), /nested 20003 levels deep, more than the 1000 allowed/);
+  assert.match(
+    getErrorMessage(await post(gateway, "/api/chat", deep)),
+    /nested 20003 levels deep, more than the 1000 allowed/,
+  );
   assert.deepEqual(
     server.seen.map(({ body }) => body),
     [odd],

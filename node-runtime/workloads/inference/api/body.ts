@@ -6,8 +6,8 @@ import { parseJson } from "../../../common/calls.ts";
 import { allowSlowBody } from "../../../http/error-handlers.ts";
 import { checkDepth } from "../../../http/json-body.ts";
 import { ApiProblem } from "../../../http/problem.ts";
-import type { Watch, Watched } from "../proxy/watch.ts";
-import { skim } from "./skim.ts";
+import type { TimeoutSweeper, TimedRequest } from "../proxy/watch.ts";
+import { scanJson } from "./skim.ts";
 
 /** A fully received body. */
 export class ReceivedBody {
@@ -25,45 +25,45 @@ export type Fields = Readonly<Record<string, unknown>>;
 
 /**
  * Reads every body as bytes and ignores the content type, as Ollama does: curl labels JSON as a form. @param limit in bytes;
- * may change between requests @param watch times out slow bodies, because api.request_timeout does not apply to model routes
+ * may change between requests @param sweeper times out slow bodies, because api.request_timeout does not apply to model routes
  */
-export function takeBytes(app: FastifyInstance, limit: () => number, watch: Watch): void {
+export function acceptRawBodies(app: FastifyInstance, limit: () => number, sweeper: TimeoutSweeper): void {
   app.removeAllContentTypeParsers();
   app.addContentTypeParser("*", (request: FastifyRequest, payload: IncomingMessage, done) => {
-    const most = limit();
-    const declared = Number(request.headers["content-length"] ?? most);
-    let room: Buffer = noBytes;
+    const maxBytes = limit();
+    const declared = Number(request.headers["content-length"] ?? maxBytes);
+    let buffer: Buffer = noBytes;
     let bytes = 0;
     const begin = performance.now();
-    const watched: Watched = {
-      look: (now) => {
+    const timed: TimedRequest = {
+      checkTimeouts: (now) => {
         allowSlowBody(payload);
-        if (now - begin > arrivalMilliseconds) settle(tooSlow);
+        if (now - begin > bodyTimeoutMilliseconds) settle(tooSlow);
       },
     };
     const settle = (error: Error | null): void => {
-      watch.remove(place);
+      sweeper.remove(entry);
       payload.removeAllListeners("data");
       payload.removeListener("end", end);
       payload.removeListener("error", settle);
       if (error !== null) done(error);
-      else done(null, new ReceivedBody(room.length === bytes ? room : room.subarray(0, bytes)));
+      else done(null, new ReceivedBody(buffer.length === bytes ? buffer : buffer.subarray(0, bytes)));
     };
     const end = (): void => {
       settle(null);
     };
-    if (declared > most) {
-      done(tooLarge(most));
+    if (declared > maxBytes) {
+      done(tooLarge(maxBytes));
       return;
     }
-    const place = watch.add(watched);
-    payload.on("data", (part: Buffer) => {
-      if (bytes + part.length > most) {
-        settle(tooLarge(most));
+    const entry = sweeper.add(timed);
+    payload.on("data", (chunk: Buffer) => {
+      if (bytes + chunk.length > maxBytes) {
+        settle(tooLarge(maxBytes));
         return;
       }
-      room = bytes === 0 ? part : append(room, bytes, part, declared);
-      bytes += part.length;
+      buffer = bytes === 0 ? chunk : append(buffer, bytes, chunk, declared);
+      bytes += chunk.length;
     });
     payload.on("end", end);
     payload.on("error", settle);
@@ -71,7 +71,7 @@ export function takeBytes(app: FastifyInstance, limit: () => number, watch: Watc
 }
 
 /** Leaves every body unread and ignores the content type: the `ollama` CLI labels its blobs as JSON. */
-export function takeStreams(app: FastifyInstance): void {
+export function acceptStreamBodies(app: FastifyInstance): void {
   app.removeAllContentTypeParsers();
   app.addContentTypeParser("*", (_request: FastifyRequest, payload: IncomingMessage, done) => {
     done(null, payload);
@@ -83,22 +83,28 @@ const smallBytes = 256 * 1024;
 
 /**
  * Appends each chunk as it arrives, because concatenating 20 MB at the end would block all other requests. Unwritten buffer
- * space uses no memory. @param most maximum size of the body
+ * space uses no memory. @param maxBytes maximum size of the body
  */
-function append(room: Buffer, used: number, part: Buffer, most: number): Buffer {
-  const needed = used + part.length;
+function append(buffer: Buffer, used: number, chunk: Buffer, maxBytes: number): Buffer {
+  const needed = used + chunk.length;
   const target =
-    needed <= room.length ? room : Buffer.allocUnsafe(needed > smallBytes ? most : Math.min(most, 2 * needed));
-  if (target !== room) room.copy(target, 0, 0, used);
-  part.copy(target, used);
+    needed <= buffer.length
+      ? buffer
+      : Buffer.allocUnsafe(needed > smallBytes ? maxBytes : Math.min(maxBytes, 2 * needed));
+  if (target !== buffer) buffer.copy(target, 0, 0, used);
+  chunk.copy(target, used);
   return target;
 }
 
-const arrivalMilliseconds = 120_000;
+const bodyTimeoutMilliseconds = 120_000;
 
-const tooSlow = new ApiProblem("request-timeout", `the body did not arrive within ${arrivalMilliseconds / 1_000} s`, {
-  headers: { connection: "close" },
-});
+const tooSlow = new ApiProblem(
+  "request-timeout",
+  `the body did not arrive within ${bodyTimeoutMilliseconds / 1_000} s`,
+  {
+    headers: { connection: "close" },
+  },
+);
 
 function tooLarge(limit: number): ApiProblem {
   return new ApiProblem(
@@ -110,11 +116,11 @@ function tooLarge(limit: number): ApiProblem {
 }
 
 /** Parses a JSON body. Large images are replaced by empty strings. @throws ApiProblem with the position of the syntax error */
-export function readFields(body: unknown): { received: ReceivedBody; fields: Fields } {
+export function parseBody(body: unknown): { received: ReceivedBody; fields: Fields } {
   if (!(body instanceof ReceivedBody) || body.bytes.length === 0) {
     throw new ApiProblem("invalid-request", "missing request body");
   }
-  const { members, depth, light } = skim(body.bytes);
+  const { members, depth, light } = scanJson(body.bytes);
   const text = light.toString("utf8");
   const value = parseJson(text);
   if (value === undefined) {
@@ -122,7 +128,7 @@ export function readFields(body: unknown): { received: ReceivedBody; fields: Fie
     throw new ApiProblem("invalid-request", `the body is not JSON: ${describeJsonFault(text)}${measured}`);
   }
   if (typeof value !== "object" || value === null || Array.isArray(value)) {
-    throw new ApiProblem("invalid-request", `the body must be a JSON object, not ${kindOf(value)}`);
+    throw new ApiProblem("invalid-request", `the body must be a JSON object, not ${describeType(value)}`);
   }
   checkDepth(depth);
   // Ollama merges duplicates and keeps the first if the second is null, so it could use a value that was never validated.
@@ -132,7 +138,7 @@ export function readFields(body: unknown): { received: ReceivedBody; fields: Fie
 }
 
 /** Returns the JSON type of a value, with its article. */
-export function kindOf(value: unknown): string {
+export function describeType(value: unknown): string {
   if (value === null) return "null";
   if (Array.isArray(value)) return "an array";
   return typeof value === "object" ? "an object" : `a ${typeof value}`;

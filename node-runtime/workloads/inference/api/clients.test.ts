@@ -3,14 +3,14 @@ import { Readable } from "node:stream";
 import { test } from "node:test";
 import { Ollama } from "ollama";
 import OpenAI from "openai";
-import { backend, json, lines, startGateway, startStandIn, type Answering } from "../testing/gateway.ts";
+import { backend, json, lines, startGateway, startStubBackend, type StubHandler } from "../testing/gateway.ts";
 
 const generated = { model: "tiny", response: "Hello", done: true, prompt_eval_count: 1, eval_count: 1 };
 const chunk = (content: string) => ({
   ...{ id: "chatcmpl-1", object: "chat.completion.chunk", created: 1, model: "tiny" },
   choices: [{ index: 0, delta: { role: "assistant", content }, finish_reason: null }],
 });
-const events = (...values: unknown[]): Answering => {
+const events = (...values: unknown[]): StubHandler => {
   return (_request, response) => {
     response.writeHead(200, { "content-type": "text/event-stream" });
     for (const value of values) response.write(`data: ${JSON.stringify(value)}\n\n`);
@@ -18,7 +18,7 @@ const events = (...values: unknown[]): Answering => {
   };
 };
 
-const ollamaAnswers: Readonly<Record<string, Answering>> = {
+const ollamaHandlers: Readonly<Record<string, StubHandler>> = {
   "/api/generate": json(generated),
   "/api/chat": lines(
     { model: "tiny", message: { role: "assistant", content: "Hel" }, done: false },
@@ -32,20 +32,20 @@ const ollamaAnswers: Readonly<Record<string, Answering>> = {
     { status: "success" },
   ),
 };
-const openAiAnswers: Readonly<Record<string, Answering>> = {
+const openAiHandlers: Readonly<Record<string, StubHandler>> = {
   "/v1/chat/completions": events(chunk("Hel"), chunk("lo")),
   "/v1/completions": json({ id: "c", object: "text_completion", choices: [{ text: "Hello", index: 0 }] }),
   "/v1/embeddings": json({ object: "list", data: [{ object: "embedding", index: 0, embedding: [0.5, 0.25] }] }),
 };
 
-function byPath(answers: Readonly<Record<string, Answering>>): Answering {
+function byPath(handlers: Readonly<Record<string, StubHandler>>): StubHandler {
   return (request, response) => {
-    (answers[request.url] ?? json({ error: "nothing here" }, 404))(request, response);
+    (handlers[request.url] ?? json({ error: "nothing here" }, 404))(request, response);
   };
 }
 
 test("the official ollama client works unchanged", async (t) => {
-  const server = await startStandIn(t, byPath(ollamaAnswers));
+  const server = await startStubBackend(t, byPath(ollamaHandlers));
   const gateway = await startGateway(t, { backends: [backend({ url: server.url })] });
   const client = new Ollama({ host: gateway.url });
   assert.deepEqual(
@@ -67,7 +67,7 @@ test("the official ollama client works unchanged", async (t) => {
     client.generate({ model: "tinny", prompt: "hi" }),
     (error: Error & { status_code?: number }) => error.status_code === 404 && /tiny:latest/.test(error.message),
   );
-  server.answer = (_request, response) => {
+  server.handler = (_request, response) => {
     response.writeHead(200, { "content-type": "application/x-ndjson" });
     response.write(`${JSON.stringify({ message: { content: "Hel" }, done: false })}\n`, () => response.destroy());
   };
@@ -77,7 +77,7 @@ test("the official ollama client works unchanged", async (t) => {
 });
 
 test("the official openai client works unchanged", async (t) => {
-  const server = await startStandIn(t, byPath(openAiAnswers));
+  const server = await startStubBackend(t, byPath(openAiHandlers));
   const gateway = await startGateway(t, { backends: [backend({ url: server.url })] });
   const client = new OpenAI({ baseURL: `${gateway.url}/v1`, apiKey: "unused", maxRetries: 0 });
   const messages = [{ role: "user" as const, content: "hi" }];
@@ -101,7 +101,7 @@ test("the official openai client works unchanged", async (t) => {
     client.chat.completions.create({ model: "tinny", messages }),
     (error: unknown) => error instanceof OpenAI.NotFoundError && error.code === "model_not_found",
   );
-  server.answer = (_request, response) => {
+  server.handler = (_request, response) => {
     response.writeHead(200, { "content-type": "text/event-stream" });
     response.write(`data: ${JSON.stringify(chunk("Hel"))}\n\n`, () => response.destroy());
   };
@@ -113,7 +113,7 @@ test("the official openai client works unchanged", async (t) => {
 });
 
 test("the openai client does not accept a stream without [DONE], and does not retry a request that failed twice", async (t) => {
-  const server = await startStandIn(t, (_request, response) =>
+  const server = await startStubBackend(t, (_request, response) =>
     response.end(`data: ${JSON.stringify(chunk("Hel"))}\n\n`),
   );
   const gateway = await startGateway(t, {
@@ -127,7 +127,7 @@ test("the openai client does not accept a stream without [DONE], and does not re
   );
   assert.match(await gateway.metrics.text(), /cut_streams_total{node="node-1"} 1/);
   server.seen.length = 0;
-  server.answer = (_request, response) => response.destroy();
+  server.handler = (_request, response) => response.destroy();
   await assert.rejects(completions.create(chat), /502 the request failed twice/);
   assert.equal(server.seen.length, 2);
 });

@@ -1,10 +1,10 @@
 /** Request fields and their types in Ollama 0.9.6 (api/types.go, openai/openai.go). Other fields are not validated. */
 import { isMap } from "@quorumkit/schema";
 import { ApiProblem } from "../../../http/problem.ts";
-import { kindOf, type Fields } from "./body.ts";
+import { describeType, type Fields } from "./body.ts";
 
 /** The allowed type of a field. `null` counts as an absent field. */
-type Kind =
+type FieldType =
   | "string"
   | "boolean"
   | "number"
@@ -19,9 +19,9 @@ type Kind =
   | "messages"
   | "messages of parts";
 
-export type FieldTable = Readonly<Record<string, Kind>>;
+export type FieldTable = Readonly<Record<string, FieldType>>;
 
-const checks: Readonly<Record<Kind, (value: unknown) => boolean>> = {
+const typeChecks: Readonly<Record<FieldType, (value: unknown) => boolean>> = {
   string: (value) => typeof value === "string",
   boolean: (value) => typeof value === "boolean",
   number: (value) => typeof value === "number",
@@ -37,7 +37,7 @@ const checks: Readonly<Record<Kind, (value: unknown) => boolean>> = {
   "messages of parts": Array.isArray,
 };
 
-const words: Readonly<Record<Kind, string>> = {
+const typeDescriptions: Readonly<Record<FieldType, string>> = {
   string: "a string",
   boolean: "a boolean",
   number: "a number",
@@ -77,7 +77,7 @@ const options: FieldTable = {
 };
 
 /** Returns the load options of a validated request as a canonical string. */
-export function loadOptionsOf({ options: given }: Fields): string {
+export function formatLoadOptions({ options: given }: Fields): string {
   if (!isMap(given)) return "";
   return Object.keys(loadOptions)
     .filter((name) => given[name] !== undefined && given[name] !== null)
@@ -182,12 +182,13 @@ export function checkFields(fields: Fields, table: FieldTable, path = ""): void 
   for (const name in fields) {
     const kind = Object.hasOwn(table, name) ? table[name] : undefined;
     if (kind === undefined) {
-      requireSpelling(name, table, path);
+      requireExactCase(name, table, path);
       continue;
     }
     const value = fields[name];
     if (value === null || value === undefined) continue;
-    if (!checks[kind](value)) throw invalid(`${path}${name}`, `must be ${words[kind]}, not ${kindOf(value)}`);
+    if (!typeChecks[kind](value))
+      throw invalidField(`${path}${name}`, `must be ${typeDescriptions[kind]}, not ${describeType(value)}`);
     if (kind === "options") checkFields(value as Fields, options, `${name}.`);
     if (kind === "messages") checkMessages(value as readonly unknown[], name, ollamaMessage);
     if (kind === "messages of parts") checkMessages(value as readonly unknown[], name, openAiMessage);
@@ -197,18 +198,19 @@ export function checkFields(fields: Fields, table: FieldTable, path = ""): void 
 function checkMessages(messages: readonly unknown[], name: string, table: FieldTable): void {
   for (const [position, message] of messages.entries()) {
     const path = `${name}[${position}]`;
-    if (!isMap(message)) throw invalid(path, `must be an object, not ${kindOf(message)}`);
+    if (!isMap(message)) throw invalidField(path, `must be an object, not ${describeType(message)}`);
     checkFields(message, table, `${path}.`);
   }
 }
 
 /** Go accepts `MODEL` for `model`, so the backend could use a different model than the one validated here. */
-function requireSpelling(name: string, table: FieldTable, path: string): void {
+function requireExactCase(name: string, table: FieldTable, path: string): void {
   const folded = name.toUpperCase().toLowerCase();
-  if (folded !== name && Object.hasOwn(table, folded)) throw invalid(`${path}${name}`, `must be written ${folded}`);
+  if (folded !== name && Object.hasOwn(table, folded))
+    throw invalidField(`${path}${name}`, `must be written ${folded}`);
 }
 
 /** Creates a 400 error for a field. */
-export function invalid(field: string, message: string): ApiProblem {
+export function invalidField(field: string, message: string): ApiProblem {
   return new ApiProblem("invalid-request", `body ${field}: ${message}`, { members: { field } });
 }

@@ -13,13 +13,13 @@ import {
   type BackendRequest,
 } from "../proxy/backend-client.ts";
 import { loadHeader } from "../proxy/failure.ts";
-import { Passage } from "../proxy/passage.ts";
-import { ReceivedBody, takeBytes, takeStreams } from "./body.ts";
-import type { ApiParts } from "./index.ts";
+import { Passthrough } from "../proxy/passage.ts";
+import { ReceivedBody, acceptRawBodies, acceptStreamBodies } from "./body.ts";
+import type { InferenceApiDeps } from "./index.ts";
 import { inferenceProblem } from "../problems.ts";
 
 /** The paths that other nodes may call. `works`: the request runs a model. `changes`: it modifies models. */
-const forwarded: Readonly<Record<string, { method: BackendRequest["method"]; works?: true; changes?: true }>> = {
+const forwardablePaths: Readonly<Record<string, { method: BackendRequest["method"]; works?: true; changes?: true }>> = {
   "/api/generate": { method: "POST", works: true },
   "/api/chat": { method: "POST", works: true },
   "/api/embed": { method: "POST", works: true },
@@ -40,8 +40,8 @@ const blobPath = /^\/api\/blobs\/sha256[:-][0-9a-f]{64}$/;
 const config = { bare: true, access: "admin", peers: true, untimed: true, waits: true, audited: false } as const;
 
 /** Adds the route. It needs its own scope, because its errors are problem documents and its bodies are bytes. */
-export function forwardRoute(app: FastifyInstance, parts: ApiParts): void {
-  takeBytes(app, () => parts.settings().limits.maxBodyBytes, parts.relay.watch);
+export function forwardRoute(app: FastifyInstance, deps: InferenceApiDeps): void {
+  acceptRawBodies(app, () => deps.settings().limits.maxBodyBytes, deps.relay.watch);
   app.route({
     method: ["GET", "HEAD", "POST", "DELETE"],
     url: `${forwardBase}/:name/forward/*`,
@@ -49,71 +49,71 @@ export function forwardRoute(app: FastifyInstance, parts: ApiParts): void {
     config,
     exposeHeadRoute: false,
     handler: (request, reply) => {
-      forward(parts, request, reply);
+      forward(deps, request, reply);
     },
   });
 }
 
 /** Adds the blob route. It needs its own scope, because blobs are streamed through. */
-export function uploadRoute(app: FastifyInstance, parts: ApiParts): void {
-  takeStreams(app);
+export function uploadRoute(app: FastifyInstance, deps: InferenceApiDeps): void {
+  acceptStreamBodies(app);
   const options = { schema: { hide: true }, config: { ...config, unsignedBody: true } };
   app.post<{ Params: { "*": string } }>(`${forwardBase}/:name/upload/*`, options, (request, reply) => {
     if (!blobPath.test(`/${request.params["*"]}`)) throw new ApiProblem("not-found", "only blobs are uploaded");
     allowSlowBody(request.raw);
-    forward(parts, request, reply);
+    forward(deps, request, reply);
   });
 }
 
-function forward(parts: ApiParts, request: FastifyRequest, reply: FastifyReply): void {
+function forward(deps: InferenceApiDeps, request: FastifyRequest, reply: FastifyReply): void {
   const { name, "*": rest } = request.params as { name: string; "*": string };
   const path = `/${rest}`;
-  const known = Object.hasOwn(forwarded, path) ? forwarded[path] : undefined;
+  const known = Object.hasOwn(forwardablePaths, path) ? forwardablePaths[path] : undefined;
   const method = request.method as BackendRequest["method"];
   const isBlob = blobPath.test(path) && (method === "HEAD" || method === "POST");
   if (known?.method !== method && !isBlob) {
     throw new ApiProblem("not-found", `nothing of a model server is forwarded at ${method} ${path.slice(0, 200)}`);
   }
-  const backend = parts.fleet.find(`${parts.nodeId}/${name}`);
+  const backend = deps.fleet.find(`${deps.nodeId}/${name}`);
   if (backend?.local !== true) {
-    throw new ApiProblem("not-found", `${parts.nodeId} has no model server ${name}`);
+    throw new ApiProblem("not-found", `${deps.nodeId} has no model server ${name}`);
   }
   const { [forwardedModelHeader]: model, [forwardedOptionsHeader]: options = "" } = request.headers;
   // On inference paths, only an unload request has an empty model header.
   const unloads = known?.works === true && model === "";
-  const works = known?.works === true && !unloads;
+  const runsModel = known?.works === true && !unloads;
   const runner = { model: modelKey(String(model ?? "")), loadOptions: String(options) };
-  const place = works ? parts.enter(name, runner) : undefined;
-  if (works && place === undefined) {
+  const slot = runsModel ? deps.acquireSlot(name, runner) : undefined;
+  if (runsModel && slot === undefined) {
     throw inferenceProblem("backend-busy", `${backend.id} works on as many requests as it can`, {
       headers: { "retry-after": "1" },
     });
   }
   const requestId = request.headers[forwardedRequestIdHeader];
   const id = typeof requestId === "string" ? requestId : request.id;
-  const { contentType, body } = bodyOf(request);
-  const passage = new Passage({
-    ...{ client: parts.client, backend, reply, passErrors: true },
+  const { contentType, body } = getForwardedBody(request);
+  const passage = new Passthrough({
+    ...{ client: deps.client, backend, reply, passErrors: true },
     headers: (type) => [
       ...["content-type", type, "x-content-type-options", "nosniff", requestIdHeader, request.id],
-      ...[loadHeader, String(place?.load ?? backend.load)],
+      ...[loadHeader, String(slot?.load ?? backend.load)],
     ],
-    ...(unloads || known?.changes === true ? { beforeEnd: () => parts.fleet.refresh(name).then(() => "") } : {}),
-    onPart: place?.heard,
+    ...(unloads || known?.changes === true ? { beforeEnd: () => deps.fleet.refresh(name).then(() => "") } : {}),
+    onChunk: slot?.recordChunk,
     onFailure: ({ cause, outcome }) => {
-      parts.log.warn({ backend: backend.id, request: id, cause }, "a request to a model server failed");
+      deps.log.warn({ backend: backend.id, request: id, cause }, "a request to a model server failed");
       // The code indicates to the calling node whether a model may have run the request.
       const code = outcome.kind === "dropped" ? "backend-failed" : "backend-unreachable";
       reply.send(inferenceProblem(code, `the model server ${backend.id} gave no answer`));
     },
     // The calling node writes the error for its client.
-    onCut: (raw) => raw.destroy(),
-    onOver: (outcome) => place?.leave(outcome),
+    onInterrupted: (raw) => raw.destroy(),
+    onFinished: (outcome) => slot?.release(outcome),
   });
   passage.start({ method, path, contentType, accept: request.headers.accept, body, requestId: id, model: "" });
 }
 
-function bodyOf({ body, headers }: FastifyRequest): Pick<BackendRequest, "contentType" | "body"> {
+function getForwardedBody({ body, headers }: FastifyRequest): Pick<BackendRequest, "contentType" | "body"> {
   if (body instanceof Readable) return { contentType: "application/octet-stream", body };
   if (!(body instanceof ReceivedBody)) return { contentType: undefined, body: null };
   return { contentType: headers["content-type"] ?? "application/json", body: body.bytes };

@@ -1,6 +1,15 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { backend, errorIn, json, lines, post, startGateway, startStandIn, type Gateway } from "../testing/gateway.ts";
+import {
+  backend,
+  getErrorMessage,
+  json,
+  lines,
+  post,
+  startGateway,
+  startStubBackend,
+  type Gateway,
+} from "../testing/gateway.ts";
 
 const joinToken = "the-join-token-of-this-test-0123456789";
 const chat = { model: "tiny", messages: [{ role: "user", content: "hi" }] };
@@ -8,21 +17,21 @@ const done = { model: "tiny", message: { role: "assistant", content: "hi" }, don
 
 /** Starts the gateway of node-2, whose only backend listens on a loopback address of node-1. */
 async function gatewayTo(t: Parameters<typeof startGateway>[0], owner: Gateway): Promise<Gateway> {
-  const far = backend({ url: "http://127.0.0.1:1", via: "node", nodeUrl: owner.url, local: false });
-  return startGateway(t, { nodeId: "node-2", joinToken, backends: [far] });
+  const remote = backend({ url: "http://127.0.0.1:1", via: "node", nodeUrl: owner.url, local: false });
+  return startGateway(t, { nodeId: "node-2", joinToken, backends: [remote] });
 }
 
 test("forwards a request to another node's backend through that node, byte for byte", async (t) => {
-  const server = await startStandIn(t, lines(done, done));
+  const server = await startStubBackend(t, lines(done, done));
   const owner = await startGateway(t, { joinToken, backends: [backend({ url: server.url })] });
   const gateway = await gatewayTo(t, owner);
   const body = '{"model" : "tiny", "messages":[{"role":"user","content":"hé"}]}';
-  const answer = await post(gateway, "/api/chat", body);
-  assert.equal(answer.status, 200);
-  assert.equal(answer.text, `${JSON.stringify(done)}\n`.repeat(2));
-  assert.equal(answer.headers.get("x-quorumkit-backend"), "node-1/local");
+  const response = await post(gateway, "/api/chat", body);
+  assert.equal(response.status, 200);
+  assert.equal(response.text, `${JSON.stringify(done)}\n`.repeat(2));
+  assert.equal(response.headers.get("x-quorumkit-backend"), "node-1/local");
   assert.equal(server.seen[0]?.body, body);
-  assert.equal(server.seen[0].headers["x-quorumkit-request-id"], answer.headers.get("x-request-id"));
+  assert.equal(server.seen[0].headers["x-quorumkit-request-id"], response.headers.get("x-request-id"));
   assert.equal(server.seen[0].headers.authorization, undefined);
   assert.deepEqual(gateway.loads, [["node-1/local", 1]]);
   assert.deepEqual(
@@ -33,12 +42,12 @@ test("forwards a request to another node's backend through that node, byte for b
 });
 
 test("the owning node reports a full, unreachable or failed backend, and no details reach the client", async (t) => {
-  const server = await startStandIn(t, json({ error: "secret" }, 500));
+  const server = await startStubBackend(t, json({ error: "secret" }, 500));
   const owner = await startGateway(t, { joinToken, places: 0, backends: [backend({ url: server.url })] });
   const gateway = await gatewayTo(t, owner);
   const full = await post(gateway, "/api/chat", chat);
   assert.equal(full.status, 503);
-  assert.match(errorIn(full), /as much as they can do/);
+  assert.match(getErrorMessage(full), /as much as they can do/);
   const open = await startGateway(t, { joinToken, backends: [backend({ url: server.url })] });
   const second = await gatewayTo(t, open);
   const failed = await post(second, "/api/chat", chat);
@@ -46,7 +55,7 @@ test("the owning node reports a full, unreachable or failed backend, and no deta
   await server.stop();
   const gone = await post(second, "/api/chat", chat);
   assert.equal(gone.status, 503);
-  for (const answer of [failed, gone]) assert.doesNotMatch(answer.text, /secret|127\.0\.0\.1/);
+  for (const response of [failed, gone]) assert.doesNotMatch(response.text, /secret|127\.0\.0\.1/);
   assert.deepEqual(
     second.scheduler.outcomes.map(({ outcome }) => outcome.kind),
     ["doubtful", "unreachable"],
@@ -58,7 +67,7 @@ test("the owning node reports a full, unreachable or failed backend, and no deta
 });
 
 test("an interrupted forwarded stream ends with an error record, and a client disconnect cancels the work", async (t) => {
-  const server = await startStandIn(t, (_request, response) => {
+  const server = await startStubBackend(t, (_request, response) => {
     response.writeHead(200, { "content-type": "application/x-ndjson" });
     response.write(`${JSON.stringify(done)}\n`, () => response.destroy());
   });
@@ -66,26 +75,26 @@ test("an interrupted forwarded stream ends with an error record, and a client di
   const gateway = await gatewayTo(t, owner);
   const cut = await post(gateway, "/api/chat", chat);
   assert.match(cut.text, /\n{"error":"the model server broke off its answer; ask again"}\n$/);
-  server.answer = (_request, response) => {
+  server.handler = (_request, response) => {
     response.writeHead(200, { "content-type": "application/x-ndjson" }).write(`${JSON.stringify(done)}\n`);
   };
   const left = new AbortController();
-  const answer = await fetch(`${gateway.url}/api/chat`, {
+  const response = await fetch(`${gateway.url}/api/chat`, {
     ...{ method: "POST", body: JSON.stringify(chat), signal: left.signal },
   });
-  assert.equal(answer.status, 200);
+  assert.equal(response.status, 200);
   left.abort();
   await server.seen.at(-1)?.left;
 });
 
 test("admits only cluster nodes, and only to model server paths", async (t) => {
-  const server = await startStandIn(t, lines(done));
+  const server = await startStubBackend(t, lines(done));
   const config = { security: { admin_token: "the-admin-token-of-this-test" } };
   const owner = await startGateway(t, { joinToken, config, backends: [backend({ url: server.url })] });
   const path = "/api/v1/inference/backends/local/forward/api/chat";
   assert.equal((await post(owner, path, chat)).status, 401);
-  const far = backend({ url: "http://127.0.0.1:1", via: "node", nodeUrl: owner.url, local: false });
-  const stranger = await startGateway(t, { nodeId: "node-2", joinToken: `${joinToken}-other`, backends: [far] });
+  const remote = backend({ url: "http://127.0.0.1:1", via: "node", nodeUrl: owner.url, local: false });
+  const stranger = await startGateway(t, { nodeId: "node-2", joinToken: `${joinToken}-other`, backends: [remote] });
   assert.equal((await post(stranger, "/api/chat", chat)).status, 503);
   const admin = { authorization: "Bearer the-admin-token-of-this-test" };
   assert.equal((await post(owner, path, chat, admin)).status, 200);
@@ -95,10 +104,10 @@ test("admits only cluster nodes, and only to model server paths", async (t) => {
 });
 
 test("model changes on other nodes go through those nodes, so that they refresh their backends", async (t) => {
-  const server = await startStandIn(t, lines({ status: "success" }));
+  const server = await startStubBackend(t, lines({ status: "success" }));
   const owner = await startGateway(t, { joinToken, backends: [backend({ url: server.url })] });
-  const far = backend({ url: server.url, via: "direct", nodeUrl: owner.url, local: false });
-  const gateway = await startGateway(t, { nodeId: "node-2", joinToken, backends: [far] });
+  const remote = backend({ url: server.url, via: "direct", nodeUrl: owner.url, local: false });
+  const gateway = await startGateway(t, { nodeId: "node-2", joinToken, backends: [remote] });
   assert.equal((await post(gateway, "/api/pull", { model: "tiny" })).status, 200);
   assert.equal((await post(gateway, "/api/copy", { source: "tiny", destination: "big" })).status, 200);
   assert.deepEqual(owner.fleet.refreshed, ["local", "local"]);
@@ -107,7 +116,7 @@ test("model changes on other nodes go through those nodes, so that they refresh 
 });
 
 test("streams only blobs through the owning node, without the body limit", async (t) => {
-  const server = await startStandIn(t, (seen, response) =>
+  const server = await startStubBackend(t, (seen, response) =>
     response.writeHead(seen.method === "HEAD" ? 404 : 201).end(),
   );
   const config = { inference: { limits: { max_body: "1Ki", max_prompt: "1Ki" } } };
@@ -119,7 +128,7 @@ test("streams only blobs through the owning node, without the body limit", async
 });
 
 test("forwards a large image unchanged and does not count it as text", async (t) => {
-  const server = await startStandIn(t, (_seen, response) => response.end("data: [DONE]\n\n"));
+  const server = await startStubBackend(t, (_seen, response) => response.end("data: [DONE]\n\n"));
   const gateway = await gatewayTo(t, await startGateway(t, { joinToken, backends: [backend({ url: server.url })] }));
   const content = [{ type: "image_url", image_url: { url: `data:image/png;base64,${"QUJ".repeat(1_000_000)}` } }];
   const body = { model: "tiny", messages: [{ role: "user", content }], stream: true };

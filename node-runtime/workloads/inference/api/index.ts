@@ -5,14 +5,14 @@ import type { Quotas } from "../../../http/access/quotas.ts";
 import type { LiveFleet } from "../fleet/fleet.ts";
 import type { InferenceMetrics } from "../metrics.ts";
 import type { BackendClient } from "../proxy/backend-client.ts";
-import type { RelayParts } from "../proxy/request.ts";
-import { Watch } from "../proxy/watch.ts";
+import type { RelayDeps } from "../proxy/request.ts";
+import { TimeoutSweeper } from "../proxy/watch.ts";
 import type { InferenceSettings } from "../settings.ts";
 import type { BackendId, Fleet, Scheduler } from "../types.ts";
 import { forwardRoute, uploadRoute } from "./forward-route.ts";
 import { ollamaRoutes, openAiRoutes } from "./routes.ts";
 
-export interface InferenceApiParts {
+export interface InferenceApiOptions {
   nodeId: string;
   scheduler: Scheduler;
   fleet: Fleet;
@@ -24,35 +24,35 @@ export interface InferenceApiParts {
   /** Milliseconds since the epoch. */
   now: () => number;
   /** Size limit for an uploaded blob: storage.max_size. */
-  largestBlobBytes: () => number;
+  maxBlobBytes: () => number;
   /** Acquires a slot on a local backend. Returns undefined if the backend is full or unknown. */
-  enter: LiveFleet["enter"];
+  acquireSlot: LiveFleet["acquireSlot"];
   /** Called with a backend's in-flight request count, which its node reports with each response. */
   onLoad: (backend: BackendId, load: number) => void;
   /** Called before a model is deleted, so that no copy of it returns. @throws store errors */
-  forget: (model: string) => Promise<void>;
+  markDeleted: (model: string) => Promise<void>;
   /** Called after a model was pulled, created or copied under this name. @throws store errors */
-  remember: (model: string) => Promise<void>;
+  clearTombstone: (model: string) => Promise<void>;
 }
 
-export interface ApiParts extends InferenceApiParts {
-  relay: RelayParts;
+export interface InferenceApiDeps extends InferenceApiOptions {
+  relay: RelayDeps;
 }
 
-export function registerInferenceApi(app: FastifyInstance, given: InferenceApiParts): void {
-  const { client, fleet, settings, scheduler, metrics, quotas, log, onLoad } = given;
-  const watch = new Watch();
+export function registerInferenceApi(app: FastifyInstance, options: InferenceApiOptions): void {
+  const { client, fleet, settings, scheduler, metrics, quotas, log, onLoad } = options;
+  const watch = new TimeoutSweeper();
   const relay = { scheduler, fleet, client, settings, metrics, watch, quotas, log, onLoad };
-  const parts: ApiParts = { ...given, relay };
+  const deps: InferenceApiDeps = { ...options, relay };
   app.addHook("onClose", (_app, done) => {
     watch.stop();
     done();
   });
-  void app.register(ollamaRoutes(parts));
-  void app.register((scope) => openAiRoutes(scope, parts));
+  void app.register(ollamaRoutes(deps));
+  void app.register((scope) => openAiRoutes(scope, deps));
   for (const addRoute of [forwardRoute, uploadRoute]) {
     void app.register((scope, _options, done) => {
-      addRoute(scope, parts);
+      addRoute(scope, deps);
       done();
     });
   }

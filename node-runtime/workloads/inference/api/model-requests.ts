@@ -1,13 +1,13 @@
 /** Inference requests of both APIs: generate, chat and embeddings. */
 import type { FastifyReply, FastifyRequest } from "fastify";
 import {
-  mayUseOf,
-  priorityOf,
+  getModelFilter,
+  resolvePriority,
   requireAllowed,
   requireOutputTokens,
   requireTextSize,
   textBytes,
-  tokenRefusal,
+  checkTokenQuota,
 } from "../access.ts";
 import type { Operation } from "../metrics.ts";
 import { modelKey } from "../model-name.ts";
@@ -15,17 +15,17 @@ import { Relay } from "../proxy/relay.ts";
 import { type ApiStyle, ollamaStyle, openAiStyle } from "../proxy/style.ts";
 import type { ModelRequest } from "../proxy/request.ts";
 import type { InferenceSettings } from "../settings.ts";
-import { type Fields, readFields } from "./body.ts";
-import { checkFields, type FieldTable, fieldTables, invalid, loadOptionsOf } from "./fields.ts";
-import type { ApiParts } from "./index.ts";
-import { asksToUnload, loadedOn, unload } from "./unload.ts";
+import { type Fields, parseBody } from "./body.ts";
+import { checkFields, type FieldTable, fieldTables, invalidField, formatLoadOptions } from "./fields.ts";
+import type { InferenceApiDeps } from "./index.ts";
+import { isUnloadRequest, findLoadedBackends, unload } from "./unload.ts";
 
 // A prefix identifies a conversation, because all of its requests start the same way.
 
 /** Enough of a message to distinguish conversations. */
-const lookedAt = 1_024;
+const maxHashedLength = 1_024;
 /** A shorter prompt leaves too little in the cache to justify affinity. */
-const shortestPrompt = 256;
+const minPromptLength = 256;
 
 /** Returns a digest of the messages up to the first user message; undefined if there is none. */
 export function chatPrefix({ messages }: Fields): string | undefined {
@@ -34,7 +34,7 @@ export function chatPrefix({ messages }: Fields): string | undefined {
   for (const message of messages as readonly Fields[]) {
     const { role, content } = message;
     const written = typeof content === "string" ? content : (JSON.stringify(content) as string | undefined);
-    text += `${String(role)}\0${written?.slice(0, lookedAt) ?? ""}\0`;
+    text += `${String(role)}\0${written?.slice(0, maxHashedLength) ?? ""}\0`;
     if (role === "user") return digest(text);
   }
   return undefined;
@@ -42,12 +42,12 @@ export function chatPrefix({ messages }: Fields): string | undefined {
 
 /** Returns a digest of the system prompt, the context and the start of the prompt; undefined if they are short. */
 export function promptPrefix({ system, context, prompt }: Fields): string | undefined {
-  const begin = Array.isArray(context) ? JSON.stringify(context.slice(0, shortestPrompt)) : "";
-  const text = `${typeof system === "string" ? system.slice(0, lookedAt) : ""}\0${begin}\0`;
+  const begin = Array.isArray(context) ? JSON.stringify(context.slice(0, minPromptLength)) : "";
+  const text = `${typeof system === "string" ? system.slice(0, maxHashedLength) : ""}\0${begin}\0`;
   const written = typeof prompt === "string" ? prompt : "";
-  if (text.length + written.length < shortestPrompt) return undefined;
+  if (text.length + written.length < minPromptLength) return undefined;
   // Related prompts share their start and differ at the end.
-  return digest(text + written.slice(0, shortestPrompt));
+  return digest(text + written.slice(0, minPromptLength));
 }
 
 /**
@@ -57,10 +57,10 @@ export function promptPrefix({ system, context, prompt }: Fields): string | unde
 function digest(text: string): string {
   let low = 0x811c9dc5;
   let high = 0x01000193;
-  for (let place = 0; place < text.length; place += 1) {
-    const unit = text.charCodeAt(place);
+  for (let index = 0; index < text.length; index += 1) {
+    const unit = text.charCodeAt(index);
     low = Math.imul(low ^ unit, 0x01000193);
-    high = Math.imul(high ^ (unit + place), 0x85ebca6b);
+    high = Math.imul(high ^ (unit + index), 0x85ebca6b);
   }
   return (low >>> 0).toString(36) + (high >>> 0).toString(36);
 }
@@ -111,66 +111,67 @@ export const openAiModelRoutes: readonly ModelRoute[] = [
 ];
 
 /** Returns the route handler. The handler returns no promise: the response is written as the backend sends it. */
-export function modelHandler(parts: ApiParts, route: ModelRoute) {
+export function modelHandler(deps: InferenceApiDeps, route: ModelRoute) {
   return (request: FastifyRequest, reply: FastifyReply): void => {
-    const asked = readRequest(parts, route, request);
-    const loaded = asked.unloads ? loadedOn(parts.fleet, asked.model) : [];
+    const modelRequest = parseRequest(deps, route, request);
+    const loaded = modelRequest.unloads ? findLoadedBackends(deps.fleet, modelRequest.model) : [];
     if (loaded.length > 0) {
-      unload(parts, loaded, asked, request.id).then(
+      unload(deps, loaded, modelRequest, request.id).then(
         ({ contentType, body }) => void reply.type(contentType).send(body),
         (error: unknown) => void reply.send(error),
       );
       return;
     }
-    const { quota } = asked;
+    const { quota } = modelRequest;
     const begin = (): void => {
-      new Relay(parts.relay, asked, request, reply).start();
+      new Relay(deps.relay, modelRequest, request, reply).start();
     };
     if (quota === undefined) {
       begin();
       return;
     }
-    const settle = (refusal: Error | undefined): void => {
-      if (refusal === undefined) begin();
-      else reply.send(refusal);
+    const settle = (rejection: Error | undefined): void => {
+      if (rejection === undefined) begin();
+      else reply.send(rejection);
     };
-    const refusal = tokenRefusal(parts.quotas, quota, parts.now);
-    if (refusal instanceof Promise) {
-      refusal.then(settle, (error: unknown) => reply.send(error));
+    const rejection = checkTokenQuota(deps.quotas, quota, deps.now);
+    if (rejection instanceof Promise) {
+      rejection.then(settle, (error: unknown) => reply.send(error));
     } else {
-      settle(refusal);
+      settle(rejection);
     }
   };
 }
 
 /** @throws ApiProblem if the request is invalid or its key does not permit it */
-function readRequest(parts: ApiParts, route: ModelRoute, request: FastifyRequest): ModelRequest {
-  const settings = parts.settings();
-  const { received, fields } = readFields(request.body);
+function parseRequest(deps: InferenceApiDeps, route: ModelRoute, request: FastifyRequest): ModelRequest {
+  const settings = deps.settings();
+  const { received, fields } = parseBody(request.body);
   checkFields(fields, route.table);
   const model = modelKey(requireModel(fields));
   const { holderLimits } = request;
-  const mayUse = mayUseOf(holderLimits);
+  const mayUse = getModelFilter(holderLimits);
   requireAllowed(model, mayUse);
   requireTextSize(received.bytes, fields, settings.limits);
   if (settings.limits.maxOutputTokens !== null) checkOutputTokens(fields, settings);
   const stream = route.streams !== undefined && (fields["stream"] ?? route.streams) === true;
-  const ofOpenAi = route.style === openAiStyle;
-  const counted = ofOpenAi && stream ? withUsage(received.bytes) : undefined;
+  const isOpenAi = route.style === openAiStyle;
+  const bodyWithUsage = isOpenAi && stream ? withUsage(received.bytes) : undefined;
   return {
     style: route.style,
     operation: route.operation,
     path: route.path,
     model,
-    loadOptions: ofOpenAi ? "" : loadOptionsOf(fields),
+    loadOptions: isOpenAi ? "" : formatLoadOptions(fields),
     stream,
-    priority: priorityOf(request.headers["x-priority"], holderLimits),
+    priority: resolvePriority(request.headers["x-priority"], holderLimits),
     prefix: settings.affinity.prefix ? route.prefix?.(fields) : undefined,
-    body: counted ?? received.bytes,
+    body: bodyWithUsage ?? received.bytes,
     hidesUsage:
-      counted !== undefined && (fields["stream_options"] as Fields | null | undefined)?.["include_usage"] !== true,
-    unloads: !ofOpenAi && route.operation !== "embed" && asksToUnload(fields),
-    base64: ofOpenAi && route.operation === "embed" && fields["encoding_format"] === "base64",
+      bodyWithUsage !== undefined &&
+      (fields["stream_options"] as Fields | null | undefined)?.["include_usage"] !== true,
+    unloads: !isOpenAi && route.operation !== "embed" && isUnloadRequest(fields),
+    base64: isOpenAi && route.operation === "embed" && fields["encoding_format"] === "base64",
     textBytes: () =>
       textBytes([
         fields["system"],
@@ -189,10 +190,10 @@ function readRequest(parts: ApiParts, route: ModelRoute, request: FastifyRequest
 /** Returns the model name as the client wrote it. @throws ApiProblem if it is missing */
 export function requireModel(fields: Fields, field = "model"): string {
   const name = fields[field];
-  if (typeof name !== "string" || name === "") throw invalid(field, `${field} is required`);
+  if (typeof name !== "string" || name === "") throw invalidField(field, `${field} is required`);
   // Other characters are invalid in a name, and some of them compare equal to valid letters.
   if (!/^[\x21-\x7e]{1,512}$/.test(name)) {
-    throw invalid(field, "must be the name of a model: up to 512 printable ASCII characters without spaces");
+    throw invalidField(field, "must be the name of a model: up to 512 printable ASCII characters without spaces");
   }
   return name;
 }
@@ -208,10 +209,10 @@ function checkOutputTokens(fields: Fields, { limits }: InferenceSettings): void 
 
 const usageOption = Buffer.from(',"stream_options":{"include_usage":true}}');
 /** Larger bodies are sent in two parts rather than copied. */
-const copiedBytes = 256 * 1024;
+const maxCopyBytes = 256 * 1024;
 
 /** OpenAI streams include token counts only on request. The option is appended because Ollama uses the last value. */
 function withUsage(bytes: Buffer): Buffer | Buffer[] {
   const parts = [bytes.subarray(0, bytes.lastIndexOf("}")), usageOption];
-  return bytes.length > copiedBytes ? parts : Buffer.concat(parts);
+  return bytes.length > maxCopyBytes ? parts : Buffer.concat(parts);
 }

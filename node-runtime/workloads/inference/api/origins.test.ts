@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { requireOrigin } from "./origins.ts";
 
-const ask = (origin: string | undefined, holder: string | null = null) => {
+const checkOrigin = (origin: string | undefined, holder: string | null = null) => {
   requireOrigin({ headers: { host: "models.example.com", ...(origin === undefined ? {} : { origin }) }, holder }, []);
 };
 
@@ -10,11 +10,11 @@ test("allows desktop apps, same-origin and localhost pages, and authenticated re
   const own = ["https://models.example.com", "http://localhost:3000", "http://127.0.0.1:5173", "http://[::1]:80"];
   for (const origin of [undefined, ...own, "app://obsidian.md", "tauri://localhost", "file://"]) {
     assert.doesNotThrow(() => {
-      ask(origin);
+      checkOrigin(origin);
     }, origin);
   }
   assert.doesNotThrow(() => {
-    ask("https://elsewhere.example", "Support");
+    checkOrigin("https://elsewhere.example", "Support");
   });
 });
 
@@ -28,7 +28,7 @@ test("rejects pages of other sites, including lookalike origins", () => {
   ]) {
     assert.throws(
       () => {
-        ask(origin);
+        checkOrigin(origin);
       },
       { code: "forbidden" },
       origin,

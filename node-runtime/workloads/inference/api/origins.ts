@@ -4,12 +4,13 @@ import { isLoopbackHost } from "../../../common/networks.ts";
 import { ApiProblem } from "../../../http/problem.ts";
 
 /** Origins of desktop apps, which Ollama allows by default (envconfig/config.go, AllowedOrigins). */
-const programs = /^(?:app|file|tauri|vscode-webview|vscode-file):\/\//;
+const appOrigins = /^(?:app|file|tauri|vscode-webview|vscode-file):\/\//;
 
-const exposed = "retry-after, x-should-retry, x-request-id, x-quorumkit-backend, x-quorumkit-node, server-timing";
+const exposedHeaders =
+  "retry-after, x-should-retry, x-request-id, x-quorumkit-backend, x-quorumkit-node, server-timing";
 
 function isAllowed(origin: string, host: string | undefined, allowed: readonly string[]): boolean {
-  if (programs.test(origin) || allowed.includes("*") || allowed.includes(origin.toLowerCase())) return true;
+  if (appOrigins.test(origin) || allowed.includes("*") || allowed.includes(origin.toLowerCase())) return true;
   const named = URL.parse(origin);
   return named !== null && (named.host === host || isLoopbackHost(named.host));
 }
@@ -28,19 +29,19 @@ export function requireOrigin(
 }
 
 /** Lets an allowed page read the response. Uses the raw response, because inference responses bypass fastify. */
-export function shareAnswer(
+export function setCorsHeaders(
   { headers: { origin, host } }: FastifyRequest,
   { raw }: FastifyReply,
   allowed: readonly string[],
 ): void {
   if (origin === undefined || raw.headersSent || !isAllowed(origin, host, allowed)) return;
   raw.setHeader("access-control-allow-origin", origin);
-  raw.setHeader("access-control-expose-headers", exposed);
+  raw.setHeader("access-control-expose-headers", exposedHeaders);
   raw.setHeader("vary", "origin");
 }
 
 /** Responds to a preflight that passed {@link requireOrigin}. Any header is allowed, because none is forwarded. */
-export function answerPreflight({ headers }: FastifyRequest, reply: FastifyReply, methods: string): FastifyReply {
+export function handlePreflight({ headers }: FastifyRequest, reply: FastifyReply, methods: string): FastifyReply {
   return reply
     .code(204)
     .header("access-control-allow-methods", methods)

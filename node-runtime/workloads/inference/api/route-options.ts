@@ -3,13 +3,13 @@ import type { FastifyInstance, FastifyReply, FastifyRequest, HTTPMethods } from 
 import { toProblem } from "../../../http/error-handlers.ts";
 import { ApiProblem } from "../../../http/problem.ts";
 import { requestIdHeader } from "../../../http/request.ts";
-import type { RefusalReason } from "../metrics.ts";
+import type { RejectionReason } from "../metrics.ts";
 import { noRetry } from "../proxy/failure.ts";
 import type { ApiStyle } from "../proxy/style.ts";
 import { nearestModels, NoBackendError, SchedulingError, UnknownModelError } from "../scheduling/errors.ts";
 import type { Fleet } from "../types.ts";
-import type { ApiParts } from "./index.ts";
-import { answerPreflight, requireOrigin, shareAnswer } from "./origins.ts";
+import type { InferenceApiDeps } from "./index.ts";
+import { handlePreflight, requireOrigin, setCorsHeaders } from "./origins.ts";
 import { inferenceProblem } from "../problems.ts";
 
 type ModelPermission = "data:inference" | "data:read" | "cluster:models";
@@ -32,7 +32,7 @@ export function routeOptions(
   };
 }
 
-const reasons: Readonly<Partial<Record<string, RefusalReason>>> = {
+const rejectionReasons: Readonly<Partial<Record<string, RejectionReason>>> = {
   "model-queue-full": "queue-full",
   "queue-timeout": "queue-timeout",
   "no-backend": "no-backend",
@@ -47,11 +47,11 @@ const reasons: Readonly<Partial<Record<string, RefusalReason>>> = {
 };
 
 /** Rejects cross-site requests, and writes all errors of a scope in its API's format, including those of the request hooks. */
-export function answerInStyle(app: FastifyInstance, style: ApiStyle, { metrics, settings }: ApiParts): void {
+export function registerApiHooks(app: FastifyInstance, style: ApiStyle, { metrics, settings }: InferenceApiDeps): void {
   app.addHook("onRequest", (request, reply, done) => {
     const { allowedOrigins } = settings();
     requireOrigin(request, allowedOrigins);
-    shareAnswer(request, reply, allowedOrigins);
+    setCorsHeaders(request, reply, allowedOrigins);
     done();
   });
   app.setErrorHandler((error, request, reply) => {
@@ -59,9 +59,9 @@ export function answerInStyle(app: FastifyInstance, style: ApiStyle, { metrics, 
     if (problem.statusCode >= 500 && problem.code !== "not-ready") {
       request.log.warn({ err: problem.cause, code: problem.code, detail: problem.message }, "request failed");
     }
-    const reason = reasons[problem.code];
-    if (reason !== undefined) metrics.refused(reason);
-    shareAnswer(request, reply, settings().allowedOrigins);
+    const reason = rejectionReasons[problem.code];
+    if (reason !== undefined) metrics.rejected(reason);
+    setCorsHeaders(request, reply, settings().allowedOrigins);
     return sendError(problem, style, request, reply);
   });
 }
@@ -76,16 +76,16 @@ function sendError(problem: ApiProblem, style: ApiStyle, request: FastifyRequest
 const allMethods = ["GET", "POST", "PUT", "PATCH", "DELETE", "OPTIONS"] as const satisfies HTTPMethods[];
 
 /** Handles browser preflights and a path's unsupported methods, which would otherwise get a problem document. */
-export function otherMethods(app: FastifyInstance, path: string, taken: readonly string[]): void {
+export function handleOtherMethods(app: FastifyInstance, path: string, supported: readonly string[]): void {
   app.route({
-    method: allMethods.filter((method) => !taken.includes(method)),
+    method: allMethods.filter((method) => !supported.includes(method)),
     url: path,
     schema: { hide: true },
     config: { access: "public", bare: true },
     exposeHeadRoute: false,
     handler: (request, reply) => {
-      const allow = taken.join(", ");
-      if (request.method === "OPTIONS") return answerPreflight(request, reply, allow);
+      const allow = supported.join(", ");
+      if (request.method === "OPTIONS") return handlePreflight(request, reply, allow);
       const detail = `${request.url.split("?")[0] ?? path} takes ${allow}, not ${request.method}`;
       throw new ApiProblem("method-not-allowed", detail, { headers: { allow } });
     },
@@ -95,18 +95,22 @@ export function otherMethods(app: FastifyInstance, path: string, taken: readonly
 // Client errors for requests that cannot be scheduled.
 
 /** The requested model, and a filter for the models that the client may see. */
-interface AskedModel {
+interface RequestedModel {
   model: string;
   mayUse: (model: string) => boolean;
 }
 
-const backendsShown = 5;
+const maxBackendsShown = 5;
 
 /** Converts a scheduler error to an ApiProblem. Returns other errors unchanged. */
-export function placementProblem(error: unknown, asked: AskedModel, fleet: Pick<Fleet, "models" | "holders">): unknown {
-  if (error instanceof UnknownModelError) return unknownModel(asked, fleet);
+export function placementProblem(
+  error: unknown,
+  requested: RequestedModel,
+  fleet: Pick<Fleet, "models" | "holders">,
+): unknown {
+  if (error instanceof UnknownModelError) return unknownModel(requested, fleet);
   if (error instanceof NoBackendError) {
-    const detail = `none of the model servers that have '${asked.model}' can be used now; try again`;
+    const detail = `none of the model servers that have '${requested.model}' can be used now; try again`;
     return inferenceProblem("no-backend", detail, { headers: retryAfter(error), cause: error });
   }
   if (error instanceof SchedulingError) {
@@ -116,11 +120,11 @@ export function placementProblem(error: unknown, asked: AskedModel, fleet: Pick<
 }
 
 /** Creates a 404 that lists the most similar model names and their backends. */
-export function unknownModel({ model, mayUse }: AskedModel, fleet: Pick<Fleet, "models" | "holders">): ApiProblem {
+export function unknownModel({ model, mayUse }: RequestedModel, fleet: Pick<Fleet, "models" | "holders">): ApiProblem {
   const known = fleet.models().filter(mayUse);
   const allowed = { models: () => known, holders: (name: string) => fleet.holders(name) };
   const near = nearestModels(model, allowed).map(({ name, backends }) => {
-    return `'${name}' (on ${backends.slice(0, backendsShown).join(", ")}${backends.length > backendsShown ? ", …" : ""})`;
+    return `'${name}' (on ${backends.slice(0, maxBackendsShown).join(", ")}${backends.length > maxBackendsShown ? ", …" : ""})`;
   });
   const hint =
     near.length > 0
@@ -128,12 +132,12 @@ export function unknownModel({ model, mayUse }: AskedModel, fleet: Pick<Fleet, "
       : known.length > 0
         ? "GET /api/tags lists those that are there"
         : "no model server has any model";
-  return inferenceProblem("unknown-model", `model '${shown(model)}' not found, try pulling it first; ${hint}`, {
+  return inferenceProblem("unknown-model", `model '${displayName(model)}' not found, try pulling it first; ${hint}`, {
     members: { field: "model" },
   });
 }
 
-function shown(name: string): string {
+function displayName(name: string): string {
   return name.length > 120 ? `${name.slice(0, 120)}…` : name.replace(/:latest$/, "");
 }
 

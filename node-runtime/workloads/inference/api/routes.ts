@@ -2,17 +2,17 @@
 import type { FastifyInstance } from "fastify";
 import { ApiProblem } from "../../../http/problem.ts";
 import { sendJson } from "../../../http/send-json.ts";
-import { type MayUse, mayUseOf, visibleModels } from "../access.ts";
+import { type ModelFilter, getModelFilter, visibleModels } from "../access.ts";
 import { modelKey } from "../model-name.ts";
-import { answerHeaders } from "../proxy/answer.ts";
+import { responseHeaders } from "../proxy/answer.ts";
 import { ollamaStyle, openAiStyle } from "../proxy/style.ts";
 import type { Fleet, ModelCopy } from "../types.ts";
 import { blobRoutes } from "./blobs.ts";
-import { takeBytes } from "./body.ts";
-import type { ApiParts } from "./index.ts";
+import { acceptRawBodies } from "./body.ts";
+import type { InferenceApiDeps } from "./index.ts";
 import { ModelChanges } from "./model-changes.ts";
 import { modelHandler, ollamaModelRoutes, openAiModelRoutes } from "./model-requests.ts";
-import { answerInStyle, otherMethods, routeOptions, unknownModel } from "./route-options.ts";
+import { registerApiHooks, handleOtherMethods, routeOptions, unknownModel } from "./route-options.ts";
 import { inferenceProblem } from "../problems.ts";
 
 // Model lists cover the entire cluster, in the formats of both APIs.
@@ -20,7 +20,7 @@ import { inferenceProblem } from "../problems.ts";
 type Catalog = Pick<Fleet, "models" | "served">;
 
 /** Lists the served build of each model, most recently modified first, as Ollama does. */
-function listTags(fleet: Catalog, mayUse: MayUse): Record<string, unknown>[] {
+function listTags(fleet: Catalog, mayUse: ModelFilter): Record<string, unknown>[] {
   return visibleModels(fleet, mayUse)
     .sort(
       (left, right) => Date.parse(right.modifiedAt) - Date.parse(left.modifiedAt) || (left.name < right.name ? -1 : 1),
@@ -36,7 +36,7 @@ function listTags(fleet: Catalog, mayUse: MayUse): Record<string, unknown>[] {
 }
 
 /** Lists each model that is loaded on any backend, using the copy that expires last. */
-function listLoaded(fleet: Pick<Fleet, "list">, mayUse: MayUse): Record<string, unknown>[] {
+function listLoaded(fleet: Pick<Fleet, "list">, mayUse: ModelFilter): Record<string, unknown>[] {
   const entries = new Map<string, { copy: ModelCopy; loaded: NonNullable<ModelCopy["loaded"]> }>();
   for (const copy of fleet.list().flatMap(({ models }) => models)) {
     const { loaded } = copy;
@@ -60,12 +60,12 @@ function listLoaded(fleet: Pick<Fleet, "list">, mayUse: MayUse): Record<string, 
 }
 
 /** Lists the models in OpenAI's format, as Ollama does. */
-function listOpenAi(fleet: Catalog, mayUse: MayUse): Record<string, unknown>[] {
+function listOpenAi(fleet: Catalog, mayUse: ModelFilter): Record<string, unknown>[] {
   return listTags(fleet, mayUse).map(({ name, modified_at: modifiedAt }) => ({
     id: name,
     object: "model",
     created: Math.floor(Date.parse(String(modifiedAt)) / 1000) || 0,
-    owned_by: ownerOf(String(name)),
+    owned_by: getOwner(String(name)),
   }));
 }
 
@@ -76,15 +76,15 @@ function lowestVersion(fleet: Pick<Fleet, "list">): string | undefined {
 }
 
 /** Returns the namespace, which is `library` for Ollama's own models. */
-function ownerOf(name: string): string {
+function getOwner(name: string): string {
   return name.split("/").at(-2) ?? "library";
 }
 
 /** Returns a fastify plugin. */
-export function ollamaRoutes(parts: ApiParts) {
+export function ollamaRoutes(deps: InferenceApiDeps) {
   return async (app: FastifyInstance): Promise<void> => {
-    answerInStyle(app, ollamaStyle, parts);
-    takeBytes(app, () => parts.settings().limits.maxBodyBytes, parts.relay.watch);
+    registerApiHooks(app, ollamaStyle, deps);
+    acceptRawBodies(app, () => deps.settings().limits.maxBodyBytes, deps.relay.watch);
     for (const route of ollamaModelRoutes) {
       const { path, summary, streams } = route;
       const description =
@@ -94,30 +94,30 @@ export function ollamaRoutes(parts: ApiParts) {
       app.post(
         path,
         routeOptions(ollamaStyle, "data:inference", { summary, description, untimed: true }),
-        modelHandler(parts, route),
+        modelHandler(deps, route),
       );
-      otherMethods(app, path, ["POST"]);
+      handleOtherMethods(app, path, ["POST"]);
     }
-    listRoutes(app, parts);
-    changeRoutes(app, parts);
+    listRoutes(app, deps);
+    changeRoutes(app, deps);
     await app.register((scope, _options, done) => {
-      blobRoutes(scope, parts);
+      blobRoutes(scope, deps);
       done();
     });
   };
 }
 
-function listRoutes(app: FastifyInstance, parts: ApiParts): void {
-  const { fleet } = parts;
+function listRoutes(app: FastifyInstance, deps: InferenceApiDeps): void {
+  const { fleet } = deps;
   app.get(
     "/api/tags",
     routeOptions(ollamaStyle, "data:read", { summary: "List the models of the cluster" }),
-    (request, reply) => sendJson(reply, { models: listTags(fleet, mayUseOf(request.holderLimits)) }),
+    (request, reply) => sendJson(reply, { models: listTags(fleet, getModelFilter(request.holderLimits)) }),
   );
   app.get(
     "/api/ps",
     routeOptions(ollamaStyle, "data:read", { summary: "List the models that are loaded" }),
-    (request, reply) => sendJson(reply, { models: listLoaded(fleet, mayUseOf(request.holderLimits)) }),
+    (request, reply) => sendJson(reply, { models: listLoaded(fleet, getModelFilter(request.holderLimits)) }),
   );
   const description = "The lowest version among the model servers that answer: what it has, every one of them has.";
   app.get(
@@ -129,24 +129,24 @@ function listRoutes(app: FastifyInstance, parts: ApiParts): void {
       throw inferenceProblem("no-backend", "no model server answers", { headers: { "retry-after": "5" } });
     },
   );
-  for (const path of ["/api/tags", "/api/ps", "/api/version"]) otherMethods(app, path, ["GET"]);
+  for (const path of ["/api/tags", "/api/ps", "/api/version"]) handleOtherMethods(app, path, ["GET"]);
 }
 
-function changeRoutes(app: FastifyInstance, parts: ApiParts): void {
-  const changes = new ModelChanges(parts);
+function changeRoutes(app: FastifyInstance, deps: InferenceApiDeps): void {
+  const changes = new ModelChanges(deps);
   const options = (summary: string, description: string) =>
     routeOptions(ollamaStyle, "cluster:models", { summary, description, untimed: true });
   app.post(
     "/api/show",
     routeOptions(ollamaStyle, "data:read", { summary: "Describe a model" }),
     async (request, reply) => {
-      const { backend, answer } = await changes.show(request);
+      const { backend, answer: response } = await changes.show(request);
       const origin = { backend, queueMilliseconds: 0, gatewayMilliseconds: 0 };
-      const headers = answerHeaders(request.id, answer.contentType, origin);
-      for (let place = 0; place < headers.length; place += 2) {
-        void reply.header(headers[place] ?? "", headers[place + 1]);
+      const headers = responseHeaders(request.id, response.contentType, origin);
+      for (let index = 0; index < headers.length; index += 2) {
+        void reply.header(headers[index] ?? "", headers[index + 1]);
       }
-      return reply.code(answer.status).send(answer.body);
+      return reply.code(response.status).send(response.body);
     },
   );
   const registries = "Only registries of inference.pulls.registries.";
@@ -185,21 +185,21 @@ function changeRoutes(app: FastifyInstance, parts: ApiParts): void {
     },
   );
   for (const path of ["/api/show", "/api/pull", "/api/push", "/api/create", "/api/copy"])
-    otherMethods(app, path, ["POST"]);
-  otherMethods(app, "/api/delete", ["DELETE"]);
+    handleOtherMethods(app, path, ["POST"]);
+  handleOtherMethods(app, "/api/delete", ["DELETE"]);
 }
 
 const base = "/v1";
 
 /** Adds the routes. Unknown paths under `/v1` also get an error in OpenAI's format. */
-export async function openAiRoutes(parent: FastifyInstance, parts: ApiParts): Promise<void> {
+export async function openAiRoutes(parent: FastifyInstance, deps: InferenceApiDeps): Promise<void> {
   await parent.register(
     (app, _options, done) => {
-      answerInStyle(app, openAiStyle, parts);
+      registerApiHooks(app, openAiStyle, deps);
       app.setNotFoundHandler((request) => {
         throw new ApiProblem("not-found", `there is nothing at ${request.url.split("?")[0] ?? base}`);
       });
-      takeBytes(app, () => parts.settings().limits.maxBodyBytes, parts.relay.watch);
+      acceptRawBodies(app, () => deps.settings().limits.maxBodyBytes, deps.relay.watch);
       for (const route of openAiModelRoutes) {
         const { summary, streams } = route;
         const path = route.path.slice(base.length);
@@ -210,15 +210,15 @@ export async function openAiRoutes(parent: FastifyInstance, parts: ApiParts): Pr
         app.post(
           path,
           routeOptions(openAiStyle, "data:inference", { summary, description, untimed: true }),
-          modelHandler(parts, route),
+          modelHandler(deps, route),
         );
-        otherMethods(app, path, ["POST"]);
+        handleOtherMethods(app, path, ["POST"]);
       }
       app.get(
         "/models",
         routeOptions(openAiStyle, "data:read", { summary: "List the models of the cluster" }),
         (request, reply) =>
-          sendJson(reply, { object: "list", data: listOpenAi(parts.fleet, mayUseOf(request.holderLimits)) }),
+          sendJson(reply, { object: "list", data: listOpenAi(deps.fleet, getModelFilter(request.holderLimits)) }),
       );
       // Model names can contain slashes.
       app.get(
@@ -226,14 +226,14 @@ export async function openAiRoutes(parent: FastifyInstance, parts: ApiParts): Pr
         routeOptions(openAiStyle, "data:read", { summary: "Describe a model" }),
         (request, reply) => {
           const model = modelKey((request.params as { "*": string })["*"]);
-          const mayUse = mayUseOf(request.holderLimits);
-          const found = listOpenAi(parts.fleet, mayUse).find(({ id }) => modelKey(String(id)) === model);
-          if (found === undefined) throw unknownModel({ model, mayUse }, parts.fleet);
+          const mayUse = getModelFilter(request.holderLimits);
+          const found = listOpenAi(deps.fleet, mayUse).find(({ id }) => modelKey(String(id)) === model);
+          if (found === undefined) throw unknownModel({ model, mayUse }, deps.fleet);
           return sendJson(reply, found);
         },
       );
-      otherMethods(app, "/models", ["GET"]);
-      otherMethods(app, "/models/*", ["GET"]);
+      handleOtherMethods(app, "/models", ["GET"]);
+      handleOtherMethods(app, "/models/*", ["GET"]);
       done();
     },
     { prefix: base },

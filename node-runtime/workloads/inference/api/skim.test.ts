@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
-import { skim } from "./skim.ts";
+import { scanJson } from "./skim.ts";
 
 test("counts top-level members, ignoring string contents and nested values", () => {
   const tricky = fc.string({ unit: fc.constantFrom('"', "\\", ":", "{", "}", "é") });
@@ -10,7 +10,7 @@ test("counts top-level members, ignoring string contents and nested values", () 
       const bytes = Buffer.from(
         `{${members.map((pair) => pair.map((part) => JSON.stringify(part)).join(" : ")).join()}}`,
       );
-      const { members: counted, light } = skim(bytes);
+      const { members: counted, light } = scanJson(bytes);
       assert.deepEqual([counted, light], [members.length, bytes]);
     }),
   );
@@ -18,10 +18,10 @@ test("counts top-level members, ignoring string contents and nested values", () 
 
 test("removes large images but no text", () => {
   const long = 'a"\\'.repeat(30_000);
-  const body = (picture: string) => ({
-    messages: [{ images: [picture, "small", picture], content: long }, { image_url: { url: picture } }, { url: long }],
+  const body = (image: string) => ({
+    messages: [{ images: [image, "small", image], content: long }, { image_url: { url: image } }, { url: long }],
     model: long,
   });
-  const { light } = skim(Buffer.from(JSON.stringify(body(`data:image/png;${long}`))));
+  const { light } = scanJson(Buffer.from(JSON.stringify(body(`data:image/png;${long}`))));
   assert.deepEqual(JSON.parse(light.toString()), body(""));
 });

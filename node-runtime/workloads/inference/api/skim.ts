@@ -1,6 +1,6 @@
 /** Scans a JSON body in one pass, skipping strings, for facts that `JSON.parse` cannot provide or would be slow for. */
 
-export interface Skimmed {
+export interface JsonScan {
   /** Number of top-level members, including duplicates. */
   members: number;
   /** Maximum nesting depth of arrays and objects. */
@@ -12,11 +12,11 @@ export interface Skimmed {
 const [quote, backslash, colon] = [0x22, 0x5c, 0x3a];
 const [openBrace, closeBrace, openBracket, closeBracket] = [0x7b, 0x7d, 0x5b, 0x5d];
 /** Smaller images are not worth removing. */
-const pictureBytes = 64 * 1024;
-const pictureKeys: ReadonlySet<string> = new Set(["images", "image_url"]);
+const minImageBytes = 64 * 1024;
+const imageKeys: ReadonlySet<string> = new Set(["images", "image_url"]);
 
 /** Does not validate the syntax; the parser does. */
-export function skim(bytes: Buffer): Skimmed {
+export function scanJson(bytes: Buffer): JsonScan {
   const kept: Buffer[] = [];
   let keptUntil = 0;
   let members = 0;
@@ -35,7 +35,7 @@ export function skim(bytes: Buffer): Skimmed {
     } else if (byte === quote) {
       start = at + 1;
       at = end = endOfString(bytes, start);
-      if (end - start >= pictureBytes && isPicture(bytes.subarray(keyStart, keyEnd), bytes.subarray(start, end))) {
+      if (end - start >= minImageBytes && isImage(bytes.subarray(keyStart, keyEnd), bytes.subarray(start, end))) {
         kept.push(bytes.subarray(keptUntil, start));
         keptUntil = end;
       }
@@ -53,7 +53,7 @@ function endOfString(bytes: Buffer, start: number): number {
   return bytes.length;
 }
 
-function isPicture(key: Buffer, value: Buffer): boolean {
+function isImage(key: Buffer, value: Buffer): boolean {
   const name = key.toString("latin1", 0, 16);
-  return pictureKeys.has(name) || (name === "url" && value.toString("latin1", 0, 10) === "data:image");
+  return imageKeys.has(name) || (name === "url" && value.toString("latin1", 0, 10) === "data:image");
 }

@@ -1,14 +1,14 @@
 /** Chooses the backends for model changes and model queries. */
 import type { FastifyRequest } from "fastify";
 import { ApiProblem } from "../../../http/problem.ts";
-import { copiesByModel, newestOf } from "../fleet/catalog.ts";
+import { copiesByModel, findNewestCopy } from "../fleet/catalog.ts";
 import { modelKey, parseModelName, withTag } from "../model-name.ts";
-import { hashOf, rendezvous, serverHash } from "../scheduling/score.ts";
+import { hashString, rendezvous, serverHash } from "../scheduling/score.ts";
 import type { InferenceSettings } from "../settings.ts";
 import type { Backend, Fleet } from "../types.ts";
-import { type AskingParts, hasBlob } from "./answers.ts";
+import { type BackendCallDeps, hasBlob } from "./answers.ts";
 import type { Fields } from "./body.ts";
-import { invalid } from "./fields.ts";
+import { invalidField } from "./fields.ts";
 import { inferenceProblem } from "../problems.ts";
 
 const retryAfter = { "retry-after": "5" };
@@ -21,7 +21,7 @@ export function backendForPull(fleet: Pick<Fleet, "list">, model: string): Backe
   const usable = usableBackends(fleet, modelKey(model));
   const held = copiesByModel(usable).get(modelKey(model)) ?? [];
   if (held.length === 0) return requireOne(usable[0]);
-  const { digest } = newestOf(held);
+  const { digest } = findNewestCopy(held);
   const outdated = held.find(({ copy }) => copy.digest !== digest);
   return requireOne((outdated ?? held[0])?.backend);
 }
@@ -35,7 +35,7 @@ export function backendForUpload(fleet: Pick<Fleet, "list">): Backend {
 }
 
 /** Returns the backends that have a model: healthy ones first, then those with the served build, then local ones. */
-export function holdersOf(fleet: Pick<Fleet, "holders" | "served">, model: string): Backend[] {
+export function rankHolders(fleet: Pick<Fleet, "holders" | "served">, model: string): Backend[] {
   const build = fleet.served(model)?.digest;
   const serves = ({ models }: Backend): number =>
     Number(models.some(({ name, digest }) => digest === build && modelKey(name) === modelKey(model)));
@@ -51,11 +51,11 @@ export function holdersOf(fleet: Pick<Fleet, "holders" | "served">, model: strin
 
 /** Returns the backends that can accept changes, in an order that depends on `subject` and is the same on all nodes. */
 function usableBackends(fleet: Pick<Fleet, "list">, subject = ""): Backend[] {
-  const placeOf = (backend: Backend): number => rendezvous(hashOf(subject), serverHash(backend));
+  const rank = (backend: Backend): number => rendezvous(hashString(subject), serverHash(backend));
   return fleet
     .list()
     .filter(({ healthy, draining, breaker }) => healthy && !draining && breaker !== "open")
-    .sort((left, right) => placeOf(left) - placeOf(right));
+    .sort((left, right) => rank(left) - rank(right));
 }
 
 function requireOne(backend: Backend | undefined): Backend {
@@ -70,24 +70,24 @@ function requireOne(backend: Backend | undefined): Backend {
  * reports what is missing. @throws ApiProblem if no backend is healthy
  */
 export async function backendForCreate(
-  parts: AskingParts,
+  deps: BackendCallDeps,
   { from, files, adapters }: Fields,
   { id: requestId }: FastifyRequest,
 ): Promise<Backend> {
-  const { fleet } = parts;
-  const byDefault = backendForUpload(fleet);
+  const { fleet } = deps;
+  const fallback = backendForUpload(fleet);
   const source = typeof from === "string" && from !== "" ? withTag(from) : undefined;
   const digests = [files, adapters].flatMap((part) => Object.values((part ?? {}) as Readonly<Record<string, string>>));
-  const holders = source === undefined ? [] : holdersOf(fleet, source);
+  const holders = source === undefined ? [] : rankHolders(fleet, source);
   const usable = usableBackends(fleet);
   // If no backend has the source model, the first one pulls it.
   const candidates = holders.length === 0 ? usable : holders.filter((backend) => usable.includes(backend));
-  if (digests.length === 0) return candidates[0] ?? byDefault;
+  if (digests.length === 0) return candidates[0] ?? fallback;
   for (const backend of candidates) {
-    const found = await Promise.all(digests.map((digest) => hasBlob(parts, backend, digest, requestId)));
+    const found = await Promise.all(digests.map((digest) => hasBlob(deps, backend, digest, requestId)));
     if (found.every(Boolean)) return backend;
   }
-  return byDefault;
+  return fallback;
 }
 
 // Restricts registries, so that a client cannot use a model name to make a model server call an arbitrary host.
@@ -98,7 +98,7 @@ type Pulls = InferenceSettings["pulls"];
 const plainName = /^[A-Za-z0-9_.:/-]{1,255}$/;
 
 /** @throws ApiProblem forbidden if clients may not change models */
-export function requirePulls({ enabled }: Pulls): void {
+export function requirePullsEnabled({ enabled }: Pulls): void {
   if (enabled) return;
   throw new ApiProblem("forbidden", "models can't be changed through this gateway: inference.pulls.enabled is off");
 }
@@ -106,7 +106,7 @@ export function requirePulls({ enabled }: Pulls): void {
 /** Validates a name that is only used on the model server and never fetched. @throws ApiProblem if it is invalid */
 export function requireName(field: string, name: string): void {
   if (!plainName.test(name) || name.includes("//") || parseModelName(name) === undefined) {
-    throw invalid(field, `'${name.slice(0, 300)}' is not a name of a model, such as llama3.2:1b`);
+    throw invalidField(field, `'${name.slice(0, 300)}' is not a name of a model, such as llama3.2:1b`);
   }
 }
 
@@ -124,7 +124,7 @@ export function requireRegistry(field: string, name: string, { registries }: Pul
 }
 
 /** @throws ApiProblem if the request skips the registry's certificate check, or delegates to a remote host */
-export function requireHarmless(fields: Fields, { insecure }: Pulls): void {
+export function requireSafeOptions(fields: Fields, { insecure }: Pulls): void {
   if (fields["insecure"] === true && !insecure) {
     throw new ApiProblem("forbidden", "body insecure: inference.pulls.insecure is off", {
       members: { field: "insecure" },
@@ -143,13 +143,13 @@ export function requireBlobs(field: string, files: unknown): void {
   if (files === undefined || files === null) return;
   for (const [name, digest] of Object.entries(files as Fields)) {
     if (name.split(/[/\\]/).includes("..") || /^[/\\]|^[a-z]+:/i.test(name)) {
-      throw invalid(
+      throw invalidField(
         `${field}.${name.slice(0, 100)}`,
         "must be the name of a file, without a path that leads elsewhere",
       );
     }
     if (typeof digest !== "string" || !/^sha256[:-][0-9a-f]{64}$/.test(digest)) {
-      throw invalid(`${field}.${name.slice(0, 100)}`, "must be the digest of a blob, sha256:<64 hex digits>");
+      throw invalidField(`${field}.${name.slice(0, 100)}`, "must be the digest of a blob, sha256:<64 hex digits>");
     }
   }
 }

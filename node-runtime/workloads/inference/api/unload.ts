@@ -1,18 +1,18 @@
 /** `ollama stop` sends `keep_alive: 0` without a prompt. Such a request goes to every backend that has the model loaded. */
 import { modelKey } from "../model-name.ts";
-import type { WholeAnswer } from "../proxy/attempt.ts";
+import type { BufferedResponse } from "../proxy/attempt.ts";
 import type { ModelRequest } from "../proxy/request.ts";
 import type { Backend, Fleet } from "../types.ts";
-import { type AskingParts, changeAll } from "./answers.ts";
+import { type BackendCallDeps, applyToAll } from "./answers.ts";
 import type { Fields } from "./body.ts";
 import { inferenceProblem } from "../problems.ts";
 
-export function asksToUnload({ keep_alive: keepAlive, prompt, messages }: Fields): boolean {
+export function isUnloadRequest({ keep_alive: keepAlive, prompt, messages }: Fields): boolean {
   if (keepAlive !== 0 && !(typeof keepAlive === "string" && /^0[a-z]*$/.test(keepAlive))) return false;
   return (prompt ?? "") === "" && (!Array.isArray(messages) || messages.length === 0);
 }
 
-export function loadedOn(fleet: Fleet, model: string): Backend[] {
+export function findLoadedBackends(fleet: Fleet, model: string): Backend[] {
   return fleet
     .holders(model)
     .filter(({ models }) => models.some(({ name, loaded }) => loaded !== null && modelKey(name) === model));
@@ -20,16 +20,16 @@ export function loadedOn(fleet: Fleet, model: string): Backend[] {
 
 /** @returns the response of one of the backends @throws ApiProblem if any backend failed to unload the model */
 export async function unload(
-  parts: AskingParts,
+  deps: BackendCallDeps,
   backends: readonly Backend[],
   { path, body }: ModelRequest,
   requestId: string,
-): Promise<WholeAnswer> {
+): Promise<BufferedResponse> {
   // The model is left empty because nothing is run, so even a full backend accepts the request.
   const outgoing = { path, contentType: "application/json", accept: undefined, body, requestId, model: "" };
-  const outcomes = await changeAll(parts, backends, { method: "POST", ...outgoing });
-  const failed = outcomes.filter(({ answer }) => answer?.status !== 200).map(({ id }) => id);
-  const answer = outcomes[0]?.answer;
-  if (answer !== undefined && failed.length === 0) return answer;
+  const outcomes = await applyToAll(deps, backends, { method: "POST", ...outgoing });
+  const failed = outcomes.filter(({ answer: response }) => response?.status !== 200).map(({ id }) => id);
+  const response = outcomes[0]?.answer;
+  if (response !== undefined && failed.length === 0) return response;
   throw inferenceProblem("backend-failed", `the model is still loaded on ${failed.join(", ")}; ask again`);
 }

@@ -12,7 +12,7 @@ import type { AnnouncedBackend } from "../types.ts";
 export const backendsPrefix = "inference/backends/";
 export const drainsPrefix = "inference/drains/";
 
-const record = z.object({
+const announcementSchema = z.object({
   node_id: z.string(),
   name: z.string(),
   url: z.string(),
@@ -39,7 +39,7 @@ const record = z.object({
   leaving: z.boolean().optional(),
 });
 
-type AnnouncementRecord = z.output<typeof record>;
+type AnnouncementRecord = z.output<typeof announcementSchema>;
 
 /** An announced backend, and whether its node is shutting down gracefully. */
 export interface Announcement {
@@ -47,7 +47,7 @@ export interface Announcement {
   leaving: boolean;
 }
 
-function writeAnnouncement(backend: AnnouncedBackend, leaving = false): string {
+function serializeAnnouncement(backend: AnnouncedBackend, leaving = false): string {
   const { runners } = backend;
   const body: AnnouncementRecord = {
     node_id: backend.nodeId,
@@ -79,8 +79,8 @@ function writeAnnouncement(backend: AnnouncedBackend, leaving = false): string {
 }
 
 /** Returns undefined for an invalid record, which another release may have written. */
-export function readAnnouncement(text: string): Announcement | undefined {
-  const { data } = record.safeParse(parseJson(text));
+export function parseAnnouncement(text: string): Announcement | undefined {
+  const { data } = announcementSchema.safeParse(parseJson(text));
   if (data === undefined) return undefined;
   const { runners } = data;
   return {
@@ -115,13 +115,13 @@ export function readAnnouncement(text: string): Announcement | undefined {
 }
 
 /** Strips the expiry times of loaded models, which change with every request. */
-function substanceOf(text: string): string {
+function withoutExpiry(text: string): string {
   return text.replace(/"expires_at":"[^"]*"/g, "");
 }
 
 const defaultTtlMilliseconds = 15_000;
 /** Minimum interval between writes if only the expiry times of loaded models have changed. */
-const freshnessMilliseconds = 60_000;
+const expiryRefreshMilliseconds = 60_000;
 
 interface AnnouncerOptions {
   store: Pick<Store, "grantLease" | "keepAliveLease" | "revokeLease" | "txn">;
@@ -155,8 +155,9 @@ export class Announcer {
     const { log } = this.#options;
     this.#loop ??= new Loop({
       round: () => this.#round(),
-      onError: (error, row) => {
-        if (row === 1) log.warn({ err: error }, "model servers can't be announced; other nodes go by what they know");
+      onError: (error, consecutiveFailures) => {
+        if (consecutiveFailures === 1)
+          log.warn({ err: error }, "model servers can't be announced; other nodes go by what they know");
       },
     });
   }
@@ -176,7 +177,7 @@ export class Announcer {
     try {
       await this.#lease.release(async (lease) => {
         const leaving = backends().filter(({ id }) => ids.includes(id));
-        await this.#write(leaving.map((backend) => put(backend.id, writeAnnouncement(backend, true), lease)));
+        await this.#write(leaving.map((backend) => put(backend.id, serializeAnnouncement(backend, true), lease)));
       });
     } catch (error) {
       log.info({ err: error }, "the lease of the announced model servers was left to end");
@@ -187,7 +188,7 @@ export class Announcer {
     const { id: lease, isNew } = await this.#lease.renew();
     if (isNew) this.#written.clear();
     const now = this.#options.now();
-    const texts = new Map(this.#options.backends().map((backend) => [backend.id, writeAnnouncement(backend)]));
+    const texts = new Map(this.#options.backends().map((backend) => [backend.id, serializeAnnouncement(backend)]));
     const stale = [...texts].filter(([id, text]) => this.#isStale(id, text, now));
     const gone = [...this.#written.keys()].filter((id) => !texts.has(id));
     await this.#write([
@@ -203,7 +204,7 @@ export class Announcer {
     const written = this.#written.get(id);
     if (written === undefined) return true;
     if (text === written.text) return false;
-    return now - written.at >= freshnessMilliseconds || substanceOf(text) !== substanceOf(written.text);
+    return now - written.at >= expiryRefreshMilliseconds || withoutExpiry(text) !== withoutExpiry(written.text);
   }
 
   /** Uses one transaction per operation, because together they may exceed the size limit. */

@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Probes } from "./ask.ts";
+import { BreakerProber } from "./ask.ts";
 import type { LiveBackend } from "./live-backend.ts";
 
 test("probes even if the timer fires early and the clock then catches up", (t) => {
   t.mock.timers.enable({ apis: ["setTimeout"] });
   // One read when the timer is set, and one when it fires early.
-  let looks = 0;
-  const state = () => ((looks += 1) <= 2 ? "open" : "half-open");
+  let reads = 0;
+  const state = () => ((reads += 1) <= 2 ? "open" : "half-open");
   const backend = {
     askedForProbes: true,
     probeAt: 100,
@@ -18,7 +18,7 @@ test("probes even if the timer fires early and the clock then catches up", (t) =
     endProbe: () => undefined,
   };
   const ask = t.mock.fn(() => Promise.resolve(true));
-  new Probes({ ask, now: () => 99 }).follow(backend as unknown as LiveBackend);
+  new BreakerProber({ probe: ask, now: () => 99 }).schedule(backend as unknown as LiveBackend);
   t.mock.timers.tick(1);
   t.mock.timers.tick(1);
   assert.equal(ask.mock.callCount(), 1);

@@ -7,12 +7,12 @@ import type { ModelCopy } from "../types.ts";
 import type { LiveBackend } from "./live-backend.ts";
 
 /** Ollama's responses are small. A larger one comes from some other service. */
-const maximumAnswerBytes = 16 * 1024 * 1024;
+const maxResponseBytes = 16 * 1024 * 1024;
 
 /** Sends a GET to the backend at `url`. @throws unless the response has status 200 and a JSON body */
 export type FetchJson = (url: string, path: string, signal: AbortSignal) => Promise<unknown>;
 
-interface BackendAnswer {
+interface BackendStatus {
   version: string;
   /** Sorted by name. */
   models: ModelCopy[];
@@ -23,8 +23,8 @@ class WrongAnswerError extends Error {
   override readonly name = "WrongAnswerError";
 }
 
-const versionAnswer = z.object({ version: z.string() });
-const tagsAnswer = z.object({
+const versionResponse = z.object({ version: z.string() });
+const tagsResponse = z.object({
   models: z
     .array(
       z.object({
@@ -37,7 +37,7 @@ const tagsAnswer = z.object({
     )
     .nullable(),
 });
-const processesAnswer = z.object({
+const processesResponse = z.object({
   models: z
     .array(
       z.object({
@@ -51,16 +51,20 @@ const processesAnswer = z.object({
 });
 
 /** Fetches the version, the models and which of them are loaded. @throws WrongAnswerError, or the error of `fetchJson` */
-export async function askBackend(fetchJson: FetchJson, url: string, signal: AbortSignal): Promise<BackendAnswer> {
-  const ask = async <Schema extends z.ZodType>(path: string, schema: Schema): Promise<z.output<Schema>> => {
-    const answer = schema.safeParse(await fetchJson(url, path, signal));
-    if (!answer.success) throw new WrongAnswerError(`${path} is not answered as Ollama does`);
-    return answer.data;
+export async function fetchBackendStatus(
+  fetchJson: FetchJson,
+  url: string,
+  signal: AbortSignal,
+): Promise<BackendStatus> {
+  const get = async <Schema extends z.ZodType>(path: string, schema: Schema): Promise<z.output<Schema>> => {
+    const response = schema.safeParse(await fetchJson(url, path, signal));
+    if (!response.success) throw new WrongAnswerError(`${path} is not answered as Ollama does`);
+    return response.data;
   };
   const [{ version }, tags, processes] = await Promise.all([
-    ask("/api/version", versionAnswer),
-    ask("/api/tags", tagsAnswer),
-    ask("/api/ps", processesAnswer),
+    get("/api/version", versionResponse),
+    get("/api/tags", tagsResponse),
+    get("/api/ps", processesResponse),
   ]);
   const loaded = new Map((processes.models ?? []).map((model) => [modelKey(model.name), model]));
   const models = (tags.models ?? []).map((model): ModelCopy => {
@@ -81,10 +85,10 @@ export async function askBackend(fetchJson: FetchJson, url: string, signal: Abor
   return { version, models: models.sort((a, b) => (a.name < b.name ? -1 : a.name > b.name ? 1 : 0)) };
 }
 
-/** Checks only that the backend is up. @throws the same errors as {@link askBackend} */
-export async function askVersion(fetchJson: FetchJson, url: string, signal: AbortSignal): Promise<void> {
-  const answer = versionAnswer.safeParse(await fetchJson(url, "/api/version", signal));
-  if (!answer.success) throw new WrongAnswerError("/api/version is not answered as Ollama does");
+/** Checks only that the backend is up. @throws the same errors as {@link fetchBackendStatus} */
+export async function checkVersion(fetchJson: FetchJson, url: string, signal: AbortSignal): Promise<void> {
+  const response = versionResponse.safeParse(await fetchJson(url, "/api/version", signal));
+  if (!response.success) throw new WrongAnswerError("/api/version is not answered as Ollama does");
 }
 
 /** Sends health checks through the backend client. */
@@ -93,7 +97,7 @@ export function jsonFetcher(client: BackendClient): FetchJson {
     const { statusCode, body } = await client.request(url, { method: "GET", path, signal });
     const text = await readLimited(
       body as AsyncIterable<Buffer>,
-      maximumAnswerBytes,
+      maxResponseBytes,
       () => new WrongAnswerError("its answer is larger than any Ollama's"),
     );
     if (statusCode !== 200) throw new WrongAnswerError(`${path} is answered with ${statusCode}`);
@@ -106,7 +110,7 @@ export function jsonFetcher(client: BackendClient): FetchJson {
 }
 
 /** Describes why a health check failed, in one sentence. */
-export function reasonOf(error: unknown, timedOut: boolean): string {
+export function describeFailure(error: unknown, timedOut: boolean): string {
   if (timedOut) return "it did not answer in time";
   if (error instanceof WrongAnswerError) return error.message;
   return describeConnectionError(error) ?? "it can't be reached";
@@ -114,23 +118,23 @@ export function reasonOf(error: unknown, timedOut: boolean): string {
 
 // Probes backends with an open circuit breaker as soon as the breaker allows it.
 
-interface ProbesOptions {
+interface BreakerProberOptions {
   /** @returns whether the backend responded */
-  ask: (backend: LiveBackend, signal: AbortSignal) => Promise<boolean>;
+  probe: (backend: LiveBackend, signal: AbortSignal) => Promise<boolean>;
   now: () => number;
 }
 
-export class Probes {
-  readonly #options: ProbesOptions;
+export class BreakerProber {
+  readonly #options: BreakerProberOptions;
   readonly #timers = new Map<LiveBackend, NodeJS.Timeout>();
   readonly #stop = new AbortController();
 
-  constructor(options: ProbesOptions) {
+  constructor(options: BreakerProberOptions) {
     this.#options = options;
   }
 
   /** Schedules the next probe of a backend. Called after each change of its breaker. */
-  follow(backend: LiveBackend): void {
+  schedule(backend: LiveBackend): void {
     clearTimeout(this.#timers.get(backend));
     this.#timers.delete(backend);
     if (this.#stop.signal.aborted || backend.breaker === "closed" || !backend.askedForProbes) return;
@@ -160,16 +164,16 @@ export class Probes {
   async #probe(backend: LiveBackend): Promise<void> {
     // The clock may lag the timer slightly. Check this first: if the clock caught up between two reads, no probe would run.
     if (backend.breaker === "open") {
-      this.follow(backend);
+      this.schedule(backend);
       return;
     }
     if (!backend.beginProbe()) return;
-    let answered: boolean;
+    let succeeded: boolean;
     try {
-      answered = await this.#options.ask(backend, this.#stop.signal);
+      succeeded = await this.#options.probe(backend, this.#stop.signal);
     } catch {
-      answered = false;
+      succeeded = false;
     }
-    backend.endProbe(answered);
+    backend.endProbe(succeeded);
   }
 }

@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import fc from "fast-check";
-import { Breaker } from "./breaker.ts";
+import { CircuitBreaker } from "./breaker.ts";
 
 const settings = { enabled: true, failures: 3, openFor: 1_000, slowStart: 0, silence: 30_000 };
 
 describe("a circuit breaker", () => {
   it("opens immediately if the backend is unreachable, and allows one probe after the open period", () => {
-    const breaker = new Breaker();
+    const breaker = new CircuitBreaker();
     assert.equal(breaker.trip(0, false, settings), true);
     assert.equal(breaker.state(999), "open");
     assert.equal(breaker.beginProbe(999), false);
@@ -20,16 +20,16 @@ describe("a circuit breaker", () => {
   });
 
   it("allows another probe after an inconclusive one, and an early probe on request", () => {
-    const breaker = new Breaker();
+    const breaker = new CircuitBreaker();
     breaker.trip(0, false, settings);
-    breaker.hurry(10);
+    breaker.allowProbeNow(10);
     assert.equal(breaker.beginProbe(10), true);
     breaker.cancelProbe();
     assert.equal(breaker.beginProbe(11), true);
   });
 
   it("never opens if it is disabled", () => {
-    const breaker = new Breaker();
+    const breaker = new CircuitBreaker();
     const off = { ...settings, enabled: false };
     breaker.trip(11, false, off);
     assert.equal(breaker.state(11), "closed");
@@ -39,7 +39,7 @@ describe("a circuit breaker", () => {
     const event = fc.constantFrom("succeed", "trip", "probe", "probe-good", "probe-bad", "cancel", "wait");
     fc.assert(
       fc.property(fc.array(event, { maxLength: 60 }), (events) => {
-        const breaker = new Breaker();
+        const breaker = new CircuitBreaker();
         let now = 0;
         let model: { open: boolean; until: number; probing: boolean } = closed();
         for (const name of events) {
@@ -69,7 +69,7 @@ describe("a circuit breaker", () => {
           }
           const state = !model.open ? "closed" : now >= model.until ? "half-open" : "open";
           assert.equal(breaker.state(now), state);
-          assert.equal(breaker.mayProbe(now), state === "half-open" && !model.probing);
+          assert.equal(breaker.canProbe(now), state === "half-open" && !model.probing);
         }
       }),
       { numRuns: 500 },

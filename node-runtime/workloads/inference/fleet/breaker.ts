@@ -7,7 +7,7 @@ import type { BreakerSettings } from "../settings.ts";
 
 export type BreakerState = "closed" | "open" | "half-open";
 
-export class Breaker {
+export class CircuitBreaker {
   #state: "closed" | "open" = "closed";
   #openUntil = 0;
   #probing = false;
@@ -24,13 +24,13 @@ export class Breaker {
   }
 
   /** Returns true if the breaker is half-open and no probe is running. */
-  mayProbe(now: number): boolean {
+  canProbe(now: number): boolean {
     return this.state(now) === "half-open" && !this.#probing;
   }
 
-  /** Starts a probe. @returns false if {@link mayProbe} is false */
+  /** Starts a probe. @returns false if {@link canProbe} is false */
   beginProbe(now: number): boolean {
-    if (!this.mayProbe(now)) return false;
+    if (!this.canProbe(now)) return false;
     this.#probing = true;
     return true;
   }
@@ -59,7 +59,7 @@ export class Breaker {
   }
 
   /** Ends the open period early because the backend is probably up again. */
-  hurry(now: number): void {
+  allowProbeNow(now: number): void {
     if (this.#state === "open") this.#openUntil = Math.min(this.#openUntil, now);
   }
 
@@ -71,18 +71,18 @@ export class Breaker {
 }
 
 /** Below this total weight, the observations are considered stale. */
-const forgottenWeight = 0.05;
+const minWeight = 0.05;
 
 /** An average in which the weight of an observation halves with each half-life. */
-export class FadingAverage {
+export class DecayingAverage {
   #sum = 0;
   #weight = 0;
   #at = 0;
 
   observe(value: number, now: number, halfLife: number): void {
-    const kept = this.#kept(now, halfLife);
-    this.#sum = this.#sum * kept + value;
-    this.#weight = this.#weight * kept + 1;
+    const decay = this.#decayFactor(now, halfLife);
+    this.#sum = this.#sum * decay + value;
+    this.#weight = this.#weight * decay + 1;
     this.#at = now;
   }
 
@@ -93,10 +93,10 @@ export class FadingAverage {
 
   /** Returns the mean, or null if there are no observations or they are stale. */
   current(now: number, halfLife: number): number | null {
-    return this.#weight * this.#kept(now, halfLife) < forgottenWeight ? null : this.mean;
+    return this.#weight * this.#decayFactor(now, halfLife) < minWeight ? null : this.mean;
   }
 
-  #kept(now: number, halfLife: number): number {
+  #decayFactor(now: number, halfLife: number): number {
     return 2 ** (-Math.max(0, now - this.#at) / halfLife);
   }
 }

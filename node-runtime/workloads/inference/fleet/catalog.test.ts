@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { catalogOf } from "./catalog.ts";
+import { buildCatalog } from "./catalog.ts";
 import { liveBackend, modelCopy } from "./testing/fixtures.ts";
 
 /** Each argument describes a backend: its build, and optionally its problem. */
@@ -12,7 +12,7 @@ function served(...words: string[]): string | undefined {
     const backend = liveBackend(`node-${index}/local`, { differs: { models, healthy: state !== "down" } });
     return Object.assign(backend, { draining: state === "drained" });
   });
-  return catalogOf(backends).get("m:1")?.served.digest;
+  return buildCatalog(backends).get("m:1")?.served.digest;
 }
 
 test("serves a new build once it has as many copies as the old one, or no healthy backend has the old one", () => {
@@ -31,7 +31,7 @@ test("treats spellings of one name as one model, and two names with one digest a
     liveBackend(`node-${index}/local`, { differs: { models: [{ ...modelCopy(name), digest: "same" }] } }),
   );
   assert.deepEqual(
-    [...catalogOf(backends)].map(([name, { holders }]) => [name, holders.length]),
+    [...buildCatalog(backends)].map(([name, { holders }]) => [name, holders.length]),
     [
       ["llama:1b", 2],
       ["mine:1", 1],

@@ -2,7 +2,7 @@
 import { modelKey } from "../model-name.ts";
 import type { Backend, ModelCopy } from "../types.ts";
 
-export interface Held<Holder> {
+export interface HeldCopy<Holder> {
   backend: Holder;
   copy: ModelCopy;
 }
@@ -14,23 +14,23 @@ export interface CatalogEntry<Holder> {
 }
 
 /** Keyed by {@link modelKey}. */
-export function catalogOf<Holder extends Backend>(backends: readonly Holder[]): Map<string, CatalogEntry<Holder>> {
+export function buildCatalog<Holder extends Backend>(backends: readonly Holder[]): Map<string, CatalogEntry<Holder>> {
   return new Map(
     [...copiesByModel(backends)].map(([model, held]) => [
       model,
-      { holders: held.map(({ backend }) => backend), served: servedOf(held) },
+      { holders: held.map(({ backend }) => backend), served: chooseServedCopy(held) },
     ]),
   );
 }
 
 /** Keyed by {@link modelKey}. */
-export function copiesByModel<Holder extends Backend>(backends: readonly Holder[]): Map<string, Held<Holder>[]> {
+export function copiesByModel<Holder extends Backend>(backends: readonly Holder[]): Map<string, HeldCopy<Holder>[]> {
   const all = backends.flatMap((backend) => backend.models.map((copy) => ({ backend, copy })));
   return Map.groupBy(all, ({ copy }) => modelKey(copy.name));
 }
 
 /** Returns the most recently modified copy, to which the others should converge. @param held at least one */
-export function newestOf(held: readonly Held<Backend>[]): ModelCopy {
+export function findNewestCopy(held: readonly HeldCopy<Backend>[]): ModelCopy {
   return held
     .map(({ copy }) => copy)
     .reduce((best, copy) => {
@@ -44,13 +44,13 @@ export function newestOf(held: readonly Held<Backend>[]): ModelCopy {
  * wins, and the newest breaks ties. A new build is served once it has spread, or if no healthy backend has the old one. An
  * outage never causes a return to an older build.
  */
-export function servedOf(held: readonly Held<Backend>[]): ModelCopy {
+export function chooseServedCopy(held: readonly HeldCopy<Backend>[]): ModelCopy {
   const inService = held.filter(({ backend }) => !backend.draining);
-  if (inService.length === 0) return newestOf(held);
-  const { digest: newest } = newestOf(inService);
+  if (inService.length === 0) return findNewestCopy(held);
+  const { digest: newest } = findNewestCopy(inService);
   const builds = [...Map.groupBy(inService, ({ copy }) => copy.digest)]
     .filter(([digest, copies]) => digest === newest || copies.some(({ backend }) => backend.healthy))
     .map(([, copies]) => copies);
-  const most = Math.max(...builds.map(({ length }) => length));
-  return newestOf(builds.filter(({ length }) => length === most).flat());
+  const maxCopies = Math.max(...builds.map(({ length }) => length));
+  return findNewestCopy(builds.filter(({ length }) => length === maxCopies).flat());
 }

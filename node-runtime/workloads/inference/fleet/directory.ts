@@ -2,10 +2,10 @@
 import { type MirrorChange, PrefixMirror } from "../../../cluster/prefix-mirror.ts";
 import type { Store } from "../../../store/store.ts";
 import type { AnnouncedBackend, BackendId } from "../types.ts";
-import { type Announcement, backendsPrefix, drainsPrefix, readAnnouncement } from "./announcer.ts";
+import { type Announcement, backendsPrefix, drainsPrefix, parseAnnouncement } from "./announcer.ts";
 
 /** How long a backend stays listed after its node disappeared without a graceful shutdown. */
-const listedMilliseconds = 10 * 60_000;
+const lostRetentionMilliseconds = 10 * 60_000;
 
 /** A backend that is or was announced. */
 interface KnownBackend {
@@ -23,7 +23,7 @@ interface DirectoryOptions {
   onError: (error: unknown) => void;
 }
 
-export class Directory {
+export class BackendDirectory {
   readonly #options: DirectoryOptions;
   #mirror: PrefixMirror<Announcement> | undefined;
   readonly #gone = new Map<BackendId, { backend: AnnouncedBackend; until: number }>();
@@ -37,9 +37,9 @@ export class Directory {
     this.#mirror ??= new PrefixMirror<Announcement>({
       store,
       prefix: backendsPrefix,
-      parse: readAnnouncement,
+      parse: parseAnnouncement,
       onChange: (change) => {
-        this.#note(change);
+        this.#handleChange(change);
       },
       onError,
     });
@@ -64,21 +64,21 @@ export class Directory {
   }
 
   /** Removes lost backends whose retention has expired. */
-  forget(): void {
+  prune(): void {
     const now = this.#options.now();
-    const late = [...this.#gone].filter(([, { until }]) => now >= until);
-    for (const [id] of late) this.#gone.delete(id);
-    if (late.length > 0) this.#options.onChange();
+    const expired = [...this.#gone].filter(([, { until }]) => now >= until);
+    for (const [id] of expired) this.#gone.delete(id);
+    if (expired.length > 0) this.#options.onChange();
   }
 
-  #note({ before, after }: MirrorChange<Announcement>): void {
+  #handleChange({ before, after }: MirrorChange<Announcement>): void {
     const { nodeId, now, onChange } = this.#options;
     if (after !== undefined) this.#gone.delete(after.value.backend.id);
     else if (before !== undefined && !before.value.leaving && before.value.backend.nodeId !== nodeId) {
       const reason = "its node has gone";
       const models = before.value.backend.models.map((copy) => ({ ...copy, loaded: null }));
       const backend = { ...before.value.backend, healthy: false, reason, models };
-      this.#gone.set(backend.id, { backend, until: now() + listedMilliseconds });
+      this.#gone.set(backend.id, { backend, until: now() + lostRetentionMilliseconds });
     }
     onChange();
   }
@@ -102,7 +102,7 @@ interface MergedBackend {
 export function mergeBackends(own: readonly AnnouncedBackend[], others: Iterable<KnownBackend>): MergedBackend[] {
   const groups = new Map<string, { backend: AnnouncedBackend; local: boolean; gone: boolean }[]>();
   const add = (backend: AnnouncedBackend, local: boolean, gone: boolean) => {
-    const key = keyOf(backend);
+    const key = getServerKey(backend);
     const group = groups.get(key);
     if (group === undefined) groups.set(key, [{ backend, local, gone }]);
     else group.push({ backend, local, gone });
@@ -125,7 +125,7 @@ export function mergeBackends(own: readonly AnnouncedBackend[], others: Iterable
   return merged.filter((backend) => backend !== undefined).sort((a, b) => compareIds(a.announced.id, b.announced.id));
 }
 
-function keyOf({ id, via, url }: AnnouncedBackend): string {
+function getServerKey({ id, via, url }: AnnouncedBackend): string {
   if (via === "node") return id;
   // Another release may announce a URL that this one cannot parse.
   return `direct ${URL.canParse(url) ? new URL(url).href.replace(/\/+$/, "") : url}`;
@@ -135,7 +135,7 @@ function compareIds(a: BackendId, b: BackendId): number {
   return a < b ? -1 : a > b ? 1 : 0;
 }
 
-interface DrainsOptions {
+interface DrainRegistryOptions {
   store: Pick<Store, "range" | "watch" | "txn">;
   now: () => number;
   onChange: () => void;
@@ -143,13 +143,13 @@ interface DrainsOptions {
 }
 
 /** Tracks drained backends as keys in the store, visible to every node. */
-export class Drains {
-  readonly #options: DrainsOptions;
+export class DrainRegistry {
+  readonly #options: DrainRegistryOptions;
   #mirror: PrefixMirror<true> | undefined;
   /** Writes of this node that the watch has not delivered yet. */
   readonly #written = new Map<BackendId, boolean>();
 
-  constructor(options: DrainsOptions) {
+  constructor(options: DrainRegistryOptions) {
     this.#options = options;
   }
 

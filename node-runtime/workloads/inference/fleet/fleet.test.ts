@@ -4,7 +4,15 @@ import { describe, it } from "node:test";
 import { StoreUnavailableError } from "../../../store/errors.ts";
 import type { Store } from "../../../store/store.ts";
 import { backendsPrefix } from "./announcer.ts";
-import { makeFleet, openTestStore, runner, startStandIn, tagOf, testSettings, until } from "./testing/fixtures.ts";
+import {
+  createFleet,
+  openTestStore,
+  runner,
+  startStubOllama,
+  tagEntry,
+  testSettings,
+  waitForFleet,
+} from "./testing/fixtures.ts";
 
 const answered = { kind: "answered", firstTokenMilliseconds: 5 } as const;
 const unreachable = { kind: "unreachable" } as const;
@@ -23,14 +31,14 @@ const none = testSettings({ backends: [] });
 describe("fleets on one store", () => {
   it("see each other's model servers, with their available and loaded models", async (test) => {
     const store = await openTestStore(test);
-    const [first, second] = [await startStandIn(test), await startStandIn(test, ["qwen:0.5b", "llama3:latest"])];
+    const [first, second] = [await startStubOllama(test), await startStubOllama(test, ["qwen:0.5b", "llama3:latest"])];
     second.processes = [{ name: "qwen:0.5b", size: 10, size_vram: 9, expires_at: "2026-01-01T00:00:00Z" }];
-    const { fleet: one } = makeFleet(test, store, { nodeId: "node-1", settings: settingsWith(first.url) });
-    const { fleet: two } = makeFleet(test, store, { nodeId: "node-2", settings: settingsWith(second.url) });
+    const { fleet: one } = createFleet(test, store, { nodeId: "node-1", settings: settingsWith(first.url) });
+    const { fleet: two } = createFleet(test, store, { nodeId: "node-2", settings: settingsWith(second.url) });
     await Promise.all([one.start(), two.start()]);
     await Promise.all(
       [one, two].map((fleet) =>
-        until(fleet, () => fleet.list().every(({ healthy }) => healthy) && fleet.list().length === 2),
+        waitForFleet(fleet, () => fleet.list().every(({ healthy }) => healthy) && fleet.list().length === 2),
       ),
     );
     for (const fleet of [one, two]) {
@@ -46,7 +54,7 @@ describe("fleets on one store", () => {
         fleet.holders("QWEN:0.5B").map(({ id }) => id),
         ["node-2/local"],
       );
-      assert.equal(fleet.find("node-2/local")?.memory.holds(runner("qwen:0.5b"), 0), true);
+      assert.equal(fleet.find("node-2/local")?.memory.isLoaded(runner("qwen:0.5b"), 0), true);
       assert.equal(fleet.find("node-2/local")?.via, "node");
       assert.equal(fleet.find("node-2/local")?.nodeUrl, "http://node-2:8080");
     }
@@ -56,16 +64,16 @@ describe("fleets on one store", () => {
 
   it("report changes after a refresh, and nothing if nothing changed", async (test) => {
     const store = await openTestStore(test);
-    const standIn = await startStandIn(test);
-    const { fleet: one } = makeFleet(test, store, { nodeId: "node-1", settings: settingsWith(standIn.url) });
-    const { fleet: two } = makeFleet(test, store, { nodeId: "node-2", settings: () => none });
+    const standIn = await startStubOllama(test);
+    const { fleet: one } = createFleet(test, store, { nodeId: "node-1", settings: settingsWith(standIn.url) });
+    const { fleet: two } = createFleet(test, store, { nodeId: "node-2", settings: () => none });
     await Promise.all([one.start(), two.start()]);
-    await until(two, () => two.models().includes("llama3:latest"));
+    await waitForFleet(two, () => two.models().includes("llama3:latest"));
     await one.refresh("local");
     const before = await store.get(`${backendsPrefix}node-1/local`);
     await one.refresh("local");
-    standIn.tags.push(tagOf("new:latest"));
-    const seen = until(two, () => two.models().includes("new:latest"));
+    standIn.tags.push(tagEntry("new:latest"));
+    const seen = waitForFleet(two, () => two.models().includes("new:latest"));
     await one.refresh("local");
     assert.deepEqual(one.models(), ["llama3:latest", "new:latest"], "known when the refresh is over");
     await seen;
@@ -75,45 +83,45 @@ describe("fleets on one store", () => {
 
   it("withdraw their announcements when they stop", async (test) => {
     const store = await openTestStore(test);
-    const standIn = await startStandIn(test);
-    const { fleet: one, stop } = makeFleet(test, store, { nodeId: "node-1", settings: settingsWith(standIn.url) });
-    const { fleet: two } = makeFleet(test, store, { nodeId: "node-2", settings: () => none });
+    const standIn = await startStubOllama(test);
+    const { fleet: one, stop } = createFleet(test, store, { nodeId: "node-1", settings: settingsWith(standIn.url) });
+    const { fleet: two } = createFleet(test, store, { nodeId: "node-2", settings: () => none });
     await Promise.all([one.start(), two.start()]);
-    await until(two, () => two.list().length === 1);
+    await waitForFleet(two, () => two.list().length === 1);
     await stop();
-    await until(two, () => two.list().length === 0);
+    await waitForFleet(two, () => two.list().length === 0);
     assert.equal(await store.get(`${backendsPrefix}node-1/local`), null);
   });
 
   it("list a lost node's backends as unhealthy for ten minutes, and restore them when it returns", async (test) => {
     const store = await openTestStore(test);
-    const standIn = await startStandIn(test);
+    const standIn = await startStubOllama(test);
     let time = 1_700_000_000_000;
     const now = () => time;
-    const { fleet: two } = makeFleet(test, store, { nodeId: "node-2", settings: () => none, now });
+    const { fleet: two } = createFleet(test, store, { nodeId: "node-2", settings: () => none, now });
     await two.start();
-    const { fleet: one } = makeFleet(test, store, { nodeId: "node-1", settings: settingsWith(standIn.url), now });
+    const { fleet: one } = createFleet(test, store, { nodeId: "node-1", settings: settingsWith(standIn.url), now });
     await one.start();
-    await until(two, () => two.find("node-1/local")?.healthy === true);
+    await waitForFleet(two, () => two.find("node-1/local")?.healthy === true);
     // Simulates lease expiry, bypassing the announcer.
     await store.txn({ then: [{ operation: "delete", key: `${backendsPrefix}node-1/local` }] });
-    await until(two, () => two.find("node-1/local")?.gone === true);
+    await waitForFleet(two, () => two.find("node-1/local")?.gone === true);
     const gone = two.find("node-1/local");
     assert.deepEqual([gone?.healthy, gone?.reason], [false, "its node has gone"]);
     assert.deepEqual(two.models(), ["llama3:latest"]);
-    standIn.tags.push(tagOf("new:latest"));
+    standIn.tags.push(tagEntry("new:latest"));
     await one.refresh("local");
-    await until(two, () => two.find("node-1/local")?.gone === false);
+    await waitForFleet(two, () => two.find("node-1/local")?.gone === false);
     assert.equal(two.find("node-1/local"), gone, "what was learnt of it is kept");
     await store.txn({ then: [{ operation: "delete", key: `${backendsPrefix}node-1/local` }] });
-    await until(two, () => two.find("node-1/local")?.gone === true);
+    await waitForFleet(two, () => two.find("node-1/local")?.gone === true);
     time += 10 * 60_000;
-    await until(two, () => two.list().length === 0);
+    await waitForFleet(two, () => two.list().length === 0);
   });
 
   it("announce again after losing the lease", async (test) => {
     const store = await openTestStore(test);
-    const standIn = await startStandIn(test);
+    const standIn = await startStubOllama(test);
     const leases: string[] = [];
     const watched: Store = Object.assign(Object.create(store) as Store, {
       grantLease: async (ttl: number) => {
@@ -125,46 +133,49 @@ describe("fleets on one store", () => {
     for (const method of ["range", "watch", "txn", "keepAliveLease", "revokeLease"] as const) {
       Object.assign(watched, { [method]: store[method].bind(store) });
     }
-    const { fleet: one } = makeFleet(test, watched, {
+    const { fleet: one } = createFleet(test, watched, {
       ...{ nodeId: "node-1", settings: settingsWith(standIn.url), leaseMilliseconds: 1_500 },
     });
-    const { fleet: two } = makeFleet(test, store, { nodeId: "node-2", settings: () => none });
+    const { fleet: two } = createFleet(test, store, { nodeId: "node-2", settings: () => none });
     await Promise.all([one.start(), two.start()]);
-    await until(two, () => two.find("node-1/local")?.healthy === true);
+    await waitForFleet(two, () => two.find("node-1/local")?.healthy === true);
     await store.revokeLease(leases[0] ?? "");
-    await until(two, () => two.find("node-1/local")?.gone === true);
-    await until(two, () => two.find("node-1/local")?.gone === false);
+    await waitForFleet(two, () => two.find("node-1/local")?.gone === true);
+    await waitForFleet(two, () => two.find("node-1/local")?.gone === false);
     assert.equal(leases.length, 2);
   });
 
   it("apply drains requested on any node", async (test) => {
     const store = await openTestStore(test);
-    const standIn = await startStandIn(test);
-    const { fleet: one } = makeFleet(test, store, { nodeId: "node-1", settings: settingsWith(standIn.url) });
-    const { fleet: two } = makeFleet(test, store, { nodeId: "node-2", settings: () => none });
+    const standIn = await startStubOllama(test);
+    const { fleet: one } = createFleet(test, store, { nodeId: "node-1", settings: settingsWith(standIn.url) });
+    const { fleet: two } = createFleet(test, store, { nodeId: "node-2", settings: () => none });
     await Promise.all([one.start(), two.start()]);
-    await until(two, () => two.list().length === 1);
+    await waitForFleet(two, () => two.list().length === 1);
     await two.drain("node-1/local", true);
     assert.equal(two.find("node-1/local")?.draining, true, "known at once where it was ordered");
-    await until(one, () => one.find("node-1/local")?.draining === true);
+    await waitForFleet(one, () => one.find("node-1/local")?.draining === true);
     await one.drain("node-1/local", false);
     assert.equal(one.find("node-1/local")?.draining, false);
-    await until(two, () => two.find("node-1/local")?.draining === false);
+    await waitForFleet(two, () => two.find("node-1/local")?.draining === false);
   });
 
   it("merge a server that several nodes announce", async (test) => {
     const store = await openTestStore(test);
     const fetchJson = (_url: string, path: string) =>
       Promise.resolve(
-        path === "/api/version" ? { version: "1" } : { models: path === "/api/ps" ? [] : [tagOf("m:1")] },
+        path === "/api/version" ? { version: "1" } : { models: path === "/api/ps" ? [] : [tagEntry("m:1")] },
       );
     const shared = settingsWith("http://gpu.example:11434/");
-    const { fleet: one } = makeFleet(test, store, { nodeId: "node-1", settings: shared, fetchJson });
-    const { fleet: two } = makeFleet(test, store, { nodeId: "node-2", settings: shared, fetchJson });
-    const { fleet: three } = makeFleet(test, store, { nodeId: "node-3", settings: () => none, fetchJson });
+    const { fleet: one } = createFleet(test, store, { nodeId: "node-1", settings: shared, fetchJson });
+    const { fleet: two } = createFleet(test, store, { nodeId: "node-2", settings: shared, fetchJson });
+    const { fleet: three } = createFleet(test, store, { nodeId: "node-3", settings: () => none, fetchJson });
     await Promise.all([one.start(), two.start(), three.start()]);
-    await until(three, () => three.find("node-2/local") !== undefined && three.find("node-1/local")?.healthy === true);
-    await until(two, () => two.find("node-1/local") !== undefined);
+    await waitForFleet(
+      three,
+      () => three.find("node-2/local") !== undefined && three.find("node-1/local")?.healthy === true,
+    );
+    await waitForFleet(two, () => two.find("node-1/local") !== undefined);
     assert.deepEqual(
       three.list().map(({ id, via }) => [id, via]),
       [["node-1/local", "direct"]],
@@ -176,7 +187,7 @@ describe("fleets on one store", () => {
     );
     await two.drain("node-1/local", true);
     assert.equal(two.list()[0]?.draining, true);
-    await until(three, () => three.list()[0]?.draining === true);
+    await waitForFleet(three, () => three.list()[0]?.draining === true);
     await two.drain("node-2/local", false);
     assert.equal(two.list()[0]?.draining, false, "under whichever of its ids");
   });
@@ -184,7 +195,7 @@ describe("fleets on one store", () => {
 
 describe("a fleet", () => {
   it("keeps working without the store", async (test) => {
-    const standIn = await startStandIn(test);
+    const standIn = await startStubOllama(test);
     const fail = () => Promise.reject(new StoreUnavailableError("no quorum", "not-applied"));
     const store = {
       ...{ range: fail, txn: fail, grantLease: fail, keepAliveLease: fail, revokeLease: fail },
@@ -192,7 +203,7 @@ describe("a fleet", () => {
         throw new StoreUnavailableError("no quorum", "not-applied");
       },
     };
-    const { fleet } = makeFleet(test, store, { nodeId: "node-1", settings: settingsWith(standIn.url) });
+    const { fleet } = createFleet(test, store, { nodeId: "node-1", settings: settingsWith(standIn.url) });
     await fleet.start();
     assert.deepEqual(
       fleet.holders("llama3:latest").map(({ id, healthy }) => [id, healthy]),
@@ -204,34 +215,34 @@ describe("a fleet", () => {
 
   it("polls immediately after a failed request, and closes the breaker when the probe succeeds", async (test) => {
     const store = await openTestStore(test);
-    const standIn = await startStandIn(test);
-    const { fleet, metrics } = makeFleet(test, store, { nodeId: "node-1", settings: settingsWith(standIn.url) });
+    const standIn = await startStubOllama(test);
+    const { fleet, metrics } = createFleet(test, store, { nodeId: "node-1", settings: settingsWith(standIn.url) });
     await fleet.start();
     const backend = fleet.find("node-1/local");
     assert.ok(backend);
     await standIn.stop();
     backend.end(unreachable, backend.begin(runner("llama3:latest")));
     assert.equal(backend.breaker, "open");
-    await until(fleet, () => !backend.healthy);
+    await waitForFleet(fleet, () => !backend.healthy);
     assert.equal(backend.reason, "nothing listens there");
     const text = await metrics.text();
     assert.match(text, /ollama_inference_backend_healthy\{backend="node-1\/local"\} 0/);
     assert.match(text, /ollama_inference_breaker_open\{backend="node-1\/local"\} (1|0\.5)/);
     await standIn.start();
-    await until(fleet, () => backend.healthy && backend.breaker === "closed");
+    await waitForFleet(fleet, () => backend.healthy && backend.breaker === "closed");
     assert.match(await metrics.text(), /ollama_inference_breaker_open\{backend="node-1\/local"\} 0\n/);
   });
 
   it("counts the model loads that it observes, and reports loaded models", async (test) => {
     const store = await openTestStore(test);
-    const standIn = await startStandIn(test);
-    const { fleet, metrics } = makeFleet(test, store, { nodeId: "node-1", settings: settingsWith(standIn.url) });
+    const standIn = await startStubOllama(test);
+    const { fleet, metrics } = createFleet(test, store, { nodeId: "node-1", settings: settingsWith(standIn.url) });
     await fleet.start();
     standIn.processes = [{ name: "llama3:latest", size: 10, size_vram: 9, expires_at: "2026-01-01T00:00:00Z" }];
     const backend = fleet.find("node-1/local");
     assert.ok(backend);
     backend.end(answered, backend.begin(runner("llama3:latest")));
-    await until(fleet, () => backend.copyOf("llama3:latest")?.loaded !== null);
+    await waitForFleet(fleet, () => backend.findCopy("llama3:latest")?.loaded !== null);
     const text = await metrics.text();
     assert.match(text, /ollama_inference_model_loads_total\{model="llama3:latest"\} 1/);
     assert.match(text, /ollama_inference_model_loaded\{backend="node-1\/local",model="llama3:latest"\} 1/);
@@ -240,9 +251,9 @@ describe("a fleet", () => {
 
   it("applies config changes at runtime", async (test) => {
     const store = await openTestStore(test);
-    const [first, second] = [await startStandIn(test), await startStandIn(test, ["qwen:0.5b"])];
+    const [first, second] = [await startStubOllama(test), await startStubOllama(test, ["qwen:0.5b"])];
     let settings = testSettings({ backends: [{ name: "a", url: first.url }] });
-    const { fleet } = makeFleet(test, store, { nodeId: "node-1", settings: () => settings });
+    const { fleet } = createFleet(test, store, { nodeId: "node-1", settings: () => settings });
     await fleet.start();
     settings = testSettings({ backends: [{ name: "b", url: second.url, weight: 3 }] });
     await fleet.refresh("b");
@@ -255,20 +266,20 @@ describe("a fleet", () => {
 
   it("accepts no more forwarded requests than its backend can handle", async (test) => {
     const store = await openTestStore(test);
-    const standIn = await startStandIn(test);
+    const standIn = await startStubOllama(test);
     const settings = testSettings({ backends: [{ name: "local", url: standIn.url, max_concurrent: 2 }] });
-    const { fleet } = makeFleet(test, store, { nodeId: "node-1", settings: () => settings });
+    const { fleet } = createFleet(test, store, { nodeId: "node-1", settings: () => settings });
     await fleet.start();
     fleet.find("node-1/local")?.begin(runner("llama3:latest"));
-    const place = fleet.enter("local", runner("llama3:latest"));
+    const place = fleet.acquireSlot("local", runner("llama3:latest"));
     assert.equal(place?.load, 2);
-    assert.equal(fleet.enter("local", runner("llama3:latest")), undefined);
-    assert.equal(fleet.enter("other", runner("llama3:latest")), undefined);
-    place.heard();
+    assert.equal(fleet.acquireSlot("local", runner("llama3:latest")), undefined);
+    assert.equal(fleet.acquireSlot("other", runner("llama3:latest")), undefined);
+    place.recordChunk();
     let rooms = 0;
-    fleet.onRoom(() => (rooms += 1));
-    place.leave(answered);
-    place.leave(answered);
+    fleet.onSlotFreed(() => (rooms += 1));
+    place.release(answered);
+    place.release(answered);
     assert.equal(rooms, 1);
     assert.equal(fleet.find("node-1/local")?.load, 1);
   });
@@ -277,7 +288,7 @@ describe("a fleet", () => {
     const store = await openTestStore(test);
     const fetchJson = (_url: string, path: string) =>
       Promise.resolve(
-        path === "/api/version" ? { version: "1" } : { models: path === "/api/ps" ? [] : [tagOf("m:1")] },
+        path === "/api/version" ? { version: "1" } : { models: path === "/api/ps" ? [] : [tagEntry("m:1")] },
       );
     const backends = ["a", "b"].map((name, index) => ({ name, url: `http://127.0.0.1:${1_000 + index}` }));
     const there = testSettings({ backends });
@@ -287,24 +298,24 @@ describe("a fleet", () => {
       probed.push(id);
       return up ? Promise.resolve() : Promise.reject(new Error("down"));
     };
-    const { fleet: one } = makeFleet(test, store, { nodeId: "node-1", settings: () => there, fetchJson });
+    const { fleet: one } = createFleet(test, store, { nodeId: "node-1", settings: () => there, fetchJson });
     const here = testSettings({ backends: [], breaker: { open_for: "100ms" } });
-    const { fleet: two } = makeFleet(test, store, {
+    const { fleet: two } = createFleet(test, store, {
       nodeId: "node-2",
       settings: () => here,
       fetchJson,
       probeThroughNode,
     });
     await Promise.all([one.start(), two.start()]);
-    await until(two, () => two.list().length === 2 && two.list().every(({ healthy }) => healthy));
+    await waitForFleet(two, () => two.list().length === 2 && two.list().every(({ healthy }) => healthy));
     const [a, b] = two.list();
     assert.ok(a && b);
     a.end(unreachable, a.begin(runner("m:1")));
     assert.deepEqual([a.breaker, b.breaker], ["open", "half-open"]);
     assert.equal(b.admits(Date.now()), false);
-    await until(two, () => b.breaker === "open");
+    await waitForFleet(two, () => b.breaker === "open");
     up = true;
-    await until(two, () => a.breaker === "closed" && b.breaker === "closed");
+    await waitForFleet(two, () => a.breaker === "closed" && b.breaker === "closed");
     assert.deepEqual([...new Set(probed)].sort(), ["node-1/a", "node-1/b"]);
   });
 });

@@ -7,20 +7,20 @@ import { modelKey } from "../model-name.ts";
 import type { InferenceSettings } from "../settings.ts";
 import type { AnnouncedBackend, Backend, BackendId, Fleet, ModelCopy, Outcome, Runner } from "../types.ts";
 import { Announcer } from "./announcer.ts";
-import { askBackend, askVersion, type FetchJson, Probes } from "./ask.ts";
-import { type CatalogEntry, catalogOf } from "./catalog.ts";
-import { Directory, Drains, mergeBackends } from "./directory.ts";
+import { fetchBackendStatus, checkVersion, type FetchJson, BreakerProber } from "./ask.ts";
+import { type CatalogEntry, buildCatalog } from "./catalog.ts";
+import { BackendDirectory, DrainRegistry, mergeBackends } from "./directory.ts";
 import { registerFleetMetrics } from "../metrics.ts";
 import { LiveBackend, type BackendEvents } from "./live-backend.ts";
-import { OwnBackends } from "./own-backends.ts";
+import { LocalBackends } from "./own-backends.ts";
 
-const probeMilliseconds = 5_000;
+const probeTimeoutMilliseconds = 5_000;
 /** Interval for checking the config for changes and pruning lost backends. */
 const tickMilliseconds = 1_000;
 /** Poll interval for a backend that is loading a model. A non-streaming request shows progress only when it ends. */
-const loadingMilliseconds = 2_000;
+const loadPollMilliseconds = 2_000;
 /** How long a backend's observed state is kept after it has left the list. */
-const keptMilliseconds = 10 * 60_000;
+const stateRetentionMilliseconds = 10 * 60_000;
 /** How long startup waits for the first health checks. Later results are applied as they arrive. */
 const startMilliseconds = 1_000;
 /** How long shutdown waits for the announcements to be withdrawn. */
@@ -46,13 +46,13 @@ export interface FleetOptions {
 }
 
 /** A slot on a local backend for a request that another node forwarded. */
-interface PassedOn {
+interface ForwardedSlot {
   /** In-flight requests on the backend, including this one. */
   readonly load: number;
   /** Called for each chunk of a successful response. */
-  readonly heard: () => void;
+  readonly recordChunk: () => void;
   /** Must be called exactly once. */
-  readonly leave: (outcome: Outcome) => void;
+  readonly release: (outcome: Outcome) => void;
 }
 
 /** The fleet, as the scheduler and this node's routes use it. */
@@ -62,31 +62,31 @@ export interface LiveFleet extends Fleet {
   find(id: BackendId): LiveBackend | undefined;
   holders(model: string): readonly LiveBackend[];
   /** Acquires a slot for a forwarded request. Returns undefined if the request must wait or the backend is not local. */
-  enter(name: string, runner: Runner): PassedOn | undefined;
+  acquireSlot(name: string, runner: Runner): ForwardedSlot | undefined;
   /** Drains or undrains a backend on all nodes and under all of its IDs. @throws store errors */
   drain(id: BackendId, draining: boolean): Promise<void>;
   /** Returns whether this ID is drained, even if the backend is no longer listed. */
-  drained(id: BackendId): boolean;
+  isDrained(id: BackendId): boolean;
   /** Subscribes to the end of requests on any backend. @returns an unsubscribe function */
-  onRoom(listener: (backend: LiveBackend) => void): () => void;
+  onSlotFreed(listener: (backend: LiveBackend) => void): () => void;
   start(): Promise<void>;
   stop(): Promise<void>;
 }
 
 export class ClusterFleet implements LiveFleet {
   readonly #options: FleetOptions;
-  readonly #own: OwnBackends;
+  readonly #local: LocalBackends;
   readonly #announcer: Announcer;
-  readonly #directory: Directory;
-  readonly #drains: Drains;
-  readonly #probes: Probes;
+  readonly #directory: BackendDirectory;
+  readonly #drains: DrainRegistry;
+  readonly #prober: BreakerProber;
   readonly #events: BackendEvents;
   readonly #changeListeners = new Set<() => void>();
-  readonly #roomListeners = new Set<(backend: LiveBackend) => void>();
+  readonly #slotListeners = new Set<(backend: LiveBackend) => void>();
   /** By server key. Includes backends that recently left the list. */
   readonly #states = new Map<string, { backend: LiveBackend; seenAt: number }>();
-  /** Backends polled in the current `loadingMilliseconds` interval, and whether another poll is pending. */
-  readonly #asked = new Map<LiveBackend, boolean>();
+  /** Backends polled in the current `loadPollMilliseconds` interval, and whether another poll is pending. */
+  readonly #polled = new Map<LiveBackend, boolean>();
   #list: readonly LiveBackend[] = [];
   #byId = new Map<BackendId, LiveBackend>();
   #catalog = new Map<string, CatalogEntry<LiveBackend>>();
@@ -100,16 +100,16 @@ export class ClusterFleet implements LiveFleet {
     const rebuild = () => {
       this.#rebuild();
     };
-    let storeTrouble = false;
+    let storeFailing = false;
     const onError = (error: unknown) => {
-      if (!storeTrouble) log.warn({ err: error }, "model servers of other nodes can't be read; those known last stay");
-      storeTrouble = true;
+      if (!storeFailing) log.warn({ err: error }, "model servers of other nodes can't be read; those known last stay");
+      storeFailing = true;
     };
     const settled = () => {
-      storeTrouble = false;
+      storeFailing = false;
       rebuild();
     };
-    this.#own = new OwnBackends({
+    this.#local = new LocalBackends({
       ...{ nodeId, settings, nodeUrl, fetchJson },
       onChange: () => {
         this.#rebuild();
@@ -118,27 +118,27 @@ export class ClusterFleet implements LiveFleet {
       onLoads: registerFleetMetrics(metrics, this),
     });
     const leaseOption = options.leaseMilliseconds === undefined ? {} : { ttlMilliseconds: options.leaseMilliseconds };
-    this.#announcer = new Announcer({ store, backends: () => this.#toAnnounce(), now, log, ...leaseOption });
-    this.#directory = new Directory({ store, nodeId, now, onChange: settled, onError });
-    this.#drains = new Drains({ store, now, onChange: rebuild, onError });
-    this.#probes = new Probes({ ask: (backend, signal) => this.#probe(backend, signal), now });
+    this.#announcer = new Announcer({ store, backends: () => this.#getAnnouncements(), now, log, ...leaseOption });
+    this.#directory = new BackendDirectory({ store, nodeId, now, onChange: settled, onError });
+    this.#drains = new DrainRegistry({ store, now, onChange: rebuild, onError });
+    this.#prober = new BreakerProber({ probe: (backend, signal) => this.#probe(backend, signal), now });
     this.#events = {
       breakerChanged: (backend) => {
-        this.#probes.follow(backend);
-        this.#tellChange();
+        this.#prober.schedule(backend);
+        this.#notifyChange();
       },
-      trouble: (backend, outcome) => {
-        this.#trouble(backend, outcome);
+      requestFailed: (backend, outcome) => {
+        this.#handleFailure(backend, outcome);
       },
       loading: (backend) => {
         if (backend.local) this.#announcer.refresh();
       },
       loaded: (backend) => {
         if (backend.local) this.#announcer.refresh();
-        this.#askSoon(backend);
+        this.#pollThrottled(backend);
       },
-      room: (backend) => {
-        for (const listener of this.#roomListeners) listener(backend);
+      slotFreed: (backend) => {
+        for (const listener of this.#slotListeners) listener(backend);
       },
     };
   }
@@ -156,37 +156,37 @@ export class ClusterFleet implements LiveFleet {
   }
 
   holders(model: string): readonly LiveBackend[] {
-    return this.#entryOf(model)?.holders ?? [];
+    return this.#findEntry(model)?.holders ?? [];
   }
 
   served(model: string): ModelCopy | undefined {
-    return this.#entryOf(model)?.served;
+    return this.#findEntry(model)?.served;
   }
 
-  #entryOf(model: string): CatalogEntry<LiveBackend> | undefined {
+  #findEntry(model: string): CatalogEntry<LiveBackend> | undefined {
     return this.#catalog.get(model) ?? this.#catalog.get(modelKey(model));
   }
 
   async refresh(name: string): Promise<void> {
-    this.#followConfig();
-    await this.#own.ask(name);
+    this.#syncConfig();
+    await this.#local.poll(name);
   }
 
-  enter(name: string, runner: Runner): PassedOn | undefined {
+  acquireSlot(name: string, runner: Runner): ForwardedSlot | undefined {
     const backend = this.#byId.get(`${this.#options.nodeId}/${name}`);
     if (backend?.local !== true) return undefined;
-    const visit = backend.enter(runner);
-    if (visit === undefined) return undefined;
-    let left = false;
+    const active = backend.beginForwarded(runner);
+    if (active === undefined) return undefined;
+    let released = false;
     return {
       load: backend.inFlight + backend.passedOn,
-      heard: () => {
-        backend.hear(visit);
+      recordChunk: () => {
+        backend.recordChunk(active);
       },
-      leave: (outcome) => {
-        if (left) return;
-        left = true;
-        backend.end(outcome, visit);
+      release: (outcome) => {
+        if (released) return;
+        released = true;
+        backend.end(outcome, active);
       },
     };
   }
@@ -198,7 +198,7 @@ export class ClusterFleet implements LiveFleet {
     else for (const each of new Set([id, ...others.map(([other]) => other)])) await this.#drains.set(each, false);
   }
 
-  drained(id: BackendId): boolean {
+  isDrained(id: BackendId): boolean {
     return this.#drains.has(id);
   }
 
@@ -207,90 +207,90 @@ export class ClusterFleet implements LiveFleet {
     return () => this.#changeListeners.delete(listener);
   }
 
-  onRoom(listener: (backend: LiveBackend) => void): () => void {
-    this.#roomListeners.add(listener);
-    return () => this.#roomListeners.delete(listener);
+  onSlotFreed(listener: (backend: LiveBackend) => void): () => void {
+    this.#slotListeners.add(listener);
+    return () => this.#slotListeners.delete(listener);
   }
 
   async start(): Promise<void> {
-    this.#followConfig();
+    this.#syncConfig();
     this.#directory.start();
     this.#drains.start();
     this.#announcer.start();
     const tick = setInterval(() => {
-      this.#followConfig();
-      this.#directory.forget();
-      this.#forget();
+      this.#syncConfig();
+      this.#directory.prune();
+      this.#pruneStates();
     }, tickMilliseconds);
     const loads = setInterval(() => {
-      this.#followLoads();
-    }, loadingMilliseconds);
+      this.#pollLoading();
+    }, loadPollMilliseconds);
     this.#timers = [tick.unref(), loads.unref()];
-    const first = Promise.all([this.#own.askAll(), this.#directory.ready]);
+    const first = Promise.all([this.#local.pollAll(), this.#directory.ready]);
     await Promise.race([first, delay(startMilliseconds, undefined, { ref: false })]);
   }
 
   async stop(): Promise<void> {
     for (const timer of this.#timers) clearInterval(timer);
-    this.#probes.stop();
+    this.#prober.stop();
     // Without a quorum the withdrawal cannot be written, and the lease expires instead.
     await Promise.race([this.#announcer.withdraw(), delay(withdrawMilliseconds, undefined, { ref: false })]);
-    await Promise.all([this.#own.stop(), this.#directory.stop(), this.#drains.stop()]);
+    await Promise.all([this.#local.stop(), this.#directory.stop(), this.#drains.stop()]);
   }
 
-  #followConfig(): void {
+  #syncConfig(): void {
     const settings = this.#options.settings();
     if (settings === this.#seenSettings) return;
     this.#seenSettings = settings;
-    this.#own.reconcile();
+    this.#local.reconcile();
   }
 
   /** Returns the local backends, with the state inferred from their requests. */
-  #toAnnounce(): AnnouncedBackend[] {
-    return this.#own.announced().map((announced) => {
+  #getAnnouncements(): AnnouncedBackend[] {
+    return this.#local.announced().map((announced) => {
       const memory = this.#byId.get(announced.id)?.memory;
       if (memory === undefined) return announced;
       return { ...announced, runners: { loading: memory.loading, loadOptions: memory.loadOptions } };
     });
   }
 
-  #followLoads(): void {
-    const due = this.#list.filter((backend) => backend.memory.loading || this.#asked.get(backend) === true);
-    this.#asked.clear();
-    for (const backend of due) this.#askSoon(backend);
+  #pollLoading(): void {
+    const due = this.#list.filter((backend) => backend.memory.loading || this.#polled.get(backend) === true);
+    this.#polled.clear();
+    for (const backend of due) this.#pollThrottled(backend);
   }
 
   /** Polls the loaded models, but never once per request: Ollama 0.9.6 reads that list without a lock. */
-  #askSoon(backend: LiveBackend): void {
-    const asked = this.#asked.has(backend);
-    this.#asked.set(backend, asked);
-    if (asked) return;
-    if (backend.local) void this.#own.ask(backend.name);
+  #pollThrottled(backend: LiveBackend): void {
+    const polled = this.#polled.has(backend);
+    this.#polled.set(backend, polled);
+    if (polled) return;
+    if (backend.local) void this.#local.poll(backend.name);
     // The backend's own node does not see this node's requests.
-    else if (backend.via === "direct") void this.#askDirectly(backend);
+    else if (backend.via === "direct") void this.#pollDirectly(backend);
   }
 
-  async #askDirectly(backend: LiveBackend): Promise<void> {
-    const limit = AbortSignal.timeout(loadingMilliseconds);
+  async #pollDirectly(backend: LiveBackend): Promise<void> {
+    const limit = AbortSignal.timeout(loadPollMilliseconds);
     // Errors are ignored: the backend's node and its breaker determine its health.
-    const answer = await askBackend(this.#options.fetchJson, backend.url, limit).catch(() => undefined);
-    if (answer === undefined) return;
-    const loaded = new Map(answer.models.map((copy) => [copy.name, copy.loaded]));
+    const status = await fetchBackendStatus(this.#options.fetchJson, backend.url, limit).catch(() => undefined);
+    if (status === undefined) return;
+    const loaded = new Map(status.models.map((copy) => [copy.name, copy.loaded]));
     const models = backend.models.map((copy) => ({ ...copy, loaded: loaded.get(copy.name) ?? null }));
-    backend.memory.list(models, this.#options.now());
-    this.#events.room(backend);
+    backend.memory.applyListing(models, this.#options.now());
+    this.#events.slotFreed(backend);
   }
 
   #rebuild(): void {
-    const merged = mergeBackends(this.#own.announced(), this.#directory.known());
+    const merged = mergeBackends(this.#local.announced(), this.#directory.known());
     const byId = new Map<BackendId, LiveBackend>();
     const seenAt = this.#options.now();
-    const cameBack: LiveBackend[] = [];
+    const recovered: LiveBackend[] = [];
     this.#list = merged.map(({ key, announced, local, gone, ids }) => {
       const known = this.#states.get(key)?.backend;
-      const backend = known ?? this.#make(announced, local);
+      const backend = known ?? this.#createBackend(announced, local);
       this.#states.set(key, { backend, seenAt });
-      if (known?.update(announced, local) === true && announced.healthy) cameBack.push(backend);
+      if (known?.update(announced, local) === true && announced.healthy) recovered.push(backend);
       backend.gone = gone;
       backend.draining = ids.some((id) => this.#drains.has(id));
       backend.askedForProbes = local || announced.via === "direct" || this.#options.probeThroughNode !== undefined;
@@ -298,27 +298,27 @@ export class ClusterFleet implements LiveFleet {
       return backend;
     });
     this.#byId = byId;
-    this.#catalog = catalogOf(this.#list);
+    this.#catalog = buildCatalog(this.#list);
     this.#models = [...this.#catalog.values()].map(({ served }) => served.name).sort();
-    this.#probes.retain(new Set(this.#list));
+    this.#prober.retain(new Set(this.#list));
     // A backend that left the list with an open breaker needs a new probe.
-    for (const backend of this.#list) this.#probes.follow(backend);
-    for (const backend of cameBack) backend.hurryProbe();
-    this.#tellChange();
+    for (const backend of this.#list) this.#prober.schedule(backend);
+    for (const backend of recovered) backend.probeNow();
+    this.#notifyChange();
   }
 
-  #make(announced: AnnouncedBackend, local: boolean): LiveBackend {
+  #createBackend(announced: AnnouncedBackend, local: boolean): LiveBackend {
     const { settings, now } = this.#options;
     return new LiveBackend({ announced, local, settings, now, events: this.#events });
   }
 
-  #trouble(backend: LiveBackend, outcome: "unreachable" | "model-failed"): void {
+  #handleFailure(backend: LiveBackend, outcome: "unreachable" | "model-failed"): void {
     if (outcome === "model-failed") {
-      this.#askSoon(backend);
+      this.#pollThrottled(backend);
       return;
     }
     if (backend.local) {
-      void this.#own.ask(backend.name);
+      void this.#local.poll(backend.name);
       return;
     }
     if (backend.via === "direct") return;
@@ -331,22 +331,22 @@ export class ClusterFleet implements LiveFleet {
   }
 
   async #probe(backend: LiveBackend, signal: AbortSignal): Promise<boolean> {
-    if (backend.local) return (await this.#own.ask(backend.name)) === true;
-    const limited = AbortSignal.any([signal, AbortSignal.timeout(probeMilliseconds)]);
-    if (backend.via === "direct") await askVersion(this.#options.fetchJson, backend.url, limited);
+    if (backend.local) return (await this.#local.poll(backend.name)) === true;
+    const limited = AbortSignal.any([signal, AbortSignal.timeout(probeTimeoutMilliseconds)]);
+    if (backend.via === "direct") await checkVersion(this.#options.fetchJson, backend.url, limited);
     else await this.#options.probeThroughNode?.(backend, limited);
     return true;
   }
 
-  #forget(): void {
-    const before = this.#options.now() - keptMilliseconds;
+  #pruneStates(): void {
+    const before = this.#options.now() - stateRetentionMilliseconds;
     const listed = new Set(this.#list);
     for (const [key, { backend, seenAt }] of this.#states) {
       if (!listed.has(backend) && seenAt < before && backend.inFlight === 0) this.#states.delete(key);
     }
   }
 
-  #tellChange(): void {
+  #notifyChange(): void {
     for (const listener of this.#changeListeners) listener();
   }
 }

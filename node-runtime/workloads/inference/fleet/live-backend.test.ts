@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { FadingAverage } from "./breaker.ts";
+import { DecayingAverage } from "./breaker.ts";
 import { announcedBackend, liveBackend, modelCopy, runner, testSettings, type TestClock } from "./testing/fixtures.ts";
 
 const answered = (firstTokenMilliseconds: number | null = null) =>
@@ -8,7 +8,7 @@ const answered = (firstTokenMilliseconds: number | null = null) =>
 
 describe("the latency of a backend", () => {
   it("is an average in which an observation's weight halves with each half-life", () => {
-    const average = new FadingAverage();
+    const average = new DecayingAverage();
     assert.equal(average.mean, null);
     average.observe(100, 0, 1_000);
     assert.equal(average.mean, 100);
@@ -88,11 +88,11 @@ describe("the breaker of a backend", () => {
   });
 
   it("reports an outage once, however many requests fail", () => {
-    let troubles = 0;
-    const backend = liveBackend("node-1/local", { events: { trouble: () => (troubles += 1) } });
+    let failures = 0;
+    const backend = liveBackend("node-1/local", { events: { requestFailed: () => (failures += 1) } });
     const probes = [backend.begin(runner("m")), backend.begin(runner("m")), backend.begin(runner("m"))];
     for (const probe of probes) backend.end({ kind: "unreachable" }, probe);
-    assert.equal(troubles, 1);
+    assert.equal(failures, 1);
   });
 });
 
@@ -107,12 +107,12 @@ describe("the load of a backend", () => {
     assert.equal(backend.busyUntil, 100, "but it is left alone for a moment");
     clock.time = 5_000;
     assert.equal(backend.load, 1);
-    const passedOn = backend.enter(runner("m"));
+    const passedOn = backend.beginForwarded(runner("m"));
     assert.ok(passedOn);
     assert.equal(backend.load, 2);
-    assert.equal(backend.enter(runner("m")), undefined, "it works on as many as it can");
+    assert.equal(backend.beginForwarded(runner("m")), undefined, "it works on as many as it can");
     backend.end(answered(), passedOn);
-    assert.ok(backend.enter(runner("m")));
+    assert.ok(backend.beginForwarded(runner("m")));
   });
 
   it("pauses a busy backend, then sends requests one at a time until one succeeds", () => {
@@ -134,20 +134,20 @@ describe("the load of a backend", () => {
 describe("a model", () => {
   it("counts as loaded from a response until the next health check is due", () => {
     const clock: TestClock = { time: 0 };
-    let told = 0;
+    let notifications = 0;
     const differs = { models: [modelCopy("a:latest"), modelCopy("b:latest", true)] };
     const backend = liveBackend("node-1/local", {
       differs,
       now: () => clock.time,
-      events: { loaded: () => (told += 1) },
+      events: { loaded: () => (notifications += 1) },
     });
-    assert.equal(backend.memory.holds(runner("a:latest"), 0), false);
-    assert.equal(backend.memory.holds(runner("b:latest"), 0), true);
+    assert.equal(backend.memory.isLoaded(runner("a:latest"), 0), false);
+    assert.equal(backend.memory.isLoaded(runner("b:latest"), 0), true);
     backend.end(answered(), backend.begin(runner("a:latest")));
     backend.end(answered(), backend.begin(runner("a:latest")));
     backend.end(answered(), backend.begin(runner("b:latest")));
-    assert.equal(backend.memory.holds(runner("a:latest"), 29_999), true);
-    assert.equal(backend.memory.holds(runner("a:latest"), 30_000), false);
-    assert.equal(told, 1);
+    assert.equal(backend.memory.isLoaded(runner("a:latest"), 29_999), true);
+    assert.equal(backend.memory.isLoaded(runner("a:latest"), 30_000), false);
+    assert.equal(notifications, 1);
   });
 });

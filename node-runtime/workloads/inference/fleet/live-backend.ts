@@ -5,34 +5,34 @@
 import { serverHash } from "../scheduling/score.ts";
 import type { InferenceSettings } from "../settings.ts";
 import type { AnnouncedBackend, Backend, BackendId, ModelCopy, Outcome, Runner } from "../types.ts";
-import { Breaker, type BreakerState, FadingAverage } from "./breaker.ts";
+import { CircuitBreaker, type BreakerState, DecayingAverage } from "./breaker.ts";
 import { ModelFailures } from "./model-failures.ts";
-import { type Load, ModelMemory } from "./model-memory.ts";
-import { Silence } from "./silence.ts";
+import { type ModelLoad, LoadedModels } from "./model-memory.ts";
+import { StallDetector } from "./silence.ts";
 
 /** How long a busy backend is skipped. */
 const busyPauseMilliseconds = 100;
 /** A backend with a full queue rejects immediately and would otherwise rank best, so its pause grows exponentially. */
 const overloadPauseMilliseconds = { first: 500, most: 8_000 };
 /** How long a load reported by the backend's node stays valid. */
-const loadMilliseconds = 5_000;
+const loadReportTtlMilliseconds = 5_000;
 /** Minimum slow-start factor, so that a recovered backend gets some requests. */
-const coldest = 0.1;
+const minWarmth = 0.1;
 
 /** Events that a backend reports to the fleet. */
 export interface BackendEvents {
   /** Its breaker opened, closed, or can be probed. */
   breakerChanged: (backend: LiveBackend) => void;
-  trouble: (backend: LiveBackend, outcome: "unreachable" | "model-failed") => void;
+  requestFailed: (backend: LiveBackend, outcome: "unreachable" | "model-failed") => void;
   /** A model load has started or was abandoned. */
   loading: (backend: LiveBackend) => void;
   /** It responded with a model that was not known to be loaded. */
   loaded: (backend: LiveBackend) => void;
-  room: (backend: LiveBackend) => void;
+  slotFreed: (backend: LiveBackend) => void;
 }
 
 /** A request in flight on a backend. */
-export interface Visit {
+export interface ActiveRequest {
   readonly runner: Runner;
   readonly beganAt: number;
   /** Whether another node forwarded it. */
@@ -40,7 +40,7 @@ export interface Visit {
   /** Whether it is the probe of a half-open breaker. */
   readonly probe: boolean;
   /** The model load that it waits for. */
-  readonly load: Load | undefined;
+  readonly load: ModelLoad | undefined;
   heard: boolean;
 }
 
@@ -79,19 +79,19 @@ export class LiveBackend implements Backend {
   hash = 0;
   /** Whether health checks serve as probes. Otherwise a client request does. */
   askedForProbes = true;
-  readonly memory = new ModelMemory();
+  readonly memory = new LoadedModels();
   readonly failures = new ModelFailures();
-  readonly silence = new Silence();
+  readonly silence = new StallDetector();
 
   readonly #settings: () => InferenceSettings;
   readonly #now: () => number;
   readonly #events: BackendEvents;
-  readonly #breaker = new Breaker();
-  readonly #latency = new FadingAverage();
+  readonly #breaker = new CircuitBreaker();
+  readonly #latency = new DecayingAverage();
   /** Since when its node has reported that a model is loading. */
-  #toldLoadingAt: number | undefined;
+  #reportedLoadingAt: number | undefined;
   #wasHealthy = false;
-  #cameBackAt = -Infinity;
+  #recoveredAt = -Infinity;
   #othersLoad = 0;
   #othersUntil = 0;
   /** Minimum time between requests from a busy response until the next success; otherwise 0. */
@@ -110,9 +110,9 @@ export class LiveBackend implements Backend {
     const before = this.healthy;
     const { models, runners } = announced;
     const now = this.#now();
-    if (models !== (this.models as typeof models | undefined)) this.memory.list(models, now);
-    if (runners !== undefined) this.memory.tell(runners.loadOptions, now, this.#believedLoaded);
-    this.#toldLoadingAt = runners?.loading === true ? (this.#toldLoadingAt ?? now) : undefined;
+    if (models !== (this.models as typeof models | undefined)) this.memory.applyListing(models, now);
+    if (runners !== undefined) this.memory.applyAnnounced(runners.loadOptions, now, this.#assumeLoadedFor);
+    this.#reportedLoadingAt = runners?.loading === true ? (this.#reportedLoadingAt ?? now) : undefined;
     const { id, nodeId, name, url, via, nodeUrl, weight, maxConcurrent, version, healthy, reason, offersBlocks } =
       announced;
     Object.assign(this, { id, nodeId, name, url, via, nodeUrl, weight, maxConcurrent, version, healthy, reason });
@@ -121,7 +121,7 @@ export class LiveBackend implements Backend {
     this.offersBlocks = offersBlocks;
     this.local = local;
     if (healthy && !before && this.#wasHealthy) {
-      this.#cameBackAt = now;
+      this.#recoveredAt = now;
       this.failures.clear();
     }
     this.#wasHealthy ||= healthy;
@@ -161,8 +161,8 @@ export class LiveBackend implements Backend {
 
   /** {@link warmth} for callers that already have the time and the settings. */
   warmthAt(now: number, slowStart: number): number {
-    const since = now - this.#cameBackAt;
-    return since >= slowStart ? 1 : Math.max(coldest, since / slowStart);
+    const since = now - this.#recoveredAt;
+    return since >= slowStart ? 1 : Math.max(minWarmth, since / slowStart);
   }
 
   /** Until when it is skipped because it was reported busy. */
@@ -175,8 +175,8 @@ export class LiveBackend implements Backend {
     return this.inFlight + this.passedOn >= this.maxConcurrent;
   }
 
-  copyOf(model: string): ModelCopy | undefined {
-    return this.memory.copyOf(model);
+  findCopy(model: string): ModelCopy | undefined {
+    return this.memory.findCopy(model);
   }
 
   /**
@@ -184,13 +184,13 @@ export class LiveBackend implements Backend {
    * cannot be withdrawn without a quorum.
    */
   isLoading(now: number): boolean {
-    const told = this.#toldLoadingAt;
-    return this.memory.loading || (told !== undefined && now - told < this.#settings().firstTokenTimeout);
+    const reportedAt = this.#reportedLoadingAt;
+    return this.memory.loading || (reportedAt !== undefined && now - reportedAt < this.#settings().firstTokenTimeout);
   }
 
   /** Whether it passes health checks but does not respond to requests. */
-  get hangs(): boolean {
-    return this.silence.hangs(this.#now(), this.#settings().breaker.silence);
+  get isHung(): boolean {
+    return this.silence.isHung(this.#now(), this.#settings().breaker.silence);
   }
 
   /** Models that keep failing on this backend. */
@@ -199,13 +199,13 @@ export class LiveBackend implements Backend {
   }
 
   /** Returns until when a repeatedly failing model is blocked on this backend. */
-  refusedUntil(runner: Runner): number {
-    const until = this.failures.refusedUntil(runner);
+  blockedUntil(runner: Runner): number {
+    const until = this.failures.blockedUntil(runner);
     return until > 0 && this.#settings().breaker.enabled ? until : 0;
   }
 
   /** Returns whether a health check is about to decide if the backend is up. */
-  isProbed(now: number): boolean {
+  awaitsProbe(now: number): boolean {
     return this.askedForProbes && this.#breaker.state(now) === "half-open" && this.#settings().breaker.enabled;
   }
 
@@ -213,60 +213,60 @@ export class LiveBackend implements Backend {
   admits(now: number): boolean {
     const state = this.#breaker.state(now);
     if (state === "closed" || !this.#settings().breaker.enabled) return true;
-    return state === "half-open" && !this.askedForProbes && this.#breaker.mayProbe(now);
+    return state === "half-open" && !this.askedForProbes && this.#breaker.canProbe(now);
   }
 
   /** Starts tracking a request from this node. */
-  begin(runner: Runner): Visit {
+  begin(runner: Runner): ActiveRequest {
     const now = this.#now();
     this.inFlight += 1;
     if (this.#pause > 0) this.#busyUntil = now + this.#pause;
     this.failures.begin(runner, now, this.#settings().breaker);
-    return this.#visit(runner, now, false);
+    return this.#track(runner, now, false);
   }
 
   /** Starts tracking a request that another node forwarded. @returns undefined if the request must wait */
-  enter(runner: Runner): Visit | undefined {
+  beginForwarded(runner: Runner): ActiveRequest | undefined {
     const now = this.#now();
     if (this.full || this.memory.mustWait(runner, now)) return undefined;
     this.passedOn += 1;
-    return this.#visit(runner, now, true);
+    return this.#track(runner, now, true);
   }
 
-  #visit(runner: Runner, now: number, passedOn: boolean): Visit {
+  #track(runner: Runner, now: number, passedOn: boolean): ActiveRequest {
     this.silence.begin(now);
-    const load = this.memory.enter(runner, now);
+    const load = this.memory.joinLoad(runner, now);
     if (load !== undefined) this.#events.loading(this);
     return { runner, beganAt: now, passedOn, probe: !passedOn && this.#breaker.beginProbe(now), load, heard: false };
   }
 
   /** Records a chunk of a successful response. */
-  hear(visit: Visit): void {
+  recordChunk(active: ActiveRequest): void {
     const now = this.#now();
-    this.silence.heard(now, visit.heard || visit.load === undefined);
-    if (visit.heard) return;
-    visit.heard = true;
-    this.memory.answered(visit.runner, now, this.#believedLoaded);
-    if (visit.load === undefined) return;
+    this.silence.recordChunk(now, active.heard || active.load === undefined);
+    if (active.heard) return;
+    active.heard = true;
+    this.memory.markLoaded(active.runner, now, this.#assumeLoadedFor);
+    if (active.load === undefined) return;
     // The response arrives before its node announces that the load has finished.
-    if (this.#toldLoadingAt !== undefined) this.#toldLoadingAt = -Infinity;
+    if (this.#reportedLoadingAt !== undefined) this.#reportedLoadingAt = -Infinity;
     this.#events.loaded(this);
-    this.#events.room(this);
+    this.#events.slotFreed(this);
   }
 
-  end(outcome: Outcome, visit: Visit): void {
-    if (outcome.kind === "answered" && !visit.heard) this.hear(visit);
-    if (visit.passedOn) this.passedOn -= 1;
+  end(outcome: Outcome, active: ActiveRequest): void {
+    if (outcome.kind === "answered" && !active.heard) this.recordChunk(active);
+    if (active.passedOn) this.passedOn -= 1;
     else this.inFlight -= 1;
-    if (visit.load !== undefined) {
-      this.memory.leave(visit.load);
+    if (active.load !== undefined) {
+      this.memory.leaveLoad(active.load);
       this.#events.loading(this);
     }
-    this.#learn(outcome, visit);
-    this.#events.room(this);
+    this.#recordOutcome(outcome, active);
+    this.#events.slotFreed(this);
   }
 
-  #learn(outcome: Outcome, { runner, beganAt, probe }: Visit): void {
+  #recordOutcome(outcome: Outcome, { runner, beganAt, probe }: ActiveRequest): void {
     const { breaker, latency } = this.#settings();
     const now = this.#now();
     this.silence.end(now, breaker.silence);
@@ -277,7 +277,7 @@ export class LiveBackend implements Backend {
           this.#latency.observe(outcome.firstTokenMilliseconds, now, latency.halfLife);
         }
         this.failures.succeed(runner);
-        if (this.#breaker.succeed(probe)) this.#cameBack(now);
+        if (this.#breaker.succeed(probe)) this.#markRecovered(now);
         return;
       case "unreachable":
       case "dropped": {
@@ -285,17 +285,17 @@ export class LiveBackend implements Backend {
         // Requests that were in flight when the breaker opened add no information.
         if (!this.#breaker.trip(now, probe, breaker) && breaker.enabled) return;
         // One dropped connection proves little, so probe immediately to see if the server is down.
-        if (outcome.kind === "dropped" && this.askedForProbes) this.#breaker.hurry(now);
+        if (outcome.kind === "dropped" && this.askedForProbes) this.#breaker.allowProbeNow(now);
         this.#events.breakerChanged(this);
-        this.#events.trouble(this, "unreachable");
+        this.#events.requestFailed(this, "unreachable");
         return;
       }
       case "model-failed":
         this.failures.fail(runner, beganAt, now, breaker);
-        this.#events.trouble(this, "model-failed");
+        this.#events.requestFailed(this, "model-failed");
         break;
       case "doubtful":
-        this.failures.doubt(runner, now, breaker);
+        this.failures.avoid(runner, now, breaker);
         break;
       case "overloaded": {
         const { first, most } = overloadPauseMilliseconds;
@@ -316,7 +316,7 @@ export class LiveBackend implements Backend {
   }
 
   /** How long a model counts as loaded after a response: until the next health check would show its state. */
-  get #believedLoaded(): number {
+  get #assumeLoadedFor(): number {
     const { keepAlive, healthCheckInterval } = this.#settings();
     return Math.min(keepAlive, healthCheckInterval);
   }
@@ -325,7 +325,7 @@ export class LiveBackend implements Backend {
   reportLoad(total: number): void {
     const now = this.#now();
     this.#othersLoad = Math.max(0, total - this.inFlight);
-    this.#othersUntil = now + loadMilliseconds;
+    this.#othersUntil = now + loadReportTtlMilliseconds;
     // Other nodes have filled it up, so it would only respond that it is busy.
     if (this.#othersLoad > 0 && total >= this.maxConcurrent) this.#busyUntil = now + busyPauseMilliseconds;
   }
@@ -336,10 +336,10 @@ export class LiveBackend implements Backend {
   }
 
   /** Records the result of the probe. */
-  endProbe(answered: boolean): void {
+  endProbe(succeeded: boolean): void {
     const now = this.#now();
-    if (answered) {
-      if (this.#breaker.succeed(true)) this.#cameBack(now);
+    if (succeeded) {
+      if (this.#breaker.succeed(true)) this.#markRecovered(now);
     } else if (this.#breaker.trip(now, true, this.#settings().breaker)) {
       this.#events.breakerChanged(this);
     }
@@ -347,19 +347,19 @@ export class LiveBackend implements Backend {
 
   /** Blocks requests until an immediate probe succeeds, because something on its path failed, such as its node. */
   suspect(): void {
-    if (this.#breaker.trip(this.#now(), false, this.#settings().breaker)) this.hurryProbe();
+    if (this.#breaker.trip(this.#now(), false, this.#settings().breaker)) this.probeNow();
   }
 
   /** Lets the breaker probe now, because the backend is probably up again. */
-  hurryProbe(): void {
+  probeNow(): void {
     const now = this.#now();
     if (this.#breaker.state(now) !== "open") return;
-    this.#breaker.hurry(now);
+    this.#breaker.allowProbeNow(now);
     this.#events.breakerChanged(this);
   }
 
-  #cameBack(now: number): void {
-    this.#cameBackAt = now;
+  #markRecovered(now: number): void {
+    this.#recoveredAt = now;
     this.#events.breakerChanged(this);
   }
 }

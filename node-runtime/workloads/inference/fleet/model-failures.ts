@@ -6,12 +6,12 @@ import type { BreakerSettings } from "../settings.ts";
 import type { Runner } from "../types.ts";
 
 /** Clients choose the options, so the number of entries must be bounded. */
-const mostKept = 256;
+const maxEntries = 256;
 /** Only a client request can serve as a trial, so the pause doubles after each failed trial, up to this many times. */
-const mostDoublings = 4;
-const forgottenMilliseconds = 60_000;
+const maxDoublings = 4;
+const reportGraceMilliseconds = 60_000;
 
-interface Failures extends Runner {
+interface FailureRecord extends Runner {
   count: number;
   lastAt: number;
   avoidedUntil: number;
@@ -19,7 +19,7 @@ interface Failures extends Runner {
 }
 
 export class ModelFailures {
-  readonly #failures = new Map<string, Failures>();
+  readonly #failures = new Map<string, FailureRecord>();
 
   /** Returns whether other backends are preferred. */
   isAvoided(runner: Runner, now: number): boolean {
@@ -27,14 +27,14 @@ export class ModelFailures {
   }
 
   /** Returns until when the model is blocked; 0 if it never was. */
-  refusedUntil(runner: Runner): number {
+  blockedUntil(runner: Runner): number {
     return this.#find(runner)?.refusedUntil ?? 0;
   }
 
   /** Lists the models that are blocked or awaiting a trial, with their load options. */
   list(now: number): Runner[] {
     return [...this.#failures.values()]
-      .filter(({ refusedUntil }) => refusedUntil > 0 && now < refusedUntil + forgottenMilliseconds)
+      .filter(({ refusedUntil }) => refusedUntil > 0 && now < refusedUntil + reportGraceMilliseconds)
       .map(({ model, loadOptions }) => ({ model, loadOptions }));
   }
 
@@ -45,45 +45,45 @@ export class ModelFailures {
   }
 
   /** Records an error that the request may have caused. It never blocks the model. */
-  doubt(runner: Runner, now: number, { openFor }: BreakerSettings): void {
-    this.#keep(runner).avoidedUntil = now + openFor;
+  avoid(runner: Runner, now: number, { openFor }: BreakerSettings): void {
+    this.#getOrCreate(runner).avoidedUntil = now + openFor;
   }
 
   /** @param beganAt start time of the request; concurrent failures count as one */
   fail(runner: Runner, beganAt: number, now: number, { failures, openFor }: BreakerSettings): void {
-    const known = this.#keep(runner);
+    const known = this.#getOrCreate(runner);
     known.avoidedUntil = now + openFor;
     if (beganAt < known.lastAt) return;
     known.lastAt = now;
     known.count += 1;
     if (known.count < failures) return;
-    known.refusedUntil = now + openFor * 2 ** Math.min(mostDoublings, known.count - failures);
+    known.refusedUntil = now + openFor * 2 ** Math.min(maxDoublings, known.count - failures);
   }
 
   succeed(runner: Runner): void {
-    if (this.#failures.size > 0) this.#failures.delete(keyOf(runner));
+    if (this.#failures.size > 0) this.#failures.delete(runnerKey(runner));
   }
 
   clear(): void {
     this.#failures.clear();
   }
 
-  #find(runner: Runner): Failures | undefined {
-    return this.#failures.size === 0 ? undefined : this.#failures.get(keyOf(runner));
+  #find(runner: Runner): FailureRecord | undefined {
+    return this.#failures.size === 0 ? undefined : this.#failures.get(runnerKey(runner));
   }
 
-  #keep(runner: Runner): Failures {
+  #getOrCreate(runner: Runner): FailureRecord {
     const known = this.#find(runner);
     if (known !== undefined) return known;
     const [oldest] = this.#failures.keys();
-    if (oldest !== undefined && this.#failures.size >= mostKept) this.#failures.delete(oldest);
+    if (oldest !== undefined && this.#failures.size >= maxEntries) this.#failures.delete(oldest);
     const { model, loadOptions } = runner;
-    const made = { model, loadOptions, count: 0, lastAt: -Infinity, avoidedUntil: 0, refusedUntil: 0 };
-    this.#failures.set(keyOf(runner), made);
-    return made;
+    const created = { model, loadOptions, count: 0, lastAt: -Infinity, avoidedUntil: 0, refusedUntil: 0 };
+    this.#failures.set(runnerKey(runner), created);
+    return created;
   }
 }
 
-function keyOf({ model, loadOptions }: Runner): string {
+function runnerKey({ model, loadOptions }: Runner): string {
   return `${model} ${loadOptions}`;
 }

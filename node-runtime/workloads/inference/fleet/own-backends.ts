@@ -3,18 +3,18 @@ import { isLoopback } from "@quorumkit/schema";
 import { Loop } from "../../../common/loop.ts";
 import type { BackendSettings, InferenceSettings } from "../settings.ts";
 import type { AnnouncedBackend, ModelCopy } from "../types.ts";
-import { askBackend, type FetchJson, reasonOf } from "./ask.ts";
+import { fetchBackendStatus, type FetchJson, describeFailure } from "./ask.ts";
 
-const askMilliseconds = 5_000;
+const pollTimeoutMilliseconds = 5_000;
 
-interface OwnState {
+interface PolledState {
   readonly version: string | null;
   readonly healthy: boolean;
   readonly reason: string | null;
   readonly models: readonly ModelCopy[];
 }
 
-interface OwnBackendOptions {
+interface BackendPollerOptions {
   backend: BackendSettings;
   fetchJson: FetchJson;
   /** Returns the milliseconds until the next poll. */
@@ -26,17 +26,17 @@ interface OwnBackendOptions {
 }
 
 /** Polls a local backend for its health and its models. */
-class OwnBackend {
+class BackendPoller {
   settings: BackendSettings;
-  state: OwnState = { version: null, healthy: false, reason: "it has not been asked yet", models: [] };
-  readonly #options: OwnBackendOptions;
+  state: PolledState = { version: null, healthy: false, reason: "it has not been asked yet", models: [] };
+  readonly #options: BackendPollerOptions;
   readonly #stop = new AbortController();
   #loop: Loop | undefined;
   #running: Promise<boolean> | undefined;
   #next: Promise<boolean> | undefined;
   #timeouts = 0;
 
-  constructor(options: OwnBackendOptions) {
+  constructor(options: BackendPollerOptions) {
     this.#options = options;
     this.settings = options.backend;
   }
@@ -44,7 +44,7 @@ class OwnBackend {
   start(): void {
     this.#loop ??= new Loop({
       round: async () => {
-        await this.ask();
+        await this.poll();
         return this.#options.interval(this.state.healthy);
       },
       // A failed poll is a result too, so nothing is thrown.
@@ -64,30 +64,30 @@ class OwnBackend {
   }
 
   /** Polls now, or right after the poll in progress. @returns whether the backend responded */
-  ask(): Promise<boolean> {
+  poll(): Promise<boolean> {
     if (this.#running === undefined) {
-      this.#running = this.#askOnce().finally(() => {
+      this.#running = this.#pollOnce().finally(() => {
         this.#running = undefined;
       });
       return this.#running;
     }
     this.#next ??= this.#running.then(() => {
       this.#next = undefined;
-      return this.ask();
+      return this.poll();
     });
     return this.#next;
   }
 
-  async #askOnce(): Promise<boolean> {
+  async #pollOnce(): Promise<boolean> {
     if (this.#stopped()) return false;
     const { fetchJson } = this.#options;
-    const timeout = AbortSignal.timeout(askMilliseconds);
+    const timeout = AbortSignal.timeout(pollTimeoutMilliseconds);
     const before = this.state;
     try {
       const signal = AbortSignal.any([timeout, this.#stop.signal]);
-      const { version, models } = await askBackend(fetchJson, this.settings.url, signal);
+      const { version, models } = await fetchBackendStatus(fetchJson, this.settings.url, signal);
       this.#timeouts = 0;
-      this.#replace({ version, healthy: true, reason: null, models });
+      this.#setState({ version, healthy: true, reason: null, models });
       if (before.healthy) this.#countLoads(before.models, models);
       return true;
     } catch (error) {
@@ -97,7 +97,12 @@ class OwnBackend {
         this.#timeouts += 1;
         return false;
       }
-      this.#replace({ ...before, healthy: false, reason: reasonOf(error, timeout.aborted), models: unloaded(before) });
+      this.#setState({
+        ...before,
+        healthy: false,
+        reason: describeFailure(error, timeout.aborted),
+        models: markUnloaded(before),
+      });
       return false;
     }
   }
@@ -106,7 +111,7 @@ class OwnBackend {
     return this.#stop.signal.aborted;
   }
 
-  #replace(after: OwnState): void {
+  #setState(after: PolledState): void {
     if (JSON.stringify(after) === JSON.stringify(this.state)) return;
     this.state = after;
     this.#options.onChange();
@@ -120,11 +125,11 @@ class OwnBackend {
 }
 
 /** Returns the models of a backend that is down, with none of them loaded. */
-function unloaded({ models }: OwnState): readonly ModelCopy[] {
+function markUnloaded({ models }: PolledState): readonly ModelCopy[] {
   return models.some((copy) => copy.loaded !== null) ? models.map((copy) => ({ ...copy, loaded: null })) : models;
 }
 
-interface OwnBackendsOptions {
+interface LocalBackendsOptions {
   nodeId: string;
   settings: () => InferenceSettings;
   /** Advertised URL of this node's API, `http://host:port`. */
@@ -134,13 +139,13 @@ interface OwnBackendsOptions {
   onLoads: (models: readonly string[]) => void;
 }
 
-export class OwnBackends {
-  readonly #options: OwnBackendsOptions;
-  readonly #backends = new Map<string, OwnBackend>();
+export class LocalBackends {
+  readonly #options: LocalBackendsOptions;
+  readonly #backends = new Map<string, BackendPoller>();
   #announced: readonly AnnouncedBackend[] | undefined;
   #nodeUrl = "";
 
-  constructor(options: OwnBackendsOptions) {
+  constructor(options: LocalBackendsOptions) {
     this.#options = options;
   }
 
@@ -165,13 +170,13 @@ export class OwnBackends {
   }
 
   /** Polls one backend now. @returns whether it responded; undefined if the name is unknown */
-  async ask(name: string): Promise<boolean | undefined> {
-    return this.#backends.get(name)?.ask();
+  async poll(name: string): Promise<boolean | undefined> {
+    return this.#backends.get(name)?.poll();
   }
 
   /** Resolves when every backend has been polled. */
-  async askAll(): Promise<void> {
-    await Promise.all([...this.#backends.values()].map((backend) => backend.ask()));
+  async pollAll(): Promise<void> {
+    await Promise.all([...this.#backends.values()].map((backend) => backend.poll()));
   }
 
   async stop(): Promise<void> {
@@ -183,12 +188,12 @@ export class OwnBackends {
     const nodeUrl = this.#options.nodeUrl();
     if (this.#announced === undefined || nodeUrl !== this.#nodeUrl) {
       this.#nodeUrl = nodeUrl;
-      this.#announced = [...this.#backends.values()].map((backend) => this.#announce(backend, nodeUrl));
+      this.#announced = [...this.#backends.values()].map((backend) => this.#toAnnouncement(backend, nodeUrl));
     }
     return this.#announced;
   }
 
-  #announce({ settings, state }: OwnBackend, nodeUrl: string): AnnouncedBackend {
+  #toAnnouncement({ settings, state }: BackendPoller, nodeUrl: string): AnnouncedBackend {
     const { nodeId } = this.#options;
     const { name, url, weight, maxConcurrent, modelsDirectory } = settings;
     return {
@@ -202,7 +207,7 @@ export class OwnBackends {
 
   #add(settings: BackendSettings): void {
     const { settings: all, fetchJson, onLoads } = this.#options;
-    const backend = new OwnBackend({
+    const backend = new BackendPoller({
       backend: settings,
       fetchJson,
       interval: (healthy) => {

@@ -4,60 +4,60 @@
  */
 
 /** Observations are discarded after this long without a request, or without an equally long silence. */
-const forgottenMilliseconds = 10 * 60_000;
+const staleAfterMilliseconds = 10 * 60_000;
 
-export class Silence {
+export class StallDetector {
   #requests = 0;
   /** Start of the silence, shifted forward by idle periods. */
   #since = 0;
   #idleSince = -Infinity;
-  #givenUp = false;
+  #abandoned = false;
   /** The longest silence that ended with a response, and when. Non-streaming responses are silent until complete. */
   #longest = 0;
   #longestAt = -Infinity;
 
   begin(now: number): void {
     if (this.#requests === 0) {
-      const length = this.#length(now);
+      const length = this.#silentFor(now);
       this.#since = now - length;
-      this.#givenUp &&= length > 0;
+      this.#abandoned &&= length > 0;
     }
     this.#requests += 1;
   }
 
-  /** @param usual false if a model had to be loaded first */
-  heard(now: number, usual: boolean): void {
+  /** @param typical false if a model had to be loaded first */
+  recordChunk(now: number, typical: boolean): void {
     const length = now - this.#since;
-    if (usual && !this.#givenUp && (length >= this.#longest || now - this.#longestAt > forgottenMilliseconds)) {
+    if (typical && !this.#abandoned && (length >= this.#longest || now - this.#longestAt > staleAfterMilliseconds)) {
       this.#longest = length;
       this.#longestAt = now;
     }
     this.#since = now;
-    this.#givenUp = false;
+    this.#abandoned = false;
   }
 
   end(now: number, limit: number): void {
-    this.#givenUp ||= this.#isLong(now, limit);
+    this.#abandoned ||= this.#isStalled(now, limit);
     this.#requests -= 1;
     if (this.#requests === 0) this.#idleSince = now;
   }
 
   /** Returns whether requests should go elsewhere. After `limit` without requests, one is let through as a trial. */
-  keepsAway(now: number, limit: number): boolean {
-    return this.#isLong(now, limit) && (this.#requests > 0 || now - this.#idleSince < limit);
+  shouldAvoid(now: number, limit: number): boolean {
+    return this.#isStalled(now, limit) && (this.#requests > 0 || now - this.#idleSince < limit);
   }
 
   /** Returns whether a request ended during a stall that is still ongoing. */
-  hangs(now: number, limit: number): boolean {
-    return this.#givenUp && this.#isLong(now, limit);
+  isHung(now: number, limit: number): boolean {
+    return this.#abandoned && this.#isStalled(now, limit);
   }
 
-  #isLong(now: number, limit: number): boolean {
-    return this.#length(now) > Math.max(limit, 2 * this.#longest);
+  #isStalled(now: number, limit: number): boolean {
+    return this.#silentFor(now) > Math.max(limit, 2 * this.#longest);
   }
 
-  #length(now: number): number {
+  #silentFor(now: number): number {
     if (this.#requests > 0) return now - this.#since;
-    return now - this.#idleSince > forgottenMilliseconds ? 0 : this.#idleSince - this.#since;
+    return now - this.#idleSince > staleAfterMilliseconds ? 0 : this.#idleSince - this.#since;
   }
 }

@@ -5,50 +5,57 @@ import { z } from "zod";
 import { parseJson } from "../../../common/calls.ts";
 import type { P2pView } from "../../../p2p/view.ts";
 import type { BackendClient } from "../proxy/backend-client.ts";
-import { hasBlob, type Layer, layersOf, placeBlob, placeManifest, removeLink } from "./files.ts";
-import { askManifest, type FoundManifest } from "./offers.ts";
+import { hasBlob, type Layer, parseLayers, installBlob, installManifest, removeLink } from "./files.ts";
+import { fetchManifest, type FetchedManifest } from "./offers.ts";
 import { freeBytes, reservedBytes } from "./room.ts";
 
 // A marker file next to the blocks lists the blocks of a transfer in progress. Leftovers of a failed transfer are kept for
 // the next attempt, and removed once the model is no longer wanted.
 
 const suffix = ".incoming";
-const note = z.array(z.string().regex(/^[0-9a-f]{64}$/));
+const markerSchema = z.array(z.string().regex(/^[0-9a-f]{64}$/));
 
 /** @param digest digest of the manifest @param layers digests of the blocks */
-export async function noteIncoming(blocksDirectory: string, digest: string, layers: readonly string[]): Promise<void> {
+export async function writeTransferMarker(
+  blocksDirectory: string,
+  digest: string,
+  layers: readonly string[],
+): Promise<void> {
   await mkdir(blocksDirectory, { recursive: true, mode: 0o750 });
   await writeFile(join(blocksDirectory, `${digest}${suffix}`), JSON.stringify(layers), { mode: 0o640 });
 }
 
 /** Called when the copy is complete and its blocks are in place. */
-async function forgetIncoming(blocksDirectory: string, digest: string): Promise<void> {
+async function removeTransferMarker(blocksDirectory: string, digest: string): Promise<void> {
   await rm(join(blocksDirectory, `${digest}${suffix}`), { force: true });
 }
 
 /** Removes the leftovers of transfers whose models are no longer wanted. @returns the number of such transfers */
-export async function clearIncoming(blocksDirectory: string, isWanted: (digest: string) => boolean): Promise<number> {
+export async function cleanUpTransfers(
+  blocksDirectory: string,
+  isWanted: (digest: string) => boolean,
+): Promise<number> {
   const names = await readdir(blocksDirectory).catch(() => []);
-  const given = names
+  const abandoned = names
     .filter((name) => name.endsWith(suffix))
     .map((name) => name.slice(0, -suffix.length))
     .filter((digest) => !isWanted(digest));
-  for (const digest of given) {
+  for (const digest of abandoned) {
     const text = await readFile(join(blocksDirectory, `${digest}${suffix}`), "utf8");
-    for (const layer of readNote(text)) {
+    for (const layer of parseMarker(text)) {
       await rm(join(blocksDirectory, `${layer}.partial`), { force: true });
       // A symlink points to a model that this node has.
       if ((await lstat(join(blocksDirectory, layer)).catch(() => undefined))?.isFile() === true) {
         await rm(join(blocksDirectory, layer), { force: true });
       }
     }
-    await forgetIncoming(blocksDirectory, digest);
+    await removeTransferMarker(blocksDirectory, digest);
   }
-  return given.length;
+  return abandoned.length;
 }
 
-function readNote(text: string): readonly string[] {
-  return note.safeParse(parseJson(text)).data ?? [];
+function parseMarker(text: string): readonly string[] {
+  return markerSchema.safeParse(parseJson(text)).data ?? [];
 }
 
 /** A node that has the model. */
@@ -84,12 +91,12 @@ interface CopyDeps {
 export async function copyByBlocks(request: CopyRequest, deps: CopyDeps, signal: AbortSignal): Promise<void> {
   const { model, digest, modelsDirectory } = request;
   const { p2p, blocksDirectory } = deps;
-  const { bytes, modifiedAt, providers } = await manifestFrom(request, deps, signal);
-  const layers = layersOf(bytes);
+  const { bytes, modifiedAt, providers } = await fetchManifests(request, deps, signal);
+  const layers = parseLayers(bytes);
   const missing: Layer[] = [];
   for (const layer of layers) if (!(await hasBlob(modelsDirectory, layer))) missing.push(layer);
   await requireSpace(modelsDirectory, blocksDirectory, missing, deps.measure ?? freeBytes);
-  await noteIncoming(
+  await writeTransferMarker(
     blocksDirectory,
     digest,
     missing.map((layer) => layer.digest),
@@ -97,30 +104,30 @@ export async function copyByBlocks(request: CopyRequest, deps: CopyDeps, signal:
   const fetched: { digest: string; path: string }[] = [];
   for (const { digest: block, sizeBytes } of missing) {
     await removeLink(join(blocksDirectory, block));
-    const answer = await p2p().fetchBlock({ digest: block, size: sizeBytes, providers }, signal);
-    deps.onBytes(sizeBytes - answer.resumedFrom);
-    fetched.push({ digest: block, path: answer.path });
+    const result = await p2p().fetchBlock({ digest: block, size: sizeBytes, providers }, signal);
+    deps.onBytes(sizeBytes - result.resumedFrom);
+    fetched.push({ digest: block, path: result.path });
   }
   if (!deps.isWanted()) throw new Error("it was deleted meanwhile");
   // Install all blobs at the end, because Ollama removes unreferenced blobs when it starts.
-  for (const block of fetched) await placeBlob(modelsDirectory, block.digest, block.path);
-  await placeManifest(modelsDirectory, { model, bytes, modifiedAt, layers });
-  await forgetIncoming(blocksDirectory, digest);
+  for (const block of fetched) await installBlob(modelsDirectory, block.digest, block.path);
+  await installManifest(modelsDirectory, { model, bytes, modifiedAt, layers });
+  await removeTransferMarker(blocksDirectory, digest);
 }
 
 /** Returns the first source's manifest that can be fetched. Every source that responded can provide blocks, that one first. */
-async function manifestFrom(
+async function fetchManifests(
   { model, digest, sources }: CopyRequest,
   { client }: CopyDeps,
   signal: AbortSignal,
-): Promise<FoundManifest & { providers: readonly string[] }> {
+): Promise<FetchedManifest & { providers: readonly string[] }> {
   const failures: string[] = [];
-  let found: FoundManifest | undefined;
+  let found: FetchedManifest | undefined;
   const providers: string[] = [];
   for (const { nodeId, nodeUrl } of sources) {
     try {
       // Requesting the manifest causes a node to offer the model's blobs as blocks.
-      const manifest = await askManifest(client, { nodeUrl, model, digest }, signal);
+      const manifest = await fetchManifest(client, { nodeUrl, model, digest }, signal);
       found ??= manifest;
       providers.push(nodeId);
     } catch (error) {

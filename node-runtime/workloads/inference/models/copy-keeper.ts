@@ -8,17 +8,17 @@ import type { BackendClient } from "../proxy/backend-client.ts";
 import type { InferenceSettings } from "../settings.ts";
 import type { Backend, BackendId, Fleet } from "../types.ts";
 import type { BlockOffers } from "./offers.ts";
-import { clearIncoming, copyByBlocks } from "./copy-by-blocks.ts";
-import { FleetLoop, type OwnBackend, RetryTable } from "./fleet-watch.ts";
+import { cleanUpTransfers, copyByBlocks } from "./copy-by-blocks.ts";
+import { FleetLoop, type LocalBackend, BackoffTable } from "./fleet-watch.ts";
 import type { CopyMetrics } from "../metrics.ts";
 import { ModelOperations } from "./operations.ts";
-import { planCopies, type CopyNeed, type CopyPlan } from "./plan.ts";
-import type { Room } from "./room.ts";
+import { planCopies, type PlannedCopy, type CopyPlan } from "./plan.ts";
+import type { DiskSpaceTracker } from "./room.ts";
 import type { Tombstones } from "./tombstones.ts";
 
-export interface CopyKeeperOptions {
+export interface ModelReplicatorOptions {
   settings: () => InferenceSettings;
-  own: () => readonly OwnBackend[];
+  localBackends: () => readonly LocalBackend[];
   fleet: Fleet;
   client: BackendClient;
   p2p: () => Pick<P2pView, "fetchBlock">;
@@ -26,7 +26,7 @@ export interface CopyKeeperOptions {
   p2pEnabled: () => boolean;
   blocksDirectory: string;
   tombstones: Tombstones;
-  room: Room;
+  room: DiskSpaceTracker;
   offers: BlockOffers;
   metrics: CopyMetrics;
   log: Logger;
@@ -40,28 +40,28 @@ export interface CopyKeeperOptions {
   pauseMilliseconds?: number;
 }
 
-const defaultAwaitMilliseconds = 60_000;
+const defaultGraceMilliseconds = 60_000;
 const defaultRetryMilliseconds = 5_000;
-const deleteMilliseconds = 30_000;
+const deleteTimeoutMilliseconds = 30_000;
 
 /** The registry has a different version of the model than the cluster. */
-class OtherVersionError extends Error {}
+class VersionMismatchError extends Error {}
 
-export class CopyKeeper {
-  readonly #options: CopyKeeperOptions;
+export class ModelReplicator {
+  readonly #options: ModelReplicatorOptions;
   readonly #log: Logger;
   readonly #operations: ModelOperations;
-  readonly #retries: RetryTable;
-  readonly #silentSince = new Map<BackendId, number>();
-  readonly #told = new Set<string>();
+  readonly #retries: BackoffTable;
+  readonly #unhealthySince = new Map<BackendId, number>();
+  readonly #logged = new Set<string>();
   readonly #loop: FleetLoop;
   #wanted: ReadonlyMap<string, number> = new Map();
 
-  constructor(options: CopyKeeperOptions) {
+  constructor(options: ModelReplicatorOptions) {
     this.#options = options;
     this.#log = options.log;
     this.#operations = new ModelOperations(options.client);
-    this.#retries = new RetryTable(options.now);
+    this.#retries = new BackoffTable(options.now);
     const onError = (error: unknown): void => {
       this.#log.warn({ reason: (error as Error).message }, "copies of models can't be looked after now; tried again");
     };
@@ -89,12 +89,12 @@ export class CopyKeeper {
 
   /** @returns milliseconds until the next round */
   async #round(signal: AbortSignal): Promise<number> {
-    const { tombstones, room, offers, settings, blocksDirectory, own, fleet } = this.#options;
+    const { tombstones, room: diskSpace, offers, settings, blocksDirectory, localBackends, fleet } = this.#options;
     // Without the tombstones, a deleted model could return.
-    await Promise.all([tombstones.ready, room.ready]);
+    await Promise.all([tombstones.ready, diskSpace.ready]);
     const isStopped = (): boolean => signal.aborted;
     if (isStopped()) return Infinity;
-    await room.announce().catch((error: unknown) => {
+    await diskSpace.announce().catch((error: unknown) => {
       this.#log.debug({ reason: (error as Error).message }, "the space for models can't be told now");
     });
     const plan = this.#plan();
@@ -106,64 +106,64 @@ export class CopyKeeper {
     const after = this.#plan();
     const needed = new Set(after.needs.map(({ digest }) => digest));
     // Keep partial transfers while a backend is down, so that it can resume them after a restart.
-    const allThere = own().every(({ id }) => fleet.find(id)?.healthy === true);
-    await clearIncoming(blocksDirectory, (digest) => !allThere || needed.has(digest));
+    const allHealthy = localBackends().every(({ id }) => fleet.find(id)?.healthy === true);
+    await cleanUpTransfers(blocksDirectory, (digest) => !allHealthy || needed.has(digest));
     await offers.prune();
     await tombstones.prune().catch((error: unknown) => {
       this.#log.debug({ reason: (error as Error).message }, "old tombstones can't be removed now");
     });
-    this.#tellStuck(after);
-    this.#retries.retain(after.needs.map(keyOf));
+    this.#logStuck(after);
+    this.#retries.retain(after.needs.map(retryKey));
     const { updateInterval } = settings().redundancy;
-    return Math.min(updateInterval, this.#retries.nextIn(), this.#silenceEndsIn());
+    return Math.min(updateInterval, this.#retries.nextIn(), this.#graceEndsIn());
   }
 
   #plan(): CopyPlan {
-    const { settings, own, fleet, room, tombstones, p2pEnabled } = this.#options;
+    const { settings, localBackends, fleet, room: diskSpace, tombstones, p2pEnabled } = this.#options;
     const byBlocks = p2pEnabled();
     const { redundancy, pulls } = settings();
     const backends = fleet.list();
-    this.#noteSilent(backends);
+    this.#trackUnhealthy(backends);
     const plan = planCopies({
       backends,
       // Without a join token, this node cannot request blocks from other nodes.
-      own: byBlocks ? own() : own().map((backend) => ({ ...backend, modelsDirectory: null })),
+      own: byBlocks ? localBackends() : localBackends().map((backend) => ({ ...backend, modelsDirectory: null })),
       factor: redundancy.factor,
-      fits: ({ id }, bytes) => room.fits(id, bytes),
+      fits: ({ id }, bytes) => diskSpace.fits(id, bytes),
       isDeleted: (copy) => tombstones.covers(copy),
-      isAwaited: ({ id }) => this.#isAwaited(id),
+      inGracePeriod: ({ id }) => this.#inGracePeriod(id),
       pulls,
     });
     this.#wanted = plan.wanted;
     return plan;
   }
 
-  async #copy(need: CopyNeed, signal: AbortSignal): Promise<void> {
+  async #copy(need: PlannedCopy, signal: AbortSignal): Promise<void> {
     const { fleet, metrics } = this.#options;
-    const { backend, model, digest, way } = need;
-    const key = keyOf(need);
+    const { backend, model, digest, way: method } = need;
+    const key = retryKey(need);
     if (!this.#retries.isDue(key)) return;
-    const facts = { model, backend: backend.id, digest, way: way.kind };
+    const logFields = { model, backend: backend.id, digest, way: method.kind };
     const begin = performance.now();
-    this.#log.info(facts, "a copy of a model is fetched");
+    this.#log.info(logFields, "a copy of a model is fetched");
     try {
-      await (way.kind === "blocks" ? this.#fetch(need, way, signal) : this.#pull(need, signal));
+      await (method.kind === "blocks" ? this.#fetch(need, method, signal) : this.#pull(need, signal));
       this.#retries.succeeded(key);
-      metrics.transferred(way.kind, "done");
-      this.#log.info({ ...facts, ms: Math.round(performance.now() - begin) }, "a copy of a model is there");
+      metrics.transferred(method.kind, "done");
+      this.#log.info({ ...logFields, ms: Math.round(performance.now() - begin) }, "a copy of a model is there");
     } catch (error) {
       if (signal.aborted) return;
-      metrics.transferred(way.kind, "failed");
-      const wait = this.#retries.failed(key, this.#waits(error));
+      metrics.transferred(method.kind, "failed");
+      const wait = this.#retries.failed(key, this.#backoffFor(error));
       const reason = (error as Error).message;
-      this.#log.warn({ ...facts, reason, retry_in_ms: wait }, `a copy of ${model} could not be fetched: ${reason}`);
+      this.#log.warn({ ...logFields, reason, retry_in_ms: wait }, `a copy of ${model} could not be fetched: ${reason}`);
     }
     await fleet.refresh(backend.name).catch(() => undefined);
   }
 
   async #fetch(
-    { model, digest }: CopyNeed,
-    { sources, modelsDirectory }: CopyNeed["way"] & { kind: "blocks" },
+    { model, digest }: PlannedCopy,
+    { sources, modelsDirectory }: PlannedCopy["way"] & { kind: "blocks" },
     signal: AbortSignal,
   ): Promise<void> {
     const { client, p2p, blocksDirectory, metrics } = this.#options;
@@ -183,7 +183,7 @@ export class CopyKeeper {
   }
 
   /** Pulls a copy. If the registry now has a different version, the new copy is deleted and the others are kept. */
-  async #pull({ backend, model, digest }: CopyNeed, signal: AbortSignal): Promise<void> {
+  async #pull({ backend, model, digest }: PlannedCopy, signal: AbortSignal): Promise<void> {
     const { fleet, tombstones, now } = this.#options;
     const begin = now();
     await this.#operations.pull(backend.url, model, signal);
@@ -194,10 +194,10 @@ export class CopyKeeper {
     await this.#operations.delete(
       backend.url,
       model,
-      AbortSignal.any([signal, AbortSignal.timeout(deleteMilliseconds)]),
+      AbortSignal.any([signal, AbortSignal.timeout(deleteTimeoutMilliseconds)]),
     );
     if (deleted) throw new Error("it was deleted meanwhile");
-    throw new OtherVersionError(
+    throw new VersionMismatchError(
       `its registry has another version (${pulled?.digest ?? "none"}) than the cluster (${digest}); pull it through the gateway to have the new one everywhere`,
     );
   }
@@ -208,7 +208,7 @@ export class CopyKeeper {
       await this.#operations.delete(
         backend.url,
         model,
-        AbortSignal.any([signal, AbortSignal.timeout(deleteMilliseconds)]),
+        AbortSignal.any([signal, AbortSignal.timeout(deleteTimeoutMilliseconds)]),
       );
       this.#log.info({ model, backend: backend.id }, "a copy of a model that was deleted is removed");
     } catch (error) {
@@ -220,49 +220,49 @@ export class CopyKeeper {
     await fleet.refresh(backend.name).catch(() => undefined);
   }
 
-  #waits(error: unknown): { first: number; most: number } {
+  #backoffFor(error: unknown): { first: number; most: number } {
     // Every retry would pull the entire model in vain.
-    if (error instanceof OtherVersionError) return { first: Infinity, most: Infinity };
+    if (error instanceof VersionMismatchError) return { first: Infinity, most: Infinity };
     const { settings, retryMilliseconds = defaultRetryMilliseconds } = this.#options;
     return { first: retryMilliseconds, most: settings().redundancy.updateInterval };
   }
 
-  #noteSilent(backends: readonly Backend[]): void {
+  #trackUnhealthy(backends: readonly Backend[]): void {
     const now = this.#options.now();
-    const silent = new Set(backends.filter(({ healthy }) => !healthy).map(({ id }) => id));
-    for (const id of [...this.#silentSince.keys()]) if (!silent.has(id)) this.#silentSince.delete(id);
-    for (const id of silent) if (!this.#silentSince.has(id)) this.#silentSince.set(id, now);
+    const unhealthy = new Set(backends.filter(({ healthy }) => !healthy).map(({ id }) => id));
+    for (const id of [...this.#unhealthySince.keys()]) if (!unhealthy.has(id)) this.#unhealthySince.delete(id);
+    for (const id of unhealthy) if (!this.#unhealthySince.has(id)) this.#unhealthySince.set(id, now);
   }
 
-  #isAwaited(id: BackendId): boolean {
-    const since = this.#silentSince.get(id);
-    return since !== undefined && this.#options.now() - since < this.#awaitMilliseconds;
+  #inGracePeriod(id: BackendId): boolean {
+    const since = this.#unhealthySince.get(id);
+    return since !== undefined && this.#options.now() - since < this.#graceMilliseconds;
   }
 
   /** Returns the time until the next grace period ends. */
-  #silenceEndsIn(): number {
+  #graceEndsIn(): number {
     const now = this.#options.now();
-    const ends = [...this.#silentSince.values()].map((since) => since + this.#awaitMilliseconds - now);
+    const ends = [...this.#unhealthySince.values()].map((since) => since + this.#graceMilliseconds - now);
     return Math.min(...ends.filter((left) => left > 0));
   }
 
-  get #awaitMilliseconds(): number {
-    return this.#options.awaitMilliseconds ?? defaultAwaitMilliseconds;
+  get #graceMilliseconds(): number {
+    return this.#options.awaitMilliseconds ?? defaultGraceMilliseconds;
   }
 
   /** Logs once why each stuck copy cannot be created. */
-  #tellStuck({ stuck }: CopyPlan): void {
+  #logStuck({ stuck }: CopyPlan): void {
     const now = new Set(stuck.map(({ backend, model, reason }) => `${backend.id}\0${model}\0${reason}`));
-    for (const text of this.#told) if (!now.has(text)) this.#told.delete(text);
+    for (const text of this.#logged) if (!now.has(text)) this.#logged.delete(text);
     for (const { backend, model, reason } of stuck) {
       const text = `${backend.id}\0${model}\0${reason}`;
-      if (this.#told.has(text)) continue;
-      this.#told.add(text);
+      if (this.#logged.has(text)) continue;
+      this.#logged.add(text);
       this.#log.info({ model, backend: backend.id, reason }, "a wanted copy of a model can't be made");
     }
   }
 }
 
-function keyOf({ backend, model, digest }: CopyNeed): string {
+function retryKey({ backend, model, digest }: PlannedCopy): string {
   return `${backend.id}\0${model}\0${digest}`;
 }

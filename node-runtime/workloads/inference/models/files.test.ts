@@ -5,11 +5,11 @@ import { mkdir, readdir, readFile, readlink, rm, stat, symlink, writeFile } from
 import { join } from "node:path";
 import { test, type TestContext } from "node:test";
 import { temporaryDirectory } from "../../../node/testing/in-process-node.ts";
-import { clearIncoming, noteIncoming } from "./copy-by-blocks.ts";
-import { blobFile, layersOf, manifestDigest, manifestFile, placeBlob, placeManifest } from "./files.ts";
+import { cleanUpTransfers, writeTransferMarker } from "./copy-by-blocks.ts";
+import { blobFile, parseLayers, manifestDigest, manifestFile, installBlob, installManifest } from "./files.ts";
 import { BlockOffers } from "./offers.ts";
 
-const digestOf = (text: string): string => createHash("sha256").update(text).digest("hex");
+const sha256 = (text: string): string => createHash("sha256").update(text).digest("hex");
 
 /** Creates a manifest with two blobs, and the blobs as blocks. */
 async function prepare(t: TestContext) {
@@ -18,37 +18,42 @@ async function prepare(t: TestContext) {
   const modelsDirectory = join(directory, "models");
   await mkdir(blocksDirectory);
   const texts = ["config", "weights"];
-  for (const text of texts) await writeFile(join(blocksDirectory, digestOf(text)), text);
-  const [config, weights] = texts.map((text) => ({ digest: `sha256:${digestOf(text)}`, size: text.length }));
+  for (const text of texts) await writeFile(join(blocksDirectory, sha256(text)), text);
+  const [config, weights] = texts.map((text) => ({ digest: `sha256:${sha256(text)}`, size: text.length }));
   const bytes = Buffer.from(JSON.stringify({ schemaVersion: 2, config, layers: [weights] }));
-  const file = { model: "tiny:latest", bytes, modifiedAt: new Date("2026-01-02T03:04:05Z"), layers: layersOf(bytes) };
+  const file = {
+    model: "tiny:latest",
+    bytes,
+    modifiedAt: new Date("2026-01-02T03:04:05Z"),
+    layers: parseLayers(bytes),
+  };
   return { blocksDirectory, modelsDirectory, file };
 }
 
 test("installs a model with its original modification time", async (t) => {
   const { blocksDirectory, modelsDirectory, file } = await prepare(t);
-  for (const { digest } of file.layers) await placeBlob(modelsDirectory, digest, join(blocksDirectory, digest));
-  await placeManifest(modelsDirectory, file);
+  for (const { digest } of file.layers) await installBlob(modelsDirectory, digest, join(blocksDirectory, digest));
+  await installManifest(modelsDirectory, file);
   const path = manifestFile(modelsDirectory, "tiny:latest");
   assert.deepEqual([await readFile(path), (await stat(path)).mtime], [file.bytes, file.modifiedAt]);
-  assert.equal(await readFile(blobFile(modelsDirectory, digestOf("weights")), "utf8"), "weights");
+  assert.equal(await readFile(blobFile(modelsDirectory, sha256("weights")), "utf8"), "weights");
   assert.deepEqual(await readdir(blocksDirectory), []);
   assert.deepEqual((await readdir(modelsDirectory)).sort(), ["blobs", "manifests"]);
 });
 
 test("writes no manifest if a blob is missing", async (t) => {
   const { blocksDirectory, modelsDirectory, file } = await prepare(t);
-  await placeBlob(modelsDirectory, digestOf("config"), join(blocksDirectory, digestOf("config")));
-  await assert.rejects(placeManifest(modelsDirectory, file), new RegExp(digestOf("weights")));
+  await installBlob(modelsDirectory, sha256("config"), join(blocksDirectory, sha256("config")));
+  await assert.rejects(installManifest(modelsDirectory, file), new RegExp(sha256("weights")));
   await assert.rejects(stat(manifestFile(modelsDirectory, "tiny:latest")), { code: "ENOENT" });
 });
 
 test("offers blobs as symlinks, which are pruned when the blobs are removed", async (t) => {
   const { blocksDirectory, modelsDirectory, file } = await prepare(t);
-  for (const { digest } of file.layers) await placeBlob(modelsDirectory, digest, join(blocksDirectory, digest));
-  await placeManifest(modelsDirectory, file);
+  for (const { digest } of file.layers) await installBlob(modelsDirectory, digest, join(blocksDirectory, digest));
+  await installManifest(modelsDirectory, file);
   const own = [{ id: "node-1/local", name: "local", url: "http://127.0.0.1:1", modelsDirectory }];
-  const offers = new BlockOffers({ own: () => own, blocksDirectory });
+  const offers = new BlockOffers({ localBackends: () => own, blocksDirectory });
   const digest = manifestDigest(file.bytes);
   assert.deepEqual(await offers.offer("tiny", digest), {
     model: "tiny:latest",
@@ -56,25 +61,25 @@ test("offers blobs as symlinks, which are pruned when the blobs are removed", as
     modified_at: "2026-01-02T03:04:05.000Z",
     manifest: file.bytes.toString("utf8"),
   });
-  const weights = digestOf("weights");
+  const weights = sha256("weights");
   assert.equal(await readlink(join(blocksDirectory, weights)), blobFile(modelsDirectory, weights));
   assert.equal(await offers.offer("tiny", "e".repeat(64)), undefined);
   assert.equal(await offers.offer("other"), undefined);
   await rm(blobFile(modelsDirectory, weights));
   await offers.prune();
-  assert.deepEqual(await readdir(blocksDirectory), [digestOf("config")]);
+  assert.deepEqual(await readdir(blocksDirectory), [sha256("config")]);
 });
 
 test("removes the leftovers of a transfer once the model is no longer wanted", async (t) => {
   const { blocksDirectory } = await prepare(t);
-  const [config, weights, linked] = [digestOf("config"), digestOf("weights"), "f".repeat(64)];
+  const [config, weights, linked] = [sha256("config"), sha256("weights"), "f".repeat(64)];
   await writeFile(join(blocksDirectory, `${linked}.partial`), "half");
   await symlink("/somewhere", join(blocksDirectory, linked));
-  await noteIncoming(blocksDirectory, "1".repeat(64), [weights, linked]);
-  assert.equal(await clearIncoming(blocksDirectory, () => true), 0);
-  assert.equal(await clearIncoming(blocksDirectory, () => false), 1);
+  await writeTransferMarker(blocksDirectory, "1".repeat(64), [weights, linked]);
+  assert.equal(await cleanUpTransfers(blocksDirectory, () => true), 0);
+  assert.equal(await cleanUpTransfers(blocksDirectory, () => false), 1);
   assert.deepEqual((await readdir(blocksDirectory)).sort(), [config, linked].sort());
-  assert.equal(await clearIncoming(join(blocksDirectory, "nowhere"), () => false), 0);
+  assert.equal(await cleanUpTransfers(join(blocksDirectory, "nowhere"), () => false), 0);
 });
 
 const [config, weights] = ["c".repeat(64), "d".repeat(64)];
@@ -97,14 +102,14 @@ test("rejects names that would escape the directory", () => {
 test("lists each blob of a manifest once", () => {
   const text = (digest: string, size: number) => ({ digest: `sha256:${digest}`, size, mediaType: "x" });
   const manifest = { config: text(config, 1), layers: [text(weights, 2), text(weights, 2)] };
-  assert.deepEqual(layersOf(Buffer.from(JSON.stringify(manifest))), [
+  assert.deepEqual(parseLayers(Buffer.from(JSON.stringify(manifest))), [
     { digest: config, sizeBytes: 1 },
     { digest: weights, sizeBytes: 2 },
   ]);
 });
 
 test("reports what is wrong with an invalid manifest", () => {
-  assert.throws(() => layersOf(Buffer.from("no")), /not JSON/);
+  assert.throws(() => parseLayers(Buffer.from("no")), /not JSON/);
   const wrong = { config: { digest: "sha256:../../x", size: 1 }, layers: [] };
-  assert.throws(() => layersOf(Buffer.from(JSON.stringify(wrong))), /config\.digest/);
+  assert.throws(() => parseLayers(Buffer.from(JSON.stringify(wrong))), /config\.digest/);
 });

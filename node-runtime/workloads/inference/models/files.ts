@@ -18,11 +18,11 @@ export interface Layer {
   sizeBytes: number;
 }
 
-const layer = z.looseObject({
+const layerSchema = z.looseObject({
   digest: z.string().regex(/^sha256:[0-9a-f]{64}$/),
   size: z.int().nonnegative(),
 });
-const manifest = z.looseObject({ config: layer, layers: z.array(layer).max(1_000) });
+const manifestSchema = z.looseObject({ config: layerSchema, layers: z.array(layerSchema).max(1_000) });
 
 /** An invalid manifest, or a name that Ollama would reject. */
 export class ManifestError extends Error {
@@ -35,13 +35,13 @@ export function manifestDigest(bytes: Uint8Array): string {
 }
 
 /** Returns the distinct blobs that a manifest references. @throws ManifestError */
-export function layersOf(bytes: Uint8Array): Layer[] {
+export function parseLayers(bytes: Uint8Array): Layer[] {
   const value = parseJson(Buffer.from(bytes).toString("utf8"));
   if (value === undefined) throw new ManifestError("the manifest is not JSON");
-  const parsed = manifest.safeParse(value);
+  const parsed = manifestSchema.safeParse(value);
   if (!parsed.success) {
-    const places = parsed.error.issues.map(({ path }) => path.join(".")).join(", ");
-    throw new ManifestError(`the manifest has another form than Ollama's (${places})`);
+    const paths = parsed.error.issues.map(({ path }) => path.join(".")).join(", ");
+    throw new ManifestError(`the manifest has another form than Ollama's (${paths})`);
   }
   const { config, layers } = parsed.data;
   const sizes = new Map([config, ...layers].map(({ digest, size }) => [digest.slice("sha256:".length), size]));
@@ -70,7 +70,7 @@ export async function hasBlob(modelsDirectory: string, { digest, sizeBytes }: La
 }
 
 /** Moves an already durable block into the blob directory, or copies it if that is on another file system. */
-export async function placeBlob(modelsDirectory: string, digest: string, from: string): Promise<void> {
+export async function installBlob(modelsDirectory: string, digest: string, from: string): Promise<void> {
   const to = blobFile(modelsDirectory, digest);
   await mkdir(dirname(to), { recursive: true, mode: 0o755 });
   // The mode that Ollama uses. Ollama may run as a different user.
@@ -79,10 +79,10 @@ export async function placeBlob(modelsDirectory: string, digest: string, from: s
     await rename(from, to);
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code !== "EXDEV") throw error;
-    const made = join(modelsDirectory, `.incoming-${digest}`);
-    await copyFile(from, made, constants.COPYFILE_FICLONE);
-    await syncFile(made);
-    await rename(made, to);
+    const temporary = join(modelsDirectory, `.incoming-${digest}`);
+    await copyFile(from, temporary, constants.COPYFILE_FICLONE);
+    await syncFile(temporary);
+    await rename(temporary, to);
     await rm(from);
   }
   await syncDirectories([dirname(to)]);
@@ -93,19 +93,19 @@ export async function placeBlob(modelsDirectory: string, digest: string, from: s
  * time, so that copying does not change which build is newest @throws Error if a blob is missing, for example after a
  * concurrent delete; no manifest is left then
  */
-export async function placeManifest(
+export async function installManifest(
   modelsDirectory: string,
   { model, bytes, modifiedAt, layers }: { model: string; bytes: Buffer; modifiedAt: Date; layers: readonly Layer[] },
 ): Promise<void> {
   const to = manifestFile(modelsDirectory, model);
   // In the manifests directory, Ollama would mistake the temporary file for a manifest.
-  const made = join(modelsDirectory, ".incoming-manifest");
+  const temporary = join(modelsDirectory, ".incoming-manifest");
   await requireBlobs(modelsDirectory, layers);
-  await writeFile(made, bytes, { mode: 0o644 });
-  await syncFile(made);
-  await utimes(made, modifiedAt, modifiedAt);
-  await makeDirectories(dirname(to));
-  await rename(made, to);
+  await writeFile(temporary, bytes, { mode: 0o644 });
+  await syncFile(temporary);
+  await utimes(temporary, modifiedAt, modifiedAt);
+  await createDirectories(dirname(to));
+  await rename(temporary, to);
   await syncDirectories([dirname(to)]);
   try {
     // If Ollama has just started, it may have removed the blobs as unreferenced.
@@ -127,7 +127,7 @@ export async function removeLink(path: string): Promise<void> {
   if ((await lstat(path).catch(() => undefined))?.isSymbolicLink() === true) await rm(path, { force: true });
 }
 
-async function makeDirectories(directory: string): Promise<void> {
+async function createDirectories(directory: string): Promise<void> {
   const first = await mkdir(directory, { recursive: true, mode: 0o755 });
   if (first !== undefined) await syncDirectories([dirname(first)]);
 }

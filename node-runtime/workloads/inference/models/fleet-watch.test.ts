@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { RetryTable } from "./fleet-watch.ts";
+import { BackoffTable } from "./fleet-watch.ts";
 
 test("the backoff doubles up to the limit, and resets on success", () => {
   let now = 1_000;
-  const table = new RetryTable(() => now);
+  const table = new BackoffTable(() => now);
   const limits = { first: 100, most: 300 };
   assert.equal(table.nextIn(), Infinity);
   assert.deepEqual([table.failed("a", limits), table.failed("a", limits), table.failed("a", limits)], [100, 200, 300]);

@@ -3,13 +3,13 @@ import { Loop, type LoopOptions } from "../../../common/loop.ts";
 import type { InferenceSettings } from "../settings.ts";
 import type { Backend, BackendId, Fleet } from "../types.ts";
 
-const fleetPauseMilliseconds = 500;
+const debounceMilliseconds = 500;
 
-/** @param tell called at most once per pause, and only for relevant changes @returns an unsubscribe function */
+/** @param notify called at most once per pause, and only for relevant changes @returns an unsubscribe function */
 function watchFleet(
   fleet: Pick<Fleet, "list" | "onChange">,
-  tell: () => void,
-  pauseMilliseconds = fleetPauseMilliseconds,
+  notify: () => void,
+  pauseMilliseconds = debounceMilliseconds,
 ): () => void {
   let timer: NodeJS.Timeout | undefined;
   let seen = fingerprint(fleet.list());
@@ -19,7 +19,7 @@ function watchFleet(
       const now = fingerprint(fleet.list());
       if (now === seen) return;
       seen = now;
-      tell();
+      notify();
     }, pauseMilliseconds);
   });
   return () => {
@@ -53,10 +53,10 @@ export class FleetLoop {
 
   start(): void {
     this.#loop = new Loop(this.#options);
-    const tell = (): void => {
+    const notify = (): void => {
       this.wake();
     };
-    this.#unwatch = watchFleet(this.#fleet, tell, this.#pauseMilliseconds);
+    this.#unwatch = watchFleet(this.#fleet, notify, this.#pauseMilliseconds);
   }
 
   /** Starts the next round now, or after the current one. */
@@ -72,7 +72,7 @@ export class FleetLoop {
 }
 
 /** The properties of a local backend that replication needs. */
-export interface OwnBackend {
+export interface LocalBackend {
   id: BackendId;
   name: string;
   url: string;
@@ -80,12 +80,12 @@ export interface OwnBackend {
   modelsDirectory: string | null;
 }
 
-export function ownBackends(nodeId: string, { backends }: Pick<InferenceSettings, "backends">): OwnBackend[] {
+export function listLocalBackends(nodeId: string, { backends }: Pick<InferenceSettings, "backends">): LocalBackend[] {
   return backends.map(({ name, url, modelsDirectory }) => ({ id: `${nodeId}/${name}`, name, url, modelsDirectory }));
 }
 
 /** Tracks exponential backoff per key: each wait is twice the previous one. */
-export class RetryTable {
+export class BackoffTable {
   readonly #now: () => number;
   readonly #entries = new Map<string, { failures: number; dueAt: number }>();
 

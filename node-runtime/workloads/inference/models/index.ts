@@ -9,16 +9,16 @@ import type { BackendClient } from "../proxy/backend-client.ts";
 import type { InferenceSettings } from "../settings.ts";
 import type { Fleet } from "../types.ts";
 import { BlockOffers } from "./offers.ts";
-import { CopyKeeper, type CopyKeeperOptions } from "./copy-keeper.ts";
+import { ModelReplicator, type ModelReplicatorOptions } from "./copy-keeper.ts";
 import { registerCopyMetrics } from "../metrics.ts";
-import { ownBackends } from "./fleet-watch.ts";
+import { listLocalBackends } from "./fleet-watch.ts";
 import { ModelOperations } from "./operations.ts";
 import { Preloader } from "./preloader.ts";
-import { Room } from "./room.ts";
+import { DiskSpaceTracker } from "./room.ts";
 import { Tombstones } from "./tombstones.ts";
 
-export interface ModelKeepingOptions extends Pick<
-  CopyKeeperOptions,
+export interface ModelManagerOptions extends Pick<
+  ModelReplicatorOptions,
   "awaitMilliseconds" | "retryMilliseconds" | "pauseMilliseconds"
 > {
   nodeId: string;
@@ -37,7 +37,7 @@ export interface ModelKeepingOptions extends Pick<
   now: () => number;
 }
 
-export interface ModelKeeping {
+export interface ModelManager {
   start: () => void;
   /** Resolves when all background work has stopped. */
   stop: () => Promise<void>;
@@ -46,31 +46,44 @@ export interface ModelKeeping {
   /** Reconciles now, for example after a config change. */
   wake: () => void;
   /** Called before a model is deleted. All existing copies will be removed, even on nodes that are down. @throws store errors */
-  forget: (model: string) => Promise<void>;
+  markDeleted: (model: string) => Promise<void>;
   /** Called after a model was pulled, created or copied under this name. @throws store errors */
-  remember: (model: string) => Promise<void>;
+  clearTombstone: (model: string) => Promise<void>;
   /** Returns the desired number of copies of each model. */
   wanted: () => ReadonlyMap<string, number>;
 }
 
-export function createModelKeeping(options: ModelKeepingOptions): ModelKeeping {
+export function createModelManager(options: ModelManagerOptions): ModelManager {
   const { nodeId, dataDirectory, settings, fleet, store, client, p2p, p2pEnabled, log, now } = options;
   const { awaitMilliseconds, retryMilliseconds, pauseMilliseconds } = options;
-  const own = () => ownBackends(nodeId, settings());
+  const localBackends = () => listLocalBackends(nodeId, settings());
   const blocksDirectory = getBlockDirectory({ dataDir: dataDirectory });
   const tombstones = new Tombstones({
     store,
     log,
     now,
     onChange: () => {
-      keeper.wake();
+      replicator.wake();
     },
   });
-  const room = new Room({ store, own, log });
-  const offers = new BlockOffers({ own, blocksDirectory });
-  const metrics = registerCopyMetrics(options.metrics, () => keeper.wanted);
-  const keeper = new CopyKeeper({
-    ...{ settings, own, fleet, client, p2p, p2pEnabled, blocksDirectory, tombstones, room, offers, log, now },
+  const diskSpace = new DiskSpaceTracker({ store, localBackends, log });
+  const offers = new BlockOffers({ localBackends, blocksDirectory });
+  const metrics = registerCopyMetrics(options.metrics, () => replicator.wanted);
+  const replicator = new ModelReplicator({
+    ...{
+      settings,
+      localBackends,
+      fleet,
+      client,
+      p2p,
+      p2pEnabled,
+      blocksDirectory,
+      tombstones,
+      room: diskSpace,
+      offers,
+      log,
+      now,
+    },
     metrics,
     ...(awaitMilliseconds === undefined ? {} : { awaitMilliseconds }),
     ...(retryMilliseconds === undefined ? {} : { retryMilliseconds }),
@@ -78,30 +91,30 @@ export function createModelKeeping(options: ModelKeepingOptions): ModelKeeping {
   });
   const operations = new ModelOperations(client);
   const preloader = new Preloader({
-    ...{ settings, own, fleet, log, now },
+    ...{ settings, localBackends, fleet, log, now },
     load: (...request) => operations.load(...request),
     ...(pauseMilliseconds === undefined ? {} : { pauseMilliseconds }),
   });
   return {
     start: () => {
       tombstones.start();
-      room.start();
-      keeper.start();
+      diskSpace.start();
+      replicator.start();
       preloader.start();
     },
     stop: async () => {
       // Stopping the tombstones unblocks a replicator that is waiting for them.
-      await Promise.all([tombstones.stop(), room.stop(), keeper.stop(), preloader.stop()]);
+      await Promise.all([tombstones.stop(), diskSpace.stop(), replicator.stop(), preloader.stop()]);
     },
     routes: (app) => {
       offers.routes(app);
     },
     wake: () => {
-      keeper.wake();
+      replicator.wake();
       preloader.wake();
     },
-    forget: (model) => tombstones.forget(model),
-    remember: (model) => tombstones.remember(model),
-    wanted: () => keeper.wanted,
+    markDeleted: (model) => tombstones.markDeleted(model),
+    clearTombstone: (model) => tombstones.clear(model),
+    wanted: () => replicator.wanted,
   };
 }

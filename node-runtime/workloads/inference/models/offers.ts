@@ -9,8 +9,8 @@ import { exists } from "../../../common/files.ts";
 import { ApiProblem, problemResponses } from "../../../http/problem.ts";
 import { withTag } from "../model-name.ts";
 import type { BackendClient } from "../proxy/backend-client.ts";
-import type { OwnBackend } from "./fleet-watch.ts";
-import { blobFile, layersOf, manifestDigest, ManifestError, manifestFile } from "./files.ts";
+import type { LocalBackend } from "./fleet-watch.ts";
+import { blobFile, parseLayers, manifestDigest, ManifestError, manifestFile } from "./files.ts";
 
 const manifestPath = "/api/v1/inference/models/manifest";
 
@@ -23,7 +23,7 @@ const query = z.strictObject({
     .describe("Digest that the model has to have; without it any."),
 });
 
-const manifestAnswer = z.object({
+const manifestResponse = z.object({
   model: z.string().describe("Name of the model, with its tag."),
   digest: z.string().describe("SHA-256 of the manifest."),
   modified_at: z.string().describe("When the model was made, RFC 3339."),
@@ -31,18 +31,18 @@ const manifestAnswer = z.object({
 });
 
 export class BlockOffers {
-  readonly #own: () => readonly OwnBackend[];
+  readonly #localBackends: () => readonly LocalBackend[];
   readonly #blocksDirectory: string;
 
   /** @param options.blocksDirectory where p2p stores blocks: `<data_dir>/blocks` */
-  constructor(options: { own: () => readonly OwnBackend[]; blocksDirectory: string }) {
-    this.#own = options.own;
+  constructor(options: { localBackends: () => readonly LocalBackend[]; blocksDirectory: string }) {
+    this.#localBackends = options.localBackends;
     this.#blocksDirectory = options.blocksDirectory;
   }
 
   /** Returns the manifest of a model on a local backend, and exposes its blobs as blocks from then on. */
-  async offer(model: string, digest?: string): Promise<z.output<typeof manifestAnswer> | undefined> {
-    for (const { modelsDirectory } of this.#own()) {
+  async offer(model: string, digest?: string): Promise<z.output<typeof manifestResponse> | undefined> {
+    for (const { modelsDirectory } of this.#localBackends()) {
       if (modelsDirectory === null) continue;
       const file = manifestFile(modelsDirectory, model);
       const bytes = await readFile(file).catch(() => undefined);
@@ -53,7 +53,7 @@ export class BlockOffers {
       // Round down, so that the copy is never newer than its source.
       const modifiedAt = new Date(Math.floor(mtimeMs)).toISOString();
       await mkdir(this.#blocksDirectory, { recursive: true, mode: 0o750 });
-      for (const layer of layersOf(bytes)) await this.#link(layer.digest, blobFile(modelsDirectory, layer.digest));
+      for (const layer of parseLayers(bytes)) await this.#link(layer.digest, blobFile(modelsDirectory, layer.digest));
       const manifest = bytes.toString("utf8");
       return { model: withTag(model), digest: found, modified_at: modifiedAt, manifest };
     }
@@ -81,7 +81,7 @@ export class BlockOffers {
           description:
             "For other nodes, signed with the join token: they copy the model from here. Its blobs are blocks of peer-to-peer from then on.",
           querystring: query,
-          response: { 200: manifestAnswer, ...problemResponses(400, 401, 403, 404, 503) },
+          response: { 200: manifestResponse, ...problemResponses(400, 401, 403, 404, 503) },
         },
       },
       async (request) => {
@@ -103,10 +103,10 @@ export class BlockOffers {
     const present = await lstat(path).catch(() => undefined);
     if (present !== undefined && !present.isSymbolicLink()) return;
     // Replace the link atomically, so that readers never find the path missing.
-    const made = `${path}.link`;
-    await rm(made, { force: true });
-    await symlink(target, made);
-    await rename(made, path);
+    const temporary = `${path}.link`;
+    await rm(temporary, { force: true });
+    await symlink(target, temporary);
+    await rename(temporary, path);
   }
 }
 
@@ -115,31 +115,31 @@ async function isLink(path: string): Promise<boolean> {
 }
 
 /** A manifest that has the requested digest. */
-export interface FoundManifest {
+export interface FetchedManifest {
   bytes: Buffer;
   modifiedAt: Date;
 }
 
-const limitMilliseconds = 10_000;
-const limitBytes = 1024 ** 2;
+const fetchTimeoutMilliseconds = 10_000;
+const maxManifestBytes = 1024 ** 2;
 
 /**
  * @param nodeUrl API URL of the other node @throws Error if the node is unreachable, rejects the request or has a different
  * manifest
  */
-export async function askManifest(
+export async function fetchManifest(
   client: BackendClient,
   { nodeUrl, model, digest }: { nodeUrl: string; model: string; digest: string },
   signal: AbortSignal,
-): Promise<FoundManifest> {
+): Promise<FetchedManifest> {
   const path = `${manifestPath}?${new URLSearchParams({ model, digest }).toString()}`;
-  const limited = AbortSignal.any([signal, AbortSignal.timeout(limitMilliseconds)]);
+  const limited = AbortSignal.any([signal, AbortSignal.timeout(fetchTimeoutMilliseconds)]);
   const { statusCode, body } = await client.getFromNode(nodeUrl, path, limited);
-  const text = await readLimited(body, limitBytes, () => new Error("the answer is larger than any manifest"));
+  const text = await readLimited(body, maxManifestBytes, () => new Error("the answer is larger than any manifest"));
   if (statusCode !== 200) throw new Error(`${nodeUrl} answered ${statusCode}: ${text.slice(0, 300)}`);
-  const answer = manifestAnswer.parse(JSON.parse(text));
-  const bytes = Buffer.from(answer.manifest, "utf8");
+  const response = manifestResponse.parse(JSON.parse(text));
+  const bytes = Buffer.from(response.manifest, "utf8");
   const found = manifestDigest(bytes);
   if (found !== digest) throw new Error(`${nodeUrl} sent a manifest with digest ${found} for ${digest}`);
-  return { bytes, modifiedAt: new Date(answer.modified_at) };
+  return { bytes, modifiedAt: new Date(response.modified_at) };
 }

@@ -4,21 +4,21 @@ import { once } from "node:events";
 import type { AddressInfo } from "node:net";
 import { test, type TestContext } from "node:test";
 import { BackendClient } from "../proxy/backend-client.ts";
-import { startStandIn } from "../testing/gateway.ts";
+import { startStubBackend } from "../testing/gateway.ts";
 import { ModelOperations } from "./operations.ts";
 
 const never = new AbortController().signal;
 const operations = new ModelOperations(new BackendClient(undefined));
 
 /** Serves a status and a body for each path. @returns the server's URL and the recorded requests */
-async function serve(t: TestContext, answers: Record<string, [number, string]>) {
+async function serve(t: TestContext, responses: Record<string, [number, string]>) {
   const asked: string[] = [];
   const server = createServer((request, response) => {
     let body = "";
     request.on("data", (part: Buffer) => (body += part.toString()));
     request.on("end", () => {
       asked.push(`${request.method ?? ""} ${request.url ?? ""} ${body}`);
-      const [status, text] = answers[request.url ?? ""] ?? [500, "?"];
+      const [status, text] = responses[request.url ?? ""] ?? [500, "?"];
       response.writeHead(status).end(text);
     });
   });
@@ -63,7 +63,7 @@ test("a pull fails if its stream ends without a success record", async (t) => {
 });
 
 test("a pull fails if its connection is closed mid-stream", async (t) => {
-  const { url } = await startStandIn(t, (_request, response) => {
+  const { url } = await startStubBackend(t, (_request, response) => {
     response.write('{"status":"pulling manifest"}\n', () => response.destroy());
   });
   await assert.rejects(operations.pull(url, "m", never), { name: "HTTPParserError" });

@@ -33,7 +33,7 @@ export class ModelOperations {
     let succeeded = false;
     try {
       for await (const line of createInterface({ input: body })) {
-        const { status, error } = readRecord(line);
+        const { status, error } = parseRecord(line);
         if (error !== undefined) throw new OllamaError(0, error);
         succeeded ||= status === "success";
       }
@@ -70,11 +70,11 @@ export class ModelOperations {
   async #send(url: string, request: ControlRequest): Promise<Dispatcher.ResponseData["body"]> {
     const { statusCode, body } = await this.#client.request(url, request);
     if (statusCode < 300) return body;
-    throw new OllamaError(statusCode, readRecord(await body.text()).error ?? `it answered ${statusCode}`);
+    throw new OllamaError(statusCode, parseRecord(await body.text()).error ?? `it answered ${statusCode}`);
   }
 }
 
-function readRecord(text: string): { status: unknown; error: string | undefined } {
+function parseRecord(text: string): { status: unknown; error: string | undefined } {
   const { status, error } = (parseJson(text) ?? {}) as { status?: unknown; error?: unknown };
   return { status, error: typeof error === "string" ? error.slice(0, 500) : undefined };
 }

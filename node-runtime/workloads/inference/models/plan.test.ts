@@ -2,29 +2,29 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
-import { type CandidateBackend, type CopyFacts, desiredCopies, planCopies } from "./plan.ts";
-import { backendOf, copyOf } from "./testing/fake-fleet.ts";
+import { type CandidateBackend, type CopyPlanInput, desiredCopies, planCopies } from "./plan.ts";
+import { fakeBackend, fakeCopy } from "./testing/fake-fleet.ts";
 
 const own = { id: "node-2/local", name: "local", url: "http://127.0.0.1:1", modelsDirectory: "/models" };
 const [older, newer] = ["a".repeat(64), "b".repeat(64)];
 
-function plan(facts: Partial<CopyFacts>) {
+function plan(overrides: Partial<CopyPlanInput>) {
   return planCopies({
     backends: [],
     own: [own],
     factor: 2,
     fits: () => true,
     isDeleted: () => false,
-    isAwaited: () => false,
+    inGracePeriod: () => false,
     pulls: { enabled: true, registries: ["registry.ollama.ai"] },
-    ...facts,
+    ...overrides,
   });
 }
 
-const first = backendOf("node-1/local", { models: [copyOf("tiny:latest")] });
+const first = fakeBackend("node-1/local", { models: [fakeCopy("tiny:latest")] });
 
 test("fetches a second copy as blocks from the node that has the first", () => {
-  const { needs, wanted } = plan({ backends: [first, backendOf("node-2/local")] });
+  const { needs, wanted } = plan({ backends: [first, fakeBackend("node-2/local")] });
   assert.deepEqual(needs, [
     {
       backend: own,
@@ -41,7 +41,7 @@ test("fetches a second copy as blocks from the node that has the first", () => {
 });
 
 test("pulls the model if no blocks are available and pulls are allowed", () => {
-  const backends = [{ ...first, offersBlocks: false }, backendOf("node-2/local")];
+  const backends = [{ ...first, offersBlocks: false }, fakeBackend("node-2/local")];
   assert.deepEqual(plan({ backends }).needs[0]?.way, { kind: "pull" });
   assert.deepEqual(
     plan({ backends, own: [{ ...own, modelsDirectory: null }] }).needs.map(({ way }) => way.kind),
@@ -56,9 +56,9 @@ test("pulls the model if no blocks are available and pulls are allowed", () => {
 });
 
 test("replaces an older version with the newest, but never by a pull", () => {
-  const outdated = backendOf("node-2/local", { models: [copyOf("tiny:latest")] });
+  const outdated = fakeBackend("node-2/local", { models: [fakeCopy("tiny:latest")] });
   const latest = { digest: newer, modifiedAt: "2026-02-01T00:00:00Z" };
-  const backends = [backendOf("node-1/local", { models: [copyOf("tiny:latest", latest)] }), outdated];
+  const backends = [fakeBackend("node-1/local", { models: [fakeCopy("tiny:latest", latest)] }), outdated];
   assert.deepEqual(
     plan({ backends }).needs.map(({ digest, way }) => [digest, way.kind]),
     [[newer, "blocks"]],
@@ -70,16 +70,16 @@ test("replaces an older version with the newest, but never by a pull", () => {
 
 test("gives no copy to an unhealthy, draining or full backend", () => {
   for (const state of [{ healthy: false }, { draining: true }]) {
-    assert.deepEqual(plan({ backends: [first, backendOf("node-2/local", state)] }).needs, []);
+    assert.deepEqual(plan({ backends: [first, fakeBackend("node-2/local", state)] }).needs, []);
   }
-  assert.deepEqual(plan({ backends: [first, backendOf("node-2/local")], fits: () => false }).needs, []);
+  assert.deepEqual(plan({ backends: [first, fakeBackend("node-2/local")], fits: () => false }).needs, []);
 });
 
 test("counts the copies on a backend that is only briefly down", () => {
-  const silent = { ...first, healthy: false };
-  const second = backendOf("node-3/local", { models: [copyOf("tiny:latest")] });
-  const backends = [silent, backendOf("node-2/local"), second];
-  assert.deepEqual(plan({ backends, isAwaited: () => true }).needs, []);
+  const unhealthy = { ...first, healthy: false };
+  const second = fakeBackend("node-3/local", { models: [fakeCopy("tiny:latest")] });
+  const backends = [unhealthy, fakeBackend("node-2/local"), second];
+  assert.deepEqual(plan({ backends, inGracePeriod: () => true }).needs, []);
   assert.deepEqual(
     plan({ backends }).needs.map(({ way }) => (way.kind === "blocks" ? way.sources.map(({ nodeId }) => nodeId) : [])),
     [["node-1", "node-3"]],
@@ -87,7 +87,10 @@ test("counts the copies on a backend that is only briefly down", () => {
 });
 
 test("removes deleted copies and does not replicate them", () => {
-  const backends = [first, backendOf("node-2/local", { models: [copyOf("tiny:latest"), copyOf("other:latest")] })];
+  const backends = [
+    first,
+    fakeBackend("node-2/local", { models: [fakeCopy("tiny:latest"), fakeCopy("other:latest")] }),
+  ];
   const { deletions, needs, wanted } = plan({ backends, isDeleted: ({ name }) => name === "tiny:latest" });
   assert.deepEqual(
     [deletions.map(({ model }) => model), needs, [...wanted.keys()]],

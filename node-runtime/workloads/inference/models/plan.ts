@@ -1,10 +1,10 @@
 /** Plans this node's replication work from the state of the fleet. Pure. */
 import { createHash } from "node:crypto";
-import { copiesByModel, type Held, newestOf, servedOf } from "../fleet/catalog.ts";
-import { registryOf } from "../model-name.ts";
+import { copiesByModel, type HeldCopy, findNewestCopy, chooseServedCopy } from "../fleet/catalog.ts";
+import { getRegistry } from "../model-name.ts";
 import type { Backend, BackendId, ModelCopy } from "../types.ts";
 import type { CopySource } from "./copy-by-blocks.ts";
-import type { OwnBackend } from "./fleet-watch.ts";
+import type { LocalBackend } from "./fleet-watch.ts";
 
 // Decides which backends should have a copy of a model. Every node computes the same result from the same input, without
 // coordination. The criteria, in order:
@@ -63,22 +63,22 @@ function rendezvousHash(model: string, id: BackendId): string {
   return createHash("sha256").update(`${model}\0${id}`).digest("hex");
 }
 
-export interface CopyFacts {
+export interface CopyPlanInput {
   backends: readonly Backend[];
-  own: readonly OwnBackend[];
+  own: readonly LocalBackend[];
   /** Desired number of copies of each model. */
   factor: number;
   /** Returns whether a model of this size fits on a backend. */
   fits: (backend: Backend, bytes: number) => boolean;
   isDeleted: (copy: ModelCopy) => boolean;
   /** Returns whether the copies on an unhealthy backend still count, because it may recover soon. */
-  isAwaited: (backend: Backend) => boolean;
+  inGracePeriod: (backend: Backend) => boolean;
   pulls: { enabled: boolean; registries: readonly string[] };
 }
 
 /** A copy that a local backend should receive. */
-export interface CopyNeed {
-  backend: OwnBackend;
+export interface PlannedCopy {
+  backend: LocalBackend;
   model: string;
   digest: string;
   /** `blocks` from these sources, or `pull` from the registry. */
@@ -86,22 +86,22 @@ export interface CopyNeed {
 }
 
 export interface CopyPlan {
-  needs: readonly CopyNeed[];
+  needs: readonly PlannedCopy[];
   /** Copies to remove because their model was deleted. */
-  deletions: readonly { backend: OwnBackend; model: string }[];
+  deletions: readonly { backend: LocalBackend; model: string }[];
   /** Desired number of copies of each model. */
   wanted: ReadonlyMap<string, number>;
   /** Desired copies that cannot be created, with the reason. */
-  stuck: readonly { backend: OwnBackend; model: string; reason: string }[];
+  stuck: readonly { backend: LocalBackend; model: string; reason: string }[];
 }
 
-type Holder = Held<Backend>;
+type Holder = HeldCopy<Backend>;
 
-export function planCopies(facts: CopyFacts): CopyPlan {
-  const { backends, own, factor, isDeleted } = facts;
-  const needs: CopyNeed[] = [];
-  const stuck: { backend: OwnBackend; model: string; reason: string }[] = [];
-  const deletions: { backend: OwnBackend; model: string }[] = [];
+export function planCopies(input: CopyPlanInput): CopyPlan {
+  const { backends, own, factor, isDeleted } = input;
+  const needs: PlannedCopy[] = [];
+  const stuck: { backend: LocalBackend; model: string; reason: string }[] = [];
+  const deletions: { backend: LocalBackend; model: string }[] = [];
   const wanted = new Map<string, number>();
   const available = backends.filter(isAvailable);
   for (const backend of own) {
@@ -109,10 +109,10 @@ export function planCopies(facts: CopyFacts): CopyPlan {
     if (seen?.healthy !== true) continue;
     for (const copy of seen.models) if (isDeleted(copy)) deletions.push({ backend, model: copy.name });
   }
-  for (const holders of livingCopies(facts)) {
-    const newest = newestOf(holders);
+  for (const holders of undeletedCopies(input)) {
+    const newest = findNewestCopy(holders);
     const model = newest.name;
-    wanted.set(servedOf(holders).name, Math.max(1, Math.min(factor, available.length)));
+    wanted.set(chooseServedCopy(holders).name, Math.max(1, Math.min(factor, available.length)));
     const desired = desiredCopies(
       model,
       factor,
@@ -122,8 +122,8 @@ export function planCopies(facts: CopyFacts): CopyPlan {
         holds:
           holders.some((holder) => holder.backend.id === backend.id) &&
           !backend.draining &&
-          (backend.healthy || facts.isAwaited(backend)),
-        eligible: isAvailable(backend) && facts.fits(backend, newest.sizeBytes),
+          (backend.healthy || input.inGracePeriod(backend)),
+        eligible: isAvailable(backend) && input.fits(backend, newest.sizeBytes),
         loadedBytes: backend.models.reduce((sum, { loaded }) => sum + (loaded?.sizeBytes ?? 0), 0),
       })),
     );
@@ -136,16 +136,16 @@ export function planCopies(facts: CopyFacts): CopyPlan {
         stuck.push({ backend, model, reason: `another version of it is there, spelled ${held.copy.name}` });
         continue;
       }
-      const way = wayOf(facts, { backend, model, newest, holders, outdated: held !== undefined });
-      if (typeof way !== "string") needs.push({ backend, model, digest: newest.digest, way });
-      else stuck.push({ backend, model, reason: way });
+      const method = chooseTransfer(input, { backend, model, newest, holders, outdated: held !== undefined });
+      if (typeof method !== "string") needs.push({ backend, model, digest: newest.digest, way: method });
+      else stuck.push({ backend, model, reason: method });
     }
   }
   return { needs, deletions, wanted, stuck };
 }
 
 /** Returns the copies that were not deleted, grouped by model and sorted by name. */
-function livingCopies({ backends, isDeleted }: CopyFacts): Holder[][] {
+function undeletedCopies({ backends, isDeleted }: CopyPlanInput): Holder[][] {
   return [...copiesByModel(backends)]
     .sort(([left], [right]) => (left < right ? -1 : 1))
     .map(([, holders]) => holders.filter(({ copy }) => !isDeleted(copy)))
@@ -153,35 +153,35 @@ function livingCopies({ backends, isDeleted }: CopyFacts): Holder[][] {
 }
 
 /** Returns the transfer method for a copy, or a string with the reason why there is none. */
-function wayOf(
-  { pulls }: CopyFacts,
+function chooseTransfer(
+  { pulls }: CopyPlanInput,
   need: {
-    backend: OwnBackend;
+    backend: LocalBackend;
     model: string;
     newest: ModelCopy;
     holders: readonly Holder[];
     outdated: boolean;
   },
-): CopyNeed["way"] | string {
+): PlannedCopy["way"] | string {
   const { modelsDirectory, id } = need.backend;
   const node = id.slice(0, id.indexOf("/"));
-  const sources = sourcesOf(need.holders, need.newest.digest, node);
+  const sources = findSources(need.holders, need.newest.digest, node);
   if (modelsDirectory !== null && sources.length > 0) return { kind: "blocks", sources, modelsDirectory };
   // The registry may have a different version than the newest copy, so a pull never replaces an existing copy.
   if (need.outdated) return "another version of it is there, and no node gives blocks of the newest";
-  const registry = registryOf(need.model) ?? "";
+  const registry = getRegistry(need.model) ?? "";
   if (!pulls.enabled) return "no node gives blocks of it to this backend, and inference.pulls.enabled is false";
   if (pulls.registries.includes(registry)) return { kind: "pull" };
   return `no node gives blocks of it to this backend, and ${registry} is not in inference.pulls.registries`;
 }
 
 /** Returns the distinct nodes that offer this version as blocks. */
-function sourcesOf(holders: readonly Holder[], digest: string, ownNode: string): CopySource[] {
+function findSources(holders: readonly Holder[], digest: string, localNode: string): CopySource[] {
   const sources = new Map<string, CopySource>();
   for (const { backend, copy } of holders) {
     const { nodeId, nodeUrl, offersBlocks } = backend;
     // An unhealthy backend still has its files, and its node can serve them.
-    if (offersBlocks && copy.digest === digest && nodeId !== ownNode) sources.set(nodeId, { nodeId, nodeUrl });
+    if (offersBlocks && copy.digest === digest && nodeId !== localNode) sources.set(nodeId, { nodeId, nodeUrl });
   }
   return [...sources.values()];
 }

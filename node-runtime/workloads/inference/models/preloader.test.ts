@@ -5,21 +5,21 @@ import { recordingLog } from "../../../node/testing/in-process-node.ts";
 import type { ModelCopy } from "../types.ts";
 import type { KeepAlive } from "./operations.ts";
 import { Preloader } from "./preloader.ts";
-import { backendOf, copyOf, TestFleet, testSettings } from "./testing/fake-fleet.ts";
+import { fakeBackend, fakeCopy, TestFleet, testSettings } from "./testing/fake-fleet.ts";
 
-const forGood = { sizeBytes: 1, sizeVramBytes: 0, expiresAt: "2318-01-01T00:00:00Z" };
-const forNow = { ...forGood, expiresAt: "2026-01-01T00:05:00Z" };
+const pinned = { sizeBytes: 1, sizeVramBytes: 0, expiresAt: "2318-01-01T00:00:00Z" };
+const expiring = { ...pinned, expiresAt: "2026-01-01T00:05:00Z" };
 
 /** Creates a preloader for one backend. `next` returns its loads one at a time. */
 function prepare(t: TestContext, models: readonly ModelCopy[], load?: () => Promise<void>) {
-  const fleet = new TestFleet([backendOf("node-1/local", { models, local: true })]);
+  const fleet = new TestFleet([fakeBackend("node-1/local", { models, local: true })]);
   const loads: [string, KeepAlive][] = [];
   let waiting = Promise.withResolvers<undefined>();
   let settings = testSettings({ preload: ["kept"], keep_alive: "10m" });
   const { log, records } = recordingLog();
   const preloader = new Preloader({
     settings: () => settings,
-    own: () => [{ id: "node-1/local", name: "local", url: "http://ollama", modelsDirectory: null }],
+    localBackends: () => [{ id: "node-1/local", name: "local", url: "http://ollama", modelsDirectory: null }],
     fleet,
     log,
     now: () => Date.parse("2026-01-01T00:00:00Z"),
@@ -44,31 +44,31 @@ function prepare(t: TestContext, models: readonly ModelCopy[], load?: () => Prom
 }
 
 test("pins a listed model, reloads it if it was unloaded, and unpins it when it leaves the list", async (t) => {
-  const { fleet, preloader, next, configure } = prepare(t, [copyOf("kept:latest"), copyOf("other:latest")]);
-  const become = (loaded: ModelCopy["loaded"]): void => {
-    const models = [copyOf("kept:latest", { loaded }), copyOf("other:latest", { loaded: forGood })];
-    fleet.set([backendOf("node-1/local", { models })]);
+  const { fleet, preloader, next, configure } = prepare(t, [fakeCopy("kept:latest"), fakeCopy("other:latest")]);
+  const setLoaded = (loaded: ModelCopy["loaded"]): void => {
+    const models = [fakeCopy("kept:latest", { loaded }), fakeCopy("other:latest", { loaded: pinned })];
+    fleet.set([fakeBackend("node-1/local", { models })]);
   };
   preloader.start();
   assert.deepEqual(await next(), ["kept:latest", "forever"]);
-  become(forGood);
+  setLoaded(pinned);
   // A request set a keep-alive of five minutes, and the model was unloaded later.
-  become(null);
+  setLoaded(null);
   assert.deepEqual(await next(), ["kept:latest", "forever"]);
-  become(forGood);
+  setLoaded(pinned);
   configure({ preload: [], keep_alive: "10m" });
   assert.deepEqual(await next(), ["kept:latest", 600]);
 });
 
 test("pins a model that is only loaded temporarily", async (t) => {
-  const { preloader, next } = prepare(t, [copyOf("kept:latest", { loaded: forNow })]);
+  const { preloader, next } = prepare(t, [fakeCopy("kept:latest", { loaded: expiring })]);
   preloader.start();
   assert.deepEqual(await next(), ["kept:latest", "forever"]);
 });
 
 test("logs and retries a failed load", async (t) => {
   let failures = 1;
-  const { preloader, next, records } = prepare(t, [copyOf("kept:latest")], () =>
+  const { preloader, next, records } = prepare(t, [fakeCopy("kept:latest")], () =>
     failures-- > 0 ? Promise.reject(new Error("no memory")) : Promise.resolve(),
   );
   preloader.start();

@@ -9,12 +9,12 @@ import type { Logger } from "pino";
 import { modelKey } from "../model-name.ts";
 import type { InferenceSettings } from "../settings.ts";
 import type { Fleet, ModelCopy } from "../types.ts";
-import { FleetLoop, type OwnBackend } from "./fleet-watch.ts";
+import { FleetLoop, type LocalBackend } from "./fleet-watch.ts";
 import type { KeepAlive, ModelOperations } from "./operations.ts";
 
 interface PreloaderOptions {
   settings: () => Pick<InferenceSettings, "preload" | "keepAlive" | "healthCheckInterval">;
-  own: () => readonly OwnBackend[];
+  localBackends: () => readonly LocalBackend[];
   fleet: Fleet;
   log: Logger;
   /** Milliseconds since the epoch. */
@@ -24,19 +24,22 @@ interface PreloaderOptions {
 }
 
 /** A model that expires later than this counts as pinned in memory. */
-const longMilliseconds = 24 * 3_600_000;
+const pinnedThresholdMilliseconds = 24 * 3_600_000;
 const retryMilliseconds = { first: 1_000, most: 60_000 };
 
 export class Preloader {
   readonly #options: PreloaderOptions;
   /** The models that this node has pinned: `<backend>\0<model>`. */
-  readonly #kept = new Set<string>();
+  readonly #pinned = new Set<string>();
   readonly #loop: FleetLoop;
 
   constructor(options: PreloaderOptions) {
     this.#options = options;
-    const onError = (error: unknown, row: number): void => {
-      options.log.warn({ reason: (error as Error).message, row }, "a model of inference.preload could not be loaded");
+    const onError = (error: unknown, consecutiveFailures: number): void => {
+      options.log.warn(
+        { reason: (error as Error).message, row: consecutiveFailures },
+        "a model of inference.preload could not be loaded",
+      );
     };
     const round = (signal: AbortSignal): Promise<number> => this.#round(signal);
     const loop = { round, onError, backoffMilliseconds: retryMilliseconds };
@@ -57,18 +60,18 @@ export class Preloader {
   }
 
   async #round(signal: AbortSignal): Promise<number> {
-    const { settings, own, fleet } = this.#options;
+    const { settings, localBackends, fleet } = this.#options;
     const { preload, keepAlive, healthCheckInterval } = settings();
     const failures: string[] = [];
-    for (const backend of own()) {
+    for (const backend of localBackends()) {
       const seen = fleet.find(backend.id);
       if (seen?.healthy !== true) continue;
       let changed = false;
       for (const copy of seen.models) {
-        const wish = this.#wishFor(`${backend.id}\0${copy.name}`, copy, { preload, keepAlive });
-        if (wish === undefined || signal.aborted) continue;
+        const desired = this.#desiredKeepAlive(`${backend.id}\0${copy.name}`, copy, { preload, keepAlive });
+        if (desired === undefined || signal.aborted) continue;
         try {
-          await this.#load(backend, copy.name, wish, signal);
+          await this.#load(backend, copy.name, desired, signal);
           changed = true;
         } catch (error) {
           failures.push(`${copy.name} on ${backend.id}: ${(error as Error).message}`);
@@ -81,26 +84,27 @@ export class Preloader {
   }
 
   /** Returns the keep-alive to set, or undefined if no change is needed. */
-  #wishFor(
+  #desiredKeepAlive(
     key: string,
     { name, loaded }: ModelCopy,
     { preload, keepAlive }: { preload: readonly string[]; keepAlive: number },
   ): KeepAlive | undefined {
     if (!preload.includes(modelKey(name))) {
       // Leave a model alone if another client pinned it.
-      return this.#kept.has(key) ? keepAlive / 1_000 : undefined;
+      return this.#pinned.has(key) ? keepAlive / 1_000 : undefined;
     }
-    const lasting = loaded !== null && Date.parse(loaded.expiresAt) - this.#options.now() > longMilliseconds;
-    if (!lasting) return "forever";
-    this.#kept.add(key);
+    const isPinned =
+      loaded !== null && Date.parse(loaded.expiresAt) - this.#options.now() > pinnedThresholdMilliseconds;
+    if (!isPinned) return "forever";
+    this.#pinned.add(key);
     return undefined;
   }
 
-  async #load({ id, url }: OwnBackend, model: string, keepAlive: KeepAlive, signal: AbortSignal): Promise<void> {
+  async #load({ id, url }: LocalBackend, model: string, keepAlive: KeepAlive, signal: AbortSignal): Promise<void> {
     await this.#options.load(url, model, keepAlive, signal);
     const key = `${id}\0${model}`;
-    if (keepAlive === "forever") this.#kept.add(key);
-    else this.#kept.delete(key);
+    if (keepAlive === "forever") this.#pinned.add(key);
+    else this.#pinned.delete(key);
     this.#options.log.info({ backend: id, model, keep_alive: keepAlive }, "how long a model stays loaded is set");
   }
 }

@@ -7,10 +7,10 @@ import { PrefixMirror } from "../../../cluster/prefix-mirror.ts";
 import { parseJson } from "../../../common/calls.ts";
 import type { Store } from "../../../store/store.ts";
 import type { BackendId } from "../types.ts";
-import type { OwnBackend } from "./fleet-watch.ts";
+import type { LocalBackend } from "./fleet-watch.ts";
 
 const prefix = "inference/room/";
-const record = z.object({ free_bytes: z.number() });
+const recordSchema = z.object({ free_bytes: z.number() });
 
 /** Space to keep free, because the node's store may be on the same disk. */
 export const reservedBytes = 1024 ** 3;
@@ -30,20 +30,20 @@ export async function freeBytes(directory: string): Promise<number> {
   }
 }
 
-interface RoomOptions {
+interface DiskSpaceOptions {
   store: Store;
-  own: () => readonly OwnBackend[];
+  localBackends: () => readonly LocalBackend[];
   log: Logger;
   /** Replaced in tests. */
   measure?: (directory: string) => Promise<number>;
 }
 
-export class Room {
-  readonly #options: RoomOptions;
-  readonly #told = new Map<BackendId, string>();
+export class DiskSpaceTracker {
+  readonly #options: DiskSpaceOptions;
+  readonly #published = new Map<BackendId, string>();
   #mirror: PrefixMirror<number> | undefined;
 
-  constructor(options: RoomOptions) {
+  constructor(options: DiskSpaceOptions) {
     this.#options = options;
   }
 
@@ -52,7 +52,7 @@ export class Room {
     this.#mirror = new PrefixMirror({
       store,
       prefix,
-      parse: (text) => record.safeParse(parseJson(text)).data?.free_bytes,
+      parse: (text) => recordSchema.safeParse(parseJson(text)).data?.free_bytes,
       onError: (error) => {
         log.debug({ reason: (error as Error).message }, "the space for models can't be followed; tried again");
       },
@@ -70,14 +70,14 @@ export class Room {
 
   /** Publishes the changed values of the local backends. @throws store errors */
   async announce(): Promise<void> {
-    const { store, own, measure = freeBytes } = this.#options;
-    for (const { id, modelsDirectory } of own()) {
+    const { store, localBackends, measure = freeBytes } = this.#options;
+    for (const { id, modelsDirectory } of localBackends()) {
       if (modelsDirectory === null) continue;
       const free = Math.floor((await measure(modelsDirectory)) / stepBytes) * stepBytes;
       const value = JSON.stringify({ free_bytes: free });
-      if (this.#told.get(id) === value) continue;
+      if (this.#published.get(id) === value) continue;
       await store.txn({ then: [{ operation: "put", key: prefix + id, value }] });
-      this.#told.set(id, value);
+      this.#published.set(id, value);
     }
   }
 

@@ -3,8 +3,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { pino } from "pino";
 import { openTestStore } from "../../tasks/testing/nodes.ts";
-import { reservedBytes, Room } from "./room.ts";
-import { copyOf } from "./testing/fake-fleet.ts";
+import { reservedBytes, DiskSpaceTracker } from "./room.ts";
+import { fakeCopy } from "./testing/fake-fleet.ts";
 import { Tombstones } from "./tombstones.ts";
 
 const log = pino({ level: "silent" });
@@ -13,41 +13,41 @@ const gibibyte = 1024 ** 3;
 test("a tombstone covers the copies that existed at the deletion, on all nodes, until the model is recreated", async (t) => {
   const store = await openTestStore(t);
   let now = Date.parse("2026-01-02T00:00:00Z");
-  const make = () => {
-    let told = Promise.withResolvers<undefined>();
+  const create = () => {
+    let changed = Promise.withResolvers<undefined>();
     const tombstones = new Tombstones({
       store,
       log,
       now: () => now,
       onChange: () => {
-        told.resolve(undefined);
+        changed.resolve(undefined);
       },
     });
     tombstones.start();
     t.after(() => tombstones.stop());
     const next = async (): Promise<void> => {
-      await told.promise;
-      told = Promise.withResolvers();
+      await changed.promise;
+      changed = Promise.withResolvers();
     };
     return { tombstones, next };
   };
-  const [here, there] = [make(), make()];
+  const [here, there] = [create(), create()];
   await Promise.all([here.tombstones.ready, there.tombstones.ready]);
-  const old = copyOf("tiny:latest", { modifiedAt: "2026-01-01T00:00:00.123456789Z" });
+  const old = fakeCopy("tiny:latest", { modifiedAt: "2026-01-01T00:00:00.123456789Z" });
   assert.equal(there.tombstones.covers(old), false);
-  await here.tombstones.forget("tiny");
+  await here.tombstones.markDeleted("tiny");
   await Promise.all([here.next(), there.next()]);
   assert.deepEqual(
-    [old, copyOf("tiny:latest", { modifiedAt: "2026-01-02T00:00:01+00:00" }), copyOf("other:latest")].map((copy) =>
+    [old, fakeCopy("tiny:latest", { modifiedAt: "2026-01-02T00:00:01+00:00" }), fakeCopy("other:latest")].map((copy) =>
       there.tombstones.covers(copy),
     ),
     [true, false, false],
   );
-  await here.tombstones.remember("tiny:latest");
+  await here.tombstones.clear("tiny:latest");
   await there.next();
   assert.equal(there.tombstones.covers(old), false);
   await here.next();
-  await here.tombstones.forget("tiny");
+  await here.tombstones.markDeleted("tiny");
   await Promise.all([here.next(), there.next()]);
   now += 91 * 24 * 3_600_000;
   await there.tombstones.prune();
@@ -59,17 +59,22 @@ test("publishes free space in steps and only on change, and treats unknown space
   const store = await openTestStore(t);
   let free = 10.3 * gibibyte;
   const own = [{ id: "node-1/local", name: "local", url: "http://127.0.0.1:1", modelsDirectory: "/models" }];
-  const room = new Room({ store, own: () => own, log, measure: () => Promise.resolve(free) });
-  await room.announce();
+  const diskSpace = new DiskSpaceTracker({
+    store,
+    localBackends: () => own,
+    log,
+    measure: () => Promise.resolve(free),
+  });
+  await diskSpace.announce();
   const { revision } = await store.range({ prefix: "inference/room/" });
   free -= 1_000;
-  await room.announce();
+  await diskSpace.announce();
   const { entries, revision: after } = await store.range({ prefix: "inference/room/" });
   assert.deepEqual(
     [entries.map(({ key, value }) => [key, value]), after],
     [[["inference/room/node-1/local", JSON.stringify({ free_bytes: 10 * gibibyte })]], revision],
   );
-  const other = new Room({ store, own: () => [], log });
+  const other = new DiskSpaceTracker({ store, localBackends: () => [], log });
   other.start();
   t.after(() => other.stop());
   await other.ready;

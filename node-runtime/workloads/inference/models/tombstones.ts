@@ -11,10 +11,10 @@ import { modelKey, withTag } from "../model-name.ts";
 import type { ModelCopy } from "../types.ts";
 
 const prefix = "inference/deleted/";
-const record = z.object({ at: z.number() });
+const recordSchema = z.object({ at: z.number() });
 
 /** Tombstones expire after 90 days. */
-const keptMilliseconds = 90 * 24 * 3_600_000;
+const retentionMilliseconds = 90 * 24 * 3_600_000;
 
 /** The name is spelled as in the client's delete request. */
 type Tombstone = [name: string, { readonly value: number }];
@@ -40,7 +40,7 @@ export class Tombstones {
     this.#mirror = new PrefixMirror({
       store: this.#store,
       prefix,
-      parse: (text) => record.safeParse(parseJson(text)).data?.at,
+      parse: (text) => recordSchema.safeParse(parseJson(text)).data?.at,
       onChange: () => {
         this.#index = undefined;
         this.#onChange();
@@ -61,15 +61,15 @@ export class Tombstones {
   }
 
   /** Marks all existing copies for removal, on all nodes. @throws store errors; nothing has changed then */
-  async forget(model: string): Promise<void> {
+  async markDeleted(model: string): Promise<void> {
     const value = JSON.stringify({ at: this.#now() });
     await this.#store.txn({ then: [{ operation: "put", key: prefix + withTag(model), value }] });
   }
 
   /** Removes the tombstones of a model that exists again. @throws store errors */
-  async remember(model: string): Promise<void> {
+  async clear(model: string): Promise<void> {
     // Most models were never deleted, so there is usually nothing to write.
-    for (const [name] of this.#of(model))
+    for (const [name] of this.#find(model))
       await this.#store.txn({ then: [{ operation: "delete", key: prefix + name }] });
   }
 
@@ -80,10 +80,10 @@ export class Tombstones {
 
   /** Returns whether a model was deleted at or after this time. */
   deletedSince(model: string, time: number): boolean {
-    return this.#of(model).some(([, { value }]) => value >= time);
+    return this.#find(model).some(([, { value }]) => value >= time);
   }
 
-  #of(model: string): readonly Tombstone[] {
+  #find(model: string): readonly Tombstone[] {
     // The initial list triggers no change event, so the index must not be built before it.
     if (this.#mirror === undefined || this.#mirror.values.size === 0) return [];
     this.#index ??= Map.groupBy(this.#mirror.values, ([name]) => modelKey(name));
@@ -92,7 +92,7 @@ export class Tombstones {
 
   /** Removes tombstones that are older than any plausible node outage. */
   async prune(): Promise<void> {
-    const limit = this.#now() - keptMilliseconds;
+    const limit = this.#now() - retentionMilliseconds;
     const old = [...(this.#mirror?.values ?? [])].filter(([, { value }]) => value < limit);
     for (const [name, { modRevision }] of old) {
       const key = prefix + name;

@@ -11,17 +11,17 @@ const backendHeader = "x-quorumkit-backend";
 const nodeHeader = "x-quorumkit-node";
 
 /** The source of a response, and the time spent in the gateway. */
-interface AnswerOrigin {
+interface ResponseOrigin {
   backend: Pick<Backend, "id" | "nodeId">;
   queueMilliseconds: number;
   gatewayMilliseconds: number;
 }
 
 /** Returns the headers of a proxied response, for `writeHead`. */
-export function answerHeaders(
+export function responseHeaders(
   requestId: string,
   contentType: string,
-  { backend, queueMilliseconds, gatewayMilliseconds }: AnswerOrigin,
+  { backend, queueMilliseconds, gatewayMilliseconds }: ResponseOrigin,
 ): string[] {
   return [
     "content-type",
@@ -35,12 +35,12 @@ export function answerHeaders(
     nodeHeader,
     backend.nodeId,
     "server-timing",
-    `queue;dur=${inWords(queueMilliseconds)}, gateway;dur=${inWords(gatewayMilliseconds)}`,
+    `queue;dur=${formatDuration(queueMilliseconds)}, gateway;dur=${formatDuration(gatewayMilliseconds)}`,
   ];
 }
 
 /** Starts a response that bypasses fastify. @param length undefined if the response is streamed */
-export function beginAnswer(
+export function beginResponse(
   reply: FastifyReply,
   status: number,
   headers: string[],
@@ -56,17 +56,21 @@ export function beginAnswer(
 }
 
 /** Buffer for a slow client. Most responses fit, so the model rarely has to wait. */
-const aheadBytes = 2 * 1024 * 1024;
+const maxBufferedBytes = 2 * 1024 * 1024;
 
 /** Writes a chunk, and pauses reading from the backend while the client is far behind. */
-export function passOn(raw: ServerResponse, chunk: Buffer, attempt: Pick<Attempt<never>, "pause" | "resume">): void {
-  if (raw.write(chunk) || raw.writableLength < aheadBytes) return;
+export function writeChunk(
+  raw: ServerResponse,
+  chunk: Buffer,
+  attempt: Pick<Attempt<never>, "pause" | "resume">,
+): void {
+  if (raw.write(chunk) || raw.writableLength < maxBufferedBytes) return;
   attempt.pause();
   raw.once("drain", () => {
     attempt.resume();
   });
 }
 
-function inWords(milliseconds: number): string {
+function formatDuration(milliseconds: number): string {
   return (Math.round(milliseconds * 1000) / 1000).toString();
 }

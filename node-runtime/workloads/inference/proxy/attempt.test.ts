@@ -5,7 +5,7 @@ import { PlainAttempt } from "./attempt.ts";
 
 test("cancelling drains a paused response before closing it, and closes any other immediately", (t) => {
   t.mock.timers.enable({ apis: ["setTimeout"] });
-  const unheard = () => assert.fail("the listener heard of it");
+  const unexpected = () => assert.fail("the listener heard of it");
   for (const paused of [false, true]) {
     const calls: string[] = [];
     const controller = {
@@ -13,7 +13,12 @@ test("cancelling drains a paused response before closing it, and closes any othe
       resume: () => calls.push("resume"),
       abort: () => calls.push("abort"),
     } as unknown as Dispatcher.DispatchController;
-    const attempt = new PlainAttempt({ onHead: unheard, onData: unheard, onEnd: unheard, onFailed: unheard });
+    const attempt = new PlainAttempt({
+      onHead: unexpected,
+      onData: unexpected,
+      onEnd: unexpected,
+      onFailed: unexpected,
+    });
     attempt.onRequestStart(controller);
     attempt.cancel();
     attempt.onResponseData(controller, Buffer.from("more"));

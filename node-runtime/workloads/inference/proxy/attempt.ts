@@ -2,16 +2,16 @@
 import type { IncomingHttpHeaders } from "node:http";
 import type { Dispatcher } from "undici";
 import type { Backend, Outcome, Placement } from "../types.ts";
-import { type BackendClient, type BackendRequest, question } from "./backend-client.ts";
+import { type BackendClient, type BackendRequest, bodilessRequest } from "./backend-client.ts";
 import type { Delivery } from "./delivery.ts";
 
 /** Receives the response. No events follow `onEnd`, `onFailed` or a cancellation. */
-export interface AnswerListener<Of> {
-  onHead: (attempt: Of, status: number, headers: IncomingHttpHeaders) => void;
-  onData: (attempt: Of, chunk: Buffer) => void;
-  onEnd: (attempt: Of) => void;
+export interface ResponseListener<Self> {
+  onHead: (attempt: Self, status: number, headers: IncomingHttpHeaders) => void;
+  onData: (attempt: Self, chunk: Buffer) => void;
+  onEnd: (attempt: Self) => void;
   /** The connection failed or was interrupted. */
-  onFailed: (attempt: Of, error: Error) => void;
+  onFailed: (attempt: Self, error: Error) => void;
 }
 
 const cancelled = new Error("the client has gone");
@@ -19,19 +19,19 @@ const cancelled = new Error("the client has gone");
 const drainMilliseconds = 500;
 
 /** @typeParam Of the concrete attempt class, which is passed to the listener */
-export abstract class Attempt<Of> implements Dispatcher.DispatchHandler {
-  readonly #listener: AnswerListener<Of>;
+export abstract class Attempt<Self> implements Dispatcher.DispatchHandler {
+  readonly #listener: ResponseListener<Self>;
   #controller: Dispatcher.DispatchController | undefined;
-  #over = false;
+  #finished = false;
 
-  constructor(listener: AnswerListener<Of>) {
+  constructor(listener: ResponseListener<Self>) {
     this.#listener = listener;
   }
 
-  protected abstract get self(): Of;
+  protected abstract get self(): Self;
 
-  get over(): boolean {
-    return this.#over;
+  get finished(): boolean {
+    return this.#finished;
   }
 
   /** Whether a connection was established. */
@@ -45,13 +45,13 @@ export abstract class Attempt<Of> implements Dispatcher.DispatchHandler {
   }
 
   resume(): void {
-    if (!this.#over) this.#controller?.resume();
+    if (!this.#finished) this.#controller?.resume();
   }
 
   /** Cancels the upstream request without notifying the listener. */
   cancel(): void {
-    if (this.#over) return;
-    this.#over = true;
+    if (this.#finished) return;
+    this.#finished = true;
     const controller = this.#controller;
     if (controller?.paused !== true) {
       controller?.abort(cancelled);
@@ -66,27 +66,27 @@ export abstract class Attempt<Of> implements Dispatcher.DispatchHandler {
 
   /** Fails the attempt, for example if it never got a connection. */
   fail(error: Error): void {
-    if (this.#over) return;
-    this.#over = true;
+    if (this.#finished) return;
+    this.#finished = true;
     this.#listener.onFailed(this.self, error);
   }
 
   onRequestStart(controller: Dispatcher.DispatchController): void {
     this.#controller = controller;
-    if (this.#over) controller.abort(cancelled);
+    if (this.#finished) controller.abort(cancelled);
   }
 
   onResponseStart(_controller: Dispatcher.DispatchController, status: number, headers: IncomingHttpHeaders): void {
-    if (!this.#over && status >= 200) this.#listener.onHead(this.self, status, headers);
+    if (!this.#finished && status >= 200) this.#listener.onHead(this.self, status, headers);
   }
 
   onResponseData(_controller: Dispatcher.DispatchController, chunk: Buffer): void {
-    if (!this.#over) this.#listener.onData(this.self, chunk);
+    if (!this.#finished) this.#listener.onData(this.self, chunk);
   }
 
   onResponseEnd(): void {
-    if (this.#over) return;
-    this.#over = true;
+    if (this.#finished) return;
+    this.#finished = true;
     this.#listener.onEnd(this.self);
   }
 
@@ -103,29 +103,29 @@ export class PlainAttempt extends Attempt<PlainAttempt> {
 }
 
 /** Responses up to this size are buffered until complete, so that an interrupted one can be retried elsewhere. */
-const wholeAnswerBytes = 4 * 1024 * 1024;
+const defaultBufferBytes = 4 * 1024 * 1024;
 
 /** Buffers a non-streaming response. */
-export class Collector {
-  readonly #parts: Buffer[] = [];
+export class ResponseBuffer {
+  readonly #chunks: Buffer[] = [];
   readonly #limit: number;
   #bytes = 0;
 
-  constructor(limitBytes = wholeAnswerBytes) {
+  constructor(limitBytes = defaultBufferBytes) {
     this.#limit = limitBytes;
   }
 
   /** @returns whether the total is within the limit; the chunk is kept either way */
   push(chunk: Buffer): boolean {
-    this.#parts.push(chunk);
+    this.#chunks.push(chunk);
     this.#bytes += chunk.length;
     return this.#bytes <= this.#limit;
   }
 
   /** Returns all bytes so far. A single chunk, the usual case, is not copied. */
   bytes(): Buffer {
-    const [first] = this.#parts;
-    return this.#parts.length === 1 && first !== undefined ? first : Buffer.concat(this.#parts, this.#bytes);
+    const [first] = this.#chunks;
+    return this.#chunks.length === 1 && first !== undefined ? first : Buffer.concat(this.#chunks, this.#bytes);
   }
 }
 
@@ -138,7 +138,7 @@ export class PlacedAttempt extends Attempt<PlacedAttempt> {
   delivery: Delivery | undefined;
   #released = false;
 
-  constructor(listener: AnswerListener<PlacedAttempt>, placement: Placement) {
+  constructor(listener: ResponseListener<PlacedAttempt>, placement: Placement) {
     super(listener);
     this.placement = placement;
   }
@@ -160,18 +160,18 @@ export class AskError extends Error {
   override readonly name = "AskError";
 }
 
-export interface WholeAnswer {
+export interface BufferedResponse {
   status: number;
   contentType: string;
   body: Buffer;
 }
 
-const largestAnswerBytes = 64 * 1024 * 1024;
-const askMilliseconds = 30_000;
+const maxResponseBytes = 64 * 1024 * 1024;
+const callTimeoutMilliseconds = 30_000;
 
-/** Checks that a backend is up. @throws the same errors as {@link ask} */
-export async function knock(client: BackendClient, backend: Backend, signal: AbortSignal): Promise<void> {
-  const { status } = await ask(client, backend, question("GET", "/api/version", "probe"), { signal });
+/** Checks that a backend is up. @throws the same errors as {@link callBackend} */
+export async function pingBackend(client: BackendClient, backend: Backend, signal: AbortSignal): Promise<void> {
+  const { status } = await callBackend(client, backend, bodilessRequest("GET", "/api/version", "probe"), { signal });
   if (status !== 200) throw new AskError(`${backend.id} answered ${status}`);
 }
 
@@ -179,22 +179,22 @@ export async function knock(client: BackendClient, backend: Backend, signal: Abo
  * Calls a backend and buffers the response, for results that the gateway reads or combines itself. @param throughNode always
  * route through the backend's node @throws AskError, or the abort reason of `signal`
  */
-export function ask(
+export function callBackend(
   client: BackendClient,
   backend: Backend,
   request: BackendRequest,
   { throughNode = false, signal }: { throughNode?: boolean; signal?: AbortSignal } = {},
-): Promise<WholeAnswer> {
+): Promise<BufferedResponse> {
   return new Promise((resolve, reject) => {
-    const collector = new Collector(largestAnswerBytes);
+    const buffer = new ResponseBuffer(maxResponseBytes);
     let status = 0;
     let headers: IncomingHttpHeaders = {};
     const end = (settle: () => void): void => {
       clearTimeout(timer);
-      signal?.removeEventListener("abort", left);
+      signal?.removeEventListener("abort", onAbort);
       settle();
     };
-    const refuse = (reason: string): void => {
+    const failWith = (reason: string): void => {
       attempt.cancel();
       end(() => {
         reject(new AskError(`${backend.id}: ${reason}`));
@@ -206,32 +206,32 @@ export function ask(
         headers = found;
       },
       onData: (_attempt, chunk) => {
-        if (!collector.push(chunk)) refuse("its answer is too large");
+        if (!buffer.push(chunk)) failWith("its answer is too large");
       },
       onEnd: () => {
-        if (client.isOfNode(backend, headers, throughNode)) {
-          refuse(`its node answered ${status}: ${collector.bytes().toString().slice(0, 500)}`);
+        if (client.isFromNode(backend, headers, throughNode)) {
+          failWith(`its node answered ${status}: ${buffer.bytes().toString().slice(0, 500)}`);
           return;
         }
         const contentType = headers["content-type"] ?? "application/json; charset=utf-8";
         end(() => {
-          resolve({ status, contentType, body: collector.bytes() });
+          resolve({ status, contentType, body: buffer.bytes() });
         });
       },
       onFailed: (_attempt, error) => {
-        refuse(error.message);
+        failWith(error.message);
       },
     });
-    const left = (): void => {
+    const onAbort = (): void => {
       attempt.cancel();
       end(() => {
         reject(signal?.reason instanceof Error ? signal.reason : new AskError(`${backend.id}: cancelled`));
       });
     };
     const timer = setTimeout(() => {
-      refuse(`no answer within ${askMilliseconds} ms`);
-    }, askMilliseconds);
-    signal?.addEventListener("abort", left, { once: true });
+      failWith(`no answer within ${callTimeoutMilliseconds} ms`);
+    }, callTimeoutMilliseconds);
+    signal?.addEventListener("abort", onAbort, { once: true });
     client.send(backend, request, attempt, throughNode);
   });
 }

@@ -3,22 +3,22 @@
  * vectors are encoded here one at a time as they pass through, because a response may have thousands.
  */
 
-const numbers = /"embedding":\s*\[([^\]]*)\]/g;
+const vectorPattern = /"embedding":\s*\[([^\]]*)\]/g;
 
-export class Base64Vectors {
-  #held = "";
+export class Base64VectorEncoder {
+  #pending = "";
 
   /** @returns the bytes that are ready to send; only vectors are changed */
   push(chunk: Buffer): Buffer {
-    const text = this.#held + chunk.toString("latin1");
+    const text = this.#pending + chunk.toString("latin1");
     const end = text.lastIndexOf("}") + 1;
-    this.#held = text.slice(end);
-    const ready = text.slice(0, end).replace(numbers, (_all, list: string) => `"embedding":"${encode(list)}"`);
+    this.#pending = text.slice(end);
+    const ready = text.slice(0, end).replace(vectorPattern, (_all, list: string) => `"embedding":"${encode(list)}"`);
     return Buffer.from(ready, "latin1");
   }
 
-  rest(): Buffer {
-    return Buffer.from(this.#held, "latin1");
+  flush(): Buffer {
+    return Buffer.from(this.#pending, "latin1");
   }
 }
 

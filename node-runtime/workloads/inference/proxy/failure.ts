@@ -24,7 +24,7 @@ export interface Failure {
 export const noRetry = { "x-should-retry": "false" } as const;
 const retryAfter = { "retry-after": "2" };
 
-export const cutMessage = "the model server broke off its answer; ask again";
+export const interruptedMessage = "the model server broke off its answer; ask again";
 
 /** @param sent whether the request had been sent */
 export function connectionFailure(error: Error, sent: boolean): Failure {
@@ -44,7 +44,7 @@ export function nodeFailure(status: number, body: string): Failure {
 }
 
 /** Classifies a backend's error response. @returns undefined if the client should get it unchanged */
-export function answerFailure(status: number, body: string): Failure | undefined {
+export function responseFailure(status: number, body: string): Failure | undefined {
   const cause = `answered ${status}: ${body.slice(0, 2_000)}`;
   // Ollama returns 503 if its queue is full.
   if (status === 503) return { outcome: { kind: "overloaded" }, retry: "busy", cause };
@@ -57,11 +57,11 @@ export function answerFailure(status: number, body: string): Failure | undefined
   }
   // Ollama uses no other 5xx status, so this comes from a proxy in front of it.
   if (status > 500) return { outcome: { kind: "model-failed" }, cause };
-  return status === 500 ? saidFailure(cause) : undefined;
+  return status === 500 ? classifyOllamaError(cause) : undefined;
 }
 
 /** Client errors for which Ollama returns 500 (api/types.go, llm/server.go, server/routes.go), with our own messages. */
-const mistakes: readonly (readonly [pattern: RegExp, message: string, code?: "unknown-model"])[] = [
+const clientErrors: readonly (readonly [pattern: RegExp, message: string, code?: "unknown-model"])[] = [
   [/pull model manifest: file does not exist/, "the registry has no model of that name", "unknown-model"],
   [/"option .* must be of/, "body options: one of them has the wrong type"],
   [/"invalid format: |"invalid JSON schema in format/, 'body format: must be "json" or a valid JSON Schema'],
@@ -71,27 +71,27 @@ const mistakes: readonly (readonly [pattern: RegExp, message: string, code?: "un
     "the model can't read an image of the request",
   ],
 ];
-const stoppedRunner =
+const runnerFailurePattern =
   /\brunner\b|while running the model|unable to load model|requires more system memory|out of memory/;
 
 /** Classifies an Ollama error from a response or a stream. Only errors that are clearly its own count against it. */
-export function saidFailure(cause: string): Failure {
-  const mistake = mistakes.find(([pattern]) => pattern.test(cause));
-  if (mistake !== undefined) {
-    const [, message, code] = mistake;
+export function classifyOllamaError(cause: string): Failure {
+  const clientError = clientErrors.find(([pattern]) => pattern.test(cause));
+  if (clientError !== undefined) {
+    const [, message, code] = clientError;
     const problem = code === undefined ? new ApiProblem("invalid-request", message) : inferenceProblem(code, message);
     return { outcome: { kind: "neutral" }, problem, cause };
   }
-  return { outcome: { kind: stoppedRunner.test(cause) ? "model-failed" : "doubtful" }, cause };
+  return { outcome: { kind: runnerFailurePattern.test(cause) ? "model-failed" : "doubtful" }, cause };
 }
 
-/** Returns the error for the client after all attempts failed. @param worked attempts that a backend may have run */
-export function finalProblem({ outcome, retry, problem }: Failure, { id }: Backend, worked: number): ApiProblem {
+/** Returns the error for the client after all attempts failed. @param executions attempts that a backend may have run */
+export function finalProblem({ outcome, retry, problem }: Failure, { id }: Backend, executions: number): ApiProblem {
   if (problem !== undefined) return problem;
   if (retry === "busy") {
     return inferenceProblem("backend-busy", "the model servers have as much as they can do", { headers: retryAfter });
   }
-  if (worked > 1) {
+  if (executions > 1) {
     const detail = `the request failed twice, last at the model server ${id}; the log of the node has the causes`;
     return inferenceProblem("backend-failed", detail, { headers: noRetry });
   }

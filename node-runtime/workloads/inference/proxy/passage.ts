@@ -3,12 +3,12 @@ import type { IncomingHttpHeaders, ServerResponse } from "node:http";
 import type { FastifyReply } from "fastify";
 import { onTerminate } from "../../../http/access/open-requests.ts";
 import type { Backend, Outcome } from "../types.ts";
-import { beginAnswer, passOn } from "./answer.ts";
-import { type AnswerListener, Collector, PlainAttempt } from "./attempt.ts";
+import { beginResponse, writeChunk } from "./answer.ts";
+import { type ResponseListener, ResponseBuffer, PlainAttempt } from "./attempt.ts";
 import type { BackendClient, BackendRequest } from "./backend-client.ts";
-import { answerFailure, connectionFailure, cutMessage, type Failure, nodeFailure } from "./failure.ts";
+import { responseFailure, connectionFailure, interruptedMessage, type Failure, nodeFailure } from "./failure.ts";
 
-interface PassageOptions {
+interface PassthroughOptions {
   client: BackendClient;
   backend: Backend;
   reply: FastifyReply;
@@ -18,52 +18,52 @@ interface PassageOptions {
   throughNode?: boolean;
   headers: (contentType: string) => string[];
   /** Called for each chunk of a successful response. */
-  onPart?: (() => void) | undefined;
+  onChunk?: (() => void) | undefined;
   /** Runs before the response ends, so that the client can see the request's effects. @returns text to append */
   beforeEnd?: (status: number, tail: string) => Promise<string>;
   /** Called only if nothing has been sent to the client. */
   onFailure: (failure: Failure) => void;
   /** Ends a response that was interrupted, by the backend or by shutdown. */
-  onCut: (raw: ServerResponse, tail: string, message: string) => void;
+  onInterrupted: (raw: ServerResponse, tail: string, message: string) => void;
   /** Called once, with the outcome. */
-  onOver?: (outcome: Outcome) => void;
+  onFinished?: (outcome: Outcome) => void;
 }
 
 /** Enough of the end of a response to determine the result of a change. */
 const tailLength = 4_096;
 
-export class Passage implements AnswerListener<PlainAttempt> {
-  readonly #options: PassageOptions;
+export class Passthrough implements ResponseListener<PlainAttempt> {
+  readonly #options: PassthroughOptions;
   readonly #attempt = new PlainAttempt(this);
   #status = 0;
   #headers: IncomingHttpHeaders = {};
   #raw: ServerResponse | undefined;
-  #collected: Collector | undefined;
+  #errorBuffer: ResponseBuffer | undefined;
   #tail = "";
   #sentAt = 0;
   #firstByteAt: number | undefined;
-  #over = false;
+  #finished = false;
 
-  constructor(options: PassageOptions) {
+  constructor(options: PassthroughOptions) {
     this.#options = options;
   }
 
   start(request: BackendRequest): void {
     const { client, backend, reply, throughNode = false } = this.#options;
     if (reply.raw.closed) {
-      this.#end({ kind: "neutral" });
+      this.#finish({ kind: "neutral" });
       return;
     }
     reply.raw.once("close", () => {
       this.#attempt.cancel();
-      this.#end({ kind: "neutral" });
+      this.#finish({ kind: "neutral" });
     });
     onTerminate(reply, (problem) => {
-      if (this.#over) return;
+      if (this.#finished) return;
       this.#attempt.cancel();
-      this.#end({ kind: "neutral" });
+      this.#finish({ kind: "neutral" });
       if (this.#raw === undefined) reply.send(problem);
-      else this.#options.onCut(this.#raw, this.#tail, problem.message);
+      else this.#options.onInterrupted(this.#raw, this.#tail, problem.message);
     });
     this.#sentAt = performance.now();
     client.send(backend, request, this.#attempt, throughNode);
@@ -72,24 +72,24 @@ export class Passage implements AnswerListener<PlainAttempt> {
   onHead(_attempt: PlainAttempt, status: number, headers: IncomingHttpHeaders): void {
     this.#status = status;
     this.#headers = headers;
-    if (!this.#options.passErrors && (status >= 500 || this.#ofNode)) this.#collected = new Collector();
+    if (!this.#options.passErrors && (status >= 500 || this.#fromNode)) this.#errorBuffer = new ResponseBuffer();
   }
 
   onData(attempt: PlainAttempt, chunk: Buffer): void {
-    if (this.#collected !== undefined) {
-      this.#collected.push(chunk);
+    if (this.#errorBuffer !== undefined) {
+      this.#errorBuffer.push(chunk);
       return;
     }
-    const { onPart, beforeEnd } = this.#options;
-    if (this.#status === 200) onPart?.();
+    const { onChunk, beforeEnd } = this.#options;
+    if (this.#status === 200) onChunk?.();
     if (beforeEnd !== undefined) this.#tail = (this.#tail + chunk.toString("latin1")).slice(-tailLength);
-    passOn(this.#begin(), chunk, attempt);
+    writeChunk(this.#begin(), chunk, attempt);
   }
 
   onEnd(): void {
     const failure = this.#failure();
     if (failure !== undefined) {
-      this.#end(failure.outcome);
+      this.#finish(failure.outcome);
       this.#options.onFailure(failure);
       return;
     }
@@ -97,7 +97,7 @@ export class Passage implements AnswerListener<PlainAttempt> {
     const firstTokenMilliseconds = this.#firstByteAt === undefined ? null : this.#firstByteAt - this.#sentAt;
     const status = this.#status;
     // The node that reads an error decides what it means for the backend.
-    this.#end(status === 200 ? { kind: "answered", firstTokenMilliseconds } : { kind: "neutral" });
+    this.#finish(status === 200 ? { kind: "answered", firstTokenMilliseconds } : { kind: "neutral" });
     const { beforeEnd } = this.#options;
     if (beforeEnd === undefined) {
       raw.end();
@@ -112,19 +112,19 @@ export class Passage implements AnswerListener<PlainAttempt> {
 
   onFailed(attempt: PlainAttempt, error: Error): void {
     const failure = connectionFailure(error, attempt.sent);
-    this.#end(failure.outcome);
+    this.#finish(failure.outcome);
     if (this.#raw === undefined) this.#options.onFailure(failure);
-    else this.#options.onCut(this.#raw, this.#tail, cutMessage);
+    else this.#options.onInterrupted(this.#raw, this.#tail, interruptedMessage);
   }
 
-  get #ofNode(): boolean {
+  get #fromNode(): boolean {
     const { client, backend, throughNode = false } = this.#options;
-    return client.isOfNode(backend, this.#headers, throughNode);
+    return client.isFromNode(backend, this.#headers, throughNode);
   }
 
   #failure(): Failure | undefined {
-    if (this.#collected === undefined) return undefined;
-    return (this.#ofNode ? nodeFailure : answerFailure)(this.#status, this.#collected.bytes().toString());
+    if (this.#errorBuffer === undefined) return undefined;
+    return (this.#fromNode ? nodeFailure : responseFailure)(this.#status, this.#errorBuffer.bytes().toString());
   }
 
   #begin(): ServerResponse {
@@ -133,13 +133,13 @@ export class Passage implements AnswerListener<PlainAttempt> {
     const head = this.#options.headers(this.#headers["content-type"] ?? "application/json; charset=utf-8");
     // With a Content-Length, the client would have the full response before `beforeEnd` finishes.
     const length = this.#options.beforeEnd === undefined ? this.#headers["content-length"] : undefined;
-    this.#raw = beginAnswer(this.#options.reply, this.#status, head, length);
+    this.#raw = beginResponse(this.#options.reply, this.#status, head, length);
     return this.#raw;
   }
 
-  #end(outcome: Outcome): void {
-    if (this.#over) return;
-    this.#over = true;
-    this.#options.onOver?.(outcome);
+  #finish(outcome: Outcome): void {
+    if (this.#finished) return;
+    this.#finished = true;
+    this.#options.onFinished?.(outcome);
   }
 }

@@ -2,12 +2,12 @@
 import type { ApiStyle } from "./style.ts";
 
 /** A longer record is emitted in parts. */
-const longestHeld = 64 * 1024;
+const maxPendingBytes = 64 * 1024;
 const newline = 10;
 
-export class Records {
+export class RecordSplitter {
   readonly #style: ApiStyle;
-  #held: Buffer | undefined;
+  #pending: Buffer | undefined;
   /** Whether part of a long record has been emitted. */
   #inRecord = false;
 
@@ -17,38 +17,38 @@ export class Records {
 
   /** @returns the complete records so far, unchanged; undefined if there are none */
   push(chunk: Buffer): Buffer | undefined {
-    const data = this.#held === undefined ? chunk : Buffer.concat([this.#held, chunk]);
-    this.#held = undefined;
+    const data = this.#pending === undefined ? chunk : Buffer.concat([this.#pending, chunk]);
+    this.#pending = undefined;
     const { separator } = this.#style;
-    const place = data.lastIndexOf(separator);
-    if (place === -1 && data.length <= longestHeld) {
-      this.#held = data;
+    const index = data.lastIndexOf(separator);
+    if (index === -1 && data.length <= maxPendingBytes) {
+      this.#pending = data;
       return undefined;
     }
-    this.#inRecord = place === -1;
-    const end = place + separator.length;
-    if (place === -1 || end === data.length) return data;
-    this.#held = data.subarray(end);
+    this.#inRecord = index === -1;
+    const end = index + separator.length;
+    if (index === -1 || end === data.length) return data;
+    this.#pending = data.subarray(end);
     return data.subarray(0, end);
   }
 
   /** Returns the remaining bytes at the end of the stream. */
-  rest(): Buffer | undefined {
-    const held = this.#held;
-    this.#held = undefined;
-    return held;
+  flush(): Buffer | undefined {
+    const pending = this.#pending;
+    this.#pending = undefined;
+    return pending;
   }
 
   /** Returns the final record for an interrupted stream. */
-  cut(message: string): string {
-    return (this.#inRecord ? this.#style.separator.toString() : "") + this.#style.cutRecord(message);
+  errorRecord(message: string): string {
+    return (this.#inRecord ? this.#style.separator.toString() : "") + this.#style.errorRecord(message);
   }
 }
 
 /** Returns the offset of an error record, or -1 if there is none. */
-export function errorRecordIn(data: Buffer, start: Buffer): number {
-  for (let place = data.indexOf(start); place !== -1; place = data.indexOf(start, place + 1)) {
-    if (place === 0 || data[place - 1] === newline) return place;
+export function findErrorRecord(data: Buffer, start: Buffer): number {
+  for (let index = data.indexOf(start); index !== -1; index = data.indexOf(start, index + 1)) {
+    if (index === 0 || data[index - 1] === newline) return index;
   }
   return -1;
 }

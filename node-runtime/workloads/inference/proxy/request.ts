@@ -6,15 +6,15 @@ import type { InferenceSettings } from "../settings.ts";
 import type { BackendId, Fleet, Priority, Runner, Scheduler } from "../types.ts";
 import type { BackendClient } from "./backend-client.ts";
 import type { ApiStyle } from "./style.ts";
-import type { Watch } from "./watch.ts";
+import type { TimeoutSweeper } from "./watch.ts";
 
-export interface RelayParts {
+export interface RelayDeps {
   scheduler: Scheduler;
   fleet: Fleet;
   client: BackendClient;
   settings: () => InferenceSettings;
   metrics: InferenceMetrics;
-  watch: Watch;
+  watch: TimeoutSweeper;
   quotas: Pick<Quotas, "hasLeft" | "spend" | "resetsAt">;
   log: Logger;
   /** Called with a backend's in-flight request count, which its node reports with each response. */

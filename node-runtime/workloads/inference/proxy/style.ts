@@ -9,11 +9,11 @@ export interface ApiStyle {
   errorStart: Buffer;
   linesPerToken: 1 | 2;
   /** Returns whether the last of these records completes the stream; undefined if they do not show it. */
-  endsIn: (records: Buffer) => boolean | undefined;
+  endsStream: (records: Buffer) => boolean | undefined;
   /** The keys that precede the token counts. Quotes in strings are escaped, so model output cannot contain them. */
   counts: { input: string; output: string };
   /** Returns the final record of an interrupted stream. */
-  cutRecord: (message: string) => string;
+  errorRecord: (message: string) => string;
   errorBody: (problem: ApiProblem) => string;
 }
 
@@ -27,14 +27,14 @@ export const ollamaStyle: ApiStyle = {
   separator: Buffer.from("\n"),
   errorStart: Buffer.from('{"error":'),
   linesPerToken: 1,
-  endsIn: (records) => {
-    const place = records.lastIndexOf(doneKey);
+  endsStream: (records) => {
+    const index = records.lastIndexOf(doneKey);
     // A long record arrives in parts, which may be split anywhere.
-    if (place === -1) return records.includes(durationKey) || undefined;
-    return records.toString("latin1", place + doneKey.length, place + doneKey.length + 5).includes("true");
+    if (index === -1) return records.includes(durationKey) || undefined;
+    return records.toString("latin1", index + doneKey.length, index + doneKey.length + 5).includes("true");
   },
   counts: { input: '"prompt_eval_count":', output: '"eval_count":' },
-  cutRecord: (message) => `${JSON.stringify({ error: message })}\n`,
+  errorRecord: (message) => `${JSON.stringify({ error: message })}\n`,
   errorBody: ({ message }) => JSON.stringify({ error: message }),
 };
 
@@ -44,14 +44,14 @@ export const openAiStyle: ApiStyle = {
   separator: Buffer.from("\n\n"),
   errorStart: Buffer.from('data: {"error":'),
   linesPerToken: 2,
-  endsIn: (records) => records.includes(doneEvent) || undefined,
+  endsStream: (records) => records.includes(doneEvent) || undefined,
   counts: { input: '"prompt_tokens":', output: '"completion_tokens":' },
-  cutRecord: (message) =>
+  errorRecord: (message) =>
     `data: ${JSON.stringify({ error: { message, type: "server_error", param: null, code: "stream_cut" } })}\n\n`,
   errorBody: (problem) => JSON.stringify({ error: openAiError(problem) }),
 };
 
-const types: Readonly<Record<number, string>> = {
+const errorTypes: Readonly<Record<number, string>> = {
   400: "invalid_request_error",
   401: "authentication_error",
   403: "permission_error",
@@ -64,7 +64,7 @@ const types: Readonly<Record<number, string>> = {
 };
 
 /** Codes that have a different name in OpenAI's API. */
-const codes: Readonly<Record<string, string>> = {
+const errorCodes: Readonly<Record<string, string>> = {
   "unknown-model": "model_not_found",
   "model-queue-full": "queue_full",
   "quota-exceeded": "insufficient_quota",
@@ -76,8 +76,8 @@ function openAiError(problem: ApiProblem): Record<string, unknown> {
   const { field } = problem.members;
   return {
     message: problem.message,
-    type: problem.code === "quota-exceeded" ? "insufficient_quota" : (types[problem.statusCode] ?? "server_error"),
+    type: problem.code === "quota-exceeded" ? "insufficient_quota" : (errorTypes[problem.statusCode] ?? "server_error"),
     param: typeof field === "string" ? field : null,
-    code: codes[problem.code] ?? problem.code.replaceAll("-", "_"),
+    code: errorCodes[problem.code] ?? problem.code.replaceAll("-", "_"),
   };
 }

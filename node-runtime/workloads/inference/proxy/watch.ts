@@ -1,31 +1,31 @@
 /** Enforces the timeouts of backend requests with one periodic sweep instead of a timer per request. */
 import { InFlightList, type InFlightEntry } from "../../../common/in-flight.ts";
 
-export interface Watched {
+export interface TimedRequest {
   /** @param now from `performance.now()` */
-  look: (now: number) => void;
+  checkTimeouts: (now: number) => void;
 }
 
-const lookMilliseconds = 250;
+const sweepMilliseconds = 250;
 
-export class Watch {
-  readonly #watched = new InFlightList<Watched>();
+export class TimeoutSweeper {
+  readonly #requests = new InFlightList<TimedRequest>();
   #timer: NodeJS.Timeout | undefined;
 
   get size(): number {
-    return this.#watched.size;
+    return this.#requests.size;
   }
 
   /** @returns the entry to pass to {@link remove} */
-  add(request: Watched): InFlightEntry<Watched> {
+  add(request: TimedRequest): InFlightEntry<TimedRequest> {
     this.#timer ??= setInterval(() => {
-      this.#look();
-    }, lookMilliseconds).unref();
-    return this.#watched.add(request);
+      this.#sweep();
+    }, sweepMilliseconds).unref();
+    return this.#requests.add(request);
   }
 
-  remove(place: InFlightEntry<Watched>): void {
-    this.#watched.remove(place);
+  remove(entry: InFlightEntry<TimedRequest>): void {
+    this.#requests.remove(entry);
   }
 
   stop(): void {
@@ -33,9 +33,9 @@ export class Watch {
     this.#timer = undefined;
   }
 
-  #look(): void {
+  #sweep(): void {
     const now = performance.now();
-    for (const request of this.#watched.items) request.look(now);
-    if (this.#watched.size === 0) this.stop();
+    for (const request of this.#requests.items) request.checkTimeouts(now);
+    if (this.#requests.size === 0) this.stop();
   }
 }

@@ -5,21 +5,21 @@
 import { RingBuffer } from "../../../common/series.ts";
 import type { LiveBackend } from "../fleet/live-backend.ts";
 import type { SchedulingPolicy } from "../settings.ts";
-import type { BackendId, Candidate, Decision, PlacementRequest, Priority, WantedDecisions } from "../types.ts";
-import type { Findings } from "./evaluate.ts";
+import type { BackendId, Candidate, Decision, PlacementRequest, Priority, DecisionFilter } from "../types.ts";
+import type { Evaluation } from "./evaluate.ts";
 import type { Exclusion } from "./exclusions.ts";
 import { affinityBonus, loadCost, loadedBonus } from "./score.ts";
 
-const kept = 1_000;
-const figuresPerBackend = 6;
+const maxDecisions = 1_000;
+const valuesPerBackend = 6;
 
-export interface Deciding {
+export interface DecisionInput {
   request: Pick<PlacementRequest, "requestId" | "model" | "priority">;
   at: number;
   policy: SchedulingPolicy;
   queueMilliseconds: number;
   holders: readonly LiveBackend[];
-  found: Findings;
+  found: Evaluation;
 }
 
 class DecisionRecord {
@@ -33,9 +33,9 @@ class DecisionRecord {
   #chosen = -1;
   #hashed = false;
   readonly #exclusions: Exclusion[] = [];
-  readonly #figures: number[] = [];
+  readonly #values: number[] = [];
 
-  write({ request, at, policy, queueMilliseconds, holders, found }: Deciding): this {
+  write({ request, at, policy, queueMilliseconds, holders, found: evaluation }: DecisionInput): this {
     this.requestId = request.requestId;
     this.#at = at;
     // Each request has its own string for the same name, so keep the existing one.
@@ -44,18 +44,18 @@ class DecisionRecord {
     this.#priority = request.priority;
     this.#queueMilliseconds = queueMilliseconds;
     this.#holders = holders;
-    this.#chosen = found.chosen;
-    this.#hashed = found.hashed;
-    const figures = this.#figures;
+    this.#chosen = evaluation.chosen;
+    this.#hashed = evaluation.hashed;
+    const values = this.#values;
     for (let index = 0; index < holders.length; index += 1) {
-      const first = figuresPerBackend * index;
-      this.#exclusions[index] = found.exclusion[index] ?? null;
-      figures[first] = (found.loaded[index] ?? 0) + 2 * (found.preferred[index] ?? 0);
-      figures[first + 1] = found.load[index] ?? 0;
-      figures[first + 2] = found.capacity[index] ?? 0;
-      figures[first + 3] = found.second[index] ?? 0;
-      figures[first + 4] = found.turn[index] ?? 0;
-      figures[first + 5] = found.score[index] ?? 0;
+      const first = valuesPerBackend * index;
+      this.#exclusions[index] = evaluation.exclusion[index] ?? null;
+      values[first] = (evaluation.loaded[index] ?? 0) + 2 * (evaluation.preferred[index] ?? 0);
+      values[first + 1] = evaluation.load[index] ?? 0;
+      values[first + 2] = evaluation.capacity[index] ?? 0;
+      values[first + 3] = evaluation.second[index] ?? 0;
+      values[first + 4] = evaluation.turn[index] ?? 0;
+      values[first + 5] = evaluation.score[index] ?? 0;
     }
     return this;
   }
@@ -74,41 +74,41 @@ class DecisionRecord {
   }
 
   #candidate(backend: BackendId, index: number): Candidate {
-    const figures = this.#figures.slice(figuresPerBackend * index, figuresPerBackend * (index + 1));
-    const [flags = 0, load = 0, capacity = 1, second = 0, turn = 0, score = 0] = figures;
+    const values = this.#values.slice(valuesPerBackend * index, valuesPerBackend * (index + 1));
+    const [flags = 0, load = 0, capacity = 1, second = 0, turn = 0, score = 0] = values;
     const excluded = this.#exclusions[index] ?? null;
     if (excluded !== null) return { backend, score: null, parts: {}, excluded };
-    const parts = this.#policy === "round_robin" ? { turn: -turn } : this.#parts(flags, load, capacity, second);
+    const parts = this.#policy === "round_robin" ? { turn: -turn } : this.#scoreParts(flags, load, capacity, second);
     return { backend, score, parts, excluded: null };
   }
 
-  #parts(flags: number, load: number, capacity: number, second: number): Record<string, number> {
-    const whole = loadCost(load, capacity, second);
-    const alone = loadCost(load, capacity, 0);
+  #scoreParts(flags: number, load: number, capacity: number, second: number): Record<string, number> {
+    const totalCost = loadCost(load, capacity, second);
+    const baseCost = loadCost(load, capacity, 0);
     return {
       ...(this.#policy === "model_affinity" ? { loaded: (flags & 1) === 1 ? loadedBonus : 0 } : {}),
       affinity: (flags & 2) === 2 ? affinityBonus : 0,
-      load: -alone,
-      [this.#hashed ? "conversation" : "latency"]: alone - whole,
+      load: -baseCost,
+      [this.#hashed ? "conversation" : "latency"]: baseCost - totalCost,
     };
   }
 }
 
 /** Builds a decision without logging it. */
-export function explained(deciding: Deciding): Decision {
-  return new DecisionRecord().write(deciding).read();
+export function explainDecision(input: DecisionInput): Decision {
+  return new DecisionRecord().write(input).read();
 }
 
 /** The latest 1,000 decisions. */
 export class DecisionLog {
-  readonly #ring = new RingBuffer<DecisionRecord>(kept);
+  readonly #ring = new RingBuffer<DecisionRecord>(maxDecisions);
 
-  add(deciding: Deciding): void {
-    this.#ring.push((this.#ring.nextEvicted ?? new DecisionRecord()).write(deciding));
+  add(input: DecisionInput): void {
+    this.#ring.push((this.#ring.nextEvicted ?? new DecisionRecord()).write(input));
   }
 
   /** Newest first. */
-  latest({ requestId, mayUse = () => true, limit = kept }: WantedDecisions): Decision[] {
+  latest({ requestId, mayUse = () => true, limit = maxDecisions }: DecisionFilter): Decision[] {
     return this.#ring
       .items()
       .reverse()

@@ -17,7 +17,7 @@ export abstract class SchedulingError extends Error {
 }
 
 /** An existing model, with the backends that have it. */
-interface NearModel {
+interface SimilarModel {
   name: string;
   backends: readonly BackendId[];
 }
@@ -27,9 +27,9 @@ export class UnknownModelError extends SchedulingError {
   override readonly name = "UnknownModelError";
   readonly code = "unknown-model";
   readonly model: string;
-  readonly nearest: readonly NearModel[];
+  readonly nearest: readonly SimilarModel[];
 
-  constructor(model: string, nearest: readonly NearModel[]) {
+  constructor(model: string, nearest: readonly SimilarModel[]) {
     const near = nearest.map(({ name, backends }) => `${name} (on ${backends.join(", ")})`).join(", ");
     super(
       `no model server has the model "${model}"${near === "" ? "; pull it first" : `; the nearest are ${near}`}`,
@@ -86,25 +86,25 @@ export class QueueTimeoutError extends SchedulingError {
   }
 }
 
-const most = 3;
+const maxSuggestions = 3;
 
 /** Suggests models: first the same name with another tag, then similar names. */
-export function nearestModels(model: string, fleet: Pick<Fleet, "models" | "holders">): NearModel[] {
+export function nearestModels(model: string, fleet: Pick<Fleet, "models" | "holders">): SimilarModel[] {
   const known = fleet.models();
-  const base = baseOf(model);
-  const found = known.filter((name) => baseOf(name) === base);
+  const base = withoutTag(model);
+  const found = known.filter((name) => withoutTag(name) === base);
   const rest = new Set(known.filter((name) => !found.includes(name)));
   const names = [...found];
-  while (names.length < most) {
+  while (names.length < maxSuggestions) {
     // A mistyped name matches regardless of the tag.
-    const near = nearest(model, [...rest]) ?? [...rest].find((name) => nearest(base, [baseOf(name)]) !== undefined);
+    const near = nearest(model, [...rest]) ?? [...rest].find((name) => nearest(base, [withoutTag(name)]) !== undefined);
     if (near === undefined) break;
     rest.delete(near);
     names.push(near);
   }
-  return names.slice(0, most).map((name) => ({ name, backends: fleet.holders(name).map(({ id }) => id) }));
+  return names.slice(0, maxSuggestions).map((name) => ({ name, backends: fleet.holders(name).map(({ id }) => id) }));
 }
 
-function baseOf(name: string): string {
+function withoutTag(name: string): string {
   return name.slice(0, name.lastIndexOf(":")).toLowerCase();
 }

@@ -1,17 +1,17 @@
 /** Scores all backends that have a model. This is the hot path, so the results go into reused arrays. */
 import type { LiveBackend } from "../fleet/live-backend.ts";
 import type { InferenceSettings } from "../settings.ts";
-import { delayOf, type Exclusion, type Question, refusalOf, reservationOf } from "./exclusions.ts";
-import type { PrefixMemory } from "./prefix-memory.ts";
-import { capacityOf, hashOf, loadCost, rendezvous, scoreOf, withinSlack } from "./score.ts";
+import { waitReason, type Exclusion, type SchedulingQuery, rejectionReason, lastResortReason } from "./exclusions.ts";
+import type { AffinityCache } from "./prefix-memory.ts";
+import { computeCapacity, hashString, loadCost, rendezvous, computeScore, withinSlack } from "./score.ts";
 
 /** A model load that may evict another model counts as this many requests. */
 const displacementLoad = 0.5;
 /** Last-resort states expire without an event, so they are rechecked at this interval. */
-const reconsiderMilliseconds = 500;
+const recheckMilliseconds = 500;
 
 /** The values behind a decision, with one entry per backend. */
-export class Findings {
+export class Evaluation {
   readonly exclusion: Exclusion[] = [];
   readonly reservation: Exclusion[] = [];
   loaded = new Uint8Array(8);
@@ -31,7 +31,7 @@ export class Findings {
   /** When a backend may become available without an event; Infinity if none will. */
   againAt = Infinity;
 
-  ensure(count: number): void {
+  ensureCapacity(count: number): void {
     if (this.score.length >= count) return;
     const length = 2 * count;
     this.loaded = new Uint8Array(length);
@@ -44,9 +44,9 @@ export class Findings {
   }
 }
 
-interface EvaluationBasis {
+interface EvaluationContext {
   settings: InferenceSettings;
-  memory: PrefixMemory;
+  memory: AffinityCache;
   /** Digest of the served build; undefined if any build is acceptable. */
   build: string | undefined;
   now: number;
@@ -56,95 +56,96 @@ interface EvaluationBasis {
 
 /** Fills in the evaluation. Ties go to a local backend, then to the first by ID. */
 export function evaluate(
-  found: Findings,
+  evaluation: Evaluation,
   holders: readonly LiveBackend[],
-  question: Question,
-  basis: EvaluationBasis,
+  query: SchedulingQuery,
+  context: EvaluationContext,
 ): void {
-  const { model, prefix } = question;
-  const { settings, memory, now, turn } = basis;
+  const { model, prefix } = query;
+  const { settings, memory, now, turn } = context;
   const { scheduling, affinity, latency, breaker } = settings;
-  found.ensure(holders.length);
-  found.chosen = -1;
-  exclude(found, holders, question, basis);
+  evaluation.ensureCapacity(holders.length);
+  evaluation.chosen = -1;
+  applyExclusions(evaluation, holders, query, context);
   let leastLoad = Infinity;
   let leastLoadedLoad = Infinity;
   let slowest = 0;
   for (let index = 0; index < holders.length; index += 1) {
     const backend = holders[index] as LiveBackend;
-    if (found.exclusion[index] !== null) continue;
-    const loaded = backend.memory.holds(question, now) || backend.memory.isLoading(question);
+    if (evaluation.exclusion[index] !== null) continue;
+    const loaded = backend.memory.isLoaded(query, now) || backend.memory.isLoading(query);
     const displaces = !loaded && scheduling === "model_affinity" && backend.memory.occupied;
     const load = backend.loadAt(now) + (displaces ? displacementLoad : 0);
-    found.load[index] = load;
-    found.loaded[index] = loaded ? 1 : 0;
+    evaluation.load[index] = load;
+    evaluation.loaded[index] = loaded ? 1 : 0;
     if (load < leastLoad) leastLoad = load;
     if (loaded && load < leastLoadedLoad) leastLoadedLoad = load;
     const second = latency.enabled ? (backend.recentLatency(now, latency.halfLife) ?? 0) : 0;
-    found.second[index] = second;
+    evaluation.second[index] = second;
     if (second > slowest) slowest = second;
   }
   if (leastLoad === Infinity) return;
   // Backends without the model in memory do not compete with those that have it.
   const least = scheduling === "model_affinity" && leastLoadedLoad !== Infinity ? leastLoadedLoad : leastLoad;
   const sticky = affinity.prefix && prefix !== undefined && scheduling !== "round_robin";
-  const remembered = sticky ? memory.recall(model, prefix, now) : undefined;
-  const conversation = sticky && remembered === undefined ? hashOf(prefix) : 0;
-  found.hashed = sticky && remembered === undefined;
+  const remembered = sticky ? memory.get(model, prefix, now) : undefined;
+  const conversation = sticky && remembered === undefined ? hashString(prefix) : 0;
+  evaluation.hashed = sticky && remembered === undefined;
   let best = -Infinity;
   for (let index = 0; index < holders.length; index += 1) {
-    if (found.exclusion[index] !== null) continue;
+    if (evaluation.exclusion[index] !== null) continue;
     const backend = holders[index] as LiveBackend;
-    const load = found.load[index] ?? 0;
-    const loaded = found.loaded[index] === 1;
+    const load = evaluation.load[index] ?? 0;
+    const loaded = evaluation.loaded[index] === 1;
     // A newly loaded model starts with an empty cache.
     const preferred = loaded && remembered === backend.id && withinSlack(load, least, affinity.slack);
-    const capacity = capacityOf(backend.maxConcurrent, backend.weight, backend.warmthAt(now, breaker.slowStart));
-    const second = found.hashed
+    const capacity = computeCapacity(backend.maxConcurrent, backend.weight, backend.warmthAt(now, breaker.slowStart));
+    const second = evaluation.hashed
       ? rendezvous(conversation, backend.hash)
       : slowest > 0
-        ? (found.second[index] ?? 0) / slowest
+        ? (evaluation.second[index] ?? 0) / slowest
         : 0;
-    const itsTurn = Math.max(turn, backend.turn);
-    const score = scoreOf(scheduling, loaded, preferred, loadCost(load, capacity, second), itsTurn);
-    found.preferred[index] = preferred ? 1 : 0;
-    found.capacity[index] = capacity;
-    found.second[index] = second;
-    found.turn[index] = itsTurn;
-    found.score[index] = score;
-    if (score > best || (score === best && backend.local && holders[found.chosen]?.local !== true)) {
+    const backendTurn = Math.max(turn, backend.turn);
+    const score = computeScore(scheduling, loaded, preferred, loadCost(load, capacity, second), backendTurn);
+    evaluation.preferred[index] = preferred ? 1 : 0;
+    evaluation.capacity[index] = capacity;
+    evaluation.second[index] = second;
+    evaluation.turn[index] = backendTurn;
+    evaluation.score[index] = score;
+    if (score > best || (score === best && backend.local && holders[evaluation.chosen]?.local !== true)) {
       best = score;
-      found.chosen = index;
+      evaluation.chosen = index;
     }
   }
 }
 
 /** Determines which backends cannot take the request now, and whether queueing can help. */
-function exclude(
-  found: Findings,
+function applyExclusions(
+  evaluation: Evaluation,
   holders: readonly LiveBackend[],
-  question: Question,
-  { settings, build, now }: EvaluationBasis,
+  query: SchedulingQuery,
+  { settings, build, now }: EvaluationContext,
 ): void {
-  found.worthWaiting = false;
-  found.againAt = Infinity;
+  evaluation.worthWaiting = false;
+  evaluation.againAt = Infinity;
   let anyWithoutReservation = false;
   for (let index = 0; index < holders.length; index += 1) {
     const backend = holders[index] as LiveBackend;
-    const refusal = refusalOf(backend, question, build, now);
-    const delay = refusal === null ? delayOf(backend, question, now) : null;
-    const reservation = refusal === null ? reservationOf(backend, question, settings, now) : null;
-    found.exclusion[index] = refusal ?? delay;
-    found.reservation[index] = reservation;
-    anyWithoutReservation ||= refusal === null && reservation === null && delay !== "being probed";
-    found.worthWaiting ||= delay !== null;
-    if (delay === "busy") found.againAt = Math.min(found.againAt, backend.busyUntil);
-    else if (reservation !== null || refusal === "model fails there") {
-      found.againAt = Math.min(found.againAt, now + reconsiderMilliseconds);
-    } else if (refusal === "breaker open" && !backend.askedForProbes && backend.probeAt > now) {
-      found.againAt = Math.min(found.againAt, backend.probeAt);
+    const rejection = rejectionReason(backend, query, build, now);
+    const delay = rejection === null ? waitReason(backend, query, now) : null;
+    const reservation = rejection === null ? lastResortReason(backend, query, settings, now) : null;
+    evaluation.exclusion[index] = rejection ?? delay;
+    evaluation.reservation[index] = reservation;
+    anyWithoutReservation ||= rejection === null && reservation === null && delay !== "being probed";
+    evaluation.worthWaiting ||= delay !== null;
+    if (delay === "busy") evaluation.againAt = Math.min(evaluation.againAt, backend.busyUntil);
+    else if (reservation !== null || rejection === "model fails there") {
+      evaluation.againAt = Math.min(evaluation.againAt, now + recheckMilliseconds);
+    } else if (rejection === "breaker open" && !backend.askedForProbes && backend.probeAt > now) {
+      evaluation.againAt = Math.min(evaluation.againAt, backend.probeAt);
     }
   }
   if (!anyWithoutReservation) return;
-  for (let index = 0; index < holders.length; index += 1) found.exclusion[index] ??= found.reservation[index] ?? null;
+  for (let index = 0; index < holders.length; index += 1)
+    evaluation.exclusion[index] ??= evaluation.reservation[index] ?? null;
 }

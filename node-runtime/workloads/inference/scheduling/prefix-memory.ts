@@ -4,12 +4,12 @@
  * cache.
  */
 import type { BackendId } from "../types.ts";
-import { hashOf } from "./score.ts";
+import { hashString } from "./score.ts";
 
 /** Entries per set. If a set is full, the least recently used conversation is evicted. */
 const ways = 8;
 
-export class PrefixMemory {
+export class AffinityCache {
   readonly #hashes: Int32Array;
   readonly #until: Float64Array;
   readonly #backends: (BackendId | undefined)[];
@@ -22,33 +22,33 @@ export class PrefixMemory {
   }
 
   /** Returns undefined if the conversation is unknown or has expired. */
-  recall(model: string, prefix: string, now: number): BackendId | undefined {
+  get(model: string, prefix: string, now: number): BackendId | undefined {
     const hash = conversationHash(model, prefix);
-    const place = this.#placeOf(hash);
-    return this.#hashes[place] === hash && (this.#until[place] ?? 0) > now ? this.#backends[place] : undefined;
+    const index = this.#findIndex(hash);
+    return this.#hashes[index] === hash && (this.#until[index] ?? 0) > now ? this.#backends[index] : undefined;
   }
 
-  remember(model: string, prefix: string, backend: BackendId, until: number): void {
+  set(model: string, prefix: string, backend: BackendId, until: number): void {
     const hash = conversationHash(model, prefix);
-    const place = this.#placeOf(hash);
-    this.#hashes[place] = hash;
-    this.#until[place] = until;
-    this.#backends[place] = backend;
+    const index = this.#findIndex(hash);
+    this.#hashes[index] = hash;
+    this.#until[index] = until;
+    this.#backends[index] = backend;
   }
 
   /** Returns the index of the hash, or of the entry to evict for it. */
-  #placeOf(hash: number): number {
+  #findIndex(hash: number): number {
     const first = ((hash >>> 0) % (this.#hashes.length / ways)) * ways;
-    let quietest = first;
-    for (let place = first; place < first + ways; place += 1) {
-      if (this.#hashes[place] === hash) return place;
-      if ((this.#until[place] ?? 0) < (this.#until[quietest] ?? 0)) quietest = place;
+    let oldest = first;
+    for (let index = first; index < first + ways; index += 1) {
+      if (this.#hashes[index] === hash) return index;
+      if ((this.#until[index] ?? 0) < (this.#until[oldest] ?? 0)) oldest = index;
     }
-    return quietest;
+    return oldest;
   }
 }
 
 /** Includes the model, because each model has its own cache. */
 function conversationHash(model: string, prefix: string): number {
-  return Math.imul(hashOf(model), 31) ^ hashOf(prefix);
+  return Math.imul(hashString(model), 31) ^ hashString(prefix);
 }

@@ -2,10 +2,10 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import fc from "fast-check";
 import type { Priority } from "../types.ts";
-import { WaitingLine, type Waiting } from "./queue.ts";
+import { RequestQueue, type QueueItem } from "./queue.ts";
 import { SlidingWindowCounter } from "../../../common/sliding-count.ts";
 
-interface Item extends Waiting {
+interface Item extends QueueItem {
   readonly number: number;
 }
 
@@ -28,30 +28,30 @@ describe("the request queue", () => {
     );
     fc.assert(
       fc.property(fc.array(step, { maxLength: 80 }), (steps) => {
-        const line = new WaitingLine<Item>();
+        const queue = new RequestQueue<Item>();
         let model: Item[] = [];
         let number = 0;
         for (const each of steps) {
           if (each.kind === "add") {
             const { priority, picky } = each;
             const item = { model: each.model, priority, picky, number: (number += 1) };
-            line.add(item);
+            queue.add(item);
             model.push(item);
           } else if (each.kind === "remove") {
             const item = model[each.pick % Math.max(1, model.length)];
             if (item !== undefined) {
-              assert.equal(line.remove(item), true);
-              assert.equal(line.remove(item), false);
+              assert.equal(queue.remove(item), true);
+              assert.equal(queue.remove(item), false);
               model = model.filter((other) => other !== item);
             }
           } else {
-            const room: Record<string, number> = { ...each.room };
+            const freeSlots: Record<string, number> = { ...each.room };
             const served: Item[] = [];
-            line.serve((item) => {
+            queue.serve((item) => {
               // A picky item never gets a slot here, even if other items do.
-              if (item.picky || (room[item.model] ?? 0) === 0) return "no-room";
-              room[item.model] = (room[item.model] ?? 0) - 1;
-              line.remove(item);
+              if (item.picky || (freeSlots[item.model] ?? 0) === 0) return "no-room";
+              freeSlots[item.model] = (freeSlots[item.model] ?? 0) - 1;
+              queue.remove(item);
               served.push(item);
               return "left";
             });
@@ -66,11 +66,11 @@ describe("the request queue", () => {
             assert.deepEqual(served, wanted);
             model = model.filter((item) => !served.includes(item));
           }
-          assert.equal(line.length, model.length);
-          assert.deepEqual(line.items(), model);
+          assert.equal(queue.length, model.length);
+          assert.deepEqual(queue.items(), model);
           for (const name of ["a", "b", "c"])
             assert.equal(
-              line.waitsFor(name),
+              queue.hasModel(name),
               model.some((item) => item.model === name),
             );
         }
@@ -79,17 +79,17 @@ describe("the request queue", () => {
   });
 
   it("tries only once per model without free slots, however many requests are queued", () => {
-    const line = new WaitingLine<Waiting>();
+    const queue = new RequestQueue<QueueItem>();
     for (let each = 0; each < 1_000; each += 1) {
-      line.add({ model: each % 2 === 0 ? "a" : "b", priority: "normal", picky: false });
+      queue.add({ model: each % 2 === 0 ? "a" : "b", priority: "normal", picky: false });
     }
     let attempts = 0;
-    line.serve(() => {
+    queue.serve(() => {
       attempts += 1;
       return "no-room";
     });
     assert.equal(attempts, 2);
-    line.serve(
+    queue.serve(
       () => {
         attempts += 1;
         return "no-room";

@@ -5,7 +5,7 @@ import fc from "fast-check";
 import { modelCopy, runner } from "../fleet/testing/fixtures.ts";
 import type { Placement, Priority } from "../types.ts";
 import { NoBackendError, QueueFullError, QueueTimeoutError, UnknownModelError } from "./errors.ts";
-import { makeScheduler, request } from "./testing/scheduler.ts";
+import { createScheduler, request } from "./testing/scheduler.ts";
 
 const answered = { kind: "answered", firstTokenMilliseconds: 10 } as const;
 const model = "llama3:latest";
@@ -19,7 +19,7 @@ async function isWaiting(promise: Promise<unknown>): Promise<boolean> {
 
 describe("a request", () => {
   it("gets a slot immediately if a backend has capacity, and releases it once", async (test) => {
-    const { scheduler, backends, metrics } = makeScheduler(test, [{ id: "node-1/local" }, { id: "node-2/local" }]);
+    const { scheduler, backends, metrics } = createScheduler(test, [{ id: "node-1/local" }, { id: "node-2/local" }]);
     const placement = await scheduler.place(request({ requestId: "one" }));
     assert.equal(placement.backend.id, "node-1/local");
     assert.equal(placement.queueMilliseconds, 0);
@@ -44,7 +44,7 @@ describe("a request", () => {
   });
 
   it("can be explained until a thousand later decisions have replaced it", async (test) => {
-    const { scheduler } = makeScheduler(test, [
+    const { scheduler } = createScheduler(test, [
       { id: "node-1/local", models: [modelCopy(model), modelCopy("rare:latest")] },
       { id: "node-2/local" },
     ]);
@@ -76,7 +76,7 @@ describe("a request", () => {
       { id: "node-1/local", weight: 2, maxConcurrent: 100 },
       { id: "node-2/local", maxConcurrent: 100 },
     ];
-    const { scheduler } = makeScheduler(test, announced, { scheduling: "round_robin" });
+    const { scheduler } = createScheduler(test, announced, { scheduling: "round_robin" });
     const ids: string[] = [];
     for (let each = 0; each < 6; each += 1) ids.push((await scheduler.place(request())).backend.nodeId);
     assert.equal(ids.filter((id) => id === "node-1").length, 4);
@@ -84,7 +84,7 @@ describe("a request", () => {
   });
 
   it("in a conversation goes to the same backend as before", async (test) => {
-    const { scheduler } = makeScheduler(
+    const { scheduler } = createScheduler(
       test,
       [1, 2, 3].map((node) => ({ id: `node-${node}/local`, models: [modelCopy(model, true)] })),
     );
@@ -103,16 +103,16 @@ describe("a request", () => {
 
   it("for an unknown model is rejected with the most similar names and their backends", async (test) => {
     const models = [modelCopy("llama3:latest"), modelCopy("llama3:8b"), modelCopy("qwen:0.5b")];
-    const { scheduler } = makeScheduler(test, [{ id: "node-1/local", models }, { id: "node-2/local" }]);
-    for (const [asked, wanted] of [
+    const { scheduler } = createScheduler(test, [{ id: "node-1/local", models }, { id: "node-2/local" }]);
+    for (const [requested, wanted] of [
       ["llama3:70b", ["llama3:8b", "llama3:latest"]],
       ["lama3:latest", ["llama3:latest", "llama3:8b"]],
       ["completely-different:1", []],
     ] as const) {
-      const error: unknown = await scheduler.place(request({ model: asked })).catch((reason: unknown) => reason);
+      const error: unknown = await scheduler.place(request({ model: requested })).catch((reason: unknown) => reason);
       assert.ok(error instanceof UnknownModelError);
       assert.equal(error.code, "unknown-model");
-      assert.deepEqual(error.nearest.map(({ name }) => name).sort(), wanted.toSorted(), asked);
+      assert.deepEqual(error.nearest.map(({ name }) => name).sort(), wanted.toSorted(), requested);
     }
     await assert.rejects(
       scheduler.place(request({ model: "llama3:70b" })),
@@ -126,7 +126,7 @@ describe("a request", () => {
       { id: "node-2/local" },
       { id: "node-3/local" },
     ];
-    const { scheduler, backends } = makeScheduler(test, announced);
+    const { scheduler, backends } = createScheduler(test, announced);
     const [, second, third] = backends;
     assert.ok(second && third);
     third.draining = true;
@@ -144,7 +144,7 @@ describe("a request", () => {
   });
 
   it("that another backend has failed counts as a retry for a minute", async (test) => {
-    const { scheduler, clock } = makeScheduler(test, [{ id: "node-1/local" }, { id: "node-2/local" }]);
+    const { scheduler, clock } = createScheduler(test, [{ id: "node-1/local" }, { id: "node-2/local" }]);
     await scheduler.place(request());
     assert.equal(scheduler.recentRetries, 0);
     const { backend } = await scheduler.place(request({ exclude: new Set(["node-1/local"]) }));
@@ -155,7 +155,7 @@ describe("a request", () => {
   });
 
   it("is not queued if its client has disconnected", async (test) => {
-    const { scheduler } = makeScheduler(test, [{ id: "node-1/local", maxConcurrent: 1 }]);
+    const { scheduler } = createScheduler(test, [{ id: "node-1/local", maxConcurrent: 1 }]);
     await scheduler.place(request());
     await assert.rejects(scheduler.place(request({ signal: AbortSignal.abort(new Error("gone")) })), /gone/);
     assert.equal(scheduler.queued, 0);
@@ -166,7 +166,7 @@ describe("a request when all backends are full", () => {
   const one = [{ id: "node-1/local", maxConcurrent: 1 }];
 
   it("waits for a free slot, by priority and then in order", async (test) => {
-    const { scheduler, clock } = makeScheduler(test, one);
+    const { scheduler, clock } = createScheduler(test, one);
     let current = await scheduler.place(request());
     const served: string[] = [];
     const waiting = (["low", "normal", "high", "normal"] as const).map(async (priority, index) => {
@@ -188,7 +188,7 @@ describe("a request when all backends are full", () => {
   });
 
   it("is rejected if the queue is full", async (test) => {
-    const { scheduler, metrics } = makeScheduler(test, one, { queue: { max_length: 1 } });
+    const { scheduler, metrics } = createScheduler(test, one, { queue: { max_length: 1 } });
     const first = await scheduler.place(request());
     const second = scheduler.place(request());
     const error: unknown = await scheduler.place(request()).catch((reason: unknown) => reason);
@@ -203,7 +203,7 @@ describe("a request when all backends are full", () => {
 
   it("is rejected after the queue timeout, and leaves the queue if its client disconnects", async (test) => {
     test.mock.timers.enable({ apis: ["setTimeout"] });
-    const { scheduler, clock, backends } = makeScheduler(test, one, { queue: { timeout: "2s" } });
+    const { scheduler, clock, backends } = createScheduler(test, one, { queue: { timeout: "2s" } });
     const first = await scheduler.place(request());
     const late = scheduler.place(request());
     const client = new AbortController();
@@ -222,7 +222,7 @@ describe("a request when all backends are full", () => {
   });
 
   it("is rejected as soon as waiting cannot help", async (test) => {
-    const { scheduler, backends, changed } = makeScheduler(test, one);
+    const { scheduler, backends, changed } = createScheduler(test, one);
     const first = await scheduler.place(request());
     const waiting = scheduler.place(request());
     const [backend] = backends;
@@ -234,7 +234,7 @@ describe("a request when all backends are full", () => {
   });
 
   it("goes to a backend that accepts requests again", async (test) => {
-    const { scheduler, backends, changed } = makeScheduler(test, [...one, { id: "node-2/local" }]);
+    const { scheduler, backends, changed } = createScheduler(test, [...one, { id: "node-2/local" }]);
     const [, second] = backends;
     assert.ok(second);
     second.draining = true;
@@ -248,7 +248,7 @@ describe("a request when all backends are full", () => {
 
   it("is retried on a backend whose node reported it busy", async (test) => {
     test.mock.timers.enable({ apis: ["setTimeout"] });
-    const { scheduler, clock } = makeScheduler(test, [{ id: "node-1/local" }]);
+    const { scheduler, clock } = createScheduler(test, [{ id: "node-1/local" }]);
     (await scheduler.place(request())).release({ kind: "busy" });
     const waiting = scheduler.place(request());
     assert.equal(await isWaiting(waiting), true);
@@ -260,13 +260,13 @@ describe("a request when all backends are full", () => {
   });
 
   it("is not queued if queueing is disabled", async (test) => {
-    const { scheduler } = makeScheduler(test, one, { queue: { max_length: 0 } });
+    const { scheduler } = createScheduler(test, one, { queue: { max_length: 0 } });
     await scheduler.place(request());
     await assert.rejects(scheduler.place(request()), QueueFullError);
   });
 
   it("is rejected when the scheduler stops", async (test) => {
-    const { scheduler } = makeScheduler(test, one);
+    const { scheduler } = createScheduler(test, one);
     await scheduler.place(request());
     const waiting = scheduler.place(request());
     scheduler.stop();
@@ -276,7 +276,7 @@ describe("a request when all backends are full", () => {
 
 describe("the scheduler", () => {
   it("explains without side effects", async (test) => {
-    const { scheduler, backends } = makeScheduler(test, [{ id: "node-1/local" }]);
+    const { scheduler, backends } = createScheduler(test, [{ id: "node-1/local" }]);
     const decision = scheduler.explain({ model, prefix: undefined, priority: "low" });
     assert.deepEqual([decision.chosen, decision.policy, decision.priority], ["node-1/local", "model_affinity", "low"]);
     assert.equal(backends[0]?.inFlight, 0);
@@ -287,8 +287,8 @@ describe("the scheduler", () => {
   });
 
   it("denies retries beyond the budget", async (test) => {
-    const { scheduler, metrics } = makeScheduler(test, [], { retries: { budget_ratio: 0, budget_minimum: 1 } });
-    const allowed = Array.from({ length: 12 }, () => scheduler.mayRetry());
+    const { scheduler, metrics } = createScheduler(test, [], { retries: { budget_ratio: 0, budget_minimum: 1 } });
+    const allowed = Array.from({ length: 12 }, () => scheduler.tryAcquireRetry());
     assert.equal(allowed.filter((each) => each).length, 10);
     assert.match(await metrics.text(), /ollama_inference_retries_denied_total 2/);
   });
@@ -322,7 +322,7 @@ describe("the scheduler", () => {
           { id: "node-2/x", maxConcurrent: 2, models: [modelCopy("a:1", true)] },
           { id: "node-3/x", maxConcurrent: 1, models: [modelCopy("b:1")] },
         ];
-        const { scheduler, backends, clock, changed } = makeScheduler(undefined, announced, {
+        const { scheduler, backends, clock, changed } = createScheduler(undefined, announced, {
           queue: { max_length: 5 },
         });
         for (const backend of backends) backend.askedForProbes = false;

@@ -9,8 +9,8 @@ import type { TypedCounter, HistogramSeries, Metrics } from "../../../metrics/me
 import type { LiveFleet } from "../fleet/fleet.ts";
 import type { LiveBackend } from "../fleet/live-backend.ts";
 import type { InferenceSettings } from "../settings.ts";
-import type { Decision, Placement, PlacementRequest, Priority, Scheduler, WantedDecisions } from "../types.ts";
-import { type Deciding, DecisionLog, explained } from "./decisions.ts";
+import type { Decision, Placement, PlacementRequest, Priority, Scheduler, DecisionFilter } from "../types.ts";
+import { type DecisionInput, DecisionLog, explainDecision } from "./decisions.ts";
 import {
   nearestModels,
   NoBackendError,
@@ -19,18 +19,18 @@ import {
   type SchedulingError,
   UnknownModelError,
 } from "./errors.ts";
-import { evaluate, Findings } from "./evaluate.ts";
-import type { Question } from "./exclusions.ts";
-import { PrefixMemory } from "./prefix-memory.ts";
-import { WaitingLine, type Attempt } from "./queue.ts";
+import { evaluate, Evaluation } from "./evaluate.ts";
+import type { SchedulingQuery } from "./exclusions.ts";
+import { AffinityCache } from "./prefix-memory.ts";
+import { RequestQueue, type ServeResult } from "./queue.ts";
 
 const rateSeconds = 10;
 const retrySeconds = 60;
-const longestRetryAfterSeconds = 60;
+const maxRetryAfterSeconds = 60;
 const noneExcluded: ReadonlySet<string> = new Set();
 
 interface SchedulerOptions {
-  fleet: Pick<LiveFleet, "holders" | "served" | "models" | "onChange" | "onRoom">;
+  fleet: Pick<LiveFleet, "holders" | "served" | "models" | "onChange" | "onSlotFreed">;
   settings: () => InferenceSettings;
   metrics: Metrics;
   now: () => number;
@@ -60,17 +60,17 @@ interface Waiter {
 export class RequestScheduler implements StoppableScheduler {
   readonly #options: SchedulerOptions;
   readonly #budget: RetryBudget;
-  readonly #memory = new PrefixMemory();
+  readonly #affinityCache = new AffinityCache();
   readonly #log = new DecisionLog();
-  readonly #line = new WaitingLine<Waiter>();
-  readonly #found = new Findings();
+  readonly #queue = new RequestQueue<Waiter>();
+  readonly #evaluation = new Evaluation();
   readonly #finished = new SlidingWindowCounter(rateSeconds);
   readonly #retries = new SlidingWindowCounter(retrySeconds);
   readonly #queueSeconds: Readonly<Record<Priority, HistogramSeries>>;
   readonly #retriesDenied: TypedCounter<never>;
   readonly #unsubscribe: readonly (() => void)[];
   #turn = 0;
-  #again: { timer: NodeJS.Timeout; at: number } | undefined;
+  #recheck: { timer: NodeJS.Timeout; at: number } | undefined;
 
   constructor(options: SchedulerOptions) {
     this.#options = options;
@@ -80,11 +80,11 @@ export class RequestScheduler implements StoppableScheduler {
       return { share: budgetRatio, free: budgetMinimum * windowSeconds };
     }, now);
     const queueSeconds = metrics.histogram(inferenceMetrics.queueSeconds);
-    const seriesOf = (priority: Priority) => {
+    const createSeries = (priority: Priority) => {
       queueSeconds.zero({ priority });
       return queueSeconds.labels({ priority });
     };
-    this.#queueSeconds = { high: seriesOf("high"), normal: seriesOf("normal"), low: seriesOf("low") };
+    this.#queueSeconds = { high: createSeries("high"), normal: createSeries("normal"), low: createSeries("low") };
     this.#retriesDenied = metrics.counter(inferenceMetrics.retriesDenied);
     metrics.gauge(inferenceMetrics.queued, (gauge) => {
       gauge.set(this.queued);
@@ -96,14 +96,14 @@ export class RequestScheduler implements StoppableScheduler {
       fleet.onChange(() => {
         this.#serve();
       }),
-      fleet.onRoom((backend) => {
+      fleet.onSlotFreed((backend) => {
         this.#serve(backend);
       }),
     ];
   }
 
   get queued(): number {
-    return this.#line.length;
+    return this.#queue.length;
   }
 
   get recentRetries(): number {
@@ -114,15 +114,15 @@ export class RequestScheduler implements StoppableScheduler {
     const { model } = request;
     if (request.exclude.size === 0 && request.waited === 0) this.#budget.recordCall();
     // Requests that are already queued go first.
-    if (this.#line.waitsFor(model)) this.#serve();
+    if (this.#queue.hasModel(model)) this.#serve();
     const holders = this.#evaluate(request);
-    const placement = this.#take(request, holders, request.waited);
+    const placement = this.#acquireSlot(request, holders, request.waited);
     if (placement !== undefined) return Promise.resolve(placement);
-    const refusal = this.#refusal(request, holders, request.waited);
-    return refusal === undefined ? this.#wait(request) : Promise.reject(refusal);
+    const rejection = this.#findRejection(request, holders, request.waited);
+    return rejection === undefined ? this.#enqueue(request) : Promise.reject(rejection);
   }
 
-  mayRetry(): boolean {
+  tryAcquireRetry(): boolean {
     const allowed = this.#budget.tryAcquire();
     if (!allowed) this.#retriesDenied.inc();
     return allowed;
@@ -130,61 +130,61 @@ export class RequestScheduler implements StoppableScheduler {
 
   explain({ model, prefix, priority }: Pick<PlacementRequest, "model" | "prefix" | "priority">): Decision {
     const holders = this.#evaluate({ model, loadOptions: "", oneBuild: false, prefix, exclude: noneExcluded });
-    return explained(this.#deciding({ requestId: "", model, priority }, holders, 0));
+    return explainDecision(this.#toDecisionInput({ requestId: "", model, priority }, holders, 0));
   }
 
-  decisions(wanted: WantedDecisions = {}): readonly Decision[] {
-    return this.#log.latest(wanted);
+  decisions(filter: DecisionFilter = {}): readonly Decision[] {
+    return this.#log.latest(filter);
   }
 
   stop(): void {
-    for (const end of this.#unsubscribe) end();
-    clearTimeout(this.#again?.timer);
-    for (const waiter of this.#line.items()) {
-      this.#leave(waiter);
+    for (const unsubscribe of this.#unsubscribe) unsubscribe();
+    clearTimeout(this.#recheck?.timer);
+    for (const waiter of this.#queue.items()) {
+      this.#dequeue(waiter);
       waiter.reject(new NoBackendError(waiter.model, {}, 1));
     }
   }
 
   /** Evaluates the backends that have the model. The result stays in `#evaluation` until the next call. */
-  #evaluate(question: Question & Pick<PlacementRequest, "oneBuild">): readonly LiveBackend[] {
+  #evaluate(query: SchedulingQuery & Pick<PlacementRequest, "oneBuild">): readonly LiveBackend[] {
     const { fleet, settings, now } = this.#options;
-    const holders = fleet.holders(question.model);
-    const build = fleet.served(question.model)?.digest;
-    const basis = { settings: settings(), memory: this.#memory, build, now: now(), turn: this.#turn };
-    evaluate(this.#found, holders, question, basis);
-    const hopeless = this.#found.chosen === -1 && !this.#found.worthWaiting;
-    if (hopeless && !question.oneBuild) evaluate(this.#found, holders, question, { ...basis, build: undefined });
+    const holders = fleet.holders(query.model);
+    const build = fleet.served(query.model)?.digest;
+    const context = { settings: settings(), memory: this.#affinityCache, build, now: now(), turn: this.#turn };
+    evaluate(this.#evaluation, holders, query, context);
+    const noCandidate = this.#evaluation.chosen === -1 && !this.#evaluation.worthWaiting;
+    if (noCandidate && !query.oneBuild) evaluate(this.#evaluation, holders, query, { ...context, build: undefined });
     return holders;
   }
 
   /** Acquires a slot on the chosen backend; undefined if none was chosen. */
-  #take(request: PlacementRequest, holders: readonly LiveBackend[], waited: number): Placement | undefined {
-    const backend = holders[this.#found.chosen];
+  #acquireSlot(request: PlacementRequest, holders: readonly LiveBackend[], waited: number): Placement | undefined {
+    const backend = holders[this.#evaluation.chosen];
     if (backend === undefined) return undefined;
     const { settings, now } = this.#options;
     const { scheduling, affinity } = settings();
     const { model, prefix, priority } = request;
-    this.#log.add(this.#deciding(request, holders, waited));
+    this.#log.add(this.#toDecisionInput(request, holders, waited));
     if (scheduling === "round_robin") this.#advance(backend);
     if (prefix !== undefined && affinity.prefix) {
-      this.#memory.remember(model, prefix, backend.id, now() + affinity.prefixLifetime);
+      this.#affinityCache.set(model, prefix, backend.id, now() + affinity.prefixLifetime);
     }
     if (request.exclude.size > 0) this.#retries.add(now());
     this.#queueSeconds[priority].observe(waited / 1_000);
-    const visit = backend.begin(request);
+    const active = backend.begin(request);
     let released = false;
     return {
       backend,
       queueMilliseconds: waited,
-      heard: () => {
-        backend.hear(visit);
+      recordChunk: () => {
+        backend.recordChunk(active);
       },
       release: (outcome) => {
         if (released) return;
         released = true;
         this.#finished.add(now());
-        backend.end(outcome, visit);
+        backend.end(outcome, active);
       },
     };
   }
@@ -196,36 +196,40 @@ export class RequestScheduler implements StoppableScheduler {
   }
 
   /** Returns the error if the request cannot be queued either; undefined if it can. */
-  #refusal(request: PlacementRequest, holders: readonly LiveBackend[], waited: number): SchedulingError | undefined {
+  #findRejection(
+    request: PlacementRequest,
+    holders: readonly LiveBackend[],
+    waited: number,
+  ): SchedulingError | undefined {
     const { fleet, settings } = this.#options;
     const { model } = request;
     if (holders.length === 0) return new UnknownModelError(model, nearestModels(model, fleet));
     const { maxLength } = settings().queue;
-    const full = waited === 0 && this.#line.length >= maxLength;
-    if (this.#found.worthWaiting && !full) return undefined;
-    const error = this.#found.worthWaiting
+    const full = waited === 0 && this.#queue.length >= maxLength;
+    if (this.#evaluation.worthWaiting && !full) return undefined;
+    const error = this.#evaluation.worthWaiting
       ? new QueueFullError(maxLength, this.#retryAfter())
       : new NoBackendError(model, this.#reasons(holders), this.#recoverySeconds(request, holders));
-    this.#log.add(this.#deciding(request, holders, waited));
+    this.#log.add(this.#toDecisionInput(request, holders, waited));
     return error;
   }
 
-  #wait(request: PlacementRequest): Promise<Placement> {
-    if (request.signal.aborted) return Promise.reject(reasonOf(request.signal));
+  #enqueue(request: PlacementRequest): Promise<Placement> {
+    if (request.signal.aborted) return Promise.reject(getAbortError(request.signal));
     const { settings, now } = this.#options;
     const { timeout } = settings().queue;
-    const againAt = this.#found.againAt;
+    const againAt = this.#evaluation.againAt;
     return new Promise((resolve, reject) => {
       const onAbort = () => {
-        this.#leave(waiter);
-        reject(reasonOf(request.signal));
+        this.#dequeue(waiter);
+        reject(getAbortError(request.signal));
       };
       const timer = setTimeout(
         () => {
           const holders = this.#evaluate(request);
           const waited = now() - waiter.since;
-          this.#leave(waiter);
-          this.#log.add(this.#deciding(request, holders, waited));
+          this.#dequeue(waiter);
+          this.#log.add(this.#toDecisionInput(request, holders, waited));
           const loading = holders.some((backend) => backend.isLoading(now()));
           reject(new QueueTimeoutError(waited, this.#retryAfter(), loading));
         },
@@ -235,74 +239,78 @@ export class RequestScheduler implements StoppableScheduler {
         ...{ model: request.model, priority: request.priority, picky: request.exclude.size > 0 },
         ...{ request, since: now() - request.waited, resolve, reject, onAbort, timer },
       };
-      this.#line.add(waiter);
+      this.#queue.add(waiter);
       request.signal.addEventListener("abort", onAbort, { once: true });
       this.#serveAt(againAt);
     });
   }
 
-  #leave(waiter: Waiter): void {
-    this.#line.remove(waiter);
+  #dequeue(waiter: Waiter): void {
+    this.#queue.remove(waiter);
     clearTimeout(waiter.timer);
     waiter.request.signal.removeEventListener("abort", waiter.onAbort);
   }
 
   /** Places queued requests while slots are free. @param freed set if only one backend has changed */
   #serve(freed?: LiveBackend): void {
-    if (this.#line.length === 0) return;
+    if (this.#queue.length === 0) return;
     const { fleet } = this.#options;
     let againAt = Infinity;
-    const concerns = freed === undefined ? undefined : (model: string) => fleet.holders(model).includes(freed);
-    this.#line.serve((waiter) => {
+    const isAffected = freed === undefined ? undefined : (model: string) => fleet.holders(model).includes(freed);
+    this.#queue.serve((waiter) => {
       const attempt = this.#attempt(waiter);
-      if (attempt === "no-room") againAt = Math.min(againAt, this.#found.againAt);
+      if (attempt === "no-room") againAt = Math.min(againAt, this.#evaluation.againAt);
       return attempt;
-    }, concerns);
-    if (this.#line.length > 0) this.#serveAt(againAt);
+    }, isAffected);
+    if (this.#queue.length > 0) this.#serveAt(againAt);
   }
 
-  #attempt(waiter: Waiter): Attempt {
+  #attempt(waiter: Waiter): ServeResult {
     const { request, since } = waiter;
     const holders = this.#evaluate(request);
     const waited = this.#options.now() - since;
-    const placement = this.#take(request, holders, waited);
+    const placement = this.#acquireSlot(request, holders, waited);
     if (placement !== undefined) {
-      this.#leave(waiter);
+      this.#dequeue(waiter);
       waiter.resolve(placement);
       return "left";
     }
     // The request is already queued, so the queue limit does not apply.
-    const refusal = this.#refusal(request, holders, Math.max(waited, 1));
-    if (refusal === undefined) return "no-room";
-    this.#leave(waiter);
-    waiter.reject(refusal);
+    const rejection = this.#findRejection(request, holders, Math.max(waited, 1));
+    if (rejection === undefined) return "no-room";
+    this.#dequeue(waiter);
+    waiter.reject(rejection);
     return "left";
   }
 
   /** Schedules a recheck for when a backend may become available without an event. */
   #serveAt(at: number): void {
-    if (at === Infinity || (this.#again !== undefined && this.#again.at <= at)) return;
-    clearTimeout(this.#again?.timer);
+    if (at === Infinity || (this.#recheck !== undefined && this.#recheck.at <= at)) return;
+    clearTimeout(this.#recheck?.timer);
     const timer = setTimeout(
       () => {
-        this.#again = undefined;
+        this.#recheck = undefined;
         this.#serve();
       },
       Math.max(1, at - this.#options.now()),
     );
     timer.unref();
-    this.#again = { timer, at };
+    this.#recheck = { timer, at };
   }
 
-  #deciding(request: Deciding["request"], holders: readonly LiveBackend[], queueMilliseconds: number): Deciding {
+  #toDecisionInput(
+    request: DecisionInput["request"],
+    holders: readonly LiveBackend[],
+    queueMilliseconds: number,
+  ): DecisionInput {
     const { settings, now } = this.#options;
-    return { request, at: now(), policy: settings().scheduling, queueMilliseconds, holders, found: this.#found };
+    return { request, at: now(), policy: settings().scheduling, queueMilliseconds, holders, found: this.#evaluation };
   }
 
   #reasons(holders: readonly LiveBackend[]): Record<string, string> {
     return Object.fromEntries(
       holders.map(({ id, healthy, reason }, index) => {
-        const exclusion = this.#found.exclusion[index] ?? "";
+        const exclusion = this.#evaluation.exclusion[index] ?? "";
         return [id, exclusion === "unhealthy" && !healthy && reason !== null ? reason : exclusion];
       }),
     );
@@ -313,25 +321,25 @@ export class RequestScheduler implements StoppableScheduler {
     const { settings, now } = this.#options;
     const { openFor } = settings().breaker;
     const waits = holders.map((backend) => {
-      const at = Math.max(backend.probeAt, backend.refusedUntil(request));
+      const at = Math.max(backend.probeAt, backend.blockedUntil(request));
       return at === 0 ? openFor : at - now();
     });
-    return secondsOf(Math.min(...waits));
+    return toRetrySeconds(Math.min(...waits));
   }
 
   /** Estimates when the current queue will have been served, from the recent throughput. */
   #retryAfter(): number {
     const { settings, now } = this.#options;
     const pace = this.#finished.sum(now()) / rateSeconds;
-    return secondsOf(pace === 0 ? settings().queue.timeout : (1_000 * (this.#line.length + 1)) / pace);
+    return toRetrySeconds(pace === 0 ? settings().queue.timeout : (1_000 * (this.#queue.length + 1)) / pace);
   }
 }
 
-function secondsOf(milliseconds: number): number {
-  return Math.min(longestRetryAfterSeconds, Math.max(1, Math.ceil(milliseconds / 1_000)));
+function toRetrySeconds(milliseconds: number): number {
+  return Math.min(maxRetryAfterSeconds, Math.max(1, Math.ceil(milliseconds / 1_000)));
 }
 
-function reasonOf(signal: AbortSignal): Error {
+function getAbortError(signal: AbortSignal): Error {
   const reason: unknown = signal.reason;
   return reason instanceof Error ? reason : new DOMException(String(reason), "AbortError");
 }

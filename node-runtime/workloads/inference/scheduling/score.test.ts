@@ -2,14 +2,14 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import fc from "fast-check";
 import { liveBackend, modelCopy, runner, testSettings } from "../fleet/testing/fixtures.ts";
-import { affinityBonus, capacityOf, loadCost, loadedBonus, rendezvous, scoreOf } from "./score.ts";
-import { PrefixMemory } from "./prefix-memory.ts";
-import { evaluate, Findings } from "./evaluate.ts";
+import { affinityBonus, computeCapacity, loadCost, loadedBonus, rendezvous, computeScore } from "./score.ts";
+import { AffinityCache } from "./prefix-memory.ts";
+import { evaluate, Evaluation } from "./evaluate.ts";
 
 const model = "llama3:latest";
 
 /** The state of a backend in a test. */
-interface Standing {
+interface BackendState {
   healthy: boolean;
   draining: boolean;
   loaded: boolean;
@@ -20,7 +20,7 @@ interface Standing {
   excluded: boolean;
 }
 
-const standing: fc.Arbitrary<Standing> = fc.record({
+const backendState: fc.Arbitrary<BackendState> = fc.record({
   healthy: fc.boolean(),
   draining: fc.boolean(),
   loaded: fc.boolean(),
@@ -32,8 +32,8 @@ const standing: fc.Arbitrary<Standing> = fc.record({
 });
 const policy = fc.constantFrom("model_affinity", "least_loaded", "round_robin");
 
-function backendOf(
-  { healthy, draining, loaded, inFlight, maxConcurrent, weight, latency }: Omit<Standing, "excluded">,
+function createBackend(
+  { healthy, draining, loaded, inFlight, maxConcurrent, weight, latency }: Omit<BackendState, "excluded">,
   id: string,
 ) {
   const models = [modelCopy(model, loaded)];
@@ -45,21 +45,21 @@ function backendOf(
   return backend;
 }
 
-function settingsOf(scheduling: string, slack = 2) {
+function createSettings(scheduling: string, slack = 2) {
   return testSettings({ scheduling, affinity: { slack } });
 }
 
-const calm = { healthy: true, draining: false, loaded: false, inFlight: 0, maxConcurrent: 4, weight: 1, latency: null };
+const idle = { healthy: true, draining: false, loaded: false, inFlight: 0, maxConcurrent: 4, weight: 1, latency: null };
 const none = new Set<string>();
 
 function choose(
-  backends: ReturnType<typeof backendOf>[],
+  backends: ReturnType<typeof createBackend>[],
   scheduling: string,
-  options: { prefix?: string; memory?: PrefixMemory; exclude?: ReadonlySet<string>; slack?: number } = {},
+  options: { prefix?: string; memory?: AffinityCache; exclude?: ReadonlySet<string>; slack?: number } = {},
 ) {
-  const { prefix, memory = new PrefixMemory(), exclude = none, slack } = options;
-  const found = new Findings();
-  const settings = settingsOf(scheduling, slack);
+  const { prefix, memory = new AffinityCache(), exclude = none, slack } = options;
+  const found = new Evaluation();
+  const settings = createSettings(scheduling, slack);
   evaluate(
     found,
     backends,
@@ -73,9 +73,9 @@ describe("the score", () => {
   it("falls with load and with the tiebreaker, and rises with capacity", () => {
     const load = fc.integer({ min: 0, max: 2_000 });
     const capacity = fc.double({ min: 0.1, max: 100_000, noNaN: true });
-    const second = fc.double({ min: 0, max: 1, noNaN: true });
+    const tiebreaker = fc.double({ min: 0, max: 1, noNaN: true });
     fc.assert(
-      fc.property(load, capacity, second, second, (count, size, one, other) => {
+      fc.property(load, capacity, tiebreaker, tiebreaker, (count, size, one, other) => {
         assert.ok(loadCost(count + 1, size, one) > loadCost(count, size, other), "a request counts more than latency");
         assert.ok(loadCost(count, size * 2, one) < loadCost(count, size, one));
         const [less, more] = [Math.min(one, other), Math.max(one, other)];
@@ -87,33 +87,33 @@ describe("the score", () => {
   });
 
   it("ranks a loaded model first, then the conversation, then load", () => {
-    const cost = loadCost(1, capacityOf(4, 1, 1), 0);
-    assert.equal(scoreOf("model_affinity", true, false, cost, 0), loadedBonus - cost);
-    assert.equal(scoreOf("model_affinity", false, true, cost, 0), affinityBonus - cost);
-    assert.equal(scoreOf("least_loaded", true, false, cost, 0), -cost);
-    assert.equal(scoreOf("round_robin", true, true, cost, 7), -7);
+    const cost = loadCost(1, computeCapacity(4, 1, 1), 0);
+    assert.equal(computeScore("model_affinity", true, false, cost, 0), loadedBonus - cost);
+    assert.equal(computeScore("model_affinity", false, true, cost, 0), affinityBonus - cost);
+    assert.equal(computeScore("least_loaded", true, false, cost, 0), -cost);
+    assert.equal(computeScore("round_robin", true, true, cost, 7), -7);
   });
 });
 
 describe("the chosen backend", () => {
   it("is never an excluded one, and exists whenever a backend is eligible", () => {
     fc.assert(
-      fc.property(fc.array(standing, { maxLength: 12 }), policy, (standings, scheduling) => {
-        const backends = standings.map((each, index) =>
-          backendOf(each, `node-${String(index).padStart(2, "0")}/local`),
+      fc.property(fc.array(backendState, { maxLength: 12 }), policy, (states, scheduling) => {
+        const backends = states.map((each, index) =>
+          createBackend(each, `node-${String(index).padStart(2, "0")}/local`),
         );
-        const exclude = new Set(backends.filter((_, index) => standings[index]?.excluded === true).map(({ id }) => id));
+        const exclude = new Set(backends.filter((_, index) => states[index]?.excluded === true).map(({ id }) => id));
         const { found, id } = choose(backends, scheduling, { exclude });
-        const possible = standings.filter(
+        const possible = states.filter(
           (each) => each.healthy && !each.draining && !each.excluded && each.inFlight < each.maxConcurrent,
         );
-        const full = standings.filter(
+        const full = states.filter(
           (each) => each.healthy && !each.draining && !each.excluded && each.inFlight >= each.maxConcurrent,
         );
         assert.equal(id !== undefined, possible.length > 0);
         assert.equal(found.worthWaiting, full.length > 0);
         if (found.chosen >= 0) {
-          assert.ok(possible.includes(standings[found.chosen] as Standing));
+          assert.ok(possible.includes(states[found.chosen] as BackendState));
           assert.equal(found.exclusion[found.chosen], null);
           assert.equal(id, choose(backends, scheduling, { exclude }).id, "the same the next time");
         }
@@ -124,11 +124,11 @@ describe("the chosen backend", () => {
   it("under model_affinity has the model loaded if any candidate does, and is the least loaded among equals", () => {
     const equal = fc.record({ loaded: fc.boolean(), inFlight: fc.integer({ min: 0, max: 5 }) });
     fc.assert(
-      fc.property(fc.array(equal, { minLength: 1, maxLength: 10 }), (standings) => {
-        const backends = standings.map((each, index) => backendOf({ ...calm, ...each }, `node-${index}/local`));
+      fc.property(fc.array(equal, { minLength: 1, maxLength: 10 }), (states) => {
+        const backends = states.map((each, index) => createBackend({ ...idle, ...each }, `node-${index}/local`));
         const { found } = choose(backends, "model_affinity");
-        const chosen = standings[found.chosen];
-        const possible = standings.filter(({ inFlight }) => inFlight < calm.maxConcurrent);
+        const chosen = states[found.chosen];
+        const possible = states.filter(({ inFlight }) => inFlight < idle.maxConcurrent);
         assert.equal(chosen === undefined, possible.length === 0);
         if (chosen === undefined) return;
         assert.equal(
@@ -146,12 +146,12 @@ describe("the chosen backend", () => {
     fc.assert(
       fc.property(loads, fc.nat(), fc.integer({ min: 0, max: 4 }), (inFlights, pick, slack) => {
         const backends = inFlights.map((inFlight, index) =>
-          backendOf({ ...calm, loaded: true, inFlight }, `node-${index}/local`),
+          createBackend({ ...idle, loaded: true, inFlight }, `node-${index}/local`),
         );
         const remembered = backends[pick % backends.length];
         assert.ok(remembered);
-        const memory = new PrefixMemory();
-        memory.remember(model, "prefix", remembered.id, 1);
+        const memory = new AffinityCache();
+        memory.set(model, "prefix", remembered.id, 1);
         const { id, found } = choose(backends, "least_loaded", { prefix: "prefix", memory, slack });
         const least = Math.min(...inFlights);
         if (remembered.inFlight <= least + slack) assert.equal(id, remembered.id);
@@ -165,7 +165,7 @@ describe("the chosen backend", () => {
   it("for an unknown conversation is the same on all nodes, and among the least loaded", () => {
     const ids = Array.from({ length: 8 }, (_, index) => `node-${index}/local`);
     const backends = ids.map((id, index) =>
-      backendOf({ ...calm, inFlight: index < 4 ? 0 : 1, latency: index + 1 }, id),
+      createBackend({ ...idle, inFlight: index < 4 ? 0 : 1, latency: index + 1 }, id),
     );
     const counts = new Map<string, number>();
     for (let each = 0; each < 400; each += 1) {
@@ -179,22 +179,22 @@ describe("the chosen backend", () => {
   });
 
   it("is the faster one at equal load, and a backend without measurements is tried", () => {
-    const slow = backendOf({ ...calm, latency: 900 }, "node-1/local");
-    const fast = backendOf({ ...calm, latency: 100 }, "node-2/local");
+    const slow = createBackend({ ...idle, latency: 900 }, "node-1/local");
+    const fast = createBackend({ ...idle, latency: 100 }, "node-2/local");
     assert.equal(choose([slow, fast], "least_loaded").id, "node-2/local");
     fast.inFlight = 1;
     assert.equal(choose([slow, fast], "least_loaded").id, "node-1/local");
-    const fresh = backendOf(calm, "node-3/local");
+    const fresh = createBackend(idle, "node-3/local");
     assert.equal(choose([slow, fast, fresh], "least_loaded").id, "node-3/local");
   });
 
   it("comes with the reason why each other backend was excluded", () => {
     const backends = [
-      backendOf({ ...calm, healthy: false }, "node-1/local"),
-      backendOf({ ...calm, draining: true }, "node-2/local"),
-      backendOf({ ...calm, inFlight: 4 }, "node-3/local"),
-      backendOf(calm, "node-4/local"),
-      backendOf(calm, "node-5/local"),
+      createBackend({ ...idle, healthy: false }, "node-1/local"),
+      createBackend({ ...idle, draining: true }, "node-2/local"),
+      createBackend({ ...idle, inFlight: 4 }, "node-3/local"),
+      createBackend(idle, "node-4/local"),
+      createBackend(idle, "node-5/local"),
     ];
     backends[4]?.end({ kind: "unreachable" }, backends[4].begin(runner(model)));
     const { found } = choose(backends, "model_affinity", { exclude: new Set(["node-4/local"]) });

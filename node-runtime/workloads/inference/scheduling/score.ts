@@ -19,14 +19,14 @@ const loadScale = 10;
  * Returns a cost from 0 (idle, infinite capacity) to `loadScale`. It rises with load and `tiebreaker`, and falls with
  * capacity.
  */
-export function loadCost(load: number, capacity: number, second: number): number {
-  const pressure = (load + 1 + second / 2) / capacity;
+export function loadCost(load: number, capacity: number, tiebreaker: number): number {
+  const pressure = (load + 1 + tiebreaker / 2) / capacity;
   // Each step is monotonic, so rounding preserves the order.
   return loadScale - loadScale / (1 + pressure);
 }
 
 /** Returns a server's concurrency limit, scaled by its weight and its slow-start factor. */
-export function capacityOf(maxConcurrent: number, weight: number, warmth: number): number {
+export function computeCapacity(maxConcurrent: number, weight: number, warmth: number): number {
   return maxConcurrent * weight * warmth;
 }
 
@@ -34,7 +34,7 @@ export function capacityOf(maxConcurrent: number, weight: number, warmth: number
  * @param loaded whether the backend has the model in memory @param preferred whether it last served the conversation and is
  * within the affinity slack @param cost {@link loadCost} @param turn its round-robin position; lower goes first
  */
-export function scoreOf(
+export function computeScore(
   policy: SchedulingPolicy,
   loaded: boolean,
   preferred: boolean,
@@ -51,7 +51,7 @@ export function withinSlack(load: number, leastLoad: number, slack: number): boo
 }
 
 /** 32-bit FNV-1a over the UTF-16 code units of a string. */
-export function hashOf(text: string): number {
+export function hashString(text: string): number {
   let hash = 0x811c9dc5;
   for (let index = 0; index < text.length; index += 1) {
     hash = Math.imul(hash ^ text.charCodeAt(index), 0x01000193);
@@ -61,7 +61,7 @@ export function hashOf(text: string): number {
 
 /** Returns a hash that is the same on all nodes. A directly reachable server may be announced under several IDs. */
 export function serverHash({ via, url, id }: AnnouncedBackend): number {
-  return hashOf(via === "direct" ? url : id);
+  return hashString(via === "direct" ? url : id);
 }
 
 /**

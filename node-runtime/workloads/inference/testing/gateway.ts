@@ -19,7 +19,7 @@ import { recordingLog } from "../../../node/testing/in-process-node.ts";
 import type { Store } from "../../../store/store.ts";
 import type { PeerTransport } from "../../workload.ts";
 import { registerInferenceApi } from "../api/index.ts";
-import { catalogOf } from "../fleet/catalog.ts";
+import { buildCatalog } from "../fleet/catalog.ts";
 import { modelKey, withTag } from "../model-name.ts";
 import { InferenceMetrics } from "../metrics.ts";
 import { BackendClient } from "../proxy/backend-client.ts";
@@ -29,7 +29,7 @@ import { inferenceSettings } from "../settings.ts";
 import type { Backend, Fleet, Outcome, Placement, PlacementRequest, Scheduler } from "../types.ts";
 
 /** A request that the stub received. */
-export interface SeenRequest {
+export interface RecordedRequest {
   method: string;
   url: string;
   headers: IncomingMessage["headers"];
@@ -38,20 +38,20 @@ export interface SeenRequest {
   left: Promise<void>;
 }
 
-export type Answering = (request: SeenRequest, response: ServerResponse) => void;
+export type StubHandler = (request: RecordedRequest, response: ServerResponse) => void;
 
 /** A stub model server. */
-export interface StandIn {
+export interface StubBackend {
   url: string;
-  seen: SeenRequest[];
+  seen: RecordedRequest[];
   /** Handles all further requests. */
-  answer: Answering;
+  handler: StubHandler;
   /** Closes its connections and stops listening. */
   stop: () => Promise<void>;
 }
 
 /** Starts a stub that stops with the test. */
-export async function startStandIn(test: Pick<TestContext, "after">, answer: Answering): Promise<StandIn> {
+export async function startStubBackend(test: Pick<TestContext, "after">, handler: StubHandler): Promise<StubBackend> {
   const server = createServer((request, response) => {
     const parts: Buffer[] = [];
     request.on("data", (part: Buffer) => parts.push(part));
@@ -67,8 +67,8 @@ export async function startStandIn(test: Pick<TestContext, "after">, answer: Ans
         return;
       }
       const seen = { method, url, headers, body: Buffer.concat(parts).toString(), left };
-      standIn.seen.push(seen);
-      standIn.answer(seen, response);
+      stub.seen.push(seen);
+      stub.handler(seen, response);
     });
   });
   await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
@@ -77,20 +77,20 @@ export async function startStandIn(test: Pick<TestContext, "after">, answer: Ans
     server.closeAllConnections();
     if (server.listening) await new Promise((resolve) => server.close(resolve));
   };
-  const standIn: StandIn = { url: `http://127.0.0.1:${port}`, seen: [], answer, stop };
+  const stub: StubBackend = { url: `http://127.0.0.1:${port}`, seen: [], handler, stop };
   test.after(stop);
-  return standIn;
+  return stub;
 }
 
 /** Responds with JSON. */
-export function json(value: unknown, status = 200): Answering {
+export function json(value: unknown, status = 200): StubHandler {
   return (_request, response) => {
     response.writeHead(status, { "content-type": "application/json; charset=utf-8" }).end(JSON.stringify(value));
   };
 }
 
 /** Responds with JSON lines, each in its own write. */
-export function lines(...values: unknown[]): Answering {
+export function lines(...values: unknown[]): StubHandler {
   return (_request, response) => {
     response.writeHead(200, { "content-type": "application/x-ndjson" });
     for (const value of values) response.write(`${JSON.stringify(value)}\n`);
@@ -104,14 +104,14 @@ export function backend(fields: Partial<Backend> & { url: string }): Backend {
   const name = fields.name ?? "local";
   return {
     ...{ id: `${nodeId}/${name}`, nodeId, name, via: "direct", nodeUrl: "http://127.0.0.1:1", weight: 1 },
-    ...{ maxConcurrent: 1_000, version: "0.9.6", healthy: true, reason: null, models: [copyOf("tiny:latest")] },
+    ...{ maxConcurrent: 1_000, version: "0.9.6", healthy: true, reason: null, models: [fakeCopy("tiny:latest")] },
     ...{ offersBlocks: false, local: true, draining: false, inFlight: 0, load: 0, latencyMilliseconds: null },
     ...{ breaker: "closed", warmth: 1 },
     ...fields,
   };
 }
 
-export function copyOf(name: string, fields: Partial<Backend["models"][number]> = {}): Backend["models"][number] {
+export function fakeCopy(name: string, fields: Partial<Backend["models"][number]> = {}): Backend["models"][number] {
   return {
     ...{ name, digest: "a".repeat(64), sizeBytes: 42, modifiedAt: "2026-03-01T10:00:00Z" },
     ...{ details: { format: "gguf", family: "llama" }, loaded: null, ...fields },
@@ -131,8 +131,8 @@ function testFleet(backends: Backend[]): TestFleet {
     list: () => fleet.backends,
     find: (id) => fleet.backends.find((each) => each.id === id),
     models: () => [...new Set(fleet.backends.flatMap(({ models }) => models.map(({ name }) => name)))].sort(),
-    holders: (model) => catalogOf(fleet.backends).get(modelKey(model))?.holders ?? [],
-    served: (model) => catalogOf(fleet.backends).get(modelKey(model))?.served,
+    holders: (model) => buildCatalog(fleet.backends).get(modelKey(model))?.holders ?? [],
+    served: (model) => buildCatalog(fleet.backends).get(modelKey(model))?.served,
     refresh: (name) => {
       fleet.refreshed.push(name);
       return Promise.resolve();
@@ -172,7 +172,7 @@ function testScheduler(fleet: Fleet): TestScheduler {
       const placement: Placement = {
         backend: chosen,
         queueMilliseconds: 0,
-        heard: () => undefined,
+        recordChunk: () => undefined,
         release: (outcome) => {
           if (released) throw new Error("released twice");
           released = true;
@@ -182,7 +182,7 @@ function testScheduler(fleet: Fleet): TestScheduler {
       };
       return Promise.resolve(placement);
     },
-    mayRetry: () => {
+    tryAcquireRetry: () => {
       scheduler.budget -= 1;
       return scheduler.budget >= 0;
     },
@@ -256,11 +256,11 @@ export async function startGateway(test: Pick<TestContext, "after">, options: Ga
   registerErrorHandlers(app);
   const serving = { now: true };
   const credentials = { adminToken: config.security.adminToken, apiKeys: config.security.apiKeys };
-  const nothing = (): void => undefined;
+  const noop = (): void => undefined;
   const deps = {
     ...{ quotas, now, config: { current: config }, log },
-    meter: { recordStart: nothing, recordEnd: nothing, recordResponse: nothing },
-    load: { recordResponse: nothing },
+    meter: { recordStart: noop, recordEnd: noop, recordResponse: noop },
+    load: { recordResponse: noop },
     state: {
       get serving() {
         return serving.now;
@@ -279,27 +279,27 @@ export async function startGateway(test: Pick<TestContext, "after">, options: Ga
   const left: Outcome[] = [];
   const kept: string[] = [];
   let entered = 0;
-  const client = new BackendClient(signer === undefined ? undefined : peerWays(signer));
+  const client = new BackendClient(signer === undefined ? undefined : peerTransport(signer));
   registerInferenceApi(app, {
     ...{ nodeId, scheduler, fleet, metrics: requests, quotas, log, now },
     settings: liveSettings(() => config, inferenceSettings),
     client,
-    largestBlobBytes: () => 1_000_000,
-    enter: () => {
+    maxBlobBytes: () => 1_000_000,
+    acquireSlot: () => {
       if (entered >= places) return undefined;
       entered += 1;
       const leave = (outcome: Outcome): void => {
         entered -= 1;
         left.push(outcome);
       };
-      return { load: entered, heard: nothing, leave };
+      return { load: entered, recordChunk: noop, release: leave };
     },
     onLoad: (id, load) => loads.push([id, load]),
-    forget: (model) => {
+    markDeleted: (model) => {
       kept.push(`forget ${model}`);
       return Promise.resolve();
     },
-    remember: (model) => {
+    clearTombstone: (model) => {
       kept.push(`remember ${model}`);
       return Promise.resolve();
     },
@@ -319,7 +319,7 @@ function readConfig(wire: Record<string, unknown>): NodeConfig {
   return value;
 }
 
-function peerWays(signer: PeerSigner): PeerTransport {
+function peerTransport(signer: PeerSigner): PeerTransport {
   return {
     authorize: async (request) => `Bearer ${(await signer.signRequest(request)).signature}`,
     tls: () => Promise.resolve({ minVersion: "TLSv1.2" }),
@@ -327,7 +327,7 @@ function peerWays(signer: PeerSigner): PeerTransport {
 }
 
 /** A fully read response. */
-export interface TextAnswer {
+export interface TextResponse {
   status: number;
   headers: Headers;
   text: string;
@@ -339,7 +339,7 @@ export async function post(
   path: string,
   body: unknown,
   headers: Record<string, string> = {},
-): Promise<TextAnswer> {
+): Promise<TextResponse> {
   const response = await fetch(url + path, {
     method: "POST",
     body: typeof body === "string" ? body : JSON.stringify(body),
@@ -349,7 +349,7 @@ export async function post(
 }
 
 /** Returns the message of an error response in Ollama's format. */
-export function errorIn({ text }: TextAnswer): string {
+export function getErrorMessage({ text }: TextResponse): string {
   const { error } = JSON.parse(text) as { error: unknown };
   if (typeof error !== "string") throw new Error(`no error in Ollama's shape: ${text}`);
   return error;

@@ -61,13 +61,13 @@ export function modelCopy(name: string, loaded = false): ModelCopy {
   };
 }
 
-export function announcedBackend(id: string, differs: Partial<AnnouncedBackend> = {}): AnnouncedBackend {
+export function announcedBackend(id: string, overrides: Partial<AnnouncedBackend> = {}): AnnouncedBackend {
   const [nodeId = "", name = ""] = id.split("/");
   return {
     ...{ id, nodeId, name, url: "http://127.0.0.1:11434", via: "node", nodeUrl: `http://${nodeId}:8080` },
     ...{ weight: 1, maxConcurrent: 4, version: "0.9.6", healthy: true, reason: null, offersBlocks: false },
     models: [modelCopy("llama3:latest")],
-    ...differs,
+    ...overrides,
   };
 }
 
@@ -83,25 +83,25 @@ export function liveBackend(
   } = {},
 ): LiveBackend {
   const settings = testSettings();
-  const nothing = () => undefined;
+  const noop = () => undefined;
   return new LiveBackend({
     announced: announcedBackend(id, options.differs),
     local: options.local ?? false,
     settings: options.settings ?? (() => settings),
     now: options.now ?? (() => 0),
     events: {
-      breakerChanged: nothing,
-      trouble: nothing,
-      loading: nothing,
-      loaded: nothing,
-      room: nothing,
+      breakerChanged: noop,
+      requestFailed: noop,
+      loading: noop,
+      loaded: noop,
+      slotFreed: noop,
       ...options.events,
     },
   });
 }
 
 /** An Ollama stub with configurable responses, which can be stopped and restarted on the same port. */
-export interface StandIn {
+export interface StubOllama {
   readonly url: string;
   /** The values that it reports. */
   version: string;
@@ -113,22 +113,25 @@ export interface StandIn {
   start(): Promise<void>;
 }
 
-export async function startStandIn(test: TestContext, models: readonly string[] = ["llama3:latest"]): Promise<StandIn> {
+export async function startStubOllama(
+  test: TestContext,
+  models: readonly string[] = ["llama3:latest"],
+): Promise<StubOllama> {
   let port = 0;
   let server: Server | undefined;
   const asked: string[] = [];
-  const answers: Record<string, () => unknown> = {
-    "/api/version": () => ({ version: standIn.version }),
-    "/api/tags": () => ({ models: standIn.tags }),
-    "/api/ps": () => ({ models: standIn.processes }),
+  const handlers: Record<string, () => unknown> = {
+    "/api/version": () => ({ version: stub.version }),
+    "/api/tags": () => ({ models: stub.tags }),
+    "/api/ps": () => ({ models: stub.processes }),
   };
   const start = async () => {
     server = createServer((request, response) => {
       const path = request.url ?? "/";
       asked.push(path);
-      const answer = answers[path];
-      response.writeHead(answer === undefined ? 404 : 200, { "content-type": "application/json" });
-      response.end(JSON.stringify(answer?.() ?? { error: "not found" }));
+      const handler = handlers[path];
+      response.writeHead(handler === undefined ? 404 : 200, { "content-type": "application/json" });
+      response.end(JSON.stringify(handler?.() ?? { error: "not found" }));
     });
     server.listen(port, "127.0.0.1");
     await once(server, "listening");
@@ -141,21 +144,21 @@ export async function startStandIn(test: TestContext, models: readonly string[] 
     await once(server, "close");
   };
   await start();
-  const standIn: StandIn = {
+  const stub: StubOllama = {
     url: `http://127.0.0.1:${port}`,
     version: "0.9.6",
-    tags: models.map((name) => tagOf(name)),
+    tags: models.map((name) => tagEntry(name)),
     processes: [],
     asked,
     start,
     stop,
   };
   test.after(stop);
-  return standIn;
+  return stub;
 }
 
 /** Returns a model entry for /api/tags. */
-export function tagOf(name: string): Record<string, unknown> {
+export function tagEntry(name: string): Record<string, unknown> {
   return {
     ...{ name, model: name, digest: "b".repeat(64), size: 475_000, modified_at: "2026-01-01T00:00:00Z" },
     details: { family: "llama" },
@@ -163,7 +166,7 @@ export function tagOf(name: string): Record<string, unknown> {
 }
 
 /** Creates a fleet that is stopped after the test. */
-export function makeFleet(
+export function createFleet(
   test: TestContext,
   store: FleetOptions["store"],
   options: {
@@ -192,16 +195,16 @@ export function makeFleet(
 }
 
 /** Waits until `check` passes, re-evaluating it after each fleet change. */
-export async function until(fleet: Pick<LiveFleet, "onChange">, check: () => boolean): Promise<void> {
+export async function waitForFleet(fleet: Pick<LiveFleet, "onChange">, check: () => boolean): Promise<void> {
   if (check()) return;
   const reached = Promise.withResolvers<undefined>();
-  const end = fleet.onChange(() => {
+  const unsubscribe = fleet.onChange(() => {
     if (check()) reached.resolve(undefined);
   });
   try {
     await reached.promise;
   } finally {
-    end();
+    unsubscribe();
   }
 }
 

@@ -1,7 +1,7 @@
 /** Fake fleets for the tests in this folder. */
 import { inferenceSettings, type InferenceSettings } from "../../settings.ts";
 import { testConfig } from "../../../../node/testing/in-process-node.ts";
-import { catalogOf } from "../../fleet/catalog.ts";
+import { buildCatalog } from "../../fleet/catalog.ts";
 import type { Backend, Fleet, ModelCopy } from "../../types.ts";
 
 /** Returns the settings for these options, which use the names of the config file. */
@@ -15,7 +15,7 @@ export function testSettings(
 }
 
 /** Creates a model copy, dated 2026 by default. */
-export function copyOf(name: string, overrides: Partial<ModelCopy> = {}): ModelCopy {
+export function fakeCopy(name: string, overrides: Partial<ModelCopy> = {}): ModelCopy {
   return {
     name,
     digest: "a".repeat(64),
@@ -28,7 +28,7 @@ export function copyOf(name: string, overrides: Partial<ModelCopy> = {}): ModelC
 }
 
 /** Creates a healthy backend. */
-export function backendOf(id: string, overrides: Partial<Backend> = {}): Backend {
+export function fakeBackend(id: string, overrides: Partial<Backend> = {}): Backend {
   const [nodeId = "", name = ""] = id.split("/");
   return {
     id,
@@ -85,7 +85,7 @@ export class TestFleet implements Fleet {
   }
 
   served(model: string): ModelCopy | undefined {
-    return catalogOf(this.list()).get(model)?.served;
+    return buildCatalog(this.list()).get(model)?.served;
   }
 
   holders(model: string): readonly Backend[] {

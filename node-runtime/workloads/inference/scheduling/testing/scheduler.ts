@@ -1,13 +1,13 @@
 /** A scheduler over backends that the test defines. */
 import type { TestContext } from "node:test";
 import { Metrics } from "../../../../metrics/metrics.ts";
-import { catalogOf } from "../../fleet/catalog.ts";
+import { buildCatalog } from "../../fleet/catalog.ts";
 import type { LiveBackend } from "../../fleet/live-backend.ts";
 import { liveBackend, testSettings, type TestClock } from "../../fleet/testing/fixtures.ts";
 import type { AnnouncedBackend, PlacementRequest } from "../../types.ts";
 import { RequestScheduler, type StoppableScheduler } from "../scheduler.ts";
 
-export interface SchedulerBench {
+export interface SchedulerFixture {
   scheduler: StoppableScheduler;
   metrics: Metrics;
   clock: TestClock;
@@ -16,41 +16,41 @@ export interface SchedulerBench {
   changed: () => void;
 }
 
-export function makeScheduler(
+export function createScheduler(
   test: TestContext | undefined,
   announced: readonly (Partial<AnnouncedBackend> & { id: string })[],
   inference: Record<string, unknown> = {},
-): SchedulerBench {
+): SchedulerFixture {
   const settings = testSettings(inference);
   const clock: TestClock = { time: 1_700_000_000_000 };
   const now = () => clock.time;
-  const changes = new Set<() => void>();
-  const rooms = new Set<(backend: LiveBackend) => void>();
+  const changeListeners = new Set<() => void>();
+  const slotListeners = new Set<(backend: LiveBackend) => void>();
   const changed = () => {
-    for (const listener of changes) listener();
+    for (const listener of changeListeners) listener();
   };
   const events = {
-    room: (backend: LiveBackend) => {
-      for (const listener of rooms) listener(backend);
+    slotFreed: (backend: LiveBackend) => {
+      for (const listener of slotListeners) listener(backend);
     },
     breakerChanged: changed,
   };
-  const backends = announced.map(({ id, ...differs }) =>
-    liveBackend(id, { differs, settings: () => settings, now, events }),
+  const backends = announced.map(({ id, ...overrides }) =>
+    liveBackend(id, { differs: overrides, settings: () => settings, now, events }),
   );
   const metrics = new Metrics("ollama_");
-  const catalog = catalogOf(backends);
+  const catalog = buildCatalog(backends);
   const fleet = {
-    holders: (model: string) => backends.filter((backend) => backend.copyOf(model) !== undefined),
+    holders: (model: string) => backends.filter((backend) => backend.findCopy(model) !== undefined),
     served: (model: string) => catalog.get(model)?.served,
     models: () => [...new Set(backends.flatMap(({ models }) => models.map(({ name }) => name)))].sort(),
     onChange: (listener: () => void) => {
-      changes.add(listener);
-      return () => changes.delete(listener);
+      changeListeners.add(listener);
+      return () => changeListeners.delete(listener);
     },
-    onRoom: (listener: (backend: LiveBackend) => void) => {
-      rooms.add(listener);
-      return () => rooms.delete(listener);
+    onSlotFreed: (listener: (backend: LiveBackend) => void) => {
+      slotListeners.add(listener);
+      return () => slotListeners.delete(listener);
     },
   };
   const scheduler = new RequestScheduler({ fleet, settings: () => settings, metrics, now });
@@ -62,7 +62,7 @@ export function makeScheduler(
 
 let requests = 0;
 
-export function request(differs: Partial<PlacementRequest> = {}): PlacementRequest {
+export function request(overrides: Partial<PlacementRequest> = {}): PlacementRequest {
   requests += 1;
   return {
     requestId: `request-${requests}`,
@@ -74,6 +74,6 @@ export function request(differs: Partial<PlacementRequest> = {}): PlacementReque
     exclude: new Set(),
     waited: 0,
     signal: new AbortController().signal,
-    ...differs,
+    ...overrides,
   };
 }
