@@ -24,9 +24,9 @@ test("worker and submitter keys can each do only their own part", async (t) => {
   const submitted = await submitter("POST", "tasks", { type: "build" });
   assert.equal(submitted.status, 201);
   const id = String(submitted.body["id"]);
-  const refused = await submitter("POST", "tasks/claim", { worker_id: "w" });
+  const rejected = await submitter("POST", "tasks/claim", { worker_id: "w" });
   assert.deepEqual(
-    [refused.status, refused.body["detail"]],
+    [rejected.status, rejected.body["detail"]],
     [403, "this needs the permission tasks:work, which submitter doesn't have"],
   );
   const claimed = await worker("POST", "tasks/claim", { worker_id: "w" });
@@ -52,18 +52,18 @@ test("a key scoped to some task types cannot access other types", async (t) => {
   const [all, builder] = [as("all"), as("builder")];
   const submit = async (type: string) => String((await all("POST", "tasks", { type })).body["id"]);
   const [deploy, build] = [await submit("deploy"), await submit("build")];
-  const idsOf = ({ body }: Awaited<ReturnType<Send>>) => (body["tasks"] as { id: string }[]).map(({ id }) => id);
+  const getIds = ({ body }: Awaited<ReturnType<Send>>) => (body["tasks"] as { id: string }[]).map(({ id }) => id);
 
-  const refused = await builder("POST", "tasks", { type: "deploy" });
+  const rejected = await builder("POST", "tasks", { type: "deploy" });
   assert.deepEqual(
-    [refused.status, refused.body["detail"]],
+    [rejected.status, rejected.body["detail"]],
     [403, "this credential is only for tasks of type build or test"],
   );
   assert.equal((await builder("POST", "tasks", { type: "test" })).status, 201);
 
   assert.equal((await builder("GET", "tasks?type=deploy")).status, 403);
-  assert.ok(!idsOf(await builder("GET", "tasks")).includes(deploy));
-  assert.deepEqual(idsOf(await builder("GET", "tasks?type=build")), [build]);
+  assert.ok(!getIds(await builder("GET", "tasks")).includes(deploy));
+  assert.deepEqual(getIds(await builder("GET", "tasks?type=build")), [build]);
   // A task of another type gets the same response as a missing one.
   const unknown = deploy.replace(/.$/, (last) => (last === "0" ? "1" : "0"));
   for (const id of [deploy, unknown]) {
@@ -82,8 +82,8 @@ test("a key scoped to some task types cannot access other types", async (t) => {
 
   assert.equal((await builder("POST", "tasks/claim", { worker_id: "w", types: ["deploy"] })).status, 403);
   const claimed = await builder("POST", "tasks/claim", { worker_id: "w", limit: 9 });
-  assert.equal(idsOf(claimed).length, 2);
-  assert.deepEqual(idsOf(await all("POST", "tasks/claim", { worker_id: "w", limit: 9 })), [deploy]);
+  assert.equal(getIds(claimed).length, 2);
+  assert.deepEqual(getIds(await all("POST", "tasks/claim", { worker_id: "w", limit: 9 })), [deploy]);
   const fencing_token = 1;
   for (const step of ["heartbeat", "complete", "release"]) {
     assert.equal((await builder("POST", `tasks/${deploy}/${step}`, { fencing_token })).status, 404, step);

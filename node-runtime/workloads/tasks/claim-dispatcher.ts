@@ -5,15 +5,15 @@
  */
 import { ApiProblem } from "../../http/problem.ts";
 import type { Store } from "../../store/store.ts";
-import { following } from "./following-reads.ts";
-import { idOfKey, type LocatedTask, queueOrder, queuePrefix, typeQueuePrefix } from "./layout.ts";
-import { maintenanceProblem, notInMaintenance, type Maintenance } from "./maintenance.ts";
+import { followUpRead } from "./following-reads.ts";
+import { getTaskIdFromKey, type LocatedTask, queueOrder, queuePrefix, typeQueuePrefix } from "./layout.ts";
+import { maintenanceProblem, notInMaintenance, type MaintenanceMode } from "./maintenance.ts";
 import type { TaskMetrics } from "./metrics.ts";
 import type { TaskSettings } from "./settings.ts";
 import type { TaskReader } from "./task-reader.ts";
 import type { TransitionWriter } from "./transition-writer.ts";
 import { claim, passDeadline, release } from "./transitions.ts";
-import { WaitingLine } from "./waiting-line.ts";
+import { WaiterRegistry } from "./waiting-line.ts";
 
 interface ClaimRequest {
   readonly workerId: string;
@@ -27,11 +27,11 @@ interface ClaimRequest {
   readonly signal?: AbortSignal;
 }
 
-interface DispatcherParts {
+interface ClaimDispatcherDeps {
   store: Store;
   reader: TaskReader;
   writer: TransitionWriter;
-  maintenance: Maintenance;
+  maintenance: MaintenanceMode;
   metrics: TaskMetrics;
   settings: () => TaskSettings;
   now: () => number;
@@ -61,19 +61,19 @@ interface Waiter {
 }
 
 export class ClaimDispatcher {
-  readonly #parts: DispatcherParts;
-  readonly #line = new WaitingLine<Waiter>();
+  readonly #deps: ClaimDispatcherDeps;
+  readonly #waiters = new WaiterRegistry<Waiter>();
   #arrivals = 0;
   #waitingEnded = false;
   #running: Promise<void> | null = null;
 
-  constructor(parts: DispatcherParts) {
-    this.#parts = parts;
+  constructor(deps: ClaimDispatcherDeps) {
+    this.#deps = deps;
   }
 
   /** Number of waiting requests. */
   get waiting(): number {
-    return this.#line.all.size;
+    return this.#waiters.all.size;
   }
 
   /**
@@ -82,47 +82,47 @@ export class ClaimDispatcher {
    */
   claim(request: ClaimRequest): Promise<readonly LocatedTask[]> {
     return new Promise((resolve, reject) => {
-      const giveUp = () => {
+      const onTimeout = () => {
         waiter.late = true;
-        this.#line.rouse(waiter);
+        this.#waiters.wake(waiter);
         this.#pump();
       };
-      const timer = request.wait > 0 ? setTimeout(giveUp, request.wait) : undefined;
-      const leave = () => {
+      const timer = request.wait > 0 ? setTimeout(onTimeout, request.wait) : undefined;
+      const onAbort = () => {
         const reason: unknown = request.signal?.reason;
         waiter.finish(reason instanceof ApiProblem ? reason : undefined);
       };
       const waiter: Waiter = {
         request,
         arrival: (this.#arrivals += 1),
-        queues: queuesOf(request),
+        queues: getQueuePrefixes(request),
         claimed: [],
         lostRounds: 0,
         late: request.wait <= 0 || this.#waitingEnded,
-        crowded: request.wait > 0 && this.waiting >= this.#parts.settings().maxWaiting,
+        crowded: request.wait > 0 && this.waiting >= this.#deps.settings().maxWaiting,
         finish: (problem) => {
           clearTimeout(timer);
-          request.signal?.removeEventListener("abort", leave);
-          if (!this.#line.remove(waiter)) return;
+          request.signal?.removeEventListener("abort", onAbort);
+          if (!this.#waiters.remove(waiter)) return;
           if (problem === undefined || waiter.claimed.length > 0) resolve(waiter.claimed);
           else reject(problem instanceof Error ? problem : new Error("the claim failed", { cause: problem }));
         },
       };
-      request.signal?.addEventListener("abort", leave, { once: true });
-      this.#line.add(waiter);
-      if (request.signal?.aborted === true) leave();
+      request.signal?.addEventListener("abort", onAbort, { once: true });
+      this.#waiters.add(waiter);
+      if (request.signal?.aborted === true) onAbort();
       else this.#pump();
     });
   }
 
   /** Signals newly queued tasks; `types` has one entry per task. Without `types`, all waiters check again. */
   wake(types?: readonly string[]): void {
-    if (types === undefined) for (const waiter of this.#line.all) this.#line.rouse(waiter);
+    if (types === undefined) for (const waiter of this.#waiters.all) this.#waiters.wake(waiter);
     else {
       for (const [type, tasks] of Map.groupBy(types, (type) => type)) {
-        this.#line.rouseFirst(typeQueuePrefix(type), tasks.length);
+        this.#waiters.wakeFirst(typeQueuePrefix(type), tasks.length);
       }
-      this.#line.rouseFirst(queuePrefix, types.length);
+      this.#waiters.wakeFirst(queuePrefix, types.length);
     }
     this.#pump();
   }
@@ -130,7 +130,7 @@ export class ClaimDispatcher {
   /** Ends long polling: current waiters get a response, and later requests take only what is available. */
   endWaiting(): void {
     this.#waitingEnded = true;
-    for (const waiter of this.#line.all) waiter.late = true;
+    for (const waiter of this.#waiters.all) waiter.late = true;
     this.wake();
   }
 
@@ -141,13 +141,13 @@ export class ClaimDispatcher {
   }
 
   #pump(): void {
-    if (this.#line.roused.size > 0) this.#running ??= this.#run();
+    if (this.#waiters.woken.size > 0) this.#running ??= this.#run();
   }
 
   async #run(): Promise<void> {
     // Requests from the same event loop iteration share the first round.
     await new Promise((resolve) => setImmediate(resolve));
-    while (this.#line.roused.size > 0) {
+    while (this.#waiters.woken.size > 0) {
       const round = this.#selectRound();
       const queues = new Set(round.flatMap((waiter) => waiter.queues));
       try {
@@ -155,7 +155,7 @@ export class ClaimDispatcher {
       } catch (error) {
         for (const waiter of round) waiter.finish(error);
         // The failed waiters may have been the only ones woken for a task.
-        for (const queue of queues) this.#line.rouseFirst(queue, tasksPerRound);
+        for (const queue of queues) this.#waiters.wakeFirst(queue, tasksPerRound);
       }
     }
     this.#running = null;
@@ -166,10 +166,10 @@ export class ClaimDispatcher {
     const round: Waiter[] = [];
     const queues = new Set<string>();
     let wanted = 0;
-    for (const waiter of this.#line.roused) {
+    for (const waiter of this.#waiters.woken) {
       for (const queue of waiter.queues) queues.add(queue);
       if (round.length > 0 && queues.size > queuesPerRound) break;
-      this.#line.looks(waiter);
+      this.#waiters.clearWoken(waiter);
       round.push(waiter);
       wanted += waiter.request.limit - waiter.claimed.length;
       if (wanted >= tasksPerRound) break;
@@ -178,18 +178,18 @@ export class ClaimDispatcher {
   }
 
   async #round(round: readonly Waiter[], queues: ReadonlySet<string>): Promise<void> {
-    const [state, candidates] = await Promise.all([this.#parts.maintenance.read(), this.#readQueues(queues)]);
+    const [state, candidates] = await Promise.all([this.#deps.maintenance.read(), this.#readQueues(queues)]);
     const taken = new Set<string>();
     if (state === null) {
-      await Promise.all(round.map((waiter) => this.#serve(waiter, assign(waiter, candidates, taken))));
+      await Promise.all(round.map((waiter) => this.#serve(waiter, assignCandidates(waiter, candidates, taken))));
     } else {
-      const problem = maintenanceProblem("claims", state, this.#parts.settings().maintenanceRetryAfter);
+      const problem = maintenanceProblem("claims", state, this.#deps.settings().maintenanceRetryAfter);
       for (const waiter of round) waiter.finish(problem);
     }
     // Keep checking a queue until it is seen empty: it may have more tasks beyond its head, and a claim may have failed.
     for (const [queue, keys] of candidates) {
-      const left = keys.filter((key) => !taken.has(queueOrder(key))).length;
-      this.#line.rouseFirst(queue, Math.max(left, 1));
+      const remaining = keys.filter((key) => !taken.has(queueOrder(key))).length;
+      this.#waiters.wakeFirst(queue, Math.max(remaining, 1));
     }
   }
 
@@ -198,7 +198,7 @@ export class ClaimDispatcher {
     const candidates = new Map<string, readonly string[]>();
     await Promise.all(
       [...queues].map(async (prefix) => {
-        const { entries } = await this.#parts.store.range({ prefix, limit: tasksPerRound, keysOnly: true });
+        const { entries } = await this.#deps.store.range({ prefix, limit: tasksPerRound, keysOnly: true });
         if (entries.length > 0)
           candidates.set(
             prefix,
@@ -211,24 +211,24 @@ export class ClaimDispatcher {
 
   async #serve(waiter: Waiter, keys: readonly string[]): Promise<void> {
     // Await every claim even if one fails, because the tasks that were won must reach the worker.
-    const tries = await Promise.allSettled(keys.map((key) => this.#claim(waiter, key)));
-    const failure = tries.find((result) => result.status === "rejected");
+    const attempts = await Promise.allSettled(keys.map((key) => this.#claim(waiter, key)));
+    const failure = attempts.find((result) => result.status === "rejected");
     if (failure === undefined)
       this.#settle(
         waiter,
-        tries.map((result) => (result.status === "fulfilled" ? result.value : "lost")),
+        attempts.map((result) => (result.status === "fulfilled" ? result.value : "lost")),
       );
     else waiter.finish(failure.reason);
   }
 
   async #claim(waiter: Waiter, key: string): Promise<ClaimResult> {
-    const { reader, writer, metrics, settings, now } = this.#parts;
+    const { reader, writer, metrics, settings, now } = this.#deps;
     const { workerId } = waiter.request;
-    const located = await reader.find(idOfKey(key), following);
+    const located = await reader.find(getTaskIdFromKey(key), followUpRead);
     if (located === null) return "lost";
-    const late = passDeadline(located, now());
-    if (late !== null) {
-      const outcome = await writer.write(located, late, { actor: "coordinator" });
+    const deadlineTransition = passDeadline(located, now());
+    if (deadlineTransition !== null) {
+      const outcome = await writer.write(located, deadlineTransition, { actor: "coordinator" });
       return outcome.committed ? "cleared" : "lost";
     }
     const transition = claim(located, workerId, settings().heartbeatTimeout, now());
@@ -238,15 +238,15 @@ export class ClaimDispatcher {
       metrics.conflict();
       return "lost";
     }
-    if (this.#line.all.has(waiter)) waiter.claimed.push(outcome.located);
-    else await this.#giveBack(outcome.located, workerId);
+    if (this.#waiters.all.has(waiter)) waiter.claimed.push(outcome.located);
+    else await this.#releaseClaim(outcome.located, workerId);
     return "won";
   }
 
   /** Releases a claim whose client disconnected during the commit. */
-  async #giveBack(located: LocatedTask, workerId: string): Promise<void> {
-    const transition = release(located, located.claim?.token ?? 0, this.#parts.now());
-    if (transition !== null) await this.#parts.writer.write(located, transition, { actor: workerId });
+  async #releaseClaim(located: LocatedTask, workerId: string): Promise<void> {
+    const transition = release(located, located.claim?.token ?? 0, this.#deps.now());
+    if (transition !== null) await this.#deps.writer.write(located, transition, { actor: workerId });
   }
 
   #settle(waiter: Waiter, results: readonly ClaimResult[]): void {
@@ -254,35 +254,39 @@ export class ClaimDispatcher {
     if (won > 0 && (waiter.claimed.length >= waiter.request.limit || won < results.length)) waiter.finish();
     else if (results.length === 0) {
       if (waiter.claimed.length > 0 || waiter.late) waiter.finish();
-      else if (waiter.crowded) waiter.finish(tooManyWait(this.#parts.settings().maxWaiting));
+      else if (waiter.crowded) waiter.finish(createTooManyWaitersError(this.#deps.settings().maxWaiting));
     } else if (results.every((result) => result === "lost")) {
       waiter.lostRounds += 1;
-      if (waiter.lostRounds === maximumLostRounds) waiter.finish(lostTooOften());
+      if (waiter.lostRounds === maximumLostRounds) waiter.finish(createContentionError());
     } else waiter.lostRounds = 0;
-    if (results.length > 0) this.#line.rouse(waiter);
+    if (results.length > 0) this.#waiters.wake(waiter);
   }
 }
 
 /** `cleared`: the task was past its deadline and has been marked as failed. */
 type ClaimResult = "won" | "lost" | "cleared";
 
-function lostTooOften(): ApiProblem {
+function createContentionError(): ApiProblem {
   return new ApiProblem("overloaded", "other nodes claimed every task that was tried; try again", {
     headers: { "retry-after": "1" },
   });
 }
 
-function tooManyWait(limit: number): ApiProblem {
+function createTooManyWaitersError(limit: number): ApiProblem {
   const detail = `there is no task, and ${limit} claims wait already: half of network.max_concurrent_connections`;
   return new ApiProblem("overloaded", detail, { headers: { "retry-after": "5" } });
 }
 
-function queuesOf({ types }: ClaimRequest): string[] {
+function getQueuePrefixes({ types }: ClaimRequest): string[] {
   return types.length === 0 ? [queuePrefix] : types.map(typeQueuePrefix);
 }
 
 /** Picks the best tasks for a request from those not yet assigned in this round. */
-function assign(waiter: Waiter, candidates: ReadonlyMap<string, readonly string[]>, taken: Set<string>): string[] {
+function assignCandidates(
+  waiter: Waiter,
+  candidates: ReadonlyMap<string, readonly string[]>,
+  taken: Set<string>,
+): string[] {
   const wanted = Math.min(tasksPerRound, waiter.request.limit - waiter.claimed.length);
   const free = waiter.queues
     .flatMap((queue) => candidates.get(queue) ?? [])

@@ -7,7 +7,7 @@ import { serializerCompiler, validatorCompiler } from "fastify-type-provider-zod
 import { ApiProblem } from "../../http/problem.ts";
 import type { LocatedTask } from "./layout.ts";
 import type { TasksWorkload } from "./index.ts";
-import { makeNode, openTestStore, recount } from "./testing/nodes.ts";
+import { createNode, openTestStore, recount } from "./testing/nodes.ts";
 
 async function submit(tasks: TasksWorkload, body: { type?: string; priority?: number; payload?: JsonText } = {}) {
   return (await tasks.service.submit({ type: "build", ...body }, "test")).located;
@@ -21,7 +21,7 @@ async function claimOne(tasks: TasksWorkload, workerId = "worker-1", types: stri
 describe("claims", () => {
   it("assign each of 500 tasks exactly once to 50 workers on three nodes that share a store", async (test) => {
     const store = await openTestStore(test);
-    const nodes = ["node-1", "node-2", "node-3"].map((nodeId) => makeNode(store, { nodeId }).tasks);
+    const nodes = ["node-1", "node-2", "node-3"].map((nodeId) => createNode(store, { nodeId }).tasks);
     const [first] = nodes;
     assert.ok(first);
     await Promise.all(
@@ -53,7 +53,7 @@ describe("claims", () => {
   });
 
   it("take the highest priority first, then the oldest, and only the requested types", async (test) => {
-    const { tasks } = makeNode(await openTestStore(test));
+    const { tasks } = createNode(await openTestStore(test));
     await submit(tasks, { payload: toJsonText(1), priority: 1 });
     await submit(tasks, { payload: toJsonText(2), priority: 7 });
     await submit(tasks, { payload: toJsonText(3), priority: 7, type: "deploy" });
@@ -68,7 +68,7 @@ describe("claims", () => {
   });
 
   it("return more tasks to one request than fit in one transaction", async (test) => {
-    const { tasks } = makeNode(await openTestStore(test));
+    const { tasks } = createNode(await openTestStore(test));
     await Promise.all(Array.from({ length: 150 }, (_, n) => submit(tasks, { payload: toJsonText(n) })));
     const claimed = await tasks.dispatcher.claim({ workerId: "w", types: [], limit: 140, wait: 0 });
     assert.equal(claimed.length, 140);
@@ -77,8 +77,8 @@ describe("claims", () => {
 
   it("wait for tasks that another node queues, and get one each", async (test) => {
     const store = await openTestStore(test);
-    const here = makeNode(store, { nodeId: "node-1" }).tasks;
-    const there = makeNode(store, { nodeId: "node-2" }).tasks;
+    const here = createNode(store, { nodeId: "node-1" }).tasks;
+    const there = createNode(store, { nodeId: "node-2" }).tasks;
     await here.start();
     test.after(() => here.stop());
     const waiting = ["a", "b"].map((workerId) =>
@@ -92,7 +92,7 @@ describe("claims", () => {
   });
 
   it("return empty if the wait times out, the client disconnects or the node stops", async (test) => {
-    const { tasks } = makeNode(await openTestStore(test));
+    const { tasks } = createNode(await openTestStore(test));
     await tasks.start();
     const gone = new AbortController();
     const base = { workerId: "w", types: [], limit: 1 };
@@ -106,7 +106,7 @@ describe("claims", () => {
   });
 
   it("do not delay a server that is closing", async (test) => {
-    const { tasks } = makeNode(await openTestStore(test));
+    const { tasks } = createNode(await openTestStore(test));
     await tasks.start();
     test.after(() => tasks.stop());
     const app = fastify();
@@ -138,7 +138,7 @@ describe("claims", () => {
   });
 
   it("are released if the client disconnects during the commit", async (test) => {
-    const { tasks } = makeNode(await openTestStore(test));
+    const { tasks } = createNode(await openTestStore(test));
     const { task } = await submit(tasks);
     const gone = new AbortController();
     const claim = tasks.dispatcher.claim({ workerId: "w", types: [], limit: 1, wait: 0, signal: gone.signal });
@@ -154,7 +154,7 @@ describe("claims", () => {
 
   it("fence a worker that lost its claim", async (test) => {
     const clock = { time: 1_000_000 };
-    const { tasks } = makeNode(await openTestStore(test), { now: () => clock.time });
+    const { tasks } = createNode(await openTestStore(test), { now: () => clock.time });
     const { task } = await submit(tasks);
     const first = await claimOne(tasks, "worker-1");
     clock.time += 31_000;
@@ -176,7 +176,7 @@ describe("claims", () => {
 
 it("limit waiters to half of the connections; a further claim takes what is available or is rejected", async (test) => {
   const network = { max_concurrent_connections: 10 };
-  const { tasks } = makeNode(await openTestStore(test), { network });
+  const { tasks } = createNode(await openTestStore(test), { network });
   const claim = (type: string, wait = 20_000) =>
     tasks.dispatcher.claim({ workerId: "w", types: [type], limit: 1, wait });
   const waiting = Array.from({ length: 5 }, () => claim("rare"));

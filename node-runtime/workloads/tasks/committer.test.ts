@@ -17,7 +17,7 @@ function put(key: string, guardRevision?: number, value = "v"): Change {
   };
 }
 
-async function pendingOf(store: Store, nodeId: string): Promise<number> {
+async function readPendingCount(store: Store, nodeId: string): Promise<number> {
   const entry = await store.get(ledgerKey(nodeId));
   return entry === null ? 0 : readLedger(entry.value).counts.pending;
 }
@@ -48,7 +48,7 @@ describe("Committer", () => {
     const outcomes = await Promise.all(Array.from({ length: 100 }, (_, n) => committer.commit(put(`k${n}`))));
     const revisions = new Set(outcomes.map((outcome) => outcome.committed && outcome.revision));
     assert.equal(revisions.size, 1);
-    assert.equal(await pendingOf(store, "node-1"), 100);
+    assert.equal(await readPendingCount(store, "node-1"), 100);
   });
 
   it("rejects the stale change of a batch and commits the others", async (test) => {
@@ -59,7 +59,7 @@ describe("Committer", () => {
     const outcomes = await Promise.all([committer.commit(put("a", 99)), committer.commit(put("b", 0))]);
     assert.deepEqual(outcomes[0], { committed: false, stale: new Set(["a"]) });
     assert.equal(outcomes[1].committed, true);
-    assert.equal(await pendingOf(store, "node-1"), 2);
+    assert.equal(await readPendingCount(store, "node-1"), 2);
     assert.equal(committer.ledger.counts.pending, 2);
     assert.equal(committer.projectedCount("pending"), 2);
   });
@@ -71,7 +71,7 @@ describe("Committer", () => {
       Array.from({ length: 40 }, (_, n) => committer.commit(put(`${c}-${n}`))),
     );
     assert.ok((await Promise.all(work)).every((outcome) => outcome.committed));
-    assert.equal(await pendingOf(store, "node-1"), 80);
+    assert.equal(await readPendingCount(store, "node-1"), 80);
   });
 
   it("propagates the store's rejection and keeps working", async (test) => {
@@ -79,6 +79,6 @@ describe("Committer", () => {
     const committer = new Committer(store, "node-1");
     await assert.rejects(committer.commit(put("a", undefined, "x".repeat(store.limits.maximumValueBytes + 1))));
     assert.equal((await committer.commit(put("a"))).committed, true);
-    assert.equal(await pendingOf(store, "node-1"), 1);
+    assert.equal(await readPendingCount(store, "node-1"), 1);
   });
 });

@@ -44,14 +44,14 @@ export type CommitOutcome =
 /** Maximum transactions that a change may go through while another writer keeps modifying this node's ledger. */
 const maximumRounds = 8;
 
-interface Waiting {
+interface PendingChange {
   readonly change: Change;
   readonly resolve: (outcome: CommitOutcome) => void;
   readonly reject: (error: unknown) => void;
   rounds: number;
 }
 
-interface HeldLedger {
+interface CachedLedger {
   readonly ledger: Ledger;
   readonly revision: number;
 }
@@ -60,8 +60,8 @@ export class Committer {
   readonly #store: Store;
   readonly #nodeId: string;
   readonly #ledgerKey: string;
-  #held: HeldLedger | null = null;
-  #queue: Waiting[] = [];
+  #cached: CachedLedger | null = null;
+  #queue: PendingChange[] = [];
   /** The effect that the queued changes will have on the counts. */
   readonly #waitingCounts: Record<TaskStatus, number> = { ...emptyLedger.counts };
   #running: Promise<void> | null = null;
@@ -85,7 +85,7 @@ export class Committer {
 
   /** This node's ledger, as of its latest transaction. */
   get ledger(): Ledger {
-    return this.#held?.ledger ?? emptyLedger;
+    return this.#cached?.ledger ?? emptyLedger;
   }
 
   /** Returns this node's count for a status as it will be once all queued changes are committed. */
@@ -95,12 +95,12 @@ export class Committer {
 
   /** Reads the node's ledger. */
   async open(): Promise<void> {
-    this.#held = await this.#readLedger();
+    this.#cached = await this.#readLedger();
   }
 
   /** Adopts a newer stored ledger. In a standby, the primary's node with the same id writes it. */
-  catchUp(stored: HeldLedger): void {
-    if (this.#running === null && stored.revision > (this.#held?.revision ?? 0)) this.#held = stored;
+  catchUp(stored: CachedLedger): void {
+    if (this.#running === null && stored.revision > (this.#cached?.revision ?? 0)) this.#cached = stored;
   }
 
   /** Commits a change, batched with others. Rejects with the store's errors. */
@@ -127,45 +127,45 @@ export class Committer {
         await this.#inFlight;
       } catch (error) {
         // The transaction may or may not have been applied, so the ledger must be read again.
-        this.#held = null;
+        this.#cached = null;
         // A full store rejects only new tasks. The other changes of the batch go into the next transaction.
-        const refused = error instanceof StoreFullError ? batch.filter(({ change }) => submits(change)) : [];
-        for (const item of this.#take(refused.length > 0 ? refused : batch)) item.reject(error);
+        const rejected = error instanceof StoreFullError ? batch.filter(({ change }) => submitsTask(change)) : [];
+        for (const item of this.#dequeue(rejected.length > 0 ? rejected : batch)) item.reject(error);
       }
     }
     this.#running = null;
   }
 
-  async #commitBatch(batch: readonly Waiting[]): Promise<void> {
-    const held = (this.#held ??= await this.#readLedger());
+  async #commitBatch(batch: readonly PendingChange[]): Promise<void> {
+    const cached = (this.#cached ??= await this.#readLedger());
     const changes = batch.map((item) => item.change);
-    const next = nextLedger(held.ledger, changes);
-    const own = next === held.ledger ? [] : this.#ownOperations(held, next, changes);
-    const guards: Guard[] = own.length === 0 ? [] : [this.#ledgerGuard(held)];
-    const result = await this.#store.txn(batchTransaction(changes, guards, own));
+    const next = nextLedger(cached.ledger, changes);
+    const ledgerOperations = next === cached.ledger ? [] : this.#createLedgerOperations(cached, next, changes);
+    const guards: Guard[] = ledgerOperations.length === 0 ? [] : [this.#ledgerGuard(cached)];
+    const result = await this.#store.txn(batchTransaction(changes, guards, ledgerOperations));
     if (result.succeeded) {
-      if (own.length > 0) this.#held = { ledger: next, revision: result.revision };
-      for (const item of this.#take(batch)) item.resolve({ committed: true, revision: result.revision });
+      if (ledgerOperations.length > 0) this.#cached = { ledger: next, revision: result.revision };
+      for (const item of this.#dequeue(batch)) item.resolve({ committed: true, revision: result.revision });
       return;
     }
     const entries = new Map<string, Entry>();
     for (const read of result.results) {
       if (read.operation === "get" && read.entry !== null) entries.set(read.entry.key, read.entry);
     }
-    if (failedGuards(guards, entries).size > 0) this.#held = toHeld(entries.get(this.#ledgerKey) ?? null);
-    this.#sortOut(batch, entries);
+    if (failedGuards(guards, entries).size > 0) this.#cached = toCachedLedger(entries.get(this.#ledgerKey) ?? null);
+    this.#resolveFailedBatch(batch, entries);
   }
 
   /** Resolves the changes whose guards failed. The others stay queued for the next transaction. */
-  #sortOut(batch: readonly Waiting[], entries: ReadonlyMap<string, Entry>): void {
+  #resolveFailedBatch(batch: readonly PendingChange[], entries: ReadonlyMap<string, Entry>): void {
     for (const item of batch) {
       const stale = failedGuards(item.change.guards, entries);
       item.rounds += 1;
       if (stale.size > 0) {
-        this.#take([item]);
+        this.#dequeue([item]);
         item.resolve({ committed: false, stale });
       } else if (item.rounds === maximumRounds) {
-        this.#take([item]);
+        this.#dequeue([item]);
         item.reject(
           new ApiProblem(
             "overloaded",
@@ -179,19 +179,19 @@ export class Committer {
     }
   }
 
-  #ownOperations(held: HeldLedger, next: Ledger, changes: readonly Change[]): Operation[] {
+  #createLedgerOperations(cached: CachedLedger, next: Ledger, changes: readonly Change[]): Operation[] {
     const records = changes.flatMap((change) => change.records);
     const put: Operation = { operation: "put", key: this.#ledgerKey, value: JSON.stringify(next) };
     if (records.length === 0) return [put];
-    const key = chunkKey(this.#nodeId, held.revision, held.ledger.log.written);
+    const key = chunkKey(this.#nodeId, cached.revision, cached.ledger.log.written);
     return [put, { operation: "put", key, value: encodeRecords(records) }];
   }
 
-  #ledgerGuard(held: HeldLedger): Guard {
-    return { key: this.#ledgerKey, target: "modRevision", revision: held.revision };
+  #ledgerGuard(cached: CachedLedger): Guard {
+    return { key: this.#ledgerKey, target: "modRevision", revision: cached.revision };
   }
 
-  #take(items: readonly Waiting[]): readonly Waiting[] {
+  #dequeue(items: readonly PendingChange[]): readonly PendingChange[] {
     const taken = new Set(items);
     this.#queue = this.#queue.filter((item) => !taken.has(item));
     for (const item of items) this.#addCounts(item.change.records, -1);
@@ -205,8 +205,8 @@ export class Committer {
     }
   }
 
-  async #readLedger(): Promise<HeldLedger> {
-    return toHeld(await this.#store.get(this.#ledgerKey));
+  async #readLedger(): Promise<CachedLedger> {
+    return toCachedLedger(await this.#store.get(this.#ledgerKey));
   }
 }
 
@@ -216,14 +216,14 @@ function nextLedger(ledger: Ledger, changes: readonly Change[]): Ledger {
   return changes.reduce((current, change) => change.updateLedger?.(current) ?? current, counted);
 }
 
-function toHeld(entry: Entry | null): HeldLedger {
+function toCachedLedger(entry: Entry | null): CachedLedger {
   return entry === null
     ? { ledger: emptyLedger, revision: 0 }
     : { ledger: readLedger(entry.value), revision: entry.modRevision };
 }
 
 /** Capacity that the ledger and the log need in a transaction: one compare, two operations, and their bytes. */
-const ownOperations = 2;
+const ledgerOperationCount = 2;
 const recordBytes = 512;
 
 /**
@@ -238,19 +238,19 @@ export function selectBatch<Item extends { readonly change: Change }>(
   const batch: Item[] = [];
   const changed = new Set<string>();
   const guards = new Set<string>();
-  const room = limits.maximumOperations - ownOperations;
+  const capacity = limits.maximumOperations - ledgerOperationCount;
   let operations = 0;
   let bytes = 0;
   for (const item of queue) {
     const { change } = item;
     const added = change.guards.filter((guard) => !guards.has(guardName(guard))).length;
-    const size = sizeOf(change);
+    const size = estimateSize(change);
     const fits =
-      operations + change.operations.length <= room &&
-      guards.size + added <= room &&
+      operations + change.operations.length <= capacity &&
+      guards.size + added <= capacity &&
       bytes + size <= limits.maximumTransactionBytes / 2;
     if (batch.length > 0 && !fits) break;
-    if (touches(change, changed)) continue;
+    if (touchesAny(change, changed)) continue;
     batch.push(item);
     operations += change.operations.length;
     bytes += size;
@@ -260,12 +260,16 @@ export function selectBatch<Item extends { readonly change: Change }>(
   return batch;
 }
 
-function submits({ records }: Change): boolean {
+function submitsTask({ records }: Change): boolean {
   return records.some(({ from, to }) => from === null && to !== null);
 }
 
 /** Builds a batch's transaction. If a compare fails, `else` reads every compared key. */
-function batchTransaction(changes: readonly Change[], extra: readonly Guard[], own: readonly Operation[]): TxnRequest {
+function batchTransaction(
+  changes: readonly Change[],
+  extra: readonly Guard[],
+  ledgerOperations: readonly Operation[],
+): TxnRequest {
   const guards = new Map<string, Guard>();
   for (const guard of [...extra, ...changes.flatMap((change) => change.guards)]) guards.set(guardName(guard), guard);
   const keys = new Set([...guards.values()].map((guard) => guard.key));
@@ -276,7 +280,7 @@ function batchTransaction(changes: readonly Change[], extra: readonly Guard[], o
       operator: "=",
       value: revision,
     })),
-    then: [...changes.flatMap((change) => change.operations), ...own],
+    then: [...changes.flatMap((change) => change.operations), ...ledgerOperations],
     else: [...keys].map((key) => ({ operation: "get", key })),
   };
 }
@@ -290,7 +294,7 @@ function failedGuards(guards: readonly Guard[], entries: ReadonlyMap<string, Ent
   );
 }
 
-function touches(change: Change, changed: ReadonlySet<string>): boolean {
+function touchesAny(change: Change, changed: ReadonlySet<string>): boolean {
   return (
     change.guards.some((guard) => changed.has(guard.key)) ||
     change.operations.some((operation) => "key" in operation && changed.has(operation.key))
@@ -302,7 +306,7 @@ function guardName(guard: Guard): string {
 }
 
 /** Returns an upper bound in bytes. A UTF-16 unit is at most three bytes of UTF-8. */
-function sizeOf(change: Change): number {
+function estimateSize(change: Change): number {
   return change.operations.reduce(
     (bytes, operation) => bytes + 128 + (operation.operation === "put" ? 3 * operation.value.length : 0),
     change.records.length * recordBytes,

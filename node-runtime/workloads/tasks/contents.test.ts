@@ -6,17 +6,17 @@ import { toJsonText } from "../../common/json-text.ts";
 import { startTestNode, temporaryDirectory } from "../../node/testing/in-process-node.ts";
 import { idempotencyKey, taskKey } from "./layout.ts";
 import { taskBody } from "./task.ts";
-import { makeNode, openTestStore } from "./testing/nodes.ts";
+import { createNode, openTestStore } from "./testing/nodes.ts";
 
-async function ask(url: string, path: string, body?: string | Uint8Array<ArrayBuffer>) {
+async function send(url: string, path: string, body?: string | Uint8Array<ArrayBuffer>) {
   const post = { method: "POST", headers: { "content-type": "application/json" } };
-  const answer = await fetch(`${url}/api/tasks${path}`, body === undefined ? {} : { ...post, body });
-  const text = await answer.text();
+  const response = await fetch(`${url}/api/tasks${path}`, body === undefined ? {} : { ...post, body });
+  const text = await response.text();
   const { id = "", detail = "" } = JSON.parse(text) as { id?: string; detail?: string };
-  return { status: answer.status, text, id, detail, token: /"fencing_token":(\d+)/.exec(text)?.[1] ?? "" };
+  return { status: response.status, text, id, detail, token: /"fencing_token":(\d+)/.exec(text)?.[1] ?? "" };
 }
 
-function holds({ text }: { text: string }, part: string): void {
+function assertContains({ text }: { text: string }, part: string): void {
   assert.ok(text.includes(part), `${part.slice(0, 200)} in ${text.slice(0, 1_000)}`);
 }
 
@@ -27,24 +27,25 @@ test("large-numbers: returns payload, details and result verbatim, even after a 
   const dataDirectory = await temporaryDirectory(t);
   const node = await startTestNode(t, {}, { dataDirectory });
   const { url } = node;
-  const submitted = await ask(url, "", `\ufeff{"payload": ${odd}, "type": "invoice"}`);
+  const submitted = await send(url, "", `\ufeff{"payload": ${odd}, "type": "invoice"}`);
   const { id } = submitted;
-  const first = await ask(url, "/claim", '{"worker_id":"w"}');
-  const failed = await ask(url, `/${id}/fail`, `{"fencing_token":${first.token},"error":"x","details":${odd}}`);
-  for (const answer of [failed, await ask(url, "")]) holds(answer, `"details":${odd}}`);
-  const retried = await ask(url, `/${id}/retry`, "{}");
-  const second = await ask(url, "/claim", '{"worker_id":"w"}');
-  const completed = await ask(url, `/${id}/complete`, `{"fencing_token":${second.token},"result":[${odd}]}`);
+  const first = await send(url, "/claim", '{"worker_id":"w"}');
+  const failed = await send(url, `/${id}/fail`, `{"fencing_token":${first.token},"error":"x","details":${odd}}`);
+  for (const response of [failed, await send(url, "")]) assertContains(response, `"details":${odd}}`);
+  const retried = await send(url, `/${id}/retry`, "{}");
+  const second = await send(url, "/claim", '{"worker_id":"w"}');
+  const completed = await send(url, `/${id}/complete`, `{"fencing_token":${second.token},"result":[${odd}]}`);
   await node.stop();
-  const read = await ask((await startTestNode(t, {}, { dataDirectory })).url, `/${id}`);
-  for (const answer of [submitted, first, failed, retried, second, completed, read]) holds(answer, `"payload":${odd},`);
-  for (const answer of [completed, read]) holds(answer, `"result":[${odd}],`);
+  const read = await send((await startTestNode(t, {}, { dataDirectory })).url, `/${id}`);
+  for (const response of [submitted, first, failed, retried, second, completed, read])
+    assertContains(response, `"payload":${odd},`);
+  for (const response of [completed, read]) assertContains(response, `"result":[${odd}],`);
 });
 
 test("large-numbers: an idempotency key distinguishes adjacent numbers but ignores whitespace and key order", async (t) => {
   const { url } = await startTestNode(t);
   const submit = async (payload: string) =>
-    (await ask(url, "", `{"type":"invoice","idempotency_key":"once","payload":${payload}}`)).status;
+    (await send(url, "", `{"type":"invoice","idempotency_key":"once","payload":${payload}}`)).status;
   assert.equal(await submit('{"a":1,"id":9007199254740993}'), 201);
   assert.equal(await submit('{ "id": 9007199254740993, "a": 1.0 }'), 200);
   assert.equal(await submit('{"a":1,"id":9007199254740992}'), 409);
@@ -53,36 +54,36 @@ test("large-numbers: an idempotency key distinguishes adjacent numbers but ignor
 test("deep-payload: rejects a too deep payload or result with a 400 that states the depth, and returns an allowed one", async (t) => {
   const { url } = await startTestNode(t);
   const nested = (levels: number) => "[".repeat(levels) + "]".repeat(levels);
-  const submit = (levels: number) => ask(url, "", `{"type":"a","idempotency_key":"k","payload":${nested(levels)}}`);
+  const submit = (levels: number) => send(url, "", `{"type":"a","idempotency_key":"k","payload":${nested(levels)}}`);
   const allowed = await submit(999);
-  holds(allowed, `"payload":${nested(999)},`);
-  const { token } = await ask(url, "/claim", '{"worker_id":"w"}');
-  const result = await ask(url, `/${allowed.id}/complete`, `{"fencing_token":${token},"result":${nested(5_000)}}`);
+  assertContains(allowed, `"payload":${nested(999)},`);
+  const { token } = await send(url, "/claim", '{"worker_id":"w"}');
+  const result = await send(url, `/${allowed.id}/complete`, `{"fencing_token":${token},"result":${nested(5_000)}}`);
   for (const { status, detail } of [await submit(5_000), result]) {
     assert.deepEqual([status, detail], [400, "body: is nested 5001 levels deep, more than the 1000 allowed"]);
   }
-  holds(await ask(url, `/${allowed.id}`), '"status":"running"');
+  assertContains(await send(url, `/${allowed.id}`), '"status":"running"');
 });
 
 test("rejects a body that cannot be stored verbatim with an explanatory 400, and creates no task", async (t) => {
   const { url } = await startTestNode(t);
-  for (const [body, why] of [
+  for (const [body, expectedDetail] of [
     [Buffer.from('{"type":"a","payload":"Söhne"}', "latin1"), /^body: is not UTF-8$/],
     ['{"type":"a",\n"payload":[hunter2]}', /^body: is not JSON: at line 2, column 12 value or \] is expected$/],
     ['{"type":"a","labels":{"__proto__":"x"}}', /^body: has a key __proto__/],
     ["", /got nothing/],
   ] as const) {
-    const { status, detail } = await ask(url, "", body);
+    const { status, detail } = await send(url, "", body);
     assert.equal(status, 400);
-    assert.match(detail, why);
+    assert.match(detail, expectedDetail);
   }
-  holds(await ask(url, ""), '"tasks":[]');
+  assertContains(await send(url, ""), '"tasks":[]');
 });
 
 test("whitespace and escapes do not count towards the payload size", async (t) => {
   const { url } = await startTestNode(t, { tasks: { max_payload_size: "1Ki" } });
-  const answer = await ask(url, "", `{"type":"a","payload":[ 1e400, "${"\\u00e9".repeat(500)}" ]}`);
-  holds(answer, `"payload":[1e400,"${"é".repeat(500)}"],`);
+  const response = await send(url, "", `{"type":"a","payload":[ 1e400, "${"\\u00e9".repeat(500)}" ]}`);
+  assertContains(response, `"payload":[1e400,"${"é".repeat(500)}"],`);
 });
 
 test("reads a task that was stored with plain JSON.stringify, and finds it by its idempotency key", async (t) => {
@@ -111,7 +112,7 @@ test("reads a task that was stored with plain JSON.stringify, and finds it by it
     ],
   });
   const again = { type: "a", payload: toJsonText(payload), idempotency_key: "once" };
-  const { located, created } = await makeNode(store).tasks.service.submit(again, "client");
+  const { located, created } = await createNode(store).tasks.service.submit(again, "client");
   assert.equal(created, false);
   assert.partialDeepStrictEqual(JSON.parse(taskBody(located, true)), {
     id,

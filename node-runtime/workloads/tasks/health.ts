@@ -5,22 +5,22 @@ import type { ClaimDispatcher } from "./claim-dispatcher.ts";
 import type { Committer } from "./committer.ts";
 import { dueEnd, duePrefix } from "./layout.ts";
 import { keptRecords, type LedgerReader } from "./ledger.ts";
-import type { Maintenance } from "./maintenance.ts";
+import type { MaintenanceMode } from "./maintenance.ts";
 import type { TaskSettings } from "./settings.ts";
 import type { Sweeper } from "./sweeper.ts";
 import type { TaskReader } from "./task-reader.ts";
-import { claimBody, showTime } from "./task.ts";
+import { claimBody, formatTime } from "./task.ts";
 
 // Cluster-wide counts for the API, the status page and the health checks.
 
-interface StatsParts {
+interface StatsDeps {
   ledgers: LedgerReader;
   reader: TaskReader;
   settings: () => TaskSettings;
   now: () => number;
 }
 
-export async function statsBody({ ledgers, reader, settings, now }: StatsParts): Promise<Record<string, unknown>> {
+export async function statsBody({ ledgers, reader, settings, now }: StatsDeps): Promise<Record<string, unknown>> {
   const [{ counts, totals, log }, oldest] = await Promise.all([ledgers.sum(), reader.oldestPending()]);
   const { maxQueued, retention } = settings();
   return {
@@ -36,33 +36,33 @@ export async function statsBody({ ledgers, reader, settings, now }: StatsParts):
   };
 }
 
-interface HealthParts extends StatsParts {
+interface HealthDeps extends StatsDeps {
   store: Store;
   committer: Committer;
   dispatcher: ClaimDispatcher;
-  maintenance: Maintenance;
+  maintenance: MaintenanceMode;
   sweeper: Sweeper;
 }
 
 /** Fraction of the queue limit at which the queue is degraded. */
-const queueWarning = 0.9;
+const queueWarningRatio = 0.9;
 
 /** A task that stays unclaimed this long deserves attention. */
-const pendingWarning = 3_600_000;
+const pendingWarningMilliseconds = 3_600_000;
 
 /** Sweep intervals after which an expired claim that the sweep has not ended counts as overdue. */
-const sweepsLate = 5;
+const overdueSweepIntervals = 5;
 
 /** Maximum number of tasks listed in the activity report. */
-const operationsShown = 100;
+const maxOperationsShown = 100;
 
 /** @throws the store's errors, which the caller reports as the store being down */
-export async function checkTasks(parts: HealthParts): Promise<HealthCheck[]> {
-  const [queue, age, claims] = await Promise.all([checkQueue(parts), checkAge(parts), checkClaims(parts)]);
-  return [queue, age, claims, checkSweep(parts)];
+export async function checkTasks(deps: HealthDeps): Promise<HealthCheck[]> {
+  const [queue, age, claims] = await Promise.all([checkQueue(deps), checkAge(deps), checkClaims(deps)]);
+  return [queue, age, claims, checkSweep(deps)];
 }
 
-async function checkQueue({ ledgers, settings }: HealthParts): Promise<HealthCheck> {
+async function checkQueue({ ledgers, settings }: HealthDeps): Promise<HealthCheck> {
   const { counts } = await ledgers.sum();
   const depth = counts.pending + counts.scheduled;
   const limit = settings().maxQueued;
@@ -71,26 +71,26 @@ async function checkQueue({ ledgers, settings }: HealthParts): Promise<HealthChe
     const reason = `the queue is full: ${depth} of ${limit} tasks wait, and new ones are refused`;
     return { name: "task_queue", status: "degraded", reason, details };
   }
-  if (depth < queueWarning * limit) return { name: "task_queue", status: "healthy", details };
+  if (depth < queueWarningRatio * limit) return { name: "task_queue", status: "healthy", details };
   const reason = `the queue is nearly full: ${depth} of ${limit} tasks wait`;
   return { name: "task_queue", status: "degraded", reason, details };
 }
 
-async function checkAge({ reader, now }: HealthParts): Promise<HealthCheck> {
+async function checkAge({ reader, now }: HealthDeps): Promise<HealthCheck> {
   const oldest = await reader.oldestPending();
   const age = oldest === null ? 0 : Math.max(0, now() - oldest.task.queuedAt);
   const details = { oldest_pending_seconds: oldest === null ? null : age / 1000 };
-  if (oldest === null || age < pendingWarning) return { name: "task_age", status: "healthy", details };
+  if (oldest === null || age < pendingWarningMilliseconds) return { name: "task_age", status: "healthy", details };
   const reason = `task ${oldest.task.id} of type ${oldest.task.type} has waited ${Math.round(age / 1000)} s for a worker`;
   return { name: "task_age", status: "degraded", reason, details };
 }
 
-async function checkClaims({ store, settings, now }: HealthParts): Promise<HealthCheck> {
-  const late = now() - sweepsLate * settings().sweepInterval;
+async function checkClaims({ store, settings, now }: HealthDeps): Promise<HealthCheck> {
+  const overdueBefore = now() - overdueSweepIntervals * settings().sweepInterval;
   const { entries } = await store.range({
     start: duePrefix("expiry"),
-    end: dueEnd("expiry", late),
-    limit: operationsShown,
+    end: dueEnd("expiry", overdueBefore),
+    limit: maxOperationsShown,
     keysOnly: true,
   });
   const details = { expired_claims: entries.length };
@@ -99,20 +99,20 @@ async function checkClaims({ store, settings, now }: HealthParts): Promise<Healt
   return { name: "task_claims", status: "degraded", reason, details };
 }
 
-function checkSweep({ sweeper }: HealthParts): HealthCheck {
+function checkSweep({ sweeper }: HealthDeps): HealthCheck {
   const { lastSweep, lastError } = sweeper.status();
-  const details = { last_sweep: showTime(lastSweep) };
+  const details = { last_sweep: formatTime(lastSweep) };
   if (lastError === null) return { name: "task_sweep", status: "healthy", details };
   return { name: "task_sweep", status: "degraded", reason: `the latest sweep failed: ${lastError}`, details };
 }
 
 /** Returns the running tasks and this node's in-progress work. */
-export async function describeActivity(parts: HealthParts): Promise<Record<string, unknown>> {
-  const { reader, maintenance, committer, dispatcher, sweeper, now } = parts;
+export async function describeActivity(deps: HealthDeps): Promise<Record<string, unknown>> {
+  const { reader, maintenance, committer, dispatcher, sweeper, now } = deps;
   const [stats, state, running] = await Promise.all([
-    statsBody(parts),
+    statsBody(deps),
     maintenance.read(),
-    reader.list({ status: "running", limit: operationsShown, order: "ascending" }),
+    reader.list({ status: "running", limit: maxOperationsShown, order: "ascending" }),
   ]);
   const operations = running.tasks.map((located) => ({
     task_id: located.task.id,
@@ -125,9 +125,9 @@ export async function describeActivity(parts: HealthParts): Promise<Record<strin
     ...stats,
     operations,
     more_operations: running.nextCursor !== null,
-    maintenance: { enabled: state !== null, since: showTime(state?.since ?? null), reason: state?.reason ?? null },
+    maintenance: { enabled: state !== null, since: formatTime(state?.since ?? null), reason: state?.reason ?? null },
     claims_waiting: dispatcher.waiting,
     commits_waiting: committer.waiting,
-    last_sweep: showTime(sweeper.status().lastSweep),
+    last_sweep: formatTime(sweeper.status().lastSweep),
   };
 }

@@ -8,10 +8,10 @@ import { checkTasks, describeActivity } from "./health.ts";
 import { taskPrefix } from "./layout.ts";
 import { LedgerReader } from "./ledger.ts";
 import { LogTrimmer, OperationsLog } from "./operations-log.ts";
-import { Maintenance } from "./maintenance.ts";
+import { MaintenanceMode } from "./maintenance.ts";
 import { registerGauges, TaskMetrics } from "./metrics.ts";
 import { operationRoutes } from "./operation-routes.ts";
-import { keepToOwnTypes } from "./own-types.ts";
+import { enforceAllowedTypes } from "./own-types.ts";
 import { QueueWatch } from "./queue-watch.ts";
 import { taskSettings } from "./settings.ts";
 import { Sweeper } from "./sweeper.ts";
@@ -28,7 +28,7 @@ export interface TasksWorkload extends Workload {
   readonly dispatcher: ClaimDispatcher;
   readonly reader: TaskReader;
   readonly ledgers: LedgerReader;
-  readonly maintenance: Maintenance;
+  readonly maintenance: MaintenanceMode;
   readonly operations: OperationsLog;
   readonly sweeper: Sweeper;
   readonly uptime: UptimeTracker;
@@ -43,13 +43,13 @@ export function createTasksWorkload(
   const committer = new Committer(store, nodeId);
   const reader = new TaskReader(store);
   const ledgers = new LedgerReader({ store, committer, nodeId, now });
-  const maintenance = new Maintenance(store, committer, now);
+  const maintenance = new MaintenanceMode(store, committer, now);
   const writer = new TransitionWriter({
     committer,
     metrics,
     now,
     onCommit: (located) => {
-      sweeper.note(located);
+      sweeper.scheduleFor(located);
     },
   });
   const trimmer = new LogTrimmer({ store, nodeId, committer, ledgers });
@@ -79,7 +79,7 @@ export function createTasksWorkload(
     maintenance: async () => (await maintenance.read()) !== null,
     claimsWaiting: () => dispatcher.waiting,
   });
-  const own = {
+  const deps = {
     store,
     committer,
     service,
@@ -92,9 +92,9 @@ export function createTasksWorkload(
     settings,
     now,
   };
-  const health = () => checkTasks(own);
-  const activity = () => describeActivity(own);
-  const parts = { ...own, health, activity };
+  const health = () => checkTasks(deps);
+  const activity = () => describeActivity(deps);
+  const routeDeps = { ...deps, health, activity };
   return {
     name: "tasks",
     // Existing tasks grow by their results, and must finish before they can be deleted.
@@ -116,11 +116,11 @@ export function createTasksWorkload(
         dispatcher.endWaiting();
         done();
       });
-      keepToOwnTypes(app, reader);
+      enforceAllowedTypes(app, reader);
       for (const base of ["/api", "/api/v1"]) {
-        taskRoutes(app, `${base}/tasks`, parts);
-        workerRoutes(app, `${base}/tasks`, parts);
-        operationRoutes(app, base, parts);
+        taskRoutes(app, `${base}/tasks`, routeDeps);
+        workerRoutes(app, `${base}/tasks`, routeDeps);
+        operationRoutes(app, base, routeDeps);
       }
     },
     health,

@@ -3,16 +3,16 @@ import { describe, it } from "node:test";
 import fc from "fast-check";
 import { jsonNull } from "../../common/json-text.ts";
 import { compareKeys } from "../../store/keys.ts";
-import { identifierPattern, identifiers } from "./task.ts";
+import { identifierPattern, createIdGenerator } from "./task.ts";
 import {
   dueEnd,
   dueKey,
-  idOfKey,
+  getTaskIdFromKey,
   indexEntries,
   queueKey,
   queueOrder,
   stateChanges,
-  timeOfDueKey,
+  parseDueKeyTime,
   typeQueueKey,
 } from "./layout.ts";
 import { claim, submit, type Submission } from "./transitions.ts";
@@ -32,7 +32,7 @@ describe("ids", () => {
   it("are strictly increasing UUIDs, even within a millisecond and if the clock goes back", () => {
     const times = [1_700_000_000_000, 1_700_000_000_001, 1_699_999_999_000];
     let calls = 0;
-    const next = identifiers(() => times[Math.min(2, Math.floor(calls++ / 5_000))] ?? 0);
+    const next = createIdGenerator(() => times[Math.min(2, Math.floor(calls++ / 5_000))] ?? 0);
     const ids = Array.from({ length: 15_000 }, next);
     for (const id of ids) assert.match(id, new RegExp(identifierPattern));
     assert.deepEqual(ids, [...ids].sort());
@@ -48,7 +48,7 @@ describe("keys", () => {
         const wanted = Math.sign(b.priority - a.priority || compareKeys(a.id, b.id));
         assert.equal(Math.sign(compareKeys(queueKey(a.priority, a.id), queueKey(b.priority, b.id))), wanted);
         assert.equal(queueOrder(queueKey(a.priority, a.id)), queueOrder(typeQueueKey("t", a.priority, a.id)));
-        assert.equal(idOfKey(queueKey(a.priority, a.id)), a.id);
+        assert.equal(getTaskIdFromKey(queueKey(a.priority, a.id)), a.id);
       }),
     );
   });
@@ -58,7 +58,7 @@ describe("keys", () => {
     fc.assert(
       fc.property(fc.nat(), fc.nat(), (time, now) => {
         const key = dueKey("retry", time, id);
-        assert.equal(timeOfDueKey("retry", key), time);
+        assert.equal(parseDueKeyTime("retry", key), time);
         assert.equal(compareKeys(key, dueEnd("retry", now)) < 0, time <= now);
       }),
     );

@@ -47,7 +47,7 @@ export function claimKey(id: string): string {
 }
 
 export function queueKey(priority: number, id: string): string {
-  return `${queuePrefix}${rankOf(priority)}/${id}`;
+  return `${queuePrefix}${formatRank(priority)}/${id}`;
 }
 
 export function typeQueuePrefix(type: string): string {
@@ -55,7 +55,7 @@ export function typeQueuePrefix(type: string): string {
 }
 
 export function typeQueueKey(type: string, priority: number, id: string): string {
-  return `${typeQueuePrefix(type)}${rankOf(priority)}/${id}`;
+  return `${typeQueuePrefix(type)}${formatRank(priority)}/${id}`;
 }
 
 /** Returns the suffix that orders a queue key across all queues. */
@@ -76,13 +76,13 @@ export function dueEnd(kind: DueKind, time: number): string {
   return `${duePrefix(kind)}${padTime(time + 1)}`;
 }
 
-export function timeOfDueKey(kind: DueKind, key: string): number {
+export function parseDueKeyTime(kind: DueKind, key: string): number {
   const start = duePrefix(kind).length;
   return Number(key.slice(start, start + timeDigits));
 }
 
 /** Returns the task id in a key of any index. */
-export function idOfKey(key: string): string {
+export function getTaskIdFromKey(key: string): string {
   return key.slice(-identifierLength);
 }
 
@@ -102,7 +102,7 @@ const rankDigits = 4;
 const timeDigits = 16;
 
 /** A higher priority gives a lower rank. The config allows priorities from -1000 to 1000. */
-function rankOf(priority: number): string {
+function formatRank(priority: number): string {
   return String(1000 - priority).padStart(rankDigits, "0");
 }
 
@@ -125,11 +125,11 @@ export function readLocated(taskEntry: Entry, claimEntry: Entry | null): Located
   return { task, claim, taskRevision: taskEntry.modRevision, claimRevision: claimEntry?.modRevision ?? 0 };
 }
 
-const clientsTexts = ["payload", "result", "error"] as const;
+const clientJsonFields = ["payload", "result", "error"] as const;
 
 /** A task is stored as one JSON object that contains the client's JSON verbatim. */
 function readTask(value: string): Task {
-  const { rest, texts } = splitJson(value, clientsTexts);
+  const { rest, texts } = splitJson(value, clientJsonFields);
   const { payload = jsonNull, result = jsonNull, error = jsonNull } = texts;
   return Object.assign(JSON.parse(rest) as Task, {
     payload,

@@ -89,7 +89,7 @@ function zeros<Name extends string>(names: readonly Name[]): Record<Name, number
 // Reads the ledgers of all nodes. Other nodes' values may be a second old, but this node's own are exact.
 
 /** Maximum age of other nodes' counts if exact values are not needed. */
-const maximumAge = 1_000;
+const maxCacheAgeMilliseconds = 1_000;
 
 export class LedgerReader {
   readonly #store: Store;
@@ -99,11 +99,11 @@ export class LedgerReader {
   #others: Ledger = sumLedgers([]);
   #readAt = Number.NEGATIVE_INFINITY;
 
-  constructor(parts: { store: Store; committer: Committer; nodeId: string; now: () => number }) {
-    this.#store = parts.store;
-    this.#committer = parts.committer;
-    this.#ownKey = ledgerKey(parts.nodeId);
-    this.#now = parts.now;
+  constructor(deps: { store: Store; committer: Committer; nodeId: string; now: () => number }) {
+    this.#store = deps.store;
+    this.#committer = deps.committer;
+    this.#ownKey = ledgerKey(deps.nodeId);
+    this.#now = deps.now;
   }
 
   /** Reads every node's current ledger, and the revision of the read. */
@@ -116,7 +116,7 @@ export class LedgerReader {
         revision: entry.modRevision,
       });
     }
-    this.#remember(ledgers);
+    this.#updateCache(ledgers);
     return { ledgers, revision };
   }
 
@@ -128,18 +128,18 @@ export class LedgerReader {
 
   /** Rereads the other nodes' ledgers if they are too old for {@link queuedCount}. */
   async refresh(): Promise<void> {
-    if (Math.abs(this.#now() - this.#readAt) > maximumAge) await this.all();
+    if (Math.abs(this.#now() - this.#readAt) > maxCacheAgeMilliseconds) await this.all();
   }
 
   /** Returns the number of queued tasks, including those that this node is about to add. */
-  waiting(): number {
+  queuedCount(): number {
     const { pending, scheduled } = this.#others.counts;
     return (
       pending + scheduled + this.#committer.projectedCount("pending") + this.#committer.projectedCount("scheduled")
     );
   }
 
-  #remember(ledgers: ReadonlyMap<string, StoredLedger>): void {
+  #updateCache(ledgers: ReadonlyMap<string, StoredLedger>): void {
     const others = [...ledgers].filter(([nodeId]) => ledgerKey(nodeId) !== this.#ownKey);
     this.#others = sumLedgers(others.map(([, stored]) => stored.ledger));
     this.#readAt = this.#now();

@@ -22,9 +22,9 @@ export interface MaintenanceState {
 export const notInMaintenance: Guard = { key: maintenanceKey, target: "createRevision", revision: 0 };
 
 /** Attempts before a change that keeps conflicting with other writers fails. */
-const maximumTries = 4;
+const maxAttempts = 4;
 
-export class Maintenance {
+export class MaintenanceMode {
   readonly #store: Store;
   readonly #committer: Committer;
   readonly #now: () => number;
@@ -54,7 +54,7 @@ export class Maintenance {
     reason: string | null,
     decide: (current: MaintenanceState | null, at: number) => MaintenanceState | null,
   ): Promise<MaintenanceState | null> {
-    for (let tries = 0; tries < maximumTries; tries += 1) {
+    for (let attempt = 0; attempt < maxAttempts; attempt += 1) {
       const entry = await this.#store.get(maintenanceKey);
       const current = decode(entry);
       const at = this.#now();
@@ -67,7 +67,7 @@ export class Maintenance {
             ? { operation: "delete", key: maintenanceKey }
             : { operation: "put", key: maintenanceKey, value: JSON.stringify(next) },
         ],
-        records: [recordOf(next, actor, reason, at)],
+        records: [toLogRecord(next, actor, reason, at)],
       });
       if (outcome.committed) return next;
     }
@@ -76,10 +76,10 @@ export class Maintenance {
 }
 
 /** Creates the error for a submission or claim during maintenance. */
-export function maintenanceProblem(what: string, state: MaintenanceState | null, retryAfter: number): ApiProblem {
+export function maintenanceProblem(subject: string, state: MaintenanceState | null, retryAfter: number): ApiProblem {
   const since = state === null ? "" : ` since ${new Date(state.since).toISOString()}`;
-  const why = state?.reason === null || state === null ? "" : ` (${state.reason})`;
-  return taskProblem("maintenance", `no ${what} in maintenance mode${since}${why}; try again later`, {
+  const reasonSuffix = state?.reason === null || state === null ? "" : ` (${state.reason})`;
+  return taskProblem("maintenance", `no ${subject} in maintenance mode${since}${reasonSuffix}; try again later`, {
     headers: { "retry-after": String(Math.ceil(retryAfter / 1000)) },
   });
 }
@@ -88,7 +88,7 @@ function decode(entry: Entry | null): MaintenanceState | null {
   return entry === null ? null : (JSON.parse(entry.value) as MaintenanceState);
 }
 
-function recordOf(next: MaintenanceState | null, actor: string, reason: string | null, at: number): LogRecord {
+function toLogRecord(next: MaintenanceState | null, actor: string, reason: string | null, at: number): LogRecord {
   const action = next === null ? "maintenance-disable" : "maintenance-enable";
   return { at, actor, action, taskId: null, type: null, from: null, to: null, ...(reason === null ? {} : { reason }) };
 }

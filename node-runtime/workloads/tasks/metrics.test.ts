@@ -1,15 +1,15 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { jsonNull } from "../../common/json-text.ts";
-import { makeNode, openTestStore } from "./testing/nodes.ts";
+import { createNode, openTestStore } from "./testing/nodes.ts";
 
 describe("task metrics", () => {
   it("count actions, report the cluster's tasks, and are served while the store is closed", async (test) => {
     const clock = { time: 1_700_000_000_000 };
     const store = await openTestStore(test);
     const now = () => clock.time;
-    const here = makeNode(store, { nodeId: "node-1", now });
-    const there = makeNode(store, { nodeId: "node-2", now }).tasks;
+    const here = createNode(store, { nodeId: "node-1", now });
+    const there = createNode(store, { nodeId: "node-2", now }).tasks;
     for (let n = 0; n < 3; n += 1) await there.service.submit({ type: "build", max_attempts: 1 }, "client");
     clock.time += 2_000;
     const [first, second] = await here.tasks.dispatcher.claim({ workerId: "w", types: [], limit: 2, wait: 0 });

@@ -77,18 +77,18 @@ export class TaskMetrics {
 /** Registers the gauges. While the store is down, they keep their last values and the other metrics are still served. */
 export function registerGauges(metrics: Metrics, sources: TaskGauges): void {
   metrics.gauge(taskMetrics.tasks, (gauge) =>
-    whileReadable(async () => {
+    ignoreStoreErrors(async () => {
       const { counts } = await sources.ledger();
       for (const status of taskStatuses) gauge.set({ status }, counts[status]);
     }),
   );
   metrics.gauge(taskMetrics.logEntries, (gauge) =>
-    whileReadable(async () => {
+    ignoreStoreErrors(async () => {
       gauge.set(keptRecords((await sources.ledger()).log));
     }),
   );
   metrics.gauge(taskMetrics.maintenance, (gauge) =>
-    whileReadable(async () => {
+    ignoreStoreErrors(async () => {
       gauge.set((await sources.maintenance()) ? 1 : 0);
     }),
   );
@@ -100,7 +100,7 @@ export function registerGauges(metrics: Metrics, sources: TaskGauges): void {
   });
 }
 
-async function whileReadable(read: () => Promise<void>): Promise<void> {
+async function ignoreStoreErrors(read: () => Promise<void>): Promise<void> {
   try {
     await read();
   } catch (error) {

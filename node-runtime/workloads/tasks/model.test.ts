@@ -8,7 +8,7 @@ import type { Store } from "../../store/store.ts";
 import type { TasksWorkload } from "./index.ts";
 import { indexEntries, readLocated, type LocatedTask } from "./layout.ts";
 import type { Operation } from "./operations-log.ts";
-import { indexKeys, makeNode, openTestStore, recount } from "./testing/nodes.ts";
+import { indexKeys, createNode, openTestStore, recount } from "./testing/nodes.ts";
 
 type Command =
   | { kind: "submit"; node: number; priority: number; name: number | null; deadline: number | null; attempts: number }
@@ -64,7 +64,7 @@ const steps: fc.Arbitrary<Step[]> = fc.array(
 );
 
 /** Rejections that a client must expect. Anything else is a bug. */
-const refusals = new Set(["conflict", "fencing-token-stale", "not-found", "maintenance", "overloaded"]);
+const expectedRejections = new Set(["conflict", "fencing-token-stale", "not-found", "maintenance", "overloaded"]);
 
 class World {
   readonly submitted = new Set<string>();
@@ -84,7 +84,7 @@ class World {
     try {
       await this.#run(command);
     } catch (error) {
-      if (!(error instanceof ApiProblem) || !refusals.has(error.code)) throw error;
+      if (!(error instanceof ApiProblem) || !expectedRejections.has(error.code)) throw error;
     }
   }
 
@@ -226,7 +226,7 @@ describe("tasks under random commands", () => {
         const clock = { time: 1_700_000_000_000 };
         const now = () => clock.time;
         const store = await openTestStore(test);
-        const nodes = ["node-1", "node-2"].map((nodeId) => makeNode(store, { nodeId, now }).tasks);
+        const nodes = ["node-1", "node-2"].map((nodeId) => createNode(store, { nodeId, now }).tasks);
         const [first] = nodes;
         assert.ok(first);
         const world = new World(nodes, clock);

@@ -7,11 +7,11 @@ import { sendJson } from "../../http/send-json.ts";
 import type { HealthCheck } from "../../common/health-check.ts";
 import type { MaintenanceState } from "./maintenance.ts";
 import type { OperationsQuery } from "./operations-log.ts";
-import { ownTypes } from "./own-types.ts";
-import { actorOf, claimAnswer, pageQuery, reasonBody, type RouteParts, time } from "./route-parts.ts";
-import { actions, operationBody, showTime, taskStatuses } from "./task.ts";
+import { getAllowedTypes } from "./own-types.ts";
+import { getActor, claimResponse, pageQuery, reasonBody, type TaskRouteDeps, time } from "./route-parts.ts";
+import { actions, operationBody, formatTime, taskStatuses } from "./task.ts";
 
-export const maintenanceAnswer = z.object({
+export const maintenanceResponse = z.object({
   enabled: z.boolean(),
   since: time.nullable(),
   actor: z.string().nullable(),
@@ -20,12 +20,12 @@ export const maintenanceAnswer = z.object({
   drained: z.boolean().describe("Maintenance is on and nothing runs any more"),
 });
 
-export const ongoingAnswer = z
+export const ongoingOperationsResponse = z
   .looseObject({
     status: z.enum(["healthy", "degraded", "unhealthy"]),
     reasons: z.array(z.string()),
     operations: z.array(
-      claimAnswer.extend({
+      claimResponse.extend({
         task_id: z.string(),
         type: z.string(),
         attempt: z.int(),
@@ -36,7 +36,7 @@ export const ongoingAnswer = z
   })
   .describe("What is going on; the counts of /tasks/stats are in it too");
 
-export const operationsAnswer = z.object({
+export const operationsResponse = z.object({
   operations: z.array(
     z.object({
       revision: z.int(),
@@ -56,16 +56,16 @@ export const operationsAnswer = z.object({
 });
 
 /** @param base `/api/v1` or `/api` */
-export function operationRoutes(parent: FastifyInstance, base: string, parts: RouteParts): void {
+export function operationRoutes(parent: FastifyInstance, base: string, deps: TaskRouteDeps): void {
   const app = parent.withTypeProvider<ZodTypeProvider>();
-  const { maintenance, operations } = parts;
+  const { maintenance, operations } = deps;
   const tags = ["maintenance"];
-  const answers = { 200: maintenanceAnswer, ...problemResponses(503) };
-  const adminAnswers = { 200: maintenanceAnswer, ...problemResponses(400, 401, 403, 409, 503) };
+  const responses = { 200: maintenanceResponse, ...problemResponses(503) };
+  const adminResponses = { 200: maintenanceResponse, ...problemResponses(400, 401, 403, 409, 503) };
   app.get(
     `${base}/maintenance`,
-    { schema: { tags, summary: "Read maintenance mode", response: answers } },
-    async (_request, reply) => sendMaintenance(reply, parts, await maintenance.read()),
+    { schema: { tags, summary: "Read maintenance mode", response: responses } },
+    async (_request, reply) => sendMaintenance(reply, deps, await maintenance.read()),
   );
   app.post(
     `${base}/maintenance/enable`,
@@ -77,23 +77,23 @@ export function operationRoutes(parent: FastifyInstance, base: string, parts: Ro
         description:
           "For the whole cluster, and across restarts: no new tasks and no new claims (503 `maintenance` with Retry-After), so that the running tasks come to an end.",
         body: reasonBody,
-        response: adminAnswers,
+        response: adminResponses,
       },
     },
     async (request, reply) => {
-      const state = await maintenance.enable(actorOf(request), request.body?.reason ?? null);
-      return sendMaintenance(reply, parts, state);
+      const state = await maintenance.enable(getActor(request), request.body?.reason ?? null);
+      return sendMaintenance(reply, deps, state);
     },
   );
   app.post(
     `${base}/maintenance/disable`,
     {
       config: { access: "admin" },
-      schema: { tags, summary: "Turn maintenance mode off", body: reasonBody, response: adminAnswers },
+      schema: { tags, summary: "Turn maintenance mode off", body: reasonBody, response: adminResponses },
     },
     async (request, reply) => {
-      const state = await maintenance.disable(actorOf(request), request.body?.reason ?? null);
-      return sendMaintenance(reply, parts, state);
+      const state = await maintenance.disable(getActor(request), request.body?.reason ?? null);
+      return sendMaintenance(reply, deps, state);
     },
   );
   app.get(
@@ -106,13 +106,16 @@ export function operationRoutes(parent: FastifyInstance, base: string, parts: Ro
         description:
           "Each change of a task's status, in the order in which they were committed. next_cursor of an ascending page can be kept and asked again for what has come since; 410 where that has been dropped.",
         querystring: pageQuery,
-        response: { 200: operationsAnswer, ...problemResponses(400, 410, 503) },
+        response: { 200: operationsResponse, ...problemResponses(400, 410, 503) },
       },
     },
     async (request, reply) => {
       const page = await operations.read(request.query as OperationsQuery);
-      const own = ownTypes(request);
-      const shown = own.length === 0 ? page.operations : page.operations.filter(({ type }) => own.includes(type ?? ""));
+      const allowedTypes = getAllowedTypes(request);
+      const shown =
+        allowedTypes.length === 0
+          ? page.operations
+          : page.operations.filter(({ type }) => allowedTypes.includes(type ?? ""));
       return sendJson(reply, { operations: shown.map(operationBody), next_cursor: page.nextCursor });
     },
   );
@@ -124,17 +127,17 @@ export function operationRoutes(parent: FastifyInstance, base: string, parts: Ro
         tags: ["health"],
         summary: "Operations in progress",
         description: "The running tasks (the first 100), and what this node has in hand.",
-        response: { 200: ongoingAnswer, ...problemResponses(503) },
+        response: { 200: ongoingOperationsResponse, ...problemResponses(503) },
       },
     },
     async (request, reply) => {
-      if (ownTypes(request).length > 0) {
+      if (getAllowedTypes(request).length > 0) {
         throw new ApiProblem(
           "forbidden",
           "this shows tasks of every type, and the credential is only for some; list tasks",
         );
       }
-      const [checks, activity] = await Promise.all([parts.health(), parts.activity()]);
+      const [checks, activity] = await Promise.all([deps.health(), deps.activity()]);
       return sendJson(reply, { ...summarize(checks), ...activity });
     },
   );
@@ -151,13 +154,13 @@ function summarize(checks: readonly HealthCheck[]): Record<string, unknown> {
 
 async function sendMaintenance(
   reply: FastifyReply,
-  { ledgers }: RouteParts,
+  { ledgers }: TaskRouteDeps,
   state: MaintenanceState | null,
 ): Promise<FastifyReply> {
   const { counts } = await ledgers.sum();
   return sendJson(reply, {
     enabled: state !== null,
-    since: showTime(state?.since ?? null),
+    since: formatTime(state?.since ?? null),
     actor: state?.actor ?? null,
     reason: state?.reason ?? null,
     running_tasks: counts.running,

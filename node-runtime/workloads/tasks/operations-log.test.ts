@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { makeNode, openTestStore } from "./testing/nodes.ts";
+import { createNode, openTestStore } from "./testing/nodes.ts";
 import type { TasksWorkload } from "./index.ts";
 import type { Operation, OperationsQuery } from "./operations-log.ts";
 
@@ -28,7 +28,7 @@ async function submitMany(tasks: TasksWorkload, count: number): Promise<void> {
 describe("the operations log", () => {
   it("has one order across nodes, forwards and backwards and with any page size", async (test) => {
     const store = await openTestStore(test);
-    const [first, second] = ["node-1", "node-2"].map((nodeId) => makeNode(store, { nodeId }).tasks);
+    const [first, second] = ["node-1", "node-2"].map((nodeId) => createNode(store, { nodeId }).tasks);
     assert.ok(first && second);
     for (let round = 0; round < 5; round += 1) {
       await Promise.all([submitMany(first, 7), submitMany(second, 3)]);
@@ -65,7 +65,7 @@ describe("the operations log", () => {
   });
 
   it("can be tailed: the last cursor returns the records added since", async (test) => {
-    const { tasks } = makeNode(await openTestStore(test));
+    const { tasks } = createNode(await openTestStore(test));
     const empty = await tasks.operations.read({ limit: 10, order: "ascending" });
     assert.deepEqual(empty.operations, []);
     await submitMany(tasks, 3);
@@ -78,7 +78,7 @@ describe("the operations log", () => {
   it("stays within its limit across all nodes, trimming the oldest records without gaps", async (test) => {
     const store = await openTestStore(test);
     const options = { retention: { max_operations: 1000 } };
-    const [gone, here] = ["node-1", "node-2"].map((nodeId) => makeNode(store, { nodeId, tasks: options }).tasks);
+    const [gone, here] = ["node-1", "node-2"].map((nodeId) => createNode(store, { nodeId, tasks: options }).tasks);
     assert.ok(gone && here);
     await submitMany(gone, 300);
     const { nextCursor } = await gone.operations.read({ limit: 1000, order: "ascending" });
@@ -102,7 +102,7 @@ describe("the operations log", () => {
   });
 
   it("rejects an invalid cursor", async (test) => {
-    const { tasks } = makeNode(await openTestStore(test));
+    const { tasks } = createNode(await openTestStore(test));
     await assert.rejects(tasks.operations.read({ limit: 10, order: "ascending", cursor: "nonsense" }), {
       code: "invalid-request",
     });

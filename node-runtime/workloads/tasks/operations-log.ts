@@ -5,7 +5,7 @@
 import { ApiProblem } from "../../http/problem.ts";
 import type { Store } from "../../store/store.ts";
 import type { ChangeOperation, Committer } from "./committer.ts";
-import { following, readBetween } from "./following-reads.ts";
+import { followUpRead, readKeysByRange } from "./following-reads.ts";
 import { ledgerKey, logPrefix } from "./layout.ts";
 import {
   chunkBound,
@@ -45,7 +45,7 @@ export interface OperationsQuery {
 }
 
 /** Ascending: the first position to include. Descending: the first position to exclude. */
-interface Place {
+interface LogCursor {
   readonly revision: number;
   readonly position: number;
 }
@@ -65,112 +65,116 @@ export class OperationsLog {
   /** @throws ApiProblem `revision-compacted` if records after the cursor have been trimmed */
   async read(query: OperationsQuery): Promise<OperationsPage> {
     const { ledgers, revision } = await this.#ledgers.all();
-    const place = query.cursor === undefined ? undefined : readCursor(query.cursor);
+    const cursor = query.cursor === undefined ? undefined : parseCursor(query.cursor);
     const { trimmedThrough } = sumLedgers([...ledgers.values()].map((stored) => stored.ledger)).log;
-    if (query.order === "ascending" && place !== undefined && place.revision <= trimmedThrough) {
+    if (query.order === "ascending" && cursor !== undefined && cursor.revision <= trimmedThrough) {
       throw new ApiProblem(
         "revision-compacted",
-        `cursor ${showCursor(place)} is older than the oldest operation that is kept; read on from ${trimmedThrough + 1}.0`,
+        `cursor ${formatCursor(cursor)} is older than the oldest operation that is kept; read on from ${trimmedThrough + 1}.0`,
         { members: { oldest_cursor: `${trimmedThrough + 1}.0` } },
       );
     }
     const ascending = query.order === "ascending";
-    const chunks = await this.#chunks([...ledgers.keys()], place, query);
+    const chunks = await this.#chunks([...ledgers.keys()], cursor, query);
     const wanted = chunks
       .filter((chunk) => chunk.revision <= revision)
       .sort((a, b) => (ascending ? a.revision - b.revision : b.revision - a.revision));
     const operations: Operation[] = [];
     // Read one extra record to detect whether there are more.
     while (wanted.length > 0 && operations.length <= query.limit) {
-      const step = wanted.splice(0, chunksFor(wanted, query.limit + 1 - operations.length));
+      const step = wanted.splice(0, countChunksFor(wanted, query.limit + 1 - operations.length));
       const values = await this.#values(step);
       for (const chunk of step) {
         const value = values.get(chunk.key);
-        if (value !== undefined) operations.push(...recordsOf(chunk, value, place, ascending));
+        if (value !== undefined) operations.push(...selectRecords(chunk, value, cursor, ascending));
       }
     }
-    return page(operations, query, revision);
+    return toPage(operations, query, revision);
   }
 
   /** Lists the chunks that may contain the page, and possibly more. Each chunk has at least one record. */
-  async #chunks(nodeIds: readonly string[], place: Place | undefined, query: OperationsQuery): Promise<LogChunk[]> {
+  async #chunks(
+    nodeIds: readonly string[],
+    cursor: LogCursor | undefined,
+    query: OperationsQuery,
+  ): Promise<LogChunk[]> {
     const limit = query.limit + 1;
     const found = await Promise.all(
       nodeIds.map(async (nodeId) => {
         const prefix = { prefix: logPrefix(nodeId), keysOnly: true } as const;
-        if (place === undefined) return this.#range(nodeId, { ...prefix, limit, order: query.order });
-        const bound = chunkBound(nodeId, place.revision);
+        if (cursor === undefined) return this.#range(nodeId, { ...prefix, limit, order: query.order });
+        const bound = chunkBound(nodeId, cursor.revision);
         const before = { start: logPrefix(nodeId), end: bound, keysOnly: true, order: "descending" } as const;
         if (query.order === "descending") {
           const chunks = await this.#range(nodeId, { ...before, limit: limit + 1 });
-          return chunks.filter((chunk) => chunk.revision <= place.revision);
+          return chunks.filter((chunk) => chunk.revision <= cursor.revision);
         }
         const end = logPrefix(nodeId).replace(/\/$/, "0");
         const [last, later] = await Promise.all([
           this.#range(nodeId, { ...before, limit: 1 }),
           this.#range(nodeId, { start: bound, end, keysOnly: true, limit }),
         ]);
-        return [...last, ...later].filter((chunk) => chunk.revision >= place.revision);
+        return [...last, ...later].filter((chunk) => chunk.revision >= cursor.revision);
       }),
     );
     return found.flat();
   }
 
   async #range(nodeId: string, options: Parameters<Store["range"]>[0]): Promise<LogChunk[]> {
-    const { entries } = await this.#store.range({ ...options, ...following });
+    const { entries } = await this.#store.range({ ...options, ...followUpRead });
     return entries.map((entry) => readChunk(nodeId, entry));
   }
 
   /** Returns chunk values by key, skipping any that were trimmed in the meantime. A node's chunks are adjacent in the store. */
   async #values(chunks: readonly LogChunk[]): Promise<Map<string, string>> {
     const byNode = [...Map.groupBy(chunks, ({ nodeId }) => nodeId).values()];
-    const keys = byNode.map((own) => own.map(({ key }) => key));
-    const entries = await Promise.all(keys.map((own) => readBetween(this.#store, own)));
+    const keys = byNode.map((nodeItems) => nodeItems.map(({ key }) => key));
+    const entries = await Promise.all(keys.map((nodeItems) => readKeysByRange(this.#store, nodeItems)));
     return new Map(entries.flat().flatMap((entry) => (entry === null ? [] : [[entry.key, entry.value]])));
   }
 }
 
 /** Returns how many leading chunks hold about `records` records, estimated from the differences between a node's indexes. */
-function chunksFor(chunks: readonly LogChunk[], records: number): number {
+function countChunksFor(chunks: readonly LogChunk[], records: number): number {
   const indexes = new Map<string, number>();
-  let held = 0;
+  let recordCount = 0;
   for (const [position, { nodeId, index }] of chunks.slice(0, chunksPerStep).entries()) {
-    held += Math.max(1, Math.abs(index - (indexes.get(nodeId) ?? index)));
-    if (held >= records) return position + 1;
+    recordCount += Math.max(1, Math.abs(index - (indexes.get(nodeId) ?? index)));
+    if (recordCount >= records) return position + 1;
     indexes.set(nodeId, index);
   }
   return chunksPerStep;
 }
 
 /** Returns the chunk's records that are in the cursor's range. */
-function recordsOf(chunk: LogChunk, value: string, place: Place | undefined, ascending: boolean): Operation[] {
+function selectRecords(chunk: LogChunk, value: string, cursor: LogCursor | undefined, ascending: boolean): Operation[] {
   const operations = decodeRecords(value).map((record, position): Operation => {
     return { ...record, nodeId: chunk.nodeId, revision: chunk.revision, position };
   });
   const wanted = operations.filter((operation) => {
-    if (place === undefined || operation.revision !== place.revision) return true;
-    return ascending ? operation.position >= place.position : operation.position < place.position;
+    if (cursor === undefined || operation.revision !== cursor.revision) return true;
+    return ascending ? operation.position >= cursor.position : operation.position < cursor.position;
   });
   return ascending ? wanted : wanted.reverse();
 }
 
-function page(found: readonly Operation[], query: OperationsQuery, revision: number): OperationsPage {
+function toPage(found: readonly Operation[], query: OperationsQuery, revision: number): OperationsPage {
   const operations = found.slice(0, query.limit);
   const last = operations.at(-1);
   if (query.order === "descending") {
-    return { operations, nextCursor: found.length > query.limit && last !== undefined ? showCursor(last) : null };
+    return { operations, nextCursor: found.length > query.limit && last !== undefined ? formatCursor(last) : null };
   }
   if (last === undefined) return { operations, nextCursor: query.cursor ?? `${revision + 1}.0` };
   const next = found[query.limit];
   const inside = next !== undefined && next.revision === last.revision;
-  return { operations, nextCursor: inside ? showCursor(next) : `${last.revision + 1}.0` };
+  return { operations, nextCursor: inside ? formatCursor(next) : `${last.revision + 1}.0` };
 }
 
-function showCursor({ revision, position }: Place): string {
+function formatCursor({ revision, position }: LogCursor): string {
   return `${revision}.${position}`;
 }
 
-function readCursor(text: string): Place {
+function parseCursor(text: string): LogCursor {
   const match = /^(\d{1,15})\.(\d{1,9})$/.exec(text);
   if (match === null) {
     throw new ApiProblem(
@@ -188,7 +192,7 @@ function readCursor(text: string): Place {
 const chunksPerRun = 1_000;
 
 /** Where to trim one node's log: all chunks before the first retained one are deleted. */
-interface Cut {
+interface TrimPoint {
   readonly nodeId: string;
   readonly firstKept: number;
   readonly trimmedThrough: number;
@@ -205,11 +209,11 @@ export class LogTrimmer {
   readonly #committer: Committer;
   readonly #ledgers: LedgerReader;
 
-  constructor(parts: { store: Store; nodeId: string; committer: Committer; ledgers: LedgerReader }) {
-    this.#store = parts.store;
-    this.#nodeId = parts.nodeId;
-    this.#committer = parts.committer;
-    this.#ledgers = parts.ledgers;
+  constructor(deps: { store: Store; nodeId: string; committer: Committer; ledgers: LedgerReader }) {
+    this.#store = deps.store;
+    this.#nodeId = deps.nodeId;
+    this.#committer = deps.committer;
+    this.#ledgers = deps.ledgers;
   }
 
   /**
@@ -220,13 +224,16 @@ export class LogTrimmer {
     const { ledgers } = await this.#ledgers.all();
     const excess = excessRecords(sumLedgers([...ledgers.values()].map((stored) => stored.ledger)), maximum);
     if (excess <= 0) return false;
-    const cuts = await this.#plan(ledgers, excess);
-    const applied = await Promise.all(cuts.map((cut) => this.#apply(cut, ledgers)));
-    if (cuts.length === 0 || applied.includes(false)) return false;
-    return excess > cuts.reduce((sum, cut) => sum + cut.firstKept - firstKeptOf(ledgers, cut.nodeId), 0);
+    const trimPoints = await this.#plan(ledgers, excess);
+    const applied = await Promise.all(trimPoints.map((trimPoint) => this.#apply(trimPoint, ledgers)));
+    if (trimPoints.length === 0 || applied.includes(false)) return false;
+    return (
+      excess >
+      trimPoints.reduce((sum, trimPoint) => sum + trimPoint.firstKept - getFirstKept(ledgers, trimPoint.nodeId), 0)
+    );
   }
 
-  async #plan(ledgers: ReadonlyMap<string, StoredLedger>, excess: number): Promise<Cut[]> {
+  async #plan(ledgers: ReadonlyMap<string, StoredLedger>, excess: number): Promise<TrimPoint[]> {
     const limit = Math.min(excess, chunksPerRun) + 1;
     const chunks: (LogChunk & { next: number })[] = [];
     let horizon = Number.POSITIVE_INFINITY;
@@ -235,7 +242,7 @@ export class LogTrimmer {
         prefix: logPrefix(nodeId),
         keysOnly: true,
         limit,
-        ...following,
+        ...followUpRead,
       });
       const found = entries.map((entry) => readChunk(nodeId, entry));
       for (const [position, chunk] of found.entries()) {
@@ -246,48 +253,48 @@ export class LogTrimmer {
       }
     }
     chunks.sort((a, b) => a.revision - b.revision);
-    const cuts = new Map<string, Cut>();
-    let left = excess;
+    const trimPoints = new Map<string, TrimPoint>();
+    let remaining = excess;
     for (const chunk of chunks) {
-      if (left <= 0 || chunk.revision >= horizon) break;
-      left -= chunk.next - chunk.index;
-      cuts.set(chunk.nodeId, { nodeId: chunk.nodeId, firstKept: chunk.next, trimmedThrough: chunk.revision });
+      if (remaining <= 0 || chunk.revision >= horizon) break;
+      remaining -= chunk.next - chunk.index;
+      trimPoints.set(chunk.nodeId, { nodeId: chunk.nodeId, firstKept: chunk.next, trimmedThrough: chunk.revision });
     }
-    return [...cuts.values()];
+    return [...trimPoints.values()];
   }
 
   /** @returns false if the node has written in the meantime; its log is then trimmed in a later run */
-  async #apply(cut: Cut, ledgers: ReadonlyMap<string, StoredLedger>): Promise<boolean> {
+  async #apply(trimPoint: TrimPoint, ledgers: ReadonlyMap<string, StoredLedger>): Promise<boolean> {
     // A chunk's base is the previous chunk's revision, so all chunks up to `trimmedThrough` have a lower base.
     const drop: ChangeOperation = {
       operation: "deleteRange",
-      start: logPrefix(cut.nodeId),
-      end: chunkBound(cut.nodeId, cut.trimmedThrough),
+      start: logPrefix(trimPoint.nodeId),
+      end: chunkBound(trimPoint.nodeId, trimPoint.trimmedThrough),
     };
-    const cutLedger = (ledger: Ledger): Ledger => ({ ...ledger, log: cutLog(ledger, cut) });
-    if (cut.nodeId === this.#nodeId) {
-      return (await this.#committer.commit({ guards: [], operations: [drop], records: [], updateLedger: cutLedger }))
+    const trimLedger = (ledger: Ledger): Ledger => ({ ...ledger, log: trimLog(ledger, trimPoint) });
+    if (trimPoint.nodeId === this.#nodeId) {
+      return (await this.#committer.commit({ guards: [], operations: [drop], records: [], updateLedger: trimLedger }))
         .committed;
     }
-    const stored = ledgers.get(cut.nodeId);
+    const stored = ledgers.get(trimPoint.nodeId);
     if (stored === undefined) return false;
-    const key = ledgerKey(cut.nodeId);
+    const key = ledgerKey(trimPoint.nodeId);
     const { succeeded } = await this.#store.txn({
       compare: [{ key, target: "modRevision", operator: "=", value: stored.revision }],
-      then: [drop, { operation: "put", key, value: JSON.stringify(cutLedger(stored.ledger)) }],
+      then: [drop, { operation: "put", key, value: JSON.stringify(trimLedger(stored.ledger)) }],
     });
     return succeeded;
   }
 }
 
-function cutLog(ledger: Ledger, cut: Cut): Ledger["log"] {
+function trimLog(ledger: Ledger, trimPoint: TrimPoint): Ledger["log"] {
   return {
     written: ledger.log.written,
-    firstKept: Math.max(ledger.log.firstKept, cut.firstKept),
-    trimmedThrough: Math.max(ledger.log.trimmedThrough, cut.trimmedThrough),
+    firstKept: Math.max(ledger.log.firstKept, trimPoint.firstKept),
+    trimmedThrough: Math.max(ledger.log.trimmedThrough, trimPoint.trimmedThrough),
   };
 }
 
-function firstKeptOf(ledgers: ReadonlyMap<string, StoredLedger>, nodeId: string): number {
+function getFirstKept(ledgers: ReadonlyMap<string, StoredLedger>, nodeId: string): number {
   return ledgers.get(nodeId)?.ledger.log.firstKept ?? 0;
 }

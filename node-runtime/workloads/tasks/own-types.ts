@@ -4,7 +4,7 @@ import { ApiProblem } from "../../http/problem.ts";
 import type { TaskReader } from "./task-reader.ts";
 
 /** Returns the types that the caller may use. Empty means all types. */
-export function ownTypes({ holderLimits }: Pick<FastifyRequest, "holderLimits">): readonly string[] {
+export function getAllowedTypes({ holderLimits }: Pick<FastifyRequest, "holderLimits">): readonly string[] {
   // Undefined in an app without the node's request hooks.
   return (holderLimits as FastifyRequest["holderLimits"] | undefined)?.taskTypes ?? [];
 }
@@ -13,25 +13,25 @@ export function ownTypes({ holderLimits }: Pick<FastifyRequest, "holderLimits">)
  * Returns the requested types, or the caller's allowed types if none were requested.
  * @throws ApiProblem `forbidden` if a requested type is not allowed
  */
-export function chosenTypes(request: FastifyRequest, named: readonly string[]): readonly string[] {
-  const own = ownTypes(request);
-  if (named.length === 0) return own;
-  if (own.length === 0 || named.every((type) => own.includes(type))) return named;
-  throw new ApiProblem("forbidden", `this credential is only for tasks of type ${own.join(" or ")}`);
+export function resolveRequestedTypes(request: FastifyRequest, requested: readonly string[]): readonly string[] {
+  const allowed = getAllowedTypes(request);
+  if (requested.length === 0) return allowed;
+  if (allowed.length === 0 || requested.every((type) => allowed.includes(type))) return requested;
+  throw new ApiProblem("forbidden", `this credential is only for tasks of type ${allowed.join(" or ")}`);
 }
 
 /** Guards every route with a task id. A task's type never changes, so it can be checked before the handler. */
-export function keepToOwnTypes(app: FastifyInstance, reader: TaskReader): void {
+export function enforceAllowedTypes(app: FastifyInstance, reader: TaskReader): void {
   app.addHook("preHandler", (request, _reply, done) => {
-    const own = ownTypes(request);
+    const allowed = getAllowedTypes(request);
     const { id } = request.params as { id?: string };
-    if (own.length === 0 || id === undefined) {
+    if (allowed.length === 0 || id === undefined) {
       done();
       return;
     }
     reader.find(id).then((located) => {
-      if (located !== null && own.includes(located.task.type)) done();
-      else done(new ApiProblem("not-found", `there is no task ${id} of type ${own.join(" or ")}`));
+      if (located !== null && allowed.includes(located.task.type)) done();
+      else done(new ApiProblem("not-found", `there is no task ${id} of type ${allowed.join(" or ")}`));
     }, done);
   });
 }

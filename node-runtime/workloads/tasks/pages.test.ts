@@ -2,27 +2,27 @@ import assert from "node:assert/strict";
 import { describe, it, type TestContext } from "node:test";
 import { toJsonText } from "../../common/json-text.ts";
 import { taskPrefix } from "./layout.ts";
-import { makeNode, openTestStore, type SeenRead, watchReads } from "./testing/nodes.ts";
+import { createNode, openTestStore, type ObservedRead, watchReads } from "./testing/nodes.ts";
 
 /** Creates tasks with ten priorities, a third of them running, and records all later reads. */
-async function filled(test: TestContext, count: number) {
+async function setUpWithTasks(test: TestContext, count: number) {
   const store = await openTestStore(test);
-  const { tasks: other } = makeNode(store, { nodeId: "node-2" });
+  const { tasks: other } = createNode(store, { nodeId: "node-2" });
   await Promise.all(
     Array.from({ length: count }, (_, n) => other.service.submit({ type: "build", priority: n % 10 }, "test")),
   );
   await other.dispatcher.claim({ workerId: "w", types: [], limit: count / 3, wait: 0 });
-  const reads: SeenRead[] = [];
-  const { tasks } = makeNode(watchReads(store, (read) => void reads.push(read)));
+  const reads: ObservedRead[] = [];
+  const { tasks } = createNode(watchReads(store, (read) => void reads.push(read)));
   return { store, tasks, other, reads };
 }
 
-const quorumReads = (reads: readonly SeenRead[]) => reads.filter((read) => read.linearizable).length;
+const quorumReads = (reads: readonly ObservedRead[]) => reads.filter((read) => read.linearizable).length;
 
 describe("a page of tasks", () => {
   it("starts with its only quorum read, and reads few tasks at a time", async (test) => {
-    const { tasks, reads } = await filled(test, 300);
-    for (const [query, length, mostReads] of [
+    const { tasks, reads } = await setUpWithTasks(test, 300);
+    for (const [query, length, maxReads] of [
       [{}, 300, 21],
       [{ types: ["none"] }, 0, 21],
       [{ status: "running" }, 100, 105],
@@ -33,7 +33,7 @@ describe("a page of tasks", () => {
       const page = await tasks.reader.list({ ...query, limit: 1_000, order: "descending" });
       const said = JSON.stringify(query);
       assert.deepEqual([page.tasks.length, quorumReads(reads), reads[0]?.linearizable], [length, 1, true], said);
-      assert.ok(reads.length <= mostReads, `${said}: ${reads.length} reads`);
+      assert.ok(reads.length <= maxReads, `${said}: ${reads.length} reads`);
       assert.ok(
         reads.slice(1).every(({ atOnce, values }) => atOnce <= 33 && values <= 32),
         said,
@@ -46,7 +46,7 @@ describe("a page of tasks", () => {
   });
 
   it("stops after a thousand non-matching tasks, and the next page continues there", async (test) => {
-    const { tasks, other } = await filled(test, 1_002);
+    const { tasks, other } = await setUpWithTasks(test, 1_002);
     const { located } = await other.service.submit({ type: "rare" }, "test");
     const query = { types: ["rare"], limit: 1, order: "ascending" } as const;
     const first = await tasks.reader.list(query);
@@ -58,7 +58,7 @@ describe("a page of tasks", () => {
   });
 
   it("omits payloads but keeps the error", async (test) => {
-    const { tasks } = makeNode(await openTestStore(test));
+    const { tasks } = createNode(await openTestStore(test));
     const { id } = (await tasks.service.submit({ type: "build", payload: toJsonText("large") }, "test")).located.task;
     const [held] = await tasks.dispatcher.claim({ workerId: "w", types: [], limit: 1, wait: 0 });
     await tasks.service.fail(id, held?.claim?.token ?? 0, {
@@ -71,10 +71,10 @@ describe("a page of tasks", () => {
   });
 
   it("skips tasks whose status changed after the index was read, and still fills the page", async (test) => {
-    const { store, other } = await filled(test, 30);
+    const { store, other } = await setUpWithTasks(test, 30);
     const query = { status: "pending", limit: 5, order: "ascending" } as const;
     let claimed = false;
-    const { tasks } = makeNode(
+    const { tasks } = createNode(
       watchReads(store, async ({ key }) => {
         if (claimed || key.startsWith(taskPrefix)) return;
         claimed = true;
@@ -87,7 +87,7 @@ describe("a page of tasks", () => {
 });
 
 it("a page of operations needs one quorum read, and reads each node's log by ranges", async (test) => {
-  const { tasks, other, reads } = await filled(test, 3);
+  const { tasks, other, reads } = await setUpWithTasks(test, 3);
   for (let n = 0; n < 80; n += 1) await (n % 2 === 0 ? tasks : other).service.submit({ type: "build" }, "test");
   reads.length = 0;
   const { operations } = await tasks.operations.read({ limit: 75, order: "descending" });
@@ -96,7 +96,7 @@ it("a page of operations needs one quorum read, and reads each node's log by ran
 });
 
 it("a page of operations reads only the chunks that contain it", async (test) => {
-  const { tasks, reads } = await filled(test, 600);
+  const { tasks, reads } = await setUpWithTasks(test, 600);
   const { operations } = await tasks.operations.read({ limit: 50, order: "ascending" });
   const revisions = new Set(operations.map(({ revision }) => revision)).size;
   const chunks = reads.slice(1).reduce((sum, { values }) => sum + values, 0);
@@ -105,7 +105,7 @@ it("a page of operations reads only the chunks that contain it", async (test) =>
 });
 
 it("finds the oldest pending task across all priorities with one quorum read", async (test) => {
-  const { tasks, reads } = await filled(test, 30);
+  const { tasks, reads } = await setUpWithTasks(test, 30);
   assert.equal((await tasks.reader.oldestPending())?.task.priority, 0);
   assert.equal(quorumReads(reads), 1);
 });

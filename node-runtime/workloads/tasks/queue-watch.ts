@@ -6,7 +6,7 @@ import type { Store } from "../../store/store.ts";
 import { queuePrefix } from "./layout.ts";
 
 /** Delay before restarting a failed watch. */
-const pause = 1_000;
+const retryDelayMilliseconds = 1_000;
 
 type OnQueued = (types?: readonly string[]) => void;
 
@@ -41,19 +41,19 @@ export class QueueWatch {
       } catch (error) {
         if (error instanceof StoreClosedError) return;
         this.#log.warn({ err: error }, "the watch of the task queue broke; it is begun again");
-        await delay(pause, undefined, { signal }).catch(() => undefined);
+        await delay(retryDelayMilliseconds, undefined, { signal }).catch(() => undefined);
       }
     }
   }
 
   async #follow(signal: AbortSignal): Promise<void> {
-    let begun = false;
+    let started = false;
     for await (const { events } of this.#store.watch({ prefix: queuePrefix, signal })) {
       const types = events.flatMap((event) => (event.type === "put" ? [event.entry.value] : []));
       // The first batch signals that the watch has started. Check for tasks that were queued before it.
-      if (!begun) this.#onQueued();
+      if (!started) this.#onQueued();
       else if (types.length > 0) this.#onQueued(types);
-      begun = true;
+      started = true;
     }
   }
 }

@@ -5,19 +5,19 @@ import type { HealthCheck } from "../../common/health-check.ts";
 import type { JsonText } from "../../common/json-text.ts";
 import type { ClaimDispatcher } from "./claim-dispatcher.ts";
 import type { LedgerReader } from "./ledger.ts";
-import type { Maintenance } from "./maintenance.ts";
+import type { MaintenanceMode } from "./maintenance.ts";
 import type { OperationsLog } from "./operations-log.ts";
 import type { TaskSettings } from "./settings.ts";
 import type { TaskReader } from "./task-reader.ts";
 import type { TaskService } from "./task-service.ts";
 import { identifierPattern, taskStatuses } from "./task.ts";
 
-export interface RouteParts {
+export interface TaskRouteDeps {
   service: TaskService;
   dispatcher: ClaimDispatcher;
   reader: TaskReader;
   ledgers: LedgerReader;
-  maintenance: Maintenance;
+  maintenance: MaintenanceMode;
   operations: OperationsLog;
   settings: () => TaskSettings;
   now: () => number;
@@ -28,7 +28,7 @@ export interface RouteParts {
 }
 
 /** Identifies the caller for the operations log: by name, or by address if unauthenticated. */
-export function actorOf({ holder, ip }: Pick<FastifyRequest, "holder" | "ip">): string {
+export function getActor({ holder, ip }: Pick<FastifyRequest, "holder" | "ip">): string {
   return holder ?? `client ${ip}`;
 }
 
@@ -57,7 +57,7 @@ export const reason = z.string().max(1_000).describe("Why, for people");
 
 export const reasonBody = z.strictObject({ reason: reason.optional() }).nullish();
 
-export const claimAnswer = z.object({
+export const claimResponse = z.object({
   worker_id: z.string(),
   fencing_token: z.int().describe("Say it with every call about this claim; later claims have higher ones"),
   claimed_at: time,
@@ -80,10 +80,10 @@ export const listedTask = z.object({
   not_before: time.nullable().describe("When a scheduled task becomes pending"),
   started_at: time.nullable().describe("When the latest attempt began"),
   finished_at: time.nullable(),
-  claim: claimAnswer.nullable(),
+  claim: claimResponse.nullable(),
   error: z
     .object({ reason: z.enum(["error", "claim-expired", "deadline-exceeded"]), message: z.string(), details: json })
     .nullable(),
 });
 
-export const taskAnswer = listedTask.extend({ payload: json, result: json }).describe("A task");
+export const taskResponse = listedTask.extend({ payload: json, result: json }).describe("A task");

@@ -5,18 +5,18 @@ import { serializerCompiler, validatorCompiler } from "fastify-type-provider-zod
 import { z } from "zod";
 import { trackRoutes, registerErrorHandlers } from "../../http/error-handlers.ts";
 import { acceptJson } from "../../http/json-body.ts";
-import { maintenanceAnswer, ongoingAnswer, operationsAnswer } from "./operation-routes.ts";
-import { taskAnswer } from "./route-parts.ts";
-import { listAnswer, statsAnswer } from "./task-routes.ts";
-import { makeNode, openTestStore } from "./testing/nodes.ts";
-import { heartbeatAnswer } from "./worker-routes.ts";
+import { maintenanceResponse, ongoingOperationsResponse, operationsResponse } from "./operation-routes.ts";
+import { taskResponse } from "./route-parts.ts";
+import { listResponse, statsResponse } from "./task-routes.ts";
+import { createNode, openTestStore } from "./testing/nodes.ts";
+import { heartbeatResponse } from "./worker-routes.ts";
 
 const start = Date.parse("2026-01-01T00:00:00Z");
 const unknownId = "0197a000-0000-7000-8000-000000000000";
 
 async function openApp(test: TestContext, options: Record<string, unknown> = {}) {
   const clock = { time: start };
-  const { tasks } = makeNode(await openTestStore(test), { tasks: options, now: () => clock.time });
+  const { tasks } = createNode(await openTestStore(test), { tasks: options, now: () => clock.time });
   const app: FastifyInstance = fastify();
   app.setValidatorCompiler(validatorCompiler);
   app.setSerializerCompiler(serializerCompiler);
@@ -33,7 +33,7 @@ async function openApp(test: TestContext, options: Record<string, unknown> = {})
   return { app, clock, tasks, admin };
 }
 
-interface Answer {
+interface TestResponse {
   status: number;
   body: Record<string, unknown>;
   headers: Record<string, unknown>;
@@ -44,22 +44,22 @@ async function call(
   method: "GET" | "POST" | "DELETE",
   url: string,
   body?: object,
-): Promise<Answer> {
-  const answer = await app.inject({ method, url, ...(body === undefined ? {} : { payload: body }) });
-  return { status: answer.statusCode, body: answer.json(), headers: answer.headers };
+): Promise<TestResponse> {
+  const response = await app.inject({ method, url, ...(body === undefined ? {} : { payload: body }) });
+  return { status: response.statusCode, body: response.json(), headers: response.headers };
 }
 
 async function claimOne(app: FastifyInstance, base = "/api/v1/tasks") {
   const { body } = await call(app, "POST", `${base}/claim`, { worker_id: "worker-1" });
-  const { tasks } = z.object({ tasks: z.array(taskAnswer).length(1) }).parse(body);
+  const { tasks } = z.object({ tasks: z.array(taskResponse).length(1) }).parse(body);
   const [task] = tasks;
   assert.ok(task?.claim);
   return { id: task.id, token: task.claim.fencing_token, task };
 }
 
-function refused(answer: Answer, status: number, code: string): void {
-  assert.deepEqual([answer.status, answer.body["code"]], [status, code], JSON.stringify(answer.body));
-  assert.match(String(answer.headers["content-type"]), /^application\/problem\+json/);
+function assertRejected(response: TestResponse, status: number, code: string): void {
+  assert.deepEqual([response.status, response.body["code"]], [status, code], JSON.stringify(response.body));
+  assert.match(String(response.headers["content-type"]), /^application\/problem\+json/);
 }
 
 for (const base of ["/api/tasks", "/api/v1/tasks"]) {
@@ -117,7 +117,7 @@ for (const base of ["/api/tasks", "/api/v1/tasks"]) {
       clock.time += 20_000;
       const beat = await call(app, "POST", `${base}/${id}/heartbeat`, { fencing_token: token });
       assert.equal(beat.status, 200);
-      assert.equal(heartbeatAnswer.parse(beat.body).claim?.expires_at, "2026-01-01T00:00:51.000Z");
+      assert.equal(heartbeatResponse.parse(beat.body).claim?.expires_at, "2026-01-01T00:00:51.000Z");
 
       const completed = await call(app, "POST", `${base}/${id}/complete`, { fencing_token: token, result: { ok: 1 } });
       assert.equal(completed.status, 200);
@@ -154,7 +154,7 @@ for (const base of ["/api/tasks", "/api/v1/tasks"]) {
       assert.equal((await call(app, "POST", `${base}/${id}/cancel`, { reason: "again" })).status, 200);
       clock.time += 1;
       await tasks.sweeper.sweep();
-      const stats = statsAnswer.parse((await call(app, "GET", `${base}/stats`)).body);
+      const stats = statsResponse.parse((await call(app, "GET", `${base}/stats`)).body);
       assert.equal(stats.counts.cancelled, 1);
       assert.deepEqual([stats.total, stats.totals.fail, stats.queue.depth], [1, 1, 0]);
     });
@@ -165,34 +165,34 @@ describe("rejections", () => {
   it("are problems with a status and a code", async (test) => {
     const { app } = await openApp(test, { max_queued: 2 });
     const base = "/api/v1/tasks";
-    refused(await call(app, "POST", base, {}), 400, "invalid-request");
-    refused(await call(app, "POST", base, { type: "a b" }), 400, "invalid-request");
-    refused(await call(app, "POST", base, { type: "build", priorty: 3 }), 400, "invalid-request");
-    refused(await call(app, "POST", base, { type: "build", priority: 99 }), 400, "invalid-request");
-    refused(await call(app, "GET", `${base}?status=lost`), 400, "invalid-request");
-    refused(await call(app, "GET", `${base}?limit=0`), 400, "invalid-request");
-    refused(await call(app, "GET", `${base}/nonsense`), 400, "invalid-request");
-    refused(await call(app, "GET", `${base}/${unknownId}`), 404, "not-found");
-    refused(await call(app, "POST", `${base}/${unknownId}/complete`, { fencing_token: 1 }), 404, "not-found");
-    refused(await call(app, "POST", `${base}/claim`, {}), 400, "invalid-request");
-    refused(await call(app, "POST", `${base}/claim`, { worker_id: "w", limit: 101 }), 400, "invalid-request");
+    assertRejected(await call(app, "POST", base, {}), 400, "invalid-request");
+    assertRejected(await call(app, "POST", base, { type: "a b" }), 400, "invalid-request");
+    assertRejected(await call(app, "POST", base, { type: "build", priorty: 3 }), 400, "invalid-request");
+    assertRejected(await call(app, "POST", base, { type: "build", priority: 99 }), 400, "invalid-request");
+    assertRejected(await call(app, "GET", `${base}?status=lost`), 400, "invalid-request");
+    assertRejected(await call(app, "GET", `${base}?limit=0`), 400, "invalid-request");
+    assertRejected(await call(app, "GET", `${base}/nonsense`), 400, "invalid-request");
+    assertRejected(await call(app, "GET", `${base}/${unknownId}`), 404, "not-found");
+    assertRejected(await call(app, "POST", `${base}/${unknownId}/complete`, { fencing_token: 1 }), 404, "not-found");
+    assertRejected(await call(app, "POST", `${base}/claim`, {}), 400, "invalid-request");
+    assertRejected(await call(app, "POST", `${base}/claim`, { worker_id: "w", limit: 101 }), 400, "invalid-request");
 
     await call(app, "POST", base, { type: "build", idempotency_key: "k" });
     assert.equal((await call(app, "POST", base, { type: "build", idempotency_key: "k" })).status, 200);
-    refused(await call(app, "POST", base, { type: "other", idempotency_key: "k" }), 409, "conflict");
+    assertRejected(await call(app, "POST", base, { type: "other", idempotency_key: "k" }), 409, "conflict");
     await call(app, "POST", base, { type: "build" });
     const full = await call(app, "POST", base, { type: "build" });
-    refused(full, 429, "queue-full");
+    assertRejected(full, 429, "queue-full");
     assert.equal(full.headers["retry-after"], "1");
 
     const { id, token } = await claimOne(app);
     const stale = await call(app, "POST", `${base}/${id}/heartbeat`, { fencing_token: token + 1 });
-    refused(stale, 409, "fencing-token-stale");
+    assertRejected(stale, 409, "fencing-token-stale");
     assert.equal(stale.body["task_status"], "running");
-    refused(await call(app, "POST", `${base}/${id}/retry`), 409, "conflict");
+    assertRejected(await call(app, "POST", `${base}/${id}/retry`), 409, "conflict");
     await call(app, "POST", `${base}/${id}/complete`, { fencing_token: token });
-    refused(await call(app, "DELETE", `${base}/${id}`), 409, "conflict");
-    refused(
+    assertRejected(await call(app, "DELETE", `${base}/${id}`), 409, "conflict");
+    assertRejected(
       await call(app, "POST", `${base}/${id}/fail`, { fencing_token: token, error: "x" }),
       409,
       "fencing-token-stale",
@@ -207,7 +207,7 @@ describe("maintenance and operations", () => {
     const { id, token } = await claimOne(app);
     const enabled = await call(app, "POST", "/api/maintenance/enable");
     assert.equal(enabled.status, 200);
-    assert.deepEqual(maintenanceAnswer.parse(enabled.body), {
+    assert.deepEqual(maintenanceResponse.parse(enabled.body), {
       enabled: true,
       since: "2026-01-01T00:00:00.000Z",
       actor: "client 127.0.0.1",
@@ -216,9 +216,9 @@ describe("maintenance and operations", () => {
       drained: false,
     });
     const submission = await call(app, "POST", "/api/tasks", { type: "build" });
-    refused(submission, 503, "maintenance");
+    assertRejected(submission, 503, "maintenance");
     assert.equal(submission.headers["retry-after"], "30");
-    refused(await call(app, "POST", "/api/v1/tasks/claim", { worker_id: "w" }), 503, "maintenance");
+    assertRejected(await call(app, "POST", "/api/v1/tasks/claim", { worker_id: "w" }), 503, "maintenance");
     assert.equal((await call(app, "POST", `/api/tasks/${id}/complete`, { fencing_token: token })).status, 200);
     assert.equal((await call(app, "GET", "/api/v1/maintenance")).body["drained"], true);
     const disabled = await call(app, "POST", "/api/v1/maintenance/disable");
@@ -237,21 +237,21 @@ describe("maintenance and operations", () => {
     await call(app, "POST", "/api/tasks", { type: "build" });
     const { id } = await claimOne(app);
     clock.time += 2_500;
-    const ongoing = ongoingAnswer.parse((await call(app, "GET", "/api/health/operations")).body);
+    const ongoing = ongoingOperationsResponse.parse((await call(app, "GET", "/api/health/operations")).body);
     assert.equal(ongoing.status, "healthy");
     assert.equal(ongoing.operations[0]?.task_id, id);
     assert.equal(ongoing.operations[0].running_seconds, 2.5);
     const { body } = await call(app, "GET", "/api/v1/operations?limit=1");
-    const page = operationsAnswer.parse(body);
+    const page = operationsResponse.parse(body);
     assert.equal(page.operations[0]?.action, "submit");
     assert.ok(page.next_cursor !== null);
     const next = await call(app, "GET", `/api/operations?cursor=${page.next_cursor}`);
     assert.deepEqual(
-      operationsAnswer.parse(next.body).operations.map(({ actor, action, from, to }) => [actor, action, from, to]),
+      operationsResponse.parse(next.body).operations.map(({ actor, action, from, to }) => [actor, action, from, to]),
       [["worker-1", "claim", "pending", "running"]],
     );
-    refused(await call(app, "GET", "/api/operations?cursor=x"), 400, "invalid-request");
-    assert.equal(listAnswer.parse((await call(app, "GET", "/api/tasks")).body).tasks.length, 1);
+    assertRejected(await call(app, "GET", "/api/operations?cursor=x"), 400, "invalid-request");
+    assert.equal(listResponse.parse((await call(app, "GET", "/api/tasks")).body).tasks.length, 1);
   });
 });
 
@@ -259,7 +259,7 @@ it("maintenance-reason-lost: the operations log records the reasons for enabling
   const { app } = await openApp(test);
   await call(app, "POST", "/api/maintenance/enable", { reason: "a disk is failing" });
   await call(app, "POST", "/api/maintenance/disable", { reason: "it is replaced" });
-  const { operations } = operationsAnswer.parse((await call(app, "GET", "/api/operations")).body);
+  const { operations } = operationsResponse.parse((await call(app, "GET", "/api/operations")).body);
   assert.deepEqual(
     operations.map(({ action, reason }) => `${action}: ${String(reason)}`),
     ["maintenance-enable: a disk is failing", "maintenance-disable: it is replaced"],
@@ -267,9 +267,9 @@ it("maintenance-reason-lost: the operations log records the reasons for enabling
 });
 
 describe("the Idempotency-Key header", () => {
-  async function submitter(test: TestContext) {
+  async function createSubmitter(test: TestContext) {
     const { app } = await openApp(test);
-    return async (header: string | undefined, more: object = {}): Promise<Answer> => {
+    return async (header: string | undefined, more: object = {}): Promise<TestResponse> => {
       const headers = header === undefined ? {} : { "Idempotency-Key": header };
       const response = await app.inject({
         method: "POST",
@@ -282,7 +282,7 @@ describe("the Idempotency-Key header", () => {
   }
 
   it("identifies the same task whether plain, quoted or sent as the body field", async (test) => {
-    const submit = await submitter(test);
+    const submit = await createSubmitter(test);
     const key = 'h"1';
     const first = await submit(key);
     assert.deepEqual([first.status, first.body["idempotency_key"]], [201, key]);
@@ -291,14 +291,14 @@ describe("the Idempotency-Key header", () => {
       const again = await submit(header, more);
       assert.deepEqual([again.status, again.body["id"]], [200, first.body["id"]]);
     }
-    refused(await submit(key, { type: "b" }), 409, "conflict");
+    assertRejected(await submit(key, { type: "b" }), 409, "conflict");
   });
 
   it("is rejected if it is malformed, repeated or different from the body field", async (test) => {
-    const submit = await submitter(test);
-    refused(await submit("a", { idempotency_key: "b" }), 400, "invalid-request");
+    const submit = await createSubmitter(test);
+    assertRejected(await submit("a", { idempotency_key: "b" }), 400, "invalid-request");
     for (const header of ["", '""', '"a', "a, b", '"a", "b"', "é", "k".repeat(256)]) {
-      refused(await submit(header), 400, "invalid-request");
+      assertRejected(await submit(header), 400, "invalid-request");
     }
   });
 });

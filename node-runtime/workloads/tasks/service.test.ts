@@ -1,18 +1,18 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { toJsonText } from "../../common/json-text.ts";
-import { makeNode, openTestStore, recount } from "./testing/nodes.ts";
+import { createNode, openTestStore, recount } from "./testing/nodes.ts";
 
 describe("submitting", () => {
   it("returns the same task for the same idempotency key, even to concurrent callers", async (test) => {
     const store = await openTestStore(test);
-    const nodes = ["node-1", "node-2"].map((nodeId) => makeNode(store, { nodeId }).tasks);
+    const nodes = ["node-1", "node-2"].map((nodeId) => createNode(store, { nodeId }).tasks);
     const body = { type: "build", payload: toJsonText({ a: 1, b: 2 }), idempotency_key: "once" };
-    const answers = await Promise.all(
+    const results = await Promise.all(
       nodes.flatMap(({ service }) => Array.from({ length: 5 }, () => service.submit(body, "client"))),
     );
-    assert.equal(new Set(answers.map((answer) => answer.located.task.id)).size, 1);
-    assert.equal(answers.filter((answer) => answer.created).length, 1);
+    assert.equal(new Set(results.map((answer) => answer.located.task.id)).size, 1);
+    assert.equal(results.filter((answer) => answer.created).length, 1);
     assert.equal((await recount(store)).pending, 1);
     await assert.rejects(nodes[0]?.service.submit({ ...body, payload: toJsonText(2) }, "client") ?? Promise.resolve(), {
       code: "conflict",
@@ -21,17 +21,17 @@ describe("submitting", () => {
 
   it("rejects tasks beyond the queue limit, even from many concurrent callers", async (test) => {
     const store = await openTestStore(test);
-    const { tasks, metrics } = makeNode(store, { tasks: { max_queued: 10 } });
+    const { tasks, metrics } = createNode(store, { tasks: { max_queued: 10 } });
     await tasks.start();
     test.after(() => tasks.stop());
-    const answers = await Promise.allSettled(
+    const results = await Promise.allSettled(
       Array.from({ length: 25 }, () => tasks.service.submit({ type: "build" }, "client")),
     );
-    const refused = answers.flatMap((answer) =>
+    const assertRejected = results.flatMap((answer) =>
       answer.status === "rejected" ? [answer.reason as { code: string }] : [],
     );
-    assert.deepEqual([...new Set(refused.map(({ code }) => code))], ["queue-full"]);
-    assert.equal(refused.length, 15);
+    assert.deepEqual([...new Set(assertRejected.map(({ code }) => code))], ["queue-full"]);
+    assert.equal(assertRejected.length, 15);
     const [queue] = await tasks.health();
     assert.equal(queue?.status, "degraded");
     assert.match(await metrics.text(), /coordinator_tasks_rejected_total\{reason="queue-full"\} 15/);
@@ -40,13 +40,13 @@ describe("submitting", () => {
   });
 
   it("reports why a submission is invalid", async (test) => {
-    const { tasks } = makeNode(await openTestStore(test), { tasks: { max_payload_size: "1Ki" } });
-    const refused = (body: object, code: string, message: RegExp) =>
+    const { tasks } = createNode(await openTestStore(test), { tasks: { max_payload_size: "1Ki" } });
+    const assertRejected = (body: object, code: string, message: RegExp) =>
       assert.rejects(tasks.service.submit({ type: "build", ...body }, "client"), { code, message });
-    await refused({ priority: 10 }, "invalid-request", /priority must be between 0 and 9, got 10/);
-    await refused({ max_attempts: 4 }, "invalid-request", /max_attempts must be at most 3, got 4/);
-    await refused({ deadline: "2001-01-01T00:00:00Z" }, "invalid-request", /deadline must lie ahead/);
-    await refused(
+    await assertRejected({ priority: 10 }, "invalid-request", /priority must be between 0 and 9, got 10/);
+    await assertRejected({ max_attempts: 4 }, "invalid-request", /max_attempts must be at most 3, got 4/);
+    await assertRejected({ deadline: "2001-01-01T00:00:00Z" }, "invalid-request", /deadline must lie ahead/);
+    await assertRejected(
       { payload: toJsonText("é".repeat(600)) },
       "body-too-large",
       /payload must have at most 1024 bytes as JSON, got 1202/,
@@ -58,7 +58,7 @@ describe("submitting", () => {
 describe("maintenance mode", () => {
   it("rejects submissions and claims on every node and after a restart, and lets running tasks finish", async (test) => {
     const store = await openTestStore(test);
-    const [here, there] = ["node-1", "node-2"].map((nodeId) => makeNode(store, { nodeId }).tasks);
+    const [here, there] = ["node-1", "node-2"].map((nodeId) => createNode(store, { nodeId }).tasks);
     assert.ok(here && there);
     await there.service.submit({ type: "build" }, "client");
     await there.service.submit({ type: "build" }, "client");
@@ -67,7 +67,7 @@ describe("maintenance mode", () => {
     const enabled = await here.maintenance.enable("admin", "new disks");
     assert.deepEqual(await there.maintenance.enable("someone", "other"), enabled, "it stays as it was turned on");
 
-    const restarted = makeNode(store, { nodeId: "node-2" }).tasks;
+    const restarted = createNode(store, { nodeId: "node-2" }).tasks;
     const maintenance = { code: "maintenance", message: /new disks/, headers: { "retry-after": "30" } };
     await assert.rejects(restarted.service.submit({ type: "build" }, "client"), maintenance);
     await assert.rejects(restarted.dispatcher.claim({ workerId: "w", types: [], limit: 1, wait: 1_000 }), maintenance);
@@ -91,7 +91,7 @@ describe("maintenance mode", () => {
   });
 
   it("commits no submission after it was enabled", async (test) => {
-    const { tasks } = makeNode(await openTestStore(test));
+    const { tasks } = createNode(await openTestStore(test));
     const before = Array.from({ length: 50 }, () => tasks.service.submit({ type: "build" }, "client"));
     const enabled = tasks.maintenance.enable("admin", null);
     await Promise.allSettled([...before, enabled]);
@@ -106,7 +106,7 @@ describe("maintenance mode", () => {
 
 describe("lists", () => {
   it("page through every status without loss, in both orders, with or without a type filter", async (test) => {
-    const { tasks } = makeNode(await openTestStore(test));
+    const { tasks } = createNode(await openTestStore(test));
     const ids: string[] = [];
     for (let n = 0; n < 30; n += 1) {
       const body = { type: n % 3 === 0 ? "rare" : "common", priority: 5 };

@@ -2,7 +2,7 @@
 import { parseDuration, parseSize, type NodeConfig } from "@quorumkit/schema";
 
 /** Maximum wait of a claim request, unless half of `api.request_timeout` is less. */
-const longestWait = 30_000;
+const maxWaitMilliseconds = 30_000;
 
 /** The `tasks` options of a config file. Durations are in milliseconds and sizes in bytes. */
 export interface TaskSettings {
@@ -48,7 +48,7 @@ export function taskSettings(config: Pick<NodeConfig, "tasks" | "api" | "network
     maxPayloadBytes: parseSize(tasks.maxPayloadSize),
     maxResultBytes: parseSize(tasks.maxResultSize),
     maintenanceRetryAfter: parseDuration(tasks.maintenanceRetryAfter),
-    maxWait: Math.min(longestWait, parseDuration(config.api.requestTimeout) / 2),
+    maxWait: Math.min(maxWaitMilliseconds, parseDuration(config.api.requestTimeout) / 2),
     maxWaiting: Math.floor(config.network.maxConcurrentConnections / 2),
     hasStandbys: config.multiRegion?.mode === "standby",
     priorities: tasks.priorities,

@@ -5,14 +5,14 @@ import { jsonNull } from "../../common/json-text.ts";
 import type { TasksWorkload } from "./index.ts";
 import { dueKey, type LocatedTask } from "./layout.ts";
 import type { Ledger } from "./ledger.ts";
-import { indexKeys, makeNode, openTestStore, recount } from "./testing/nodes.ts";
+import { indexKeys, createNode, openTestStore, recount } from "./testing/nodes.ts";
 
 const start = 1_700_000_000_000;
 
 async function setUp(test: TestContext, options: Record<string, unknown> = {}) {
   const clock = { time: start };
   const store = await openTestStore(test);
-  const { tasks, metrics } = makeNode(store, { tasks: options, now: () => clock.time });
+  const { tasks, metrics } = createNode(store, { tasks: options, now: () => clock.time });
   return { clock, store, tasks, metrics };
 }
 
@@ -23,7 +23,7 @@ async function submitAndClaim(tasks: TasksWorkload, body: { timeout_seconds?: nu
   return located;
 }
 
-function tokenOf(located: LocatedTask): number {
+function getToken(located: LocatedTask): number {
   return located.claim?.token ?? 0;
 }
 
@@ -31,26 +31,26 @@ describe("the sweep", () => {
   it("expires a claim without heartbeats and keeps one with heartbeats", async (test) => {
     const { clock, tasks } = await setUp(test);
     const silent = await submitAndClaim(tasks);
-    const lively = await submitAndClaim(tasks);
+    const active = await submitAndClaim(tasks);
     clock.time += 20_000;
-    await tasks.service.heartbeat(lively.task.id, tokenOf(lively));
+    await tasks.service.heartbeat(active.task.id, getToken(active));
     clock.time += 10_000;
     await tasks.sweeper.sweep();
     assert.equal((await tasks.reader.get(silent.task.id)).task.status, "pending");
-    const moved = await tasks.reader.get(lively.task.id);
+    const moved = await tasks.reader.get(active.task.id);
     assert.equal(moved.task.status, "running");
-    assert.equal(moved.claim?.token, tokenOf(lively));
+    assert.equal(moved.claim?.token, getToken(active));
     assert.equal(moved.claim.checkAt, start + 50_000);
     clock.time += 20_000;
     await tasks.sweeper.sweep();
-    assert.equal((await tasks.reader.get(lively.task.id)).task.status, "pending");
+    assert.equal((await tasks.reader.get(active.task.id)).task.status, "pending");
   });
 
   it("leaves no expiry key behind if it moves one while the task is completed", async (test) => {
     const { clock, store, tasks } = await setUp(test);
     const claimed = await submitAndClaim(tasks);
     clock.time += 20_000;
-    await tasks.service.heartbeat(claimed.task.id, tokenOf(claimed));
+    await tasks.service.heartbeat(claimed.task.id, getToken(claimed));
     clock.time += 10_000;
     const get = tasks.reader.get.bind(tasks.reader);
     test.mock.method(tasks.reader, "get", get).mock.mockImplementationOnce(async (id: string) => {
@@ -58,7 +58,7 @@ describe("the sweep", () => {
       await tasks.sweeper.sweep();
       return located;
     });
-    await tasks.service.complete(claimed.task.id, tokenOf(claimed), jsonNull);
+    await tasks.service.complete(claimed.task.id, getToken(claimed), jsonNull);
     assert.deepEqual(
       (await indexKeys(store)).filter((key) => key.includes("/expiry/")),
       [],
@@ -83,7 +83,7 @@ describe("the sweep", () => {
 
   it("leaves expirations to other nodes while this host's clock is out of sync", async (test) => {
     const clock = { time: start, outOfStep: true };
-    const { tasks } = makeNode(await openTestStore(test), {
+    const { tasks } = createNode(await openTestStore(test), {
       now: () => clock.time,
       outOfStep: () => clock.outOfStep,
     });
@@ -100,7 +100,7 @@ describe("the sweep", () => {
     const { clock, tasks } = await setUp(test, { retry: { max_attempts: 1 } });
     const located = await submitAndClaim(tasks, { timeout_seconds: 25 });
     clock.time += 24_000;
-    await tasks.service.heartbeat(located.task.id, tokenOf(located));
+    await tasks.service.heartbeat(located.task.id, getToken(located));
     clock.time += 1_000;
     await tasks.sweeper.sweep();
     const { task } = await tasks.reader.get(located.task.id);
@@ -110,7 +110,7 @@ describe("the sweep", () => {
   it("requeues a failed task after its backoff", async (test) => {
     const { clock, tasks } = await setUp(test);
     const located = await submitAndClaim(tasks);
-    const failed = await tasks.service.fail(located.task.id, tokenOf(located), {
+    const failed = await tasks.service.fail(located.task.id, getToken(located), {
       message: "boom",
       details: jsonNull,
       retryable: true,
@@ -127,12 +127,12 @@ describe("the sweep", () => {
   it("fails a task that is still waiting at its deadline, including the default deadline", async (test) => {
     const { clock, tasks, store } = await setUp(test, { default_deadline: "10s" });
     const { located } = await tasks.service.submit({ type: "build" }, "test");
-    const patient = await tasks.service.submit({ type: "build", deadline: null }, "test");
+    const withoutDeadline = await tasks.service.submit({ type: "build", deadline: null }, "test");
     clock.time += 10_000;
     await tasks.sweeper.sweep();
     const { task } = await tasks.reader.get(located.task.id);
     assert.deepEqual([task.status, task.error?.reason], ["failed", "deadline-exceeded"]);
-    assert.equal((await tasks.reader.get(patient.located.task.id)).task.status, "pending");
+    assert.equal((await tasks.reader.get(withoutDeadline.located.task.id)).task.status, "pending");
     assert.equal((await indexKeys(store)).filter((key) => key.includes("/due/deadline/")).length, 0);
   });
 
@@ -170,7 +170,7 @@ describe("the sweep", () => {
     const clock = { time: start };
     const store = await openTestStore(test);
     const now = () => clock.time;
-    const nodes = ["node-1", "node-2", "node-3"].map((nodeId) => makeNode(store, { nodeId, now }).tasks);
+    const nodes = ["node-1", "node-2", "node-3"].map((nodeId) => createNode(store, { nodeId, now }).tasks);
     const [first] = nodes;
     assert.ok(first);
     await Promise.all(Array.from({ length: 100 }, () => first.service.submit({ type: "build" }, "test")));
@@ -185,14 +185,14 @@ describe("the sweep", () => {
   });
 
   it("runs automatically when an item becomes due", async (test) => {
-    const { tasks } = makeNode(await openTestStore(test), {
+    const { tasks } = createNode(await openTestStore(test), {
       tasks: { retry: { delay: "10ms" }, sweep_interval: "1m" },
     });
     await tasks.start();
     test.after(() => tasks.stop());
     const located = await submitAndClaim(tasks);
     const failure = { message: "boom", details: jsonNull, retryable: true };
-    await tasks.service.fail(located.task.id, tokenOf(located), failure);
+    await tasks.service.fail(located.task.id, getToken(located), failure);
     const [again] = await tasks.dispatcher.claim({ workerId: "worker-2", types: [], limit: 1, wait: 10_000 });
     assert.equal(again?.task.attempts, 2);
   });

@@ -11,12 +11,12 @@ import {
   type DueKind,
   dueKinds,
   duePrefix,
-  idOfKey,
+  getTaskIdFromKey,
   indexEntries,
   type LocatedTask,
   putClaim,
   stateChanges,
-  timeOfDueKey,
+  parseDueKeyTime,
 } from "./layout.ts";
 import type { Ledger, LedgerReader } from "./ledger.ts";
 import { excessRecords, type LogTrimmer } from "./operations-log.ts";
@@ -32,9 +32,9 @@ import type { UptimeTracker } from "./uptime.ts";
 const keysPerStep = 64;
 
 /** Minimum time between two sweeps. */
-const shortestPause = 20;
+const minIntervalMilliseconds = 20;
 
-interface SweeperParts {
+interface SweeperDeps {
   store: Store;
   reader: TaskReader;
   writer: TransitionWriter;
@@ -50,7 +50,7 @@ interface SweeperParts {
 }
 
 export class Sweeper {
-  readonly #parts: SweeperParts;
+  readonly #deps: SweeperDeps;
   #timer: NodeJS.Timeout | undefined;
   #wakeAt = Number.POSITIVE_INFINITY;
   #sweeping: Promise<void> | null = null;
@@ -59,8 +59,8 @@ export class Sweeper {
   #lastSweep: number | null = null;
   #lastError: string | null = null;
 
-  constructor(parts: SweeperParts) {
-    this.#parts = parts;
+  constructor(deps: SweeperDeps) {
+    this.#deps = deps;
   }
 
   /** Returns when the latest sweep ended, and its error if it failed. */
@@ -82,7 +82,7 @@ export class Sweeper {
   }
 
   /** Wakes the sweeper earlier if a changed task is due before anything else. */
-  note({ task, claim }: LocatedTask): void {
+  scheduleFor({ task, claim }: LocatedTask): void {
     if (this.#stopped) return;
     const times = [claim?.checkAt, task.notBefore, isFinal(task.status) ? null : task.deadline];
     for (const time of times) if (time !== null && time !== undefined && time < this.#wakeAt) this.#sleepUntil(time);
@@ -90,10 +90,10 @@ export class Sweeper {
 
   /** Processes everything that is due now. Skips items that another node is processing concurrently. */
   async sweep(): Promise<void> {
-    const { trimmer, settings, outOfStep } = this.#parts;
+    const { trimmer, settings, outOfStep } = this.#deps;
     // If this clock is the correct one, a claim merely expires late. Expiring it early would lose its work.
     if (outOfStep()) return;
-    await this.#repeat(() => this.#workOnDue());
+    await this.#repeat(() => this.#processDue());
     await this.#repeat(() => this.#removeExcess());
     await this.#repeat(() => trimmer.trim(settings().retention.maxOperations));
   }
@@ -106,8 +106,8 @@ export class Sweeper {
   #sleepUntil(time: number): void {
     this.#wakeAt = time;
     clearTimeout(this.#timer);
-    const { now, settings } = this.#parts;
-    const pause = Math.min(Math.max(time - now(), shortestPause), settings().sweepInterval);
+    const { now, settings } = this.#deps;
+    const pause = Math.min(Math.max(time - now(), minIntervalMilliseconds), settings().sweepInterval);
     this.#timer = setTimeout(() => {
       this.#sweeping ??= this.#tick();
     }, pause);
@@ -115,15 +115,15 @@ export class Sweeper {
   }
 
   async #tick(): Promise<void> {
-    const { now, settings, log } = this.#parts;
+    const { now, settings, log } = this.#deps;
     this.#wakeAt = Number.POSITIVE_INFINITY;
-    const begun = now();
-    let next = begun + settings().sweepInterval;
+    const startedAt = now();
+    let next = startedAt + settings().sweepInterval;
     try {
       const due = await this.#sweepIfNeeded();
       this.#lastError = null;
       // If an item is still due after the sweep, another node is processing it.
-      if (due > begun) next = Math.min(next, due);
+      if (due > startedAt) next = Math.min(next, due);
     } catch (error) {
       this.#lastError = error instanceof Error ? error.message : String(error);
       log.warn({ err: error }, "the sweep of tasks failed; it is tried again");
@@ -138,34 +138,35 @@ export class Sweeper {
    * @returns when the next item is due
    */
   async #sweepIfNeeded(): Promise<number> {
-    const { ledgers, settings, now } = this.#parts;
+    const { ledgers, settings, now } = this.#deps;
     const [due, ledger] = await Promise.all([this.#nextDue(), ledgers.sum()]);
-    const hasTooMuch = this.#excessOf(ledger) > 0 || excessRecords(ledger, settings().retention.maxOperations) > 0;
-    if (due > now() && !hasTooMuch) return due;
+    const exceedsLimits =
+      this.#countExcessTasks(ledger) > 0 || excessRecords(ledger, settings().retention.maxOperations) > 0;
+    if (due > now() && !exceedsLimits) return due;
     await this.sweep();
     return this.#nextDue();
   }
 
   /** Returns the number of finished tasks above the limit. */
-  #excessOf({ counts }: Ledger): number {
-    return counts.completed + counts.failed + counts.cancelled - this.#parts.settings().retention.maxFinishedTasks;
+  #countExcessTasks({ counts }: Ledger): number {
+    return counts.completed + counts.failed + counts.cancelled - this.#deps.settings().retention.maxFinishedTasks;
   }
 
   /**
    * Processes one batch of due items.
    * @returns whether any was processed
    */
-  async #workOnDue(): Promise<boolean> {
+  async #processDue(): Promise<boolean> {
     const keys = await this.#dueKeys();
-    const done = await Promise.all(keys.map(({ kind, key }) => this.#workOn(kind, key)));
+    const done = await Promise.all(keys.map(({ kind, key }) => this.#processKey(kind, key)));
     return done.includes(true);
   }
 
   async #dueKeys(): Promise<{ kind: DueKind; key: string }[]> {
-    const { store } = this.#parts;
+    const { store } = this.#deps;
     const found = await Promise.all(
       dueKinds.map(async (kind) => {
-        const end = dueEnd(kind, this.#parts.now() - this.#delayOf(kind));
+        const end = dueEnd(kind, this.#deps.now() - this.#getDueDelay(kind));
         const { entries } = await store.range({ start: duePrefix(kind), end, limit: keysPerStep, keysOnly: true });
         return entries.map(({ key }) => ({ kind, key }));
       }),
@@ -176,31 +177,31 @@ export class Sweeper {
   async #nextDue(): Promise<number> {
     const times = await Promise.all(
       dueKinds.map(async (kind) => {
-        const { entries } = await this.#parts.store.range({ prefix: duePrefix(kind), limit: 1, keysOnly: true });
+        const { entries } = await this.#deps.store.range({ prefix: duePrefix(kind), limit: 1, keysOnly: true });
         const key = entries[0]?.key;
-        return key === undefined ? Number.POSITIVE_INFINITY : timeOfDueKey(kind, key) + this.#delayOf(kind);
+        return key === undefined ? Number.POSITIVE_INFINITY : parseDueKeyTime(kind, key) + this.#getDueDelay(kind);
       }),
     );
     return Math.min(...times);
   }
 
   /** Returns how long after the time in its key an item is due. */
-  #delayOf(kind: DueKind): number {
-    return isFinalKind(kind) ? this.#parts.settings().retention.finishedTasks : 0;
+  #getDueDelay(kind: DueKind): number {
+    return isFinalKind(kind) ? this.#deps.settings().retention.finishedTasks : 0;
   }
 
   /** @returns whether this node processed the key */
-  async #workOn(kind: DueKind, key: string): Promise<boolean> {
-    const { reader, writer, uptime } = this.#parts;
-    const located = await reader.find(idOfKey(key));
+  async #processKey(kind: DueKind, key: string): Promise<boolean> {
+    const { reader, writer, uptime } = this.#deps;
+    const located = await reader.find(getTaskIdFromKey(key));
     if (kind === "expiry" && (located === null || !indexEntries(located).has(key)))
       return this.#removeOrphan(key, located);
     if (located === null) return false;
     if (isFinalKind(kind)) return located.task.status === kind && (await writer.remove(located, "coordinator"));
-    const now = this.#parts.now();
+    const now = this.#deps.now();
     if (kind === "expiry" && located.claim !== null) {
       const claim = extendClaim(located.task, located.claim, now + uptime.remainingGrace(located.claim.heartbeatAt));
-      if (claim.expiresAt > now) return this.#moveCheck(located, claim);
+      if (claim.expiresAt > now) return this.#rescheduleExpiryCheck(located, claim);
     }
     const transition = dueTransition(kind, located, now);
     if (transition === null) return false;
@@ -210,7 +211,7 @@ export class Sweeper {
 
   /** Earlier releases could leave an expiry key behind. Enough of them would hide every claim that is due. */
   async #removeOrphan(key: string, located: LocatedTask | null): Promise<boolean> {
-    const outcome = await this.#parts.committer.commit({
+    const outcome = await this.#deps.committer.commit({
       guards: fence(located),
       operations: [{ operation: "delete", key }],
       records: [],
@@ -219,11 +220,11 @@ export class Sweeper {
   }
 
   /** Stores a claim that a heartbeat or an outage has extended, and schedules the next check for its new expiry. */
-  async #moveCheck(located: LocatedTask, claim: Claim): Promise<boolean> {
+  async #rescheduleExpiryCheck(located: LocatedTask, claim: Claim): Promise<boolean> {
     const { task } = located;
     const moved = { ...claim, checkAt: claim.expiresAt };
     const index = stateChanges(located, { task, claim: moved }).filter(({ key }) => key.includes("/due/"));
-    const outcome = await this.#parts.committer.commit({
+    const outcome = await this.#deps.committer.commit({
       guards: [{ key: claimKey(task.id), target: "modRevision", revision: located.claimRevision }],
       operations: [...index, putClaim(task.id, moved)],
       records: [],
@@ -236,14 +237,14 @@ export class Sweeper {
    * @returns whether some were removed and more remain
    */
   async #removeExcess(): Promise<boolean> {
-    const { ledgers, store, reader, writer } = this.#parts;
-    const excess = this.#excessOf(await ledgers.sum());
+    const { ledgers, store, reader, writer } = this.#deps;
+    const excess = this.#countExcessTasks(await ledgers.sum());
     if (excess <= 0) return false;
     const limit = Math.min(excess, keysPerStep);
     const oldest = await Promise.all(
       finalStatuses.map(async (kind) => {
         const { entries } = await store.range({ prefix: duePrefix(kind), limit, keysOnly: true });
-        return entries.map(({ key }) => ({ time: timeOfDueKey(kind, key), id: idOfKey(key) }));
+        return entries.map(({ key }) => ({ time: parseDueKeyTime(kind, key), id: getTaskIdFromKey(key) }));
       }),
     );
     const first = oldest

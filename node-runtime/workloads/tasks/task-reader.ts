@@ -2,12 +2,12 @@
 import { jsonNull } from "../../common/json-text.ts";
 import { ApiProblem } from "../../http/problem.ts";
 import type { Entry, ReadOptions, Store } from "../../store/store.ts";
-import { following, readBetween } from "./following-reads.ts";
+import { followUpRead, readKeysByRange } from "./following-reads.ts";
 import {
   claimKey,
   claimPrefix,
   duePrefix,
-  idOfKey,
+  getTaskIdFromKey,
   type LocatedTask,
   queuePrefix,
   readLocated,
@@ -41,7 +41,7 @@ const scanLimit = 1_000;
 const tasksPerStep = 32;
 
 /** Attempts to read a task and its claim consistently before the last result is returned anyway. */
-const maximumReadings = 3;
+const maxReadAttempts = 3;
 
 export class TaskReader {
   readonly #store: Store;
@@ -52,14 +52,14 @@ export class TaskReader {
 
   /** Returns null if the task does not exist. */
   async find(id: string, options?: ReadOptions): Promise<LocatedTask | null> {
-    for (let reading = 1; ; reading += 1) {
+    for (let attempt = 1; ; attempt += 1) {
       const [taskEntry, claimEntry] = await Promise.all([
         this.#store.get(taskKey(id), options),
         this.#store.get(claimKey(id), options),
       ]);
       if (taskEntry === null) return null;
       const located = readLocated(taskEntry, claimEntry);
-      if (belongTogether(located) || reading === maximumReadings) return located;
+      if (isConsistent(located) || attempt === maxReadAttempts) return located;
     }
   }
 
@@ -81,43 +81,45 @@ export class TaskReader {
     const filtered = types.length > 0 && !(query.status === "pending" && types.length === 1);
     const isWanted = (type: string | undefined) => type === undefined || types.length === 0 || types.includes(type);
     const tasks: LocatedTask[] = [];
-    let position = query.cursor === undefined ? null : readCursor(query.cursor, prefix);
-    let looked = 0;
+    let position = query.cursor === undefined ? null : parseCursor(query.cursor, prefix);
+    let scanned = 0;
     for (;;) {
       const { entries, more } = await this.#page(prefix, position, query.order, filtered ? scanLimit : query.limit);
-      const keys = entries.filter((entry) => !filtered || isWanted(typeOf(entry, prefix))).map(({ key }) => key);
+      const keys = entries
+        .filter((entry) => !filtered || isWanted(getIndexedType(entry, prefix)))
+        .map(({ key }) => key);
       position = entries.at(-1)?.key ?? null;
-      for await (const [key, located] of this.#tasksOf(keys, prefix)) {
+      for await (const [key, located] of this.#readTasks(keys, prefix)) {
         if (!isWanted(located.task.type)) continue;
         if (query.status !== undefined && located.task.status !== query.status) continue;
         tasks.push(withoutContents(located));
         if (tasks.length === query.limit)
-          return { tasks, nextCursor: key === position && !more ? null : showCursor(key, prefix) };
+          return { tasks, nextCursor: key === position && !more ? null : formatCursor(key, prefix) };
       }
-      looked += entries.length;
+      scanned += entries.length;
       if (!more || position === null) return { tasks, nextCursor: null };
-      if (looked >= scanLimit) return { tasks, nextCursor: showCursor(position, prefix) };
+      if (scanned >= scanLimit) return { tasks, nextCursor: formatCursor(position, prefix) };
     }
   }
 
   /** Yields the tasks for adjacent index keys, each with its key. Skips tasks that no longer exist. */
-  async *#tasksOf(keys: readonly string[], prefix: string): AsyncGenerator<[string, LocatedTask]> {
+  async *#readTasks(keys: readonly string[], prefix: string): AsyncGenerator<[string, LocatedTask]> {
     const store = this.#store;
     for (let first = 0; first < keys.length; first += tasksPerStep) {
       const step = keys.slice(first, first + tasksPerStep);
-      const ids = step.map(idOfKey);
+      const ids = step.map(getTaskIdFromKey);
       // Tasks and claims are adjacent only in id order. The other indexes contain no running tasks.
       const [tasks, claims] = await Promise.all([
         prefix === taskPrefix
-          ? readBetween(store, step)
-          : Promise.all(ids.map((id) => store.get(taskKey(id), following))),
-        isById(prefix) ? readBetween(store, ids.map(claimKey)) : [],
+          ? readKeysByRange(store, step)
+          : Promise.all(ids.map((id) => store.get(taskKey(id), followUpRead))),
+        isById(prefix) ? readKeysByRange(store, ids.map(claimKey)) : [],
       ]);
       for (const [index, key] of step.entries()) {
         const entry = tasks[index] ?? null;
         if (entry === null) continue;
         const read = readLocated(entry, claims[index] ?? null);
-        const located = belongTogether(read) ? read : await this.find(read.task.id, following);
+        const located = isConsistent(read) ? read : await this.find(read.task.id, followUpRead);
         if (located !== null) yield [key, located];
       }
     }
@@ -129,7 +131,9 @@ export class TaskReader {
     if (position === null) return this.#store.range({ prefix, limit, order, keysOnly });
     // Ids have exactly 36 characters, so the next key in either direction is the next task.
     const interval =
-      order === "ascending" ? { start: `${position}\u0000`, end: endOf(prefix) } : { start: prefix, end: position };
+      order === "ascending"
+        ? { start: `${position}\u0000`, end: getPrefixEnd(prefix) }
+        : { start: prefix, end: position };
     return this.#store.range({ ...interval, limit, order, keysOnly });
   }
 
@@ -137,17 +141,17 @@ export class TaskReader {
   async oldestPending(): Promise<LocatedTask | null> {
     let oldest: string | null = null;
     let start = queuePrefix;
-    const end = endOf(queuePrefix);
+    const end = getPrefixEnd(queuePrefix);
     for (let priorities = 0; priorities < maximumPriorities; priorities += 1) {
-      const options = priorities === 0 ? {} : following;
+      const options = priorities === 0 ? {} : followUpRead;
       const { entries } = await this.#store.range({ start, end, limit: 1, keysOnly: true, ...options });
       const key = entries[0]?.key;
       if (key === undefined) break;
-      const id = idOfKey(key);
+      const id = getTaskIdFromKey(key);
       if (oldest === null || id < oldest) oldest = id;
       start = `${key.slice(0, key.length - id.length - 1)}0`;
     }
-    return oldest === null ? null : this.find(oldest, following);
+    return oldest === null ? null : this.find(oldest, followUpRead);
   }
 }
 
@@ -155,7 +159,7 @@ export class TaskReader {
 const maximumPriorities = 64;
 
 /** A task and its claim are read separately, so a claim may have started or ended in between. */
-function belongTogether({ task, claim }: LocatedTask): boolean {
+function isConsistent({ task, claim }: LocatedTask): boolean {
   return (task.status === "running") === (claim !== null);
 }
 
@@ -187,20 +191,20 @@ function indexPrefix({ status, types: [type, ...others] = [] }: TaskQuery): stri
 }
 
 /** Returns the type stored in the index, or undefined if only the task has it. */
-function typeOf(entry: Entry, prefix: string): string | undefined {
+function getIndexedType(entry: Entry, prefix: string): string | undefined {
   return isById(prefix) ? undefined : entry.value;
 }
 
 /** Returns the exclusive upper bound of a prefix that ends with a slash. */
-function endOf(prefix: string): string {
+function getPrefixEnd(prefix: string): string {
   return `${prefix.slice(0, -1)}0`;
 }
 
-function showCursor(key: string, prefix: string): string {
+function formatCursor(key: string, prefix: string): string {
   return Buffer.from(key.slice(prefix.length)).toString("base64url");
 }
 
-function readCursor(cursor: string, prefix: string): string {
+function parseCursor(cursor: string, prefix: string): string {
   const rest = Buffer.from(cursor, "base64url").toString();
   if (!/^(?:\d{1,16}\/)?[0-9a-f-]{36}$/.test(rest)) {
     throw new ApiProblem(

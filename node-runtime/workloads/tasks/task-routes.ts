@@ -6,21 +6,21 @@ import { buildJsonArray, buildJsonObject } from "../../common/json-text.ts";
 import { problemResponses } from "../../http/problem.ts";
 import { sendJson } from "../../http/send-json.ts";
 import {
-  actorOf,
+  getActor,
   json,
   listedTask,
   pageQuery,
   reason,
   reasonBody,
-  type RouteParts,
-  taskAnswer,
+  type TaskRouteDeps,
+  taskResponse,
   taskParams,
   time,
   typeName,
 } from "./route-parts.ts";
 import { statsBody } from "./health.ts";
 import { idempotencyHeaders, withIdempotencyHeader } from "./idempotency-key.ts";
-import { chosenTypes } from "./own-types.ts";
+import { resolveRequestedTypes } from "./own-types.ts";
 import type { SubmissionBody } from "./task-service.ts";
 import { actions, taskBody, taskStatuses } from "./task.ts";
 import type { TaskQuery } from "./task-reader.ts";
@@ -52,14 +52,14 @@ const listQuery = z.strictObject({
   type: typeName.optional(),
   ...pageQuery.shape,
 });
-export const listAnswer = z.object({ tasks: z.array(listedTask), next_cursor: z.string().nullable() });
+export const listResponse = z.object({ tasks: z.array(listedTask), next_cursor: z.string().nullable() });
 
 const retryBody = z
   .strictObject({ deadline: time.nullable().optional().describe("Replaces the old deadline; null: none") })
   .nullish();
 const cancelQuery = z.strictObject({ reason: reason.optional() });
 
-export const statsAnswer = z.object({
+export const statsResponse = z.object({
   counts: z.record(z.enum(taskStatuses), z.int()).describe("Tasks by status"),
   total: z.int(),
   totals: z.record(z.enum(actions), z.int()).describe("How often each action was done, ever"),
@@ -68,30 +68,30 @@ export const statsAnswer = z.object({
 });
 
 const tags = ["tasks"];
-const submits = { permission: "tasks:submit" };
-const reads = { permission: "tasks:read" };
+const submitAccess = { permission: "tasks:submit" };
+const readAccess = { permission: "tasks:read" };
 
 /** @param base path of the tasks: `/api/v1/tasks` or `/api/tasks` */
-export function taskRoutes(parent: FastifyInstance, base: string, parts: RouteParts): void {
+export function taskRoutes(parent: FastifyInstance, base: string, deps: TaskRouteDeps): void {
   const app = parent.withTypeProvider<ZodTypeProvider>();
-  const { service, reader } = parts;
+  const { service, reader } = deps;
   app.post(
     base,
     {
-      config: { ...submits, keepsText: ["payload"] },
+      config: { ...submitAccess, keepsText: ["payload"] },
       schema: {
         tags,
         summary: "Submit a task",
         description: "201 with the new task; 200 with the earlier one where the idempotency key is known.",
         headers: idempotencyHeaders,
         body: submitBody,
-        response: { 200: taskAnswer, 201: taskAnswer, ...problemResponses(400, 409, 413, 429, 503) },
+        response: { 200: taskResponse, 201: taskResponse, ...problemResponses(400, 409, 413, 429, 503) },
       },
     },
     async (request, reply) => {
-      chosenTypes(request, [request.body.type]);
+      resolveRequestedTypes(request, [request.body.type]);
       const body = withIdempotencyHeader(request.body as SubmissionBody, request.headers);
-      const { located, created } = await service.submit(body, actorOf(request));
+      const { located, created } = await service.submit(body, getActor(request));
       void reply.code(created ? 201 : 200).header("location", `${base}/${located.task.id}`);
       return sendJson(reply, taskBody(located, true));
     },
@@ -99,19 +99,19 @@ export function taskRoutes(parent: FastifyInstance, base: string, parts: RoutePa
   app.get(
     base,
     {
-      config: reads,
+      config: readAccess,
       schema: {
         tags,
         summary: "List tasks",
         description:
           "Without payloads and results. Pending tasks come in the order in which they will be claimed, scheduled ones by their next attempt, finished ones by the time of finishing, others by submission.",
         querystring: listQuery,
-        response: { 200: listAnswer, ...problemResponses(400, 503) },
+        response: { 200: listResponse, ...problemResponses(400, 503) },
       },
     },
     async (request, reply) => {
       const { type, ...query } = request.query;
-      const types = chosenTypes(request, type === undefined ? [] : [type]);
+      const types = resolveRequestedTypes(request, type === undefined ? [] : [type]);
       const { tasks, nextCursor } = await reader.list({ ...query, types } as TaskQuery);
       const listed = buildJsonArray(tasks.map((located) => taskBody(located, false)));
       return sendJson(reply, buildJsonObject({ next_cursor: nextCursor }, { tasks: listed }));
@@ -120,20 +120,20 @@ export function taskRoutes(parent: FastifyInstance, base: string, parts: RoutePa
   app.get(
     `${base}/stats`,
     {
-      config: reads,
-      schema: { tags, summary: "Count tasks", response: { 200: statsAnswer, ...problemResponses(503) } },
+      config: readAccess,
+      schema: { tags, summary: "Count tasks", response: { 200: statsResponse, ...problemResponses(503) } },
     },
-    async (_request, reply) => sendJson(reply, await statsBody(parts)),
+    async (_request, reply) => sendJson(reply, await statsBody(deps)),
   );
   app.get(
     `${base}/:id`,
     {
-      config: reads,
+      config: readAccess,
       schema: {
         tags,
         summary: "Read a task",
         params: taskParams,
-        response: { 200: taskAnswer, ...problemResponses(400, 404, 503) },
+        response: { 200: taskResponse, ...problemResponses(400, 404, 503) },
       },
     },
     async ({ params }, reply) => sendJson(reply, taskBody(await reader.get(params.id), true)),
@@ -141,54 +141,54 @@ export function taskRoutes(parent: FastifyInstance, base: string, parts: RoutePa
   app.delete(
     `${base}/:id`,
     {
-      config: submits,
+      config: submitAccess,
       schema: {
         tags,
         summary: "Cancel a task",
         description: "The same as POST cancel: the task stays to be looked up until its retention is over.",
         params: taskParams,
         querystring: cancelQuery,
-        response: { 200: taskAnswer, ...problemResponses(400, 404, 409, 503) },
+        response: { 200: taskResponse, ...problemResponses(400, 404, 409, 503) },
       },
     },
     async (request, reply) => {
-      const located = await service.cancel(request.params.id, request.query.reason, actorOf(request));
+      const located = await service.cancel(request.params.id, request.query.reason, getActor(request));
       return sendJson(reply, taskBody(located, true));
     },
   );
   app.post(
     `${base}/:id/cancel`,
     {
-      config: submits,
+      config: submitAccess,
       schema: {
         tags,
         summary: "Cancel a task",
         description: "A running task's worker learns of it by its next call, which gets `fencing-token-stale`.",
         params: taskParams,
         body: reasonBody,
-        response: { 200: taskAnswer, ...problemResponses(400, 404, 409, 503) },
+        response: { 200: taskResponse, ...problemResponses(400, 404, 409, 503) },
       },
     },
     async (request, reply) => {
-      const located = await service.cancel(request.params.id, request.body?.reason, actorOf(request));
+      const located = await service.cancel(request.params.id, request.body?.reason, getActor(request));
       return sendJson(reply, taskBody(located, true));
     },
   );
   app.post(
     `${base}/:id/retry`,
     {
-      config: submits,
+      config: submitAccess,
       schema: {
         tags,
         summary: "Queue a failed, cancelled or scheduled task again",
         description: "At once, and with all its attempts.",
         params: taskParams,
         body: retryBody,
-        response: { 200: taskAnswer, ...problemResponses(400, 404, 409, 429, 503) },
+        response: { 200: taskResponse, ...problemResponses(400, 404, 409, 429, 503) },
       },
     },
     async (request, reply) => {
-      const located = await service.retry(request.params.id, request.body?.deadline, actorOf(request));
+      const located = await service.retry(request.params.id, request.body?.deadline, getActor(request));
       return sendJson(reply, taskBody(located, true));
     },
   );

@@ -6,11 +6,11 @@ import type { Store } from "../../store/store.ts";
 import type { Committer } from "./committer.ts";
 import { claimKey, idempotencyKey, type LocatedTask, maintenanceKey, putClaim } from "./layout.ts";
 import type { LedgerReader } from "./ledger.ts";
-import { type Maintenance, maintenanceProblem, notInMaintenance } from "./maintenance.ts";
+import { type MaintenanceMode, maintenanceProblem, notInMaintenance } from "./maintenance.ts";
 import type { TaskMetrics } from "./metrics.ts";
 import type { TaskSettings } from "./settings.ts";
 import type { TaskReader } from "./task-reader.ts";
-import { identifiers } from "./task.ts";
+import { createIdGenerator } from "./task.ts";
 import type { TransitionWriter } from "./transition-writer.ts";
 import * as transitions from "./transitions.ts";
 import type { Submission, Transition } from "./transitions.ts";
@@ -32,27 +32,28 @@ export interface SubmissionBody {
 }
 
 /** @throws ApiProblem `invalid-request`, `body-too-large` */
-function readSubmission(body: SubmissionBody, settings: TaskSettings, now: number): Submission {
+function parseSubmission(body: SubmissionBody, settings: TaskSettings, now: number): Submission {
   const { lowest, highest } = settings.priorities;
   const priority = body.priority ?? clamp(settings.priorities.default, lowest, highest);
   if (priority < lowest || priority > highest) {
-    throw invalid(`priority must be between ${lowest} and ${highest}, got ${priority}`);
+    throw createInvalidRequestError(`priority must be between ${lowest} and ${highest}, got ${priority}`);
   }
   const maxAttempts = body.max_attempts ?? settings.retry.maxAttempts;
   if (maxAttempts > settings.retry.maxAttempts) {
-    throw invalid(`max_attempts must be at most ${settings.retry.maxAttempts}, got ${maxAttempts}`);
+    throw createInvalidRequestError(`max_attempts must be at most ${settings.retry.maxAttempts}, got ${maxAttempts}`);
   }
-  const payload = fitted("payload", body.payload ?? jsonNull, settings.maxPayloadBytes);
+  const payload = fitToLimit("payload", body.payload ?? jsonNull, settings.maxPayloadBytes);
   const timeout = body.timeout_seconds ?? null;
   return {
     type: body.type,
     payload,
     priority,
     labels: body.labels ?? {},
-    deadline: body.deadline === undefined ? defaultDeadline(settings, now) : readDeadline(body.deadline, now),
+    deadline: body.deadline === undefined ? defaultDeadline(settings, now) : parseDeadline(body.deadline, now),
     timeout: timeout === null ? null : Math.round(timeout * 1000),
     maxAttempts,
-    idempotency: body.idempotency_key === undefined ? null : { key: body.idempotency_key, digest: digestOf(body) },
+    idempotency:
+      body.idempotency_key === undefined ? null : { key: body.idempotency_key, digest: computeSubmissionDigest(body) },
   };
 }
 
@@ -60,13 +61,15 @@ function readSubmission(body: SubmissionBody, settings: TaskSettings, now: numbe
  * Parses a future deadline into milliseconds since the epoch.
  * @throws ApiProblem `invalid-request`
  */
-function readDeadline(text: string | null, now: number): number | null {
+function parseDeadline(text: string | null, now: number): number | null {
   if (text === null) return null;
   const time = Date.parse(text);
   if (Number.isNaN(time))
-    throw invalid(`deadline must be a time like 2026-01-31T12:00:00Z, got ${JSON.stringify(text)}`);
+    throw createInvalidRequestError(`deadline must be a time like 2026-01-31T12:00:00Z, got ${JSON.stringify(text)}`);
   if (time <= now)
-    throw invalid(`deadline must lie ahead of ${new Date(now).toISOString()}, got ${JSON.stringify(text)}`);
+    throw createInvalidRequestError(
+      `deadline must lie ahead of ${new Date(now).toISOString()}, got ${JSON.stringify(text)}`,
+    );
   return time;
 }
 
@@ -74,7 +77,7 @@ function readDeadline(text: string | null, now: number): number | null {
  * Returns the JSON verbatim, or compacted if only its whitespace and escapes exceed the limit.
  * @throws ApiProblem `body-too-large` if it is too large even when compacted
  */
-function fitted(field: string, text: JsonText, maximum: number): JsonText {
+function fitToLimit(field: string, text: JsonText, maximum: number): JsonText {
   if (text.length * 3 <= maximum || Buffer.byteLength(text) <= maximum) return text;
   const compact = compactJson(text);
   const bytes = Buffer.byteLength(compact);
@@ -90,7 +93,7 @@ function defaultDeadline(settings: TaskSettings, now: number): number | null {
 }
 
 /** Returns a digest of the submission that ignores whitespace and key order. */
-function digestOf({ idempotency_key: _, payload, ...rest }: SubmissionBody): string {
+function computeSubmissionDigest({ idempotency_key: _, payload, ...rest }: SubmissionBody): string {
   return checksumOf(payload === undefined ? rest : { ...rest, payload: comparableJson(payload) });
 }
 
@@ -98,35 +101,35 @@ function clamp(value: number, low: number, high: number): number {
   return Math.min(Math.max(value, low), high);
 }
 
-function invalid(detail: string): ApiProblem {
+function createInvalidRequestError(detail: string): ApiProblem {
   return new ApiProblem("invalid-request", detail);
 }
 
-interface ServiceParts {
+interface TaskServiceDeps {
   store: Store;
   reader: TaskReader;
   writer: TransitionWriter;
   committer: Committer;
   ledgers: LedgerReader;
-  maintenance: Maintenance;
+  maintenance: MaintenanceMode;
   metrics: TaskMetrics;
   settings: () => TaskSettings;
   now: () => number;
 }
 
 /** Attempts before a change that keeps conflicting with other writers fails. */
-const maximumTries = 4;
+const maxAttemptsOnConflict = 4;
 
 /** Bytes reserved in a stored value for the task's fields other than payload and result. */
 const envelopeBytes = 16 * 1024;
 
 export class TaskService {
-  readonly #parts: ServiceParts;
+  readonly #deps: TaskServiceDeps;
   readonly #nextId: () => string;
 
-  constructor(parts: ServiceParts) {
-    this.#parts = parts;
-    this.#nextId = identifiers(parts.now);
+  constructor(deps: TaskServiceDeps) {
+    this.#deps = deps;
+    this.#nextId = createIdGenerator(deps.now);
   }
 
   /**
@@ -138,13 +141,13 @@ export class TaskService {
     body: SubmissionBody,
     actor: string,
   ): Promise<{ readonly located: LocatedTask; readonly created: boolean }> {
-    const { settings, now, writer } = this.#parts;
-    const submission = readSubmission(body, settings(), now());
-    for (let tries = 0; tries < maximumTries; tries += 1) {
+    const { settings, now, writer } = this.#deps;
+    const submission = parseSubmission(body, settings(), now());
+    for (let attempt = 0; attempt < maxAttemptsOnConflict; attempt += 1) {
       const earlier = await this.#findSubmitted(submission);
       if (earlier !== null) return { located: earlier, created: false };
-      await this.#parts.ledgers.refresh();
-      this.#checkRoom();
+      await this.#deps.ledgers.refresh();
+      this.#assertQueueCapacity();
       const transition = transitions.submit(this.#nextId(), submission, now());
       const name = submission.idempotency;
       const guards =
@@ -153,15 +156,15 @@ export class TaskService {
           : [notInMaintenance, { key: idempotencyKey(name.key), target: "createRevision", revision: 0 } as const];
       const outcome = await writer.write(null, transition, { actor, guards });
       if (outcome.committed) return { located: outcome.located, created: true };
-      if (outcome.stale.has(maintenanceKey)) await this.#refuseInMaintenance();
+      if (outcome.stale.has(maintenanceKey)) await this.#rejectIfInMaintenance();
     }
-    throw changedMeanwhile("the submission");
+    throw createConflictError("the submission");
   }
 
   /** Extends a claim by the heartbeat timeout. @throws ApiProblem `not-found`, `fencing-token-stale` */
   async heartbeat(id: string, token: number): Promise<LocatedTask> {
-    const { reader, committer, settings, now } = this.#parts;
-    for (let tries = 0; tries < maximumTries; tries += 1) {
+    const { reader, committer, settings, now } = this.#deps;
+    for (let attempt = 0; attempt < maxAttemptsOnConflict; attempt += 1) {
       const located = await reader.get(id);
       const claim = transitions.heartbeat(located, token, settings().heartbeatTimeout, now());
       const outcome = await committer.commit({
@@ -171,16 +174,19 @@ export class TaskService {
       });
       if (outcome.committed) return { ...located, claim, claimRevision: outcome.revision };
     }
-    throw changedMeanwhile(`task ${id}`);
+    throw createConflictError(`task ${id}`);
   }
 
   /** Completes a task with a result. Idempotent for the same token. */
   complete(id: string, token: number, result: JsonText): Promise<LocatedTask> {
-    const { settings, now, store } = this.#parts;
-    const allowed = fitted("result", result, settings().maxResultBytes);
+    const { settings, now, store } = this.#deps;
+    const allowed = fitToLimit("result", result, settings().maxResultBytes);
     return this.#change(id, (located) => {
-      const room = store.limits.maximumValueBytes - envelopeBytes - Buffer.byteLength(located.task.payload);
-      return [transitions.complete(located, token, fitted("result", allowed, room), now()), workerOf(located)];
+      const remainingBytes = store.limits.maximumValueBytes - envelopeBytes - Buffer.byteLength(located.task.payload);
+      return [
+        transitions.complete(located, token, fitToLimit("result", allowed, remainingBytes), now()),
+        getWorkerId(located),
+      ];
     });
   }
 
@@ -190,54 +196,54 @@ export class TaskService {
     token: number,
     failure: { readonly message: string; readonly details: JsonText; readonly retryable: boolean },
   ): Promise<LocatedTask> {
-    const { settings, now } = this.#parts;
-    const details = fitted("error", failure.details, maximumDetailBytes);
+    const { settings, now } = this.#deps;
+    const details = fitToLimit("error", failure.details, maximumDetailBytes);
     return this.#change(id, (located) => [
       transitions.fail(located, token, { ...failure, details }, settings().retry, now()),
-      workerOf(located),
+      getWorkerId(located),
     ]);
   }
 
   /** Returns a task to the queue. The attempt does not count. */
   release(id: string, token: number): Promise<LocatedTask> {
-    return this.#change(id, (located) => [transitions.release(located, token, this.#parts.now()), workerOf(located)]);
+    return this.#change(id, (located) => [transitions.release(located, token, this.#deps.now()), getWorkerId(located)]);
   }
 
   /** Queues a failed, cancelled or scheduled task immediately and resets its attempts. */
   async retry(id: string, deadline: string | null | undefined, actor: string): Promise<LocatedTask> {
-    const { now, ledgers } = this.#parts;
-    const until = deadline === undefined ? undefined : readDeadline(deadline, now());
+    const { now, ledgers } = this.#deps;
+    const parsedDeadline = deadline === undefined ? undefined : parseDeadline(deadline, now());
     await ledgers.refresh();
     return this.#change(id, (located) => {
-      const transition = transitions.retry(located, until, now());
-      if (located.task.status !== "scheduled") this.#checkRoom();
+      const transition = transitions.retry(located, parsedDeadline, now());
+      if (located.task.status !== "scheduled") this.#assertQueueCapacity();
       return [transition, actor];
     });
   }
 
   /** Cancels an unfinished task. Its worker finds out on its next call. */
   cancel(id: string, reason: string | undefined, actor: string): Promise<LocatedTask> {
-    return this.#change(id, (located) => [transitions.cancel(located, reason, this.#parts.now()), actor]);
+    return this.#change(id, (located) => [transitions.cancel(located, reason, this.#deps.now()), actor]);
   }
 
   async #change(id: string, decide: (located: LocatedTask) => Decision): Promise<LocatedTask> {
-    const { reader, writer } = this.#parts;
-    for (let tries = 0; tries < maximumTries; tries += 1) {
+    const { reader, writer } = this.#deps;
+    for (let attempt = 0; attempt < maxAttemptsOnConflict; attempt += 1) {
       const located = await reader.get(id);
       const [transition, actor] = decide(located);
       if (transition === null) return located;
       const outcome = await writer.write(located, transition, { actor });
       if (outcome.committed) return outcome.located;
     }
-    throw changedMeanwhile(`task ${id}`);
+    throw createConflictError(`task ${id}`);
   }
 
   /** Returns the task that was submitted with the same idempotency key, if any. */
   async #findSubmitted({ idempotency }: Submission): Promise<LocatedTask | null> {
     if (idempotency === null) return null;
-    const entry = await this.#parts.store.get(idempotencyKey(idempotency.key));
+    const entry = await this.#deps.store.get(idempotencyKey(idempotency.key));
     if (entry === null) return null;
-    const located = await this.#parts.reader.find(entry.value);
+    const located = await this.#deps.reader.find(entry.value);
     if (located !== null && located.task.idempotency?.digest !== idempotency.digest) {
       throw new ApiProblem(
         "conflict",
@@ -249,10 +255,10 @@ export class TaskService {
   }
 
   /** Must be called in the same tick as the commit, because uncommitted changes count towards the limit. */
-  #checkRoom(): void {
-    const { ledgers, settings, metrics } = this.#parts;
+  #assertQueueCapacity(): void {
+    const { ledgers, settings, metrics } = this.#deps;
     const { maxQueued } = settings();
-    if (ledgers.waiting() < maxQueued) return;
+    if (ledgers.queuedCount() < maxQueued) return;
     metrics.reject("queue-full");
     throw taskProblem("queue-full", `${maxQueued} tasks wait already (tasks.max_queued); try again later`, {
       headers: { "retry-after": "1" },
@@ -260,8 +266,8 @@ export class TaskService {
   }
 
   /** Throws unless maintenance mode has been disabled in the meantime. */
-  async #refuseInMaintenance(): Promise<void> {
-    const { maintenance, settings, metrics } = this.#parts;
+  async #rejectIfInMaintenance(): Promise<void> {
+    const { maintenance, settings, metrics } = this.#deps;
     const state = await maintenance.read();
     if (state === null) return;
     metrics.reject("maintenance");
@@ -275,10 +281,10 @@ const maximumDetailBytes = 16 * 1024;
 /** A transition and its actor. The transition is null if it has already been applied. */
 type Decision = readonly [Transition | null, string];
 
-function workerOf(located: LocatedTask): string {
+function getWorkerId(located: LocatedTask): string {
   return located.claim?.workerId ?? located.task.endedClaim?.workerId ?? "unknown";
 }
 
-function changedMeanwhile(what: string): ApiProblem {
-  return new ApiProblem("conflict", `${what} was changed by others at the same time; read it and decide again`);
+function createConflictError(subject: string): ApiProblem {
+  return new ApiProblem("conflict", `${subject} was changed by others at the same time; read it and decide again`);
 }

@@ -118,14 +118,14 @@ export function taskBody(located: LocatedTask, contents: boolean): JsonText {
     priority: task.priority,
     labels: task.labels,
     idempotency_key: task.idempotency?.key ?? null,
-    submitted_at: showTime(task.submittedAt),
-    deadline: showTime(task.deadline),
+    submitted_at: formatTime(task.submittedAt),
+    deadline: formatTime(task.deadline),
     timeout_seconds: task.timeout === null ? null : task.timeout / 1000,
     attempts: task.attempts,
     max_attempts: task.maxAttempts,
-    not_before: showTime(task.notBefore),
-    started_at: showTime(task.startedAt),
-    finished_at: showTime(task.finishedAt),
+    not_before: formatTime(task.notBefore),
+    started_at: formatTime(task.startedAt),
+    finished_at: formatTime(task.finishedAt),
     claim: claimBody(located),
   };
   const error = errorJson(task.error);
@@ -144,9 +144,9 @@ export function claimBody({ claim }: LocatedTask): Record<string, unknown> | nul
   return {
     worker_id: claim.workerId,
     fencing_token: claim.token,
-    claimed_at: showTime(claim.claimedAt),
-    heartbeat_at: showTime(claim.heartbeatAt),
-    expires_at: showTime(claim.expiresAt),
+    claimed_at: formatTime(claim.claimedAt),
+    heartbeat_at: formatTime(claim.heartbeatAt),
+    expires_at: formatTime(claim.expiresAt),
   };
 }
 
@@ -154,7 +154,7 @@ export function operationBody(operation: Operation): Record<string, unknown> {
   return {
     revision: operation.revision,
     position: operation.position,
-    at: showTime(operation.at),
+    at: formatTime(operation.at),
     node_id: operation.nodeId,
     actor: operation.actor,
     action: operation.action,
@@ -166,7 +166,7 @@ export function operationBody(operation: Operation): Record<string, unknown> {
   };
 }
 
-export function showTime(time: number | null): string | null {
+export function formatTime(time: number | null): string | null {
   return time === null ? null : new Date(time).toISOString();
 }
 
@@ -182,7 +182,7 @@ export const identifierPattern = "^[0-9a-f]{8}-[0-9a-f]{4}-7[0-9a-f]{3}-[89ab][0
  * Creates a generator of strictly increasing ids, even within one millisecond or if the clock goes back. The 12 bits after
  * the version are a counter.
  */
-export function identifiers(now: () => number): () => string {
+export function createIdGenerator(now: () => number): () => string {
   let time = 0;
   let counter = 0;
   return () => {

@@ -22,17 +22,17 @@ export class TransitionWriter {
   readonly #now: () => number;
   readonly #onCommit: (located: LocatedTask) => void;
 
-  constructor(parts: {
+  constructor(deps: {
     committer: Committer;
     metrics: TaskMetrics;
     now: () => number;
     /** Called for every changed task. */
     onCommit: (located: LocatedTask) => void;
   }) {
-    this.#committer = parts.committer;
-    this.#metrics = parts.metrics;
-    this.#now = parts.now;
-    this.#onCommit = parts.onCommit;
+    this.#committer = deps.committer;
+    this.#metrics = deps.metrics;
+    this.#now = deps.now;
+    this.#onCommit = deps.onCommit;
   }
 
   /** @param before the task as it was read, or null if the transition creates it */
@@ -41,7 +41,7 @@ export class TransitionWriter {
     const outcome = await this.#committer.commit({
       guards: [...fence(before), ...(options.guards ?? [])],
       operations: stateChanges(before, transition.after),
-      records: [recordOf(before, transition, options.actor, at)],
+      records: [toLogRecord(before, transition, options.actor, at)],
     });
     if (!outcome.committed) return outcome;
     this.#metrics.observe(before, transition, at);
@@ -80,7 +80,7 @@ export function fence(before: LocatedTask | null): Guard[] {
   return [...guards, { key: claimKey(task.id), target: "modRevision", revision: before.claimRevision }];
 }
 
-function recordOf(before: LocatedTask | null, transition: Transition, actor: string, at: number): LogRecord {
+function toLogRecord(before: LocatedTask | null, transition: Transition, actor: string, at: number): LogRecord {
   const { action, after, reason } = transition;
   const { task } = after;
   return {
@@ -91,12 +91,12 @@ function recordOf(before: LocatedTask | null, transition: Transition, actor: str
     type: task.type,
     from: before?.task.status ?? null,
     to: task.status,
-    ...(reason === undefined ? {} : { reason: reason.slice(0, maximumReason) }),
+    ...(reason === undefined ? {} : { reason: reason.slice(0, maxReasonLength) }),
   };
 }
 
 /** Maximum characters of a reason in the log. The task stores it in full. */
-const maximumReason = 200;
+const maxReasonLength = 200;
 
 function locatedAfter(before: LocatedTask | null, { after }: Transition, revision: number): LocatedTask {
   const { task, claim } = after;

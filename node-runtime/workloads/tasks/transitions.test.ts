@@ -40,7 +40,7 @@ function after(transition: Transition | null): TaskState {
   return transition.after;
 }
 
-function refuses(code: string, work: () => unknown): void {
+function assertRejects(code: string, work: () => unknown): void {
   assert.throws(work, (error: unknown) => error instanceof ApiProblem && error.code === code);
 }
 
@@ -69,10 +69,10 @@ describe("the task state machine", () => {
   it("treats a repeated ending with the same token as done, and any other token as stale", () => {
     const completed = after(transitions.complete(running(), 7, toJsonText(1), 10));
     assert.equal(transitions.complete(completed, 7, toJsonText(1), 20), null);
-    refuses("fencing-token-stale", () => transitions.complete(completed, 6, toJsonText(1), 20));
-    refuses("fencing-token-stale", () => transitions.fail(completed, 7, failure, retry, 20));
-    refuses("fencing-token-stale", () => transitions.complete(running(), 6, toJsonText(1), 20));
-    refuses("fencing-token-stale", () => transitions.heartbeat(completed, 7, lease, 20));
+    assertRejects("fencing-token-stale", () => transitions.complete(completed, 6, toJsonText(1), 20));
+    assertRejects("fencing-token-stale", () => transitions.fail(completed, 7, failure, retry, 20));
+    assertRejects("fencing-token-stale", () => transitions.complete(running(), 6, toJsonText(1), 20));
+    assertRejects("fencing-token-stale", () => transitions.heartbeat(completed, 7, lease, 20));
     const released = after(transitions.release(running(), 7, 10));
     assert.equal(transitions.release(released, 7, 20), null);
     const failed = after(transitions.fail(running(), 7, failure, retry, 10));
@@ -101,8 +101,8 @@ describe("the task state machine", () => {
   });
 
   it("fails immediately if the error is not retryable or the deadline has passed", () => {
-    const hopeless = after(transitions.fail(running(), 7, { ...failure, retryable: false }, retry, 1));
-    assert.equal(hopeless.task.status, "failed");
+    const nonRetryable = after(transitions.fail(running(), 7, { ...failure, retryable: false }, retry, 1));
+    assert.equal(nonRetryable.task.status, "failed");
     assert.equal(after(transitions.fail(running({ deadline: 5 }), 7, failure, retry, 5)).task.status, "failed");
   });
 
@@ -124,7 +124,7 @@ describe("the task state machine", () => {
     assert.equal(held(running(), 20_000).expiresAt, 50_000);
     assert.equal(held(running(), 20_000).checkAt, 30_000);
     assert.equal(held(running({ timeout: 40_000 }), 20_000).expiresAt, 40_000);
-    refuses("fencing-token-stale", () => held(running({ timeout: 40_000 }), 40_000));
+    assertRejects("fencing-token-stale", () => held(running({ timeout: 40_000 }), 40_000));
     assert.equal(held(running({ deadline: 35_000 }), 20_000).expiresAt, 35_000);
     const late = after(transitions.expire(running({ deadline: 10_000 }), 10_000));
     assert.equal(late.task.status, "failed");
@@ -144,8 +144,8 @@ describe("the task state machine", () => {
     assert.equal(cancelled.task.status, "cancelled");
     assert.equal(cancelled.claim, null);
     assert.equal(transitions.cancel(cancelled, undefined, 20), null);
-    refuses("fencing-token-stale", () => transitions.complete(cancelled, 7, toJsonText(1), 20));
-    refuses("conflict", () =>
+    assertRejects("fencing-token-stale", () => transitions.complete(cancelled, 7, toJsonText(1), 20));
+    assertRejects("conflict", () =>
       transitions.cancel(after(transitions.complete(running(), 7, toJsonText(1), 1)), undefined, 2),
     );
   });
@@ -157,8 +157,8 @@ describe("the task state machine", () => {
     assert.equal(again.status, "pending");
     assert.equal(again.attempts, 0);
     assert.equal(again.error, null);
-    refuses("conflict", () => transitions.retry(failed, undefined, 50));
+    assertRejects("conflict", () => transitions.retry(failed, undefined, 50));
     assert.equal(transitions.retry(failed, null, 50).after.task.deadline, null);
-    refuses("conflict", () => transitions.retry(running(), undefined, 20));
+    assertRejects("conflict", () => transitions.retry(running(), undefined, 20));
   });
 });

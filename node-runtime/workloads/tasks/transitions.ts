@@ -62,7 +62,7 @@ export function submit(id: string, submission: Submission, now: number): Transit
 export function claim(state: TaskState, workerId: string, lease: number, now: number): Transition | null {
   const { task } = state;
   if (task.status !== "pending" || isPast(task.deadline, now)) return null;
-  const expiresAt = claimEnd(task, now, now + lease);
+  const expiresAt = clampClaimExpiry(task, now, now + lease);
   return {
     action: "claim",
     after: {
@@ -74,23 +74,30 @@ export function claim(state: TaskState, workerId: string, lease: number, now: nu
 
 /** Returns the extended claim. This is not a transition, because the task is unchanged. */
 export function heartbeat(state: TaskState, token: number, lease: number, now: number): Claim {
-  const held = requireClaim(state, token);
-  const end = claimEnd(state.task, held.claimedAt, Number.POSITIVE_INFINITY);
-  if (now >= end) throw staleToken(state, token, "the time that this attempt may run has passed");
-  return { ...held, heartbeatAt: now, expiresAt: claimEnd(state.task, held.claimedAt, now + lease) };
+  const activeClaim = requireClaim(state, token);
+  const end = clampClaimExpiry(state.task, activeClaim.claimedAt, Number.POSITIVE_INFINITY);
+  if (now >= end) throw createStaleTokenError(state, token, "the time that this attempt may run has passed");
+  return {
+    ...activeClaim,
+    heartbeatAt: now,
+    expiresAt: clampClaimExpiry(state.task, activeClaim.claimedAt, now + lease),
+  };
 }
 
 /** The claim, valid at least until `time` if the attempt's time limit and the task's deadline allow it. */
-export function extendClaim(task: Task, held: Claim, time: number): Claim {
-  return { ...held, expiresAt: Math.max(held.expiresAt, claimEnd(task, held.claimedAt, time)) };
+export function extendClaim(task: Task, activeClaim: Claim, time: number): Claim {
+  return {
+    ...activeClaim,
+    expiresAt: Math.max(activeClaim.expiresAt, clampClaimExpiry(task, activeClaim.claimedAt, time)),
+  };
 }
 
 /** @returns null if this claim has already completed the task */
 export function complete(state: TaskState, token: number, result: JsonText, now: number): Transition | null {
-  if (endedBy(state, token, "complete")) return null;
-  const held = requireClaim(state, token);
+  if (wasEndedBy(state, token, "complete")) return null;
+  const activeClaim = requireClaim(state, token);
   const task: Task = { ...state.task, status: "completed", result, error: null, finishedAt: now };
-  return { action: "complete", after: ended(task, held, "complete") };
+  return { action: "complete", after: endClaim(task, activeClaim, "complete") };
 }
 
 /** @returns null if this claim has already failed the task */
@@ -101,15 +108,15 @@ export function fail(
   retry: RetrySettings,
   now: number,
 ): Transition | null {
-  if (endedBy(state, token, "fail")) return null;
-  const held = requireClaim(state, token);
+  if (wasEndedBy(state, token, "fail")) return null;
+  const activeClaim = requireClaim(state, token);
   const error: TaskError = { reason: "error", message: failure.message, details: failure.details };
   const { task } = state;
-  const again = failure.retryable && task.attempts < task.maxAttempts && !isPast(task.deadline, now);
-  const next: Task = again
+  const willRetry = failure.retryable && task.attempts < task.maxAttempts && !isPast(task.deadline, now);
+  const next: Task = willRetry
     ? { ...task, status: "scheduled", error, notBefore: now + retryDelay(task.attempts, retry) }
     : { ...task, status: "failed", error, finishedAt: now };
-  return { action: "fail", after: ended(next, held, "fail"), reason: failure.message };
+  return { action: "fail", after: endClaim(next, activeClaim, "fail"), reason: failure.message };
 }
 
 /**
@@ -117,10 +124,10 @@ export function fail(
  * @returns null if this claim has already released the task
  */
 export function release(state: TaskState, token: number, now: number): Transition | null {
-  if (endedBy(state, token, "release")) return null;
-  const held = requireClaim(state, token);
+  if (wasEndedBy(state, token, "release")) return null;
+  const activeClaim = requireClaim(state, token);
   const task: Task = { ...state.task, attempts: state.task.attempts - 1 };
-  return { action: "release", after: ended(requeued(task, now), held, "release") };
+  return { action: "release", after: endClaim(requeue(task, now), activeClaim, "release") };
 }
 
 /**
@@ -128,20 +135,22 @@ export function release(state: TaskState, token: number, now: number): Transitio
  * @returns null if there is no claim or it has not expired
  */
 export function expire(state: TaskState, now: number): Transition | null {
-  const { task, claim: held } = state;
-  if (held === null || held.expiresAt > now) return null;
-  const message = `worker ${held.workerId} was silent or ran too long in attempt ${task.attempts}`;
+  const { task, claim: activeClaim } = state;
+  if (activeClaim === null || activeClaim.expiresAt > now) return null;
+  const message = `worker ${activeClaim.workerId} was silent or ran too long in attempt ${task.attempts}`;
   const error: TaskError = { reason: "claim-expired", message, details: jsonNull };
-  const spent = task.attempts >= task.maxAttempts && !isPast(task.deadline, now);
-  const next: Task = spent ? { ...task, status: "failed", error, finishedAt: now } : requeued({ ...task, error }, now);
-  return { action: "expire", after: ended(next, held, "expire"), reason: next.error?.message ?? message };
+  const attemptsExhausted = task.attempts >= task.maxAttempts && !isPast(task.deadline, now);
+  const next: Task = attemptsExhausted
+    ? { ...task, status: "failed", error, finishedAt: now }
+    : requeue({ ...task, error }, now);
+  return { action: "expire", after: endClaim(next, activeClaim, "expire"), reason: next.error?.message ?? message };
 }
 
 /** Moves a scheduled task to pending once its delay has passed. */
 export function due(state: TaskState, now: number): Transition | null {
   const { task } = state;
   if (task.status !== "scheduled" || task.notBefore === null || task.notBefore > now) return null;
-  return { action: "due", after: { task: requeued(task, now), claim: null } };
+  return { action: "due", after: { task: requeue(task, now), claim: null } };
 }
 
 /** Fails a waiting task whose deadline has passed. */
@@ -149,34 +158,34 @@ export function passDeadline(state: TaskState, now: number): Transition | null {
   const { task } = state;
   const waiting = task.status === "pending" || task.status === "scheduled";
   if (!waiting || !isPast(task.deadline, now)) return null;
-  return { action: "deadline", after: { task: pastDeadline(task, now), claim: null }, reason: "deadline-exceeded" };
+  return { action: "deadline", after: { task: failPastDeadline(task, now), claim: null }, reason: "deadline-exceeded" };
 }
 
 /** Requeues a failed, cancelled or scheduled task and resets its attempts. A new deadline replaces the old one. */
 export function retry(state: TaskState, deadline: number | null | undefined, now: number): Transition {
   const { task } = state;
   if (task.status !== "failed" && task.status !== "cancelled" && task.status !== "scheduled") {
-    throw statusConflict(task, "retried", "failed, cancelled or scheduled");
+    throw createStatusConflictError(task, "retried", "failed, cancelled or scheduled");
   }
   const until = deadline === undefined ? task.deadline : deadline;
   if (isPast(until, now)) {
     throw new ApiProblem(
       "conflict",
-      `task ${task.id} has passed its deadline ${showTime(until)}; give a later \`deadline\`, or null for none`,
+      `task ${task.id} has passed its deadline ${formatTime(until)}; give a later \`deadline\`, or null for none`,
       { members: { task_status: task.status } },
     );
   }
-  const again: Task = { ...task, deadline: until, attempts: 0, finishedAt: null, error: null, result: jsonNull };
-  return { action: "retry", after: { task: requeued(again, now), claim: null } };
+  const reset: Task = { ...task, deadline: until, attempts: 0, finishedAt: null, error: null, result: jsonNull };
+  return { action: "retry", after: { task: requeue(reset, now), claim: null } };
 }
 
 /** @returns null if the task is already cancelled */
 export function cancel(state: TaskState, reason: string | undefined, now: number): Transition | null {
-  const { task, claim: held } = state;
+  const { task, claim: activeClaim } = state;
   if (task.status === "cancelled") return null;
-  if (isFinal(task.status)) throw statusConflict(task, "cancelled", "pending, scheduled or running");
+  if (isFinal(task.status)) throw createStatusConflictError(task, "cancelled", "pending, scheduled or running");
   const next: Task = { ...task, status: "cancelled", notBefore: null, finishedAt: now };
-  const after = held === null ? { task: next, claim: null } : ended(next, held, "cancel");
+  const after = activeClaim === null ? { task: next, claim: null } : endClaim(next, activeClaim, "cancel");
   return { action: "cancel", after, ...(reason === undefined ? {} : { reason }) };
 }
 
@@ -185,51 +194,54 @@ function retryDelay(attempts: number, retrying: RetrySettings): number {
   return Math.min(retrying.maxDelay, Math.round(retrying.delay * retrying.backoff ** Math.max(0, attempts - 1)));
 }
 
-function requeued(task: Task, now: number): Task {
-  if (isPast(task.deadline, now)) return pastDeadline(task, now);
+function requeue(task: Task, now: number): Task {
+  if (isPast(task.deadline, now)) return failPastDeadline(task, now);
   return { ...task, status: "pending", notBefore: null, queuedAt: now };
 }
 
-function pastDeadline(task: Task, now: number): Task {
-  const message = `not finished before its deadline ${showTime(task.deadline)}`;
+function failPastDeadline(task: Task, now: number): Task {
+  const message = `not finished before its deadline ${formatTime(task.deadline)}`;
   const error: TaskError = { reason: "deadline-exceeded", message, details: jsonNull };
   return { ...task, status: "failed", notBefore: null, error, finishedAt: now };
 }
 
-function ended(task: Task, held: Claim, outcome: EndedClaim["outcome"]): TaskState {
-  return { task: { ...task, endedClaim: { token: held.token, workerId: held.workerId, outcome } }, claim: null };
+function endClaim(task: Task, activeClaim: Claim, outcome: EndedClaim["outcome"]): TaskState {
+  return {
+    task: { ...task, endedClaim: { token: activeClaim.token, workerId: activeClaim.workerId, outcome } },
+    claim: null,
+  };
 }
 
-function endedBy(state: TaskState, token: number, outcome: EndedClaim["outcome"]): boolean {
+function wasEndedBy(state: TaskState, token: number, outcome: EndedClaim["outcome"]): boolean {
   const { endedClaim } = state.task;
   return endedClaim !== null && endedClaim.token === token && endedClaim.outcome === outcome;
 }
 
 function requireClaim(state: TaskState, token: number): Claim {
   if (state.claim !== null && state.claim.token === token) return state.claim;
-  const why =
+  const reason =
     state.claim === null
       ? `the task is ${state.task.status}`
       : `a later claim holds the task (worker ${state.claim.workerId})`;
-  throw staleToken(state, token, why);
+  throw createStaleTokenError(state, token, reason);
 }
 
-function staleToken(state: TaskState, token: number, why: string): ApiProblem {
+function createStaleTokenError(state: TaskState, token: number, reason: string): ApiProblem {
   return taskProblem(
     "fencing-token-stale",
-    `fencing_token ${token} no longer holds task ${state.task.id}: ${why}; stop working on it and claim anew`,
+    `fencing_token ${token} no longer holds task ${state.task.id}: ${reason}; stop working on it and claim anew`,
     { members: { task_status: state.task.status } },
   );
 }
 
-function statusConflict(task: Task, what: string, wanted: string): ApiProblem {
-  return new ApiProblem("conflict", `task ${task.id} is ${task.status}; only a ${wanted} task can be ${what}`, {
+function createStatusConflictError(task: Task, action: string, wanted: string): ApiProblem {
+  return new ApiProblem("conflict", `task ${task.id} is ${task.status}; only a ${wanted} task can be ${action}`, {
     members: { task_status: task.status },
   });
 }
 
 /** Returns `wanted`, capped by the attempt's time limit and the task's deadline. */
-function claimEnd(task: Task, claimedAt: number, wanted: number): number {
+function clampClaimExpiry(task: Task, claimedAt: number, wanted: number): number {
   const limit = task.timeout === null ? Number.POSITIVE_INFINITY : claimedAt + task.timeout;
   return Math.min(wanted, limit, task.deadline ?? Number.POSITIVE_INFINITY);
 }
@@ -238,6 +250,6 @@ function isPast(time: number | null, now: number): boolean {
   return time !== null && time <= now;
 }
 
-function showTime(time: number | null): string {
+function formatTime(time: number | null): string {
   return time === null ? "" : new Date(time).toISOString();
 }

@@ -5,7 +5,7 @@ import { NoQuorumError } from "../../store/errors.ts";
 import { DeferredStore } from "../../store/late-store.ts";
 import type { StoreStatus } from "../../store/store.ts";
 import type { SubmissionBody } from "./task-service.ts";
-import { makeNode, openTestStore } from "./testing/nodes.ts";
+import { createNode, openTestStore } from "./testing/nodes.ts";
 
 const start = 1_700_000_000_000;
 const timeout = 30_000;
@@ -24,7 +24,7 @@ async function setUp(test: TestContext, submission: Partial<SubmissionBody> = {}
   store.status = async () => ({ ...(await inner.status()), ...cluster.status });
   store.txn = (request) => cluster.disk.then(() => inner.txn(request));
   const options = { now: () => cluster.time, term: () => cluster.term, outOfStep: () => cluster.standby };
-  const { tasks } = makeNode(store, options);
+  const { tasks } = createNode(store, options);
   /** Lets time pass with a probe each second, and sweeps at the end if the cluster is up. */
   const run = async (milliseconds: number): Promise<void> => {
     for (const end = cluster.time + milliseconds; cluster.time < end;) {
@@ -92,7 +92,7 @@ describe("a claim gets one full heartbeat timeout", () => {
   it("after a restart, even if the sweep runs before the first probe", async (test) => {
     const { cluster, store, options, read } = await setUp(test);
     cluster.time += 2 * timeout;
-    const { tasks } = makeNode(store, options);
+    const { tasks } = createNode(store, options);
     cluster.quorum = false;
     tasks.uptime.start();
     await tasks.uptime.stop();
@@ -109,7 +109,7 @@ describe("a claim gets one full heartbeat timeout", () => {
     await store.txn({ then: [{ operation: "deleteRange", prefix: "tasks/" }] });
     await store.txn({ then: entries.map(({ key, value }) => ({ operation: "put", key, value })) });
     cluster.time += 2 * timeout;
-    const { tasks } = makeNode(store, options);
+    const { tasks } = createNode(store, options);
     await tasks.uptime.probe();
     await tasks.sweeper.sweep();
     assert.equal((await tasks.reader.get(task.id)).claim?.expiresAt, cluster.time + timeout);
@@ -178,7 +178,7 @@ describe("a claim still expires", () => {
   it("on a node that saw no outage, while a restarted one would wait", async (test) => {
     const { store, options, run, expiresIn } = await setUp(test);
     await run(20_000);
-    const restarted = makeNode(store, { ...options, nodeId: "node-2" }).tasks;
+    const restarted = createNode(store, { ...options, nodeId: "node-2" }).tasks;
     await restarted.uptime.probe();
     await restarted.sweeper.sweep();
     await expiresIn(5_000);

@@ -9,7 +9,7 @@ import type { Committer } from "./committer.ts";
 import { maintenanceKey } from "./layout.ts";
 import type { TaskSettings } from "./settings.ts";
 
-interface UptimeParts {
+interface UptimeTrackerDeps {
   store: Pick<Store, "get" | "status">;
   committer: Pick<Committer, "inFlight">;
   settings: () => Pick<TaskSettings, "heartbeatTimeout">;
@@ -28,7 +28,7 @@ const maximumProbeInterval = 1_000;
 const probesPerTimeout = 8;
 
 export class UptimeTracker {
-  readonly #parts: UptimeParts;
+  readonly #deps: UptimeTrackerDeps;
   #loop: Loop | undefined;
   /** Milliseconds for which the cluster was seen to accept writes. */
   #uptime = 0;
@@ -37,8 +37,8 @@ export class UptimeTracker {
   /** Undefined until tracking starts. */
   #lastProbe: { readonly at: number; readonly term: number } | "failed" | undefined;
 
-  constructor(parts: UptimeParts) {
-    this.#parts = parts;
+  constructor(deps: UptimeTrackerDeps) {
+    this.#deps = deps;
   }
 
   start(): void {
@@ -61,7 +61,7 @@ export class UptimeTracker {
       this.#lastProbe = "failed";
       return;
     }
-    const { now, term, settings } = this.#parts;
+    const { now, term, settings } = this.#deps;
     const at = now();
     const isRecovery = this.#isInterrupted(at);
     this.#uptime = this.#uptimeAt(at);
@@ -79,15 +79,15 @@ export class UptimeTracker {
    */
   remainingGrace(heartbeatAt: number): number {
     if (this.#lastProbe === undefined) return 0;
-    const now = this.#parts.now();
-    const { heartbeatTimeout } = this.#parts.settings();
+    const now = this.#deps.now();
+    const { heartbeatTimeout } = this.#deps.settings();
     const recovery = this.#recoveries.find(({ at }) => at >= heartbeatAt);
     if (recovery === undefined) return this.#isInterrupted(now) ? heartbeatTimeout : 0;
     return Math.max(0, heartbeatTimeout - (this.#uptimeAt(now) - recovery.uptime));
   }
 
   async #acceptsWrites(): Promise<boolean> {
-    const { store, committer, outOfStep } = this.#parts;
+    const { store, committer, outOfStep } = this.#deps;
     if (outOfStep()) return false;
     // A linearizable read needs a quorum. A stalled disk still serves reads, so the probe also waits for the current write.
     const [{ healthy, engine, lastError }] = await Promise.all([
@@ -102,7 +102,7 @@ export class UptimeTracker {
   /** Whether there was an outage or an election since the last successful probe. */
   #isInterrupted(now: number): boolean {
     const last = this.#lastProbe;
-    return typeof last !== "object" || now - last.at > this.#maximumGap || last.term !== this.#parts.term();
+    return typeof last !== "object" || now - last.at > this.#maximumGap || last.term !== this.#deps.term();
   }
 
   /** A late probe still adds uptime, or claims would never expire on a cluster that is merely slow. */
@@ -112,7 +112,7 @@ export class UptimeTracker {
   }
 
   get #probeInterval(): number {
-    return Math.min(maximumProbeInterval, this.#parts.settings().heartbeatTimeout / probesPerTimeout);
+    return Math.min(maximumProbeInterval, this.#deps.settings().heartbeatTimeout / probesPerTimeout);
   }
 
   /** A longer gap between two probes means that the process was paused or the store stalled. */

@@ -2,22 +2,22 @@ import assert from "node:assert/strict";
 import { describe, it, type TestContext } from "node:test";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { queuePrefix, typeQueuePrefix } from "./layout.ts";
-import { makeNode, openTestStore, watchReads } from "./testing/nodes.ts";
+import { createNode, openTestStore, watchReads } from "./testing/nodes.ts";
 
 /** Sets up a node without its watch, so that it learns of tasks only when the test wakes it. */
 async function setUp(test: TestContext) {
   // Runs before the store is closed.
   test.after(() => dispatcher.stop());
   const store = await openTestStore(test);
-  const other = makeNode(store, { nodeId: "node-2" }).tasks;
+  const other = createNode(store, { nodeId: "node-2" }).tasks;
   const looks: string[] = [];
-  let afterLook: (() => unknown) | undefined;
-  const { dispatcher } = makeNode(
+  let afterQueueRead: (() => unknown) | undefined;
+  const { dispatcher } = createNode(
     watchReads(store, async ({ key }) => {
       if (!key.startsWith("tasks/queue/")) return;
       looks.push(key);
-      const work = afterLook;
-      afterLook = undefined;
+      const work = afterQueueRead;
+      afterQueueRead = undefined;
       await work?.();
     }),
   ).tasks;
@@ -26,7 +26,7 @@ async function setUp(test: TestContext) {
     other,
     looks,
     /** Runs `work` between the next queue read and its response. */
-    duringLook: (work: () => unknown) => (afterLook = work),
+    duringQueueRead: (work: () => unknown) => (afterQueueRead = work),
     submit: (type: string, priority = 5) => other.service.submit({ type, priority }, "test"),
     /** Claims with a wait that outlasts any test. Returns the types of the claimed tasks. */
     wait: async (types: string[], signal = new AbortController().signal) =>
@@ -66,8 +66,8 @@ describe("a new task", { timeout: 20_000 }, () => {
   });
 
   it("is seen by a worker that has just read its empty queue", async (test) => {
-    const { dispatcher, submit, wait, duringLook } = await setUp(test);
-    duringLook(async () => {
+    const { dispatcher, submit, wait, duringQueueRead } = await setUp(test);
+    duringQueueRead(async () => {
       await submit("build");
       dispatcher.wake(["build"]);
     });
@@ -76,7 +76,7 @@ describe("a new task", { timeout: 20_000 }, () => {
 
   for (const when of ["before it looks", "while it looks"]) {
     it(`goes to the next worker if the first one leaves ${when}`, async (test) => {
-      const { dispatcher, submit, wait, settled, duringLook } = await setUp(test);
+      const { dispatcher, submit, wait, settled, duringQueueRead } = await setUp(test);
       const gone = new AbortController();
       const [first, second] = [wait(["build"], gone.signal), wait(["build"])];
       await settled();
@@ -84,7 +84,7 @@ describe("a new task", { timeout: 20_000 }, () => {
       dispatcher.wake(["build"]);
       if (when === "before it looks") gone.abort();
       else
-        duringLook(() => {
+        duringQueueRead(() => {
           gone.abort();
         });
       assert.deepEqual([await first, await second], [[], ["build"]]);
@@ -101,22 +101,22 @@ describe("a new task", { timeout: 20_000 }, () => {
   });
 
   it("goes to the next worker if the first one's read fails", async (test) => {
-    const { dispatcher, submit, wait, settled, duringLook } = await setUp(test);
+    const { dispatcher, submit, wait, settled, duringQueueRead } = await setUp(test);
     const [first, second] = [wait(["build"]), wait(["build"])];
     await settled();
     await submit("build");
-    duringLook(() => Promise.reject(new Error("no answer")));
+    duringQueueRead(() => Promise.reject(new Error("no answer")));
     dispatcher.wake(["build"]);
     await assert.rejects(first, /no answer/);
     assert.deepEqual(await second, ["build"]);
   });
 
   it("leaves a worker waiting for the next task if another node claimed it first", async (test) => {
-    const { dispatcher, other, submit, wait, settled, duringLook } = await setUp(test);
+    const { dispatcher, other, submit, wait, settled, duringQueueRead } = await setUp(test);
     const waiting = wait(["build"]);
     await settled();
     await submit("build");
-    duringLook(async () => {
+    duringQueueRead(async () => {
       await other.dispatcher.claim({ workerId: "there", types: [], limit: 1, wait: 0 });
       await submit("build");
     });

@@ -5,8 +5,8 @@ import { z } from "zod";
 import { buildJsonArray, jsonNull, buildJsonObject } from "../../common/json-text.ts";
 import { ApiProblem, problemResponses } from "../../http/problem.ts";
 import { sendJson } from "../../http/send-json.ts";
-import { claimAnswer, json, type RouteParts, taskAnswer, taskParams, typeName } from "./route-parts.ts";
-import { chosenTypes } from "./own-types.ts";
+import { claimResponse, json, type TaskRouteDeps, taskResponse, taskParams, typeName } from "./route-parts.ts";
+import { resolveRequestedTypes } from "./own-types.ts";
 import { claimBody, taskBody } from "./task.ts";
 
 const claimRequest = z.strictObject({
@@ -23,7 +23,7 @@ const claimRequest = z.strictObject({
     .optional()
     .describe("How long to wait for a first task; at most 30 s and half of api.request_timeout; default 0"),
 });
-const claimedAnswer = z.object({ tasks: z.array(taskAnswer) });
+const claimedTasksResponse = z.object({ tasks: z.array(taskResponse) });
 
 const tokenBody = z.strictObject({
   fencing_token: z.int().min(1).describe("`claim.fencing_token` of the claim's answer"),
@@ -34,16 +34,16 @@ const failBody = tokenBody.extend({
   details: json.optional(),
   retryable: z.boolean().optional().describe("false: no further attempt is made; default true"),
 });
-export const heartbeatAnswer = z.object({ id: z.string(), claim: claimAnswer.nullable() });
+export const heartbeatResponse = z.object({ id: z.string(), claim: claimResponse.nullable() });
 
 const tags = ["tasks: workers"];
 const permission = "tasks:work";
 const fenced = "409 `fencing-token-stale` where the claim has ended or another one holds the task.";
 
 /** @param base path of the tasks: `/api/v1/tasks` or `/api/tasks` */
-export function workerRoutes(parent: FastifyInstance, base: string, parts: RouteParts): void {
+export function workerRoutes(parent: FastifyInstance, base: string, deps: TaskRouteDeps): void {
   const app = parent.withTypeProvider<ZodTypeProvider>();
-  const { service, dispatcher, settings } = parts;
+  const { service, dispatcher, settings } = deps;
   app.post(
     `${base}/claim`,
     {
@@ -54,7 +54,7 @@ export function workerRoutes(parent: FastifyInstance, base: string, parts: Route
         description:
           "The pending tasks of the highest priority, oldest first; an empty list where none came within wait_seconds. 503 in maintenance mode, and where too many wait already.",
         body: claimRequest,
-        response: { 200: claimedAnswer, ...problemResponses(400, 503) },
+        response: { 200: claimedTasksResponse, ...problemResponses(400, 503) },
       },
     },
     async (request, reply) => {
@@ -65,7 +65,7 @@ export function workerRoutes(parent: FastifyInstance, base: string, parts: Route
       }
       const tasks = await dispatcher.claim({
         workerId,
-        types: chosenTypes(request, [...new Set(types)]),
+        types: resolveRequestedTypes(request, [...new Set(types)]),
         limit,
         wait: Math.min(wait * 1000, maxWait),
         signal: request.signal,
@@ -89,7 +89,7 @@ export function workerRoutes(parent: FastifyInstance, base: string, parts: Route
         description: `By tasks.heartbeat_timeout, within the task's timeout and deadline. ${fenced}`,
         params: taskParams,
         body: tokenBody,
-        response: { 200: heartbeatAnswer, ...problemResponses(400, 404, 409, 503) },
+        response: { 200: heartbeatResponse, ...problemResponses(400, 404, 409, 503) },
       },
     },
     async ({ params, body }, reply) => {
@@ -97,7 +97,7 @@ export function workerRoutes(parent: FastifyInstance, base: string, parts: Route
       return sendJson(reply, { id: params.id, claim: claimBody(located) });
     },
   );
-  const answers = { 200: taskAnswer, ...problemResponses(400, 404, 409, 413, 503) };
+  const responses = { 200: taskResponse, ...problemResponses(400, 404, 409, 413, 503) };
   app.post(
     `${base}/:id/complete`,
     {
@@ -108,7 +108,7 @@ export function workerRoutes(parent: FastifyInstance, base: string, parts: Route
         description: `Asked again with the same token it answers the same. ${fenced}`,
         params: taskParams,
         body: completeBody,
-        response: answers,
+        response: responses,
       },
     },
     async ({ params, body }, reply) => {
@@ -126,7 +126,7 @@ export function workerRoutes(parent: FastifyInstance, base: string, parts: Route
         description: `The task is tried again after a wait (tasks.retry), or has failed for good. ${fenced}`,
         params: taskParams,
         body: failBody,
-        response: answers,
+        response: responses,
       },
     },
     async ({ params, body }, reply) => {
@@ -145,7 +145,7 @@ export function workerRoutes(parent: FastifyInstance, base: string, parts: Route
         description: `It is pending again, and the attempt does not count. ${fenced}`,
         params: taskParams,
         body: tokenBody,
-        response: answers,
+        response: responses,
       },
     },
     async ({ params, body }, reply) =>

@@ -37,7 +37,7 @@ export async function openTestStore(test: TestContext): Promise<Store> {
 }
 
 /** Creates a node on a store without starting its background work. A test sweeps manually or starts it. */
-export function makeNode(
+export function createNode(
   store: Store,
   options: {
     nodeId?: string;
@@ -70,7 +70,7 @@ export async function indexKeys(store: Store): Promise<string[]> {
   return entries.map(({ key }) => key).filter((key) => !key.startsWith(ledgerPrefix) && !key.startsWith("tasks/log/"));
 }
 
-export interface SeenRead {
+export interface ObservedRead {
   /** The key, or the start of the range. */
   readonly key: string;
   readonly linearizable: boolean;
@@ -81,19 +81,19 @@ export interface SeenRead {
 }
 
 /** Wraps a store so that `onRead` is called for each read, after it has run and before it resolves. */
-export function watchReads(store: Store, seen: (read: SeenRead) => void | Promise<void>): Store {
-  let underWay = 0;
+export function watchReads(store: Store, onRead: (read: ObservedRead) => void | Promise<void>): Store {
+  let inFlight = 0;
   const watched = new DeferredStore();
   watched.open(store);
-  const show = async (key: string, options: ReadOptions, reading: Promise<readonly (Entry | null)[]>) => {
-    const atOnce = (underWay += 1);
+  const report = async (key: string, options: ReadOptions, reading: Promise<readonly (Entry | null)[]>) => {
+    const atOnce = (inFlight += 1);
     const values = (await reading).filter((entry) => entry !== null && entry.value !== "").length;
-    underWay -= 1;
-    await seen({ key, linearizable: options.consistency !== "stale", atOnce, values });
+    inFlight -= 1;
+    await onRead({ key, linearizable: options.consistency !== "stale", atOnce, values });
   };
   watched.get = async (key, options = {}) => {
     const reading = store.get(key, options);
-    await show(
+    await report(
       key,
       options,
       reading.then((entry) => [entry]),
@@ -102,7 +102,7 @@ export function watchReads(store: Store, seen: (read: SeenRead) => void | Promis
   };
   watched.range = async (options) => {
     const reading = store.range(options);
-    await show(
+    await report(
       "prefix" in options ? options.prefix : options.start,
       options,
       reading.then(({ entries }) => entries),
