@@ -6,8 +6,8 @@ import process from "node:process";
 
 const pack = new URL("pack.ts", import.meta.url);
 const source = existsSync(pack);
-const oldest = source ? 24 : 22;
-if (Number(process.versions.node.split(".")[0]) < oldest) {
+const minNodeMajor = source ? 24 : 22;
+if (Number(process.versions.node.split(".")[0]) < minNodeMajor) {
   process.stderr.write(
     `quorumkit policy pack: needs Node.js 24 or newer, this is ${process.versions.node}.\n` +
       "Fix: npm install --save-dev node@24 (it goes into the project only), or install Node.js 24.\n",

@@ -5,14 +5,14 @@ import { awsPolicies } from "./aws.ts";
 import { judge } from "./policy.ts";
 import type { Values } from "./resource.ts";
 
-function refusing(type: string, props: Values, protect: boolean): string[] {
+function getViolatedPolicies(type: string, props: Values, protect: boolean): string[] {
   const resource = { type, name: "a", urn: "urn:a", props, protect };
   return awsPolicies.filter((policy) => judge(policy, [resource]).length > 0).map(({ name }) => name);
 }
 
 test("requires both protections on a cluster", () => {
   const cluster = (deletionProtection: boolean | undefined, protect: boolean) =>
-    refusing("aws:eks/cluster:Cluster", { tags, deletionProtection }, protect);
+    getViolatedPolicies("aws:eks/cluster:Cluster", { tags, deletionProtection }, protect);
   assert.deepEqual(cluster(true, true), []);
   for (const found of [cluster(true, false), cluster(false, true), cluster(undefined, true)]) {
     assert.deepEqual(found, ["eks-cluster-is-never-replaced"]);
@@ -20,13 +20,13 @@ test("requires both protections on a cluster", () => {
 });
 
 test("rejects forceDestroy on a bucket", () => {
-  assert.deepEqual(refusing("aws:s3/bucket:Bucket", { tags }, true), []);
-  assert.deepEqual(refusing("aws:s3/bucket:Bucket", { tags, forceDestroy: true }, true), [
+  assert.deepEqual(getViolatedPolicies("aws:s3/bucket:Bucket", { tags }, true), []);
+  assert.deepEqual(getViolatedPolicies("aws:s3/bucket:Bucket", { tags, forceDestroy: true }, true), [
     "backup-bucket-is-never-emptied",
   ]);
 });
 
 test("ignores clusters and buckets that the kit did not create", () => {
-  assert.deepEqual(refusing("aws:eks/cluster:Cluster", {}, false), []);
-  assert.deepEqual(refusing("aws:s3/bucket:Bucket", { forceDestroy: true }, false), []);
+  assert.deepEqual(getViolatedPolicies("aws:eks/cluster:Cluster", {}, false), []);
+  assert.deepEqual(getViolatedPolicies("aws:s3/bucket:Bucket", { forceDestroy: true }, false), []);
 });

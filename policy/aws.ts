@@ -3,31 +3,31 @@ import { tags } from "@quorumkit/components/internal/aws/tags.ts";
 import type { Policy } from "./policy.ts";
 import { at, type Resource } from "./resource.ts";
 
-function isOurs({ type, props }: Resource, wanted: string): boolean {
-  return type === wanted && Object.entries(tags).every(([key, value]) => at(props, "tags", key) === value);
+function isKitResource({ type, props }: Resource, expectedType: string): boolean {
+  return type === expectedType && Object.entries(tags).every(([key, value]) => at(props, "tags", key) === value);
 }
 
 /** A policy sees neither the state nor the planned steps, but it sees `protect`, with which Pulumi rejects a replacement. */
-const clustersStay: Policy = {
+const eksClusterProtected: Policy = {
   name: "eks-cluster-is-never-replaced",
   description: "A cluster of EKS is protected in Pulumi and at AWS, so that no update replaces or deletes it.",
   severity: "error",
   each: (resource) => {
-    if (!isOurs(resource, "aws:eks/cluster:Cluster")) return [];
+    if (!isKitResource(resource, "aws:eks/cluster:Cluster")) return [];
     if (resource.protect === true && (resource.props["deletionProtection"] ?? false) !== false) return [];
     const message = `an update could replace ${resource.name} with all that runs in it; leave deletionProtection on, and the option protect`;
     return [{ urn: resource.urn, message }];
   },
 };
 
-const backupsStay: Policy = {
+const backupBucketProtected: Policy = {
   name: "backup-bucket-is-never-emptied",
   description: "A bucket of backups has no forceDestroy, which deletes locked versions, too.",
   severity: "error",
   each: (resource) =>
-    isOurs(resource, "aws:s3/bucket:Bucket") && resource.props["forceDestroy"] === true
+    isKitResource(resource, "aws:s3/bucket:Bucket") && resource.props["forceDestroy"] === true
       ? [{ urn: resource.urn, message: `destroying ${resource.name} would delete all backups; remove forceDestroy` }]
       : [],
 };
 
-export const awsPolicies: readonly Policy[] = [clustersStay, backupsStay];
+export const awsPolicies: readonly Policy[] = [eksClusterProtected, backupBucketProtected];

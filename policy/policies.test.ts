@@ -12,13 +12,13 @@ import { stringify } from "yaml";
 import { isPresetWarning } from "./configs/presets.ts";
 import { policies } from "./policies.ts";
 import { unknownValue } from "./resource.ts";
-import { judgedRules } from "./rules/node-rules.ts";
+import { listEnforcedRules } from "./rules/node-rules.ts";
 import {
-  alsoHas,
-  findingsOf,
+  withOptions,
+  getFindings,
   nodeProcess,
   objectResource,
-  refusedBy,
+  getRejectingPolicies,
   registerCluster,
   type Manifest,
 } from "./testing/resources.ts";
@@ -37,7 +37,7 @@ describe("the policy list", () => {
   });
 
   test("has the cluster rules that can be evaluated from resources", () => {
-    const ids = judgedRules().map(({ id }) => id);
+    const ids = listEnforcedRules().map(({ id }) => id);
     for (const id of ["members-odd", "embedded-engine-needs-a-lone-node", "vector-copies-within-members"]) {
       assert.ok(ids.includes(id), id);
     }
@@ -53,33 +53,33 @@ describe("the policy list", () => {
 
 describe("each rule of a node config", () => {
   const known = new Set(Object.keys(nodeConfigSchema.shape).map(snakeCase));
-  const ofNodes = nodeConfigModel.rules.filter(({ counterexample }) =>
+  const nodeRules = nodeConfigModel.rules.filter(({ counterexample }) =>
     Object.keys(counterexample).every((key) => known.has(key)),
   );
 
-  for (const { id, severity, counterexample } of ofNodes) {
+  for (const { id, severity, counterexample } of nodeRules) {
     const broken = layer(smallestNode, counterexample);
     // Planned options cause no warnings about their effect.
     if (severity === "warning" && readNodeConfig(broken).warnings.some(({ rule }) => rule === "planned")) continue;
     if (readNodeConfig(broken).warnings.some((warning) => warning.rule === id && isPresetWarning(warning))) continue;
 
     test(`${id} is enforced on a kit resource`, () => {
-      assert.notDeepEqual(findingsOf(id, [nodeProcess(broken)]), []);
-      assert.deepEqual(findingsOf(id, [nodeProcess(smallestNode)]), []);
+      assert.notDeepEqual(getFindings(id, [nodeProcess(broken)]), []);
+      assert.deepEqual(getFindings(id, [nodeProcess(smallestNode)]), []);
     });
   }
 
   test("setting a planned option violates no policy", () => {
     assert.deepEqual(
-      findingsOf("options-in-range", [nodeProcess(layer(smallestNode, { gc: { max_pause: "1s" } }))]),
+      getFindings("options-in-range", [nodeProcess(layer(smallestNode, { gc: { max_pause: "1s" } }))]),
       [],
     );
   });
 
   test("these cases cover nearly all rules", () => {
     assert.ok(
-      ofNodes.length > nodeConfigModel.rules.length * 0.8,
-      `${ofNodes.length} of ${nodeConfigModel.rules.length}`,
+      nodeRules.length > nodeConfigModel.rules.length * 0.8,
+      `${nodeRules.length} of ${nodeConfigModel.rules.length}`,
     );
   });
 });
@@ -88,8 +88,8 @@ describe("a cluster rule", () => {
   const members = (count: number) => ({ nodes: ({ spec }: Manifest) => void (spec["replicas"] = count) });
 
   test("is evaluated with the replicas of the members' StatefulSet", () => {
-    assert.deepEqual(findingsOf("members-odd", clusterResources()), []);
-    const [finding, ...others] = findingsOf("members-odd", clusterResources(members(4)));
+    assert.deepEqual(getFindings("members-odd", clusterResources()), []);
+    const [finding, ...others] = getFindings("members-odd", clusterResources(members(4)));
     assert.deepEqual(others, []);
     assert.match(finding?.message ?? "", /4 members survive no more failures than 3.*want 1, 3, 5 or 7/);
     assert.match(finding?.urn ?? "", /StatefulSet::nodes$/);
@@ -97,8 +97,8 @@ describe("a cluster rule", () => {
 
   test("takes the other fields from the nodes' configs", async () => {
     const grape = await registerCluster({ system: "grape", vectors: { replicationFactor: 2 } });
-    assert.deepEqual(findingsOf("vector-copies-within-members", grape()), []);
-    const [finding] = findingsOf("vector-copies-within-members", grape(members(1)));
+    assert.deepEqual(getFindings("vector-copies-within-members", grape()), []);
+    const [finding] = getFindings("vector-copies-within-members", grape(members(1)));
     assert.match(finding?.message ?? "", /fewer members than copies of a shard.*want at most 1/);
   });
 
@@ -109,12 +109,12 @@ describe("a cluster rule", () => {
       cluster: { name: "grape" },
       vectors: { replication_factor: 3 },
     };
-    assert.equal(findingsOf("vector-copies-within-members", [nodeProcess(node)]).length, 1);
+    assert.equal(getFindings("vector-copies-within-members", [nodeProcess(node)]).length, 1);
   });
 
   test("is skipped if the member count is unknown", () => {
     const change = ({ spec }: Manifest) => void (spec["replicas"] = unknownValue);
-    assert.deepEqual(findingsOf("members-odd", clusterResources({ nodes: change })), []);
+    assert.deepEqual(getFindings("members-odd", clusterResources({ nodes: change })), []);
   });
 
   const broken = clusterSpecModel.rules.find(({ id }) => id === "members-odd");
@@ -132,7 +132,7 @@ describe("a pod's config", () => {
       ["config-cold", "node.yaml"],
       ["config", "orders-2.yaml"],
     ] as const) {
-      const [finding, ...others] = findingsOf(id, clusterResources({ [object]: alsoHas(key, bad) }));
+      const [finding, ...others] = getFindings(id, clusterResources({ [object]: withOptions(key, bad) }));
       assert.deepEqual(others, []);
       assert.ok(finding);
       assert.ok(finding.urn.endsWith(`ConfigMap::${object}`), finding.urn);
@@ -147,14 +147,14 @@ describe("a pod's config", () => {
 
   test("lets later files override earlier ones", () => {
     const changes = {
-      "config-cold": alsoHas("node.yaml", bad),
+      "config-cold": withOptions("node.yaml", bad),
       config: (manifest: Manifest) => {
         for (const key of Object.keys(manifest.data).filter((name) => name.endsWith(".yaml"))) {
-          alsoHas(key, { consensus: { election_timeout: "5s" } })(manifest);
+          withOptions(key, { consensus: { election_timeout: "5s" } })(manifest);
         }
       },
     };
-    assert.deepEqual(findingsOf(id, clusterResources(changes)), []);
+    assert.deepEqual(getFindings(id, clusterResources(changes)), []);
   });
 
   test("is also read for gateways that only autoscaling creates", async () => {
@@ -163,9 +163,9 @@ describe("a pod's config", () => {
       autoscaling: { enabled: true, minGateways: 2, maxGateways: 4 },
     });
     const resources = scaled({
-      config: alsoHas("orders-gateway-4.yaml", { storage: { max_size: "none" } }),
+      config: withOptions("orders-gateway-4.yaml", { storage: { max_size: "none" } }),
     });
-    const [finding] = findingsOf("options-in-range", resources);
+    const [finding] = getFindings("options-in-range", resources);
     assert.match(
       finding?.message ?? "",
       /^node orders-gateway-4 \(ConfigMap orders-config, orders-gateway-4\.yaml\): .*max_size/,
@@ -174,11 +174,11 @@ describe("a pod's config", () => {
 
   test("is rejected if a file is not a map, or an option is unknown or out of range", () => {
     const text = clusterResources({ "config-cold": ({ data }) => void (data["node.yaml"] = "- one\n- two\n") });
-    assert.match(findingsOf("options-in-range", text)[0]?.message ?? "", /node\.yaml is no map in YAML/);
-    const range = clusterResources({ "config-cold": alsoHas("node.yaml", { p2p: { max_peers: -1 } }) });
-    assert.match(findingsOf("options-in-range", range)[0]?.message ?? "", /max_peers/);
+    assert.match(getFindings("options-in-range", text)[0]?.message ?? "", /node\.yaml is no map in YAML/);
+    const range = clusterResources({ "config-cold": withOptions("node.yaml", { p2p: { max_peers: -1 } }) });
+    assert.match(getFindings("options-in-range", range)[0]?.message ?? "", /max_peers/);
     const misspelled = nodeProcess({ ...smallestNode, storage: { max_siz: "1Gi" } });
-    assert.match(findingsOf("options-in-range", [misspelled])[0]?.message ?? "", /did you mean max_size/);
+    assert.match(getFindings("options-in-range", [misspelled])[0]?.message ?? "", /did you mean max_size/);
   });
 
   test("is validated in any ConfigMap, even if no pod of the stack reads it", () => {
@@ -188,13 +188,13 @@ describe("a pod's config", () => {
       metadata: { name: "by-hand", labels: {} },
       data: { "node.yaml": stringify({ ...smallestNode, ...bad }), other: "system: coordinator" },
     });
-    assert.deepEqual(refusedBy([written]), [id]);
+    assert.deepEqual(getRejectingPolicies([written]), [id]);
   });
 
   test("is skipped if one of its files belongs to another stack", () => {
-    const resources = clusterResources({ config: alsoHas("orders-1.yaml", bad) });
+    const resources = clusterResources({ config: withOptions("orders-1.yaml", bad) });
     assert.deepEqual(
-      findingsOf(
+      getFindings(
         id,
         resources.filter(({ name }) => name !== "config-cold"),
       ),
@@ -210,15 +210,15 @@ describe("unknown values", () => {
       consensus: { election_timeout: unknownValue, heartbeat_interval: "4s" },
       storage: { max_size: "none" },
     };
-    assert.deepEqual(refusedBy([nodeProcess(config)]), ["options-in-range"]);
-    assert.equal(findingsOf("options-in-range", [nodeProcess(config)]).length, 1);
+    assert.deepEqual(getRejectingPolicies([nodeProcess(config)]), ["options-in-range"]);
+    assert.equal(getFindings("options-in-range", [nodeProcess(config)]).length, 1);
   });
 
   test("may stand for all secrets", () => {
     const config = { ...smallestNode, cluster: { join_address: "http://127.0.0.1:8090" } };
     const id = "managed-members-need-a-join-token";
-    assert.equal(findingsOf(id, [nodeProcess(config)]).length, 1);
-    assert.deepEqual(findingsOf(id, [nodeProcess(config, unknownValue)]), []);
+    assert.equal(getFindings(id, [nodeProcess(config)]).length, 1);
+    assert.deepEqual(getFindings(id, [nodeProcess(config, unknownValue)]), []);
   });
 });
 
@@ -226,7 +226,7 @@ test("no finding contains a secret", () => {
   const secret = "short";
   const config = { ...smallestNode, security: { admin_token: secret, auth: { enabled: true } } };
   const messages = policies
-    .flatMap(({ name }) => findingsOf(name, [nodeProcess(config)]))
+    .flatMap(({ name }) => getFindings(name, [nodeProcess(config)]))
     .map(({ message }) => message);
   assert.ok(messages.some((message) => message.includes("admin_token")));
   for (const message of messages) assert.ok(!message.includes(secret), message);

@@ -9,18 +9,18 @@ import { unknownValue } from "./resource.ts";
 const { unknownCheckingProxy } = library as unknown as { unknownCheckingProxy: (props: object) => object };
 
 /** Pulumi's sentinel for a string that is unknown during a preview. */
-const unknownText = "04da6b54-80e4-46f7-96ec-b56ff0331ba9";
+const unknownString = "04da6b54-80e4-46f7-96ec-b56ff0331ba9";
 
 test("maps errors to mandatory and warnings to advisory, keeping the policy names", () => {
-  const made = quorumkitPolicies();
+  const adapted = quorumkitPolicies();
   assert.deepEqual(
-    made.map(({ name, enforcementLevel }) => [name, enforcementLevel]),
+    adapted.map(({ name, enforcementLevel }) => [name, enforcementLevel]),
     policies.map(({ name, severity }) => [name, severity === "error" ? "mandatory" : "advisory"]),
   );
 });
 
 test("copies properties, and an unknown value does not hide the others", () => {
-  const props = { a: unknownText, list: ["one", { b: unknownText, c: 1 }], nothing: null };
+  const props = { a: unknownString, list: ["one", { b: unknownString, c: 1 }], nothing: null };
   assert.deepEqual(readProps(unknownCheckingProxy(props)), {
     a: unknownValue,
     list: ["one", { b: unknownValue, c: 1 }],

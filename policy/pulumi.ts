@@ -19,10 +19,10 @@ import { unknownValue, type Resource, type Values } from "./resource.ts";
  * ```
  */
 export function quorumkitPolicies(): Policies {
-  return policies.map(adapt);
+  return policies.map(toPulumiPolicy);
 }
 
-function adapt(policy: Policy): Policies[number] {
+function toPulumiPolicy(policy: Policy): Policies[number] {
   const { name, description, severity, options, each, all } = policy;
   return {
     name,
@@ -36,41 +36,41 @@ function adapt(policy: Policy): Policies[number] {
       : {
           validateResource: (args: ResourceValidationArgs, report: ReportViolation) => {
             const { type, name: resource, urn, props, opts } = args;
-            const judged = { type, name: resource, urn, props: readProps(props), protect: opts.protect };
-            tell(each(judged, args.getConfig<PolicyOptions>()), report);
+            const validated = { type, name: resource, urn, props: readProps(props), protect: opts.protect };
+            reportFindings(each(validated, args.getConfig<PolicyOptions>()), report);
           },
         }),
     ...(all === undefined
       ? {}
       : {
           validateStack: (args: StackValidationArgs, report: ReportViolation) => {
-            tell(all(args.resources.map(resourceOf), args.getConfig<PolicyOptions>()), report);
+            reportFindings(all(args.resources.map(toResource), args.getConfig<PolicyOptions>()), report);
           },
         }),
   };
 }
 
-function tell(findings: readonly Finding[], report: ReportViolation): void {
+function reportFindings(findings: readonly Finding[], report: ReportViolation): void {
   for (const { message, urn } of findings) report(message, urn);
 }
 
-function resourceOf({ type, name, urn, props, parent }: PolicyResource): Resource {
+function toResource({ type, name, urn, props, parent }: PolicyResource): Resource {
   return { type, name, urn, props: readProps(props), ...(parent === undefined ? {} : { parent: parent.urn }) };
 }
 
 /** Copies the properties from @pulumi/policy, whose proxy throws when an unknown value is accessed. */
 export function readProps(props: unknown): Values {
-  const copied = copy(props);
+  const copied = copyValue(props);
   return isMap(copied) ? copied : {};
 }
 
-function copy(value: unknown): unknown {
-  if (Array.isArray(value)) return Array.from({ length: value.length }, (_, index) => item(value, String(index)));
+function copyValue(value: unknown): unknown {
+  if (Array.isArray(value)) return Array.from({ length: value.length }, (_, index) => copyItem(value, String(index)));
   if (typeof value !== "object" || value === null) return value;
-  return Object.fromEntries(Object.keys(value).map((key) => [key, item(value, key)]));
+  return Object.fromEntries(Object.keys(value).map((key) => [key, copyItem(value, key)]));
 }
 
-function item(value: object, key: string): unknown {
+function copyItem(value: object, key: string): unknown {
   let child: unknown;
   try {
     child = (value as Record<string, unknown>)[key];
@@ -79,5 +79,5 @@ function item(value: object, key: string): unknown {
     if (error instanceof Error && "unknownTypeSentinel" in error) return unknownValue;
     throw error;
   }
-  return copy(child);
+  return copyValue(child);
 }

@@ -34,8 +34,8 @@ export function at(value: unknown, ...path: readonly string[]): unknown {
   return current;
 }
 
-export function holdsUnknown(value: unknown): boolean {
-  return value === unknownValue || (typeof value === "object" && Object.values(value ?? {}).some(holdsUnknown));
+export function containsUnknown(value: unknown): boolean {
+  return value === unknownValue || (typeof value === "object" && Object.values(value ?? {}).some(containsUnknown));
 }
 
 /** Returns the list at a path, or an empty list if there is none. */
@@ -44,13 +44,13 @@ export function listAt(value: unknown, ...path: readonly string[]): readonly unk
   return Array.isArray(found) ? found : [];
 }
 
-export function textAt(value: unknown, ...path: readonly string[]): string | undefined {
+export function stringAt(value: unknown, ...path: readonly string[]): string | undefined {
   const found = at(value, ...path);
   return typeof found === "string" ? found : undefined;
 }
 
 /** Returns the string entries of the map at a path, and omits other values. */
-export function textsAt(value: unknown, ...path: readonly string[]): Record<string, string> {
+export function stringMapAt(value: unknown, ...path: readonly string[]): Record<string, string> {
   const entries = Object.entries(mapAt(value, ...path));
   return Object.fromEntries(entries.filter((entry): entry is [string, string] => typeof entry[1] === "string"));
 }

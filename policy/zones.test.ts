@@ -6,7 +6,7 @@ import { unknownValue } from "./resource.ts";
 import { zonePolicies } from "./zones.ts";
 
 /** Returns the severity and message of each finding. */
-function found(args: Record<string, unknown>, type = "quorumkit:kubernetes:KubernetesCluster"): string[] {
+function getFindings(args: Record<string, unknown>, type = "quorumkit:kubernetes:KubernetesCluster"): string[] {
   const props = { name: "orders", system: "coordinator", preset: "production", discovered: {}, ...args };
   return zonePolicies.flatMap((policy) =>
     judge(policy, [{ type, name: "orders", urn: "urn", props }]).map(({ message }) => `${policy.severity}: ${message}`),
@@ -17,31 +17,31 @@ const three = { zones: ["a", "b", "c"] };
 const lopsided = threeRegions("standby", [three, { zones: ["a", "b"] }, three]);
 
 test("accepts regions with members in three zones, and a stretched cluster", () => {
-  assert.deepEqual(found(threeRegions("standby", [three, three, three])), []);
-  assert.deepEqual(found(threeRegions("stretched")), []);
+  assert.deepEqual(getFindings(threeRegions("standby", [three, three, three])), []);
+  assert.deepEqual(getFindings(threeRegions("stretched")), []);
 });
 
 test("rejects a region that fails with a single zone, and names the zone and the fix", () => {
-  assert.deepEqual(found(lopsided), [
+  assert.deepEqual(getFindings(lopsided), [
     "error: preset production doesn't bear the loss of zone a of east (writes: pause, up to 20 s; data: the lag, up to 5m); " +
       "want at least three members, and three zones in regions.list[].zones of each region",
   ]);
 });
 
 test("ignores other presets", () => {
-  assert.deepEqual(found({ ...lopsided, preset: "staging" }), []);
+  assert.deepEqual(getFindings({ ...lopsided, preset: "staging" }), []);
 });
 
 test("is advisory without a mode", () => {
   assert.match(
-    found({}, "quorumkit:single-node:SingleNode").join(),
+    getFindings({}, "quorumkit:single-node:SingleNode").join(),
     /^warning: .* loss of the machine .* on Kubernetes/,
   );
-  assert.deepEqual(found({ members: 3, placement: three }), []);
+  assert.deepEqual(getFindings({ members: 3, placement: three }), []);
 });
 
 test("an unknown value suppresses a finding only if the planner reads it", () => {
   const regions = { ...(lopsided["regions"] as object), secret: unknownValue };
-  assert.equal(found({ ...lopsided, regions, api: { port: unknownValue } }).length, 1);
-  assert.deepEqual(found({ members: 3, placement: { zones: unknownValue } }), []);
+  assert.equal(getFindings({ ...lopsided, regions, api: { port: unknownValue } }).length, 1);
+  assert.deepEqual(getFindings({ members: 3, placement: { zones: unknownValue } }), []);
 });

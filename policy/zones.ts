@@ -3,7 +3,7 @@ import { type ClusterSpec, clusterSpecSchema, isMap, readClusterArgs } from "@qu
 import { planLosses, getIntolerableZoneLosses } from "@quorumkit/components/internal/plan/planner/planner.ts";
 import { describeLossSubject } from "@quorumkit/components/internal/plan/planner/table.ts";
 import type { Finding, Policy } from "./policy.ts";
-import { at, holdsUnknown, type Resource } from "./resource.ts";
+import { at, containsUnknown, type Resource } from "./resource.ts";
 
 /** The kit's components, whose inputs are their spec. */
 const targets: Readonly<Record<string, ClusterSpec["target"]["kind"]>> = {
@@ -19,43 +19,43 @@ export const zonePolicies: readonly Policy[] = [
     name: "production-regions-bear-a-zone",
     description: "With preset production and regions.mode, the loss of any zone stops no writes and loses none.",
     severity: "error",
-    each: (resource) => (at(resource.props, "regions", "mode") === undefined ? [] : judgeZones(resource)),
+    each: (resource) => (at(resource.props, "regions", "mode") === undefined ? [] : checkZoneLoss(resource)),
   },
   {
     name: "production-bears-a-zone",
     description: "The same for preset production without regions.mode.",
     severity: "warning",
-    each: (resource) => (at(resource.props, "regions", "mode") === undefined ? judgeZones(resource) : []),
+    each: (resource) => (at(resource.props, "regions", "mode") === undefined ? checkZoneLoss(resource) : []),
   },
 ];
 
-function judgeZones({ type, urn, props }: Resource): Finding[] {
+function checkZoneLoss({ type, urn, props }: Resource): Finding[] {
   const kind = targets[type];
   if (kind === undefined || props["preset"] !== "production") return [];
-  const spec = specOf(props);
-  const unborne = spec === undefined ? [] : getIntolerableZoneLosses(planLosses(spec, kind));
-  const [first] = unborne;
+  const spec = parseSpec(props);
+  const intolerable = spec === undefined ? [] : getIntolerableZoneLosses(planLosses(spec, kind));
+  const [first] = intolerable;
   if (first === undefined) return [];
-  const where = spec?.regions.mode === undefined ? "placement.zones" : "regions.list[].zones of each region";
-  const fix = `at least three members${kind === "kubernetes" ? "" : " on Kubernetes"}, and three zones in ${where}`;
-  const message = `preset production doesn't bear the loss of ${describeLossSubject(first.kind, unborne)} (writes: ${first.writes}; data: ${first.data}); want ${fix}`;
+  const option = spec?.regions.mode === undefined ? "placement.zones" : "regions.list[].zones of each region";
+  const fix = `at least three members${kind === "kubernetes" ? "" : " on Kubernetes"}, and three zones in ${option}`;
+  const message = `preset production doesn't bear the loss of ${describeLossSubject(first.kind, intolerable)} (writes: ${first.writes}; data: ${first.data}); want ${fix}`;
   return [{ urn, message }];
 }
 
 /** The fields that the planner reads. */
-const deciding = ["name", "system", "preset", "size", "members", "placement", "regions"];
+const plannerInputs = ["name", "system", "preset", "size", "members", "placement", "regions"];
 
 /** Returns undefined if a planner input is still unknown, or if the component itself rejects the spec. */
-function specOf(props: Resource["props"]): ClusterSpec | undefined {
+function parseSpec(props: Resource["props"]): ClusterSpec | undefined {
   const args = Object.fromEntries(Object.entries(props).filter(([key]) => Object.hasOwn(clusterSpecSchema.shape, key)));
   const regions = isMap(args["regions"]) ? { ...args["regions"], secret: undefined } : args["regions"];
-  if (deciding.some((key) => holdsUnknown(key === "regions" ? regions : args[key]))) return undefined;
+  if (plannerInputs.some((key) => containsUnknown(key === "regions" ? regions : args[key]))) return undefined;
   return readClusterArgs(withoutUnknown(args)).value;
 }
 
 /** Drops unknown values, so that defaults apply. */
 function withoutUnknown(value: unknown): unknown {
   if (!isMap(value)) return value;
-  const known = Object.entries(value).filter(([, item]) => isMap(item) || !holdsUnknown(item));
+  const known = Object.entries(value).filter(([, item]) => isMap(item) || !containsUnknown(item));
   return Object.fromEntries(known.map(([key, item]) => [key, withoutUnknown(item)]));
 }

@@ -11,7 +11,7 @@ import {
   type Problem,
   readNodeConfig,
 } from "@quorumkit/schema";
-import { at, holdsUnknown, type Resource, textAt, unknownValue, type Values } from "../resource.ts";
+import { at, containsUnknown, type Resource, stringAt, unknownValue, type Values } from "../resource.ts";
 import { isPresetWarning } from "./presets.ts";
 
 /** An entire config, or one of several layered files. */
@@ -25,7 +25,7 @@ export interface ConfigPart {
   values: Values;
 }
 
-export interface FoundConfig {
+export interface DiscoveredConfig {
   /** The node or the pod, for messages. */
   node: string;
   /** A key that all nodes of one cluster share. */
@@ -39,25 +39,25 @@ export interface FoundConfig {
 }
 
 /** The problems of a config, as far as they can be determined. */
-interface JudgedConfig {
+interface ConfigValidation {
   /** The config with its defaults; undefined if there are errors. */
   value: NodeConfig | undefined;
   problems: readonly Problem[];
 }
 
-const judged = new Map<string, JudgedConfig>();
+const validationCache = new Map<string, ConfigValidation>();
 
 /** Validates a config against the schema. Results are cached, because every policy needs a part of the same result. */
-export function judgeConfig({ wire, unknown }: FoundConfig): JudgedConfig {
+export function validateConfig({ wire, unknown }: DiscoveredConfig): ConfigValidation {
   const key = canonicalJson({ wire, unknown });
-  const known = judged.get(key);
+  const known = validationCache.get(key);
   if (known !== undefined) return known;
   const { value, errors, warnings } = readNodeConfig(wire);
   const problems = [...errors, ...warnings.filter((warning) => !isPresetWarning(warning))].filter(
     (problem) => !dependsOn(problem, unknown),
   );
   const result = { value, problems };
-  judged.set(key, result);
+  validationCache.set(key, result);
   return result;
 }
 
@@ -67,10 +67,10 @@ export function withoutUnknown(values: Values): { wire: Values; unknown: string[
   const clean = (map: Values, path: readonly string[]): Values =>
     Object.fromEntries(
       Object.entries(map).flatMap(([key, value]) => {
-        const place = [...path, camelCase(key)];
-        if (isMap(value)) return [[key, clean(value, place)]];
-        if (!holdsUnknown(value)) return [[key, value]];
-        unknown.push(place.join("."));
+        const optionPath = [...path, camelCase(key)];
+        if (isMap(value)) return [[key, clean(value, optionPath)]];
+        if (!containsUnknown(value)) return [[key, value]];
+        unknown.push(optionPath.join("."));
         return [];
       }),
     );
@@ -80,8 +80,8 @@ export function withoutUnknown(values: Values): { wire: Values; unknown: string[
 /** Returns whether a problem may depend on an unknown value, based on the fields that its rule reads. */
 function dependsOn({ path, rule }: Problem, unknown: readonly string[]): boolean {
   if (unknown.length === 0) return false;
-  const reads = nodeConfigModel.rules.find(({ id }) => id === rule)?.reads ?? [dotted(path)];
-  return reads.some((read) => unknown.some((place) => overlaps(read, place)));
+  const reads = nodeConfigModel.rules.find(({ id }) => id === rule)?.reads ?? [toOptionPath(path)];
+  return reads.some((read) => unknown.some((optionPath) => overlaps(read, optionPath)));
 }
 
 function overlaps(one: string, other: string): boolean {
@@ -89,19 +89,19 @@ function overlaps(one: string, other: string): boolean {
 }
 
 /** Converts `cluster.peers[1].host` to `cluster.peers`: a list is known or unknown in its entirety. */
-function dotted(path: string): string {
+function toOptionPath(path: string): string {
   return path.replace(/\[.*$/, "").split(".").map(camelCase).join(".");
 }
 
 /** Returns the part that caused a problem: the last one with the field, or the last part if none has it. */
-export function partOf({ parts }: FoundConfig, path: string): ConfigPart | undefined {
+export function findSourcePart({ parts }: DiscoveredConfig, path: string): ConfigPart | undefined {
   const keys = path.replace(/\[.*$/, "").split(".");
-  return parts.findLast(({ values }) => has(values, keys)) ?? parts.at(-1);
+  return parts.findLast(({ values }) => hasPath(values, keys)) ?? parts.at(-1);
 }
 
-function has(values: unknown, [key, ...rest]: readonly string[]): boolean {
+function hasPath(values: unknown, [key, ...rest]: readonly string[]): boolean {
   if (key === undefined) return true;
-  return isMap(values) && key in values && has(values[key], rest);
+  return isMap(values) && key in values && hasPath(values[key], rest);
 }
 
 // Node configs in the kit's own resources: NodeProcess, NodeConfigFile, NodeUnit and any other that carries one. Pure.
@@ -112,17 +112,18 @@ export const secretOptions: readonly string[] = listOptions(nodeConfigSchema)
   .map(({ path }) => path.join(".").replace(/\.(?:\[\]|\*).*$/, ""));
 
 /** Returns a resource's config, or undefined if it has none or the config is entirely unknown. */
-export function configOfResource({ type, urn, name, parent, props }: Resource): FoundConfig | undefined {
+export function getResourceConfig({ type, urn, name, parent, props }: Resource): DiscoveredConfig | undefined {
   const { config, secretConfig } = props;
   if (!type.startsWith("quorumkit:") || !isMap(config) || !("system" in config)) return undefined;
   const { wire, unknown } = withoutUnknown(isMap(secretConfig) ? layer(config, secretConfig) : config);
   // On Kubernetes this resource has no secrets, although a multi-region node requires them.
-  const apart = type.startsWith("quorumkit:kubernetes:") && "multi_region" in config;
+  const secretsAreSeparate = type.startsWith("quorumkit:kubernetes:") && "multi_region" in config;
   return {
-    node: textAt(config, "node", "id") ?? name,
-    cluster: `${parent ?? type}/${textAt(config, "cluster", "name") ?? name}`,
+    node: stringAt(config, "node", "id") ?? name,
+    cluster: `${parent ?? type}/${stringAt(config, "cluster", "name") ?? name}`,
     parts: [{ urn, title: "", file: "", values: isMap(secretConfig) ? layer(config, secretConfig) : config }],
     wire,
-    unknown: apart || at(props, "secretConfig") === unknownValue ? [...unknown, ...secretOptions] : unknown,
+    unknown:
+      secretsAreSeparate || at(props, "secretConfig") === unknownValue ? [...unknown, ...secretOptions] : unknown,
   };
 }

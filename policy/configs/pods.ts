@@ -4,49 +4,49 @@
  */
 import { isMap, layer, listOptions, mapAt, nodeConfigSchema, readLocated } from "@quorumkit/schema";
 import {
-  containersOf,
-  isOurs,
-  podTemplateOf,
-  replicasOf,
-  titleOf,
+  getContainers,
+  isKitObject,
+  getPodTemplate,
+  getReplicas,
+  describeObject,
   type KubernetesObject,
 } from "../kubernetes/object.ts";
-import { listAt, textAt, textsAt, type Values } from "../resource.ts";
-import { type ConfigPart, type FoundConfig, secretOptions, withoutUnknown } from "./found.ts";
+import { listAt, stringAt, stringMapAt, type Values } from "../resource.ts";
+import { type ConfigPart, type DiscoveredConfig, secretOptions, withoutUnknown } from "./found.ts";
 
 /** A file that cannot be parsed as a config. */
-export interface BadFile {
+export interface InvalidConfigFile {
   urn: string;
   message: string;
 }
 
 /** The pods' configs, and the files that are not valid configs. */
 interface PodConfigs {
-  configs: FoundConfig[];
-  bad: BadFile[];
+  configs: DiscoveredConfig[];
+  bad: InvalidConfigFile[];
   /** The objects that a pod reads its config from. */
   read: ReadonlySet<KubernetesObject>;
 }
 
 /** The origin of a path in a container. */
-type Source = { object: KubernetesObject; key: string } | { unseen: "secret" | "other" };
+type FileSource = { object: KubernetesObject; key: string } | { unseen: "secret" | "other" };
 
-export function podConfigsOf(objects: readonly KubernetesObject[]): PodConfigs {
-  const configs: FoundConfig[] = [];
-  const bad = new Map<string, BadFile>();
+export function findPodConfigs(objects: readonly KubernetesObject[]): PodConfigs {
+  const configs: DiscoveredConfig[] = [];
+  const bad = new Map<string, InvalidConfigFile>();
   const read = new Set<KubernetesObject>();
   for (const workload of objects) {
-    const template = podTemplateOf(workload);
+    const template = getPodTemplate(workload);
     if (template === undefined) continue;
-    for (const container of containersOf(template)) {
-      const files = configArguments(workload, container);
+    for (const container of getContainers(template)) {
+      const files = getConfigArguments(workload, container);
       if (files.length === 0) continue;
-      for (const pod of podsOf(workload, container, template, files, objects)) {
+      for (const pod of listPodNames(workload, container, template, files, objects)) {
         const sources = files.map((file) =>
-          sourceOf(expand(file, container, pod), container, template, workload, objects),
+          resolveFileSource(expandVariables(file, container, pod), container, template, workload, objects),
         );
         for (const source of sources) if ("object" in source) read.add(source.object);
-        const config = configOf(workload, pod ?? titleOf(workload), container, sources, bad);
+        const config = mergeConfigFiles(workload, pod ?? describeObject(workload), container, sources, bad);
         if (config !== undefined) configs.push(config);
       }
     }
@@ -55,13 +55,14 @@ export function podConfigsOf(objects: readonly KubernetesObject[]): PodConfigs {
 }
 
 /** Returns the config files that a container starts a node with; empty if it runs something else. */
-function configArguments(workload: KubernetesObject, container: Values): string[] {
+function getConfigArguments(workload: KubernetesObject, container: Values): string[] {
   const words = [...listAt(container, "command"), ...listAt(container, "args")].filter(
     (word): word is string => typeof word === "string",
   );
-  const image = textAt(container, "image") ?? "";
-  const ours = isOurs(workload) || image.includes("quorumkit") || words.some((word) => word.includes("quorumkit-node"));
-  if (!ours || !words.includes("start")) return [];
+  const image = stringAt(container, "image") ?? "";
+  const runsNode =
+    isKitObject(workload) || image.includes("quorumkit") || words.some((word) => word.includes("quorumkit-node"));
+  if (!runsNode || !words.includes("start")) return [];
   return words.flatMap((word, index) => {
     if (word.startsWith("--config=")) return [word.slice("--config=".length)];
     const next = words[index + 1];
@@ -70,7 +71,7 @@ function configArguments(workload: KubernetesObject, container: Values): string[
 }
 
 /** Returns the pod names. Undefined represents pods that all read the same files. */
-function podsOf(
+function listPodNames(
   workload: KubernetesObject,
   container: Values,
   template: Values,
@@ -79,14 +80,14 @@ function podsOf(
 ): (string | undefined)[] {
   const { kind, name, manifest } = workload;
   if (kind === "Pod") return [name];
-  const varying = files.filter((file) => expand(file, container, "") !== file);
+  const varying = files.filter((file) => expandVariables(file, container, "") !== file);
   if (kind !== "StatefulSet" || name === undefined || varying.length === 0) return [undefined];
   const { start = 0 } = mapAt(manifest, "spec", "ordinals");
   const first = typeof start === "number" ? start : 0;
-  const named = Array.from({ length: replicasOf(workload) ?? 0 }, (_, index) => `${name}-${first + index}`);
+  const named = Array.from({ length: getReplicas(workload) ?? 0 }, (_, index) => `${name}-${first + index}`);
   // With autoscaling, there may be as many pods as there are files.
-  const filed = varying.flatMap((file) => {
-    const source = sourceOf(expand(file, container, "*"), container, template, workload, objects);
+  const podsWithFiles = varying.flatMap((file) => {
+    const source = resolveFileSource(expandVariables(file, container, "*"), container, template, workload, objects);
     if (!("object" in source)) return [];
     const [before = "", after = ""] = source.key.split("*");
     return Object.keys(mapAt(source.object.manifest, "data"))
@@ -94,55 +95,56 @@ function podsOf(
       .map((key) => key.slice(before.length, key.length - after.length))
       .filter((pod) => pod.startsWith(`${name}-`) && /^\d+$/.test(pod.slice(name.length + 1)));
   });
-  return [...new Set([...named, ...filed])];
+  return [...new Set([...named, ...podsWithFiles])];
 }
 
 /** Expands `$(VAR)` references to the pod's name or the variable's literal value. */
-function expand(file: string, container: Values, pod: string | undefined): string {
+function expandVariables(file: string, container: Values, pod: string | undefined): string {
   return file.replace(/\$\(([A-Za-z_][A-Za-z0-9_]*)\)/g, (reference, variable: string) => {
-    const entry = listAt(container, "env").find((candidate) => textAt(candidate, "name") === variable);
-    const isName = textAt(entry, "valueFrom", "fieldRef", "fieldPath") === "metadata.name";
-    return (isName ? pod : textAt(entry, "value")) ?? reference;
+    const entry = listAt(container, "env").find((candidate) => stringAt(candidate, "name") === variable);
+    const isName = stringAt(entry, "valueFrom", "fieldRef", "fieldPath") === "metadata.name";
+    return (isName ? pod : stringAt(entry, "value")) ?? reference;
   });
 }
 
-function sourceOf(
+function resolveFileSource(
   file: string,
   container: Values,
   template: Values,
   workload: KubernetesObject,
   objects: readonly KubernetesObject[],
-): Source {
-  const mounts = listAt(container, "volumeMounts").filter((mount) => within(textAt(mount, "mountPath"), file));
-  const depth = (mount: unknown) => (textAt(mount, "mountPath") ?? "").length;
+): FileSource {
+  const mounts = listAt(container, "volumeMounts").filter((mount) => isInDirectory(stringAt(mount, "mountPath"), file));
+  const depth = (mount: unknown) => (stringAt(mount, "mountPath") ?? "").length;
   const [mount] = mounts.sort((one, other) => depth(other) - depth(one));
   const volume = listAt(template, "spec", "volumes").find(
-    (candidate) => textAt(candidate, "name") === textAt(mount, "name"),
+    (candidate) => stringAt(candidate, "name") === stringAt(mount, "name"),
   );
   const rest = file.slice(depth(mount)).replace(/^\/+/, "");
-  const path = [textAt(mount, "subPath"), rest].filter((part) => part !== undefined && part !== "").join("/");
+  const path = [stringAt(mount, "subPath"), rest].filter((part) => part !== undefined && part !== "").join("/");
   const projected = listAt(volume, "projected", "sources");
-  const candidates = (projected.length > 0 ? projected : [volume]).map((entry) => candidateOf(entry, path));
-  const fitting = candidates.find((candidate) => candidate !== undefined);
-  if (fitting === undefined) return { unseen: "other" };
-  const { kind, name, key } = fitting;
+  const candidates = (projected.length > 0 ? projected : [volume]).map((entry) => resolveVolumeSource(entry, path));
+  const match = candidates.find((candidate) => candidate !== undefined);
+  if (match === undefined) return { unseen: "other" };
+  const { kind, name, key } = match;
   const object = objects.find(
     (candidate) => candidate.kind === kind && candidate.name === name && candidate.namespace === workload.namespace,
   );
-  const holds =
-    object !== undefined && (key in textsAt(object.manifest, "data") || key in textsAt(object.manifest, "stringData"));
+  const hasKey =
+    object !== undefined &&
+    (key in stringMapAt(object.manifest, "data") || key in stringMapAt(object.manifest, "stringData"));
   // A name with `*` matches all keys of that form.
-  return holds || (object !== undefined && key.includes("*"))
+  return hasKey || (object !== undefined && key.includes("*"))
     ? { object, key }
     : { unseen: kind === "Secret" ? "secret" : "other" };
 }
 
-function within(directory: string | undefined, file: string): boolean {
+function isInDirectory(directory: string | undefined, file: string): boolean {
   return directory !== undefined && (file === directory || file.startsWith(`${directory.replace(/\/+$/, "")}/`));
 }
 
 /** Returns the object and key that a volume source provides for a path in the volume. */
-function candidateOf(
+function resolveVolumeSource(
   entry: unknown,
   path: string,
 ): { kind: string; name: string | undefined; key: string } | undefined {
@@ -155,33 +157,33 @@ function candidateOf(
   const key =
     items.length === 0
       ? path
-      : textAt(
-          items.find((item) => textAt(item, "path") === path),
+      : stringAt(
+          items.find((item) => stringAt(item, "path") === path),
           "key",
         );
   if (key === undefined) return undefined;
-  const name = textAt(source, "name") ?? textAt(source, "secretName");
+  const name = stringAt(source, "name") ?? stringAt(source, "secretName");
   return { kind: isSecret ? "Secret" : "ConfigMap", name, key };
 }
 
 /** Returns the decoded content of a key. */
-export function contentOf({ manifest, kind }: KubernetesObject, key: string): string | undefined {
-  const open = textsAt(manifest, kind === "Secret" ? "stringData" : "data")[key];
-  if (open !== undefined || kind !== "Secret") return open;
-  const encoded = textsAt(manifest, "data")[key];
+export function getKeyContent({ manifest, kind }: KubernetesObject, key: string): string | undefined {
+  const plaintext = stringMapAt(manifest, kind === "Secret" ? "stringData" : "data")[key];
+  if (plaintext !== undefined || kind !== "Secret") return plaintext;
+  const encoded = stringMapAt(manifest, "data")[key];
   return encoded === undefined ? undefined : Buffer.from(encoded, "base64").toString("utf8");
 }
 
 /** Merges the files. Returns undefined if a file that is not from a Secret is unavailable. */
-function configOf(
+function mergeConfigFiles(
   workload: KubernetesObject,
   node: string,
   container: Values,
-  sources: readonly Source[],
-  bad: Map<string, BadFile>,
-): FoundConfig | undefined {
+  sources: readonly FileSource[],
+  bad: Map<string, InvalidConfigFile>,
+): DiscoveredConfig | undefined {
   const parts: ConfigPart[] = [];
-  const unseen: string[] = [...setByEnvironment(container)];
+  const unseen: string[] = [...listOptionsSetByEnv(container)];
   for (const source of sources) {
     if ("unseen" in source) {
       if (source.unseen === "other") return undefined;
@@ -189,8 +191,8 @@ function configOf(
       continue;
     }
     const { object, key } = source;
-    const title = titleOf(object);
-    const values = readConfigText(contentOf(object, key) ?? "");
+    const title = describeObject(object);
+    const values = readConfigText(getKeyContent(object, key) ?? "");
     if (values === undefined) {
       const message = `${title}, ${key} is no map in YAML, and no node starts with it; write options as KEY: VALUE`;
       bad.set(`${object.resource.urn} ${key}`, { urn: object.resource.urn, message });
@@ -199,16 +201,16 @@ function configOf(
     parts.push({ urn: object.resource.urn, title, file: key, values });
   }
   const { wire, unknown } = withoutUnknown(parts.reduce<Values>((below, { values }) => layer(below, values), {}));
-  const cluster = `${workload.namespace}/${textAt(wire, "cluster", "name") ?? workload.labels["app.kubernetes.io/instance"] ?? ""}`;
+  const cluster = `${workload.namespace}/${stringAt(wire, "cluster", "name") ?? workload.labels["app.kubernetes.io/instance"] ?? ""}`;
   return { node, cluster, parts, wire, unknown: [...new Set([...unknown, ...unseen])] };
 }
 
-const texts = new Map<string, Values | undefined>();
+const parseCache = new Map<string, Values | undefined>();
 
 /** Parses a config file, or returns undefined if it is invalid. An empty file has no options. Cached across policies. */
 export function readConfigText(text: string): Values | undefined {
-  if (!texts.has(text)) texts.set(text, parseConfig(text));
-  return texts.get(text);
+  if (!parseCache.has(text)) parseCache.set(text, parseConfig(text));
+  return parseCache.get(text);
 }
 
 function parseConfig(text: string): Values | undefined {
@@ -217,12 +219,12 @@ function parseConfig(text: string): Values | undefined {
   return value === null ? {} : isMap(value) ? value : undefined;
 }
 
-const byVariable = listOptions(nodeConfigSchema).flatMap(({ path, details }) =>
+const optionsByVariable = listOptions(nodeConfigSchema).flatMap(({ path, details }) =>
   (details.env ?? []).map((variable) => ({ variable, path: path.join(".") })),
 );
 
 /** Lists the options set by the container's environment. They override files, and their values may come from a Secret. */
-function setByEnvironment(container: Values): string[] {
-  const variables = listAt(container, "env").map((entry) => textAt(entry, "name"));
-  return byVariable.filter(({ variable }) => variables.includes(variable)).map(({ path }) => path);
+function listOptionsSetByEnv(container: Values): string[] {
+  const variables = listAt(container, "env").map((entry) => stringAt(entry, "name"));
+  return optionsByVariable.filter(({ variable }) => variables.includes(variable)).map(({ path }) => path);
 }

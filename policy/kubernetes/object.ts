@@ -1,6 +1,6 @@
 /** The Kubernetes objects among a stack's resources. */
 import { isMap, mapAt } from "@quorumkit/schema";
-import { at, holdsUnknown, listAt, textAt, textsAt, type Resource, type Values } from "../resource.ts";
+import { at, containsUnknown, listAt, stringAt, stringMapAt, type Resource, type Values } from "../resource.ts";
 
 export interface KubernetesObject {
   resource: Resource;
@@ -13,41 +13,41 @@ export interface KubernetesObject {
 }
 
 /** Returns undefined if the resource is not a Kubernetes object. */
-export function objectOf(resource: Resource): KubernetesObject | undefined {
+export function toKubernetesObject(resource: Resource): KubernetesObject | undefined {
   if (!/^kubernetes:[^:]+\/[^:]+:[A-Za-z]+$/.test(resource.type)) return undefined;
   const { props: manifest } = resource;
   return {
     resource,
-    kind: textAt(manifest, "kind") ?? resource.type.slice(resource.type.lastIndexOf(":") + 1),
-    name: textAt(manifest, "metadata", "name"),
-    namespace: textAt(manifest, "metadata", "namespace") ?? "default",
-    labels: textsAt(manifest, "metadata", "labels"),
+    kind: stringAt(manifest, "kind") ?? resource.type.slice(resource.type.lastIndexOf(":") + 1),
+    name: stringAt(manifest, "metadata", "name"),
+    namespace: stringAt(manifest, "metadata", "namespace") ?? "default",
+    labels: stringMapAt(manifest, "metadata", "labels"),
     manifest,
   };
 }
 
-export function objectsOf(resources: readonly Resource[]): KubernetesObject[] {
-  return resources.map(objectOf).filter((object) => object !== undefined);
+export function listKubernetesObjects(resources: readonly Resource[]): KubernetesObject[] {
+  return resources.map(toKubernetesObject).filter((object) => object !== undefined);
 }
 
 /** Returns whether the object's labels mark it as part of a quorumkit cluster. */
-export function isOurs({ labels }: KubernetesObject): boolean {
+export function isKitObject({ labels }: KubernetesObject): boolean {
   return labels["app.kubernetes.io/part-of"] === "quorumkit";
 }
 
-export function clusterOf({ labels }: KubernetesObject): string | undefined {
+export function getClusterName({ labels }: KubernetesObject): string | undefined {
   return labels["app.kubernetes.io/instance"];
 }
 
 /** Returns a display name such as `StatefulSet orders`. */
-export function titleOf({ kind, name, resource }: KubernetesObject): string {
+export function describeObject({ kind, name, resource }: KubernetesObject): string {
   return `${kind} ${name ?? resource.name}`;
 }
 
 /** Returns a workload's pod template, or the manifest itself for a Pod. */
-export function podTemplateOf({ kind, manifest }: KubernetesObject): Values | undefined {
+export function getPodTemplate({ kind, manifest }: KubernetesObject): Values | undefined {
   if (kind === "Pod") return manifest;
-  const place: Readonly<Record<string, readonly string[]>> = {
+  const templatePaths: Readonly<Record<string, readonly string[]>> = {
     StatefulSet: ["spec", "template"],
     Deployment: ["spec", "template"],
     DaemonSet: ["spec", "template"],
@@ -55,35 +55,37 @@ export function podTemplateOf({ kind, manifest }: KubernetesObject): Values | un
     Job: ["spec", "template"],
     CronJob: ["spec", "jobTemplate", "spec", "template"],
   };
-  const path = place[kind];
+  const path = templatePaths[kind];
   return path === undefined ? undefined : mapAt(manifest, ...path);
 }
 
 /** Returns whether a preview cannot determine which selectors match a workload's pods. */
 export function hasUnknownPodLabels(object: KubernetesObject): boolean {
-  const template = podTemplateOf(object) ?? {};
-  return Object.keys(template).length === 0 || holdsUnknown(at(template, "metadata", "labels"));
+  const template = getPodTemplate(object) ?? {};
+  return Object.keys(template).length === 0 || containsUnknown(at(template, "metadata", "labels"));
 }
 
 /** Returns a pod's regular containers, without init containers. */
-export function containersOf(template: Values): Values[] {
+export function getContainers(template: Values): Values[] {
   return listAt(template, "spec", "containers").filter(isMap);
 }
 
 /** Finds the members' StatefulSets, each with its replica count (undefined if unknown). */
-export function memberSetsOf(
+export function findMemberSets(
   objects: readonly KubernetesObject[],
 ): { set: KubernetesObject; members: number | undefined }[] {
-  return objects.filter(isMemberSet).map((set) => ({ set, members: replicasOf(set) }));
+  return objects.filter(isMemberSet).map((set) => ({ set, members: getReplicas(set) }));
 }
 
 /** Returns whether a StatefulSet's pods are the members of a quorumkit cluster. */
 export function isMemberSet(object: KubernetesObject): boolean {
-  return object.kind === "StatefulSet" && isOurs(object) && object.labels["app.kubernetes.io/component"] === "node";
+  return (
+    object.kind === "StatefulSet" && isKitObject(object) && object.labels["app.kubernetes.io/component"] === "node"
+  );
 }
 
 /** Returns a workload's replica count, which defaults to 1 as in Kubernetes. */
-export function replicasOf({ manifest }: KubernetesObject): number | undefined {
+export function getReplicas({ manifest }: KubernetesObject): number | undefined {
   const replicas = at(manifest, "spec", "replicas") ?? 1;
   return typeof replicas === "number" ? replicas : undefined;
 }

@@ -1,22 +1,22 @@
 /** Policies for a cluster's objects: restricted pod security, secrets only in Secrets, and a default-deny network. Pure. */
 import { isMap, listOptions, mapAt, nodeConfigSchema, snakeCase } from "@quorumkit/schema";
 import { matchesSelector } from "@quorumkit/components/internal/plan/label-selector.ts";
-import { contentOf, readConfigText } from "../configs/pods.ts";
+import { getKeyContent, readConfigText } from "../configs/pods.ts";
 import type { Finding, Policy } from "../policy.ts";
-import { at, holdsUnknown, listAt, textsAt, unknownValue, type Values } from "../resource.ts";
+import { at, containsUnknown, listAt, stringMapAt, unknownValue, type Values } from "../resource.ts";
 import {
-  clusterOf,
+  getClusterName,
   hasUnknownPodLabels,
-  isOurs,
+  isKitObject,
   type KubernetesObject,
-  objectOf,
-  objectsOf,
-  podTemplateOf,
-  titleOf,
+  toKubernetesObject,
+  listKubernetesObjects,
+  getPodTemplate,
+  describeObject,
 } from "./object.ts";
 
 /** The volume types that restricted pod security allows. */
-const volumeKinds = [
+const allowedVolumeTypes = [
   "configMap",
   "csi",
   "downwardAPI",
@@ -33,52 +33,63 @@ export const restrictedPods: Policy = {
     "Every pod of a cluster meets restricted pod security and has a read-only root: no root, no privileges, no capabilities, nothing of the machine.",
   severity: "error",
   each: (resource) => {
-    const object = objectOf(resource);
-    const template = object === undefined ? undefined : podTemplateOf(object);
-    if (object === undefined || template === undefined || !isOurs(object)) return [];
-    return podProblems(template).map((problem) => ({ urn: resource.urn, message: `${titleOf(object)}: ${problem}` }));
+    const object = toKubernetesObject(resource);
+    const template = object === undefined ? undefined : getPodTemplate(object);
+    if (object === undefined || template === undefined || !isKitObject(object)) return [];
+    return checkPod(template).map((problem) => ({
+      urn: resource.urn,
+      message: `${describeObject(object)}: ${problem}`,
+    }));
   },
 };
 
-function podProblems(template: Values): string[] {
+function checkPod(template: Values): string[] {
   const pod = at(template, "spec");
   const security = at(pod, "securityContext");
   const shared = ["hostNetwork", "hostPID", "hostIPC"].filter((name) => at(pod, name) === true);
   const volumes = listAt(pod, "volumes").flatMap((volume) =>
     isMap(volume)
       ? Object.keys(volume)
-          .filter((key) => key !== "name" && !volumeKinds.includes(key) && volume[key] !== null)
-          .map((key) => `volume ${String(volume["name"])} is a ${key}; use one of ${volumeKinds.join(", ")}`)
+          .filter((key) => key !== "name" && !allowedVolumeTypes.includes(key) && volume[key] !== null)
+          .map((key) => `volume ${String(volume["name"])} is a ${key}; use one of ${allowedVolumeTypes.join(", ")}`)
       : [],
   );
   const containers = ["initContainers", "containers", "ephemeralContainers"].flatMap((list) =>
-    listAt(pod, list).flatMap((container) => containerProblems(container, security)),
+    listAt(pod, list).flatMap((container) => checkContainer(container, security)),
   );
   return [...shared.map((name) => `spec.${name} is true; leave it out`), ...volumes, ...containers];
 }
 
-function containerProblems(container: unknown, pod: unknown): string[] {
-  const own = at(container, "securityContext");
-  const either = (...path: string[]) => at(own, ...path) ?? at(pod, ...path);
-  const seccomp = either("seccompProfile", "type");
-  const dropped = listAt(own, "capabilities", "drop");
-  const added = listAt(own, "capabilities", "add").filter(
+function checkContainer(container: unknown, pod: unknown): string[] {
+  const containerSecurity = at(container, "securityContext");
+  const getEffective = (...path: string[]) => at(containerSecurity, ...path) ?? at(pod, ...path);
+  const seccomp = getEffective("seccompProfile", "type");
+  const dropped = listAt(containerSecurity, "capabilities", "drop");
+  const added = listAt(containerSecurity, "capabilities", "add").filter(
     (name) => name !== "NET_BIND_SERVICE" && name !== unknownValue,
   );
   const hostPorts = listAt(container, "ports")
     .map((port) => at(port, "hostPort") ?? 0)
     .some((port) => port !== unknownValue && Number(port) > 0);
   const checks: [boolean, string][] = [
-    [is(either("runAsNonRoot"), true), "securityContext.runAsNonRoot isn't true; set it on the pod or the container"],
-    [either("runAsUser") !== 0, "securityContext.runAsUser is 0; name an account that isn't root"],
-    [is(at(own, "allowPrivilegeEscalation"), false), "securityContext.allowPrivilegeEscalation isn't false; set it"],
-    [at(own, "privileged") !== true, "securityContext.privileged is true; leave it out"],
     [
-      is(at(own, "readOnlyRootFilesystem"), true),
+      equalsOrUnknown(getEffective("runAsNonRoot"), true),
+      "securityContext.runAsNonRoot isn't true; set it on the pod or the container",
+    ],
+    [getEffective("runAsUser") !== 0, "securityContext.runAsUser is 0; name an account that isn't root"],
+    [
+      equalsOrUnknown(at(containerSecurity, "allowPrivilegeEscalation"), false),
+      "securityContext.allowPrivilegeEscalation isn't false; set it",
+    ],
+    [at(containerSecurity, "privileged") !== true, "securityContext.privileged is true; leave it out"],
+    [
+      equalsOrUnknown(at(containerSecurity, "readOnlyRootFilesystem"), true),
       "securityContext.readOnlyRootFilesystem isn't true; set it, and mount an emptyDir where it writes",
     ],
     [
-      dropped.includes("ALL") || dropped.includes(unknownValue) || at(own, "capabilities", "drop") === unknownValue,
+      dropped.includes("ALL") ||
+        dropped.includes(unknownValue) ||
+        at(containerSecurity, "capabilities", "drop") === unknownValue,
       "securityContext.capabilities.drop hasn't ALL; add it",
     ],
     [added.length === 0, `securityContext.capabilities.add has ${added.join(", ")}; leave it out`],
@@ -87,73 +98,73 @@ function containerProblems(container: unknown, pod: unknown): string[] {
       "securityContext.seccompProfile.type is neither RuntimeDefault nor Localhost; set RuntimeDefault",
     ],
     [
-      [undefined, "Default"].includes(textOf(at(own, "procMount"))),
+      [undefined, "Default"].includes(asString(at(containerSecurity, "procMount"))),
       "securityContext.procMount isn't Default; leave it out",
     ],
     [!hostPorts, "a port has a hostPort; use a Service"],
   ];
-  const name = textOf(at(container, "name")) ?? "";
-  return checks.filter(([holds]) => !holds).map(([, message]) => `container ${name}: ${message}`);
+  const name = asString(at(container, "name")) ?? "";
+  return checks.filter(([passes]) => !passes).map(([, message]) => `container ${name}: ${message}`);
 }
 
 /** An unknown value passes, and is checked once it is known. */
-function is(value: unknown, wanted: boolean): boolean {
-  return value === wanted || value === unknownValue;
+function equalsOrUnknown(value: unknown, expected: boolean): boolean {
+  return value === expected || value === unknownValue;
 }
 
-function textOf(value: unknown): string | undefined {
+function asString(value: unknown): string | undefined {
   return typeof value === "string" ? value : undefined;
 }
 
 /** Shorter strings could occur elsewhere by chance. */
-const leastLength = 8;
+const minSecretLength = 8;
 
 export const noSecretsInConfigMaps: Policy = {
   name: "no-secrets-in-config-maps",
   description: "No ConfigMap of a cluster has a secret option, a private key, or what a Secret of the stack has.",
   severity: "error",
   each: (resource) => {
-    const object = objectOf(resource);
-    return object === undefined || !isOpen(object)
+    const object = toKubernetesObject(resource);
+    return object === undefined || !isKitConfigMap(object)
       ? []
-      : Object.keys(textsAt(object.manifest, "data")).flatMap((key) => revealed(object, key));
+      : Object.keys(stringMapAt(object.manifest, "data")).flatMap((key) => findExposedSecrets(object, key));
   },
   all: (resources) => {
-    const objects = objectsOf(resources);
-    const open = objects.filter(isOpen);
+    const objects = listKubernetesObjects(resources);
+    const configMaps = objects.filter(isKitConfigMap);
     const secrets = objects.filter(({ kind }) => kind === "Secret");
-    const contents = secrets.flatMap((secret) => secretTexts(secret).map((entry) => ({ ...entry, secret })));
-    return open.flatMap((object) =>
-      Object.entries(textsAt(object.manifest, "data")).flatMap(([key, text]) =>
+    const contents = secrets.flatMap((secret) => listSecretValues(secret).map((entry) => ({ ...entry, secret })));
+    return configMaps.flatMap((object) =>
+      Object.entries(stringMapAt(object.manifest, "data")).flatMap(([key, text]) =>
         contents
           .filter(({ value }) => text.includes(value))
           .map(({ secret, key: from }) => ({
             urn: object.resource.urn,
-            message: `${titleOf(object)}, ${key} has the content of ${titleOf(secret)}, ${from}; take it out and mount the Secret`,
+            message: `${describeObject(object)}, ${key} has the content of ${describeObject(secret)}, ${from}; take it out and mount the Secret`,
           })),
       ),
     );
   },
 };
 
-function isOpen(object: KubernetesObject): boolean {
-  return object.kind === "ConfigMap" && isOurs(object);
+function isKitConfigMap(object: KubernetesObject): boolean {
+  return object.kind === "ConfigMap" && isKitObject(object);
 }
 
 /** Finds the secrets in a file that are recognizable by their format or option name. */
-function revealed(object: KubernetesObject, key: string): Finding[] {
-  const text = contentOf(object, key) ?? "";
-  const where = `${titleOf(object)}, ${key}`;
+function findExposedSecrets(object: KubernetesObject, key: string): Finding[] {
+  const text = getKeyContent(object, key) ?? "";
+  const location = `${describeObject(object)}, ${key}`;
   const fix = "put it into a Secret that the pod mounts";
   const { urn } = object.resource;
   const values = /\.(?:ya?ml|json)$/.test(key) ? readConfigText(text) : undefined;
   return [
     ...(/-----BEGIN [A-Z ]*PRIVATE KEY-----/.test(text)
-      ? [{ urn, message: `${where} has a private key; ${fix}` }]
+      ? [{ urn, message: `${location} has a private key; ${fix}` }]
       : []),
     ...secretPaths
-      .filter((path) => values !== undefined && isGiven(values, path))
-      .map((path) => ({ urn, message: `${where} has ${path.map(snakeCase).join(".")}, which is secret; ${fix}` })),
+      .filter((path) => values !== undefined && hasValueAt(values, path))
+      .map((path) => ({ urn, message: `${location} has ${path.map(snakeCase).join(".")}, which is secret; ${fix}` })),
   ];
 }
 
@@ -162,36 +173,36 @@ const secretPaths = listOptions(nodeConfigSchema)
   .map(({ path }) => path);
 
 /** Returns whether a path has a value. `[]` matches any list item and `*` any map key. */
-function isGiven(value: unknown, [name, ...rest]: readonly string[]): boolean {
+function hasValueAt(value: unknown, [name, ...rest]: readonly string[]): boolean {
   if (name === undefined) return value !== undefined && value !== null && value !== "";
-  if (name === "[]") return Array.isArray(value) && value.some((item) => isGiven(item, rest));
+  if (name === "[]") return Array.isArray(value) && value.some((item) => hasValueAt(item, rest));
   if (!isMap(value)) return false;
   return name === "*"
-    ? Object.values(value).some((item) => isGiven(item, rest))
-    : isGiven(value[snakeCase(name)], rest);
+    ? Object.values(value).some((item) => hasValueAt(item, rest))
+    : hasValueAt(value[snakeCase(name)], rest);
 }
 
 /** Lists a Secret's sensitive values: secret options in config files, otherwise single-line strings. Certificates are public. */
-function secretTexts(secret: KubernetesObject): { key: string; value: string }[] {
+function listSecretValues(secret: KubernetesObject): { key: string; value: string }[] {
   const keys = new Set(["data", "stringData"].flatMap((field) => Object.keys(mapAt(secret.manifest, field))));
   return [...keys].flatMap((key) => {
-    const text = contentOf(secret, key)?.trim() ?? "";
+    const text = getKeyContent(secret, key)?.trim() ?? "";
     const values = /\.(?:ya?ml|json)$/.test(key) ? readConfigText(text) : undefined;
-    const found = values === undefined ? [text] : secretPaths.flatMap((path) => textsIn(values, path));
+    const found = values === undefined ? [text] : secretPaths.flatMap((path) => collectStringsAt(values, path));
     return found
-      .filter((value) => value.length >= leastLength && !value.includes("\n"))
+      .filter((value) => value.length >= minSecretLength && !value.includes("\n"))
       .map((value) => ({ key, value }));
   });
 }
 
-function textsIn(value: unknown, [name, ...rest]: readonly string[]): string[] {
+function collectStringsAt(value: unknown, [name, ...rest]: readonly string[]): string[] {
   if (name === undefined) return typeof value === "string" ? [value] : [];
-  if (name === "[]") return Array.isArray(value) ? value.flatMap((item) => textsIn(item, rest)) : [];
+  if (name === "[]") return Array.isArray(value) ? value.flatMap((item) => collectStringsAt(item, rest)) : [];
   if (!isMap(value)) return [];
   const below: Values = value;
   return name === "*"
-    ? Object.values(below).flatMap((item) => textsIn(item, rest))
-    : textsIn(below[snakeCase(name)], rest);
+    ? Object.values(below).flatMap((item) => collectStringsAt(item, rest))
+    : collectStringsAt(below[snakeCase(name)], rest);
 }
 
 /** Traffic that no network policy allows must be denied. */
@@ -201,29 +212,29 @@ export const deniedByDefault: Policy = {
     "Where a cluster has network policies, one denies every pod of it all traffic in both directions that no other allows.",
   severity: "error",
   all: (resources) => {
-    const objects = objectsOf(resources).filter(isOurs);
+    const objects = listKubernetesObjects(resources).filter(isKitObject);
     const policies = objects.filter(({ kind }) => kind === "NetworkPolicy");
-    const guarded = new Set(policies.map(keyOf));
+    const guarded = new Set(policies.map(getClusterKey));
     return objects
-      .filter((object) => guarded.has(keyOf(object)) && podTemplateOf(object) !== undefined)
+      .filter((object) => guarded.has(getClusterKey(object)) && getPodTemplate(object) !== undefined)
       .filter((object) => !hasUnknownPodLabels(object))
-      .filter((object) => !policies.some((policy) => denies(policy, object)))
+      .filter((object) => !policies.some((policy) => isDefaultDenyFor(policy, object)))
       .map((object) => ({
         urn: object.resource.urn,
-        message: `no NetworkPolicy of ${clusterOf(object) ?? "the cluster"} denies the pods of ${titleOf(object)} what isn't allowed; add one that selects them, with policyTypes Ingress and Egress and no rules`,
+        message: `no NetworkPolicy of ${getClusterName(object) ?? "the cluster"} denies the pods of ${describeObject(object)} what isn't allowed; add one that selects them, with policyTypes Ingress and Egress and no rules`,
       }));
   },
 };
 
-function keyOf(object: KubernetesObject): string {
-  return `${object.namespace}/${clusterOf(object) ?? ""}`;
+function getClusterKey(object: KubernetesObject): string {
+  return `${object.namespace}/${getClusterName(object) ?? ""}`;
 }
 
-function denies(policy: KubernetesObject, workload: KubernetesObject): boolean {
+function isDefaultDenyFor(policy: KubernetesObject, workload: KubernetesObject): boolean {
   const spec = at(policy.manifest, "spec");
   const types = listAt(spec, "policyTypes");
-  const labels = textsAt(podTemplateOf(workload), "metadata", "labels");
-  if (holdsUnknown(spec) && listAt(spec, "ingress").length + listAt(spec, "egress").length === 0) return true;
+  const labels = stringMapAt(getPodTemplate(workload), "metadata", "labels");
+  if (containsUnknown(spec) && listAt(spec, "ingress").length + listAt(spec, "egress").length === 0) return true;
   return (
     policy.namespace === workload.namespace &&
     types.includes("Ingress") &&

@@ -2,27 +2,27 @@ import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { unknownValue } from "../resource.ts";
 import {
-  alsoHas,
-  findingsOf,
+  withOptions,
+  getFindings,
   objectResource,
-  refusedBy,
+  getRejectingPolicies,
   registerCluster,
-  type Change,
+  type ManifestChange,
   type Manifest,
 } from "../testing/resources.ts";
 
 const clusterResources = await registerCluster();
 
 /** Returns one policy's message for the changed objects, and asserts that no other policy rejects them. */
-function refusal(name: string, changes: Record<string, Change>): string {
+function getViolation(name: string, changes: Record<string, ManifestChange>): string {
   const resources = clusterResources(changes);
-  assert.deepEqual(refusedBy(resources), [name]);
-  return findingsOf(name, resources)
+  assert.deepEqual(getRejectingPolicies(resources), [name]);
+  return getFindings(name, resources)
     .map(({ message }) => message)
     .join("\n");
 }
 
-function containerOf({ spec }: Manifest): Record<string, unknown> {
+function getContainer({ spec }: Manifest): Record<string, unknown> {
   const { template } = spec as { template: { spec: { containers: Record<string, unknown>[] } } };
   const [container] = template.spec.containers;
   assert.ok(container);
@@ -39,22 +39,25 @@ describe("disruption budget", () => {
   });
 
   test("must keep a majority, as a number or a percentage", () => {
-    assert.match(refusal(name, budget({ minAvailable: 1 })), /lets 2 of 3 members go at once; set minAvailable: 2/);
-    assert.match(refusal(name, budget({ maxUnavailable: 2 })), /lets 2 of 3/);
-    assert.match(refusal(name, budget({ maxUnavailable: "50%" })), /lets 2 of 3/);
-    assert.deepEqual(refusedBy(clusterResources(budget({ maxUnavailable: 1 }))), []);
-    assert.deepEqual(refusedBy(clusterResources(budget({ minAvailable: "51%" }))), []);
-    assert.deepEqual(refusedBy(clusterResources(budget({ minAvailable: unknownValue }))), []);
+    assert.match(
+      getViolation(name, budget({ minAvailable: 1 })),
+      /lets 2 of 3 members go at once; set minAvailable: 2/,
+    );
+    assert.match(getViolation(name, budget({ maxUnavailable: 2 })), /lets 2 of 3/);
+    assert.match(getViolation(name, budget({ maxUnavailable: "50%" })), /lets 2 of 3/);
+    assert.deepEqual(getRejectingPolicies(clusterResources(budget({ maxUnavailable: 1 }))), []);
+    assert.deepEqual(getRejectingPolicies(clusterResources(budget({ minAvailable: "51%" }))), []);
+    assert.deepEqual(getRejectingPolicies(clusterResources(budget({ minAvailable: unknownValue }))), []);
   });
 
   test("must exist and select the members", () => {
     const resources = clusterResources().filter((resource) => resource.name !== "nodes-disruption");
     assert.match(
-      findingsOf(name, resources)[0]?.message ?? "",
+      getFindings(name, resources)[0]?.message ?? "",
       /no PodDisruptionBudget selects the pods of StatefulSet orders/,
     );
     const astray = ({ spec }: Manifest) => void (spec["selector"] = { matchLabels: { app: "other" } });
-    assert.match(refusal(name, { "nodes-disruption": astray }), /no PodDisruptionBudget selects/);
+    assert.match(getViolation(name, { "nodes-disruption": astray }), /no PodDisruptionBudget selects/);
   });
 });
 
@@ -62,22 +65,22 @@ describe("update strategy", () => {
   const name = "members-roll-one-at-a-time";
 
   test("may be OnDelete only if KubernetesCluster replaces the pods", () => {
-    assert.deepEqual(refusedBy(clusterResources()), []);
+    assert.deepEqual(getRejectingPolicies(clusterResources()), []);
     const unmanaged = ({ metadata }: Manifest) => void (metadata.annotations = {});
-    assert.match(refusal(name, { nodes: unmanaged }), /OnDelete.*set RollingUpdate/);
+    assert.match(getViolation(name, { nodes: unmanaged }), /OnDelete.*set RollingUpdate/);
   });
 
   test("may be RollingUpdate of one pod at a time", () => {
-    const rolling = (maxUnavailable: number): Record<string, Change> => ({
+    const rolling = (maxUnavailable: number): Record<string, ManifestChange> => ({
       nodes: ({ spec }) => void (spec["updateStrategy"] = { type: "RollingUpdate", rollingUpdate: { maxUnavailable } }),
     });
-    assert.deepEqual(refusedBy(clusterResources(rolling(1))), []);
-    assert.match(refusal(name, rolling(2)), /maxUnavailable of StatefulSet orders is 2/);
+    assert.deepEqual(getRejectingPolicies(clusterResources(rolling(1))), []);
+    assert.match(getViolation(name, rolling(2)), /maxUnavailable of StatefulSet orders is 2/);
   });
 
   test("must be that of a StatefulSet", () => {
     const deployment = clusterResources({ nodes: (manifest) => void (manifest.kind = "Deployment") });
-    assert.match(findingsOf(name, deployment)[0]?.message ?? "", /make it a StatefulSet/);
+    assert.match(getFindings(name, deployment)[0]?.message ?? "", /make it a StatefulSet/);
   });
 });
 
@@ -90,18 +93,21 @@ describe("volumes of members", () => {
   });
 
   test("are retained, unless the policy's options list the cluster", async () => {
-    assert.match(refusal(name, retention("whenDeleted")), /whenDeleted of StatefulSet orders is Delete.*set Retain/);
+    assert.match(
+      getViolation(name, retention("whenDeleted")),
+      /whenDeleted of StatefulSet orders is Delete.*set Retain/,
+    );
     const disposable = await registerCluster({ target: { kind: "kubernetes", kubernetes: { keepData: false } } });
     const options = { clusters_that_may_lose_their_data: ["orders"] };
-    assert.equal(findingsOf(name, disposable()).length, 1);
-    assert.deepEqual(findingsOf(name, disposable(), options), []);
-    assert.match(refusal(name, retention("whenScaled")), /whenScaled/);
-    assert.equal(findingsOf(name, clusterResources(retention("whenScaled")), options).length, 1);
+    assert.equal(getFindings(name, disposable()).length, 1);
+    assert.deepEqual(getFindings(name, disposable(), options), []);
+    assert.match(getViolation(name, retention("whenScaled")), /whenScaled/);
+    assert.equal(getFindings(name, clusterResources(retention("whenScaled")), options).length, 1);
   });
 
   test("must exist", () => {
     assert.match(
-      refusal(name, { nodes: ({ spec }) => void (spec["volumeClaimTemplates"] = []) }),
+      getViolation(name, { nodes: ({ spec }) => void (spec["volumeClaimTemplates"] = []) }),
       /no volumeClaimTemplates/,
     );
   });
@@ -111,14 +117,14 @@ describe("pods", () => {
   const name = "pods-are-restricted";
   const container = (change: (fields: Record<string, unknown>) => void) => ({
     "load-balancer": (manifest: Manifest) => {
-      change(containerOf(manifest));
+      change(getContainer(manifest));
     },
   });
   const security = (fields: Record<string, unknown>) =>
     container((found) => void (found["securityContext"] = { ...(found["securityContext"] as object), ...fields }));
 
   test("must be restricted in every workload", () => {
-    const cases: [Record<string, Change>, RegExp][] = [
+    const cases: [Record<string, ManifestChange>, RegExp][] = [
       [security({ privileged: true }), /privileged is true/],
       [security({ allowPrivilegeEscalation: true }), /allowPrivilegeEscalation isn't false/],
       [security({ readOnlyRootFilesystem: false }), /readOnlyRootFilesystem isn't true/],
@@ -129,20 +135,23 @@ describe("pods", () => {
       [security({ capabilities: { drop: ["ALL"], add: ["NET_ADMIN"] } }), /add has NET_ADMIN/],
       [container((found) => void (found["ports"] = [{ containerPort: 80, hostPort: 80 }])), /hostPort/],
     ];
-    for (const [changes, message] of cases) assert.match(refusal(name, changes), message);
+    for (const [changes, message] of cases) assert.match(getViolation(name, changes), message);
   });
 
   test("must not access the host", () => {
-    const pod = (fields: Record<string, unknown>): Record<string, Change> => ({
+    const pod = (fields: Record<string, unknown>): Record<string, ManifestChange> => ({
       nodes: ({ spec }) => Object.assign((spec as { template: { spec: object } }).template.spec, fields),
     });
-    assert.match(refusal(name, pod({ hostNetwork: true })), /hostNetwork is true/);
+    assert.match(getViolation(name, pod({ hostNetwork: true })), /hostNetwork is true/);
     const list = (path: Record<string, unknown>) => ({
       nodes: ({ spec }: Manifest) => {
         (spec as { template: { spec: { volumes: unknown[] } } }).template.spec.volumes.push(path);
       },
     });
-    assert.match(refusal(name, list({ name: "machine", hostPath: { path: "/" } })), /volume machine is a hostPath/);
+    assert.match(
+      getViolation(name, list({ name: "machine", hostPath: { path: "/" } })),
+      /volume machine is a hostPath/,
+    );
   });
 
   test("are ignored if they are not part of a cluster", () => {
@@ -152,7 +161,7 @@ describe("pods", () => {
       metadata: { name: "other", labels: {} },
       spec: { containers: [{}] },
     };
-    assert.deepEqual(refusedBy([objectResource(other)]), []);
+    assert.deepEqual(getRejectingPolicies([objectResource(other)]), []);
   });
 });
 
@@ -162,30 +171,30 @@ describe("network", () => {
   test("is denied by default for every pod if network policies exist", () => {
     const open = ({ spec }: Manifest) => void (spec["ingress"] = [{}]);
     assert.match(
-      refusal(name, { "policy-deny": open }),
+      getViolation(name, { "policy-deny": open }),
       /no NetworkPolicy of orders denies the pods of StatefulSet orders/,
     );
     const without = clusterResources().filter((resource) => resource.name !== "policy-deny");
-    assert.deepEqual(refusedBy(without), [name]);
+    assert.deepEqual(getRejectingPolicies(without), [name]);
   });
 
   test("is not checked for pods that are unknown during a preview", () => {
     const resources = clusterResources().map((resource) =>
       resource.name === "nodes" ? { ...resource, props: { ...resource.props, spec: unknownValue } } : resource,
     );
-    assert.deepEqual(findingsOf(name, resources), []);
+    assert.deepEqual(getFindings(name, resources), []);
   });
 });
 
 describe("ConfigMaps", () => {
   const name = "no-secrets-in-config-maps";
-  const holding = (text: string) => ({ config: ({ data }: Manifest) => void (data["note"] = text) });
+  const withNote = (text: string) => ({ config: ({ data }: Manifest) => void (data["note"] = text) });
 
   test("must not contain private keys or secret options", () => {
-    assert.match(refusal(name, holding("-----BEGIN EC PRIVATE KEY-----\nabc")), /config, note has a private key/);
-    const option = alsoHas("node.yaml", { security: { admin_token: "T6b1uJ0aVq8Zc3Xe" } });
+    assert.match(getViolation(name, withNote("-----BEGIN EC PRIVATE KEY-----\nabc")), /config, note has a private key/);
+    const option = withOptions("node.yaml", { security: { admin_token: "T6b1uJ0aVq8Zc3Xe" } });
     const resources = clusterResources({ "config-cold": option });
-    const [finding] = findingsOf(name, resources);
+    const [finding] = getFindings(name, resources);
     assert.match(finding?.message ?? "", /has security.admin_token, which is secret; put it into a Secret/);
     assert.ok(!finding?.message.includes("T6b1uJ0aVq8Zc3Xe"));
   });
@@ -197,10 +206,10 @@ describe("ConfigMaps", () => {
       ["data", Buffer.from(token).toString("base64")],
     ] as const) {
       const resources = clusterResources({
-        ...holding(`token=${token}`),
+        ...withNote(`token=${token}`),
         secret: (manifest) => void (manifest[field] = { "join-token": value }),
       });
-      const [finding] = findingsOf(name, resources);
+      const [finding] = getFindings(name, resources);
       assert.match(finding?.message ?? "", /ConfigMap orders-config, note has the content of Secret .*, join-token/);
       assert.ok(!finding?.message.includes(token));
     }

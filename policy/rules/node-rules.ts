@@ -3,46 +3,46 @@
  * stale. Pure.
  */
 import { clusterSpecModel, describeProblem, isLoopback, nodeConfigModel, type Problem } from "@quorumkit/schema";
-import { configOfResource, type FoundConfig, judgeConfig, partOf } from "../configs/found.ts";
-import { kubernetesConfigsOf } from "../configs/kubernetes.ts";
+import { getResourceConfig, type DiscoveredConfig, validateConfig, findSourcePart } from "../configs/found.ts";
+import { findKubernetesConfigs } from "../configs/kubernetes.ts";
 import type { Finding, Policy } from "../policy.ts";
 import { at, listAt, type Resource, unknownValue } from "../resource.ts";
-import { brokenByCluster, isJudgedByCluster } from "./cluster-rules.ts";
+import { evaluateClusterRule, canEvaluateFromResources } from "./cluster-rules.ts";
 
 type Rule = (typeof nodeConfigModel.rules)[number] | (typeof clusterSpecModel.rules)[number];
 
 /** The name of the policy for zod's errors in individual fields. */
-const fieldPolicy = "options-in-range";
+const fieldPolicyName = "options-in-range";
 
 /** Lists the rules that can be evaluated from resources, without duplicates. */
-export function judgedRules(): Rule[] {
-  const rules: Rule[] = [...nodeConfigModel.rules, ...clusterSpecModel.rules.filter(isJudgedByCluster)];
+export function listEnforcedRules(): Rule[] {
+  const rules: Rule[] = [...nodeConfigModel.rules, ...clusterSpecModel.rules.filter(canEvaluateFromResources)];
   return [...new Map(rules.map((rule) => [rule.id, rule])).values()];
 }
 
-export function rulePolicies(): Policy[] {
+export function createRulePolicies(): Policy[] {
   const ids = new Set<string>(nodeConfigModel.rules.map(({ id }) => id));
-  const isOfField = ({ rule, severity }: Problem) => severity === "error" && !ids.has(rule);
+  const isFieldError = ({ rule, severity }: Problem) => severity === "error" && !ids.has(rule);
   return [
     {
-      name: fieldPolicy,
+      name: fieldPolicyName,
       description: "Every option of a node config is known, has its type and is in its range (the schema).",
       severity: "error",
-      each: (resource) => findingsOf(resource, isOfField),
-      all: (resources) => [...kubernetesConfigsOf(resources).bad, ...findingsOfAll(resources, isOfField)],
+      each: (resource) => checkResource(resource, isFieldError),
+      all: (resources) => [...findKubernetesConfigs(resources).bad, ...checkKubernetesConfigs(resources, isFieldError)],
     },
-    ...judgedRules().map(({ id, severity, description }) => ({
+    ...listEnforcedRules().map(({ id, severity, description }) => ({
       name: id,
       description,
       severity,
       each: (resource: Resource) =>
-        dependsOnPorts(id, resource) ? [] : findingsOf(resource, (problem) => problem.rule === id),
+        dependsOnPorts(id, resource) ? [] : checkResource(resource, (problem) => problem.rule === id),
       all: (resources: readonly Resource[]) => [
         ...resources
           .filter((resource) => dependsOnPorts(id, resource) && !isLoopbackOnly(resource, resources))
-          .flatMap((resource) => findingsOf(resource, (problem) => problem.rule === id)),
-        ...findingsOfAll(resources, (problem) => problem.rule === id),
-        ...brokenByCluster(id, resources),
+          .flatMap((resource) => checkResource(resource, (problem) => problem.rule === id)),
+        ...checkKubernetesConfigs(resources, (problem) => problem.rule === id),
+        ...evaluateClusterRule(id, resources),
       ],
     })),
   ];
@@ -64,22 +64,22 @@ function isLoopbackOnly({ parent }: Resource, resources: readonly Resource[]): b
   );
 }
 
-function findingsOf(resource: Resource, concerns: (problem: Problem) => boolean): Finding[] {
-  const config = configOfResource(resource);
-  return config === undefined ? [] : together([config], concerns);
+function checkResource(resource: Resource, isRelevant: (problem: Problem) => boolean): Finding[] {
+  const config = getResourceConfig(resource);
+  return config === undefined ? [] : collectFindings([config], isRelevant);
 }
 
-function findingsOfAll(resources: readonly Resource[], concerns: (problem: Problem) => boolean): Finding[] {
-  return together(kubernetesConfigsOf(resources).configs, concerns);
+function checkKubernetesConfigs(resources: readonly Resource[], isRelevant: (problem: Problem) => boolean): Finding[] {
+  return collectFindings(findKubernetesConfigs(resources).configs, isRelevant);
 }
 
 /** Merges the same problem in several nodes into one finding if it originates from one resource. */
-function together(configs: readonly FoundConfig[], concerns: (problem: Problem) => boolean): Finding[] {
+function collectFindings(configs: readonly DiscoveredConfig[], isRelevant: (problem: Problem) => boolean): Finding[] {
   const findings = new Map<string, { urn: string; text: string; places: Set<string>; nodes: Set<string> }>();
   for (const config of configs) {
-    for (const problem of judgeConfig(config).problems.filter(concerns)) {
-      const { urn = "", title = "", file = "" } = partOf(config, problem.path) ?? {};
-      const text = describe(problem);
+    for (const problem of validateConfig(config).problems.filter(isRelevant)) {
+      const { urn = "", title = "", file = "" } = findSourcePart(config, problem.path) ?? {};
+      const text = formatProblem(problem);
       const key = JSON.stringify([urn, text]);
       const finding = findings.get(key) ?? { urn, text, places: new Set([title]), nodes: new Set() };
       finding.places.add(file);
@@ -88,13 +88,13 @@ function together(configs: readonly FoundConfig[], concerns: (problem: Problem) 
     }
   }
   return [...findings.values()].map(({ urn, text, places, nodes }) => {
-    const where = [...places].filter((place) => place !== "").join(", ");
-    const who = `${nodes.size === 1 ? "node" : "nodes"} ${[...nodes].join(", ")}`;
-    return { urn, message: `${who}${where === "" ? "" : ` (${where})`}: ${text}` };
+    const location = [...places].filter((source) => source !== "").join(", ");
+    const subject = `${nodes.size === 1 ? "node" : "nodes"} ${[...nodes].join(", ")}`;
+    return { urn, message: `${subject}${location === "" ? "" : ` (${location})`}: ${text}` };
   });
 }
 
-function describe(problem: Problem): string {
+function formatProblem(problem: Problem): string {
   const text = describeProblem(problem);
   return text.includes(problem.path) ? text : `${problem.path}: ${text}`;
 }

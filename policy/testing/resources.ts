@@ -21,7 +21,7 @@ export function nodeProcess(config: Record<string, unknown>, secretConfig?: unkn
   return {
     type,
     name: id,
-    urn: urnOf(type, id),
+    urn: createUrn(type, id),
     props: { config, ...(secretConfig === undefined ? {} : { secretConfig }) },
   };
 }
@@ -30,14 +30,14 @@ export function nodeProcess(config: Record<string, unknown>, secretConfig?: unkn
 export function objectResource(manifest: KubernetesObject, key = manifest.metadata.name): Resource {
   const { apiVersion, kind } = manifest;
   const type = `kubernetes:${apiVersion.includes("/") ? apiVersion : `core/${apiVersion}`}:${kind}`;
-  return { type, name: key, urn: urnOf(type, key), props: manifest };
+  return { type, name: key, urn: createUrn(type, key), props: manifest };
 }
 
-function urnOf(type: string, name: string): string {
+function createUrn(type: string, name: string): string {
   return `urn:pulumi:test::test::${type}::${name}`;
 }
 
-export type Change = (manifest: Manifest) => void;
+export type ManifestChange = (manifest: Manifest) => void;
 
 /** A manifest in which any field can be set. */
 export interface Manifest extends KubernetesObject {
@@ -46,7 +46,7 @@ export interface Manifest extends KubernetesObject {
 }
 
 /** Returns a change that merges options into one of an object's planned files. */
-export function alsoHas(key: string, values: Values): Change {
+export function withOptions(key: string, values: Values): ManifestChange {
   return ({ data }) => {
     const text = data[key];
     assert.ok(text !== undefined, `no ${key}`);
@@ -63,7 +63,7 @@ export async function registeredResources(program: () => unknown, firstPreview: 
     return {
       type,
       name,
-      urn: urnOf(type, name),
+      urn: createUrn(type, name),
       parent: request.getParent(),
       protect: request.getProtect() === true,
       props,
@@ -77,7 +77,7 @@ export async function registeredResources(program: () => unknown, firstPreview: 
  */
 export async function registerCluster(
   more: Partial<KubernetesClusterArgs> = {},
-): Promise<(changes?: Record<string, Change>) => Resource[]> {
+): Promise<(changes?: Record<string, ManifestChange>) => Resource[]> {
   const args = { name: "orders", system: "coordinator", members: 3, target: { kind: "kubernetes" }, ...more } as const;
   const resources = await registeredResources(() => new KubernetesCluster("orders", args), true);
   return (changes = {}) =>
@@ -85,18 +85,18 @@ export async function registerCluster(
       const name = resource.name.replace(/^orders-/, "");
       const props = mapLeaves(resource.props, (value) => value) as Manifest;
       changes[name]?.(props);
-      return { ...resource, name, urn: urnOf(resource.type, name), props };
+      return { ...resource, name, urn: createUrn(resource.type, name), props };
     });
 }
 
-export function findingsOf(name: string, resources: readonly Resource[], options?: PolicyOptions): Finding[] {
+export function getFindings(name: string, resources: readonly Resource[], options?: PolicyOptions): Finding[] {
   const policy = policies.find((candidate) => candidate.name === name);
   assert.ok(policy, `no policy ${name}`);
   return judge(policy, resources, options);
 }
 
 /** Returns the names of the error-level policies that have findings. */
-export function refusedBy(resources: readonly Resource[]): string[] {
+export function getRejectingPolicies(resources: readonly Resource[]): string[] {
   return policies
     .filter((policy) => policy.severity === "error" && judge(policy, resources).length > 0)
     .map(({ name }) => name);
