@@ -58,9 +58,9 @@ test("three-to-one: setting every default explicitly is not a change", () => {
 
 test("three-to-one: setting or removing an implicit value is not a change, but any other value is", () => {
   assert.deepEqual(Object.keys(values), Object.keys(chosenValues));
-  for (const [option, [chosen, other]] of Object.entries(values)) {
-    assert.deepEqual(listChanges(nodeConfigSchema, before, withValue(option, chosen)), [], option);
-    assert.deepEqual(listChanges(nodeConfigSchema, withValue(option, chosen), before), [], option);
+  for (const [option, [implicit, other]] of Object.entries(values)) {
+    assert.deepEqual(listChanges(nodeConfigSchema, before, withValue(option, implicit)), [], option);
+    assert.deepEqual(listChanges(nodeConfigSchema, withValue(option, implicit), before), [], option);
     assert.equal(listChanges(nodeConfigSchema, before, withValue(option, other)).length, 1, option);
   }
 });

@@ -31,12 +31,12 @@ export function engineOfNode({ consensus, cluster }: Pick<NodeConfig, "consensus
   return engineOf(consensus, 1 + cluster.peers.length + (cluster.joinAddress === undefined ? 0 : 1));
 }
 
-function membersOf({ node, cluster }: NodeConfig): number {
+function countMembers({ node, cluster }: NodeConfig): number {
   return [node, ...cluster.peers].filter(({ role }) => role === "member").length;
 }
 
-function byData({ storage }: NodeConfig, ending: string): string {
-  return `${storage.dataDir.replace(/\/+$/, "")}${ending}`;
+function fromDataDir({ storage }: NodeConfig, suffix: string): string {
+  return `${storage.dataDir.replace(/\/+$/, "")}${suffix}`;
 }
 
 /** Functions that compute the implicit values, by camelCase option path. Each is called only if the option is unset. */
@@ -45,28 +45,28 @@ export const chosenValues: Readonly<Record<string, (config: NodeConfig) => unkno
   "node.address": ({ api }) => api.host,
   "api.tlsPort": ({ api }) => tlsPortOf(api),
   "p2p.enabled": p2pRuns,
-  "p2p.identityFile": (config) => byData(config, "/p2p.key"),
+  "p2p.identityFile": (config) => fromDataDir(config, "/p2p.key"),
   "p2p.discovery.dht.mode": ({ node }) => (node.role === "member" ? "server" : "client"),
   "consensus.engine": engineOfNode,
   "consensus.clientPort": () => defaultEnginePorts.client,
   "consensus.peerPort": () => defaultEnginePorts.peer,
-  "consensus.clusterSize": membersOf,
-  "storage.database.path": (config) => byData(config, "/store/store.sqlite"),
-  "replication.minReplicas": (config) => Math.min(2, membersOf(config)),
+  "consensus.clusterSize": countMembers,
+  "storage.database.path": (config) => fromDataDir(config, "/store/store.sqlite"),
+  "replication.minReplicas": (config) => Math.min(2, countMembers(config)),
   "security.localAdmin": ({ security }) => !hasCredential(security),
   "security.addressRateLimit.burstSize": ({ security: { addressRateLimit } }) =>
     addressRateLimit.requestsPerSecond && 2 * addressRateLimit.requestsPerSecond,
   "monitoring.metricsHost": ({ api }) => api.host,
   "backup.keep.minimum": () => defaultMinimumBackups,
-  "backup.storage.path": (config) => byData(config, "-backups"),
+  "backup.storage.path": (config) => fromDataDir(config, "-backups"),
   "backup.storage.prefix": ({ cluster }) => cluster.name,
-  "recovery.dir": (config) => byData(config, "/recovery"),
+  "recovery.dir": (config) => fromDataDir(config, "/recovery"),
   ...Object.fromEntries(
     workloads
       .flatMap(({ implicitValues = {} }) => Object.entries(implicitValues))
       .map(([path, select]) => [
         path,
-        (config: NodeConfig) => select({ members: membersOf(config), dataDir: byData(config, "") }),
+        (config: NodeConfig) => select({ members: countMembers(config), dataDir: fromDataDir(config, "") }),
       ]),
   ),
 };

@@ -7,17 +7,17 @@ import { observability } from "./concerns/observability.ts";
 import { placement } from "./concerns/placement.ts";
 import { regions } from "./concerns/regions.ts";
 import { target } from "./concerns/target.ts";
-import { sparingIdle, withIdleWarnings } from "./kit/limits.ts";
+import { skipInactiveOptions, withInactiveWarnings } from "./kit/limits.ts";
 import { option, section, type TargetKind, targetKinds } from "./kit/option.ts";
-import { soundPart, unlessDoubtful } from "./kit/sound-part.ts";
+import { parsePartially, readIfReliable } from "./kit/sound-part.ts";
 import { dnsLabel } from "./kit/text.ts";
 import { type Model, readWire, validateOver, type Validation } from "./kit/validate.ts";
 import { fromArgs } from "./kit/naming.ts";
 import { environmentNames, environmentPresets } from "./presets/environments.ts";
 import { sizeNames, sizePresets } from "./presets/sizes.ts";
 import { systemNames, systemPresets } from "./presets/systems.ts";
-import { closedByDefault, closingDefaults } from "./reach.ts";
-import { requestsWithin } from "./requests.ts";
+import { secureDefaultPaths, secureDefaults } from "./reach.ts";
+import { capRequestsToLimits } from "./requests.ts";
 import { clusterRules } from "./rules/all.ts";
 import { sharedSections, workloadClusterSections } from "./sections.ts";
 import { workloads } from "./workloads/index.ts";
@@ -80,7 +80,7 @@ export type ClusterSpecInput = z.input<typeof clusterSpecSchema>;
 /** The schema and validation rules of a cluster spec. */
 export const clusterSpecModel: Model<ClusterSpec> = {
   schema: clusterSpecSchema,
-  rules: sparingIdle(clusterSpecSchema, clusterRules),
+  rules: skipInactiveOptions(clusterSpecSchema, clusterRules),
   smallest: { name: "example", system: "coordinator" },
   readBy: "pulumi",
 };
@@ -96,28 +96,28 @@ export function readClusterSpec(input: unknown): Validation<ClusterSpec> {
 
 /**
  * Like {@link readClusterSpec}, but for component args (camelCase).
- * @param made the component's target, so that the args can omit `target.kind`
+ * @param componentKind the component's target, so that the args can omit `target.kind`
  */
-export function readClusterArgs(args: unknown, made?: TargetKind): Validation<ClusterSpec> {
+export function readClusterArgs(args: unknown, componentKind?: TargetKind): Validation<ClusterSpec> {
   const given = fromArgs(clusterSpecSchema, args);
-  const presets = fromArgs(clusterSpecSchema, presetsOf(given)) as Record<string, unknown>;
+  const presets = fromArgs(clusterSpecSchema, mergePresets(given)) as Record<string, unknown>;
   // Skips the rules, because some options (such as api.tls_port) are valid only together with the secure defaults.
-  const open = soundPart(clusterSpecModel, isMap(given) ? layer(presets, given) : given);
-  const closing = open === undefined ? undefined : unlessDoubtful(open, closingDefaults);
-  const fitting =
-    open === undefined
+  const parsed = parsePartially(clusterSpecModel, isMap(given) ? layer(presets, given) : given);
+  const secure = parsed === undefined ? undefined : readIfReliable(parsed, secureDefaults);
+  const derived =
+    parsed === undefined
       ? {}
       : layer(
-          { resources: requestsWithin(open.value.resources) },
-          ...workloads.map(({ clusterDefaults }) => clusterDefaults?.(open.value) ?? {}),
+          { resources: capRequestsToLimits(parsed.value.resources) },
+          ...workloads.map(({ clusterDefaults }) => clusterDefaults?.(parsed.value) ?? {}),
         );
   const validation = validateOver(
     clusterSpecModel,
-    layer(closing ?? {}, presets, fitting),
+    layer(secure ?? {}, presets, derived),
     given,
-    closing ? [] : closedByDefault,
+    secure ? [] : secureDefaultPaths,
   );
-  return withIdleWarnings(clusterSpecSchema, validation, made ?? validation.value?.target.kind);
+  return withInactiveWarnings(clusterSpecSchema, validation, componentKind ?? validation.value?.target.kind);
 }
 
 /** Whether an autoscaler controls the number of gateways. Without a target, `autoscaling.enabled` decides. */
@@ -131,19 +131,17 @@ export function scalesGateways({
 /** Parses args without the rules, and also returns the defaults that apply to them. Undefined if they do not match the schema. */
 export function defaultsOf(args: object): { spec: ClusterSpec; defaults: ClusterSpec } | undefined {
   const given = fromArgs(clusterSpecSchema, args) as Record<string, unknown>;
-  const presets = fromArgs(clusterSpecSchema, presetsOf(given)) as Record<string, unknown>;
+  const presets = fromArgs(clusterSpecSchema, mergePresets(given)) as Record<string, unknown>;
   const { data: spec } = clusterSpecSchema.safeParse(layer(presets, given));
-  return (
-    spec && { spec, defaults: clusterSpecSchema.parse(layer(closingDefaults(spec), presets, { name: spec.name })) }
-  );
+  return spec && { spec, defaults: clusterSpecSchema.parse(layer(secureDefaults(spec), presets, { name: spec.name })) };
 }
 
 /** Merges a file's values over the presets that it selects. Input that is not a map is left for validation to reject. */
 export function withPresets(input: unknown): unknown {
-  return isMap(input) ? layer(presetsOf(input), input) : input;
+  return isMap(input) ? layer(mergePresets(input), input) : input;
 }
 
-function presetsOf(input: unknown): Record<string, unknown> {
+function mergePresets(input: unknown): Record<string, unknown> {
   if (!isMap(input)) return {};
   const named: { [Name in keyof ClusterSpec]?: unknown } = input;
   const system = systemNames.find((name) => name === named.system);

@@ -16,7 +16,7 @@ export interface FailoverTimes {
 }
 
 /** Time allowed for querying the standbys and writing the lease record. */
-const promotion = 2_000;
+const promotionMilliseconds = 2_000;
 
 /** Returns the worst-case failover times after the loss of the primary's or the leader's region. */
 export function failoverTimesOf(spec: Pick<ClusterSpec, "regions" | "consensus">): FailoverTimes {
@@ -25,7 +25,7 @@ export function failoverTimesOf(spec: Pick<ClusterSpec, "regions" | "consensus">
   // etcd waits for up to twice its election timeout.
   const takeOver = stretched
     ? 2 * timingOf(spec).election
-    : takeOverMilliseconds(parseDuration(disasterRecovery.lease)) + promotion;
+    : takeOverMilliseconds(parseDuration(disasterRecovery.lease)) + promotionMilliseconds;
   const detection = dns === undefined ? 0 : parseDuration(dns.checkInterval) * dns.failureThreshold;
   const ttl = dns === undefined ? 0 : parseDuration(dns.ttl);
   return { takeOver, detection, ttl, total: takeOver + detection + ttl };

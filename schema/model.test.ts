@@ -8,7 +8,7 @@ import fc from "fast-check";
 import { parse, stringify } from "yaml";
 import { clusterSpecModel, clusterSpecSchema, readClusterSpec, withPresets } from "./cluster-spec.ts";
 import { generatedFiles } from "./emit/generated-files.ts";
-import { jsonSchemaOf, keywords } from "./emit/json-schema.ts";
+import { toJsonSchema, keywords } from "./emit/json-schema.ts";
 import { parseDuration } from "./kit/duration.ts";
 import { fromWire, toWire, wirePath } from "./kit/naming.ts";
 import { parseSize } from "./kit/size.ts";
@@ -19,7 +19,7 @@ import { layer } from "./kit/maps.ts";
 import { sizeNames } from "./presets/sizes.ts";
 import { systemNames } from "./presets/systems.ts";
 import { clusterRules, nodeRules } from "./rules/all.ts";
-import { arbitraryOf } from "./testing/arbitrary.ts";
+import { arbitraryFor } from "./testing/arbitrary.ts";
 
 const smallestSpec = { name: "example", system: "coordinator" };
 const smallestNode = { system: "coordinator", node: { id: "node-1" } };
@@ -70,15 +70,15 @@ describe("rules", () => {
         .filter(({ rule: id }) => id !== "other-target")
         .map(({ rule: id, severity }) => ({ id, severity }));
       // Warnings about a planned option are suppressed until the option is implemented.
-      const waits = found[0]?.id === "planned" && value !== undefined && rule.check(value).length > 0;
-      assert.deepEqual(found, [{ id: waits ? "planned" : rule.id, severity: rule.severity }]);
+      const isPlanned = found[0]?.id === "planned" && value !== undefined && rule.check(value).length > 0;
+      assert.deepEqual(found, [{ id: isPlanned ? "planned" : rule.id, severity: rule.severity }]);
     });
   }
 
   test("read only existing fields", () => {
-    const pathsOf = (schema: typeof clusterSpecSchema | typeof nodeConfigSchema) =>
+    const listAllPaths = (schema: typeof clusterSpecSchema | typeof nodeConfigSchema) =>
       listOptions(schema).flatMap(({ path }) => path.map((_, index) => path.slice(0, index + 1).join(".")));
-    const known = new Set([...pathsOf(clusterSpecSchema), ...pathsOf(nodeConfigSchema)]);
+    const known = new Set([...listAllPaths(clusterSpecSchema), ...listAllPaths(nodeConfigSchema)]);
     for (const rule of [...clusterRules, ...nodeRules]) {
       for (const path of rule.reads) assert.ok(known.has(path), `${rule.id} reads ${path}`);
     }
@@ -119,7 +119,7 @@ function leavesWithoutDetails(
       else if (!listed.has(here)) missing.push(here);
     }
   };
-  visit(jsonSchemaOf(schema), "");
+  visit(toJsonSchema(schema), "");
   return missing;
 }
 
@@ -128,7 +128,7 @@ describe("the JSON Schema", () => {
     ["cluster spec", clusterSpecSchema],
     ["node config", nodeConfigSchema],
   ] as const) {
-    const accepts = compile(jsonSchemaOf(schema));
+    const accepts = compile(toJsonSchema(schema));
     const acceptedByZod = (value: unknown) => {
       const renamed = fromWire(schema, value);
       return renamed.misspelled.length === 0 && schema.safeParse(renamed.value).success;
@@ -136,7 +136,7 @@ describe("the JSON Schema", () => {
 
     test(`accepts every ${name} that zod accepts`, () => {
       fc.assert(
-        fc.property(arbitraryOf(schema), (value) => {
+        fc.property(arbitraryFor(schema), (value) => {
           assert.ok(acceptedByZod(value), "the generator made a spec that zod refuses");
           assert.ok(accepts(value), JSON.stringify(accepts.errors));
         }),
@@ -145,8 +145,8 @@ describe("the JSON Schema", () => {
 
     test(`agrees with zod on a corrupted ${name}`, () => {
       fc.assert(
-        fc.property(arbitraryOf(schema), fc.nat(), junk, (value, place, replacement) => {
-          const broken = replaceLeaf(value, place, replacement);
+        fc.property(arbitraryFor(schema), fc.nat(), junk, (value, leafIndex, replacement) => {
+          const broken = replaceLeaf(value, leafIndex, replacement);
           assert.equal(accepts(broken), acceptedByZod(broken), JSON.stringify(broken));
         }),
       );
@@ -180,7 +180,7 @@ const junk = fc.constantFrom<unknown>(
 );
 
 /** Replaces the leaf at `leafIndex`, modulo the number of leaves. */
-function replaceLeaf(value: unknown, place: number, replacement: unknown): unknown {
+function replaceLeaf(value: unknown, leafIndex: number, replacement: unknown): unknown {
   const leaves: (string | number)[][] = [];
   const visit = (part: unknown, path: (string | number)[]): void => {
     if (Array.isArray(part))
@@ -192,7 +192,7 @@ function replaceLeaf(value: unknown, place: number, replacement: unknown): unkno
     else leaves.push(path);
   };
   visit(value, []);
-  const path = leaves[place % leaves.length] ?? [];
+  const path = leaves[leafIndex % leaves.length] ?? [];
   const copy: unknown = structuredClone(value);
   let parent = copy as Record<string | number, unknown>;
   for (const key of path.slice(0, -1)) parent = parent[key] as Record<string | number, unknown>;
@@ -205,8 +205,8 @@ function replaceLeaf(value: unknown, place: number, replacement: unknown): unkno
 /** Returns a validator that supports our custom keywords. */
 function compile(schema: Record<string, unknown>) {
   const ajv = new Ajv({ strict: false, validateFormats: false });
-  const bound = (keyword: string, holds: (value: string, limit: string) => boolean) => {
-    ajv.addKeyword({ keyword, type: "string", validate: (limit: string, value: string) => holds(value, limit) });
+  const bound = (keyword: string, check: (value: string, limit: string) => boolean) => {
+    ajv.addKeyword({ keyword, type: "string", validate: (limit: string, value: string) => check(value, limit) });
   };
   const lenient = (read: (text: string) => number) => (text: string) => {
     try {
@@ -227,7 +227,7 @@ function compile(schema: Record<string, unknown>) {
 describe("serialization", () => {
   test("a cluster spec survives a YAML round trip", () => {
     fc.assert(
-      fc.property(arbitraryOf(clusterSpecSchema), (input) => {
+      fc.property(arbitraryFor(clusterSpecSchema), (input) => {
         const value = clusterSpecSchema.parse(fromWire(clusterSpecSchema, withPresets(input)).value);
         const again = parse(stringify(toWire(clusterSpecSchema, value))) as unknown;
         assert.deepEqual(clusterSpecSchema.parse(fromWire(clusterSpecSchema, again).value), value);
@@ -237,7 +237,7 @@ describe("serialization", () => {
 
   test("a node config survives a JSON round trip", () => {
     fc.assert(
-      fc.property(arbitraryOf(nodeConfigSchema), (input) => {
+      fc.property(arbitraryFor(nodeConfigSchema), (input) => {
         const value = nodeConfigSchema.parse(fromWire(nodeConfigSchema, input).value);
         const again = JSON.parse(JSON.stringify(toWire(nodeConfigSchema, value))) as unknown;
         assert.deepEqual(nodeConfigSchema.parse(fromWire(nodeConfigSchema, again).value), value);

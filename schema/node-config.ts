@@ -7,13 +7,13 @@ import { node } from "./concerns/node.ts";
 import { camelCase, fromArgs, toWire } from "./kit/naming.ts";
 import { option, section } from "./kit/option.ts";
 import { checksumOf } from "./kit/canonical.ts";
-import { declareChosen, withoutHotOptions } from "./kit/changes.ts";
+import { registerImplicitValues, withoutHotOptions } from "./kit/changes.ts";
 import { type Model, readWire, validateOver, type Validation } from "./kit/validate.ts";
 import { isMap, layer } from "./kit/maps.ts";
-import { soundPart } from "./kit/sound-part.ts";
-import { sparingIdle, withIdleWarnings } from "./kit/limits.ts";
+import { parsePartially } from "./kit/sound-part.ts";
+import { skipInactiveOptions, withInactiveWarnings } from "./kit/limits.ts";
 import { isSystemName, systemNames, systemPresets } from "./presets/systems.ts";
-import { requestsWithin } from "./requests.ts";
+import { capRequestsToLimits } from "./requests.ts";
 import { nodeRules } from "./rules/all.ts";
 import { sharedSections } from "./sections.ts";
 
@@ -36,12 +36,12 @@ export const nodeConfigSchema = section(
 /** A node config with all defaults applied. */
 export type NodeConfig = z.output<typeof nodeConfigSchema>;
 
-declareChosen(nodeConfigSchema, chosenValues);
+registerImplicitValues(nodeConfigSchema, chosenValues);
 
 /** The schema and validation rules of a node config. */
 export const nodeConfigModel: Model<NodeConfig> = {
   schema: nodeConfigSchema,
-  rules: sparingIdle(nodeConfigSchema, nodeRules),
+  rules: skipInactiveOptions(nodeConfigSchema, nodeRules),
   smallest: { system: "coordinator", node: { id: "node-1" } },
   readBy: "node",
 };
@@ -50,16 +50,16 @@ export const nodeConfigModel: Model<NodeConfig> = {
 export function readNodeConfig(input: unknown): Validation<NodeConfig> {
   return readWire(nodeConfigModel, input, (config) => {
     const system = isMap(config) ? config["system"] : undefined;
-    const preset = isSystemName(system) ? { system, ...nodePart(systemPresets[system]) } : {};
+    const preset = isSystemName(system) ? { system, ...pickNodeOptions(systemPresets[system]) } : {};
     const presets = fromArgs(nodeConfigSchema, preset) as Record<string, unknown>;
-    const sound = soundPart(nodeConfigModel, isMap(config) ? layer(presets, config) : config);
-    const fitting = sound === undefined ? {} : { resources: requestsWithin(sound.value.resources) };
-    return withIdleWarnings(nodeConfigSchema, validateOver(nodeConfigModel, layer(presets, fitting), config));
+    const parsed = parsePartially(nodeConfigModel, isMap(config) ? layer(presets, config) : config);
+    const derived = parsed === undefined ? {} : { resources: capRequestsToLimits(parsed.value.resources) };
+    return withInactiveWarnings(nodeConfigSchema, validateOver(nodeConfigModel, layer(presets, derived), config));
   });
 }
 
 /** Returns the part of a system preset that applies to a node config. */
-function nodePart(preset: Readonly<Record<string, unknown>>): Record<string, unknown> {
+function pickNodeOptions(preset: Readonly<Record<string, unknown>>): Record<string, unknown> {
   const known = new Set(Object.keys(nodeConfigSchema.shape));
   return Object.fromEntries(Object.entries(preset).filter(([key]) => known.has(camelCase(key))));
 }

@@ -94,11 +94,11 @@ test("an insecure setup must be explicit and causes a warning", () => {
 });
 
 test("a node config warns about what it leaves unprotected", () => {
-  const warningsOf = (config: object) =>
+  const getWarnings = (config: object) =>
     readNodeConfig({ system: "coordinator", node: { id: "node-1" }, ...config }).warnings.map(({ message }) => message);
-  assert.deepEqual(warningsOf({ api: { host: "10.0.0.5" } }), [
+  assert.deepEqual(getWarnings({ api: { host: "10.0.0.5" } }), [
     "anybody who reaches the API may read and write all data; its admin paths are closed",
     "credentials and data can be read on their way to the API",
   ]);
-  assert.deepEqual(warningsOf({}), []);
+  assert.deepEqual(getWarnings({}), []);
 });

@@ -12,14 +12,16 @@ type Spec = Pick<ClusterSpec, "api" | "loadBalancer" | "target">;
 
 /** Returns who can reach a cluster's API, directly or through its load balancer. */
 export function reachOf({ api, loadBalancer, target }: Spec): Reach {
-  const of = (address: string): Reach => (isLoopback(address) ? "machine" : "network");
+  const fromAddress = (address: string): Reach => (isLoopback(address) ? "machine" : "network");
   switch (target.kind) {
     case "single-node":
-      return of(target.singleNode.runOn === "container" ? target.singleNode.container.publishAddress : api.host);
+      return fromAddress(
+        target.singleNode.runOn === "container" ? target.singleNode.container.publishAddress : api.host,
+      );
     case "local-cluster":
-      return of(api.host);
+      return fromAddress(api.host);
     case "compose":
-      return of(loadBalancer.enabled ? target.compose.publishAddress : "127.0.0.1");
+      return fromAddress(loadBalancer.enabled ? target.compose.publishAddress : "127.0.0.1");
     case "kubernetes":
       return loadBalancer.serviceType === "ClusterIP" && target.kubernetes.ingress.kind === "none"
         ? "kubernetes"
@@ -34,7 +36,7 @@ export function clientTlsOf({ loadBalancer, target }: Spec): "api" | "loadBalanc
 }
 
 /** The options that {@link secureDefaults} may set. */
-export const closedByDefault = [
+export const secureDefaultPaths = [
   "security.auth.enabled",
   "monitoring.metricsHost",
   "api.tls.enabled",
@@ -42,16 +44,16 @@ export const closedByDefault = [
 ];
 
 /** Returns the defaults that secure an exposed cluster. An Ingress or route terminates TLS itself and uses HTTP behind it. */
-export function closingDefaults(spec: Spec): Record<string, unknown> {
+export function secureDefaults(spec: Spec): Record<string, unknown> {
   const reach = reachOf(spec);
   if (reach === "machine") return {};
   const { kind, kubernetes } = spec.target;
-  const endsElsewhere = kind === "kubernetes" && kubernetes.ingress.kind !== "none";
+  const terminatesTlsElsewhere = kind === "kubernetes" && kubernetes.ingress.kind !== "none";
   // Metrics are unauthenticated. On other targets only the cluster's internal network reaches them.
-  const besideApi = kind === "single-node" || kind === "local-cluster";
+  const sharesHostNetwork = kind === "single-node" || kind === "local-cluster";
   return {
     security: { auth: { enabled: true } },
-    ...(besideApi ? { monitoring: { metricsHost: "127.0.0.1" } } : {}),
-    ...(reach === "network" && !endsElsewhere ? { [clientTlsOf(spec)]: { tls: { enabled: true } } } : {}),
+    ...(sharesHostNetwork ? { monitoring: { metricsHost: "127.0.0.1" } } : {}),
+    ...(reach === "network" && !terminatesTlsElsewhere ? { [clientTlsOf(spec)]: { tls: { enabled: true } } } : {}),
   };
 }

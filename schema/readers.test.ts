@@ -9,14 +9,14 @@ import { nodeConfigSchema } from "./node-config.ts";
 import { clusterRules } from "./rules/all.ts";
 import { findReaders } from "./testing/option-readers.ts";
 
-const readersOf = findReaders();
+const getReaders = findReaders();
 const options = [
-  ...listOptions(clusterSpecSchema).map((option) => ({ ...option, ...readersOf("ClusterSpec", option.path) })),
-  ...listOptions(nodeConfigSchema).map((option) => ({ ...option, ...readersOf("NodeConfig", option.path) })),
+  ...listOptions(clusterSpecSchema).map((option) => ({ ...option, ...getReaders("ClusterSpec", option.path) })),
+  ...listOptions(nodeConfigSchema).map((option) => ({ ...option, ...getReaders("NodeConfig", option.path) })),
 ];
 type Option = (typeof options)[number];
 
-function namesOf(found: readonly Option[]): string[] {
+function describeOptions(found: readonly Option[]): string[] {
   return [...new Set(found.map(({ path, files }) => [wirePath(path), ...files].join(" ")))];
 }
 
@@ -27,15 +27,17 @@ function isFixed({ schema }: Option): boolean {
 }
 
 test("every option that is not planned is read somewhere", () => {
-  const acting = options.filter(({ details }) => details.planned === undefined && details.onlyChecked === undefined);
-  assert.deepEqual(namesOf(acting.filter((option) => option.files.length === 0 && !isFixed(option))), []);
+  const implemented = options.filter(
+    ({ details }) => details.planned === undefined && details.onlyChecked === undefined,
+  );
+  assert.deepEqual(describeOptions(implemented.filter((option) => option.files.length === 0 && !isFixed(option))), []);
 });
 
 test("no planned option is read", () => {
   // Readers of a shared group, such as TLS, cannot be attributed to one of its uses.
-  const acting = new Set(options.flatMap(({ details, declaration }) => (details.planned ? [] : [declaration])));
+  const implemented = new Set(options.flatMap(({ details, declaration }) => (details.planned ? [] : [declaration])));
   assert.deepEqual(
-    namesOf(options.filter(({ declaration, files }) => !acting.has(declaration) && files.length > 0)),
+    describeOptions(options.filter(({ declaration, files }) => !implemented.has(declaration) && files.length > 0)),
     [],
   );
 });
@@ -44,11 +46,11 @@ test("a validation-only option is read by a rule and nothing else", () => {
   const isChecked = ({ path }: Option) =>
     clusterRules.some(({ reads }) => reads.some((read) => `${path.join(".")}.`.startsWith(`${read}.`)));
   const checked = options.filter(({ details }) => details.onlyChecked);
-  assert.deepEqual(namesOf(checked.filter((option) => !isChecked(option) || option.files.length > 0)), []);
+  assert.deepEqual(describeOptions(checked.filter((option) => !isChecked(option) || option.files.length > 0)), []);
 });
 
 test("an option that only one target reads declares that target or is under target", () => {
-  const unsaid = options.filter(({ path, details, files }) => {
+  const undeclared = options.filter(({ path, details, files }) => {
     const [target, ...others] = new Set(files.map((file) => /^components\/targets\/([^/]+)/.exec(file)?.[1]));
     return (
       path[0] !== "target" &&
@@ -57,5 +59,5 @@ test("an option that only one target reads declares that target or is under targ
       ![details.onlyOn].flat().includes(target as never)
     );
   });
-  assert.deepEqual(namesOf(unsaid), []);
+  assert.deepEqual(describeOptions(undeclared), []);
 });

@@ -9,10 +9,10 @@ import { fromWire, wirePath } from "./kit/naming.ts";
 import { listOptions, typeOf, unwrap } from "./kit/walk.ts";
 import { nodeConfigSchema } from "./node-config.ts";
 
-const wrongValues = [undefined, null, "", "No such thing!", "a".repeat(600), -1e9, 1.5, 30, true, ["?"], { a: 1 }];
+const invalidValues = [undefined, null, "", "No such thing!", "a".repeat(600), -1e9, 1.5, 30, true, ["?"], { a: 1 }];
 
 /** Returns the values that a user would copy from a message: its examples, bounds or choices. */
-function offered(want: string): unknown[] {
+function suggestedValues(want: string): unknown[] {
   const found = /(?:for example|^one of) (.*)$|(?:between|at least|at most) (\S+(?: and \S+)?)$|^(true or false)$/.exec(
     want,
   );
@@ -25,18 +25,18 @@ function offered(want: string): unknown[] {
  * Returns the positions in an option (itself, an item or a key), each with its problem path and a function that puts `part`
  * there.
  */
-function placesIn(field: z.core.$ZodType): { path: RegExp; around: (part: unknown) => unknown }[] {
+function valuePositions(field: z.core.$ZodType): { path: RegExp; wrap: (part: unknown) => unknown }[] {
   const inner = unwrap(field);
-  const own = { path: /^option$/, around: (part: unknown) => part };
+  const own = { path: /^option$/, wrap: (part: unknown) => part };
   if (typeOf(field) === "list of section") return [];
-  if (inner instanceof z.ZodArray) return [own, { path: /^option\[0\]$/, around: (part) => [part] }];
+  if (inner instanceof z.ZodArray) return [own, { path: /^option\[0\]$/, wrap: (part) => [part] }];
   if (!(inner instanceof z.ZodRecord)) return [own];
   const key = ["a", "OLLAMA_DEBUG"].find((name) => z.safeParse(inner.def.keyType, name).success) ?? "";
   const value = ["a", "1s"].find((text) => z.safeParse(inner.def.valueType, text).success);
   return [
     own,
-    { path: /^option\./, around: (part) => ({ [key]: part }) },
-    { path: /^option\./, around: (part) => ({ [String(part)]: value }) },
+    { path: /^option\./, wrap: (part) => ({ [key]: part }) },
+    { path: /^option\./, wrap: (part) => ({ [String(part)]: value }) },
   ];
 }
 
@@ -49,16 +49,16 @@ test("every error names the option and its value, and suggests only valid values
       const { value } = fromWire(schema, { option });
       return describeIssues(schema, value, schema.safeParse(value, { reportInput: true }).error?.issues ?? []);
     };
-    for (const place of placesIn(field)) {
-      const problems = wrongValues.flatMap((wrong) => problemsOf(place.around(wrong)));
+    for (const place of valuePositions(field)) {
+      const problems = invalidValues.flatMap((wrong) => problemsOf(place.wrap(wrong)));
       for (const problem of problems.filter((each) => place.path.test(each.path))) {
         const fault = (what: string) => faults.add(`${wirePath(path)} ${what}: ${problem.want}`);
         if (!/, got |is required/.test(describeProblem(problem))) fault("doesn't say what it got");
-        const values = unwrap(field) instanceof z.ZodLiteral ? [problem.want] : offered(problem.want);
+        const values = unwrap(field) instanceof z.ZodLiteral ? [problem.want] : suggestedValues(problem.want);
         // Secrets have no example, because users would copy it.
         if (values.length === 0 && !isSecret(field)) fault("has no example");
         examples += values.length;
-        for (const value of values) if (problemsOf(place.around(value)).length > 0) fault(`refuses ${String(value)}`);
+        for (const value of values) if (problemsOf(place.wrap(value)).length > 0) fault(`refuses ${String(value)}`);
       }
     }
   }

@@ -23,20 +23,20 @@ export function firstPrimaryOf({ list }: Pick<Regions, "list">): Region | undefi
 
 /** Returns the three regions that run a witness in standby mode: dedicated witness regions first, then the first others. */
 export function witnessesOf({ list }: Pick<Regions, "list">): Region[] {
-  const chosen = [...list.filter(({ role }) => role === "witness"), ...regionsWithData({ list })].slice(0, 3);
-  return list.filter((region) => chosen.includes(region));
+  const witnesses = [...list.filter(({ role }) => role === "witness"), ...regionsWithData({ list })].slice(0, 3);
+  return list.filter((region) => witnesses.includes(region));
 }
 
 /** Returns the voters per region in stretched mode: 1-1-1, 2-2-1 or 3-2-2, with the most in the leader's region. */
 export function votersOf({ list }: Pick<Regions, "list">, members: number): Map<string, number> {
   const ordered = [...list].sort((a, b) => Number(b.role === "primary") - Number(a.role === "primary"));
-  return new Map(ordered.map(({ name }, place) => [name, Math.ceil((members - place) / list.length)]));
+  return new Map(ordered.map(({ name }, index) => [name, Math.ceil((members - index) / list.length)]));
 }
 
 /** Returns the round-trip time in ms: the longer one if both regions specify it, and undefined if neither does. */
-export function roundTripBetween(one: Region, other: Region): number | undefined {
-  if (one.name === other.name) return 0;
-  const named = [one.roundTrips[other.name], other.roundTrips[one.name]].filter((time) => typeof time === "string");
+export function roundTripBetween(a: Region, b: Region): number | undefined {
+  if (a.name === b.name) return 0;
+  const named = [a.roundTrips[b.name], b.roundTrips[a.name]].filter((time) => typeof time === "string");
   return named.length === 0 ? undefined : Math.max(...named.map(parseDuration));
 }
 
@@ -65,9 +65,9 @@ const witnessTiming = { heartbeatInterval: "200ms", electionTimeout: "2s" };
  */
 export function timingOf(spec: { regions: Regions; consensus: typeof witnessTiming }): Timing {
   const stretched = spec.regions.mode === "stretched";
-  const places = stretched ? spec.regions.list : witnessesOf(spec.regions);
+  const sites = stretched ? spec.regions.list : witnessesOf(spec.regions);
   const { heartbeatInterval, electionTimeout } = stretched ? spec.consensus : witnessTiming;
-  const roundTrip = Math.max(0, ...places.flatMap((one) => places.map((other) => roundTripBetween(one, other) ?? 0)));
+  const roundTrip = Math.max(0, ...sites.flatMap((a) => sites.map((b) => roundTripBetween(a, b) ?? 0)));
   return {
     roundTrip,
     heartbeat: Math.max(parseDuration(heartbeatInterval), roundTrip),

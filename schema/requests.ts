@@ -5,7 +5,7 @@ import { coresOf } from "./kit/text.ts";
 type Amounts = Record<"cpu" | "memory", string>;
 
 /** Returns replacement defaults for the requests that would exceed their limit. */
-export function requestsWithin({ requests, limits }: { requests: Amounts; limits: Amounts }): {
+export function capRequestsToLimits({ requests, limits }: { requests: Amounts; limits: Amounts }): {
   requests: Partial<Amounts>;
 } {
   return {

@@ -67,16 +67,16 @@ const policy = section(
   },
 );
 
-const scalingFactor = (byDefault: number) =>
-  option(z.number().min(1.01).max(10).default(byDefault), {
+const scalingFactor = (defaultValue: number) =>
+  option(z.number().min(1.01).max(10).default(defaultValue), {
     description: "Factor of one step up.",
     planned: true,
     apply: hot,
   });
-const utilization = (byDefault: number, description: string) =>
-  option(percent().default(byDefault), { description, unit: "percent", apply: hot });
-const fittedTo = (byDefault: number) =>
-  option(percent().default(byDefault), {
+const utilization = (defaultValue: number, description: string) =>
+  option(percent().default(defaultValue), { description, unit: "percent", apply: hot });
+const targetUtilization = (defaultValue: number) =>
+  option(percent().default(defaultValue), {
     description: "Use that the request is fitted to.",
     unit: "percent",
     apply: hot,
@@ -116,7 +116,7 @@ const vertical = section(
           unit: "cores",
           apply: hot,
         }),
-        targetUtilization: fittedTo(70),
+        targetUtilization: targetUtilization(70),
         scalingFactor: scalingFactor(1.5),
       },
     ).prefault({}),
@@ -131,7 +131,7 @@ const vertical = section(
           description: "At most.",
           apply: hot,
         }),
-        targetUtilization: fittedTo(80),
+        targetUtilization: targetUtilization(80),
         scalingFactor: scalingFactor(1.3),
       },
     ).prefault({}),

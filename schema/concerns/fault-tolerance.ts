@@ -6,7 +6,7 @@ import { option, section } from "../kit/option.ts";
 const hot = "hot" as const;
 const ratio = () => z.number().min(0).max(1);
 const toggle = (description: string) => option(z.boolean().default(true), { description, apply: hot });
-const enabled = (what: string) => toggle(`Turns ${what} on.`);
+const enabled = (feature: string) => toggle(`Turns ${feature} on.`);
 
 const predictiveDetection = section(
   {

@@ -10,7 +10,7 @@ import { consensus, engineOf } from "./consensus.ts";
 import { monitoring } from "./monitoring.ts";
 import { network } from "./networking.ts";
 import { listenPort, p2p } from "./p2p.ts";
-import { minReplicasOf } from "../rules/storage.ts";
+import { getMinReplicas } from "../rules/storage.ts";
 import { replication } from "./replication.ts";
 import { gc, resources } from "./resources.ts";
 import { storage } from "./storage.ts";
@@ -176,10 +176,10 @@ describe("derived values", () => {
   });
   test("the number of replicas that a write waits for", () => {
     assert.deepEqual(
-      [1, 3, 5].map((members) => minReplicasOf(replication.parse({}), members)),
+      [1, 3, 5].map((members) => getMinReplicas(replication.parse({}), members)),
       [1, 2, 2],
     );
-    assert.equal(minReplicasOf(replication.parse({ minReplicas: 3 }), 5), 3);
+    assert.equal(getMinReplicas(replication.parse({ minReplicas: 3 }), 5), 3);
   });
   test("the port of a listen address", () => {
     assert.equal(listenPort("/ip6/::/tcp/4001"), 4001);

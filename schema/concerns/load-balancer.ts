@@ -8,13 +8,13 @@ import { absolutePath, cidr, port } from "../kit/text.ts";
 import { tls } from "./tls.ts";
 
 const hot = "hot" as const;
-const weight = (what: string) =>
+const weight = (role: string) =>
   option(z.int().min(1).max(100).default(1), {
-    description: `Share of the requests that a ${what} gets, next to the other role's.`,
+    description: `Share of the requests that a ${role} gets, next to the other role's.`,
     apply: hot,
   });
-const timeout = (byDefault: string, description: string) =>
-  option(duration({ min: "100ms", max: "24h" }).default(byDefault), { description, apply: hot });
+const timeout = (defaultValue: string, description: string) =>
+  option(duration({ min: "100ms", max: "24h" }).default(defaultValue), { description, apply: hot });
 const rate = (title: string, rates: { requests: number; burst: number }) =>
   section(
     { title, description: "How fast one client may send; what is beyond gets 429." },

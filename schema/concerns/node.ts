@@ -5,7 +5,7 @@ import { option, section } from "../kit/option.ts";
 import { dnsLabel, labelValue } from "../kit/text.ts";
 
 /** The name of a region, zone or rack: `us-west-2`, `us-west-2a`, `East US`, `rack-1`. */
-export const placeName = () =>
+export const topologyName = () =>
   z
     .string()
     .regex(
@@ -58,17 +58,17 @@ export const node = section(
         "A member votes and holds state; a gateway is stateless and uses the members' store. Which member leads is elected.",
       apply: "migrate",
     }),
-    region: option(placeName().optional(), {
+    region: option(topologyName().optional(), {
       description: "Region the node runs in.",
       apply: "rolling",
       example: "us-west-2",
     }),
-    zone: option(placeName().optional(), {
+    zone: option(topologyName().optional(), {
       description: "Availability zone the node runs in; its status says so.",
       apply: "rolling",
       example: "us-west-2a",
     }),
-    rack: option(placeName().optional(), {
+    rack: option(topologyName().optional(), {
       description: "Rack the node stands in; its status says so.",
       apply: "rolling",
       example: "rack-1",

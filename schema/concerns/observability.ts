@@ -7,19 +7,19 @@ import { dnsLabel, port } from "../kit/text.ts";
 
 const hot = "hot" as const;
 
-const enabled = (byDefault: boolean, description: string, decides: readonly TargetKind[] = serviceTargets) =>
-  option(z.boolean().default(byDefault), { description, apply: hot, decides });
-const image = (byDefault: string, what: string) =>
-  option(imageName().default(byDefault), {
-    description: `Image of ${what}; it has to be on the host or in a registry that the host can reach.`,
+const enabled = (defaultValue: boolean, description: string, decides: readonly TargetKind[] = serviceTargets) =>
+  option(z.boolean().default(defaultValue), { description, apply: hot, decides });
+const image = (defaultValue: string, service: string) =>
+  option(imageName().default(defaultValue), {
+    description: `Image of ${service}; it has to be on the host or in a registry that the host can reach.`,
     apply: "rolling",
   });
-const uiPort = (byDefault: number, what: string) =>
-  option(port().default(byDefault), { description: `Port of the host for ${what}.`, apply: "rolling" });
-const share = (byDefault: number, description: string) =>
-  option(z.number().min(0.01).max(1).default(byDefault), { description, apply: hot });
-const limit = (byDefault: string, description: string) =>
-  option(duration({ min: "1ms", max: "365d" }).default(byDefault), { description, apply: hot });
+const uiPort = (defaultValue: number, service: string) =>
+  option(port().default(defaultValue), { description: `Port of the host for ${service}.`, apply: "rolling" });
+const fraction = (defaultValue: number, description: string) =>
+  option(z.number().min(0.01).max(1).default(defaultValue), { description, apply: hot });
+const limit = (defaultValue: string, description: string) =>
+  option(duration({ min: "1ms", max: "365d" }).default(defaultValue), { description, apply: hot });
 
 const prometheus = section(
   {
@@ -43,11 +43,11 @@ const thresholds = section(
     fsync: limit("10ms", "The 99th percentile of the time that the consensus log needs to reach the disk."),
     commit: limit("25ms", "The 99th percentile of the time of a commit of the consensus database."),
     clockSkew: limit("500ms", "Difference between the clocks of two nodes."),
-    diskUsage: share(0.8, "Used share of the disk of the data."),
-    memoryUsage: share(0.9, "Used share of the memory that a node may have."),
-    cpuUsage: share(0.9, "Used share of the processor of a machine."),
-    quotaUsage: share(0.8, "Used share of the quota of the consensus database."),
-    healingSuccess: share(0.8, "Share of healing attempts that must succeed."),
+    diskUsage: fraction(0.8, "Used share of the disk of the data."),
+    memoryUsage: fraction(0.9, "Used share of the memory that a node may have."),
+    cpuUsage: fraction(0.9, "Used share of the processor of a machine."),
+    quotaUsage: fraction(0.8, "Used share of the quota of the consensus database."),
+    healingSuccess: fraction(0.8, "Share of healing attempts that must succeed."),
     certificateExpiry: limit("21d", "Time before the end of a certificate; at a third of it the alert is critical."),
     backupAge: limit("26h", "Age of the latest backup; a daily one may take two hours."),
     verificationAge: limit("8d", "Age of the latest backup that was restored to check it."),

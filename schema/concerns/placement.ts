@@ -1,7 +1,7 @@
 /** Options for the location of a cluster's nodes. A node config has its own location under `node`. */
 import { z } from "zod";
 import { option, section } from "../kit/option.ts";
-import { nodeLabels, placeName } from "./node.ts";
+import { nodeLabels, topologyName } from "./node.ts";
 
 export const placement = section(
   {
@@ -9,17 +9,17 @@ export const placement = section(
     description: "Region, zones and racks of the nodes, and what they are labelled with.",
   },
   {
-    region: option(placeName().optional(), {
+    region: option(topologyName().optional(), {
       description: "Region of all nodes.",
       apply: "rolling",
       example: "us-west-2",
     }),
-    zones: option(z.array(placeName()).max(16).default([]), {
+    zones: option(z.array(topologyName()).max(16).default([]), {
       description: "Availability zones, given to the nodes in turn.",
       apply: "rolling",
       example: ["us-west-2a", "us-west-2b", "us-west-2c"],
     }),
-    racks: option(z.array(placeName()).max(64).default([]), {
+    racks: option(z.array(topologyName()).max(64).default([]), {
       description: "Racks, given to the nodes in turn.",
       apply: "rolling",
       example: ["rack-1", "rack-2", "rack-3"],

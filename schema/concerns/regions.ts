@@ -7,7 +7,7 @@ import { size } from "../kit/size.ts";
 import { bucketName, cidr, dnsLabel, token } from "../kit/text.ts";
 import { disasterRecovery } from "./disaster-recovery.ts";
 import { regionModes } from "./multi-region.ts";
-import { placeName } from "./node.ts";
+import { topologyName } from "./node.ts";
 import { regionsDns } from "./regions-dns.ts";
 
 const resourceName = () =>
@@ -146,7 +146,7 @@ const region = section(
       apply: "migrate",
       example: "us-east-1.orders.internal",
     }),
-    zones: option(z.array(placeName()).max(16).default([]), {
+    zones: option(z.array(topologyName()).max(16).default([]), {
       description: "Its availability zones. They take the place of placement.zones.",
       apply: "rolling",
       example: ["us-east-1a", "us-east-1b", "us-east-1c"],

@@ -5,7 +5,7 @@
 import { z } from "zod";
 import { duration } from "../kit/duration.ts";
 import { option, section } from "../kit/option.ts";
-import { placeName } from "./node.ts";
+import { topologyName } from "./node.ts";
 
 const crossRegion = section(
   { title: "Cross-region replication", description: "Copies in other regions." },
@@ -14,7 +14,7 @@ const crossRegion = section(
       description: "Copies data to the other regions.",
       apply: "rolling",
     }),
-    regions: option(z.array(placeName()).default([]), {
+    regions: option(z.array(topologyName()).default([]), {
       description: "Regions that hold copies.",
       apply: "rolling",
       example: ["us-west-2", "us-east-1", "eu-west-1"],

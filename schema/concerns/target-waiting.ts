@@ -4,9 +4,9 @@ import { duration } from "../kit/duration.ts";
 import { option, type TargetKind } from "../kit/option.ts";
 
 /** `subject` completes the sentence "How long `pulumi up` waits until … is ready". */
-export const startTimeout = (byDefault: string, what: string) =>
-  option(duration({ min: "5s", max: "15m" }).default(byDefault), {
-    description: `How long \`pulumi up\` waits until ${what} is ready.`,
+export const startTimeout = (defaultValue: string, subject: string) =>
+  option(duration({ min: "5s", max: "15m" }).default(defaultValue), {
+    description: `How long \`pulumi up\` waits until ${subject} is ready.`,
     apply: "hot",
   });
 
@@ -17,5 +17,5 @@ export const stopTimeout = () =>
   });
 
 /** `subject` completes the sentence "Keeps … on destroy". */
-export const keepData = (what: string, decides: readonly TargetKind[] = []) =>
-  option(z.boolean().default(true), { description: `Keeps ${what} on destroy.`, apply: "hot", decides });
+export const keepData = (subject: string, decides: readonly TargetKind[] = []) =>
+  option(z.boolean().default(true), { description: `Keeps ${subject} on destroy.`, apply: "hot", decides });

@@ -3,7 +3,7 @@ import { z } from "zod";
 import { option, type OptionDetails, section, type SectionDetails } from "../kit/option.ts";
 import { absolutePath } from "../kit/text.ts";
 
-interface TlsPlace extends SectionDetails {
+interface TlsSectionOptions extends SectionDetails {
   /** The default for whether the peer must present a certificate. */
   verifyPeer: boolean;
   /** Set if the node is only a client and uses only the file options. */
@@ -13,15 +13,15 @@ interface TlsPlace extends SectionDetails {
 }
 
 /** Files are paths on the node's host and must be readable by the user that runs the node. */
-export function tls(place: TlsPlace) {
-  const until = (holds: string) => (place.filesAlone ? { planned: holds } : {});
+export function tls(options: TlsSectionOptions) {
+  const plannedIfClient = (behavior: string) => (options.filesAlone ? { planned: behavior } : {});
   return section(
-    { title: place.title, description: place.description },
+    { title: options.title, description: options.description },
     {
       enabled: option(z.boolean().default(false), {
         description: "Turns TLS on.",
         apply: "rolling",
-        ...(place.enabledDecides && { decides: place.enabledDecides }),
+        ...(options.enabledDecides && { decides: options.enabledDecides }),
       }),
       certFile: option(absolutePath().optional(), {
         description: "Certificate in PEM, with its intermediates.",
@@ -41,15 +41,15 @@ export function tls(place: TlsPlace) {
         reads: "file",
         example: "/etc/ssl/certs/ca.crt",
       }),
-      verifyPeer: option(z.boolean().default(place.verifyPeer), {
+      verifyPeer: option(z.boolean().default(options.verifyPeer), {
         description: "Refuses whoever shows no certificate that an authority of ca_file signed.",
         apply: "rolling",
-        ...until("the certificate is always checked"),
+        ...plannedIfClient("the certificate is always checked"),
       }),
       minVersion: option(z.enum(["TLSv1.2", "TLSv1.3"]).default("TLSv1.2"), {
         description: "Oldest protocol version that is spoken.",
         apply: "rolling",
-        ...until("it is TLSv1.2"),
+        ...plannedIfClient("it is TLSv1.2"),
       }),
     },
   );

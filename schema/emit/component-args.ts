@@ -13,7 +13,7 @@ import {
   defaultOf,
   isOptional,
   findDetails,
-  shapeOf,
+  getShape,
 } from "../kit/walk.ts";
 import { firstRelease } from "./json-schema.ts";
 
@@ -29,7 +29,7 @@ export function componentArgs(cluster: z.ZodObject): string {
   const sections = listSections(cluster);
   const interfaces = sections.map(({ path, schema, details }) => {
     const plain = path[0] !== undefined && plainRoots.has(path[0]);
-    const fields = Object.entries(shapeOf(schema)).map(([name, field]) => {
+    const fields = Object.entries(getShape(schema)).map(([name, field]) => {
       const isPlain = plain || (path.length === 0 && plainRoots.has(name));
       const type = typeText(field, [...path, name], isPlain);
       return `${documentation(field)}  ${name}${isRequired(field) ? "" : "?"}: ${type};\n`;
@@ -77,7 +77,7 @@ function typeText(field: z.core.$ZodType, path: readonly string[], plain: boolea
 function branchText(branch: z.core.$ZodType, path: readonly string[], plain: boolean): string {
   const inner = unwrap(branch);
   if (!(inner instanceof z.ZodObject)) return typeText(branch, path, plain);
-  const fields = Object.entries(shapeOf(inner)).map(
+  const fields = Object.entries(getShape(inner)).map(
     // The discriminator is not an `Input`, or TypeScript could not narrow the union.
     ([name, field]) =>
       `${name}${isRequired(field) ? "" : "?"}: ${typeText(field, [...path, name], plain || unwrap(field) instanceof z.ZodLiteral)}`,
@@ -94,7 +94,7 @@ function documentation(field: z.core.$ZodType): string {
   if (details === undefined) return "";
   const range = rangeOf(field);
   const value = defaultOf(field);
-  const facts = [
+  const sentences = [
     value === undefined ? "" : `Default: ${JSON.stringify(value)}.`,
     range === undefined ? "" : `Range: ${range.min ?? ""} to ${range.max ?? ""}.`,
     details.unit === undefined ? "" : `Unit: ${details.unit}.`,
@@ -103,5 +103,5 @@ function documentation(field: z.core.$ZodType): string {
     details.decides?.length ? `No Output on: ${details.decides.join(", ")}.` : "",
     `Since ${details.since ?? firstRelease}.`,
   ].filter((fact) => fact !== "");
-  return `  /** ${describeOption(details).replaceAll("*/", "*\\/")} ${facts.join(" ")} */\n`;
+  return `  /** ${describeOption(details).replaceAll("*/", "*\\/")} ${sentences.join(" ")} */\n`;
 }

@@ -9,17 +9,17 @@ import { systemPresets } from "../presets/systems.ts";
 import { clusterRules, nodeRules } from "../rules/all.ts";
 import { workloads } from "../workloads/index.ts";
 import { componentArgs } from "./component-args.ts";
-import { jsonSchemaOf, stackFileSchema } from "./json-schema.ts";
+import { toJsonSchema, stackFileSchema } from "./json-schema.ts";
 import { environmentPage, indexPage, presetsPage, rulesPage, sectionPage } from "./reference.ts";
 import { z } from "zod";
 
 /** Paths and texts; `npm run generate` writes them, a test compares them with what is checked in. */
 export function generatedFiles(): Map<string, string> {
   const files = new Map<string, string>();
-  const clusterSchema = jsonSchemaOf(clusterSpecSchema);
+  const clusterSchema = toJsonSchema(clusterSpecSchema);
   files.set("schema/generated/cluster-spec.schema.json", json(clusterSchema));
   files.set("schema/generated/stack.schema.json", json(stackFileSchema(clusterSchema)));
-  files.set("schema/generated/node-config.schema.json", json(jsonSchemaOf(nodeConfigSchema)));
+  files.set("schema/generated/node-config.schema.json", json(toJsonSchema(nodeConfigSchema)));
   files.set("schema/generated/environment.json", json(environmentMap()));
   files.set("components/generated/args.ts", componentArgs(clusterSpecSchema));
   files.set("cli/generated/systems.ts", systemSummaries());

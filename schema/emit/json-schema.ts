@@ -22,7 +22,7 @@ export const keywords = {
 } as const;
 
 /** Returns the JSON Schema for a file. Uses draft 7, which editors support. */
-export function jsonSchemaOf(schema: z.ZodType): JsonSchema {
+export function toJsonSchema(schema: z.ZodType): JsonSchema {
   const generated = z.toJSONSchema(schema, {
     target: "draft-7",
     io: "input",
@@ -30,7 +30,7 @@ export function jsonSchemaOf(schema: z.ZodType): JsonSchema {
       Object.assign(jsonSchema, annotations(zodSchema));
     },
   });
-  return inFileNames(generated) as JsonSchema;
+  return toSnakeCaseSchema(generated) as JsonSchema;
 }
 
 function annotations(schema: z.core.$ZodType): JsonSchema {
@@ -68,21 +68,21 @@ function annotations(schema: z.core.$ZodType): JsonSchema {
 export const firstRelease = "0.1.0";
 
 /** Converts property names to snake_case and removes the empty defaults of sections. */
-function inFileNames(value: unknown): unknown {
-  if (Array.isArray(value)) return value.map(inFileNames);
+function toSnakeCaseSchema(value: unknown): unknown {
+  if (Array.isArray(value)) return value.map(toSnakeCaseSchema);
   if (typeof value !== "object" || value === null) return value;
   const result: JsonSchema = {};
   for (const [key, item] of Object.entries(value)) {
     if (key === "default" && isEmptyMap(item)) continue;
     if (key === "properties") {
       result.properties = Object.fromEntries(
-        Object.entries(item as JsonSchema).map(([name, field]) => [snakeCase(name), inFileNames(field)]),
+        Object.entries(item as JsonSchema).map(([name, field]) => [snakeCase(name), toSnakeCaseSchema(field)]),
       );
     } else if (key === "required" && Array.isArray(item)) {
       result.required = item.map((name) => snakeCase(String(name)));
     } else if (key === "default" || key === "enum" || key === "const") {
       result[key] = item;
-    } else result[key] = inFileNames(item);
+    } else result[key] = toSnakeCaseSchema(item);
   }
   return result;
 }

@@ -8,12 +8,12 @@ import { formatPath } from "../kit/naming.ts";
 import { parsePath, type Draft } from "./draft.ts";
 import type { Entry, Format } from "./types.ts";
 
-interface Tree {
-  children: Map<string, Tree>;
+interface MappingTree {
+  children: Map<string, MappingTree>;
   entries: Entry[];
 }
 
-interface Place {
+interface WalkContext {
   draft: Draft;
   /** The actual keys and indexes. */
   path: readonly (string | number)[];
@@ -25,33 +25,33 @@ interface Place {
 const placeholder = /(?:^|[^A-Za-z0-9])[A-Z][A-Z0-9]*(?:_[A-Z0-9]+)*_(?:IP|ID)(?:$|[^A-Za-z0-9])|\.\.\.$/;
 
 export function applyTable(format: Format, draft: Draft): void {
-  walk(treeOf(format.entries), draft.source, { draft, path: [], positions: [] });
+  walk(buildTree(format.entries), draft.source, { draft, path: [], positions: [] });
 }
 
 /** Counts the values in a file that a format recognizes. */
 export function countKnown(format: Format, source: unknown): number {
-  return count(treeOf(format.entries), source);
+  return count(buildTree(format.entries), source);
 }
 
-function treeOf(entries: readonly Entry[]): Tree {
-  const root: Tree = { children: new Map(), entries: [] };
+function buildTree(entries: readonly Entry[]): MappingTree {
+  const root: MappingTree = { children: new Map(), entries: [] };
   for (const entry of entries) {
-    let place = root;
+    let node = root;
     for (const part of parsePath(entry.from)) {
-      const next = place.children.get(String(part)) ?? { children: new Map<string, Tree>(), entries: [] };
-      place.children.set(String(part), next);
-      place = next;
+      const next = node.children.get(String(part)) ?? { children: new Map<string, MappingTree>(), entries: [] };
+      node.children.set(String(part), next);
+      node = next;
     }
-    place.entries.push(entry);
+    node.entries.push(entry);
   }
   return root;
 }
 
-function childOf(tree: Tree, name: string): Tree | undefined {
+function findChild(tree: MappingTree, name: string): MappingTree | undefined {
   return tree.children.get(name) ?? tree.children.get("*");
 }
 
-function count(tree: Tree, value: unknown): number {
+function count(tree: MappingTree, value: unknown): number {
   const values = tree.entries.some((entry) => entry.action !== "key");
   if (values) return 1;
   const item = tree.children.get("[]");
@@ -59,64 +59,64 @@ function count(tree: Tree, value: unknown): number {
     return item === undefined ? 0 : value.reduce<number>((sum, each) => sum + count(item, each), 0);
   if (!isMap(value)) return 0;
   return Object.entries(value).reduce((sum, [name, each]) => {
-    const child = childOf(tree, name);
+    const child = findChild(tree, name);
     return child === undefined ? sum : sum + count(child, each);
   }, 0);
 }
 
-function walk(tree: Tree, value: unknown, place: Place): void {
+function walk(tree: MappingTree, value: unknown, context: WalkContext): void {
   if (value === null || (tree.children.has("[]") && Array.isArray(value) && value.length === 0)) {
-    noteEmpty(place);
+    noteEmpty(context);
     return;
   }
-  for (const entry of tree.entries) if (entry.action === "key") apply(entry, place.path.at(-1), place);
+  for (const entry of tree.entries) if (entry.action === "key") apply(entry, context.path.at(-1), context);
   const entries = tree.entries.filter((entry) => entry.action !== "key");
   if (entries.length > 0) {
-    for (const entry of entries) apply(entry, value, place);
+    for (const entry of entries) apply(entry, value, context);
     return;
   }
   const item = tree.children.get("[]");
   if (item !== undefined && Array.isArray(value)) {
     value.forEach((each, index) => {
-      walk(item, each, { ...place, path: [...place.path, index], positions: [...place.positions, index] });
+      walk(item, each, { ...context, path: [...context.path, index], positions: [...context.positions, index] });
     });
     return;
   }
   if (item !== undefined || !isMap(value)) {
     const want = item === undefined ? "a section" : "a list";
-    const path = formatPath(place.path);
-    place.draft.problem({ path, message: `${leafOf(place)} must be ${want}`, got: hidden, want, rule: "type" });
+    const path = formatPath(context.path);
+    context.draft.problem({ path, message: `${leafName(context)} must be ${want}`, got: hidden, want, rule: "type" });
     return;
   }
   Object.entries(value).forEach(([name, each], index) => {
-    const child = childOf(tree, name);
-    const path = [...place.path, name];
-    if (child === undefined) unknown(tree, name, place);
-    else if (tree.children.has(name)) walk(child, each, { ...place, path });
-    else walk(child, each, { ...place, path, positions: [...place.positions, index] });
+    const child = findChild(tree, name);
+    const path = [...context.path, name];
+    if (child === undefined) reportUnknownKey(tree, name, context);
+    else if (tree.children.has(name)) walk(child, each, { ...context, path });
+    else walk(child, each, { ...context, path, positions: [...context.positions, index] });
   });
 }
 
-function apply(entry: Entry, value: unknown, place: Place): void {
-  const { draft } = place;
-  const from = formatPath(place.path);
+function apply(entry: Entry, value: unknown, context: WalkContext): void {
+  const { draft } = context;
+  const from = formatPath(context.path);
   if (entry.action === "handled") return;
   if (entry.action === "dropped" || entry.to === undefined) {
-    draft.note({ kind: "dropped", from: entry.from, reason: entry.reason ?? "", ...rulingOf(entry) });
+    draft.note({ kind: "dropped", from: entry.from, reason: entry.reason ?? "", ...rulingField(entry) });
     return;
   }
-  const to = fillPositions(entry.to, place.positions);
+  const to = fillPositions(entry.to, context.positions);
   const secret = isSecret(schemaAt(clusterSpecSchema, parsePath(to).map(schemaName), draft.spec)) || isSecretName(to);
   const got = secret ? hidden : value;
   const converted = entry.conversion === undefined ? value : entry.conversion.convert(value);
   if (entry.conversion !== undefined && converted === undefined) {
     const want = entry.conversion.wants;
-    const message = `${leafOf(place)} must be ${want}, got ${show(got)}`;
-    draft.problem({ path: from, message, got, want, rule: "type", ...rulingOf(entry) });
+    const message = `${leafName(context)} must be ${want}, got ${show(got)}`;
+    draft.problem({ path: from, message, got, want, rule: "type", ...rulingField(entry) });
     return;
   }
-  if (holdsPlaceholder(value)) {
-    const message = `${leafOf(place)} holds a placeholder of the guide, not a value`;
+  if (containsPlaceholder(value)) {
+    const message = `${leafName(context)} holds a placeholder of the guide, not a value`;
     const want = "the value that belongs there";
     draft.problem({ path: from, message, got, want, rule: "placeholder", ruling: "import.placeholders" });
   }
@@ -132,7 +132,7 @@ function noteChange(entry: Entry, { changed, draft }: { changed: boolean; draft:
   const to = entry.to ?? "";
   if (changed) {
     const reason = entry.reason ?? "the same meaning in the form of the spec";
-    draft.note({ kind: "converted", from: entry.from, to, reason, ...rulingOf(entry) });
+    draft.note({ kind: "converted", from: entry.from, to, reason, ...rulingField(entry) });
   } else if (entry.group !== undefined) {
     draft.note({ kind: "renamed", ...entry.group, reason: "the section stands here in a spec" });
   } else if (entry.action === "key" || entry.from !== to) {
@@ -140,17 +140,17 @@ function noteChange(entry: Entry, { changed, draft }: { changed: boolean; draft:
   }
 }
 
-function noteEmpty({ draft, path }: Place): void {
+function noteEmpty({ draft, path }: WalkContext): void {
   const reason = "there is no value; the option's default stands";
   draft.note({ kind: "dropped", from: formatPath(path), reason, ruling: "import.empty-values" });
 }
 
-function unknown(tree: Tree, name: string, { draft, path }: Place): void {
+function reportUnknownKey(tree: MappingTree, name: string, { draft, path }: WalkContext): void {
   const known = [...tree.children.keys()].filter((child) => child !== "[]" && child !== "*");
-  const near = nearest(name, known);
+  const suggestion = nearest(name, known);
   const owner = path.length === 0 ? "the file" : formatPath(path);
-  const message = `${name} is not a key of ${owner}${near === undefined ? "" : `; did you mean ${near}?`}`;
-  const want = near ?? (known.length > 0 && known.length <= 12 ? `one of ${known.join(", ")}` : "it left out");
+  const message = `${name} is not a key of ${owner}${suggestion === undefined ? "" : `; did you mean ${suggestion}?`}`;
+  const want = suggestion ?? (known.length > 0 && known.length <= 12 ? `one of ${known.join(", ")}` : "it left out");
   draft.problem({ path: formatPath([...path, name]), message, got: hidden, want, rule: "unknown-key" });
 }
 
@@ -168,15 +168,15 @@ function isSecretName(to: string): boolean {
   return /(?:^|[._])secret$/.test(to);
 }
 
-function holdsPlaceholder(value: unknown): boolean {
+function containsPlaceholder(value: unknown): boolean {
   if (typeof value === "string") return placeholder.test(value);
-  return Array.isArray(value) && value.some((item) => holdsPlaceholder(item));
+  return Array.isArray(value) && value.some((item) => containsPlaceholder(item));
 }
 
-function rulingOf(entry: Entry): { ruling?: string } {
+function rulingField(entry: Entry): { ruling?: string } {
   return entry.ruling === undefined ? {} : { ruling: entry.ruling };
 }
 
-function leafOf({ path }: Place): string {
+function leafName({ path }: WalkContext): string {
   return path.length === 0 ? "the file" : formatPath(path.slice(-1));
 }

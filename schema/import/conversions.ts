@@ -3,8 +3,8 @@ import type { Conversion } from "./types.ts";
 
 const isCount = (value: unknown): value is number => typeof value === "number" && Number.isInteger(value) && value >= 0;
 
-function number(wants: string, write: (value: number) => string): Conversion {
-  return { wants, convert: (value) => (isCount(value) ? write(value) : undefined) };
+function number(expected: string, write: (value: number) => string): Conversion {
+  return { wants: expected, convert: (value) => (isCount(value) ? write(value) : undefined) };
 }
 
 /** `5000` -> `5s`, `150` -> `150ms`. */
@@ -33,7 +33,7 @@ export const cpuQuantity: Conversion = {
   convert: (value) => (typeof value === "number" ? String(value) : typeof value === "string" ? value : undefined),
 };
 
-export function words(table: Readonly<Record<string, unknown>>): Conversion {
+export function enumMapping(table: Readonly<Record<string, unknown>>): Conversion {
   return {
     wants: `one of ${Object.keys(table).join(", ")}`,
     convert: (value) => (typeof value === "string" && Object.hasOwn(table, value) ? table[value] : undefined),
@@ -56,7 +56,7 @@ export const logLevel: Conversion = {
       : undefined,
 };
 
-export function whether(whenTrue: unknown, whenFalse: unknown): Conversion {
+export function fromBoolean(whenTrue: unknown, whenFalse: unknown): Conversion {
   return {
     wants: "true or false",
     convert: (value) => (value === true ? whenTrue : value === false ? whenFalse : undefined),
@@ -64,7 +64,7 @@ export function whether(whenTrue: unknown, whenFalse: unknown): Conversion {
 }
 
 /** Wraps a string in a list. */
-export const listed: Conversion = {
+export const toList: Conversion = {
   wants: "a text",
   convert: (value) => (typeof value === "string" ? [value] : undefined),
 };

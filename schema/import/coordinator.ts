@@ -2,8 +2,8 @@
 import { valueAt } from "../kit/problems.ts";
 import { parseSize } from "../kit/size.ts";
 import { bytes, logLevel, mebibytes, megabytes, milliseconds, seconds, sqliteFile } from "./conversions.ts";
-import { addressReason, countPeers, identityReason, takeCommon } from "./nodes.ts";
-import { dropped, handled, option, type Format, type Workpiece } from "./types.ts";
+import { addressReason, countPeers, identityReason, importCommonValue } from "./nodes.ts";
+import { dropped, handled, option, type Format, type ImportDraft } from "./types.ts";
 
 const unit = "coordinator.shared_timeouts_units";
 const inMilliseconds = { conversion: milliseconds, reason: "milliseconds, written as a duration" };
@@ -74,48 +74,52 @@ export const coordinator: Format = {
     ),
     dropped("nodes[].id", "import.node-identity", identityReason),
   ],
-  finish: (piece) => {
-    finishMembers(piece);
-    finishNodes(piece);
-    finishMemory(piece);
+  finish: (draft) => {
+    finishMembers(draft);
+    finishNodes(draft);
+    finishMemory(draft);
   },
 };
 
-function finishMembers(piece: Workpiece): void {
-  const redundancy = piece.readSwitch("enable_redundancy");
-  const { alone } = countPeers(piece, ["peers"], redundancy);
+function finishMembers(draft: ImportDraft): void {
+  const redundancy = draft.readBoolean("enable_redundancy");
+  const { alone: isSingleNode } = countPeers(draft, ["peers"], redundancy);
   if (redundancy !== undefined) {
     const reason = redundancy ? "a cluster is redundant when it has more members" : "the cluster has one member";
     const ruling = "coordinator.required_peers_vs_switch";
-    piece.note({ kind: "dropped", from: "enable_redundancy", reason, ruling });
+    draft.note({ kind: "dropped", from: "enable_redundancy", reason, ruling });
   }
-  const host = valueAt(piece.source, ["host"]);
+  const host = valueAt(draft.source, ["host"]);
   if (host === undefined) return;
-  if (alone) {
-    piece.set("api.host", host, ["host"]);
-    piece.note({ kind: "renamed", from: "host", to: "api.host", reason: "the option's name in a spec" });
+  if (isSingleNode) {
+    draft.set("api.host", host, ["host"]);
+    draft.note({ kind: "renamed", from: "host", to: "api.host", reason: "the option's name in a spec" });
   } else {
     const reason = "the address of one node; the API of every node listens on api.host";
-    piece.note({ kind: "dropped", from: "host", reason, ruling: "import.node-addresses" });
+    draft.note({ kind: "dropped", from: "host", reason, ruling: "import.node-addresses" });
   }
 }
 
 /** All nodes in a recovery config are members. */
-function finishNodes(piece: Workpiece): void {
-  const nodes = valueAt(piece.source, ["nodes"]);
+function finishNodes(draft: ImportDraft): void {
+  const nodes = valueAt(draft.source, ["nodes"]);
   if (!Array.isArray(nodes) || nodes.length === 0) return;
-  piece.set("members", nodes.length, ["nodes"]);
-  piece.note({ kind: "converted", from: "nodes", to: "members", reason: "their number", ruling: "import.members" });
-  takeCommon(piece, nodes, { path: ["port"], to: "api.port", ruling: "import.node-addresses" });
-  takeCommon(piece, nodes, { path: ["data_dir"], to: "storage.data_dir", ruling: "import.node-data-directories" });
+  draft.set("members", nodes.length, ["nodes"]);
+  draft.note({ kind: "converted", from: "nodes", to: "members", reason: "their number", ruling: "import.members" });
+  importCommonValue(draft, nodes, { path: ["port"], to: "api.port", ruling: "import.node-addresses" });
+  importCommonValue(draft, nodes, {
+    path: ["data_dir"],
+    to: "storage.data_dir",
+    ruling: "import.node-data-directories",
+  });
 }
 
 /** The memory request must not exceed the limit. */
-function finishMemory(piece: Workpiece): void {
-  const limit = piece.get("resources.limits.memory");
+function finishMemory(draft: ImportDraft): void {
+  const limit = draft.get("resources.limits.memory");
   if (typeof limit !== "string" || parseSize(limit) >= parseSize(defaultMemoryRequest)) return;
-  piece.set("resources.requests.memory", limit, ["max_memory_mb"]);
-  piece.note({
+  draft.set("resources.requests.memory", limit, ["max_memory_mb"]);
+  draft.note({
     kind: "added",
     from: "",
     to: "resources.requests.memory",

@@ -1,6 +1,6 @@
 /** A spec under construction. Values are set by path, and the origin of each is recorded. */
 import { show, valueAt } from "../kit/problems.ts";
-import type { ImportNote, ImportProblem, Mapping, Workpiece } from "./types.ts";
+import type { ImportNote, ImportProblem, Mapping, ImportDraft } from "./types.ts";
 
 /** `regions.list[0].name` -> `regions`, `list`, 0, `name`. */
 export function parsePath(path: string): (string | number)[] {
@@ -11,7 +11,7 @@ export function parsePath(path: string): (string | number)[] {
     .map((part) => (/^\[\d+\]$/.test(part) ? Number(part.slice(1, -1)) : part));
 }
 
-export class Draft implements Workpiece {
+export class Draft implements ImportDraft {
   readonly source: unknown;
   readonly spec: Record<string, unknown> = {};
   notes: ImportNote[] = [];
@@ -24,14 +24,14 @@ export class Draft implements Workpiece {
 
   set(to: string, value: unknown, from: readonly string[] = []): void {
     const path = parsePath(to);
-    let place: Record<string | number, unknown> = this.spec;
+    let target: Record<string | number, unknown> = this.spec;
     path.forEach((part, index) => {
       if (index === path.length - 1) {
-        place[part] = value;
+        target[part] = value;
         return;
       }
-      place[part] ??= typeof path[index + 1] === "number" ? [] : {};
-      place = place[part] as Record<string | number, unknown>;
+      target[part] ??= typeof path[index + 1] === "number" ? [] : {};
+      target = target[part] as Record<string | number, unknown>;
     });
     for (const each of from) this.mappings.push({ from: each, to });
   }
@@ -51,7 +51,7 @@ export class Draft implements Workpiece {
     }
   }
 
-  readSwitch(path: string): boolean | undefined {
+  readBoolean(path: string): boolean | undefined {
     const value = valueAt(this.source, parsePath(path));
     if (typeof value === "boolean" || value === undefined || value === null) return value ?? undefined;
     const name = path.slice(path.lastIndexOf(".") + 1);
@@ -62,9 +62,9 @@ export class Draft implements Workpiece {
 
   /** Adds a note unless it is a duplicate. A `converted` note replaces a `renamed` one. */
   note(note: ImportNote): void {
-    const place = this.notes.findIndex((other) => samePlace(other, note));
-    if (place === -1) this.notes.push(note);
-    else if (note.kind === "converted") this.notes[place] = note;
+    const index = this.notes.findIndex((other) => isSameNote(other, note));
+    if (index === -1) this.notes.push(note);
+    else if (note.kind === "converted") this.notes[index] = note;
   }
 
   problem(problem: Omit<ImportProblem, "severity">): void {
@@ -72,8 +72,8 @@ export class Draft implements Workpiece {
   }
 }
 
-function samePlace(one: ImportNote, other: ImportNote): boolean {
-  const values = ["renamed", "converted"];
-  const sameKind = one.kind === other.kind || (values.includes(one.kind) && values.includes(other.kind));
-  return sameKind && one.from === other.from && one.to === other.to;
+function isSameNote(a: ImportNote, other: ImportNote): boolean {
+  const changeKinds = ["renamed", "converted"];
+  const sameKind = a.kind === other.kind || (changeKinds.includes(a.kind) && changeKinds.includes(other.kind));
+  return sameKind && a.from === other.from && a.to === other.to;
 }

@@ -1,7 +1,7 @@
 /** Imports the Grape vector database's YAML config files: the node, TLS, role, API key and tuning files of guide 004. */
-import { addressHost, addressPort, mebibytes, milliseconds, seconds, whether } from "./conversions.ts";
+import { addressHost, addressPort, mebibytes, milliseconds, seconds, fromBoolean } from "./conversions.ts";
 import { addressReason, countPeers, identityReason } from "./nodes.ts";
-import { dropped, handled, option, options, type Format, type Workpiece } from "./types.ts";
+import { dropped, handled, option, options, type Format, type ImportDraft } from "./types.ts";
 
 const inMilliseconds = { conversion: milliseconds, reason: "milliseconds, written as a duration" };
 const inMebibytes = { conversion: mebibytes, reason: "MiB, written as a size" };
@@ -40,7 +40,7 @@ export const grape: Format = {
     dropped("database.shard_assignments", "grape.shard_numbers", "shards are spread evenly, never assigned by hand"),
     copy("database.replication_factor", "vectors.replication_factor"),
     option("database.async_replication", "replication.mode", {
-      conversion: whether("async", "sync"),
+      conversion: fromBoolean("async", "sync"),
       reason: "a mode with two words",
       ruling: "grape.async_vs_acid",
     }),
@@ -81,46 +81,46 @@ export const grape: Format = {
     ...handled("index.enable_binary_quantization", "index.enable_product_quantization"),
     ...handled("index.enable_parallel_construction"),
   ],
-  finish: (piece) => {
-    finishMembers(piece);
-    finishQuantization(piece);
-    finishConstruction(piece);
+  finish: (draft) => {
+    finishMembers(draft);
+    finishQuantization(draft);
+    finishConstruction(draft);
   },
 };
 
-function finishMembers(piece: Workpiece): void {
-  const enabled = piece.readSwitch("cluster.enabled");
-  const { alone } = countPeers(piece, ["cluster", "peers"], enabled);
+function finishMembers(draft: ImportDraft): void {
+  const enabled = draft.readBoolean("cluster.enabled");
+  const { alone } = countPeers(draft, ["cluster", "peers"], enabled);
   if (enabled !== undefined) {
     const reason = enabled ? "a cluster is one when it has more members" : "the cluster has one member";
-    piece.note({ kind: "dropped", from: "cluster.enabled", reason, ruling: "import.members" });
+    draft.note({ kind: "dropped", from: "cluster.enabled", reason, ruling: "import.members" });
   }
-  if (!alone || piece.get("consensus.peer_port") === undefined) return;
-  piece.unset("consensus.peer_port");
+  if (!alone || draft.get("consensus.peer_port") === undefined) return;
+  draft.unset("consensus.peer_port");
   const reason = "a lone node keeps its state itself, so nothing would listen there";
-  piece.note({ kind: "dropped", from: "node.raft_address", reason, ruling: "import.members" });
+  draft.note({ kind: "dropped", from: "node.raft_address", reason, ruling: "import.members" });
 }
 
-function finishQuantization(piece: Workpiece): void {
+function finishQuantization(draft: ImportDraft): void {
   const names = ["binary", "product"] as const;
   const given = names.flatMap((name) => {
     const from = `index.enable_${name}_quantization`;
-    const on = piece.readSwitch(from);
+    const on = draft.readBoolean(from);
     return on === undefined ? [] : [{ name, from, on }];
   });
-  const [chosen, another] = given.filter(({ on }) => on);
+  const [chosen, second] = given.filter(({ on }) => on);
   if (given.length === 0) return;
   const to = "vectors.index.quantization";
   const reason = "one option says which kind is used";
-  piece.set(
+  draft.set(
     to,
     chosen?.name ?? "none",
     given.map(({ from }) => from),
   );
-  for (const { from } of given) piece.note({ kind: "converted", from, to, reason });
-  if (another === undefined) return;
-  piece.problem({
-    path: another.from,
+  for (const { from } of given) draft.note({ kind: "converted", from, to, reason });
+  if (second === undefined) return;
+  draft.problem({
+    path: second.from,
     message: "binary and product quantization exclude each other: a vector is shrunk one way",
     got: true,
     want: "false, or enable_binary_quantization: false",
@@ -130,16 +130,16 @@ function finishQuantization(piece: Workpiece): void {
 }
 
 /** Parallel construction is expressed by having more than one thread. */
-function finishConstruction(piece: Workpiece): void {
+function finishConstruction(draft: ImportDraft): void {
   const from = "index.enable_parallel_construction";
-  const parallel = piece.readSwitch(from);
+  const parallel = draft.readBoolean(from);
   if (parallel === undefined) return;
   if (!parallel) {
     const to = "vectors.index.construction_threads";
-    piece.set(to, 1, [from]);
-    piece.note({ kind: "converted", from, to, reason: "one thread builds the index serially" });
+    draft.set(to, 1, [from]);
+    draft.note({ kind: "converted", from, to, reason: "one thread builds the index serially" });
     return;
   }
   const reason = "construction_threads says it: more than one thread builds in parallel";
-  piece.note({ kind: "dropped", from, reason, ruling: "import.parallel-construction" });
+  draft.note({ kind: "dropped", from, reason, ruling: "import.parallel-construction" });
 }

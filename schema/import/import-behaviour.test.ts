@@ -7,7 +7,7 @@ import type { Imported } from "./types.ts";
 const peer = "12D3KooWEyoppNCUx8Yx66oV9fJnriXwCcXwDDUA2kj6vnc6iDEp";
 const bcrypt = "$2b$12$abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0";
 
-const errorsOf = ({ problems }: Imported) =>
+const getErrors = ({ problems }: Imported) =>
   problems.filter(({ severity }) => severity === "error").map(({ path, rule, message }) => ({ path, rule, message }));
 
 test("rejects a duplicate key with its location", () => {
@@ -38,7 +38,7 @@ test("rejects text that is not a config", () => {
 test("rejects an unknown key, suggests the nearest one and hides the value", () => {
   const imported = importConfig("api:\n  prt: hunter2\nconsensus:\n  algorithm: raft\n");
   assert.equal(imported.spec, undefined);
-  assert.deepEqual(errorsOf(imported), [
+  assert.deepEqual(getErrors(imported), [
     { path: "api.prt", rule: "unknown-key", message: "prt is not a key of api; did you mean port?" },
   ]);
   assert.doesNotMatch(JSON.stringify(imported), /hunter2/);
@@ -47,12 +47,12 @@ test("rejects an unknown key, suggests the nearest one and hides the value", () 
 test("finds unknown keys in lists and nested sections", () => {
   const text = "cluster:\n  enabled: true\n  peers:\n    - {id: a, adress: 'b:1'}\n    - {id: c, address: 'd:1'}\n";
   assert.deepEqual(
-    errorsOf(importConfig(text)).map(({ path }) => path),
+    getErrors(importConfig(text)).map(({ path }) => path),
     ["cluster.peers[0].adress"],
   );
   const providers = "auth:\n  enabled: true\n  providers:\n    - {type: jwt, config: {issuers: x}}\n";
   assert.deepEqual(
-    errorsOf(importConfig(providers)).map(({ path }) => path),
+    getErrors(importConfig(providers)).map(({ path }) => path),
     ["auth.providers[0].config.issuers", "security.auth.providers[0].secret"],
   );
 });
@@ -72,12 +72,12 @@ test("reports a value of the wrong type at its path in the file", () => {
     '{"node_id": "a", "heartbeat_interval": "50ms", "port": "x", "enable_redundancy": "yes"}',
   );
   assert.deepEqual(
-    errorsOf(imported).map(({ path, rule }) => `${path} ${rule}`),
+    getErrors(imported).map(({ path, rule }) => `${path} ${rule}`),
     ["heartbeat_interval type", "enable_redundancy type", "port type"],
   );
   const section = importConfig("node:\n  id: a\nconsensus: 5\napi: {port: 8080}\n");
   assert.deepEqual(
-    errorsOf(section).map(({ message }) => message),
+    getErrors(section).map(({ message }) => message),
     ["consensus must be a section"],
   );
 });
@@ -90,7 +90,7 @@ test("reports a spec validation error at its path in the file", () => {
   assert.equal(problem.option, "fault_tolerance.self_healing.healing_interval");
   const udp = importConfig("p2p:\n  listen_addr: /ip4/0.0.0.0/udp/4001\n");
   assert.deepEqual(
-    errorsOf(udp).map(({ path }) => path),
+    getErrors(udp).map(({ path }) => path),
     ["p2p.listen_addr"],
   );
 });
@@ -118,7 +118,7 @@ test("uses the caller's member count only if the file has none", () => {
     '{"node_id": "a", "peers": [{"id": "b", "host": "b", "port": 8080}, {"id": "c", "host": "c", "port": 8080}]}';
   assert.equal(importConfig(file, { members: 3 }).spec?.["members"], 3);
   assert.deepEqual(
-    errorsOf(importConfig(file, { members: 5 })).map(({ rule }) => rule),
+    getErrors(importConfig(file, { members: 5 })).map(({ rule }) => rule),
     ["members"],
   );
 });

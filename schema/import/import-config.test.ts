@@ -9,7 +9,7 @@ import { schemaAt } from "../kit/walk.ts";
 import { formatPath } from "../kit/naming.ts";
 import { parsePath } from "./draft.ts";
 import { formats, importConfig } from "./import-config.ts";
-import { rulingOfRule } from "./rulings.ts";
+import { rulingsByRule } from "./rulings.ts";
 import { acceptedOllamamax } from "./testing/accepted-ollamamax.ts";
 import { acceptedOthers } from "./testing/accepted-others.ts";
 import { rejected } from "./testing/rejected.ts";
@@ -27,21 +27,21 @@ function readRulings(): string[] {
 }
 
 /** Returns a fixture's config: the content of its ConfigMap, or its only document. */
-function configIn(text: string): unknown {
+function extractConfig(text: string): unknown {
   const documents = parseAllDocuments(text);
   assert.ok(Array.isArray(documents));
   const values = documents.map((document) => document.toJS() as unknown);
   const data = valueAt(values[0], ["data"]);
   const inner: unknown = typeof data === "object" && data !== null ? Object.values(data)[0] : undefined;
-  return typeof inner === "string" ? configIn(inner) : values[0];
+  return typeof inner === "string" ? extractConfig(inner) : values[0];
 }
 
-function leavesOf(value: unknown, path: readonly (string | number)[] = []): string[] {
+function listLeaves(value: unknown, path: readonly (string | number)[] = []): string[] {
   if (typeof value !== "object" || value === null) return [formatPath(path)];
   const items = Array.isArray(value)
     ? value.map((item: unknown, index) => [index, item] as const)
     : Object.entries(value);
-  return items.flatMap(([name, item]) => leavesOf(item, [...path, name]));
+  return items.flatMap(([name, item]) => listLeaves(item, [...path, name]));
 }
 
 /** Whether a path or path pattern matches the leaf or one of its ancestors. */
@@ -61,7 +61,9 @@ function lostLeaves(config: unknown, { mappings, notes, problems }: Imported): s
   const fragment = notes.some(({ ruling }) => ruling === "import.fragments") ? "inference.fault_tolerance." : "";
   const dropped = notes.filter(({ kind }) => kind === "dropped").map(({ from }) => from);
   const handled = [...mappings.map(({ from }) => from), ...dropped, ...problems.map(({ path }) => path)];
-  return leavesOf(config).filter((leaf) => !handled.some((from) => from !== "" && covers(from, `${fragment}${leaf}`)));
+  return listLeaves(config).filter(
+    (leaf) => !handled.some((from) => from !== "" && covers(from, `${fragment}${leaf}`)),
+  );
 }
 
 /** Asserts that values without a `converted` note are the same in the spec as in the file. */
@@ -93,8 +95,8 @@ for (const [name, { options, values, without }] of Object.entries(accepted)) {
     assert.ok(spec);
     for (const [path, value] of Object.entries(values)) assert.deepEqual(valueAt(spec, parsePath(path)), value, path);
     for (const path of without ?? []) assert.equal(valueAt(spec, parsePath(path)), undefined, path);
-    assert.deepEqual(lostLeaves(configIn(text), imported), []);
-    assertUnchanged(configIn(text), imported);
+    assert.deepEqual(lostLeaves(extractConfig(text), imported), []);
+    assertUnchanged(extractConfig(text), imported);
     assert.equal(
       importConfig(text, { ...options, format: imported.format ?? "auto" }).spec?.["system"],
       spec["system"],
@@ -122,7 +124,7 @@ for (const [name, reasons] of Object.entries(rejected)) {
     const errors = imported.problems.filter(({ severity }) => severity === "error");
     assert.deepEqual(errors.map(({ path, ruling }) => `${path}: ${ruling ?? "no ruling"}`).sort(), [...reasons].sort());
     for (const { message, want } of errors) assert.ok(message !== "" && want !== "");
-    if (imported.format !== undefined) assert.deepEqual(lostLeaves(configIn(text), imported), []);
+    if (imported.format !== undefined) assert.deepEqual(lostLeaves(extractConfig(text), imported), []);
   });
 }
 
@@ -131,7 +133,7 @@ test("every ruling that an import cites exists in docs/guide-rulings.md", () => 
   const named = [
     ...outcomes.flatMap(({ notes, problems }) => [...notes, ...problems].map(({ ruling }) => ruling)),
     ...Object.values(formats).flatMap(({ entries }) => entries.map(({ ruling }) => ruling)),
-    ...Object.values(rulingOfRule),
+    ...Object.values(rulingsByRule),
   ];
   assert.deepEqual(
     [...new Set(named)].filter((id) => id !== undefined && !rulings.includes(id)),

@@ -8,7 +8,7 @@ import { grape } from "./grape.ts";
 import { maif } from "./maif.ts";
 import { ollamamax } from "./ollamamax.ts";
 import { readFile, type FileContent } from "./read-file.ts";
-import { rulingOfRule } from "./rulings.ts";
+import { rulingsByRule } from "./rulings.ts";
 import type { Format, Imported, ImportFormat, ImportProblem } from "./types.ts";
 
 export const formats: Readonly<Record<ImportFormat, Format>> = { ollamamax, coordinator, grape, maif };
@@ -28,62 +28,62 @@ export interface ImportOptions {
  * rulings reject are errors; renamed and dropped keys produce notes. The spec contains the file's values, which apply on top
  * of its system's defaults.
  */
-export function importConfig(text: string, given: ImportOptions = {}): Imported {
+export function importConfig(text: string, options: ImportOptions = {}): Imported {
   const content = readFile(text);
-  if (content.config === undefined) return refuse(content.problems, content);
-  const format = recognise(content.config, given.format ?? "auto");
-  if (!("entries" in format)) return refuse([format], content);
-  const unfolded = format.unfold?.(content.config) ?? { source: content.config };
+  if (content.config === undefined) return toRejectedImport(content.problems, content);
+  const format = detectFormat(content.config, options.format ?? "auto");
+  if (!("entries" in format)) return toRejectedImport([format], content);
+  const unfolded = format.wrapFragment?.(content.config) ?? { source: content.config };
   const draft = new Draft(unfolded.source);
   draft.set("system", format.name);
   for (const note of content.notes) draft.note(note);
   if (unfolded.note !== undefined) draft.note(unfolded.note);
   applyTable(format, draft);
   format.finish?.(draft);
-  completeMembers(draft, content, given.members);
-  completeName(draft, given.name ?? format.name);
+  completeMembers(draft, content, options.members);
+  completeName(draft, options.name ?? format.name);
   const problems = [...draft.problems, ...validate(draft)];
   const valid = !problems.some(({ severity }) => severity === "error");
   const { notes, mappings } = draft;
-  return { format: format.name, spec: valid ? inOrder(draft.spec) : undefined, problems, notes, mappings };
+  return { format: format.name, spec: valid ? orderKeys(draft.spec) : undefined, problems, notes, mappings };
 }
 
-function refuse(problems: ImportProblem[], { notes }: FileContent): Imported {
+function toRejectedImport(problems: ImportProblem[], { notes }: FileContent): Imported {
   return { format: undefined, spec: undefined, problems, notes, mappings: [] };
 }
 
 /** Returns the format that recognizes the most values, or a problem if none does or several tie. */
-function recognise(config: Record<string, unknown>, wanted: ImportFormat | "auto"): Format | ImportProblem {
-  if (wanted !== "auto") return formats[wanted];
+function detectFormat(config: Record<string, unknown>, requested: ImportFormat | "auto"): Format | ImportProblem {
+  if (requested !== "auto") return formats[requested];
   const scored = Object.values(formats).map((format) => ({
     format,
-    known: countKnown(format, format.unfold?.(config).source ?? config),
+    known: countKnown(format, format.wrapFragment?.(config).source ?? config),
   }));
-  const most = Math.max(...scored.map(({ known }) => known));
-  const [best, another] = scored.filter(({ known }) => known === most);
-  if (best !== undefined && most > 0 && another === undefined) return best.format;
+  const maxKnown = Math.max(...scored.map(({ known }) => known));
+  const [best, tie] = scored.filter(({ known }) => known === maxKnown);
+  if (best !== undefined && maxKnown > 0 && tie === undefined) return best.format;
   const names = Object.keys(formats).join(", ");
   const message =
-    most === 0
+    maxKnown === 0
       ? `the file has no key of any known format; at the top it has ${Object.keys(config).slice(0, 5).join(", ") || "none"}`
       : "the file could be of several formats: all its keys are common to them";
   return { severity: "error", path: "", message, want: `the format by name: one of ${names}`, rule: "unknown-format" };
 }
 
-function completeMembers(draft: Draft, { replicas }: FileContent, told: number | undefined): void {
+function completeMembers(draft: Draft, { replicas }: FileContent, requested: number | undefined): void {
   const add = (value: unknown, reason: string) => {
     draft.set("members", value);
     draft.note({ kind: "added", from: "", to: "members", reason, ruling: "import.members" });
   };
   if (draft.get("members") === undefined && replicas !== undefined) add(replicas, "the replicas of the StatefulSet");
   const known = draft.get("members");
-  if (told === undefined || told === known) return;
+  if (requested === undefined || requested === known) return;
   if (known === undefined) {
-    add(told, "as told beside the file");
+    add(requested, "as told beside the file");
     return;
   }
-  const message = `the file has ${JSON.stringify(known)} members, not ${told}`;
-  draft.problem({ path: "members", message, got: told, want: "the number in the file, or none", rule: "members" });
+  const message = `the file has ${JSON.stringify(known)} members, not ${requested}`;
+  draft.problem({ path: "members", message, got: requested, want: "the number in the file, or none", rule: "members" });
 }
 
 function completeName(draft: Draft, name: string): void {
@@ -96,14 +96,14 @@ function completeName(draft: Draft, name: string): void {
 /** Validates the spec and maps problems back to paths in the file. Skips values that already have an error. */
 function validate(draft: Draft): ImportProblem[] {
   const { errors, warnings } = readClusterSpec(draft.spec);
-  const refused = new Set(draft.problems.map(({ path }) => path));
+  const invalidPaths = new Set(draft.problems.map(({ path }) => path));
   return [...errors, ...warnings]
     .map((problem) => locate(draft, problem))
-    .filter(({ path, option }) => option === undefined || !refused.has(path));
+    .filter(({ path, option }) => option === undefined || !invalidPaths.has(path));
 }
 
 function locate(draft: Draft, problem: Problem): ImportProblem {
-  const ruling = rulingOfRule[problem.rule];
+  const ruling = rulingsByRule[problem.rule];
   const reason = ruling === undefined ? {} : { ruling };
   const from = draft.mappings.find(({ to }) => problem.path === to || isBelow(problem.path, to));
   if (from === undefined) return { ...problem, ...reason };
@@ -116,7 +116,7 @@ function isBelow(path: string, parent: string): boolean {
 }
 
 /** Puts name, system and members first, as in a handwritten spec. */
-function inOrder({ name, system, members, gateways, ...rest }: Record<string, unknown>): Record<string, unknown> {
+function orderKeys({ name, system, members, gateways, ...rest }: Record<string, unknown>): Record<string, unknown> {
   return {
     name,
     system,

@@ -2,10 +2,10 @@
  * Maps the classes of guide 002's Python SDK as file sections: `LoadBalancer(strategy=…)` is `load_balancer: {strategy: …}`.
  * Arguments of its configure and register calls are in the same section, under the name of what they configure.
  */
-import { cpuQuantity, length, magnitude, whether, words } from "./conversions.ts";
+import { cpuQuantity, length, magnitude, fromBoolean, enumMapping } from "./conversions.ts";
 import { dropped, handled, key, option, options, type Entry } from "./types.ts";
 
-const always = (from: string, reason: string) => dropped(from, "import.engine-guarantees", reason);
+const guaranteed = (from: string, reason: string) => dropped(from, "import.engine-guarantees", reason);
 const regionList = "regions.list[]";
 
 const balancing: Entry[] = [
@@ -51,7 +51,7 @@ const scaling: Entry[] = [
     reason: "the action says the direction",
   }),
   option("vertical_auto_scaler.resource_optimization", "autoscaling.vertical.mode", {
-    conversion: whether("auto", "recommend"),
+    conversion: fromBoolean("auto", "recommend"),
     reason: "auto applies what it recommends, recommend only says it",
   }),
   dropped(
@@ -79,7 +79,7 @@ const scaling: Entry[] = [
 
 const availability: Entry[] = [
   option("high_availability_manager.replication_factor", "artifacts.replication_factor"),
-  always("high_availability_manager.quorum_size", "a quorum is always the majority of the members"),
+  guaranteed("high_availability_manager.quorum_size", "a quorum is always the majority of the members"),
   dropped(
     "high_availability_manager.failure_detection_timeout",
     "import.failure-detection",
@@ -87,31 +87,31 @@ const availability: Entry[] = [
   ),
   option("high_availability_manager.automatic_failover", "fault_tolerance.self_healing.enable_failover"),
   option("high_availability_manager.replication.mode", "replication.mode", {
-    conversion: words({ synchronous: "sync", asynchronous: "async" }),
+    conversion: enumMapping({ synchronous: "sync", asynchronous: "async" }),
     reason: "the option's words",
   }),
   option("high_availability_manager.replication.consistency", "artifacts.consistency_level", {
-    conversion: words({ strong: "quorum", eventual: "one" }),
+    conversion: enumMapping({ strong: "quorum", eventual: "one" }),
     reason: "a quorum of copies is what makes reads strongly consistent",
     ruling: "maif.consistency_mix",
   }),
   option("high_availability_manager.replication.backup_frequency", "backup.schedule", {
-    conversion: words({ "1h": "0 * * * *", "24h": "0 2 * * *", "1d": "0 2 * * *" }),
+    conversion: enumMapping({ "1h": "0 * * * *", "24h": "0 2 * * *", "1d": "0 2 * * *" }),
     reason: "a cron expression says when",
     ruling: "maif.backup_mix",
   }),
   option("high_availability_manager.replication.retention_period", "backup.retention"),
   option("high_availability_manager.failure_detection.heartbeat_interval", "artifacts.failure_detection.interval"),
   option("high_availability_manager.failure_detection.failure_threshold", "artifacts.failure_detection.threshold"),
-  always(
+  guaranteed(
     "high_availability_manager.failure_detection.network_partition_detection",
     "the minority side of a partition never takes writes",
   ),
   option("high_availability_manager.recovery.auto_restart", "recovery.auto_restart"),
   option("high_availability_manager.recovery.data_recovery", "artifacts.repair.enabled"),
-  always("high_availability_manager.recovery.split_brain_protection", "a write always needs a majority"),
-  always("quorum_manager.required_nodes", "a quorum is always the majority of the members"),
-  always("quorum_manager.split_brain_protection", "a write always needs a majority"),
+  guaranteed("high_availability_manager.recovery.split_brain_protection", "a write always needs a majority"),
+  guaranteed("quorum_manager.required_nodes", "a quorum is always the majority of the members"),
+  guaranteed("quorum_manager.split_brain_protection", "a write always needs a majority"),
 ];
 
 const disaster = "regions.disaster_recovery";
@@ -123,7 +123,7 @@ const disasterRecovery: Entry[] = [
     ...["type", "bucket", "region", "encryption"].map((name) => `disaster_recovery_manager.backup_locations[].${name}`),
   ),
   option("disaster_recovery_manager.backup_schedule.incremental_backup", "backup.schedule", {
-    conversion: words({ hourly: "0 * * * *", daily: "0 2 * * *", weekly: "0 2 * * 0" }),
+    conversion: enumMapping({ hourly: "0 * * * *", daily: "0 2 * * *", weekly: "0 2 * * 0" }),
     reason: "a cron expression says when",
     ruling: "maif.backup_mix",
   }),
@@ -153,7 +153,7 @@ const clouds: Entry[] = [
   option("multi_cloud_deployer.clouds.*.networking", `${regionList}.machines.network`),
   ...handled("multi_cloud_deployer.cluster_size"),
   option("multi_cloud_deployer.data_sync.strategy", "replication.mode", {
-    conversion: words({ eventual_consistency: "async", strong_consistency: "sync" }),
+    conversion: enumMapping({ eventual_consistency: "async", strong_consistency: "sync" }),
     reason: "the option's words",
     ruling: "maif.consistency_mix",
   }),
@@ -175,12 +175,12 @@ const clouds: Entry[] = [
     "artifacts.placement",
   ),
   option("hybrid_cloud_manager.secure_connectivity.vpn_tunnels", "regions.connectivity.vpn_tunnels"),
-  always(
+  guaranteed(
     "hybrid_cloud_manager.secure_connectivity.encryption",
     "connections between regions are TLS with AES-256 or better",
   ),
   option("hybrid_cloud_manager.secure_connectivity.authentication", "regions.connectivity.mutual_tls", {
-    conversion: words({ mutual_tls: true, tls: false }),
+    conversion: enumMapping({ mutual_tls: true, tls: false }),
     reason: "whether both sides show a certificate",
   }),
 ];

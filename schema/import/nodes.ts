@@ -1,6 +1,6 @@
 /** Helpers shared by the formats, which turn per-node files and node lists into one cluster spec. */
 import { valueAt } from "../kit/problems.ts";
-import type { Workpiece } from "./types.ts";
+import type { ImportDraft } from "./types.ts";
 
 /** Why node IDs and names are dropped. */
 export const identityReason = "one spec describes the whole cluster; nodes are named after it, one by one";
@@ -19,8 +19,8 @@ interface CommonValue {
 }
 
 /** Imports a value only if it is the same on all `nodes`, because a spec has no per-node values. */
-export function takeCommon(
-  piece: Workpiece,
+export function importCommonValue(
+  draft: ImportDraft,
   nodes: readonly unknown[],
   { path, to, ruling, write = (value) => value }: CommonValue,
 ): void {
@@ -29,22 +29,26 @@ export function takeCommon(
   const first = values[0];
   if (first !== undefined && values.every((value) => value === first)) {
     const from = nodes.map((_, index) => `nodes[${index}].${name}`);
-    piece.set(to, write(first), from);
-    piece.note({ kind: "renamed", from: `nodes[].${name}`, to, reason: "the same on every node" });
+    draft.set(to, write(first), from);
+    draft.note({ kind: "renamed", from: `nodes[].${name}`, to, reason: "the same on every node" });
   } else if (values.some((value) => value !== undefined)) {
     const reason = "differs between the nodes, and the spec has one value for all";
-    piece.note({ kind: "dropped", from: `nodes[].${name}`, reason, ruling });
+    draft.note({ kind: "dropped", from: `nodes[].${name}`, reason, ruling });
   }
 }
 
 /** Sets `members` to the number of peers plus this node, or to 1 if `enabled` is false. */
-export function countPeers(piece: Workpiece, path: readonly string[], on: boolean | undefined): { alone: boolean } {
-  const peers = valueAt(piece.source, path);
+export function countPeers(
+  draft: ImportDraft,
+  path: readonly string[],
+  enabled: boolean | undefined,
+): { alone: boolean } {
+  const peers = valueAt(draft.source, path);
   const from = path.join(".");
   if (!Array.isArray(peers) || peers.length === 0) return { alone: true };
-  const alone = on === false;
-  piece.set("members", alone ? 1 : peers.length + 1, [from]);
+  const alone = enabled === false;
+  draft.set("members", alone ? 1 : peers.length + 1, [from]);
   const reason = alone ? "redundancy is off, so the peers don't count" : "the peers and the node itself";
-  piece.note({ kind: "converted", from, to: "members", reason, ruling: "import.members" });
+  draft.note({ kind: "converted", from, to: "members", reason, ruling: "import.members" });
   return { alone };
 }

@@ -3,16 +3,16 @@ import { faultTolerance } from "../concerns/fault-tolerance.ts";
 import { wirePath } from "../kit/naming.ts";
 import { valueAt } from "../kit/problems.ts";
 import { listOptions } from "../kit/walk.ts";
-import { listed, multiaddrs } from "./conversions.ts";
+import { toList, multiaddrs } from "./conversions.ts";
 import { identityReason } from "./nodes.ts";
 import { dropped, option, options, type Entry, type Format } from "./types.ts";
 
-const home = "inference.fault_tolerance";
+const faultTolerancePath = "inference.fault_tolerance";
 
 /** Guide 001 maps one-to-one to the `fault_tolerance` section. */
 const faultToleranceEntries: Entry[] = listOptions(faultTolerance).map(({ path }) => ({
-  ...option(`${home}.${wirePath(path)}`, `fault_tolerance.${wirePath(path)}`),
-  group: { from: home, to: "fault_tolerance" },
+  ...option(`${faultTolerancePath}.${wirePath(path)}`, `fault_tolerance.${wirePath(path)}`),
+  group: { from: faultTolerancePath, to: "fault_tolerance" },
 }));
 
 /** Sections that guide 001 also shows as standalone files. */
@@ -24,7 +24,7 @@ const fragments = [
   "config_adaptation",
 ] as const;
 
-const oneNode = "the file is of one node; a spec lists the places of all, which the nodes take in turn";
+const singleNodeReason = "the file is of one node; a spec lists the places of all, which the nodes take in turn";
 
 export const ollamamax: Format = {
   name: "ollamamax",
@@ -32,8 +32,16 @@ export const ollamamax: Format = {
     dropped("node.id", "import.node-identity", identityReason),
     dropped("node.name", "import.node-identity", identityReason),
     option("node.region", "placement.region"),
-    option("node.zone", "placement.zones", { conversion: listed, reason: oneNode, ruling: "import.node-place" }),
-    option("node.rack", "placement.racks", { conversion: listed, reason: oneNode, ruling: "import.node-place" }),
+    option("node.zone", "placement.zones", {
+      conversion: toList,
+      reason: singleNodeReason,
+      ruling: "import.node-place",
+    }),
+    option("node.rack", "placement.racks", {
+      conversion: toList,
+      reason: singleNodeReason,
+      ruling: "import.node-place",
+    }),
     ...options("api", ["host", "port"]),
     ...options("api.tls", ["enabled", "cert_file", "key_file", "ca_file"]),
     option("p2p.listen_addr"),
@@ -70,7 +78,7 @@ export const ollamamax: Format = {
     ...options("backup.storage.config", ["bucket", "region", "encryption"], "backup.storage"),
     ...options("recovery", ["enabled", "checkpoint_interval", "max_checkpoints"]),
   ],
-  unfold: (source) => {
+  wrapFragment: (source) => {
     const names = Object.keys(source);
     if (names.length === 0 || !names.every((name) => fragments.some((fragment) => fragment === name)))
       return { source };
@@ -80,16 +88,16 @@ export const ollamamax: Format = {
         kind: "renamed",
         from: "",
         to: "fault_tolerance",
-        reason: `the file is a fragment, read as if it stood under ${home}`,
+        reason: `the file is a fragment, read as if it stood under ${faultTolerancePath}`,
         ruling: "import.fragments",
       },
     };
   },
-  finish: (piece) => {
-    const peers = valueAt(piece.source, ["p2p", "bootstrap_peers"]);
-    if (piece.get("members") !== undefined || !Array.isArray(peers) || peers.length === 0) return;
-    piece.set("members", peers.length + 1, ["p2p.bootstrap_peers"]);
-    piece.note({
+  finish: (draft) => {
+    const peers = valueAt(draft.source, ["p2p", "bootstrap_peers"]);
+    if (draft.get("members") !== undefined || !Array.isArray(peers) || peers.length === 0) return;
+    draft.set("members", peers.length + 1, ["p2p.bootstrap_peers"]);
+    draft.note({
       kind: "converted",
       from: "p2p.bootstrap_peers",
       to: "members",

@@ -44,15 +44,15 @@ function readValues(values: readonly unknown[]): FileContent {
   if (others.length > 0) return fail(`the file holds ${values.length} documents`, "one config in a file");
   if (!isMap(first)) return fail("the file holds no section", "a map of options, in YAML or JSON");
   const deployment = deploymentFiles.find(({ keys }) => keys.every((key) => Object.hasOwn(first, key)));
-  return deployment === undefined ? { config: first, problems: [], notes: [] } : refuseDeployment(deployment.kind);
+  return deployment === undefined ? { config: first, problems: [], notes: [] } : rejectDeploymentFile(deployment.kind);
 }
 
 /** A ConfigMap contains the config as a string under a file name. */
 function readManifest(objects: readonly unknown[]): FileContent {
   const files = objects.filter((object) => valueAt(object, ["kind"]) === "ConfigMap").flatMap(configFiles);
-  const [file, another] = files;
-  if (file === undefined) return refuseDeployment(`a Kubernetes manifest (${objects.map(kindOf).join(", ")})`);
-  if (another !== undefined)
+  const [file, second] = files;
+  if (file === undefined) return rejectDeploymentFile(`a Kubernetes manifest (${objects.map(getKind).join(", ")})`);
+  if (second !== undefined)
     return fail("the manifest holds more than one config file", "one ConfigMap with one config");
   const inner = readFile(file.text);
   const notes = objects.map((object): ImportNote => {
@@ -65,7 +65,7 @@ function readManifest(objects: readonly unknown[]): FileContent {
     };
   });
   const replicas = objects
-    .filter((object) => kindOf(object) === "StatefulSet")
+    .filter((object) => getKind(object) === "StatefulSet")
     .map((set) => valueAt(set, ["spec", "replicas"]));
   const known = replicas.length === 1 && replicas[0] !== undefined ? { replicas: replicas[0] } : {};
   return { ...inner, ...known, notes: [...notes, ...inner.notes] };
@@ -80,7 +80,7 @@ function configFiles(object: unknown): { object: unknown; name: string; text: st
     : [];
 }
 
-function refuseDeployment(kind: string): FileContent {
+function rejectDeploymentFile(kind: string): FileContent {
   const message = `the file is ${kind}, not the config of a node; what it describes is made from the spec`;
   return fail(message, "a config file of one of the systems, or the ConfigMap that holds one", {
     rule: "deployment-file",
@@ -91,19 +91,19 @@ function refuseDeployment(kind: string): FileContent {
 function fail(
   message: string,
   want: string,
-  more: { rule: string; ruling?: string } = { rule: "format" },
+  cause: { rule: string; ruling?: string } = { rule: "format" },
 ): FileContent {
-  return { config: undefined, problems: [{ severity: "error", path: "", message, want, ...more }], notes: [] };
+  return { config: undefined, problems: [{ severity: "error", path: "", message, want, ...cause }], notes: [] };
 }
 
-function kindOf(object: unknown): string {
+function getKind(object: unknown): string {
   const kind = valueAt(object, ["kind"]);
   return typeof kind === "string" ? kind : "an object without a kind";
 }
 
 function describe(object: unknown): string {
   const name = valueAt(object, ["metadata", "name"]);
-  return typeof name === "string" ? `${kindOf(object)} ${name}` : kindOf(object);
+  return typeof name === "string" ? `${getKind(object)} ${name}` : getKind(object);
 }
 
 function isKubernetesObject(value: unknown): boolean {

@@ -35,13 +35,13 @@ export function reportImport(file: string, text: string, options: ImportOptions)
 const schemaComment = "# yaml-language-server: $schema=../schema/generated/stack.schema.json\n";
 
 function describeImportProblem(problem: ImportProblem): string {
-  const place = problem.path === "" ? "" : `${problem.path}: `;
-  return `${place}${describeProblem(problem)}${rulingText(problem.ruling)}`;
+  const location = problem.path === "" ? "" : `${problem.path}: `;
+  return `${location}${describeProblem(problem)}${rulingText(problem.ruling)}`;
 }
 
 function describeNote({ from, to, reason, ruling }: ImportNote): string {
-  const place = [from, to].filter((path) => path !== undefined && path !== "").join(" -> ");
-  return `${place}: ${reason}${rulingText(ruling)}`;
+  const location = [from, to].filter((path) => path !== undefined && path !== "").join(" -> ");
+  return `${location}: ${reason}${rulingText(ruling)}`;
 }
 
 function rulingText(ruling: string | undefined): string {

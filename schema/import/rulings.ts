@@ -1,6 +1,6 @@
 /** Maps validation rules to the entries of docs/guide-rulings.md that explain their problems in imported files. */
 
-export const rulingOfRule: Readonly<Record<string, string>> = {
+export const rulingsByRule: Readonly<Record<string, string>> = {
   "members-odd": "coordinator.even_cluster_on_add",
   "election-timeout-at-least-five-heartbeats": "import.election-timeout",
   "acknowledged-writes-reach-the-disk": "import.synchronous-normal",

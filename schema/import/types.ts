@@ -79,7 +79,7 @@ export interface Entry {
 }
 
 /** The operations available to a format's `finish`. */
-export interface Workpiece {
+export interface ImportDraft {
   /** The parsed file. */
   readonly source: unknown;
   /** Sets an option and records the source paths in the file. An added value has none. */
@@ -89,7 +89,7 @@ export interface Workpiece {
   /** Removes an option, its notes, and any sections that become empty. */
   unset: (to: string) => void;
   /** Returns the boolean at a path in the file, or undefined if it is absent. Any other type is reported as a problem. */
-  readSwitch: (path: string) => boolean | undefined;
+  readBoolean: (path: string) => boolean | undefined;
   note: (note: ImportNote) => void;
   problem: (problem: Omit<ImportProblem, "severity">) => void;
 }
@@ -98,18 +98,18 @@ export interface Format {
   name: ImportFormat;
   entries: readonly Entry[];
   /** Nests a fragment at its position in a complete file. Other input is returned unchanged. */
-  unfold?: (source: Record<string, unknown>) => { source: Record<string, unknown>; note?: ImportNote };
+  wrapFragment?: (source: Record<string, unknown>) => { source: Record<string, unknown>; note?: ImportNote };
   /** Applies mappings that depend on several keys. */
-  finish?: (piece: Workpiece) => void;
+  finish?: (draft: ImportDraft) => void;
 }
 
 /** Maps a key to an option, by default of the same name. */
 export function option(
   from: string,
   to: string = from,
-  more: { conversion?: Conversion; reason?: string; ruling?: string } = {},
+  details: { conversion?: Conversion; reason?: string; ruling?: string } = {},
 ): Entry {
-  return { from, action: "option", to, ...more };
+  return { from, action: "option", to, ...details };
 }
 
 /** Maps several keys of a section to options with the same names. */

@@ -6,9 +6,9 @@ import { readNodeConfig } from "../node-config.ts";
 import { etcdUrl, host, httpUrl, imageName, registryHost } from "./address.ts";
 import { listOptions } from "./walk.ts";
 
-function assertTakes(schema: z.ZodType, accepted: string[], refused: string[]): void {
+function assertAccepts(schema: z.ZodType, accepted: string[], rejected: string[]): void {
   assert.deepEqual(
-    [...accepted, ...refused].filter((text) => schema.safeParse(text).success),
+    [...accepted, ...rejected].filter((text) => schema.safeParse(text).success),
     accepted,
   );
 }
@@ -17,7 +17,7 @@ const tracingTo = (endpoint: string) =>
   readNodeConfig({ system: "coordinator", node: { id: "node-1" }, monitoring: { tracing: { endpoint } } });
 
 test("an http or https URL is a host with an optional port and path", () => {
-  assertTakes(
+  assertAccepts(
     httpUrl(),
     ["http://127.0.0.1:11434", "https://a.example.com.", "http://[::1]:9000/base/", "https://a/b"],
     [
@@ -64,7 +64,7 @@ test("address-with-query: URLs that are called as is may have a query, and secre
     observability: { alertmanager: { receivers, watchdog_url: "https://example.com/ping?create=1" } },
   });
   assert.deepEqual(errors, []);
-  assertTakes(
+  assertAccepts(
     httpUrl({ query: true }),
     ["https://a/b?"],
     ["https://a/?b c", "https://a/?b#c", "https://ada@a/", "https://a/?{{b}}"],
@@ -76,18 +76,18 @@ test("host-with-underscore: every kind of address accepts an underscore", () => 
     tracingTo("http://otel_collector:4318").value?.monitoring.tracing.endpoint,
     "http://otel_collector:4318",
   );
-  assertTakes(
+  assertAccepts(
     host(),
     ["shop_node_1", "a.b-c.example.com", "10.0.0.1", "::", "fd00::1", "::ffff:10.0.0.1"],
     ["10.0.0.1:8080", "db:5432", "[::1]", "a..b", "-a", "...", "a b", "http://a"],
   );
-  assertTakes(etcdUrl(), ["http://etcd_1:2379", "https://[::1]:2379"], ["http://etcd_1", "http://etcd:99999"]);
-  assertTakes(registryHost(), ["hf.co", "model_registry:5000", "10.0.0.1:5000"], ["https://hf.co", "hf.co/owner"]);
+  assertAccepts(etcdUrl(), ["http://etcd_1:2379", "https://[::1]:2379"], ["http://etcd_1", "http://etcd:99999"]);
+  assertAccepts(registryHost(), ["hf.co", "model_registry:5000", "10.0.0.1:5000"], ["https://hf.co", "hf.co/owner"]);
 });
 
 test("image-with-space: every image option accepts exactly what a container engine accepts", () => {
   const digest = `sha256:${"0a".repeat(32)}`;
-  assertTakes(
+  assertAccepts(
     imageName(),
     [
       "nginx",
@@ -111,5 +111,6 @@ test("image-with-space: every image option accepts exactly what a container engi
   );
   const images = listOptions(clusterSpecSchema).filter(({ path }) => path.at(-1) === "image");
   assert.equal(images.length, 10);
-  for (const { schema } of images) assertTakes(schema as z.ZodType, ["example.com/prom:v2"], ["example.com/prom:v2 "]);
+  for (const { schema } of images)
+    assertAccepts(schema as z.ZodType, ["example.com/prom:v2"], ["example.com/prom:v2 "]);
 });

@@ -10,17 +10,17 @@ const hostBeforePort = String.raw`(?:${name}\.?|\[${ipv6}\])`;
 /** A regular expression fragment for 1 to 65535. */
 export const portPattern = String.raw`(?:[1-9]\d{0,3}|[1-5]\d{4}|6[0-4]\d{3}|65[0-4]\d{2}|655[0-2]\d|6553[0-5])`;
 
-const whole = (pattern: string) => new RegExp(`^(?:${pattern})$`);
+const anchored = (pattern: string) => new RegExp(`^(?:${pattern})$`);
 
 /** A host name or an IP address, without a port. */
-export const hostPattern = whole(`${name}|${ipv6}`);
+export const hostPattern = anchored(`${name}|${ipv6}`);
 
 /** `host:port`, with an IPv6 address in brackets. */
-export const hostAndPortPattern = whole(`${hostBeforePort}:${portPattern}`);
+export const hostAndPortPattern = anchored(`${hostBeforePort}:${portPattern}`);
 
 /** A host name or an IP address, without a port. */
-export const host = (wanted = "a host name or an IP address, without scheme, port or brackets") =>
-  z.string().max(253).regex(hostPattern, wanted);
+export const host = (expected = "a host name or an IP address, without scheme, port or brackets") =>
+  z.string().max(253).regex(hostPattern, expected);
 
 /** A registry host, as it prefixes the names of the registry's contents. */
 export const registryHost = () =>
@@ -28,11 +28,11 @@ export const registryHost = () =>
     .string()
     .max(260)
     .regex(
-      whole(`${hostBeforePort}(?::${portPattern})?|${ipv6}`),
+      anchored(`${hostBeforePort}(?::${portPattern})?|${ipv6}`),
       "a host name or an IP address, with or without a port, for example hf.co or registry.example.com:5000",
     );
 
-interface UrlForm {
+interface UrlOptions {
   /** Allows a query string, for URLs that are called as is. Other URLs are bases to which paths are appended. */
   query?: boolean;
   /** Allows credentials in the URL. Only for secret options, which are never displayed. */
@@ -40,25 +40,26 @@ interface UrlForm {
 }
 
 /** An http or https URL. */
-export function httpUrl(form: UrlForm = {}) {
-  const user = form.password === true ? "(?:[!$&-.0-;=A-Z_a-z~%]+@)?" : "";
-  const query = form.query === true ? String.raw`(?:\?[!$&-;=?-[\]_a-z|~%]*)?` : "";
-  const pattern = whole(`https?://${user}${hostBeforePort}(?::${portPattern})?(?:/[!$&-;=@-Z_a-z~%]*)?${query}`);
+export function httpUrl(options: UrlOptions = {}) {
+  const user = options.password === true ? "(?:[!$&-.0-;=A-Z_a-z~%]+@)?" : "";
+  const query = options.query === true ? String.raw`(?:\?[!$&-;=?-[\]_a-z|~%]*)?` : "";
+  const pattern = anchored(`https?://${user}${hostBeforePort}(?::${portPattern})?(?:/[!$&-;=@-Z_a-z~%]*)?${query}`);
   return z.string().regex(pattern, {
-    error: ({ input }) => `an http or https URL${flawOf(String(input), form)}, for example https://service.example.com`,
+    error: ({ input }) =>
+      `an http or https URL${describeUrlRequirement(String(input), options)}, for example https://service.example.com`,
   });
 }
 
 /** Describes the requirement that a rejected URL violates. */
-function flawOf(text: string, form: UrlForm): string {
+function describeUrlRequirement(text: string, options: UrlOptions): string {
   const authority = /^https?:\/\/([^/?#]*)/.exec(text)?.[1];
   if (authority === undefined) return "";
-  if (authority.includes("@") && form.password !== true) return " without user name and password";
-  if (text.includes("?") && form.query !== true) return " without a query, since paths are added to it";
+  if (authority.includes("@") && options.password !== true) return " without user name and password";
+  if (text.includes("?") && options.query !== true) return " without a query, since paths are added to it";
   if (text.includes("#")) return " without a fragment (#), which is never sent";
   const [, host = "", port] = /^(?:.*@)?(\[.*\]|[^:]*)(?::(.*))?$/s.exec(authority) ?? [];
-  if (!whole(hostBeforePort).test(host)) return " with a host name or an IP address, one of IPv6 in brackets";
-  if (port !== undefined && !whole(portPattern).test(port)) return " with a port from 1 to 65535";
+  if (!anchored(hostBeforePort).test(host)) return " with a host name or an IP address, one of IPv6 in brackets";
+  if (port !== undefined && !anchored(portPattern).test(port)) return " with a port from 1 to 65535";
   return " in which spaces and other special characters are percent-encoded";
 }
 
@@ -67,7 +68,7 @@ export const etcdUrl = () =>
   z
     .string()
     .regex(
-      whole(`https?://${hostBeforePort}:${portPattern}`),
+      anchored(`https?://${hostBeforePort}:${portPattern}`),
       "an URL of scheme, host and port alone, for example https://etcd-1:2379",
     );
 
@@ -79,7 +80,7 @@ export const imageName = () =>
   z
     .string()
     .regex(
-      whole(
+      anchored(
         String.raw`(?:(?:${imageHost})(?::\d+)?/)?${imagePart}(?:/${imagePart})*(?::\w[\w.-]{0,127})?(?:@[a-z0-9]+:[0-9a-f]{32,})?`,
       ),
       "the name of an image, [registry/]repository[:tag][@digest], without spaces, and without capitals in the repository",

@@ -4,7 +4,7 @@ import { canonicalJson } from "./canonical.ts";
 import { wirePath } from "./naming.ts";
 import { applyOrder, type Apply } from "./option.ts";
 import { hidden, isSecret } from "./problems.ts";
-import { findDetails, listOptions, unionBranch, unwrap, shapeOf } from "./walk.ts";
+import { findDetails, listOptions, unionBranch, unwrap, getShape } from "./walk.ts";
 
 /** A changed option. */
 export interface Change {
@@ -17,13 +17,16 @@ export interface Change {
 }
 
 /** Functions that compute the values of unset options, by path. */
-type Chosen<Value> = Readonly<Record<string, (whole: Value) => unknown>>;
+type ImplicitValues<Value> = Readonly<Record<string, (config: Value) => unknown>>;
 
-const chosenBySchema = new WeakMap<z.core.$ZodType, Chosen<never>>();
+const implicitValuesBySchema = new WeakMap<z.core.$ZodType, ImplicitValues<never>>();
 
 /** Registers a schema's implicit values for {@link listChanges}. */
-export function declareChosen<Schema extends z.ZodType>(schema: Schema, chosen: Chosen<z.output<Schema>>): void {
-  chosenBySchema.set(schema, chosen);
+export function registerImplicitValues<Schema extends z.ZodType>(
+  schema: Schema,
+  values: ImplicitValues<z.output<Schema>>,
+): void {
+  implicitValuesBySchema.set(schema, values);
 }
 
 /**
@@ -31,10 +34,10 @@ export function declareChosen<Schema extends z.ZodType>(schema: Schema, chosen: 
  * that setting, is not a change.
  */
 export function listChanges(schema: z.core.$ZodType, before: unknown, after: unknown): Change[] {
-  const unchanged = Object.entries(chosenBySchema.get(schema) ?? {}).flatMap(([option, choose]) => {
+  const unchanged = Object.entries(implicitValuesBySchema.get(schema) ?? {}).flatMap(([option, getImplicit]) => {
     const path = option.split(".");
-    const [was, is] = [before, after].map((whole) => path.reduce(part, whole) ?? choose(whole as never));
-    return same(was, is) ? [wirePath(path)] : [];
+    const [was, is] = [before, after].map((config) => path.reduce(getField, config) ?? getImplicit(config as never));
+    return isEqual(was, is) ? [wirePath(path)] : [];
   });
   return compare(schema, [], before, after).filter(({ path }) => !unchanged.includes(path));
 }
@@ -45,33 +48,33 @@ export function strongestApply(changes: readonly Change[]): Apply | undefined {
 }
 
 function compare(schema: z.core.$ZodType, path: readonly string[], before: unknown, after: unknown): Change[] {
-  if (same(before, after)) return [];
+  if (isEqual(before, after)) return [];
   const details = findDetails(schema);
   if (details !== undefined) {
-    return [{ path: wirePath(path), apply: details.apply, ...texts(before, after, isSecret(schema)) }];
+    return [{ path: wirePath(path), apply: details.apply, ...formatValues(before, after, isSecret(schema)) }];
   }
   const inner = unionBranch(unwrap(schema), after);
   if (inner instanceof z.ZodObject) {
-    return Object.entries(shapeOf(inner)).flatMap(([name, field]) =>
-      compare(field, [...path, name], part(before, name), part(after, name)),
+    return Object.entries(getShape(inner)).flatMap(([name, field]) =>
+      compare(field, [...path, name], getField(before, name), getField(after, name)),
     );
   }
   const applies = listOptions(schema).map((option) => option.details.apply);
   const apply = applyOrder.findLast((candidate) => applies.includes(candidate)) ?? "rolling";
-  return [{ path: wirePath(path), apply, ...texts(before, after, isSecret(schema)) }];
+  return [{ path: wirePath(path), apply, ...formatValues(before, after, isSecret(schema)) }];
 }
 
-function part(value: unknown, name: string): unknown {
+function getField(value: unknown, name: string): unknown {
   return typeof value === "object" && value !== null ? (value as Record<string, unknown>)[name] : undefined;
 }
 
-function same(before: unknown, after: unknown): boolean {
+function isEqual(before: unknown, after: unknown): boolean {
   return (
     before === after || (before !== undefined && after !== undefined && canonicalJson(before) === canonicalJson(after))
   );
 }
 
-function texts(before: unknown, after: unknown, secret: boolean): { before: string; after: string } {
+function formatValues(before: unknown, after: unknown, secret: boolean): { before: string; after: string } {
   const text = (value: unknown) => (value === undefined ? "(none)" : secret ? hidden : canonicalJson(value));
   return { before: text(before), after: text(after) };
 }
@@ -82,7 +85,7 @@ export function withoutHotOptions(schema: z.core.$ZodType, value: unknown): unkn
   if (details !== undefined) return details.apply === "hot" ? undefined : value;
   const inner = unionBranch(unwrap(schema), value);
   if (!(inner instanceof z.ZodObject) || typeof value !== "object" || value === null) return value;
-  const shape = shapeOf(inner);
+  const shape = getShape(inner);
   return Object.fromEntries(
     Object.entries(value).flatMap(([key, item]) => {
       const field = shape[key];
@@ -107,7 +110,7 @@ export function withoutSecrets(schema: z.core.$ZodType, value: unknown): unknown
     return Object.fromEntries(Object.entries(value).map(([key, item]) => [key, withoutSecrets(valueType, item)]));
   }
   if (!(inner instanceof z.ZodObject)) return value;
-  const shape = shapeOf(inner);
+  const shape = getShape(inner);
   return Object.fromEntries(
     Object.entries(value).map(([key, item]) => {
       const field = shape[key];

@@ -1,18 +1,18 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
-import { describeJsonFault, findJsonFault } from "./json-fault.ts";
+import { describeJsonFault, findJsonSyntaxError } from "./json-fault.ts";
 
 test("consumes all valid JSON", () => {
   fc.assert(
     fc.property(fc.json(), (text) => {
-      assert.deepEqual(findJsonFault(text), { position: text.length, expected: "the end" });
+      assert.deepEqual(findJsonSyntaxError(text), { position: text.length, expected: "the end" });
     }),
   );
 });
 
 test("finds the position of the first syntax error", () => {
-  const faults: [string, number, string][] = [
+  const cases: [string, number, string][] = [
     ["", 0, "value"],
     ["hello", 0, "value"],
     ['{"a" 1}', 5, ":"],
@@ -25,9 +25,9 @@ test("finds the position of the first syntax error", () => {
     ['{"a":"\u0085"', 8, ", or }"],
     ["[01]", 2, ", or ]"],
   ];
-  for (const [text, position, expected] of faults) {
+  for (const [text, position, expected] of cases) {
     assert.throws(() => JSON.parse(text));
-    assert.deepEqual(findJsonFault(text), { position, expected }, text);
+    assert.deepEqual(findJsonSyntaxError(text), { position, expected }, text);
   }
 });
 

@@ -6,7 +6,7 @@ const token =
 type Expected = "value" | "value or ]" | "key" | "key or }" | ":" | ", or ]" | ", or }" | "the end";
 
 /** The zero-based character position of an error, and what was expected there. */
-interface JsonFault {
+interface JsonSyntaxError {
   position: number;
   expected: string;
 }
@@ -16,13 +16,13 @@ interface JsonFault {
  * @param text the input that `JSON.parse` rejected
  */
 export function describeJsonFault(text: string): string {
-  const { position, expected } = findJsonFault(text);
+  const { position, expected } = findJsonSyntaxError(text);
   const lines = text.slice(0, position).split("\n");
-  const place = `line ${lines.length}, column ${(lines.at(-1) ?? "").length + 1}`;
-  return `at ${place} ${expected} is expected${position < text.length ? "" : ", but it ends"}`;
+  const location = `line ${lines.length}, column ${(lines.at(-1) ?? "").length + 1}`;
+  return `at ${location} ${expected} is expected${position < text.length ? "" : ", but it ends"}`;
 }
 
-export function findJsonFault(text: string): JsonFault {
+export function findJsonSyntaxError(text: string): JsonSyntaxError {
   const open: ("{" | "[")[] = [];
   let expected: Expected = "value";
   let position = 0;
@@ -34,7 +34,7 @@ export function findJsonFault(text: string): JsonFault {
     token.lastIndex = position;
     const found = token.exec(text)?.[0];
     if (found === undefined) break;
-    const next = follow(found, expected, open, afterValue);
+    const next = nextState(found, expected, open, afterValue);
     if (next === undefined) break;
     expected = next;
     position += found.length;
@@ -42,7 +42,7 @@ export function findJsonFault(text: string): JsonFault {
   return { position, expected };
 }
 
-function follow(
+function nextState(
   found: string,
   expected: Expected,
   open: ("{" | "[")[],
@@ -59,8 +59,8 @@ function follow(
       return first === "{" ? "key or }" : "value or ]";
     case "}":
     case "]": {
-      const fits = first === "}" ? ["key or }", ", or }"] : ["value or ]", ", or ]"];
-      if (!fits.includes(expected)) return undefined;
+      const allowed = first === "}" ? ["key or }", ", or }"] : ["value or ]", ", or ]"];
+      if (!allowed.includes(expected)) return undefined;
       open.pop();
       return afterValue();
     }

@@ -7,8 +7,8 @@ import { listChanges } from "./changes.ts";
 import { toWire } from "./naming.ts";
 import { describeProblem } from "./problems.ts";
 
-const spec = (more: object) => readClusterSpec({ name: "orders", system: "grape", ...more });
-const node = (more: object) => readNodeConfig({ system: "grape", node: { id: "node-1" }, ...more });
+const spec = (overrides: object) => readClusterSpec({ name: "orders", system: "grape", ...overrides });
+const node = (overrides: object) => readNodeConfig({ system: "grape", node: { id: "node-1" }, ...overrides });
 
 test("a planned option that is set gets one warning, in a spec and in a node config", () => {
   for (const read of [spec, node]) {

@@ -7,7 +7,7 @@ import type { Rule } from "../rules/rule.ts";
 import { canonicalJson } from "./canonical.ts";
 import { isMap } from "./maps.ts";
 import { wirePath } from "./naming.ts";
-import type { Limits, OptionDetails, TargetKind } from "./option.ts";
+import type { Restrictions, OptionDetails, TargetKind } from "./option.ts";
 import { type Problem, valueAt } from "./problems.ts";
 import type { Validation } from "./validate.ts";
 import {
@@ -17,42 +17,44 @@ import {
   schemaAt,
   sectionDetails,
   type Setting,
-  settingsIn,
+  listSettings,
   unwrap,
 } from "./walk.ts";
 
-type Described = Limits & Pick<OptionDetails, "description" | "onlyChecked">;
+type Described = Restrictions & Pick<OptionDetails, "description" | "onlyChecked">;
 
 /** Returns the description of an option or section with its status note, which `emphasize` may format. */
 export function describeOption(
   { description, planned, onlyOn, onlyChecked }: Described,
-  stress = (mark: string) => mark,
+  emphasize = (mark: string) => mark,
 ): string {
   if (planned !== undefined) {
-    return `${stress("Planned, no effect yet:")} ${description}${planned === true ? "" : ` For now ${planned}.`}`;
+    return `${emphasize("Planned, no effect yet:")} ${description}${planned === true ? "" : ` For now ${planned}.`}`;
   }
-  if (onlyOn !== undefined) return `${description} ${stress(`Only on target ${targetsOf(onlyOn).join(" or ")}.`)}`;
-  return onlyChecked === undefined ? description : `${description} ${stress("Only checked.")}`;
+  if (onlyOn !== undefined)
+    return `${description} ${emphasize(`Only on target ${toTargetList(onlyOn).join(" or ")}.`)}`;
+  return onlyChecked === undefined ? description : `${description} ${emphasize("Only checked.")}`;
 }
 
 /**
  * Adds a warning for each inactive option or section that is set. "Set" means different from the default, because planned
  * node configs list every option.
  */
-export function withIdleWarnings<Value>(
+export function withInactiveWarnings<Value>(
   schema: z.ZodType<Value>,
   validation: Validation<Value>,
   target?: TargetKind,
 ): Validation<Value> {
   // Grouped by declaration, so that all items of a list share one warning.
-  const idle = new Map<z.core.$ZodType, string[]>();
+  const inactive = new Map<z.core.$ZodType, string[]>();
   const visit = (setting: Setting): void => {
     const field = setting.schema;
-    if (isIdle(limitsOf(field), target)) idle.set(field, [...(idle.get(field) ?? []), ...setIn(setting)]);
-    else settingsIn(setting).forEach(visit);
+    if (isInactive(getRestrictions(field), target))
+      inactive.set(field, [...(inactive.get(field) ?? []), ...nonDefaultPaths(setting)]);
+    else listSettings(setting).forEach(visit);
   };
   visit({ path: [], schema, value: validation.value });
-  const warnings = [...idle].flatMap(([field, paths]) => warningOf(limitsOf(field), paths, target));
+  const warnings = [...inactive].flatMap(([field, paths]) => createWarning(getRestrictions(field), paths, target));
   return { ...validation, warnings: [...validation.warnings, ...warnings] };
 }
 
@@ -60,29 +62,29 @@ export function withIdleWarnings<Value>(
  * Wraps rules that read inactive options so that they run only if such an option is set; its default must never cause a
  * rejection. Warning rules about planned options are disabled, because those options have no effect.
  */
-export function sparingIdle<Value>(schema: z.ZodType<Value>, rules: readonly Rule<Value>[]): Rule<Value>[] {
+export function skipInactiveOptions<Value>(schema: z.ZodType<Value>, rules: readonly Rule<Value>[]): Rule<Value>[] {
   return rules.map((rule) => {
-    const limited = rule.reads.flatMap((read) => {
+    const restricted = rule.reads.flatMap((read) => {
       const path = read.split(".");
       const field = schemaAt(schema, path);
       if (field === undefined) return [];
-      const [first = {}, ...others]: Limits[] = listOptions(field).map(({ details }) => details);
+      const [first = {}, ...others]: Restrictions[] = listOptions(field).map(({ details }) => details);
       const planned = [first, ...others].every((each) => each.planned !== undefined);
       // Rules about services check the target themselves, and security rules apply on every target.
-      const isOfOne = typeof first.onlyOn === "string" && others.every((each) => each.onlyOn === first.onlyOn);
-      const onlyOn = isOfOne ? first.onlyOn : undefined;
+      const isSingleTarget = typeof first.onlyOn === "string" && others.every((each) => each.onlyOn === first.onlyOn);
+      const onlyOn = isSingleTarget ? first.onlyOn : undefined;
       return planned || onlyOn !== undefined ? [{ path, field, planned, onlyOn }] : [];
     });
-    if (limited.length === 0) return rule;
-    if (rule.severity === "warning" && limited.some(({ planned }) => planned)) return { ...rule, check: () => [] };
+    if (restricted.length === 0) return rule;
+    if (rule.severity === "warning" && restricted.some(({ planned }) => planned)) return { ...rule, check: () => [] };
     const check = (value: Value) => {
-      const idle = limited.filter(
+      const inactive = restricted.filter(
         ({ planned, onlyOn }) => planned || (valueAt(value, ["target", "kind"]) ?? onlyOn) !== onlyOn,
       );
-      const set = idle.some(
-        ({ path, field }) => setIn({ path, schema: field, value: valueAt(value, path) }).length > 0,
+      const set = inactive.some(
+        ({ path, field }) => nonDefaultPaths({ path, schema: field, value: valueAt(value, path) }).length > 0,
       );
-      return idle.length === 0 || set ? rule.check(value) : [];
+      return inactive.length === 0 || set ? rule.check(value) : [];
     };
     return { ...rule, check };
   });
@@ -92,43 +94,49 @@ export function sparingIdle<Value>(schema: z.ZodType<Value>, rules: readonly Rul
 export function withoutPlannedDefaults(schema: z.core.$ZodType, value: unknown): unknown {
   if (!isMap(value) || !(unwrap(schema) instanceof z.ZodObject)) return value;
   return Object.fromEntries(
-    settingsIn({ path: [], schema, value })
-      .filter((setting) => limitsOf(setting.schema).planned === undefined || setIn(setting).length > 0)
+    listSettings({ path: [], schema, value })
+      .filter((setting) => getRestrictions(setting.schema).planned === undefined || nonDefaultPaths(setting).length > 0)
       .map((setting) => [String(setting.path[0]), withoutPlannedDefaults(setting.schema, setting.value)]),
   );
 }
 
-function isIdle({ planned, onlyOn }: Limits, target: TargetKind | undefined): boolean {
-  return planned !== undefined || (onlyOn !== undefined && target !== undefined && !targetsOf(onlyOn).includes(target));
+function isInactive({ planned, onlyOn }: Restrictions, target: TargetKind | undefined): boolean {
+  return (
+    planned !== undefined || (onlyOn !== undefined && target !== undefined && !toTargetList(onlyOn).includes(target))
+  );
 }
 
-function targetsOf(onlyOn: Limits["onlyOn"]): readonly TargetKind[] {
+function toTargetList(onlyOn: Restrictions["onlyOn"]): readonly TargetKind[] {
   return typeof onlyOn === "string" ? [onlyOn] : (onlyOn ?? []);
 }
 
-function limitsOf(schema: z.core.$ZodType): Limits {
+function getRestrictions(schema: z.core.$ZodType): Restrictions {
   return findDetails(schema) ?? sectionDetails.get(unwrap(schema)) ?? {};
 }
 
 /** Returns the snake_case paths of the options that differ from their defaults. */
-function setIn(setting: Setting): string[] {
+function nonDefaultPaths(setting: Setting): string[] {
   const { path, schema, value } = setting;
   if (value === undefined) return [];
-  if (unwrap(schema) instanceof z.ZodObject) return settingsIn(setting).flatMap(setIn);
-  const usual = defaultOf(schema);
-  return usual !== undefined && canonicalJson(usual) === canonicalJson(value) ? [] : [wirePath(path)];
+  if (unwrap(schema) instanceof z.ZodObject) return listSettings(setting).flatMap(nonDefaultPaths);
+  const defaultValue = defaultOf(schema);
+  return defaultValue !== undefined && canonicalJson(defaultValue) === canonicalJson(value) ? [] : [wirePath(path)];
 }
 
-function warningOf({ planned, onlyOn }: Limits, paths: readonly string[], target: TargetKind | undefined): Problem[] {
-  const [path, ...further] = paths;
+function createWarning(
+  { planned, onlyOn }: Restrictions,
+  paths: readonly string[],
+  target: TargetKind | undefined,
+): Problem[] {
+  const [path, ...others] = paths;
   if (path === undefined) return [];
-  const [are, have, them] = further.length === 0 ? ["is", "has", "it"] : ["are", "have", "them"];
-  const [rule, what] =
+  const [are, have, them] = others.length === 0 ? ["is", "has", "it"] : ["are", "have", "them"];
+  const [rule, predicate] =
     planned === undefined
       ? [
           "other-target",
-          `${have} no effect on target ${String(target)}: only ${targetsOf(onlyOn).join(" or ")} acts on ${them}`,
+          `${have} no effect on target ${String(target)}: only ${toTargetList(onlyOn).join(" or ")} acts on ${them}`,
         ]
       : ["planned", `${are} planned, and ${have} no effect yet${planned === true ? "" : `: ${planned}`}`];
-  return [{ severity: "warning", path, message: `${paths.join(", ")} ${what}`, want: `${them} left out`, rule }];
+  return [{ severity: "warning", path, message: `${paths.join(", ")} ${predicate}`, want: `${them} left out`, rule }];
 }

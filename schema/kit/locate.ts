@@ -19,19 +19,22 @@ export interface LocatedDocument {
 
 /** Parses a single document. Paths are relative to `prefix`. */
 export function readLocated(text: string, prefix: readonly string[] = [], dialect?: Dialect): LocatedDocument {
-  const { documents, syntaxErrors: found, placeOf } = readDocuments(text, dialect);
-  const [{ tree, value } = { tree: new Document(), value: null }, ...more] = documents;
+  const { documents, syntaxErrors: found, toLocation } = readDocuments(text, dialect);
+  const [{ tree, value } = { tree: new Document(), value: null }, ...others] = documents;
   const syntaxErrors = [...found];
   // A trailing `---` starts an empty document.
-  const second = more.find((document) => document.value !== null);
+  const second = others.find((document) => document.value !== null);
   if (second !== undefined) {
-    syntaxErrors.push({ message: "a second document begins here; want one", ...placeOf(second.tree.range?.[0] ?? 0) });
+    syntaxErrors.push({
+      message: "a second document begins here; want one",
+      ...toLocation(second.tree.range?.[0] ?? 0),
+    });
   }
   return {
     value: syntaxErrors.length === 0 ? value : undefined,
     tree,
     syntaxErrors,
-    locate: (path, from = prefix) => placeOf(offsetOf(tree, [...from, ...splitPath(path)])),
+    locate: (path, from = prefix) => toLocation(findOffset(tree, [...from, ...splitPath(path)])),
   };
 }
 
@@ -40,12 +43,12 @@ function splitPath(path: string): string[] {
   return path === "" ? [] : path.replace(/\[(\d+)\]/g, ".$1").split(".");
 }
 
-function offsetOf(tree: Document, path: readonly string[]): number {
+function findOffset(tree: Document, path: readonly string[]): number {
   let node: unknown = tree.contents;
   let offset = tree.contents?.range?.[0] ?? 0;
   for (const key of path) {
-    const parent = resolved(tree, node);
-    const pair = pairIn(tree, parent, key);
+    const parent = resolveAlias(tree, node);
+    const pair = findPair(tree, parent, key);
     node = isSeq(parent) ? parent.items[Number(key)] : pair?.value;
     const found = pair?.key ?? node;
     if (!isNode(found)) break;
@@ -55,15 +58,15 @@ function offsetOf(tree: Document, path: readonly string[]): number {
 }
 
 /** Finds a key in a map, including keys inherited through a merge key. */
-function pairIn(tree: Document, map: unknown, name: string): Pair | undefined {
+function findPair(tree: Document, map: unknown, name: string): Pair | undefined {
   if (!isMap(map)) return undefined;
   const own = map.items.find(({ key }) => isScalar(key) && String(key.value) === name);
   const merged = map.items
     .filter(({ key }) => isScalar(key) && typeof key.value === "symbol")
     .flatMap(({ value }) => (isSeq(value) ? value.items : [value]));
-  return own ?? merged.map((source) => pairIn(tree, resolved(tree, source), name)).find(Boolean);
+  return own ?? merged.map((source) => findPair(tree, resolveAlias(tree, source), name)).find(Boolean);
 }
 
-function resolved(tree: Document, node: unknown): unknown {
+function resolveAlias(tree: Document, node: unknown): unknown {
   return isAlias(node) ? node.resolve(tree) : node;
 }

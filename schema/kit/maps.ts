@@ -28,8 +28,8 @@ export function layer(...layers: readonly Readonly<Record<string, unknown>>[]): 
   const result: Record<string, unknown> = {};
   for (const values of layers) {
     for (const [key, value] of Object.entries(values)) {
-      const below = result[key];
-      result[key] = isMap(below) && isMap(value) ? layer(below, value) : value;
+      const existing = result[key];
+      result[key] = isMap(existing) && isMap(value) ? layer(existing, value) : value;
     }
   }
   return result;

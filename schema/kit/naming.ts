@@ -3,7 +3,7 @@
  * keys of free-form maps (labels, headers) are unchanged.
  */
 import { z } from "zod";
-import { unionBranch, unwrap, shapeOf } from "./walk.ts";
+import { unionBranch, unwrap, getShape } from "./walk.ts";
 
 /** `healingInterval` -> `healing_interval`. */
 export function snakeCase(name: string): string {
@@ -35,7 +35,7 @@ interface Renamed {
 /** Converts a value from file format to camelCase. Unknown keys are unchanged, so that the schema rejects them. */
 export function fromWire(schema: z.core.$ZodType, value: unknown): Renamed {
   const misspelled: (string | number)[][] = [];
-  const rename: Renaming = (shape, key, path) => {
+  const rename: KeyRenamer = (shape, key, path) => {
     const name = camelCase(key);
     if (!Object.hasOwn(shape, name)) return key;
     if (snakeCase(name) === key) return name;
@@ -59,13 +59,13 @@ export function toWire(schema: z.core.$ZodType, value: unknown): unknown {
 }
 
 /** Returns the new name of a section's key, or undefined to omit it. Keys without a value are also omitted. */
-type Renaming = (shape: z.core.$ZodShape, key: string, path: readonly (string | number)[]) => string | undefined;
+type KeyRenamer = (shape: z.core.$ZodShape, key: string, path: readonly (string | number)[]) => string | undefined;
 
 function renameKeys(
   schema: z.core.$ZodType,
   value: unknown,
   path: readonly (string | number)[],
-  rename: Renaming,
+  rename: KeyRenamer,
 ): unknown {
   if (typeof value !== "object" || value === null) return value;
   const inner = unionBranch(unwrap(schema), value);
@@ -82,7 +82,7 @@ function renameKeys(
     );
   }
   if (!(inner instanceof z.ZodObject)) return value;
-  const shape = shapeOf(inner);
+  const shape = getShape(inner);
   return Object.fromEntries(
     Object.entries(value).flatMap(([key, item]) => {
       const name = item === undefined ? undefined : rename(shape, key, path);

@@ -25,7 +25,7 @@ export type TargetKind = (typeof targetKinds)[number];
 export const serviceTargets = ["compose", "kubernetes"] as const;
 
 /** Metadata shared by options and sections. */
-interface Details extends Limits {
+interface Details extends Restrictions {
   /**
    * The targets (or the `global` stack of a multi-region cluster) on which the value determines which resources exist. There
    * it must be a plain value, not an Output.
@@ -34,7 +34,7 @@ interface Details extends Limits {
 }
 
 /** Restricts where an option has an effect. A section's restrictions apply to all its options. */
-export interface Limits {
+export interface Restrictions {
   /**
    * Not implemented yet; a string describes the current behavior. The option is validated, marked and warned about, and
    * changing it disrupts no node, regardless of `apply`.
@@ -81,7 +81,7 @@ export interface SectionDetails extends Details {
 /** Declares an option. The metadata is attached to the outermost schema, including its default. */
 export function option<Schema extends z.ZodType>(schema: Schema, details: OptionDetails): Schema {
   optionDetails.add(schema, details);
-  handDown(schema, details);
+  propagateRestrictions(schema, details);
   return schema;
 }
 
@@ -89,11 +89,11 @@ export function option<Schema extends z.ZodType>(schema: Schema, details: Option
 export function section<Shape extends z.core.$ZodLooseShape>(details: SectionDetails, shape: Shape) {
   const schema = z.strictObject(shape);
   sectionDetails.add(schema, details);
-  handDown(schema, details);
+  propagateRestrictions(schema, details);
   return schema;
 }
 
-function handDown(schema: z.ZodType, { planned, onlyOn }: Limits): void {
+function propagateRestrictions(schema: z.ZodType, { planned, onlyOn }: Restrictions): void {
   if (planned === undefined && onlyOn === undefined) return;
   for (const { schema: field, details } of listOptions(schema)) {
     optionDetails.add(field, {

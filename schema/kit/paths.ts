@@ -3,7 +3,7 @@ import type { z } from "zod";
 import { isMap } from "./maps.ts";
 import { wirePath } from "./naming.ts";
 import type { OptionDetails } from "./option.ts";
-import { findDetails, type Setting, settingsIn } from "./walk.ts";
+import { findDetails, type Setting, listSettings } from "./walk.ts";
 
 /** A file system path and the snake_case path of the option that sets it. */
 export interface NamedPath {
@@ -14,13 +14,13 @@ export interface NamedPath {
 
 /** Returns the paths that a config reads or writes. Skips planned options, and reads in disabled sections. */
 export function listPaths(schema: z.core.$ZodType, value: unknown, use: "reads" | "writes"): NamedPath[] {
-  const under = (parent: Setting): NamedPath[] =>
-    settingsIn(parent).flatMap((setting) => {
-      if (typeof setting.value !== "string") return under(setting);
+  const collect = (parent: Setting): NamedPath[] =>
+    listSettings(parent).flatMap((setting) => {
+      if (typeof setting.value !== "string") return collect(setting);
       const details = findDetails(setting.schema);
       const kind = details?.planned === undefined ? details?.[use] : undefined;
-      const off = use === "reads" && isMap(parent.value) && parent.value["enabled"] === false;
-      return kind === undefined || off ? [] : [{ option: wirePath(setting.path), path: setting.value, kind }];
+      const disabled = use === "reads" && isMap(parent.value) && parent.value["enabled"] === false;
+      return kind === undefined || disabled ? [] : [{ option: wirePath(setting.path), path: setting.value, kind }];
     });
-  return under({ path: [], schema, value });
+  return collect({ path: [], schema, value });
 }

@@ -3,8 +3,8 @@ import { z } from "zod";
 import { durationPattern } from "./duration.ts";
 import { camelCase, snakeCase, toWire } from "./naming.ts";
 import { sizePattern } from "./size.ts";
-import { defaultOf, findDetails, listOptions, schemaAt, unionBranch, unwrap, shapeOf } from "./walk.ts";
-import { describeWanted, isMalformed } from "./wanted.ts";
+import { defaultOf, findDetails, listOptions, schemaAt, unionBranch, unwrap, getShape } from "./walk.ts";
+import { describeExpected, isMalformed } from "./wanted.ts";
 
 type Path = readonly (string | number)[];
 
@@ -26,8 +26,8 @@ export interface Problem {
 /** Formats a problem as one sentence, adding the actual and expected values unless the message has them. */
 export function describeProblem(problem: Problem): string {
   const { message, got, want, rule } = problem;
-  const saysGot = got === undefined || rule === "unknown-key" || /\bgot\b/.test(message);
-  return `${message}${saysGot ? "" : `; got ${show(got)}`}${message.includes(want) ? "" : `; want ${want}`}`;
+  const mentionsGot = got === undefined || rule === "unknown-key" || /\bgot\b/.test(message);
+  return `${message}${mentionsGot ? "" : `; got ${show(got)}`}${message.includes(want) ? "" : `; want ${want}`}`;
 }
 
 /** Displayed instead of a secret. */
@@ -49,24 +49,24 @@ function describeIssue(schema: z.core.$ZodType, input: unknown, issue: z.core.$Z
   if (issue.code === "unrecognized_keys") {
     return issue.keys.map((key) => unknownKey(schema, [...path, key], input));
   }
-  if (issue.code === "invalid_key") return issue.issues.map((inner) => wrongKey(schema, path, input, inner));
-  const field = schemaAt(schema, path, input) ?? kindsAt(schema, path, input);
+  if (issue.code === "invalid_key") return issue.issues.map((inner) => invalidKey(schema, path, input, inner));
+  const field = schemaAt(schema, path, input) ?? discriminatorSchemaAt(schema, path, input);
   const name = leafName(schema, path, input);
-  const want = describeWanted(field, issue, exampleAt(schema, path, input));
-  const told = { severity: "error", path: writtenPath(schema, path, input), want } as const;
-  if (valueAt(input, path) === undefined) return [{ ...told, message: `${name} is required`, rule: "required" }];
-  const got = shownValue(schema, path, input);
-  return [{ ...told, message: `${name} must be ${want}, got ${show(got)}`, got, rule: ruleOf(field, issue) }];
+  const want = describeExpected(field, issue, exampleAt(schema, path, input));
+  const base = { severity: "error", path: toFilePath(schema, path, input), want } as const;
+  if (valueAt(input, path) === undefined) return [{ ...base, message: `${name} is required`, rule: "required" }];
+  const got = redactedValue(schema, path, input);
+  return [{ ...base, message: `${name} must be ${want}, got ${show(got)}`, got, rule: classifyIssue(field, issue) }];
 }
 
-function ruleOf(field: z.core.$ZodType | undefined, issue: z.core.$ZodIssue): string {
+function classifyIssue(field: z.core.$ZodType | undefined, issue: z.core.$ZodIssue): string {
   if (issue.code === "invalid_type" || issue.code === "invalid_value" || issue.code === "invalid_union") return "type";
   if (issue.code === "invalid_format") return "format";
   return field !== undefined && isMalformed(field, issue.input) ? "format" : "range";
 }
 
 /** If the path is the discriminator of a union that matches no branch, returns an enum of its valid values. */
-function kindsAt(schema: z.core.$ZodType, path: Path, input: unknown): z.core.$ZodType | undefined {
+function discriminatorSchemaAt(schema: z.core.$ZodType, path: Path, input: unknown): z.core.$ZodType | undefined {
   const parent = innerAt(schema, path.slice(0, -1), input);
   if (!(parent instanceof z.ZodDiscriminatedUnion)) return undefined;
   return z.enum([...(parent._zod.propValues[parent.def.discriminator] ?? [])].map(String));
@@ -86,41 +86,45 @@ function exampleAt(schema: z.core.$ZodType, path: Path, input: unknown): unknown
 }
 
 /** Returns the problem for an invalid map key. */
-function wrongKey(schema: z.core.$ZodType, path: Path, input: unknown, issue: z.core.$ZodIssue): Problem {
-  const ofMap = path.slice(0, -1);
-  const map = innerAt(schema, ofMap, input);
-  const [example] = Object.keys(exampleAt(schema, ofMap, input) ?? {});
-  const want = describeWanted(map instanceof z.ZodRecord ? map.def.keyType : undefined, issue, example);
+function invalidKey(schema: z.core.$ZodType, path: Path, input: unknown, issue: z.core.$ZodIssue): Problem {
+  const mapPath = path.slice(0, -1);
+  const map = innerAt(schema, mapPath, input);
+  const [example] = Object.keys(exampleAt(schema, mapPath, input) ?? {});
+  const want = describeExpected(map instanceof z.ZodRecord ? map.def.keyType : undefined, issue, example);
   const got = path.at(-1);
-  const message = `a key of ${leafName(schema, ofMap, input)} must be ${want}, got ${show(got)}`;
-  return { severity: "error", path: writtenPath(schema, path, input), message, got, want, rule: "format" };
+  const message = `a key of ${leafName(schema, mapPath, input)} must be ${want}, got ${show(got)}`;
+  return { severity: "error", path: toFilePath(schema, path, input), message, got, want, rule: "format" };
 }
 
 /** Returns the problem for an unknown key. Its value is hidden, because it may be a secret under a mistyped name. */
 export function unknownKey(schema: z.core.$ZodType, path: Path, input?: unknown): Problem {
   const key = String(path.at(-1));
-  const known = keysBeside(schema, path, input);
-  const near = nearest(key, known);
-  const owner = writtenPath(schema, path.slice(0, -1), input);
+  const known = siblingKeys(schema, path, input);
+  const suggestion = nearest(key, known);
+  const owner = toFilePath(schema, path.slice(0, -1), input);
   return {
     severity: "error",
     path: owner === "" ? key : `${owner}.${key}`,
-    message: `${key} is not an option of ${owner || "the spec"}${near === undefined ? "" : `; did you mean ${near}?`}`,
+    message: `${key} is not an option of ${owner || "the spec"}${suggestion === undefined ? "" : `; did you mean ${suggestion}?`}`,
     got: hidden,
-    want: near ?? (known.length > 0 && known.length <= 12 ? `one of ${known.join(", ")}` : "it left out"),
+    want: suggestion ?? (known.length > 0 && known.length <= 12 ? `one of ${known.join(", ")}` : "it left out"),
     rule: "unknown-key",
   };
 }
 
 /** Returns the camelCase name of the option that an unknown key most likely means. */
-export function meantKey(schema: z.core.$ZodType, path: readonly PropertyKey[], input: unknown): string | undefined {
-  const near = nearest(String(path.at(-1)), keysBeside(schema, path, input));
-  return near === undefined ? undefined : camelCase(near);
+export function guessIntendedKey(
+  schema: z.core.$ZodType,
+  path: readonly PropertyKey[],
+  input: unknown,
+): string | undefined {
+  const suggestion = nearest(String(path.at(-1)), siblingKeys(schema, path, input));
+  return suggestion === undefined ? undefined : camelCase(suggestion);
 }
 
-function keysBeside(schema: z.core.$ZodType, path: readonly PropertyKey[], input: unknown): string[] {
+function siblingKeys(schema: z.core.$ZodType, path: readonly PropertyKey[], input: unknown): string[] {
   const section = innerAt(schema, path.slice(0, -1), input);
-  return section instanceof z.ZodObject ? Object.keys(shapeOf(section)).map(snakeCase) : [];
+  return section instanceof z.ZodObject ? Object.keys(getShape(section)).map(snakeCase) : [];
 }
 
 function innerAt(schema: z.core.$ZodType, path: readonly PropertyKey[], input: unknown): z.core.$ZodType | undefined {
@@ -157,15 +161,15 @@ export function isSecret(field: z.core.$ZodType | undefined): boolean {
 }
 
 /** Returns the value at a path with secrets hidden, including the credentials and query of a non-secret URL. */
-export function shownValue(schema: z.core.$ZodType, path: Path, input: unknown): unknown {
+export function redactedValue(schema: z.core.$ZodType, path: Path, input: unknown): unknown {
   const value = valueAt(input, path);
-  if (isSecret(schemaAt(schema, path, input)) || isPasted(path, value)) return hidden;
+  if (isSecret(schemaAt(schema, path, input)) || isPastedSecret(path, value)) return hidden;
   if (typeof value !== "string" || !value.includes("://")) return value;
   return value.replace(/(?<=:\/\/).*(?=@)/s, hidden).replace(/(?<=\?).+/s, hidden);
 }
 
 /** Whether an option for a secret's file has a value that is not a path. Users paste the secret itself there. */
-function isPasted(path: Path, value: unknown): boolean {
+function isPastedSecret(path: Path, value: unknown): boolean {
   return (
     /(?:key|keys|token|password|secret|identity)File$/i.test(String(path.at(-1))) && !String(value).startsWith("/")
   );
@@ -181,17 +185,17 @@ export function valueAt(value: unknown, path: readonly PropertyKey[]): unknown {
 }
 
 /** Formats a path as it appears in a file. User-defined map keys, such as label and variable names, are unchanged. */
-export function writtenPath(schema: z.core.$ZodType, path: Path, input: unknown): string {
-  return writtenParts(schema, path, input).join(".").replaceAll(".[", "[");
+export function toFilePath(schema: z.core.$ZodType, path: Path, input: unknown): string {
+  return toFilePathParts(schema, path, input).join(".").replaceAll(".[", "[");
 }
 
 /** Returns the last key of a path with any list indexes that follow it. */
 export function leafName(schema: z.core.$ZodType, path: Path, input: unknown): string {
   const names = path.map((part) => typeof part === "string");
-  return writtenParts(schema, path, input).slice(names.lastIndexOf(true)).join("") || "the spec";
+  return toFilePathParts(schema, path, input).slice(names.lastIndexOf(true)).join("") || "the spec";
 }
 
-function writtenParts(schema: z.core.$ZodType, path: Path, input: unknown): string[] {
+function toFilePathParts(schema: z.core.$ZodType, path: Path, input: unknown): string[] {
   return path.map((part, index) => {
     if (typeof part === "number") return `[${part}]`;
     return innerAt(schema, path.slice(0, index), input) instanceof z.ZodRecord ? part : snakeCase(part);

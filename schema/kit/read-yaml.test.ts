@@ -5,7 +5,7 @@ import { fromPulumiTime } from "./yaml-scalars.ts";
 
 const key = "k7Qx2mVt9LpR4sWz";
 
-function mistakes(text: string, dialect?: Dialect): string[] {
+function getErrors(text: string, dialect?: Dialect): string[] {
   return readDocuments(text, dialect).syntaxErrors.map(({ line, column, message }) => `${line}:${column} ${message}`);
 }
 
@@ -23,23 +23,23 @@ test("never quotes the file in a message and prints no warning", (t) => {
     `&a [*a]`,
   ];
   for (const value of values) {
-    const found = mistakes(`name: a\ntoken: ${value}\n`);
+    const found = getErrors(`name: a\ntoken: ${value}\n`);
     assert.equal(found.length, 1, value);
     assert.doesNotMatch(found.join(), /k7|Wz|@/);
   }
   for (const value of [`!${key}`, `{{ ${key} }}`]) readDocuments(`token: ${value}\n`);
   assert.equal(warn.mock.callCount(), 0);
-  assert.match(mistakes(`name: a\ntoken: *${key}\n`).join(), /^2:8 \* begins an alias/);
+  assert.match(getErrors(`name: a\ntoken: *${key}\n`).join(), /^2:8 \* begins an alias/);
 });
 
 test("reports the location of a JSON syntax error", () => {
-  const placeOf = (text: string) => mistakes(text, "json").join().split(" ")[0];
-  assert.equal(placeOf('{\n "a": [1,]\n}'), "2:10");
-  assert.equal(placeOf('{\n "a": 1,\n}'), "3:1");
-  assert.equal(placeOf('{\n // why\n "a": 1}'), "2:2");
-  assert.equal(placeOf('{"a": tru}'), "1:7");
-  assert.deepEqual(mistakes('{"a": "b"', "json"), ["1:10 not JSON: , or } is expected, but it ends"]);
-  assert.deepEqual(mistakes('\ufeff{\r\n\t"a": 1\r\n}', "json"), []);
+  const errorLocation = (text: string) => getErrors(text, "json").join().split(" ")[0];
+  assert.equal(errorLocation('{\n "a": [1,]\n}'), "2:10");
+  assert.equal(errorLocation('{\n "a": 1,\n}'), "3:1");
+  assert.equal(errorLocation('{\n // why\n "a": 1}'), "2:2");
+  assert.equal(errorLocation('{"a": tru}'), "1:7");
+  assert.deepEqual(getErrors('{"a": "b"', "json"), ["1:10 not JSON: , or } is expected, but it ends"]);
+  assert.deepEqual(getErrors('\ufeff{\r\n\t"a": 1\r\n}', "json"), []);
 });
 
 test("parses plain scalars in stack files as Pulumi does", () => {
@@ -67,18 +67,18 @@ test("a bare CR is a line break", () => {
   for (const dialect of ["yaml", "pulumi"] as const) {
     assert.deepEqual(readDocuments("# why\ra:\r  b: |\r    c\r", dialect).documents[0]?.value, { a: { b: "c\n" } });
   }
-  assert.deepEqual(mistakes("a: 1\ra: 2\r"), ["2:1 Map keys must be unique"]);
+  assert.deepEqual(getErrors("a: 1\ra: 2\r"), ["2:1 Map keys must be unique"]);
 });
 
 test("reports a no-break space where YAML needs a space", () => {
   const message = "a no-break space (U+00A0) is not whitespace in YAML; replace it with an ordinary space";
-  for (const [text, place] of [
+  for (const [text, location] of [
     ["a:\u00a01\nb: 2\n", "1:3"],
     ["a: 1\nb:\u00a02\n", "2:3"],
     ["a:\n  port:\u00a01\n", "2:8"],
     ["a:\n\u00a0\u00a0b: 1\n", "2:1"],
   ] as const) {
-    assert.deepEqual(mistakes(text), [`${place} ${message}`]);
+    assert.deepEqual(getErrors(text), [`${location} ${message}`]);
   }
-  assert.deepEqual(mistakes('a: note:\u00a0b\nc: "d:\u00a0e" # f:\u00a0g\n'), []);
+  assert.deepEqual(getErrors('a: note:\u00a0b\nc: "d:\u00a0e" # f:\u00a0g\n'), []);
 });

@@ -1,6 +1,6 @@
 /** Parses handwritten YAML and JSON. Errors report a location and never the content, which may be a secret. */
 import { type Document, type ErrorCode, isScalar, LineCounter, parseAllDocuments, visit } from "yaml";
-import { findJsonFault } from "./json-fault.ts";
+import { findJsonSyntaxError } from "./json-fault.ts";
 import { pulumiScalar } from "./yaml-scalars.ts";
 
 /** A one-based position in a text. */
@@ -22,12 +22,12 @@ export function dialectOf(path: string): Dialect {
   return /\.json$/i.test(path) ? "json" : "yaml";
 }
 
-export interface ReadText {
+export interface ParsedText {
   /** Empty if there are syntax errors. */
   documents: readonly { tree: Document; value: unknown }[];
   /** All duplicate keys, or only the first other error, because later parser errors follow from it. */
   syntaxErrors: readonly SyntaxProblem[];
-  placeOf: (offset: number) => Location;
+  toLocation: (offset: number) => Location;
 }
 
 /** Decodes UTF-8 or (as Windows writes it) UTF-16 and removes the BOM. Returns undefined for invalid bytes. */
@@ -44,12 +44,12 @@ export function decodeText(bytes: Uint8Array): string | undefined {
 
 export const duplicateKey = "Map keys must be unique";
 
-const quoteIt = "a text with such characters needs quotes";
+const quoteHint = "a text with such characters needs quotes";
 const reasons: Partial<Record<ErrorCode, string>> = {
   BAD_DQ_ESCAPE: "a backslash in double quotes begins an escape, and this is none; single quotes keep it as it is",
   BAD_INDENT: "the indentation doesn't fit, or a bracket before isn't closed",
-  BAD_SCALAR_START: `no value can begin with this character; ${quoteIt}`,
-  BLOCK_AS_IMPLICIT_KEY: `a second key in one line, or a line that is indented too far; ${quoteIt}`,
+  BAD_SCALAR_START: `no value can begin with this character; ${quoteHint}`,
+  BLOCK_AS_IMPLICIT_KEY: `a second key in one line, or a line that is indented too far; ${quoteHint}`,
   MISSING_CHAR: "something is missing: a closing quote or bracket, a comma, a colon or a space",
   MULTILINE_IMPLICIT_KEY: "a key without its colon, or without the space after it",
   RESOURCE_EXHAUSTION: "it is nested too deep",
@@ -57,9 +57,9 @@ const reasons: Partial<Record<ErrorCode, string>> = {
 };
 
 /** Parses all documents of a text. Never throws. */
-export function readDocuments(marked: string, dialect: Dialect = "yaml"): ReadText {
+export function readDocuments(source: string, dialect: Dialect = "yaml"): ParsedText {
   // YAML allows a bare CR as a line break, but the parser does not. The replacement preserves all offsets.
-  const text = marked.replace(/^\ufeff/, "").replace(/\r(?!\n)/g, "\n");
+  const text = source.replace(/^\ufeff/, "").replace(/\r(?!\n)/g, "\n");
   const lineCounter = new LineCounter();
   // The parser's warnings would be printed to the terminal and quote the file.
   const trees = parseAllDocuments(text, {
@@ -69,33 +69,33 @@ export function readDocuments(marked: string, dialect: Dialect = "yaml"): ReadTe
     logLevel: "error",
     uniqueKeys: false,
   });
-  const placeOf = (offset: number): Location => {
+  const toLocation = (offset: number): Location => {
     const { line, col } = lineCounter.linePos(offset);
     return { line: Math.max(line, 1), column: Math.max(col, 1) };
   };
-  const mistakes = dialect === "json" && text.trim() !== "" ? notJson(text) : [];
-  if (mistakes.length === 0) mistakes.push(...syntaxMistakes(trees));
-  if (dialect !== "json") mistakes.splice(0, Infinity, ...(unicodeSpace(text, trees) ?? mistakes));
-  const documents = (mistakes.length > 0 ? [] : trees).flatMap((tree) => {
-    const result = valueOf(tree, dialect);
+  const errors = dialect === "json" && text.trim() !== "" ? findJsonErrors(text) : [];
+  if (errors.length === 0) errors.push(...findSyntaxErrors(trees));
+  if (dialect !== "json") errors.splice(0, Infinity, ...(findUnicodeSpace(text, trees) ?? errors));
+  const documents = (errors.length > 0 ? [] : trees).flatMap((tree) => {
+    const result = toValue(tree, dialect);
     if ("value" in result) return [{ tree, value: result.value }];
-    mistakes.push(result);
+    errors.push(result);
     return [];
   });
-  const syntaxErrors = mistakes.map(({ message, offset }) => ({ message, ...placeOf(offset) }));
-  return { documents: mistakes.length > 0 ? [] : documents, syntaxErrors, placeOf };
+  const syntaxErrors = errors.map(({ message, offset }) => ({ message, ...toLocation(offset) }));
+  return { documents: errors.length > 0 ? [] : documents, syntaxErrors, toLocation };
 }
 
-interface Mistake {
+interface ParseError {
   message: string;
   offset: number;
 }
 
-function syntaxMistakes(trees: readonly Document[]): Mistake[] {
+function findSyntaxErrors(trees: readonly Document[]): ParseError[] {
   const [first] = trees.flatMap((tree) => tree.errors).sort((a, b) => a.pos[0] - b.pos[0]);
-  if (first === undefined) return trees.flatMap(duplicateKeys).sort((a, b) => a.offset - b.offset);
+  if (first === undefined) return trees.flatMap(findDuplicateKeys).sort((a, b) => a.offset - b.offset);
   return [
-    { message: reasons[first.code] ?? `YAML has no place for what stands here; ${quoteIt}`, offset: first.pos[0] },
+    { message: reasons[first.code] ?? `YAML has no place for what stands here; ${quoteHint}`, offset: first.pos[0] },
   ];
 }
 
@@ -103,7 +103,7 @@ function syntaxMistakes(trees: readonly Document[]): Mistake[] {
  * A Unicode space after a key's colon or in the indentation looks correct, but YAML reads it as part of a plain scalar.
  * It is the cause of whatever the parser reports after it.
  */
-function unicodeSpace(text: string, trees: readonly Document[]): Mistake[] | undefined {
+function findUnicodeSpace(text: string, trees: readonly Document[]): ParseError[] | undefined {
   if (!/(?! )\p{Zs}/u.test(text)) return undefined;
   let offset = Infinity;
   for (const tree of trees) {
@@ -125,22 +125,22 @@ function unicodeSpace(text: string, trees: readonly Document[]): Mistake[] | und
 }
 
 /** The parser's own check is quadratic and takes seconds for a map with thousands of keys. */
-function duplicateKeys(tree: Document): Mistake[] {
-  const mistakes: Mistake[] = [];
+function findDuplicateKeys(tree: Document): ParseError[] {
+  const errors: ParseError[] = [];
   visit(tree, {
     Map(_, { items }) {
       const seen = new Set<unknown>();
       for (const { key } of items) {
         if (!isScalar(key)) continue;
-        if (seen.has(key.value)) mistakes.push({ message: duplicateKey, offset: key.range?.[0] ?? 0 });
+        if (seen.has(key.value)) errors.push({ message: duplicateKey, offset: key.range?.[0] ?? 0 });
         seen.add(key.value);
       }
     },
   });
-  return mistakes;
+  return errors;
 }
 
-function valueOf(tree: Document, dialect: Dialect): { value: unknown } | Mistake {
+function toValue(tree: Document, dialect: Dialect): { value: unknown } | ParseError {
   const anchors = new Set<string>();
   let unresolved: number | undefined;
   visit(tree, {
@@ -153,12 +153,12 @@ function valueOf(tree: Document, dialect: Dialect): { value: unknown } | Mistake
     Scalar(_, scalar) {
       const { anchor, type, tag, source, value } = scalar;
       if (anchor !== undefined) anchors.add(anchor);
-      const isWord = type === "PLAIN" && tag === undefined && typeof value !== "symbol";
-      if (dialect === "pulumi" && isWord && source !== undefined) scalar.value = pulumiScalar(source);
+      const isPlain = type === "PLAIN" && tag === undefined && typeof value !== "symbol";
+      if (dialect === "pulumi" && isPlain && source !== undefined) scalar.value = pulumiScalar(source);
     },
   });
   if (unresolved !== undefined) {
-    return { message: `* begins an alias, and no anchor before it has that name; ${quoteIt}`, offset: unresolved };
+    return { message: `* begins an alias, and no anchor before it has that name; ${quoteHint}`, offset: unresolved };
   }
   try {
     const value: unknown = tree.toJS({ maxAliasCount: 100 });
@@ -171,9 +171,9 @@ function valueOf(tree: Document, dialect: Dialect): { value: unknown } | Mistake
   }
 }
 
-function notJson(text: string): Mistake[] {
-  const { position, expected } = findJsonFault(text);
-  const ends = position === text.length;
-  if (ends && expected === "the end") return [];
-  return [{ message: `not JSON: ${expected} is expected${ends ? ", but it ends" : ""}`, offset: position }];
+function findJsonErrors(text: string): ParseError[] {
+  const { position, expected } = findJsonSyntaxError(text);
+  const atEnd = position === text.length;
+  if (atEnd && expected === "the end") return [];
+  return [{ message: `not JSON: ${expected} is expected${atEnd ? ", but it ends" : ""}`, offset: position }];
 }

@@ -97,12 +97,12 @@ export const objectName = () =>
     );
 
 /** A secret used in a header or as a signing key. It has no example, because users would copy it. */
-export const token = (least: number) =>
+export const token = (minLength: number) =>
   z
     .string()
     .regex(
-      new RegExp(String.raw`^[\x21-\x7e]{${least},512}$`),
-      `${least} to 512 printable ASCII characters without spaces, as openssl rand -hex 32 draws them`,
+      new RegExp(String.raw`^[\x21-\x7e]{${minLength},512}$`),
+      `${minLength} to 512 printable ASCII characters without spaces, as openssl rand -hex 32 draws them`,
     );
 
 /** An IPv4 or IPv6 network, for example `10.0.0.0/8`. */

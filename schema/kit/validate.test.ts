@@ -3,7 +3,7 @@ import { describe, test } from "node:test";
 import { exampleModel } from "../testing/example-model.ts";
 import { validateWire } from "./validate.ts";
 
-const problemsOf = (input: unknown) =>
+const getProblems = (input: unknown) =>
   validateWire(exampleModel, input).errors.map(({ path, message }) => `${path}: ${message}`);
 
 describe("validation", () => {
@@ -89,13 +89,13 @@ describe("validation", () => {
   ];
   for (const [what, input, expected] of cases) {
     test(`reports ${what}`, () => {
-      assert.deepEqual(problemsOf(input), expected);
+      assert.deepEqual(getProblems(input), expected);
     });
   }
 
   test("collects all problems, including those of rules whose fields are valid", () => {
     assert.deepEqual(
-      problemsOf({ cache_size: "big", log_level: "debug", retry_attempts: 1, healing: { x: 1 }, y: 2 }),
+      getProblems({ cache_size: "big", log_level: "debug", retry_attempts: 1, healing: { x: 1 }, y: 2 }),
       [
         "name: name is required",
         'cache_size: cache_size must be a size at least 1Mi, got "big"',
@@ -107,7 +107,7 @@ describe("validation", () => {
   });
 
   test("skips a rule whose field is invalid", () => {
-    assert.deepEqual(problemsOf({ name: "a", log_level: "debug", retry_attempts: -1 }), [
+    assert.deepEqual(getProblems({ name: "a", log_level: "debug", retry_attempts: -1 }), [
       "retry_attempts: retry_attempts must be between 1 and 10, got -1",
     ]);
   });

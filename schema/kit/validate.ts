@@ -5,8 +5,8 @@ import { canonicalJson } from "./canonical.ts";
 import { isMap, layer } from "./maps.ts";
 import { camelCase, fromArgs, fromWire, wirePath } from "./naming.ts";
 import { describeIssues, hidden, isSecret, unknownKey, valueAt, type Problem } from "./problems.ts";
-import { type SoundPart, soundPart, unlessDoubtful } from "./sound-part.ts";
-import { placesWithVariables, variableProblem } from "./variables.ts";
+import { type PartialParse, parsePartially, readIfReliable } from "./sound-part.ts";
+import { findVariablePaths, variableProblem } from "./variables.ts";
 import { schemaAt } from "./walk.ts";
 
 /** A schema, its rules, and a fallback value that lets the rules run on invalid input. */
@@ -36,14 +36,14 @@ export function readWire<Value>(
   const { value, misspelled } = fromWire(model.schema, input);
   if (misspelled.length === 0) return check(value);
   // Validate the rest with those keys included, or they would also be reported as missing.
-  const meant = fromArgs(model.schema, input);
-  const validation = check(meant);
-  const errors = misspelled.map((path) => unknownKey(model.schema, inSchema(path), meant));
+  const intended = fromArgs(model.schema, input);
+  const validation = check(intended);
+  const errors = misspelled.map((path) => unknownKey(model.schema, camelCaseParents(path), intended));
   return { ...validation, value: undefined, errors: [...errors, ...validation.errors] };
 }
 
 /** Converts all but the last key of a file path to camelCase. */
-function inSchema(path: readonly (string | number)[]): (string | number)[] {
+function camelCaseParents(path: readonly (string | number)[]): (string | number)[] {
   return path.map((part, index) => (typeof part === "string" && index < path.length - 1 ? camelCase(part) : part));
 }
 
@@ -76,20 +76,20 @@ export function validate<Value>(
   doubtful: readonly string[] = [],
 ): Validation<Value> {
   const parsed = model.schema.safeParse(input, { reportInput: true });
-  const variables = placesWithVariables(model.schema, input);
-  const ofVariables = variables.map((path) => variableProblem(model, input, path));
-  const ofFields = describeIssues(model.schema, input, parsed.error?.issues ?? []).filter(
-    ({ path }) => !ofVariables.some((problem) => problem.path === path),
+  const variables = findVariablePaths(model.schema, input);
+  const variableProblems = variables.map((path) => variableProblem(model, input, path));
+  const fieldProblems = describeIssues(model.schema, input, parsed.error?.issues ?? []).filter(
+    ({ path }) => !variableProblems.some((problem) => problem.path === path),
   );
-  const sound = parsed.success ? { value: parsed.data, doubtful: [] } : soundPart(model, input);
+  const partial = parsed.success ? { value: parsed.data, doubtful: [] } : parsePartially(model, input);
   const others = [...doubtful, ...variables.map((path) => path.join("."))];
-  const ofRules =
-    sound === undefined
+  const ruleProblems =
+    partial === undefined
       ? []
       : model.rules.flatMap((rule) =>
-          runRule(model.schema, rule, { ...sound, doubtful: [...sound.doubtful, ...others] }),
+          runRule(model.schema, rule, { ...partial, doubtful: [...partial.doubtful, ...others] }),
         );
-  const problems = [...ofFields, ...ofVariables, ...ofRules];
+  const problems = [...fieldProblems, ...variableProblems, ...ruleProblems];
   const errors = problems.filter((problem) => problem.severity === "error");
   return {
     value: errors.length === 0 ? parsed.data : undefined,
@@ -98,9 +98,9 @@ export function validate<Value>(
   };
 }
 
-function runRule<Value>(schema: z.ZodType<Value>, rule: Rule<Value>, sound: SoundPart<Value>): Problem[] {
-  const { value } = sound;
-  return (unlessDoubtful(sound, rule.check) ?? []).map((violation) => {
+function runRule<Value>(schema: z.ZodType<Value>, rule: Rule<Value>, partial: PartialParse<Value>): Problem[] {
+  const { value } = partial;
+  return (readIfReliable(partial, rule.check) ?? []).map((violation) => {
     const path = (violation.path.match(/[^.[\]]+/g) ?? []).map((key) => (/^\d+$/.test(key) ? Number(key) : key));
     const got = valueAt(value, path);
     return {

@@ -1,6 +1,6 @@
 /** Rejects `${NAME}` in files. Variables are never substituted, so the literal text would become the secret or path. */
 import type { z } from "zod";
-import { hidden, isSecret, leafName, type Problem, show, shownValue, writtenPath } from "./problems.ts";
+import { hidden, isSecret, leafName, type Problem, show, redactedValue, toFilePath } from "./problems.ts";
 import { isPath } from "./text.ts";
 import { findDetails, schemaAt } from "./walk.ts";
 
@@ -10,7 +10,7 @@ type Path = readonly (string | number)[];
 const variable = /\$\{[A-Za-z_]\w*(?::?[-?+=][^}]*)?\}/;
 
 /** Returns the paths of secret and path options that contain a variable. */
-export function placesWithVariables(schema: z.core.$ZodType, input: unknown): Path[] {
+export function findVariablePaths(schema: z.core.$ZodType, input: unknown): Path[] {
   const find = (value: unknown, path: Path): Path[] => {
     if (typeof value === "string") return variable.test(value) ? [path] : [];
     // Stop at the depth of the schema, because a YAML alias can make a value circular.
@@ -35,26 +35,26 @@ export function variableProblem(
 ): Problem {
   const field = schemaAt(schema, path, input);
   const secret = isSecret(field);
-  const written = writtenPath(schema, path, input);
+  const filePath = toFilePath(schema, path, input);
   const [name] = (field === undefined ? undefined : findDetails(field)?.env) ?? [];
-  const ways = [
+  const alternatives = [
     secret ? undefined : "the path itself",
     readBy === "node" && name !== undefined ? `the environment variable ${name}` : undefined,
-    readBy === "pulumi" && secret ? `pulumi config set --secret --path 'quorumkit:cluster.${written}'` : undefined,
+    readBy === "pulumi" && secret ? `pulumi config set --secret --path 'quorumkit:cluster.${filePath}'` : undefined,
     secret ? fileOption(schema, path, input) : undefined,
-  ].filter((way) => way !== undefined);
-  const want = ways.join(", or ") || "the secret itself, in a second config file that only the node may read";
-  const got = secret ? hidden : shownValue(schema, path, input);
+  ].filter((alternative) => alternative !== undefined);
+  const want = alternatives.join(", or ") || "the secret itself, in a second config file that only the node may read";
+  const got = secret ? hidden : redactedValue(schema, path, input);
   const message = `${leafName(schema, path, input)} has \${…} in it, but variables aren't put in, got ${show(got)}; use ${want}`;
-  return { severity: "error", path: written, message, got, want, rule: "no-variables" };
+  return { severity: "error", path: filePath, message, got, want, rule: "no-variables" };
 }
 
 /** Suggests the file option for a secret or for the list that contains it. */
 function fileOption(schema: z.core.$ZodType, path: Path, input: unknown): string | undefined {
   if (path.length === 0) return undefined;
-  const beside = [...path.slice(0, -1), `${String(path.at(-1))}File`];
-  const found = typeof path.at(-1) === "string" && schemaAt(schema, beside, input) !== undefined;
+  const filePath = [...path.slice(0, -1), `${String(path.at(-1))}File`];
+  const found = typeof path.at(-1) === "string" && schemaAt(schema, filePath, input) !== undefined;
   return found
-    ? `a file that ${writtenPath(schema, beside, input)} names`
+    ? `a file that ${toFilePath(schema, filePath, input)} names`
     : fileOption(schema, path.slice(0, -1), input);
 }

@@ -29,7 +29,7 @@ interface SectionNode {
   details: SectionDetails;
 }
 
-export function shapeOf(schema: z.ZodObject): z.core.$ZodShape {
+export function getShape(schema: z.ZodObject): z.core.$ZodShape {
   return schema.def.shape;
 }
 
@@ -38,8 +38,8 @@ const unwrapped = new WeakMap<z.core.$ZodType, z.core.$ZodType>();
 
 /** Removes wrappers such as default and optional from a schema. */
 export function unwrap(schema: z.core.$ZodType): z.core.$ZodType {
-  const known = unwrapped.get(schema);
-  if (known !== undefined) return known;
+  const cached = unwrapped.get(schema);
+  if (cached !== undefined) return cached;
   let inner = schema;
   while (
     inner instanceof z.ZodDefault ||
@@ -58,12 +58,12 @@ export function unwrap(schema: z.core.$ZodType): z.core.$ZodType {
 export function unionBranch(schema: z.core.$ZodType, value: unknown): z.core.$ZodType {
   if (!(schema instanceof z.ZodDiscriminatedUnion) || typeof value !== "object" || value === null) return schema;
   const key = schema.def.discriminator;
-  const wanted = (value as Record<string, unknown>)[key];
+  const discriminatorValue = (value as Record<string, unknown>)[key];
   const branch = schema.def.options.find((candidate) => {
     const inner = unwrap(candidate);
-    const field = inner instanceof z.ZodObject ? shapeOf(inner)[key] : undefined;
+    const field = inner instanceof z.ZodObject ? getShape(inner)[key] : undefined;
     const literal = field === undefined ? undefined : unwrap(field);
-    return literal instanceof z.ZodLiteral && literal.def.values.includes(wanted as never);
+    return literal instanceof z.ZodLiteral && literal.def.values.includes(discriminatorValue as never);
   });
   return branch === undefined ? schema : unwrap(branch);
 }
@@ -92,7 +92,7 @@ export interface Setting {
 }
 
 /** Returns the direct children of a setting. A scalar option has none. */
-export function settingsIn({ path, schema, value }: Setting): Setting[] {
+export function listSettings({ path, schema, value }: Setting): Setting[] {
   if (typeof value !== "object" || value === null) return [];
   const inner = unionBranch(unwrap(schema), value);
   return Object.entries(value).flatMap(([key, item]: [string, unknown]) => {
@@ -112,7 +112,7 @@ export function schemaAt(
   let currentValue = value;
   for (const key of path) {
     const inner = unionBranch(unwrap(current), currentValue);
-    if (inner instanceof z.ZodObject) current = shapeOf(inner)[String(key)];
+    if (inner instanceof z.ZodObject) current = getShape(inner)[String(key)];
     else if (inner instanceof z.ZodArray) current = inner.def.element;
     else if (inner instanceof z.ZodRecord) current = inner.def.valueType;
     else return undefined;
@@ -157,7 +157,7 @@ export function isOptional(schema: z.core.$ZodType): boolean {
 
 function listChildren(schema: z.core.$ZodType): [string, z.core.$ZodType][] {
   const inner = unwrap(schema);
-  if (inner instanceof z.ZodObject) return Object.entries(shapeOf(inner));
+  if (inner instanceof z.ZodObject) return Object.entries(getShape(inner));
   if (inner instanceof z.ZodArray) return [[anyItem, inner.def.element]];
   if (inner instanceof z.ZodRecord) return [[anyKey, inner.def.valueType]];
   if (inner instanceof z.ZodDiscriminatedUnion) {
@@ -173,8 +173,8 @@ function listChildren(schema: z.core.$ZodType): [string, z.core.$ZodType][] {
 /** Returns an option's inclusive range as strings, or undefined if it has none. */
 export function rangeOf(schema: z.core.$ZodType): { min?: string; max?: string } | undefined {
   const inner = unwrap(schema);
-  const texts = durationBounds.get(inner) ?? sizeBounds.get(inner);
-  if (texts !== undefined) return texts.min === undefined && texts.max === undefined ? undefined : texts;
+  const bounds = durationBounds.get(inner) ?? sizeBounds.get(inner);
+  if (bounds !== undefined) return bounds.min === undefined && bounds.max === undefined ? undefined : bounds;
   if (!(inner instanceof z.ZodNumber)) return undefined;
   const integer = isInteger(inner);
   const text = (bound: number) => (integer || !Number.isInteger(bound) ? String(bound) : bound.toFixed(1));

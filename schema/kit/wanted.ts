@@ -8,12 +8,16 @@ import { rangeOf, typeOf, unwrap } from "./walk.ts";
  * Describes what a field expects: `between 10s and 30m0s`, `one of info, warn`, `an integer at least 1`. Appends `example`
  * unless the description has bounds, choices or its own example.
  */
-export function describeWanted(field: z.core.$ZodType | undefined, issue: z.core.$ZodIssue, example?: unknown): string {
+export function describeExpected(
+  field: z.core.$ZodType | undefined,
+  issue: z.core.$ZodIssue,
+  example?: unknown,
+): string {
   if (field === undefined) return issue.message;
-  const want = inRange(field, issue) ?? inForm(field, issue);
-  const speaks = rangeOf(field) !== undefined || /^one of |^true or false$|for example/.test(want);
-  if (speaks || example === undefined || unwrap(field) instanceof z.ZodLiteral) return want;
-  return `${want}, for example ${written(example)}`;
+  const want = describeRange(field, issue) ?? describeFormat(field, issue);
+  const hasExample = rangeOf(field) !== undefined || /^one of |^true or false$|for example/.test(want);
+  if (hasExample || example === undefined || unwrap(field) instanceof z.ZodLiteral) return want;
+  return `${want}, for example ${formatExample(example)}`;
 }
 
 /** Whether the value of a duration or size option has the wrong syntax. */
@@ -24,7 +28,7 @@ export function isMalformed(field: z.core.$ZodType, value: unknown): boolean {
   return false;
 }
 
-function inRange(field: z.core.$ZodType, issue: z.core.$ZodIssue): string | undefined {
+function describeRange(field: z.core.$ZodType, issue: z.core.$ZodIssue): string | undefined {
   const range = rangeOf(field);
   if (range === undefined) return undefined;
   const isDuration = durationBounds.has(unwrap(field));
@@ -39,7 +43,7 @@ function inRange(field: z.core.$ZodType, issue: z.core.$ZodIssue): string | unde
   return `${prefix}between ${text(range.min)} and ${text(range.max)}`;
 }
 
-function inForm(field: z.core.$ZodType, issue: z.core.$ZodIssue): string {
+function describeFormat(field: z.core.$ZodType, issue: z.core.$ZodIssue): string {
   const inner = unwrap(field);
   const type = typeOf(field);
   if (durationBounds.has(inner)) return "a duration, for example 150ms, 5s or 10m";
@@ -48,27 +52,27 @@ function inForm(field: z.core.$ZodType, issue: z.core.$ZodIssue): string {
   if (type.startsWith("one of") || inner instanceof z.ZodLiteral) return type;
   if (inner instanceof z.ZodUnion && !(inner instanceof z.ZodDiscriminatedUnion)) {
     // The union's custom message, if any, is more helpful than that of one branch.
-    const said = inner.def.error === undefined ? undefined : inner.safeParse(null).error?.issues[0]?.message;
-    return said ?? `one of ${type.replaceAll(" or ", ", ")}`;
+    const customMessage = inner.def.error === undefined ? undefined : inner.safeParse(null).error?.issues[0]?.message;
+    return customMessage ?? `one of ${type.replaceAll(" or ", ", ")}`;
   }
-  if (issue.code === "invalid_type" && inner instanceof z.ZodString) return asText(inner, issue.input);
+  if (issue.code === "invalid_type" && inner instanceof z.ZodString) return describeString(inner, issue.input);
   if (issue.code === "invalid_format") return issue.format === "regex" ? issue.message : `a valid ${issue.format}`;
   if (issue.code === "custom") return issue.message;
   const noun = withArticle(type);
-  if (issue.code === "too_small") return `${noun} with at least ${count(issue.minimum, issue.origin)}`;
-  if (issue.code === "too_big") return `${noun} with at most ${count(issue.maximum, issue.origin)}`;
+  if (issue.code === "too_small") return `${noun} with at least ${formatCount(issue.minimum, issue.origin)}`;
+  if (issue.code === "too_big") return `${noun} with at most ${formatCount(issue.maximum, issue.origin)}`;
   return noun;
 }
 
 /** Numbers are not coerced to strings, because parsing may have changed them: 007, 1.10 and twenty-digit IDs. */
-function asText(field: z.ZodString, value: unknown): string {
+function describeString(field: z.ZodString, value: unknown): string {
   const isScalar = typeof value === "number" || typeof value === "boolean";
   if (isScalar && field.safeParse(String(value)).success) return "a string: put it in quotes";
   const form = field.safeParse("\0").error?.issues.find(({ code }) => code === "invalid_format");
   return form?.message ?? "a string";
 }
 
-function count(amount: number | bigint, origin: string): string {
+function formatCount(amount: number | bigint, origin: string): string {
   return `${String(amount)} ${origin === "string" ? "character" : "item"}${amount === 1 ? "" : "s"}`;
 }
 
@@ -77,6 +81,6 @@ function withArticle(noun: string): string {
 }
 
 /** Quotes the example if YAML could parse it as a different type. */
-function written(example: unknown): string {
+function formatExample(example: unknown): string {
   return typeof example === "string" && /^[A-Za-z/][\w./:-]*$/.test(example) ? example : JSON.stringify(example);
 }

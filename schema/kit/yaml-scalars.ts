@@ -3,7 +3,7 @@
  * and `2027-01-01` is a timestamp that reaches the program as a different string.
  */
 
-const words: Readonly<Record<string, boolean | number | null>> = {
+const keywords: Readonly<Record<string, boolean | number | null>> = {
   ...Object.fromEntries(["true", "True", "TRUE"].map((word) => [word, true])),
   ...Object.fromEntries(["false", "False", "FALSE"].map((word) => [word, false])),
   ...Object.fromEntries(["", "~", "null", "Null", "NULL"].map((word) => [word, null])),
@@ -11,29 +11,30 @@ const words: Readonly<Record<string, boolean | number | null>> = {
 
 /** Returns the value that a Pulumi program receives for a plain scalar. */
 export function pulumiScalar(word: string): string | number | boolean | null {
-  if (Object.hasOwn(words, word)) return words[word] ?? null;
-  return timeOf(word) ?? numberOf(word) ?? word;
+  if (Object.hasOwn(keywords, word)) return keywords[word] ?? null;
+  return parseTimestamp(word) ?? parseNumber(word) ?? word;
 }
 
-function numberOf(word: string): number | undefined {
+function parseNumber(word: string): number | undefined {
   if (!/^[-+.\d]/.test(word)) return undefined;
   const [, sign, digits = ""] = /^([-+]?)(.*)$/s.exec(word.replaceAll("_", "")) ?? [];
   const isNumber = /^(?:0x[\da-f]+|0o[0-7]+|0b[01]+|(?:\.\d+|\d+(?:\.\d*)?)(?:e[-+]?\d+)?)$/i.test(digits);
-  const size = isNumber ? Number(digits.replace(/^0([0-7]+)$/, "0o$1")) : NaN;
+  const magnitude = isNumber ? Number(digits.replace(/^0([0-7]+)$/, "0o$1")) : NaN;
   // A number that is too large for Go stays a string. A commit ID may look like 1e99999.
-  if (!Number.isFinite(size)) return undefined;
-  return sign === "-" ? -size : size;
+  if (!Number.isFinite(magnitude)) return undefined;
+  return sign === "-" ? -magnitude : magnitude;
 }
 
-const writtenTime = /^(\d{4})-(\d\d?)-(\d\d?)(?:([Tt]| +)(\d\d?):(\d\d?):(\d\d?)(?:[.,](\d+))?(Z|[-+]\d\d:\d\d)?)?$/;
+const timestampPattern =
+  /^(\d{4})-(\d\d?)-(\d\d?)(?:([Tt]| +)(\d\d?):(\d\d?):(\d\d?)(?:[.,](\d+))?(Z|[-+]\d\d:\d\d)?)?$/;
 
-function timeOf(word: string): string | undefined {
-  const [, year, month, day, between, hour, minute, second, fraction = "", zone] = writtenTime.exec(word) ?? [];
+function parseTimestamp(word: string): string | undefined {
+  const [, year, month, day, separator, hour, minute, second, fraction = "", zone] = timestampPattern.exec(word) ?? [];
   // A timestamp has both a T and a zone, or neither.
-  if (year === undefined || /t/i.test(between ?? "") !== (zone !== undefined)) return undefined;
-  const two = (digits = "") => digits.padStart(2, "0");
-  const date = `${year}-${two(month)}-${two(day)}`;
-  const clock = [hour, minute, second].map(two).join(":");
+  if (year === undefined || /t/i.test(separator ?? "") !== (zone !== undefined)) return undefined;
+  const pad = (digits = "") => digits.padStart(2, "0");
+  const date = `${year}-${pad(month)}-${pad(day)}`;
+  const clock = [hour, minute, second].map(pad).join(":");
   const moment = new Date(`${date}T${clock}Z`);
   if (Number.isNaN(moment.getTime()) || !moment.toISOString().startsWith(date)) return undefined;
   const offset = zone === undefined || zone === "Z" ? undefined : zone.replace(":", "");

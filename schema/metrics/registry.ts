@@ -41,15 +41,15 @@ export interface SystemMetrics extends WorkloadMetricNames {
 export function metricsOf(system: SystemName): SystemMetrics {
   const { metricPrefix } = systems[system];
   return {
-    node: named(nodeMetrics, metricPrefix),
-    p2p: named(p2pMetrics, metricPrefix),
+    node: withPrefix(nodeMetrics, metricPrefix),
+    p2p: withPrefix(p2pMetrics, metricPrefix),
     ...(Object.fromEntries(
-      workloads.map(({ name, metrics }) => [name, named(metrics, metricPrefix)]),
+      workloads.map(({ name, metrics }) => [name, withPrefix(metrics, metricPrefix)]),
     ) as WorkloadMetricNames),
-    engine: named(engineMetrics, ""),
-    process: named(processMetrics, ""),
-    loadBalancer: named(loadBalancerMetrics, ""),
-    exporter: named(exporterMetrics, ""),
+    engine: withPrefix(engineMetrics, ""),
+    process: withPrefix(processMetrics, ""),
+    loadBalancer: withPrefix(loadBalancerMetrics, ""),
+    exporter: withPrefix(exporterMetrics, ""),
   };
 }
 
@@ -95,7 +95,7 @@ export const jobs = {
   alertmanager: "alertmanager",
 } as const;
 
-function named<const Definitions extends Readonly<Record<string, MetricDefinition>>>(
+function withPrefix<const Definitions extends Readonly<Record<string, MetricDefinition>>>(
   definitions: Definitions,
   prefix: string,
 ): MetricNames<Definitions> {

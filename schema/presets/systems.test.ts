@@ -27,13 +27,13 @@ test("isSystemName accepts only system names", () => {
 });
 
 test("libp2p runs in clusters that transfer models or files, or if the config enables it", () => {
-  const runs = (system: string, more: Record<string, unknown> = {}) => {
+  const runs = (system: string, overrides: Record<string, unknown> = {}) => {
     const peers = [
       { id: "b", host: "b" },
       { id: "c", host: "c" },
     ];
     const cluster = { peers, join_token: "a-join-token-of-a-test-0123456789" };
-    const { value, errors } = readNodeConfig({ system, node: { id: "a" }, cluster, ...more });
+    const { value, errors } = readNodeConfig({ system, node: { id: "a" }, cluster, ...overrides });
     assert.ok(value !== undefined, JSON.stringify(errors));
     return p2pRuns(value);
   };

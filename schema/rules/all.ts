@@ -12,7 +12,7 @@ import { membershipRules } from "./membership.ts";
 import { multiRegionRules } from "./multi-region.ts";
 import { networkingRules } from "./networking.ts";
 import { observabilityRules } from "./observability.ts";
-import { nodeReachRules, reachRules } from "./reach.ts";
+import { nodeExposureRules, exposureRules } from "./reach.ts";
 import { regionDataRules } from "./region-data.ts";
 import { regionModeRules } from "./region-modes.ts";
 import { regionsRules } from "./regions.ts";
@@ -32,14 +32,14 @@ const shared = [
   ...restoreRules,
   ...faultToleranceRules,
   ...securityRules,
-  ...reachRules,
+  ...exposureRules,
   ...workloads.flatMap(({ rules = [] }) => rules),
 ];
 
 /** The shared rules plus those about a node's relation to its peers. */
 export const nodeRules: readonly Rule<NodeConfig>[] = [
   ...shared,
-  ...nodeReachRules,
+  ...nodeExposureRules,
   ...membershipRules,
   ...multiRegionRules,
   ...datasetRules.flatMap(({ node }) => node),

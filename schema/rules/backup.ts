@@ -79,11 +79,11 @@ export const backupRules: readonly Rule<Scope>[] = [
     severity: "warning",
     description: "A backup directory lies outside of data_dir, or it is lost together with what it backs up.",
     reads: ["backup.enabled", "backup.storage.type", "backup.storage.path", "storage.dataDir"],
-    check: ({ backup: { enabled, storage: place }, storage: { dataDir } }) => {
+    check: ({ backup: { enabled, storage: backupStorage }, storage: { dataDir } }) => {
       const directory = `${dataDir.replace(/\/+$/, "")}/`;
-      const inside = place.path !== undefined && `${place.path}/`.startsWith(directory);
-      if (!enabled || place.type !== "filesystem" || !inside) return [];
-      const message = `backups in ${place.path ?? ""} are lost together with storage.data_dir ${dataDir}`;
+      const inside = backupStorage.path !== undefined && `${backupStorage.path}/`.startsWith(directory);
+      if (!enabled || backupStorage.type !== "filesystem" || !inside) return [];
+      const message = `backups in ${backupStorage.path ?? ""} are lost together with storage.data_dir ${dataDir}`;
       return [{ path: "backup.storage.path", message, want: "a directory on another disk" }];
     },
     counterexample: {

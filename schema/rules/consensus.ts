@@ -28,13 +28,13 @@ export const consensusRules: readonly Rule<Scope>[] = [
     description: "election_timeout is at least 5x heartbeat_interval; etcd refuses to start otherwise.",
     reads: [`${base}.electionTimeout`, `${base}.heartbeatInterval`],
     check: ({ consensus: { electionTimeout, heartbeatInterval } }) => {
-      const least = 5 * parseDuration(heartbeatInterval);
-      if (parseDuration(electionTimeout) >= least) return [];
+      const min = 5 * parseDuration(heartbeatInterval);
+      if (parseDuration(electionTimeout) >= min) return [];
       return [
         {
           path: `${base}.electionTimeout`,
           message: `consensus.election_timeout ${electionTimeout} must be at least 5x consensus.heartbeat_interval ${heartbeatInterval}`,
-          want: `at least ${formatDuration(least)}, or a shorter heartbeat_interval`,
+          want: `at least ${formatDuration(min)}, or a shorter heartbeat_interval`,
         },
       ];
     },
@@ -155,11 +155,11 @@ export const consensusRules: readonly Rule<Scope>[] = [
       const { mode, clientPort, peerPort } = scope.consensus;
       const engine = knownEngine(scope);
       if (mode === "managed" && engine !== "embedded") return [];
-      const why = mode === "external" ? "in mode external" : "with the embedded engine";
+      const reason = mode === "external" ? "in mode external" : "with the embedded engine";
       const given = Object.entries({ clientPort, peerPort }).filter(([, port]) => port !== undefined);
       return given.map(([name, port]) => ({
         path: `${base}.${name}`,
-        message: `nothing listens on port ${port ?? ""} ${why}`,
+        message: `nothing listens on port ${port ?? ""} ${reason}`,
         want: "no port, or a managed etcd (engine: etcd)",
       }));
     },

@@ -22,10 +22,10 @@ const schema = z.strictObject({
   ...sharedSections,
 });
 
-const own = [...consensusRules, ...networkingRules, ...storageRules, ...backupRules];
+const testedRules = [...consensusRules, ...networkingRules, ...storageRules, ...backupRules];
 const smallest = { name: "example", system: "coordinator" };
-const model: Model<z.output<typeof schema>> = { schema, rules: own, smallest };
-const strictModel: Model<z.output<typeof schema>> = { ...model, rules: [...own, ...faultToleranceRules] };
+const model: Model<z.output<typeof schema>> = { schema, rules: testedRules, smallest };
+const strictModel: Model<z.output<typeof schema>> = { ...model, rules: [...testedRules, ...faultToleranceRules] };
 
 function problems(spec: Record<string, unknown>): Problem[] {
   const { errors, warnings } = validateWire(model, { ...smallest, ...spec });
@@ -39,7 +39,7 @@ test("the minimal spec has no problems", () => {
 });
 
 describe("every rule has a counterexample that violates only that rule", () => {
-  for (const rule of own) {
+  for (const rule of testedRules) {
     test(rule.id, () => {
       const found = problems(rule.counterexample);
       assert.deepEqual(
@@ -52,7 +52,7 @@ describe("every rule has a counterexample that violates only that rule", () => {
 });
 
 test("rule ids are unique", () => {
-  const ids = [...own, ...faultToleranceRules].map((rule) => rule.id);
+  const ids = [...testedRules, ...faultToleranceRules].map((rule) => rule.id);
   assert.equal(new Set(ids).size, ids.length);
 });
 

@@ -15,13 +15,13 @@ export const kubernetesRules: readonly Rule<ClusterSpec>[] = [
       "On Kubernetes stop_timeout has room for the last requests, api.drain_timeout and the stop of the node after that.",
     reads: ["target.kind", `${base}.stopTimeout`, "api.drainTimeout"],
     check: ({ api, target: { kind, kubernetes } }) => {
-      const least = parseDuration(api.drainTimeout) + (leastStopSeconds + stopPhasesSeconds) * 1_000;
-      if (kind !== "kubernetes" || parseDuration(kubernetes.stopTimeout) >= least) return [];
+      const min = parseDuration(api.drainTimeout) + (leastStopSeconds + stopPhasesSeconds) * 1_000;
+      if (kind !== "kubernetes" || parseDuration(kubernetes.stopTimeout) >= min) return [];
       return [
         {
           path: `${base}.stopTimeout`,
           message: `target.kubernetes.stop_timeout ${kubernetes.stopTimeout} may end while a node still stops: it is killed then`,
-          want: `at least ${formatDuration(least)}, or a shorter api.drain_timeout`,
+          want: `at least ${formatDuration(min)}, or a shorter api.drain_timeout`,
         },
       ];
     },

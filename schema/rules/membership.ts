@@ -18,11 +18,11 @@ interface Scope {
 
 /** Whether the node is, or will become, a member of a multi-member managed etcd. */
 function isManagedMember({ cluster, consensus, node }: Scope): boolean {
-  const several = cluster.peers.length > 0 || cluster.joinAddress !== undefined;
-  return several && node.role === "member" && consensus.mode === "managed" && consensus.engine !== "embedded";
+  const hasPeers = cluster.peers.length > 0 || cluster.joinAddress !== undefined;
+  return hasPeers && node.role === "member" && consensus.mode === "managed" && consensus.engine !== "embedded";
 }
 
-const managed = ["cluster", "consensus.engine", "consensus.mode", "node.role"];
+const managedMemberPaths = ["cluster", "consensus.engine", "consensus.mode", "node.role"];
 const token = "TPnJZ0k3v8Qy1mXc5RfW7sLbHd2aGe4u";
 
 export const membershipRules: readonly Rule<Scope>[] = [
@@ -30,7 +30,7 @@ export const membershipRules: readonly Rule<Scope>[] = [
     id: "managed-members-need-a-join-token",
     severity: "error",
     description: "Members of a managed etcd prove to each other by a join token that they belong together.",
-    reads: managed,
+    reads: managedMemberPaths,
     check: (scope) =>
       isManagedMember(scope) && scope.cluster.joinToken === undefined && scope.cluster.joinTokenFile === undefined
         ? [
@@ -65,7 +65,7 @@ export const membershipRules: readonly Rule<Scope>[] = [
     severity: "error",
     description:
       "Members that reach each other over a network show certificates: etcd takes orders from whoever connects.",
-    reads: [...managed, "api.host", "p2p.tls.enabled"],
+    reads: [...managedMemberPaths, "api.host", "p2p.tls.enabled"],
     check: (scope) =>
       isManagedMember(scope) && !isLoopback(scope.api.host) && !scope.p2p.tls.enabled
         ? [

@@ -46,10 +46,10 @@ function listPorts(scope: Scope): PortUse[] {
 }
 
 const tlsGroups = ["api", "p2p"] as const;
-const named = (path: string) => wirePath(path.split("."));
+const toWirePath = (path: string) => wirePath(path.split("."));
 
 /** Returns the hostname if a multiaddr has one instead of an IP address, as in `/ip4/node-1/tcp/4001`. */
-function namedAddress(address: string): string | undefined {
+function findHostnameInIpAddr(address: string): string | undefined {
   const [, protocol, name] = address.split("/");
   const isAddress = protocol === "ip4" ? /^[\d.]+$/ : /^[0-9A-Fa-f:]+$/;
   return protocol?.startsWith("ip") === true && name !== undefined && !isAddress.test(name) ? name : undefined;
@@ -81,7 +81,7 @@ export const networkingRules: readonly Rule<Scope>[] = [
         return [
           {
             path,
-            message: `port ${port} of ${named(path)} is already that of ${named(owner)}`,
+            message: `port ${port} of ${toWirePath(path)} is already that of ${toWirePath(owner)}`,
             want: "a port of its own",
           },
         ];
@@ -122,7 +122,7 @@ export const networkingRules: readonly Rule<Scope>[] = [
           : Object.entries({ certFile, keyFile }).filter(([, file]) => enabled && file === undefined);
         return missing.map(([name]) => ({
           path: `${group}.tls.${name}`,
-          message: `${group}.tls is on, but ${named(`${group}.tls.${name}`)} is missing`,
+          message: `${group}.tls is on, but ${toWirePath(`${group}.tls.${name}`)} is missing`,
           want: `the path of a PEM file, or ${group}.tls.enabled: false`,
         }));
       }),
@@ -171,7 +171,7 @@ export const networkingRules: readonly Rule<Scope>[] = [
     reads: ["p2p.bootstrapPeers"],
     check: ({ p2p }) =>
       p2p.bootstrapPeers.flatMap((address, position): Violation[] => {
-        const name = namedAddress(address);
+        const name = findHostnameInIpAddr(address);
         if (name === undefined) return [];
         const message = `${name} is a name, not an IP address`;
         const want = `/dns4/${address.split("/").slice(2).join("/")}`;

@@ -2,7 +2,7 @@
 import type { ClusterSpec } from "../cluster-spec.ts";
 import { isLoopback } from "../concerns/loopback.ts";
 import type { NodeConfig } from "../node-config.ts";
-import { clientTlsOf, closingDefaults, reachOf } from "../reach.ts";
+import { clientTlsOf, secureDefaults, reachOf } from "../reach.ts";
 import type { Rule } from "./rule.ts";
 import { hasCredential } from "./security.ts";
 
@@ -18,23 +18,23 @@ function missingTls({ api, target, loadBalancer }: Scope): "api.tls.enabled" | "
   }
   const spec = { api, target, loadBalancer };
   const section = clientTlsOf(spec);
-  return section in closingDefaults(spec) && !spec[section].tls.enabled ? `${section}.tls.enabled` : undefined;
+  return section in secureDefaults(spec) && !spec[section].tls.enabled ? `${section}.tls.enabled` : undefined;
 }
 
-function isReached({ api, target, loadBalancer }: Scope): boolean {
+function isExposed({ api, target, loadBalancer }: Scope): boolean {
   return target === undefined || loadBalancer === undefined
     ? !isLoopback(api.host)
     : reachOf({ api, target, loadBalancer }) !== "machine";
 }
 
-export const reachRules: readonly Rule<Scope>[] = [
+export const exposureRules: readonly Rule<Scope>[] = [
   {
     id: "reachable-api-needs-authentication",
     severity: "warning",
     description: "An API that others than this machine reach asks for credentials.",
     reads,
     check: (scope) =>
-      isReached(scope) && !scope.security.auth.enabled
+      isExposed(scope) && !scope.security.auth.enabled
         ? [
             {
               path: "security.auth.enabled",
@@ -62,7 +62,7 @@ export const reachRules: readonly Rule<Scope>[] = [
 ];
 
 /** Only for node configs, because a cluster gets a generated admin token if it has none. */
-export const nodeReachRules: readonly Rule<NodeConfig>[] = [
+export const nodeExposureRules: readonly Rule<NodeConfig>[] = [
   {
     id: "authentication-needs-a-credential",
     severity: "error",

@@ -6,13 +6,13 @@ import { threeRegions } from "./region-examples.ts";
 import { inEachRegion, withMode } from "./region-modes.ts";
 import type { Rule } from "./rule.ts";
 
-const lawsOf = ({ name, jurisdictions }: Region) =>
+const describeJurisdictions = ({ name, jurisdictions }: Region) =>
   `${name} (${jurisdictions.length === 0 ? "no law named" : jurisdictions.join(", ")})`;
 
 /** Whether a region is in the data's jurisdiction: the spec's if it has one, and otherwise all those of the source region. */
-function mayGet(place: Region, from: Region, jurisdiction: string | undefined): boolean {
-  const laws = jurisdiction === undefined ? from.jurisdictions : [jurisdiction];
-  return laws.every((law) => place.jurisdictions.includes(law));
+function mayReceiveData(destination: Region, from: Region, jurisdiction: string | undefined): boolean {
+  const required = jurisdiction === undefined ? from.jurisdictions : [jurisdiction];
+  return required.every((code) => destination.jurisdictions.includes(code));
 }
 
 const eu = { jurisdictions: ["EU"] };
@@ -40,15 +40,15 @@ export const regionDataRules: readonly Rule<ClusterSpec>[] = [
     reads: ["regions.list", "backup.enabled", "backup.storage"],
     check: ({ regions: { mode, list }, backup: { enabled, storage } }) => {
       if (mode !== "standby" || !enabled || storage.type !== "s3") return [];
-      const bucketOf = ({ role, backups }: Region) =>
+      const getBucket = ({ role, backups }: Region) =>
         role === "witness" ? undefined : (backups.bucket ?? storage.bucket);
       return inEachRegion(list, (region, earlier) => {
-        const bucket = bucketOf(region);
-        const twin = earlier.find((other) => bucket !== undefined && bucketOf(other) === bucket);
+        const bucket = getBucket(region);
+        const duplicate = earlier.find((other) => bucket !== undefined && getBucket(other) === bucket);
         return (
-          twin !== undefined && {
+          duplicate !== undefined && {
             path: "backups.bucket",
-            message: `${region.name} and ${twin.name} would write to one prefix of ${bucket ?? ""}, and remove each other's backups`,
+            message: `${region.name} and ${duplicate.name} would write to one prefix of ${bucket ?? ""}, and remove each other's backups`,
             want: "a bucket of its own, in the region",
           }
         );
@@ -101,7 +101,8 @@ export const regionDataRules: readonly Rule<ClusterSpec>[] = [
       const witness = regions.mode === "standby" ? ", or role: witness, which holds no data" : "";
       // Any region may become the primary, so data flows in both directions.
       const fits = (region: Region) =>
-        mayGet(region, primary, jurisdiction) && (jurisdiction !== undefined || mayGet(primary, region, undefined));
+        mayReceiveData(region, primary, jurisdiction) &&
+        (jurisdiction !== undefined || mayReceiveData(primary, region, undefined));
       return inEachRegion(
         list,
         (region) =>
@@ -110,8 +111,8 @@ export const regionDataRules: readonly Rule<ClusterSpec>[] = [
             path: "jurisdictions",
             message:
               jurisdiction === undefined
-                ? `every key is copied between ${lawsOf(primary)} and ${lawsOf(region)}`
-                : `data under the law of ${jurisdiction} (regions.jurisdiction) is copied to ${lawsOf(region)}`,
+                ? `every key is copied between ${describeJurisdictions(primary)} and ${describeJurisdictions(region)}`
+                : `data under the law of ${jurisdiction} (regions.jurisdiction) is copied to ${describeJurisdictions(region)}`,
             want: `a region under the same law${witness}; data under another law gets a spec and a host name of its own`,
           },
       );
@@ -127,9 +128,9 @@ export const regionDataRules: readonly Rule<ClusterSpec>[] = [
         const target = list.find(({ name }) => name === region.backups.copyTo);
         return (
           target !== undefined &&
-          !mayGet(target, region, jurisdiction) && {
+          !mayReceiveData(target, region, jurisdiction) && {
             path: "backups.copyTo",
-            message: `the backups of ${lawsOf(region)} are copied to ${lawsOf(target)}`,
+            message: `the backups of ${describeJurisdictions(region)} are copied to ${describeJurisdictions(target)}`,
             want: "a region under the same law",
           }
         );

@@ -10,8 +10,8 @@ import { regionModeRules } from "./region-modes.ts";
 
 type Values = Record<string, unknown>;
 
-const errorsOf = (spec: Values) => readClusterSpec({ name: "orders", system: "coordinator", ...spec }).errors;
-const pathsOf = (spec: Values) => errorsOf(spec).map(({ path }) => path);
+const getErrors = (spec: Values) => readClusterSpec({ name: "orders", system: "coordinator", ...spec }).errors;
+const errorPaths = (spec: Values) => getErrors(spec).map(({ path }) => path);
 const [eu, us] = [{ jurisdictions: ["EU"] }, { jurisdictions: ["US"] }];
 const dns = { host: "orders.example.com" };
 
@@ -85,27 +85,30 @@ const cases: [name: string, spec: Values, paths: string[]][] = [
 
 for (const [name, spec, paths] of cases) {
   test(`${name}: ${paths.length === 0 ? "valid" : "refused"}`, () => {
-    assert.deepEqual(pathsOf(spec), paths);
+    assert.deepEqual(errorPaths(spec), paths);
   });
 }
 
 test("explains why two regions have no automatic failover and how to fix it", () => {
-  const [error, ...others] = errorsOf(twoRegions("standby"));
+  const [error, ...others] = getErrors(twoRegions("standby"));
   assert.deepEqual(others, []);
   assert.match(error?.message ?? "", /no automatic failover: .* both would take writes/);
   assert.match(error?.want ?? "", /role: witness/);
 });
 
 test("checks the sum of promotion, DNS checks and TTL against rto_target", () => {
-  const within = (rto_target: string) =>
-    errorsOf(threeRegions("standby", [], { regions: { dns, disaster_recovery: { rto_target } } }));
-  assert.deepEqual(within("80s"), []);
-  assert.match(within("79s")[0]?.message ?? "", /80 s to come back \(take-over 20 s, checks of DNS 30 s, TTL 30 s\)/);
+  const errorsForRto = (rto_target: string) =>
+    getErrors(threeRegions("standby", [], { regions: { dns, disaster_recovery: { rto_target } } }));
+  assert.deepEqual(errorsForRto("80s"), []);
+  assert.match(
+    errorsForRto("79s")[0]?.message ?? "",
+    /80 s to come back \(take-over 20 s, checks of DNS 30 s, TTL 30 s\)/,
+  );
 });
 
 test("none of these rules applies without a mode", () => {
   for (const { id, counterexample } of [...regionModeRules, ...regionDataRules]) {
-    assert.deepEqual(pathsOf(layer(counterexample, { regions: { mode: undefined } })), [], id);
+    assert.deepEqual(errorPaths(layer(counterexample, { regions: { mode: undefined } })), [], id);
   }
 });
 

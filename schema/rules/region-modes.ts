@@ -29,9 +29,9 @@ export function inEachRegion(
   );
 }
 
-const namesOf = (list: readonly Region[]) => list.map(({ name }) => name).join(", ");
+const joinNames = (list: readonly Region[]) => list.map(({ name }) => name).join(", ");
 
-const places: readonly Rule<ClusterSpec>[] = [
+const topologyRules: readonly Rule<ClusterSpec>[] = [
   withMode({
     id: "regions-are-on-kubernetes",
     description: "With a mode each region is made on Kubernetes.",
@@ -59,7 +59,7 @@ const places: readonly Rule<ClusterSpec>[] = [
             {
               path: "regions.here",
               message: `there is no region ${JSON.stringify(here)} in regions.list`,
-              want: `one of ${namesOf(list)}; or none, for the global stack`,
+              want: `one of ${joinNames(list)}; or none, for the global stack`,
             },
           ],
     counterexample: threeRegions("standby", [], { regions: { here: "north" } }),
@@ -93,16 +93,16 @@ const places: readonly Rule<ClusterSpec>[] = [
     reads: ["regions.list", "members"],
     check: ({ regions: { mode, list }, members }) => {
       if (mode !== "stretched") return [];
-      const why = list.length < 3 ? "one of them would have half of the votes or more, and take the rest along" : "";
+      const reason = list.length < 3 ? "one of them would have half of the votes or more, and take the rest along" : "";
       const count = {
         path: "regions.list",
-        message: `mode stretched spreads its members over three regions, not ${list.length}${why && `: ${why}`}`,
+        message: `mode stretched spreads its members over three regions, not ${list.length}${reason && `: ${reason}`}`,
         want: "exactly three regions",
       };
-      const few = { path: "members", message: "each of three regions needs a member", want: "3, 5 or 7" };
+      const tooFewMembers = { path: "members", message: "each of three regions needs a member", want: "3, 5 or 7" };
       return [
         ...(list.length === 3 ? [] : [count]),
-        ...(members === 1 ? [few] : []),
+        ...(members === 1 ? [tooFewMembers] : []),
         ...inEachRegion(
           list,
           ({ role }) =>
@@ -132,21 +132,21 @@ const places: readonly Rule<ClusterSpec>[] = [
           .map(({ path, name }) => ({
             path,
             message: `there is no other region ${JSON.stringify(name)} in regions.list`,
-            want: `one of ${namesOf(others)}`,
+            want: `one of ${joinNames(others)}`,
           }));
       }),
     counterexample: threeRegions("stretched", [{ round_trips: { north: "70ms" } }]),
   }),
 ];
 
-const reach: readonly Rule<ClusterSpec>[] = [
+const connectivityRules: readonly Rule<ClusterSpec>[] = [
   withMode({
     id: "regions-have-endpoints",
     description: "Each region that other regions or checks of DNS call has an https endpoint under a name of its own.",
     reads: ["regions.list", "regions.dns"],
     check: ({ regions: { mode, list, dns } }) =>
       inEachRegion(list, ({ name, role, endpoint }, earlier) => {
-        const wrong = (message: string) => ({
+        const violation = (message: string) => ({
           path: "endpoint",
           message,
           want: `https and a name of its own, for example https://${name}.example.com`,
@@ -154,14 +154,15 @@ const reach: readonly Rule<ClusterSpec>[] = [
         if (endpoint === undefined) {
           const callers = mode === "standby" ? "other regions" : "the checks of regions.dns";
           const called = role !== "witness" && (mode === "standby" || dns !== undefined);
-          return called && wrong(`${callers} need the address of the load balancer of ${name}`);
+          return called && violation(`${callers} need the address of the load balancer of ${name}`);
         }
         const url = URL.canParse(endpoint) ? new URL(endpoint) : undefined;
-        if (url === undefined) return wrong("it is no address that can be called");
-        if (url.protocol !== "https:") return wrong("over plain http the admin token and all data would be readable");
-        if (url.hostname === dns?.host) return wrong("regions.dns.host leads to any region, not to this one");
-        const twin = earlier.find((other) => other.endpoint === endpoint);
-        return twin !== undefined && wrong(`${twin.name} has the same endpoint`);
+        if (url === undefined) return violation("it is no address that can be called");
+        if (url.protocol !== "https:")
+          return violation("over plain http the admin token and all data would be readable");
+        if (url.hostname === dns?.host) return violation("regions.dns.host leads to any region, not to this one");
+        const duplicate = earlier.find((other) => other.endpoint === endpoint);
+        return duplicate !== undefined && violation(`${duplicate.name} has the same endpoint`);
       }),
     counterexample: threeRegions("standby", [{ endpoint: "http://west.example.com" }]),
   }),
@@ -171,14 +172,14 @@ const reach: readonly Rule<ClusterSpec>[] = [
     reads: ["regions.list"],
     check: ({ regions }) => {
       const voting = regions.mode === "stretched" ? regions.list : witnessesOf(regions);
-      const who = regions.mode === "stretched" ? "members" : "witness";
+      const voters = regions.mode === "stretched" ? "members" : "witness";
       return inEachRegion(
         regions.list,
         (region) =>
           voting.includes(region) &&
           region.domain === undefined && {
             path: "domain",
-            message: `names of Kubernetes end at its edge, and other regions have to find the ${who} of ${region.name}`,
+            message: `names of Kubernetes end at its edge, and other regions have to find the ${voters} of ${region.name}`,
             want: `a domain that all regions resolve, for example ${region.name}.internal.example.com`,
           },
       );
@@ -194,7 +195,7 @@ const reach: readonly Rule<ClusterSpec>[] = [
         networks.flatMap((network, index) =>
           earlier.flatMap(({ name, networks: others }) =>
             others
-              .filter((other) => holds(other, network) || holds(network, other))
+              .filter((other) => containsNetwork(other, network) || containsNetwork(network, other))
               .map((other) => ({
                 path: `networks.${index}`,
                 message: `it overlaps ${other} of ${name}, so packets between the two have no route`,
@@ -208,7 +209,7 @@ const reach: readonly Rule<ClusterSpec>[] = [
 ];
 
 /** Whether `network` contains the base address of `other`. CIDR blocks overlap only if one contains the other. */
-function holds(network: string, other: string): boolean {
+function containsNetwork(network: string, other: string): boolean {
   const [address = "", length] = network.split("/");
   const [inner = ""] = other.split("/");
   if (isIPv6(address) !== isIPv6(inner)) return false;
@@ -218,7 +219,7 @@ function holds(network: string, other: string): boolean {
   return addresses.check(inner, family);
 }
 
-const times: readonly Rule<ClusterSpec>[] = [
+const timingRules: readonly Rule<ClusterSpec>[] = [
   withMode({
     id: "lease-outlasts-an-election",
     description: "The primary's lease is at least three election timeouts of the witnesses.",
@@ -259,4 +260,4 @@ const times: readonly Rule<ClusterSpec>[] = [
   }),
 ];
 
-export const regionModeRules: readonly Rule<ClusterSpec>[] = [...places, ...reach, ...times];
+export const regionModeRules: readonly Rule<ClusterSpec>[] = [...topologyRules, ...connectivityRules, ...timingRules];

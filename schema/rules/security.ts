@@ -60,7 +60,8 @@ function duplicates(path: string, key: string, names: readonly string[]): Violat
   );
 }
 
-const quoted = (names: readonly string[]) => (names.length === 0 ? "none, since there are no roles" : names.join(", "));
+const formatRoles = (names: readonly string[]) =>
+  names.length === 0 ? "none, since there are no roles" : names.join(", ");
 
 export const securityRules: readonly Rule<Scope>[] = [
   ...tokenRules,
@@ -165,7 +166,7 @@ export const securityRules: readonly Rule<Scope>[] = [
       return [...unknownRoles, ...unknownPermissions].map(({ path, role }) => ({
         path,
         message: `there is no role ${JSON.stringify(role)}`,
-        want: `one of ${quoted(roles)}`,
+        want: `one of ${formatRoles(roles)}`,
       }));
     },
     counterexample: {

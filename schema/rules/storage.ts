@@ -6,7 +6,7 @@ import type { replication } from "../concerns/replication.ts";
 import type { resources } from "../concerns/resources.ts";
 import type { storage } from "../concerns/storage.ts";
 import { parseSize } from "../kit/size.ts";
-import { requestsWithin } from "../requests.ts";
+import { capRequestsToLimits } from "../requests.ts";
 import type { Rule, Violation } from "./rule.ts";
 
 interface Scope {
@@ -21,7 +21,7 @@ interface Scope {
 }
 
 /** Returns the number of replicas that a synchronous write waits for. */
-export function minReplicasOf({ minReplicas }: Scope["replication"], members: number): number {
+export function getMinReplicas({ minReplicas }: Scope["replication"], members: number): number {
   return minReplicas ?? Math.min(2, members);
 }
 
@@ -105,12 +105,12 @@ export const storageRules: readonly Rule<Scope>[] = [
     description: "A write waits for no more copies than there are members.",
     reads: ["replication.mode", "replication.minReplicas", "members"],
     check: ({ replication, members }) =>
-      replication.mode === "async" || members === undefined || minReplicasOf(replication, members) <= members
+      replication.mode === "async" || members === undefined || getMinReplicas(replication, members) <= members
         ? []
         : [
             {
               path: "replication.minReplicas",
-              message: `a write that waits for ${minReplicasOf(replication, members)} copies is never acknowledged by a cluster with members: ${members}`,
+              message: `a write that waits for ${getMinReplicas(replication, members)} copies is never acknowledged by a cluster with members: ${members}`,
               want: `at most ${members}, or more members`,
             },
           ],
@@ -174,9 +174,9 @@ export const storageRules: readonly Rule<Scope>[] = [
       "What a node is given in any case is no more than its limit. A request that isn't written follows a lower limit.",
     reads: ["resources.requests", "resources.limits"],
     check: ({ resources: { requests, limits } }) => {
-      const tooMuch = requestsWithin({ requests, limits }).requests;
+      const exceeding = capRequestsToLimits({ requests, limits }).requests;
       return (["cpu", "memory"] as const)
-        .filter((name) => name in tooMuch)
+        .filter((name) => name in exceeding)
         .map((name) => ({
           path: `resources.requests.${name}`,
           message: `resources.requests.${name} ${requests[name]} is more than resources.limits.${name} ${limits[name]}`,

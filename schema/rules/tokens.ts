@@ -16,7 +16,7 @@ export const tokenRules: readonly Rule<Scope>[] = [
     check: ({ security: { auth } }) =>
       auth.providers.flatMap((provider, index) => {
         if (provider.type !== "jwt") return [];
-        const given = [provider.publicKeyFile, provider.jwksUrl].filter((place) => place !== undefined).length;
+        const given = [provider.publicKeyFile, provider.jwksUrl].filter((source) => source !== undefined).length;
         if (given === (provider.algorithm === "RS256" ? 1 : 0)) return [];
         return [
           {

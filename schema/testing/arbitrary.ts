@@ -4,10 +4,10 @@ import { z } from "zod";
 import { durationBounds, formatDuration, parseDuration } from "../kit/duration.ts";
 import { snakeCase } from "../kit/naming.ts";
 import { parseSize, sizeBounds } from "../kit/size.ts";
-import { isOptional, defaultOf, unwrap, shapeOf } from "../kit/walk.ts";
+import { isOptional, defaultOf, unwrap, getShape } from "../kit/walk.ts";
 
 /** Each generated option is valid on its own. Cross-field rules are ignored. */
-export function arbitraryOf(schema: z.core.$ZodType): fc.Arbitrary<unknown> {
+export function arbitraryFor(schema: z.core.$ZodType): fc.Arbitrary<unknown> {
   const inner = unwrap(schema);
   const bounds = durationBounds.get(inner);
   if (bounds !== undefined) {
@@ -21,37 +21,37 @@ export function arbitraryOf(schema: z.core.$ZodType): fc.Arbitrary<unknown> {
     return fc.integer({ min, max: Math.max(min, parseSize(sizes.max ?? "1Ti")) }).map((bytes) => `${bytes}B`);
   }
   if (inner instanceof z.ZodBoolean) return fc.boolean();
-  if (inner instanceof z.ZodNumber) return numberOf(inner);
+  if (inner instanceof z.ZodNumber) return arbitraryNumber(inner);
   if (inner instanceof z.ZodEnum) return fc.constantFrom(...inner.options);
   if (inner instanceof z.ZodLiteral) return fc.constantFrom(...inner.def.values);
-  if (inner instanceof z.ZodArray) return fc.array(arbitraryOf(inner.def.element), lengthOf(inner));
+  if (inner instanceof z.ZodArray) return fc.array(arbitraryFor(inner.def.element), lengthBounds(inner));
   if (inner instanceof z.ZodRecord) {
     const word = fc.stringMatching(/^[a-z]{1,8}$/);
-    const keys = z.safeParse(inner.def.keyType, "a").success ? word : textOf(inner.def.keyType);
-    return fc.dictionary(keys as fc.Arbitrary<string>, arbitraryOf(inner.def.valueType), { maxKeys: 3 });
+    const keys = z.safeParse(inner.def.keyType, "a").success ? word : arbitraryString(inner.def.keyType);
+    return fc.dictionary(keys as fc.Arbitrary<string>, arbitraryFor(inner.def.valueType), { maxKeys: 3 });
   }
-  if (inner instanceof z.ZodObject) return objectOf(inner);
-  if (inner instanceof z.ZodUnion) return fc.oneof(...inner.def.options.map(arbitraryOf));
-  return textOf(inner);
+  if (inner instanceof z.ZodObject) return arbitraryObject(inner);
+  if (inner instanceof z.ZodUnion) return fc.oneof(...inner.def.options.map(arbitraryFor));
+  return arbitraryString(inner);
 }
 
-function objectOf(schema: z.ZodObject): fc.Arbitrary<unknown> {
-  const fields = Object.entries(shapeOf(schema));
+function arbitraryObject(schema: z.ZodObject): fc.Arbitrary<unknown> {
+  const fields = Object.entries(getShape(schema));
   const required = fields.filter(([, field]) => defaultOf(field) === undefined && !isOptional(field));
-  return fc.record(Object.fromEntries(fields.map(([name, field]) => [snakeCase(name), arbitraryOf(field)])), {
+  return fc.record(Object.fromEntries(fields.map(([name, field]) => [snakeCase(name), arbitraryFor(field)])), {
     requiredKeys: required.map(([name]) => snakeCase(name)),
     noNullPrototype: true,
   });
 }
 
-function numberOf(schema: z.ZodNumber): fc.Arbitrary<number> {
+function arbitraryNumber(schema: z.ZodNumber): fc.Arbitrary<number> {
   const min = Math.max(schema.minValue ?? -1e6, -1e6);
   const max = Math.min(schema.maxValue ?? 1e6, Math.max(min, 1e9));
   if (schema.format?.includes("int") === true) return fc.integer({ min: Math.ceil(min), max: Math.floor(max) });
   return fc.double({ min, max, noNaN: true });
 }
 
-function lengthOf(schema: z.ZodArray): { minLength: number; maxLength: number } {
+function lengthBounds(schema: z.ZodArray): { minLength: number; maxLength: number } {
   const accepts = (length: number) =>
     !(schema.safeParse(new Array(length)).error?.issues ?? []).some(
       (issue) => issue.path.length === 0 && (issue.code === "too_small" || issue.code === "too_big"),
@@ -61,7 +61,7 @@ function lengthOf(schema: z.ZodArray): { minLength: number; maxLength: number } 
 }
 
 /** Candidates for formatted strings. Those that a schema rejects are filtered out. */
-const texts = [
+const candidateStrings = [
   "orders",
   "node-1",
   "us-west-2",
@@ -108,8 +108,8 @@ const texts = [
   "9f86d081884c7d659a2feaa0c55ad015a3bf4f1b2b0b822cd15d6c15b0f00a08",
 ];
 
-function textOf(schema: z.core.$ZodType): fc.Arbitrary<unknown> {
-  const accepted = texts.filter((text) => z.safeParse(schema, text).success);
+function arbitraryString(schema: z.core.$ZodType): fc.Arbitrary<unknown> {
+  const accepted = candidateStrings.filter((text) => z.safeParse(schema, text).success);
   if (accepted.length === 0)
     throw new Error("no example text fits this option: add one to schema/testing/arbitrary.ts");
   return fc.constantFrom(...accepted);

@@ -8,7 +8,7 @@ import ts from "typescript";
 const root = join(import.meta.dirname, "..", "..");
 
 /** Code that acts on options. Excludes code that only validates, documents or imports them. */
-const acting = {
+const consumerFiles = {
   include: ["schema", "alerts", "dashboards", "node-runtime", "components", "cli", "stacks"],
   exclude: [
     ...["**/node_modules", "**/*.test.ts", "**/testing", "**/generated"],
@@ -18,7 +18,7 @@ const acting = {
 };
 
 /** Packages whose types carry options. The others have thousands of files and are left unresolved. */
-const carrying = /^(?:\.|@quorumkit\/|zod|@pulumi\/pulumi$)/;
+const resolvedPackages = /^(?:\.|@quorumkit\/|zod|@pulumi\/pulumi$)/;
 
 /** The exported types of the two models. */
 const models = { ClusterSpec: "schema/cluster-spec.ts", NodeConfig: "schema/node-config.ts" } as const;
@@ -31,29 +31,36 @@ interface Readers {
 
 /** Scans the code once and returns a lookup by option path, in the format of `listOptions`. */
 export function findReaders(): (model: keyof typeof models, path: readonly string[]) => Readers {
-  const { program, files } = programOfActingCode();
+  const { program, files } = createConsumerProgram();
   const checker = program.getTypeChecker();
   const readIn = new Map<ts.Node, Set<string>>();
-  const handedTo = new Map<ts.Node, Set<ts.Node>>();
-  const followed = new Map<ts.Type, Set<ts.Type>>();
+  const flowsTo = new Map<ts.Node, Set<ts.Node>>();
+  const visited = new Map<ts.Type, Set<ts.Type>>();
 
-  const objectsOf = (type: ts.Type) => (type.isUnion() ? type.types : [type]).filter(isObject);
-  const propertiesOf = (type: ts.Type, name: string) => objectsOf(type).flatMap((each) => each.getProperty(name) ?? []);
-  const itemsOf = (type: ts.Type) => type.getNumberIndexType() ?? type.getStringIndexType();
+  const objectTypes = (type: ts.Type) => (type.isUnion() ? type.types : [type]).filter(isObject);
+  const findProperties = (type: ts.Type, name: string) =>
+    objectTypes(type).flatMap((each) => each.getProperty(name) ?? []);
+  const itemType = (type: ts.Type) => type.getNumberIndexType() ?? type.getStringIndexType();
 
   /** Records that reading a property of `to` also reads that property of `from`. */
-  function handOn(from: ts.Type, to: ts.Type, depth = 0): void {
-    for (const source of objectsOf(from)) {
-      for (const target of objectsOf(to)) {
-        if (source === target || depth > 4 || !add(followed, source, target)) continue;
-        const [items, targetItems] = [itemsOf(source), itemsOf(target)];
-        if (items !== undefined && targetItems !== undefined) handOn(items, targetItems, depth + 1);
-        for (const wanted of target.getProperties()) {
-          const [given, taker] = [source.getProperty(wanted.name), wanted.declarations?.[0]];
-          const giver = given?.declarations?.[0];
-          if (given === undefined || giver === undefined || taker === undefined || isForeign(giver)) continue;
-          add(handedTo, giver, taker);
-          handOn(checker.getTypeOfSymbol(given), checker.getTypeOfSymbol(wanted), depth + 1);
+  function recordFlow(from: ts.Type, to: ts.Type, depth = 0): void {
+    for (const source of objectTypes(from)) {
+      for (const target of objectTypes(to)) {
+        if (source === target || depth > 4 || !add(visited, source, target)) continue;
+        const [items, targetItems] = [itemType(source), itemType(target)];
+        if (items !== undefined && targetItems !== undefined) recordFlow(items, targetItems, depth + 1);
+        for (const expected of target.getProperties()) {
+          const [provided, targetDeclaration] = [source.getProperty(expected.name), expected.declarations?.[0]];
+          const sourceDeclaration = provided?.declarations?.[0];
+          if (
+            provided === undefined ||
+            sourceDeclaration === undefined ||
+            targetDeclaration === undefined ||
+            isExternal(sourceDeclaration)
+          )
+            continue;
+          add(flowsTo, sourceDeclaration, targetDeclaration);
+          recordFlow(checker.getTypeOfSymbol(provided), checker.getTypeOfSymbol(expected), depth + 1);
         }
       }
     }
@@ -61,7 +68,7 @@ export function findReaders(): (model: keyof typeof models, path: readonly strin
 
   function read(owner: ts.Node, name: string): void {
     const type = checker.getTypeAtLocation(owner);
-    for (const { declarations = [] } of propertiesOf(checker.getBaseConstraintOfType(type) ?? type, name)) {
+    for (const { declarations = [] } of findProperties(checker.getBaseConstraintOfType(type) ?? type, name)) {
       for (const declaration of declarations) add(readIn, declaration, relative(root, owner.getSourceFile().fileName));
     }
   }
@@ -76,8 +83,8 @@ export function findReaders(): (model: keyof typeof models, path: readonly strin
         if (each.isStringLiteral()) read(node.expression, each.value);
     }
     if (ts.isIdentifier(node) || ts.isPropertyAccessExpression(node) || ts.isCallExpression(node)) {
-      const wanted = checker.getContextualType(node);
-      if (wanted !== undefined) handOn(checker.getTypeAtLocation(node), wanted);
+      const expected = checker.getContextualType(node);
+      if (expected !== undefined) recordFlow(checker.getTypeAtLocation(node), expected);
     }
     if (!ts.isTypeNode(node)) ts.forEachChild(node, visit);
   }
@@ -91,25 +98,25 @@ export function findReaders(): (model: keyof typeof models, path: readonly strin
     let declaration: ts.Node | undefined;
     for (const key of path) {
       if (type === undefined) break;
-      const [property] = propertiesOf(type, key);
+      const [property] = findProperties(type, key);
       declaration = property?.declarations?.[0];
-      type = property === undefined ? itemsOf(checker.getNonNullableType(type)) : checker.getTypeOfSymbol(property);
+      type = property === undefined ? itemType(checker.getNonNullableType(type)) : checker.getTypeOfSymbol(property);
     }
     if (declaration === undefined) throw new Error(`${model} has no ${path.join(".")}`);
     const reached = new Set([declaration]);
-    for (const each of reached) for (const next of handedTo.get(each) ?? []) reached.add(next);
+    for (const each of reached) for (const next of flowsTo.get(each) ?? []) reached.add(next);
     return { declaration, files: [...new Set([...reached].flatMap((each) => [...(readIn.get(each) ?? [])]))].sort() };
   };
 }
 
-function programOfActingCode(): { program: ts.Program; files: ts.SourceFile[] } {
-  const config = { extends: "./tsconfig.json", compilerOptions: { allowJs: false, types: [] }, ...acting };
+function createConsumerProgram(): { program: ts.Program; files: ts.SourceFile[] } {
+  const config = { extends: "./tsconfig.json", compilerOptions: { allowJs: false, types: [] }, ...consumerFiles };
   const { options, fileNames } = ts.parseJsonConfigFileContent(config, ts.sys, root);
   const host = ts.createCompilerHost(options, true);
   const cache = ts.createModuleResolutionCache(root, (name) => name, options);
   host.resolveModuleNameLiterals = (names, from, _redirected, _options, file) =>
     names.map((name) => {
-      if (!carrying.test(name.text)) return { resolvedModule: undefined };
+      if (!resolvedPackages.test(name.text)) return { resolvedModule: undefined };
       const mode = ts.getModeForUsageLocation(file, name, options);
       return ts.resolveModuleName(name.text, from, options, host, cache, undefined, mode);
     });
@@ -121,7 +128,7 @@ function isObject(type: ts.Type): boolean {
   return (type.flags & (ts.TypeFlags.Object | ts.TypeFlags.Intersection)) !== 0;
 }
 
-function isForeign(declaration: ts.Node): boolean {
+function isExternal(declaration: ts.Node): boolean {
   return declaration.getSourceFile().fileName.includes("/node_modules/");
 }
 

@@ -14,7 +14,7 @@ import { readBalancerConfig } from "../../node-runtime/balancer/config.ts";
 import { renderUpstreams } from "../../node-runtime/balancer/upstreams.ts";
 import { writeTestCertificate, type TestCertificate } from "../../node-runtime/tls/testing/certificates.ts";
 import { loadBalancer } from "../../schema/concerns/load-balancer.ts";
-import { arbitraryOf } from "../../schema/testing/arbitrary.ts";
+import { arbitraryFor } from "../../schema/testing/arbitrary.ts";
 import { makeDirectory, specOf } from "./balanced.ts";
 
 const run = promisify(execFile);
@@ -40,7 +40,7 @@ function cases(certificate: TestCertificate, cache: string): fc.Arbitrary<Case> 
   const ids = nodes.map(({ id }) => id);
   return fc
     .record({
-      balancer: arbitraryOf(loadBalancer) as fc.Arbitrary<Record<string, Record<string, unknown>>>,
+      balancer: arbitraryFor(loadBalancer) as fc.Arbitrary<Record<string, Record<string, unknown>>>,
       system: fc.constantFrom(...systemNames),
       ciphers: fc.subarray(["ECDHE-RSA-AES256-GCM-SHA384", "ECDHE-ECDSA-AES128-GCM-SHA256", "TLS_AES_128_GCM_SHA256"]),
       header: fc.option(fc.constantFrom("X-Token", "Api-Key"), { nil: undefined }),

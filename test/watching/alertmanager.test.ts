@@ -10,7 +10,7 @@ import { before, describe, test } from "node:test";
 import { clusterSpecSchema, readClusterSpec, schemaAt, type ClusterSpec } from "@quorumkit/schema";
 import fc from "fast-check";
 import { alertmanagerConfig, builtInReceivers } from "../../components/services/alertmanager.ts";
-import { arbitraryOf } from "../../schema/testing/arbitrary.ts";
+import { arbitraryFor } from "../../schema/testing/arbitrary.ts";
 import { attempt, run } from "../support/command.ts";
 import { startAlertmanager } from "../support/prometheus.ts";
 import { temporaryFolder } from "../support/temporary.ts";
@@ -41,7 +41,7 @@ test("amtool accepts the config of any spec", async () => {
   assert.ok(section);
   const specs = fc
     .record({
-      drawn: arbitraryOf(section) as fc.Arbitrary<Record<string, unknown>>,
+      drawn: arbitraryFor(section) as fc.Arbitrary<Record<string, unknown>>,
       receivers: fc.uniqueArray(receiver, { maxLength: 5, selector: (one) => one.name }),
       watchdog: fc.option(url, { nil: undefined }),
     })

@@ -9,7 +9,7 @@ import fc from "fast-check";
 import { stringify } from "yaml";
 import { sampleInput, createSample, type SeriesValues } from "../../alerts/testing/sample.ts";
 import { healthySeries, recordedNames, withoutOneNode } from "../../alerts/testing/scenario.ts";
-import { arbitraryOf } from "../../schema/testing/arbitrary.ts";
+import { arbitraryFor } from "../../schema/testing/arbitrary.ts";
 import { attempt } from "../support/command.ts";
 import { temporaryFolder } from "../support/temporary.ts";
 import { ensureDebianPackages } from "../support/toolchain.ts";
@@ -53,8 +53,8 @@ describe("promtool check rules accepts the rules", () => {
         name: fc.constant("orders"),
         system: fc.constantFrom(...systemNames),
         members: fc.constantFrom(1, 3, 5, 7),
-        observability: fc.record({ alerts: arbitraryOf(alerts) }),
-        monitoring: fc.record({ scrape_interval: arbitraryOf(interval) }),
+        observability: fc.record({ alerts: arbitraryFor(alerts) }),
+        monitoring: fc.record({ scrape_interval: arbitraryFor(interval) }),
       })
       // The generator also produces exclusive range bounds.
       .map((wire) => readClusterSpec(wire).value)

@@ -6,9 +6,9 @@ import { option, section } from "../../kit/option.ts";
 import { size } from "../../kit/size.ts";
 import { absolutePath, bucketName, dnsLabel } from "../../kit/text.ts";
 
-const whereTo = (what: string) =>
+const placementOption = (subject: string) =>
   option(z.enum(["anywhere", "on_premises", "cloud", "nearest_cluster", "specific_region"]).default("anywhere"), {
-    description: `Where ${what} may be kept. A change applies to new artifacts; a rebalance moves the others.`,
+    description: `Where ${subject} may be kept. A change applies to new artifacts; a rebalance moves the others.`,
     apply: "hot",
   });
 
@@ -86,10 +86,10 @@ const placement = section(
     description: "Which sites may hold which class of artifacts.",
   },
   {
-    sensitiveData: whereTo("artifacts of class sensitive"),
-    publicData: whereTo("artifacts of class public"),
-    cachedData: whereTo("cached copies"),
-    complianceData: whereTo("artifacts of class compliance"),
+    sensitiveData: placementOption("artifacts of class sensitive"),
+    publicData: placementOption("artifacts of class public"),
+    cachedData: placementOption("cached copies"),
+    complianceData: placementOption("artifacts of class compliance"),
     specificRegions: option(z.array(dnsLabel()).max(64).default([]), {
       description: "The regions, by their names in regions.list, that `specific_region` stands for.",
       apply: "hot",

@@ -82,9 +82,9 @@ function listBackends(
 
 /** The target overwrites the URL and directory of the local backend, so the spec must not set different ones. */
 function validate({ inference }: ClusterSpec): Problem[] {
-  const own = [engineUrl(ollama.port), engineUrl(inference.modelServer.port)];
+  const localUrls = [engineUrl(ollama.port), engineUrl(inference.modelServer.port)];
   return inference.backends.flatMap(({ name, url, modelsDirectory }, index) => {
-    if (name !== localBackend || (own.includes(url) && modelsDirectory === undefined)) return [];
+    if (name !== localBackend || (localUrls.includes(url) && modelsDirectory === undefined)) return [];
     const path = `inference.backends.${index}.${modelsDirectory === undefined ? "url" : "models_directory"}`;
     const reason = "local is the model server that the target makes beside the node; give another one another name";
     return [engineProblem(ollama, path, modelsDirectory ?? url, "left out", reason)];

@@ -1,4 +1,4 @@
-import { requestsWithin } from "../../requests.ts";
+import { capRequestsToLimits } from "../../requests.ts";
 import type { TypedWorkload } from "../definition.ts";
 import { ollama } from "./engine.ts";
 import { genAiMetrics, inferenceMetrics } from "./metrics.ts";
@@ -25,6 +25,6 @@ export const inferenceWorkload: TypedWorkload<typeof shape> = {
   routes,
   rules,
   clusterRules,
-  clusterDefaults: (spec) => ({ modelServers: requestsWithin(spec.modelServers) }),
+  clusterDefaults: (spec) => ({ modelServers: capRequestsToLimits(spec.modelServers) }),
   standardMetrics: genAiMetrics,
 };

@@ -2,7 +2,7 @@
 import type { MetricDefinition } from "../../metrics/definition.ts";
 
 /** Buckets for response latency. Loading a large model takes minutes. */
-const answerSeconds = [0.01, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30, 60, 120, 300, 600] as const;
+const responseSeconds = [0.01, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30, 60, 120, 300, 600] as const;
 
 /** Buckets for the time per token. */
 const tokenSeconds = [0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5] as const;
@@ -34,7 +34,7 @@ export const inferenceMetrics = {
     type: "histogram",
     help: "Time from a request to the end of its answer.",
     labels: ["operation", "model"],
-    buckets: answerSeconds,
+    buckets: responseSeconds,
   },
   queueSeconds: {
     name: "inference_queue_seconds",
@@ -48,7 +48,7 @@ export const inferenceMetrics = {
     type: "histogram",
     help: "Time from a request to the first part of its answer.",
     labels: ["model"],
-    buckets: answerSeconds,
+    buckets: responseSeconds,
   },
   tokenSeconds: {
     name: "inference_output_token_seconds",

@@ -15,13 +15,13 @@ export const rules: readonly Rule<SharedConfig>[] = [
       !modelServer.managed
         ? []
         : backends.flatMap(({ name, url }, index) => {
-            const own = url === `http://127.0.0.1:${modelServer.port}`;
+            const isLocalUrl = url === `http://127.0.0.1:${modelServer.port}`;
             return name === "local"
-              ? own
+              ? isLocalUrl
                 ? []
-                : [wrongLocal(index, modelServer.port)]
-              : own
-                ? [wrongLocal(index, modelServer.port)]
+                : [localBackendViolation(index, modelServer.port)]
+              : isLocalUrl
+                ? [localBackendViolation(index, modelServer.port)]
                 : [];
           }),
     counterexample: { inference: { model_server: { managed: true, port: 11500 } } },
@@ -71,7 +71,7 @@ export const rules: readonly Rule<SharedConfig>[] = [
   },
 ];
 
-function wrongLocal(index: number, port: number): Violation {
+function localBackendViolation(index: number, port: number): Violation {
   return {
     path: `inference.backends.${index}.url`,
     message: "the model server that the node starts is the backend local, and no other one",

@@ -4,7 +4,7 @@ import { duration } from "../../kit/duration.ts";
 import { option, section } from "../../kit/option.ts";
 import { size } from "../../kit/size.ts";
 
-const priority = (byDefault: number) => z.int().min(-1000).max(1000).default(byDefault);
+const priority = (defaultValue: number) => z.int().min(-1000).max(1000).default(defaultValue);
 
 const priorities = section(
   { title: "Priorities", description: "Tasks of a higher priority are claimed first." },
