@@ -3,7 +3,7 @@ import * as pulumi from "@pulumi/pulumi";
 import type { StackArgs } from "@quorumkit/components";
 
 /** Creates its resources and returns the stack outputs. */
-export async function makeGlobal(name: string, args: StackArgs): Promise<Record<string, unknown>> {
+export async function createGlobalStack(name: string, args: StackArgs): Promise<Record<string, unknown>> {
   // Only this stack loads @pulumi/aws or needs it installed.
   const { joinRegions } = await import("@quorumkit/components/aws").catch((error: unknown) => {
     if (!(error instanceof Error && error.message.includes("Cannot find package '@pulumi/aws'"))) throw error;

@@ -3,8 +3,8 @@ import * as pulumi from "@pulumi/pulumi";
 import type { StackArgs } from "@quorumkit/components";
 
 /** In a stack file they are a plain map. */
-export function regionsOf({ regions = {} }: StackArgs): { mode?: string; here?: string; secret?: unknown } {
-  return regions as ReturnType<typeof regionsOf>;
+export function getRegions({ regions = {} }: StackArgs): { mode?: string; here?: string; secret?: unknown } {
+  return regions as ReturnType<typeof getRegions>;
 }
 
 /**
@@ -12,7 +12,7 @@ export function regionsOf({ regions = {} }: StackArgs): { mode?: string; here?: 
  * rejected.
  */
 export function withRegionsSecret(args: StackArgs): StackArgs {
-  if (regionsOf(args).secret !== undefined) return args;
+  if (getRegions(args).secret !== undefined) return args;
   const fix =
     "Fix: draw one for all regions (openssl rand -hex 32), keep it, and give it to the stack of each: " +
     `pulumi config set --stack ${pulumi.getStack()} --secret --path 'quorumkit:cluster.regions.secret'`;
