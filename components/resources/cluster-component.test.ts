@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { afterEach, test } from "node:test";
 import * as pulumi from "@pulumi/pulumi";
 import { layer } from "@quorumkit/schema";
-import { recordResources, valueOf } from "../../test/engine/mocks.ts";
+import { recordResources, resolveOutput } from "../../test/engine/mocks.ts";
 import { ComposeCluster, KubernetesCluster, LocalCluster, SingleNode } from "../index.ts";
 import { hide } from "../plan/args/secrets.ts";
 import { secretSignature, signatureKey } from "../provider/core/values.ts";
@@ -33,7 +33,7 @@ async function getPlainState(create: (args: object) => pulumi.ComponentResource,
   const outputs: Record<string, unknown> = {};
   for (const [name, output] of Object.entries(component)) {
     if (!pulumi.Output.isInstance(output)) continue;
-    outputs[name] = (await pulumi.isSecret(output)) ? "[secret]" : await valueOf(output);
+    outputs[name] = (await pulumi.isSecret(output)) ? "[secret]" : await resolveOutput(output);
   }
   await pulumi.runtime.disconnect();
   const inputs = resources.toSorted((a, b) => a.name.localeCompare(b.name));

@@ -11,10 +11,10 @@ function waitForLeader(running: RunningCluster, id: string, ids?: readonly strin
 
 test("transfers leadership to the lowest ID, blocks while a member is down, and times out", async (t) => {
   const running = await RunningCluster.start(t, 3);
-  const file = (id: string) => running.place(id).file;
+  const file = (id: string) => running.setup(id).file;
   const first = await running.leader();
   if (first !== "node-3") {
-    await running.yes(first, "/api/v1/cluster/transfer-leadership", {
+    await running.expectOk(first, "/api/v1/cluster/transfer-leadership", {
       method: "POST",
       body: { target_node: "node-3" },
     });
@@ -66,7 +66,7 @@ test("nodes that are all stopped together do not wait for each other", async (t)
   // Each node stops as soon as its hook finishes, like the containers of three pods.
   const hooks = await Promise.all(
     ids.map(async (id) => {
-      const hook = preStop([running.place(id).file]);
+      const hook = preStop([running.setup(id).file]);
       const code = await hook.code;
       assert.equal(await running.stop(id), 0);
       return { code, said: hook.said };

@@ -18,7 +18,7 @@ class Scrape {
   }
 
   static async of(nodes: RunningCluster, id: string): Promise<Scrape> {
-    return new Scrape(await (await fetch(`${nodes.place(id).metricsUrl}/metrics`)).text());
+    return new Scrape(await (await fetch(`${nodes.setup(id).metricsUrl}/metrics`)).text());
   }
 
   /** Returns the value of a series, or undefined if it is missing. */
@@ -111,6 +111,6 @@ test("a cluster exposes every registered metric and reports clock skew, healing 
 
 /** Kills only the etcd process of node-1. */
 async function killEtcd(nodes: RunningCluster): Promise<void> {
-  const text = await readFile(join(nodes.place("node-1").dataDirectory, "etcd.pid"), "utf8");
+  const text = await readFile(join(nodes.setup("node-1").dataDirectory, "etcd.pid"), "utf8");
   process.kill((JSON.parse(text) as { pid: number }).pid, "SIGKILL");
 }

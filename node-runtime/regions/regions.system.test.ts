@@ -1,7 +1,7 @@
 /** Tests operator actions and data loss with single-node regions and one witness, all in this process. */
 import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
-import { askJson } from "../../test/support/ask.ts";
+import { requestJson } from "../../test/support/ask.ts";
 import { freePorts } from "../../test/support/ports.ts";
 import { until } from "../../test/support/until.ts";
 import { main } from "../cli/main.ts";
@@ -37,7 +37,7 @@ async function startRegions(t: TestContext, recovery: object = {}, api: object =
     nodes.set(name, await startTestNode(t, config, { dataDirectory, ports: { api: ports[name], metrics: 0 } }));
   };
   const request = (name: Name, path: string, method = "GET", body?: unknown) =>
-    askJson(`${url(name)}/api/v1/${path}`, { method, headers, body });
+    requestJson(`${url(name)}/api/v1/${path}`, { method, headers, body });
   const waitForStatus = (name: Name, predicate: (status: RegionStatus) => boolean) =>
     until(`${name}: ${predicate.toString()}`, 20_000, async () => {
       const status = (await request(name, "regions/status")).body as RegionStatus;

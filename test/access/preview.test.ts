@@ -1,10 +1,10 @@
 /** The warnings that a preview shows before a cluster is exposed. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { makeProject } from "../support/pulumi-project.ts";
+import { createProject } from "../support/pulumi-project.ts";
 
 test("a preview shows what is exposed, which authentication it requires, and how to keep it open", async (t) => {
-  const project = await makeProject();
+  const project = await createProject();
   t.after(project.remove);
   await project.stack("published");
   const preview = async (more: Readonly<Record<string, unknown>> = {}) => {
@@ -14,10 +14,10 @@ test("a preview shows what is exposed, which authentication it requires, and how
     assert.equal(code, 0, text);
     return text.split("\n").map((line) => line.trim());
   };
-  const toldIn = (lines: readonly string[]) =>
+  const getExposureLines = (lines: readonly string[]) =>
     lines.slice(lines.indexOf("others than this machine reach it:")).slice(1, 4);
 
-  const closed = toldIn(await preview({ api: { host: "0.0.0.0" } }));
+  const closed = getExposureLines(await preview({ api: { host: "0.0.0.0" } }));
   for (const line of closed) t.diagnostic(line);
   const options =
     "security.auth.enabled and api.tls.enabled say what is asked for; left out they are on, and false keeps it open.";
@@ -31,7 +31,7 @@ test("a preview shows what is exposed, which authentication it requires, and how
     api: { host: "0.0.0.0", tls: { enabled: false } },
     security: { auth: { enabled: false } },
   });
-  const [api] = toldIn(open);
+  const [api] = getExposureLines(open);
   assert.equal(api, "API on 0.0.0.0:8080 for others: no credential but for admin paths");
   const warnings = open.filter((line) => line.startsWith("warning: "));
   for (const line of warnings) t.diagnostic(line);

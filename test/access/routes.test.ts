@@ -2,15 +2,23 @@
 import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
 import { readClusterSpec } from "@quorumkit/schema";
-import { askJson } from "../support/ask.ts";
+import { requestJson } from "../support/ask.ts";
 import { startBalancer } from "../support/balancer.ts";
 import { freePorts } from "../support/ports.ts";
-import { makePlace, RunningCluster, spawnNode } from "../support/running-cluster.ts";
-import { type Asked, askedTable, callers, expectedTable, keysOfCallers, printTable, readOperations } from "./table.ts";
+import { createNodeSetup, RunningCluster, spawnNode } from "../support/running-cluster.ts";
+import {
+  type AuthSettings,
+  probeAccessTable,
+  callers,
+  expectedTable,
+  getCallerApiKeys,
+  formatTable,
+  readOperations,
+} from "./table.ts";
 
 /** Starts a single node on loopback and stops it after the test. @returns its address */
 async function startNode(t: TestContext, config: Readonly<Record<string, unknown>>): Promise<string> {
-  const place = await makePlace(config);
+  const place = await createNodeSetup(config);
   t.after(place.remove);
   const node = await spawnNode(place);
   t.after(async () => {
@@ -20,7 +28,7 @@ async function startNode(t: TestContext, config: Readonly<Record<string, unknown
   return place.url;
 }
 
-const api_keys = keysOfCallers();
+const api_keys = getCallerApiKeys();
 
 for (const { name, system = "coordinator", security, asked } of [
   { name: "without credentials", security: {}, asked: { auth: false, admin: "everybody" } },
@@ -36,11 +44,11 @@ for (const { name, system = "coordinator", security, asked } of [
     security: { api_keys, auth: { enabled: true } },
     asked: { auth: true },
   },
-] satisfies { name: string; system?: "coordinator" | "ollamamax"; security: object; asked: Asked }[]) {
+] satisfies { name: string; system?: "coordinator" | "ollamamax"; security: object; asked: AuthSettings }[]) {
   test(`a single node on loopback, ${name}`, async (t) => {
     const operations = await readOperations(system);
-    const found = await askedTable(operations, await startNode(t, { system, security }));
-    for (const line of [`${t.name}:`, ...printTable(found)]) t.diagnostic(line);
+    const found = await probeAccessTable(operations, await startNode(t, { system, security }));
+    for (const line of [`${t.name}:`, ...formatTable(found)]) t.diagnostic(line);
     assert.deepEqual(found, expectedTable(operations, asked));
   });
 }
@@ -49,7 +57,7 @@ test("a cluster behind its load balancer, with the client's address preserved", 
   const client = "127.0.0.2";
   const cluster = await RunningCluster.start(t, 3, {
     api: { trusted_proxies: ["127.0.0.1"] },
-    security: { auth: { enabled: true }, api_keys: keysOfCallers({ ip_allowlist: [`${client}/32`] }) },
+    security: { auth: { enabled: true }, api_keys: getCallerApiKeys({ ip_allowlist: [`${client}/32`] }) },
   });
   const [http_port = 0, status = 0, metrics = 0, requests = 0] = await freePorts(4);
   const { value: spec } = readClusterSpec({
@@ -61,10 +69,10 @@ test("a cluster behind its load balancer, with the client's address preserved", 
   assert.ok(spec);
   const { url } = await startBalancer(t, spec, cluster.cluster.members, { status, metrics, requests });
   const operations = await readOperations("coordinator");
-  const found = await askedTable(operations, url, { localAddress: client });
-  for (const line of [`${t.name}:`, ...printTable(found)]) t.diagnostic(line);
+  const found = await probeAccessTable(operations, url, { localAddress: client });
+  for (const line of [`${t.name}:`, ...formatTable(found)]) t.diagnostic(line);
   assert.deepEqual(found, expectedTable(operations, { auth: true }));
-  const elsewhere = await askJson(`${url}/api/status`, {
+  const elsewhere = await requestJson(`${url}/api/status`, {
     headers: { authorization: `Bearer ${callers.at(-1)?.key ?? ""}` },
   });
   assert.equal(elsewhere.status, 403, "the same key from another address");

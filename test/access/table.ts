@@ -25,7 +25,7 @@ export const callers: readonly Caller[] = [
 ];
 
 /** Returns `security.api_keys` for the callers. `limits` is merged into each key. */
-export function keysOfCallers(limits: Readonly<Record<string, unknown>> = {}): Record<string, unknown>[] {
+export function getCallerApiKeys(limits: Readonly<Record<string, unknown>> = {}): Record<string, unknown>[] {
   return callers.flatMap(({ name, key }) => (key === undefined ? [] : [{ name, key, permissions: [name], ...limits }]));
 }
 
@@ -46,7 +46,7 @@ export async function readOperations(system: SystemName): Promise<Operation[]> {
   );
 }
 
-export interface Asked {
+export interface AuthSettings {
   /** `security.auth.enabled`. */
   auth: boolean;
   /** Which localhost callers may use admin paths without a credential: those that send none, or all of them. */
@@ -54,47 +54,50 @@ export interface Asked {
 }
 
 /** The callers that are authorized for each operation. */
-export type Table = Map<Operation, string[]>;
+export type AccessTable = Map<Operation, string[]>;
 
 /** Computes the table from the OpenAPI document and the default roles. */
-export function expectedTable(operations: readonly Operation[], asked: Asked): Table {
+export function expectedTable(operations: readonly Operation[], settings: AuthSettings): AccessTable {
   const passes = ({ security }: Operation, { name, key }: Caller): boolean => {
     if (security.length === 0) return true;
     const wanted = security.flatMap(({ bearer = [] }) => bearer)[0];
     // Only nodes of the cluster can sign a request.
     if (wanted === undefined) return false;
-    if (security.some((way) => Object.keys(way).length === 0) && !asked.auth) return true;
-    if (asked.admin === "everybody" || (asked.admin === "without a key" && key === undefined)) return true;
+    if (security.some((requirement) => Object.keys(requirement).length === 0) && !settings.auth) return true;
+    if (settings.admin === "everybody" || (settings.admin === "without a key" && key === undefined)) return true;
     return key !== undefined && grants([name], roles, wanted);
   };
-  return tableOf(operations, (operation) => callers.filter((caller) => passes(operation, caller)));
+  return buildTable(operations, (operation) => callers.filter((caller) => passes(operation, caller)));
 }
 
 /**
  * Builds the table from real requests. `connection` holds request options such as certificates. Mutating requests carry an
  * invalid body, so they have no effect.
  */
-export async function askedTable(
+export async function probeAccessTable(
   operations: readonly Operation[],
   url: string,
   connection: RequestOptions & { ca?: string } = {},
-): Promise<Table> {
+): Promise<AccessTable> {
   const passing = new Map<Operation, Caller[]>();
   for (const operation of operations) {
-    const statuses = await Promise.all(callers.map((caller) => statusOf(operation, caller, url, connection)));
+    const statuses = await Promise.all(callers.map((caller) => fetchStatus(operation, caller, url, connection)));
     passing.set(
       operation,
       callers.filter((_, index) => statuses[index] !== 401 && statuses[index] !== 403),
     );
   }
-  return tableOf(operations, (operation) => passing.get(operation) ?? []);
+  return buildTable(operations, (operation) => passing.get(operation) ?? []);
 }
 
-function tableOf(operations: readonly Operation[], passing: (operation: Operation) => readonly Caller[]): Table {
+function buildTable(
+  operations: readonly Operation[],
+  passing: (operation: Operation) => readonly Caller[],
+): AccessTable {
   return new Map(operations.map((operation) => [operation, passing(operation).map(({ name }) => name)]));
 }
 
-function statusOf(
+function fetchStatus(
   { method, path, security }: Operation,
   { key }: Caller,
   url: string,
@@ -121,16 +124,16 @@ function statusOf(
 }
 
 /** Formats the table, with one line for all operations that are open to the same callers. */
-export function printTable(table: Table): string[] {
+export function formatTable(table: AccessTable): string[] {
   const lines = Map.groupBy(table, ([, passing]) =>
     callers.map(({ name }) => (passing.includes(name) ? "yes" : "-").padEnd(name.length)).join("  "),
   );
   const head = callers.map(({ name }) => name).join("  ");
-  return [head, ...[...lines].map(([marks, rows]) => `${marks}  ${namesOf(rows.map(([row]) => row))}`)];
+  return [head, ...[...lines].map(([marks, rows]) => `${marks}  ${formatOperations(rows.map(([row]) => row))}`)];
 }
 
 /** Groups operations by path prefix: `GET /api/v1/{nodes,load}`. */
-function namesOf(operations: readonly Operation[]): string {
+function formatOperations(operations: readonly Operation[]): string {
   const names = operations.map(({ method, path }) => `${method} ${path.replaceAll(/\{(\w+)\}/g, "<$1>")}`);
   const folders = Map.groupBy(names, (name) => name.slice(0, name.lastIndexOf("/") + 1));
   return [...folders]

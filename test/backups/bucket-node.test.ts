@@ -6,24 +6,24 @@ import { stat, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { test } from "node:test";
 import { generateX25519Identity, identityToRecipient } from "age-encryption";
-import { makePlace, spawnNode, type NodePlace } from "../support/running-cluster.ts";
-import { askJson } from "../support/ask.ts";
-import { startBuckets } from "../support/versitygw.ts";
-import { password, restored, runProcess } from "./restore-support.ts";
+import { createNodeSetup, spawnNode, type NodeSetup } from "../support/running-cluster.ts";
+import { requestJson } from "../support/ask.ts";
+import { startS3Server } from "../support/versitygw.ts";
+import { password, expectRestore, runProcess } from "./restore-support.ts";
 import { folderFor } from "../support/temporary.ts";
 
 test("a single node backs up to a bucket, and a separately stored key restores a different node from it", async (t) => {
-  const buckets = await startBuckets();
+  const buckets = await startS3Server();
   t.after(() => buckets.stop());
-  for (const name of ["backups", "elsewhere"]) await buckets.makeBucket(name);
+  for (const name of ["backups", "elsewhere"]) await buckets.createBucket(name);
   const folder = folderFor(t);
   const [passwordFile, keyFile] = [join(folder, "password"), join(folder, "recovery-key.txt")];
   await writeFile(passwordFile, password, { mode: 0o600 });
   const key = await generateX25519Identity();
   await writeFile(keyFile, `${key}\n`, { mode: 0o600 });
   const { accessKeyId, secretAccessKey } = buckets.owner;
-  const placeIn = async (bucket: string, more: Readonly<Record<string, unknown>>): Promise<NodePlace> => {
-    const place = await makePlace({
+  const createSetup = async (bucket: string, more: Readonly<Record<string, unknown>>): Promise<NodeSetup> => {
+    const setup = await createNodeSetup({
       cluster: { name: "orders" },
       backup: {
         enabled: true,
@@ -34,12 +34,12 @@ test("a single node backs up to a bucket, and a separately stored key restores a
         },
       },
     });
-    t.after(() => place.remove());
-    return place;
+    t.after(() => setup.remove());
+    return setup;
   };
 
   const recipients = [await identityToRecipient(key)];
-  const lost = await placeIn("backups", { password_file: passwordFile, recovery_recipients: recipients });
+  const lost = await createSetup("backups", { password_file: passwordFile, recovery_recipients: recipients });
   const checked = await runProcess("backup-data", "--config", lost.file, "--check");
   const sentence =
     "backups can go to s3://backups/orders: an object was written, listed, read back and removed, also in parts";
@@ -49,7 +49,7 @@ test("a single node backs up to a bucket, and a separately stored key restores a
     [],
   );
   const node = await spawnNode(lost);
-  const { status } = await askJson(`${lost.url}/api/v1/kv/kept`, { method: "PUT", body: { count: 7 } });
+  const { status } = await requestJson(`${lost.url}/api/v1/kv/kept`, { method: "PUT", body: { count: 7 } });
   assert.ok(status < 300);
   const made = await runProcess("backup-data", "--config", lost.file, "--json");
   assert.equal(made.code, 0, made.errors);
@@ -60,8 +60,8 @@ test("a single node backs up to a bucket, and a separately stored key restores a
   const { backups } = JSON.parse(listed.out) as { backups: { id: string }[] };
   assert.equal(backups.at(-1)?.id, (JSON.parse(made.out) as { backup: { id: string } }).backup.id);
 
-  const next = await placeIn("elsewhere", {});
-  const report = await restored("--config", next.file, "--from", "s3://backups/orders", "--identity", keyFile);
+  const next = await createSetup("elsewhere", {});
+  const report = await expectRestore("--config", next.file, "--from", "s3://backups/orders", "--identity", keyFile);
   assert.equal(report["engine"], "embedded");
   assert.deepEqual(readdirSync(buckets.bucketFolder("elsewhere")), []);
   const back = await spawnNode(next);
@@ -69,40 +69,40 @@ test("a single node backs up to a bucket, and a separately stored key restores a
     back.process.kill("SIGTERM");
     await back.ended;
   });
-  const { body } = await askJson(`${next.url}/api/v1/kv/kept`);
+  const { body } = await requestJson(`${next.url}/api/v1/kv/kept`);
   assert.deepEqual((body as { value: unknown }).value, { count: 7 });
 });
 
 test("the store's WAL does not grow while a bucket hangs during a backup", async (t) => {
-  const buckets = await startBuckets();
+  const buckets = await startS3Server();
   t.after(() => buckets.stop());
-  await buckets.makeBucket("backups");
+  await buckets.createBucket("backups");
   const { accessKeyId, secretAccessKey } = buckets.owner;
   const storage = {
     ...{ type: "s3", bucket: "backups", endpoint: buckets.url, region: "us-east-1", encryption: false },
     ...{ access_key_id: accessKeyId, secret_access_key: secretAccessKey },
   };
-  const place = await makePlace({
+  const setup = await createNodeSetup({
     backup: { enabled: true, delta: { enabled: false }, drill: { enabled: false }, storage },
   });
-  const node = await spawnNode(place);
+  const node = await spawnNode(setup);
   t.after(async () => {
     node.process.kill("SIGKILL");
     await node.ended;
-    await place.remove();
+    await setup.remove();
   });
   const value = randomBytes(60_000).toString("base64");
-  const write = (key: string) => askJson(`${place.url}/api/v1/kv/${key}`, { method: "PUT", body: value });
+  const write = (key: string) => requestJson(`${setup.url}/api/v1/kv/${key}`, { method: "PUT", body: value });
   for (let number = 0; number < 50; number += 1) await write(`kept-${number}`);
   process.kill(buckets.pid, "SIGSTOP");
-  const made = askJson(`${place.url}/api/v1/backups`, { method: "POST", timeout: 120_000 });
+  const made = requestJson(`${setup.url}/api/v1/backups`, { method: "POST", timeout: 120_000 });
   // 160 MB: the WAL grows at least this large if none of it can be reclaimed.
   await Promise.all(
     Array.from({ length: 8 }, async (_each, writer) => {
       for (let number = 0; number < 250; number += 1) await write(`changed-${writer}`);
     }),
   );
-  const { size } = await stat(join(place.directory, "data", "store", "store.sqlite-wal"));
+  const { size } = await stat(join(setup.directory, "data", "store", "store.sqlite-wal"));
   process.kill(buckets.pid, "SIGCONT");
   assert.ok(size < 100_000_000, `${size} bytes`);
   const { status, body } = await made;

@@ -8,9 +8,9 @@ import { objectNames } from "../../node-runtime/backup/repository/record.ts";
 import { createDelta, folderSettings, createImage } from "../../node-runtime/backup/repository/testing/fixtures.ts";
 import type { BackupRecord } from "../../node-runtime/backup/types.ts";
 import { Random, testSeed } from "../support/random.ts";
-import { makePlace } from "../support/running-cluster.ts";
+import { createNodeSetup } from "../support/running-cluster.ts";
 import { folderFor } from "../support/temporary.ts";
-import { makerOf, run, runProcess } from "./restore-support.ts";
+import { createWriter, run, runProcess } from "./restore-support.ts";
 
 const storage = { encryption: false, prefix: "" };
 
@@ -18,14 +18,14 @@ const storage = { encryption: false, prefix: "" };
 async function backUp(folder: string): Promise<BackupRecord[]> {
   const repository = await openRepository(folderSettings(folder, { storage, password: undefined }));
   const began = Date.now() - 3_600_000;
-  const timeOf = (revision: number) => new Date(began + revision * 1_000);
+  const timeAt = (revision: number) => new Date(began + revision * 1_000);
   const entry = (revision: number) => [`kv/${revision}`, "1"] as const;
   const full = (revision: number) => {
     const state = new Map(Array.from({ length: revision }, (_, index) => entry(index + 1)));
-    return repository.writeFull(createImage(state, revision, timeOf(revision)), makerOf());
+    return repository.writeFull(createImage(state, revision, timeAt(revision)), createWriter());
   };
   const delta = (revision: number) =>
-    repository.writeDelta(createDelta(revision, timeOf(revision - 1), [[entry(revision)]]), makerOf());
+    repository.writeDelta(createDelta(revision, timeAt(revision - 1), [[entry(revision)]]), createWriter());
   const records = [await full(1), await delta(2), await delta(3), await full(4), await delta(5), await delta(6)];
   await repository.close();
   return records;
@@ -38,7 +38,7 @@ test(`after each file, restores the newest complete state and reports the rest (
     .filter((entry) => entry.isFile())
     .map(({ parentPath, name }) => relative(source, join(parentPath, name)))
     .sort();
-  const node = await makePlace({ cluster: { name: "test" }, consensus: { engine: "embedded" } });
+  const node = await createNodeSetup({ cluster: { name: "test" }, consensus: { engine: "embedded" } });
   t.after(() => node.remove());
   const random = new Random(testSeed);
   for (let round = 0; round < 3; round += 1) {
@@ -73,7 +73,7 @@ test("a drill fails on a copy that stays empty, and reports the age of a stale c
   const [source, copy] = [folderFor(t), folderFor(t)];
   const [first, , third] = await backUp(source);
   assert.ok(first !== undefined && third !== undefined);
-  const node = await makePlace({ cluster: { name: "test" }, consensus: { engine: "embedded" } });
+  const node = await createNodeSetup({ cluster: { name: "test" }, consensus: { engine: "embedded" } });
   t.after(() => node.remove());
   const drill = async (...words: readonly string[]) => {
     const { out } = await runProcess("drill", "--config", node.file, "--from", copy, "--json", ...words);

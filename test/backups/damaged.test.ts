@@ -52,7 +52,7 @@ function randomState(): Map<string, string> {
 }
 
 async function store(folder: string, encrypted: boolean): Promise<Stored> {
-  const repository = await openRepository(settingsOf({ folder, encrypted }, { create: true }));
+  const repository = await openRepository(getSettings({ folder, encrypted }, { create: true }));
   const change = (revision: number): [string, string][] => [[`kv/${revision}`, `changed ${pick(1e9)}`]];
   const older = await repository.writeFull(createImage(randomState(), 100, ago(60)), testWriter);
   const changes = Array.from({ length: 60 }, (_, index) => change(index));
@@ -63,7 +63,7 @@ async function store(folder: string, encrypted: boolean): Promise<Stored> {
   return { folder, encrypted, older, first, second, newer };
 }
 
-function settingsOf(
+function getSettings(
   { folder, encrypted }: Pick<Stored, "folder" | "encrypted">,
   changes: Partial<Omit<RepositorySettings, "storage">> = {},
 ): RepositorySettings {
@@ -80,7 +80,7 @@ after(() => {
 });
 
 /** A corruption to apply to a copy, and how to read that copy. */
-interface Damage {
+interface Corruption {
   name: string;
   of: Stored;
   damage: (copy: Stored) => void | Promise<void>;
@@ -110,7 +110,7 @@ function swap(one: string, other: string): void {
 }
 
 /** Reads a full backup, or the state at a point in time, as a restore does. */
-async function readBack(copy: Stored, backupId: string, at?: Date, settings = settingsOf(copy)): Promise<void> {
+async function readBack(copy: Stored, backupId: string, at?: Date, settings = getSettings(copy)): Promise<void> {
   const repository = await openRepository(settings);
   try {
     await summarizeState((await repository.open(await repository.find({ backupId, ...(at && { at }) }))).entries());
@@ -132,21 +132,23 @@ async function rewrite(
     keepRecord = false,
   }: { lines?: string[]; changes?: Partial<BackupRecord>; keepRecord?: boolean },
 ): Promise<void> {
-  const place = new FilesystemObjectStore(backupStoreOwner, copy.folder);
-  const cipher: Cipher | undefined = copy.encrypted ? await readKey(place, testPassword) : noCipher;
+  const objectStore = new FilesystemObjectStore(backupStoreOwner, copy.folder);
+  const cipher: Cipher | undefined = copy.encrypted ? await readKey(objectStore, testPassword) : noCipher;
   assert.ok(cipher);
   const names = objectNames(record.id);
   const stored =
-    lines === undefined ? {} : await writeContent({ place, cipher }, names.content, toBlocks(Readable.from(lines)));
+    lines === undefined
+      ? {}
+      : await writeContent({ place: objectStore, cipher }, names.content, toBlocks(Readable.from(lines)));
   if (keepRecord) return;
-  await place.put(names.record, cipher.encrypt(singleChunk(encodeRecord({ ...record, ...stored, ...changes }))));
+  await objectStore.put(names.record, cipher.encrypt(singleChunk(encodeRecord({ ...record, ...stored, ...changes }))));
 }
 
 async function inFormat(copy: Stored, record: BackupRecord, format: number): Promise<void> {
-  const place = new FilesystemObjectStore(backupStoreOwner, copy.folder);
-  const cipher = copy.encrypted ? await readKey(place, testPassword) : noCipher;
+  const objectStore = new FilesystemObjectStore(backupStoreOwner, copy.folder);
+  const cipher = copy.encrypted ? await readKey(objectStore, testPassword) : noCipher;
   const value = { ...(JSON.parse(encodeRecord(record).toString()) as object), format };
-  await place.put(
+  await objectStore.put(
     objectNames(record.id).record,
     (cipher ?? noCipher).encrypt(singleChunk(Buffer.from(JSON.stringify(value)))),
   );
@@ -156,9 +158,9 @@ const entries = (values: readonly string[]): string[] =>
   values.map((value, index) => `["kv/${String(index).padStart(3, "0")}","${value}"]\n`);
 
 /** Corruptions that both encrypted and plain repositories must detect. */
-function damagesOf(of: Stored): Damage[] {
+function getCorruptions(of: Stored): Corruption[] {
   const kind = of.encrypted ? "encrypted" : "plain";
-  const damage = (name: string, rest: Omit<Damage, "name" | "of">): Damage => ({
+  const damage = (name: string, rest: Omit<Corruption, "name" | "of">): Corruption => ({
     name: `${kind}: ${name}`,
     of,
     ...rest,
@@ -271,9 +273,9 @@ function damagesOf(of: Stored): Damage[] {
   ];
 }
 
-const damages: Damage[] = [
-  ...damagesOf(encrypted),
-  ...damagesOf(plain),
+const corruptions: Corruption[] = [
+  ...getCorruptions(encrypted),
+  ...getCorruptions(plain),
   {
     name: "a segment of changes missing",
     of: encrypted,
@@ -310,7 +312,7 @@ const damages: Damage[] = [
     of: encrypted,
     damage: () => undefined,
     read: async (copy) => {
-      const repository = await openRepository(settingsOf(copy));
+      const repository = await openRepository(getSettings(copy));
       const owner = { cluster: "payments", system: "coordinator" };
       requireSameOwner(await repository.find({ backupId: copy.newer.id }), owner, false);
     },
@@ -321,7 +323,7 @@ const damages: Damage[] = [
     name: "the wrong password",
     of: encrypted,
     damage: () => undefined,
-    read: (copy) => readBack(copy, copy.newer.id, undefined, settingsOf(copy, { password: "wrong" })),
+    read: (copy) => readBack(copy, copy.newer.id, undefined, getSettings(copy, { password: "wrong" })),
     code: "backup-wrong-key",
     names: ({ folder }) => folder,
     reason: /^the password doesn't open the backups/,
@@ -330,7 +332,7 @@ const damages: Damage[] = [
     name: "encrypted, but read as plain",
     of: encrypted,
     damage: () => undefined,
-    read: (copy) => readBack(copy, copy.newer.id, undefined, settingsOf({ ...copy, encrypted: false })),
+    read: (copy) => readBack(copy, copy.newer.id, undefined, getSettings({ ...copy, encrypted: false })),
     code: "backup-config",
     reason: /is encrypted: set backup\.storage\.encryption to true/,
   },
@@ -363,7 +365,7 @@ const damages: Damage[] = [
 ];
 
 test("there are fifty cases", () => {
-  assert.equal(damages.length, 50);
+  assert.equal(corruptions.length, 50);
 });
 
 test("reads intact backups", async () => {
@@ -373,7 +375,7 @@ test("reads intact backups", async () => {
   }
 });
 
-for (const { name, of, damage, read, code = "backup-damaged", names, reason } of damages) {
+for (const { name, of, damage, read, code = "backup-damaged", names, reason } of corruptions) {
   test(`rejects: ${name}`, async () => {
     using folder = temporaryFolder();
     const copy = { ...of, folder: join(folder.path, "copy") };

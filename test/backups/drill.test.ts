@@ -12,9 +12,22 @@ import { drillResult } from "../../node-runtime/backup/latest.ts";
 import { runScheduledDrill } from "../../node-runtime/backup/restore/scheduled-drill.ts";
 import { throwawayConfig } from "../../node-runtime/backup/restore/throwaway-node.ts";
 import { testConfig } from "../../node-runtime/node/testing/in-process-node.ts";
-import { askJson } from "../support/ask.ts";
-import { makePlace, nodeCommand, spawnNode, type NodePlace, nodeEnvironment } from "../support/running-cluster.ts";
-import { backUpMap, makeBackupFolder, makerOf, runProcess, smallDisk, type BackupFolder } from "./restore-support.ts";
+import { requestJson } from "../support/ask.ts";
+import {
+  createNodeSetup,
+  nodeCommand,
+  spawnNode,
+  type NodeSetup,
+  nodeEnvironment,
+} from "../support/running-cluster.ts";
+import {
+  backUpMap,
+  createBackupFolder,
+  createWriter,
+  runProcess,
+  mountSmallDisk,
+  type BackupFolder,
+} from "./restore-support.ts";
 import { folderFor } from "../support/temporary.ts";
 import { until } from "../support/until.ts";
 
@@ -24,18 +37,18 @@ function state(): Map<string, string> {
   return new Map(Array.from({ length: keys }, (_, index) => [`kv/key-${index}`, JSON.stringify({ index })]));
 }
 
-async function place(
+async function createSetup(
   t: TestContext,
   folder: BackupFolder,
   { engine = "embedded", enabled = false } = {},
-): Promise<NodePlace> {
+): Promise<NodeSetup> {
   const backup = { ...folder.config["backup"], enabled, drill: { enabled: false } };
-  const made = await makePlace({ cluster: { name: "test" }, backup, consensus: { engine } });
+  const made = await createNodeSetup({ cluster: { name: "test" }, backup, consensus: { engine } });
   t.after(() => made.remove());
   return made;
 }
 
-interface Printed {
+interface DrillReport {
   ok: boolean;
   result: unknown;
   keys: number;
@@ -45,14 +58,14 @@ interface Printed {
 
 async function drill(...words: readonly string[]) {
   const { code, out, errors } = await runProcess("drill", ...words, "--json");
-  const document = JSON.parse(out) as Printed;
+  const document = JSON.parse(out) as DrillReport;
   return { code, errors, document, result: drillResult.parse(document.result) };
 }
 
 for (const engine of ["embedded", "etcd"]) {
   test(`a drill with engine ${engine} restores the newest state and leaves nothing behind`, async (t) => {
-    const folder = await makeBackupFolder(t);
-    const { file } = await place(t, folder, { engine });
+    const folder = await createBackupFolder(t);
+    const { file } = await createSetup(t, folder, { engine });
     const spare = folderFor(t);
     const at = new Date(Date.now() - 90_000);
     const full = await backUpMap(folder, state(), { at });
@@ -69,7 +82,7 @@ for (const engine of ["embedded", "etcd"]) {
         parent: full.id,
         changes: [encodedChanges(changes)],
       },
-      makerOf(),
+      createWriter(),
     );
     await repository.close();
     const { code, errors, document, result } = await drill("--config", file, "--dir", spare);
@@ -85,8 +98,8 @@ for (const engine of ["embedded", "etcd"]) {
 }
 
 test("reports to the running cluster, except for a scheduled drill, whose caller does that", async (t) => {
-  const folder = await makeBackupFolder(t);
-  const running = await place(t, folder, { enabled: true });
+  const folder = await createBackupFolder(t);
+  const running = await createSetup(t, folder, { enabled: true });
   const node = await spawnNode(running);
   // The node has to stop before its directories are removed.
   await using cleanup = new AsyncDisposableStack();
@@ -96,12 +109,12 @@ test("reports to the running cluster, except for a scheduled drill, whose caller
   });
   // A reported drill accepts only the cluster's own timeline.
   await until("the node has made a backup", 30_000, async () => {
-    const { body: listed } = await askJson(`${running.url}/api/v1/backups`);
+    const { body: listed } = await requestJson(`${running.url}/api/v1/backups`);
     return (listed as { latest: { last_full: string | null } | null }).latest?.last_full ?? undefined;
   });
   const { document, result, errors } = await drill("--config", running.file);
   assert.equal(document.reported, true, errors);
-  const { body } = await askJson(`${running.url}/api/v1/backups`);
+  const { body } = await requestJson(`${running.url}/api/v1/backups`);
   assert.deepEqual((body as { latest?: { drill: unknown } }).latest?.drill, result, JSON.stringify(body));
 
   const log = pino({ level: "silent" });
@@ -121,8 +134,8 @@ test("reports to the running cluster, except for a scheduled drill, whose caller
 });
 
 test("a corrupted backup fails the drill, with the reason", async (t) => {
-  const folder = await makeBackupFolder(t);
-  const { file } = await place(t, folder);
+  const folder = await createBackupFolder(t);
+  const { file } = await createSetup(t, folder);
   const spare = folderFor(t);
   const { id } = await backUpMap(folder, state());
   const content = join(folder.path, "test", "full", `${id}.data`);
@@ -136,8 +149,8 @@ test("a corrupted backup fails the drill, with the reason", async (t) => {
 });
 
 test("a drill reports missing backups, disk space or memory, and leaves nothing behind", async (t) => {
-  const folder = await makeBackupFolder(t);
-  const { file } = await place(t, folder);
+  const folder = await createBackupFolder(t);
+  const { file } = await createSetup(t, folder);
   const none = await drill("--config", file);
   assert.equal(none.code, 1);
   assert.match(none.result.reason ?? "", /there are no backups in/);
@@ -148,7 +161,7 @@ test("a drill reports missing backups, disk space or memory, and leaves nothing 
   assert.ok((await availableMemory()) > 0);
   if (process.getuid?.() !== 0) return;
   await backUpMap(folder, state());
-  const disk = await smallDisk(t, "2m");
+  const disk = await mountSmallDisk(t, "2m");
   const { code, result } = await drill("--config", file, "--dir", disk);
   assert.equal(code, 1);
   assert.match(
@@ -159,23 +172,23 @@ test("a drill reports missing backups, disk space or memory, and leaves nothing 
 });
 
 test("on SIGTERM, a drill stops its node and removes its folder", async (t) => {
-  const folder = await makeBackupFolder(t);
-  const { file } = await place(t, folder);
+  const folder = await createBackupFolder(t);
+  const { file } = await createSetup(t, folder);
   const spare = folderFor(t);
   await backUpMap(folder, state());
   const child = spawn(nodeCommand, ["drill", "--config", file, "--dir", spare], {
     env: nodeEnvironment(),
     stdio: ["ignore", "ignore", "pipe"],
   });
-  let [said, told] = ["", false];
+  let [output, signalled] = ["", false];
   child.stderr.on("data", (chunk: Buffer) => {
-    said += chunk.toString();
+    output += chunk.toString();
     // Only once: a second signal terminates it immediately.
-    if (!told && said.includes("starting a node")) told = child.kill("SIGTERM");
+    if (!signalled && output.includes("starting a node")) signalled = child.kill("SIGTERM");
   });
   const [code] = (await once(child, "close")) as [number | null];
   assert.equal(code, 1);
-  assert.match(said, /the drill failed: stopped by SIGTERM/);
+  assert.match(output, /the drill failed: stopped by SIGTERM/);
   assert.deepEqual(await readdir(spare), []);
 });
 

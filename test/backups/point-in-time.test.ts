@@ -34,7 +34,7 @@ test(`${restores} restores to random times have every acknowledged write (seed $
   const backup = { enabled: true, storage, delta: { interval: "5s" }, drill: { enabled: false } };
   const cluster = await RunningCluster.start(t, 3, { backup });
   const ids = cluster.others();
-  const backUp = (id: string) => cluster.yes(id, "/api/v1/backups", { method: "POST" });
+  const backUp = (id: string) => cluster.expectOk(id, "/api/v1/backups", { method: "POST" });
   await until("the first backup", 30_000, () => backUp("node-1"));
 
   const writes: Write[] = [];
@@ -59,7 +59,7 @@ test(`${restores} restores to random times have every acknowledged write (seed $
     const [fault] = faults.splice(random.below(faults.length), 1);
     const leader = await cluster.leader();
     if (fault === "transfer") {
-      await cluster.ask(leader, "/api/v1/cluster/transfer-leadership", { method: "POST", body: {} });
+      await cluster.request(leader, "/api/v1/cluster/transfer-leadership", { method: "POST", body: {} });
     } else if (fault === "kill") {
       await cluster.kill(leader);
       cluster.launch(leader);
@@ -76,7 +76,7 @@ test(`${restores} restores to random times have every acknowledged write (seed $
   stop.abort();
   await Promise.all(clients);
   await until("all writes are backed up", 60_000, async () => {
-    const { latest } = (await cluster.yes("node-1", "/api/v1/backups")) as { latest: { covered_until: string } };
+    const { latest } = (await cluster.expectOk("node-1", "/api/v1/backups")) as { latest: { covered_until: string } };
     return Date.parse(latest.covered_until) > end + 1_000 || undefined;
   });
   await Promise.all(ids.map((id) => cluster.stop(id)));

@@ -15,13 +15,13 @@ import { locateEtcd } from "../../node-runtime/etcd/binary.ts";
 import { startPrivateEtcd } from "../../node-runtime/backup/restore/private-etcd.ts";
 import { testConfig } from "../../node-runtime/node/testing/in-process-node.ts";
 import { compareKeys } from "../../node-runtime/store/keys.ts";
-import { makeBackupFolder, makerOf } from "./restore-support.ts";
+import { createBackupFolder, createWriter } from "./restore-support.ts";
 import { testSeed, Random } from "../support/random.ts";
 import { folderFor } from "../support/temporary.ts";
 
 /** All restores of a history except the last use the embedded engine. */
 const histories = 20;
-const restoresOfEach = 10;
+const restoresPerHistory = 10;
 const mebibyte = 1024 * 1024;
 
 type State = ReadonlyMap<string, string>;
@@ -33,20 +33,20 @@ interface History {
   moments: { at: number; state: State }[];
 }
 
-test(`${histories * restoresOfEach} random restores (seed ${testSeed})`, async (t) => {
+test(`${histories * restoresPerHistory} random restores (seed ${testSeed})`, async (t) => {
   const took = { embedded: [] as number[], etcd: [] as number[] };
   let [keys, largest] = [0, 0];
   for (let number = 0; number < histories; number += 1) {
     const random = new Generator(testSeed + number);
-    const { repository, moments } = await makeHistory(t, random);
-    for (let turn = 0; turn < restoresOfEach; turn += 1) {
+    const { repository, moments } = await createHistory(t, random);
+    for (let turn = 0; turn < restoresPerHistory; turn += 1) {
       const index = random.below(moments.length);
       const moment = moments[index];
       assert.ok(moment !== undefined);
       // Any time up to the next change has the same state.
       const next = moments[index + 1]?.at ?? moment.at + 1;
       const at = new Date(moment.at + random.below(next - moment.at));
-      const engine = turn === restoresOfEach - 1 ? "etcd" : "embedded";
+      const engine = turn === restoresPerHistory - 1 ? "etcd" : "embedded";
       const what = `seed ${testSeed}, history ${number}, restore ${turn}, ${at.toISOString()}`;
       const begin = performance.now();
       const found = await restoreAndRead(t, repository, at, engine);
@@ -111,10 +111,10 @@ async function readEtcd(
 }
 
 /** Generates a random cluster history with full backups and incremental backups between them. */
-async function makeHistory(t: TestContext, random: Generator): Promise<History> {
-  const folder = await makeBackupFolder(t, "random");
+async function createHistory(t: TestContext, random: Generator): Promise<History> {
+  const folder = await createBackupFolder(t, "random");
   const repository = await folder.open();
-  const maker = makerOf("random");
+  const maker = createWriter("random");
   const state = new Map<string, string>();
   let revision = 1 + random.below(1_000);
   let at = Date.now() - 24 * 3_600_000;

@@ -16,8 +16,8 @@ import {
   createImage,
   testWriter,
 } from "../../node-runtime/backup/repository/testing/fixtures.ts";
-import { askJson } from "../support/ask.ts";
-import { makePlace, spawnNode } from "../support/running-cluster.ts";
+import { requestJson } from "../support/ask.ts";
+import { createNodeSetup, spawnNode } from "../support/running-cluster.ts";
 import { folderFor, temporaryFolder } from "../support/temporary.ts";
 import { until } from "../support/until.ts";
 import { backupStoreOwner } from "../../node-runtime/backup/repository/location.ts";
@@ -39,7 +39,7 @@ function smallFileSystem(megabytes = 4): { path: string; remount: (option: strin
   };
 }
 
-function refusedWith(code: string, sentence: RegExp): (error: unknown) => boolean {
+function rejectedWith(code: string, sentence: RegExp): (error: unknown) => boolean {
   return (error) => {
     assert.ok(error instanceof BackupError);
     assert.equal(error.code, code, error.message);
@@ -56,7 +56,7 @@ test("reports a full disk and leaves nothing in the folder", async () => {
   );
   await assert.rejects(
     repository.writeFull(createImage(large, 10, noon), testWriter),
-    refusedWith(
+    rejectedWith(
       "backup-storage-full",
       /^the backup folder .* has no room left: free some, or shorten backup\.retention/,
     ),
@@ -75,7 +75,7 @@ test("reports a folder that became read-only, and still reads from it", async ()
   const state = createImage(new Map([["kv/a", "one"]]), 10, noon);
   const { id } = await repository.writeFull(state, testWriter);
   small.remount("ro");
-  const readOnly = refusedWith("backup-permission", /^the backup folder .* is read-only: mount it writable/);
+  const readOnly = rejectedWith("backup-permission", /^the backup folder .* is read-only: mount it writable/);
   await assert.rejects(repository.writeFull(state, testWriter), readOnly);
   await assert.rejects(repository.remove([id]), readOnly);
   await assert.rejects(openRepository(folderSettings(join(small.path, "new"))), readOnly);
@@ -89,7 +89,7 @@ test("a folder on the node's data disk leaves the node's disk reserve free", asy
   const settings = folderSettings(join(small.path, "data-backups"), { dataDirectory: join(small.path, "data") });
   mkdirSync(join(small.path, "data"));
   const repository = await openRepository(settings);
-  const stateOf = (mebibytes: number) =>
+  const stateOfSize = (mebibytes: number) =>
     new Map(
       Array.from(
         { length: mebibytes },
@@ -97,14 +97,14 @@ test("a folder on the node's data disk leaves the node's disk reserve free", asy
       ),
     );
   await assert.rejects(
-    repository.writeFull(createImage(stateOf(8), 10, noon), testWriter),
-    refusedWith(
+    repository.writeFull(createImage(stateOfSize(8), 10, noon), testWriter),
+    rejectedWith(
       "backup-storage-full",
       /is on the disk of the node's data \(.*\), which has .* left, and 410 KiB stay free for the node: free some, name/,
     ),
   );
   assert.deepEqual(readdirSync(join(small.path, "data-backups", "orders", "full")), []);
-  const { id } = await repository.writeFull(createImage(stateOf(2), 11, noon), testWriter);
+  const { id } = await repository.writeFull(createImage(stateOfSize(2), 11, noon), testWriter);
   assert.deepEqual(
     (await repository.list()).backups.map((backup) => backup.id),
     [id],
@@ -113,7 +113,7 @@ test("a folder on the node's data disk leaves the node's disk reserve free", asy
 
 test("a node's own backups and checkpoints never use up the space that it needs for writes", async (t) => {
   using small = smallFileSystem(48);
-  const place = await makePlace({
+  const place = await createNodeSetup({
     storage: { data_dir: join(small.path, "data") },
     backup: { enabled: true, drill: { enabled: false }, delta: { enabled: false }, storage: { encryption: false } },
     recovery: { enabled: true, checkpoint_interval: "10s" },
@@ -121,7 +121,7 @@ test("a node's own backups and checkpoints never use up the space that it needs 
   t.after(() => place.remove());
   const node = await spawnNode(place);
   const write = async (key: string): Promise<void> => {
-    const { status, body } = await askJson(`${place.url}/api/v1/kv/${key}`, {
+    const { status, body } = await requestJson(`${place.url}/api/v1/kv/${key}`, {
       method: "PUT",
       body: randomBytes(190_000).toString("base64"),
     });
@@ -130,7 +130,7 @@ test("a node's own backups and checkpoints never use up the space that it needs 
   try {
     for (let index = 0; index < 16; index += 1) await write(`large-${index}`);
     const refused = await until("there is no room for another backup", 60_000, async () => {
-      const { status, body } = await askJson(`${place.url}/api/v1/backups`, { method: "POST" });
+      const { status, body } = await requestJson(`${place.url}/api/v1/backups`, { method: "POST" });
       return status === 200 ? undefined : (body as { backup_code: string; detail: string });
     });
     assert.equal(refused.backup_code, "backup-storage-full");
@@ -152,7 +152,7 @@ test("fails operations in progress if a folder hangs, and uses it again when it 
   execFileSync("mkfifo", [join(path, "key")]);
   const content = await place.get("key");
   assert.ok(content);
-  const unavailable = (sentence: RegExp) => refusedWith("backup-storage-unavailable", sentence);
+  const unavailable = (sentence: RegExp) => rejectedWith("backup-storage-unavailable", sentence);
   await assert.rejects(readAll(content, 100), unavailable(/has moved nothing for 1 s: check that its server runs/));
   await assert.rejects(place.list("full"), unavailable(/has not answered yet what it was asked before/));
   writeFileSync(join(path, "key"), "");

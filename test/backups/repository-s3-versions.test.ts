@@ -24,10 +24,10 @@ import {
   createImage,
   testWriter,
 } from "../../node-runtime/backup/repository/testing/fixtures.ts";
-import { startBuckets } from "../support/versitygw.ts";
+import { startS3Server } from "../support/versitygw.ts";
 
 const noon = new Date("2026-11-21T12:00:00Z");
-const buckets = await startBuckets({ versioning: true });
+const buckets = await startS3Server({ versioning: true });
 const client = new S3Client({
   endpoint: buckets.url,
   region: "us-east-1",
@@ -152,7 +152,7 @@ test("the check reports the few bytes that object lock retains", async () => {
 });
 
 test("the check leaves no version in a versioned bucket without object lock", async () => {
-  await buckets.makeBucket("versioned");
+  await buckets.createBucket("versioned");
   await client.send(
     new PutBucketVersioningCommand({ Bucket: "versioned", VersioningConfiguration: { Status: "Enabled" } }),
   );

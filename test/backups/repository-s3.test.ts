@@ -28,12 +28,12 @@ import { freePorts } from "../support/ports.ts";
 import { temporaryFolder } from "../support/temporary.ts";
 import { freeze } from "../support/freeze.ts";
 import { until } from "../support/until.ts";
-import { startBuckets, type Credentials, type RunningBuckets } from "../support/versitygw.ts";
+import { startS3Server, type Credentials, type S3Server } from "../support/versitygw.ts";
 import { backupStoreOwner } from "../../node-runtime/backup/repository/location.ts";
 
 const noon = new Date("2026-11-21T12:00:00Z");
-const buckets = await startBuckets();
-await buckets.makeBucket("backups");
+const buckets = await startS3Server();
+await buckets.createBucket("backups");
 
 const client = new S3Client({
   ...{ endpoint: buckets.url, region: "us-east-1", forcePathStyle: true, credentials: buckets.owner },
@@ -53,7 +53,7 @@ async function openUploads(): Promise<string[]> {
 function settings(
   prefix: string,
   changes: Partial<RepositorySettings["storage"]> = {},
-  service: Pick<RunningBuckets, "url"> & { owner: Credentials } = buckets,
+  service: Pick<S3Server, "url"> & { owner: Credentials } = buckets,
 ): RepositorySettings {
   return folderSettings("", {
     storage: { type: "s3", bucket: "backups", prefix, endpoint: service.url, ...service.owner, ...changes },
@@ -61,7 +61,7 @@ function settings(
 }
 
 /** Returns the error's code and message. */
-async function refusal(work: () => Promise<unknown>): Promise<{ code: string; message: string }> {
+async function getRejection(work: () => Promise<unknown>): Promise<{ code: string; message: string }> {
   try {
     await work();
   } catch (error) {
@@ -132,21 +132,21 @@ test("writers that create the key concurrently end up with the same key", async 
 
 test("reports a wrong password immediately", async () => {
   await (await openRepository(settings("password"))).close();
-  const { code, message } = await refusal(() => openRepository({ ...settings("password"), password: "another" }));
+  const { code, message } = await getRejection(() => openRepository({ ...settings("password"), password: "another" }));
   assert.equal(code, "backup-wrong-key");
   assert.match(message, /^the password doesn't open the backups in s3:\/\/backups\/password: /);
 });
 
 test("reports a location without backups if `create` is off", async () => {
-  const { code, message } = await refusal(() => openRepository({ ...settings("nothing"), create: false }));
+  const { code, message } = await getRejection(() => openRepository({ ...settings("nothing"), create: false }));
   assert.equal(code, "backup-not-found");
   assert.match(message, /^there are no backups in s3:\/\/backups\/nothing: /);
 });
 
 test("reports service errors with a fix", async () => {
-  const stranger = await buckets.addStranger("stranger");
+  const stranger = await buckets.addUnprivilegedUser("stranger");
   const [unused = 0] = await freePorts(1);
-  const refused = [
+  const rejected = [
     [{ secretAccessKey: "wrong-secret" }, "backup-permission", /check .*backup\.storage\.secret_access_key/],
     [{ accessKeyId: "nobody" }, "backup-permission", /check backup\.storage\.access_key_id/],
     [{ bucket: "not-there" }, "backup-config", /^the bucket of s3:\/\/not-there\/.* doesn't exist: make it/],
@@ -158,8 +158,8 @@ test("reports service errors with a fix", async () => {
       /can't be reached: check backup\.storage\.endpoint/,
     ],
   ] as const;
-  for (const [changes, code, sentence] of refused) {
-    const found = await refusal(() => openRepository(settings("refused", changes)));
+  for (const [changes, code, sentence] of rejected) {
+    const found = await getRejection(() => openRepository(settings("refused", changes)));
     assert.deepEqual([found.code, found.message.split("\n").length], [code, 1], found.message);
     assert.match(found.message, sentence);
     assert.doesNotMatch(found.message, /wrong-secret|test-owner-secret|stranger-secret/);
@@ -181,14 +181,16 @@ test("reports a full bucket and leaves nothing in it", async () => {
   mkdirSync(directory);
   execFileSync("mount", ["-t", "tmpfs", "-o", "size=12m", "tmpfs", directory]);
   try {
-    const small = await startBuckets({ directory });
+    const small = await startS3Server({ directory });
     try {
-      await small.makeBucket("backups");
+      await small.createBucket("backups");
       const repository = await openRepository(settings("full", {}, small));
       const state = new Map(
         Array.from({ length: 16 }, (_, index) => [`kv/${index}`, randomBytes(1024 * 1024).toString("base64")] as const),
       );
-      const { code, message } = await refusal(() => repository.writeFull(createImage(state, 10, noon), testWriter));
+      const { code, message } = await getRejection(() =>
+        repository.writeFull(createImage(state, 10, noon), testWriter),
+      );
       assert.equal(code, "backup-storage-full", message);
       assert.match(message, /^the bucket of s3:\/\/backups\/full has no room left: .*backup\.retention/);
       assert.deepEqual(await repository.list(), { backups: [], problems: [] });
@@ -214,16 +216,16 @@ test("aborts uploads that a killed process left open, but not those of other clu
     child.kill("SIGKILL");
     await ended;
   };
-  const endUnfinished = async (prefix: string): Promise<void> => {
+  const abortUnfinished = async (prefix: string): Promise<void> => {
     const repository = await openRepository(settings(prefix));
     await repository.abortUnfinished();
     await repository.close();
   };
   await Promise.all([leave("killed"), leave("killed-too")]);
   assert.equal((await openUploads()).length, 2);
-  await endUnfinished("killed");
+  await abortUnfinished("killed");
   assert.match((await openUploads()).join(), /^killed-too\/full\/[^,]*$/);
-  await endUnfinished("killed-too");
+  await abortUnfinished("killed-too");
   assert.deepEqual(await openUploads(), []);
 });
 
@@ -233,7 +235,7 @@ test("fails operations in progress if the service hangs, and uses it again when 
   await place.put("full/before.data", singleChunk(Buffer.from("content")));
   await freeze(buckets.pid);
   try {
-    const { code, message } = await refusal(() => place.put("full/x.data", singleChunk(Buffer.from("content"))));
+    const { code, message } = await getRejection(() => place.put("full/x.data", singleChunk(Buffer.from("content"))));
     assert.equal(code, "backup-storage-unavailable");
     assert.match(message, /^the backup storage s3:\/\/backups\/hangs has moved nothing for 1 s: check that its server/);
   } finally {
@@ -256,7 +258,7 @@ test("a bucket check leaves nothing behind and names the missing permission", as
     [false, []],
   );
 
-  const { accessKeyId, secretAccessKey } = await buckets.addStranger("half-trusted");
+  const { accessKeyId, secretAccessKey } = await buckets.addUnprivilegedUser("half-trusted");
   const trusted = settings("checked", { accessKeyId, secretAccessKey });
   const allow = (...actions: string[]): Promise<unknown> => {
     const rule = { Effect: "Allow", Principal: { AWS: [accessKeyId] } };
@@ -268,7 +270,7 @@ test("a bucket check leaves nothing behind and names the missing permission", as
     return client.send(new PutBucketPolicyCommand({ Bucket: "backups", Policy }));
   };
   await allow("s3:ListBucket", "s3:PutObject", "s3:DeleteObject");
-  const { code, message } = await refusal(() => checkLocation(trusted));
+  const { code, message } = await getRejection(() => checkLocation(trusted));
   assert.equal(code, "backup-permission");
   assert.match(message, /\(reading check\/check-\S+ needs s3:GetObject: AccessDenied\)$/);
 

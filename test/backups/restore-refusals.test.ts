@@ -9,15 +9,15 @@ import { promisify } from "node:util";
 import { stringify } from "yaml";
 import { finishSwitch, switchData } from "../../node-runtime/backup/restore/switch.ts";
 import { openEmbeddedStore } from "../../node-runtime/store/embedded/embedded-store.ts";
-import { makePlace, nodeCommand, spawnNode, nodeEnvironment } from "../support/running-cluster.ts";
+import { createNodeSetup, nodeCommand, spawnNode, nodeEnvironment } from "../support/running-cluster.ts";
 import {
   backUpMap,
   fingerprint,
-  makeBackupFolder,
-  makerOf,
-  restored,
+  createBackupFolder,
+  createWriter,
+  expectRestore,
   run,
-  smallDisk,
+  mountSmallDisk,
   type BackupFolder,
 } from "./restore-support.ts";
 import { folderFor } from "../support/temporary.ts";
@@ -25,7 +25,7 @@ import { folderFor } from "../support/temporary.ts";
 const minute = 60_000;
 
 /** Writes the config file of a single node that has never started. */
-async function lone(
+async function createSingleNode(
   t: TestContext,
   folder: Pick<BackupFolder, "config">,
   changes: Readonly<Record<string, unknown>> = {},
@@ -42,7 +42,7 @@ function state(count: number): Map<string, string> {
   return new Map(Array.from({ length: count }, (_, index) => [`kv/key-${index}`, JSON.stringify({ index })]));
 }
 
-async function refused(
+async function expectRejected(
   words: readonly string[],
   data: string,
   { code = 1, error, says }: { code?: number; error: string; says: RegExp },
@@ -57,28 +57,28 @@ async function refused(
 }
 
 test("rejects backups that must not be restored here, each with its reason", async (t) => {
-  const folder = await makeBackupFolder(t);
-  const { file, data } = await lone(t, folder);
+  const folder = await createBackupFolder(t);
+  const { file, data } = await createSingleNode(t, folder);
   const at = new Date(Date.now() - 60 * minute);
   const good = await backUpMap(folder, state(20), { at });
   const words = ["--config", file];
 
   const mistyped = `${good.id.slice(0, -2)}zz`;
-  await refused([...words, "--backup-id", mistyped], data, {
+  await expectRejected([...words, "--backup-id", mistyped], data, {
     error: "backup-not-found",
     says: new RegExp(`there is no backup ${mistyped}; did you mean ${good.id}\\?`),
   });
-  await refused([...words, "--at", new Date(at.getTime() - minute).toISOString()], data, {
+  await expectRejected([...words, "--at", new Date(at.getTime() - minute).toISOString()], data, {
     error: "backup-not-found",
     says: /no backup reaches back to .*: the earliest time that can be restored is /,
   });
   assert.equal((await run("restore-data", ...words, "--at", "yesterday")).code, 2);
   await writeFile(folder.passwordFile, "another password\n");
-  await refused(words, data, { error: "backup-wrong-key", says: /password/ });
+  await expectRejected(words, data, { error: "backup-wrong-key", says: /password/ });
   await rm(folder.passwordFile);
-  await refused(words, data, { code: 78, error: "backup-config", says: /password_file .* can't be read/ });
+  await expectRejected(words, data, { code: 78, error: "backup-config", says: /password_file .* can't be read/ });
   await writeFile(folder.passwordFile, "correct horse battery staple\n");
-  await refused([...words, "--from", join(data, "nowhere")], data, {
+  await expectRejected([...words, "--from", join(data, "nowhere")], data, {
     error: "backup-not-found",
     says: /there are no backups in/,
   });
@@ -88,42 +88,42 @@ test("rejects backups that must not be restored here, each with its reason", asy
   bytes.writeUInt8(bytes.readUInt8(bytes.length >> 1) ^ 1, bytes.length >> 1);
   await rename(content, `${content}.whole`);
   await writeFile(content, bytes);
-  await refused(words, data, { error: "backup-damaged", says: new RegExp(good.id) });
+  await expectRejected(words, data, { error: "backup-damaged", says: new RegExp(good.id) });
   await rm(content);
-  await refused(words, data, { error: "backup-damaged", says: new RegExp(good.id) });
+  await expectRejected(words, data, { error: "backup-damaged", says: new RegExp(good.id) });
   await rename(`${content}.whole`, content);
 
   const late = await backUpMap(folder, state(3), { at: new Date(Date.now() + 30 * minute), revision: 200 });
-  assert.match(String((await restored(...words, "--backup-id", late.id))["warnings"]), /dated in the future/);
+  assert.match(String((await expectRestore(...words, "--backup-id", late.id))["warnings"]), /dated in the future/);
 });
 
 test("restores backups of other clusters and systems only with --force", async (t) => {
-  const folder = await makeBackupFolder(t);
-  const { file, data } = await lone(t, folder);
-  const foreign = await backUpMap(folder, state(4), { maker: makerOf("elsewhere", "maif") });
-  await refused(["--config", file], data, {
+  const folder = await createBackupFolder(t);
+  const { file, data } = await createSingleNode(t, folder);
+  const foreign = await backUpMap(folder, state(4), { maker: createWriter("elsewhere", "maif") });
+  await expectRejected(["--config", file], data, {
     error: "backup-other-cluster",
     says: /is of the cluster elsewhere \(system maif\), and this node belongs to test \(system coordinator\); .*--force/,
   });
-  const report = await restored("--config", file, "--force");
+  const report = await expectRestore("--config", file, "--force");
   assert.deepEqual([report["backup"], report["keys"], report["replaced"]], [foreign.id, 4, null]);
 });
 
 test("moves existing data aside only with --force, and never touches a running node", async (t) => {
-  const folder = await makeBackupFolder(t);
-  const place = await makePlace({ cluster: { name: "test" }, ...folder.config });
-  t.after(() => place.remove());
+  const folder = await createBackupFolder(t);
+  const setup = await createNodeSetup({ cluster: { name: "test" }, ...folder.config });
+  t.after(() => setup.remove());
   await backUpMap(folder, state(10));
-  const data = join(place.directory, "data");
-  const node = await spawnNode(place);
+  const data = join(setup.directory, "data");
+  const node = await spawnNode(setup);
   for (const force of [[], ["--force"]]) {
-    const { code, errors } = await run("restore-data", "--config", place.file, ...force);
+    const { code, errors } = await run("restore-data", "--config", setup.file, ...force);
     assert.equal(code, 1);
     assert.match(errors, /node-1 runs \(it answers on port \d+\); stop it first/);
   }
   // With a different API port, the lock on the data still reveals the running node.
-  const moved = join(place.directory, "moved.yaml");
-  await writeFile(moved, (await readFile(place.file, "utf8")).replace(/(api:\n\s+port:) \d+/, "$1 1"));
+  const moved = join(setup.directory, "moved.yaml");
+  await writeFile(moved, (await readFile(setup.file, "utf8")).replace(/(api:\n\s+port:) \d+/, "$1 1"));
   assert.match(
     (await run("restore-data", "--config", moved)).errors,
     /a node runs on .* \(process \d+\); stop it first/,
@@ -131,12 +131,12 @@ test("moves existing data aside only with --force, and never touches a running n
   node.process.kill("SIGTERM");
   assert.equal(await node.ended, 0);
 
-  await refused(["--config", place.file], data, {
+  await expectRejected(["--config", setup.file], data, {
     error: "restore-target-in-use",
     says: /there is data already \(.*store\.sqlite\); give --force to move it to .*recovery/,
   });
   const before = await fingerprint(join(data, "store"));
-  const report = await restored("--config", place.file, "--force");
+  const report = await expectRestore("--config", setup.file, "--force");
   const replaced = await fingerprint(join(String(report["replaced"]), "store"));
   assert.deepEqual(Object.values(replaced).sort(), Object.values(before).sort());
 });
@@ -146,12 +146,12 @@ test("reports insufficient space and missing permissions before writing anything
     t.skip("mounts need root");
     return;
   }
-  const folder = await makeBackupFolder(t);
-  const disk = await smallDisk(t, "3m");
+  const folder = await createBackupFolder(t);
+  const disk = await mountSmallDisk(t, "3m");
   const data = join(disk, "data");
   await backUpMap(folder, state(10));
-  const small = await lone(t, folder, { storage: { data_dir: data } });
-  await refused(["--config", small.file], disk, {
+  const small = await createSingleNode(t, folder, { storage: { data_dir: data } });
+  await expectRejected(["--config", small.file], disk, {
     error: "restore-no-room",
     says: /has \d+ MiB free, and this takes about \d+ MiB; make space there, or set storage\.data_dir/,
   });
@@ -162,25 +162,25 @@ test("reports insufficient space and missing permissions before writing anything
   await backUpMap(folder, new Map([...state(10), ...many]), { revision: 101 });
   await mkdir(join(data, "store"), { recursive: true });
   await writeFile(join(data, "store", "store.sqlite"), "old data");
-  await refused(["--config", small.file, "--force"], data, { error: "restore-no-room", says: /became full/ });
+  await expectRejected(["--config", small.file, "--force"], data, { error: "restore-no-room", says: /became full/ });
 });
 
 test("reports an unwritable directory with a fix", async (t) => {
-  const folder = await makeBackupFolder(t);
+  const folder = await createBackupFolder(t);
   await backUpMap(folder, state(10));
   // Root ignores permissions, but cannot write to a read-only mount.
-  const data = process.getuid?.() === 0 ? await smallDisk(t, "64m,ro") : folderFor(t);
+  const data = process.getuid?.() === 0 ? await mountSmallDisk(t, "64m,ro") : folderFor(t);
   if (process.getuid?.() !== 0) await chmod(data, 0o500);
-  const { file } = await lone(t, folder, { storage: { data_dir: data } });
-  await refused(["--config", file], data, {
+  const { file } = await createSingleNode(t, folder, { storage: { data_dir: data } });
+  await expectRejected(["--config", file], data, {
     error: "backup-permission",
     says: /can't be written \(E\w+\); give the user .* or set storage\.data_dir to another directory/,
   });
 });
 
 test("rejects nodes that have no local state", async (t) => {
-  const folder = await makeBackupFolder(t);
-  const external = await lone(t, folder, {
+  const folder = await createBackupFolder(t);
+  const external = await createSingleNode(t, folder, {
     consensus: { engine: "etcd", mode: "external", endpoints: ["http://127.0.0.1:1"] },
   });
   const ended = await run("restore-data", "--config", external.file);
@@ -189,12 +189,12 @@ test("rejects nodes that have no local state", async (t) => {
 });
 
 test("a restore killed at any point leaves the old or the new data intact, and the next restore cleans up", async (t) => {
-  const folder = await makeBackupFolder(t);
-  const { file, data } = await lone(t, folder);
+  const folder = await createBackupFolder(t);
+  const { file, data } = await createSingleNode(t, folder);
   const [old, fresh] = [state(50), new Map([...state(3_000)].map(([key, value]) => [`${key}-new`, value]))];
   const first = await backUpMap(folder, old);
   await backUpMap(folder, fresh, { revision: 101 });
-  await restored("--config", file, "--backup-id", first.id);
+  await expectRestore("--config", file, "--backup-id", first.id);
   let before = "";
   for (const marker of ["looking for", "restoring full", "reading them back", "are the same"]) {
     await killAt(file, marker);
@@ -206,7 +206,7 @@ test("a restore killed at any point leaves the old or the new data intact, and t
     before = marker;
   }
   assert.notEqual(before, "");
-  await restored("--config", file, "--force");
+  await expectRestore("--config", file, "--force");
   assert.deepEqual(
     (await readdir(data)).filter((name) => name.startsWith("restoring-") || name === "restore.json"),
     [],
@@ -241,15 +241,15 @@ async function restoredKeys(data: string): Promise<[number, number]> {
 }
 
 test("a node without data does not start next to an interrupted restore", async (t) => {
-  const folder = await makeBackupFolder(t);
-  const { file, data } = await lone(t, folder);
+  const folder = await createBackupFolder(t);
+  const { file, data } = await createSingleNode(t, folder);
   await backUpMap(folder, state(3_000));
   await killAt(file, "reading them back");
   assert.ok((await readdir(data)).some((name) => name.startsWith("restoring-")));
   const started = await run("start", "--config", file);
   assert.notEqual(started.code, 0);
   assert.match(started.errors + started.out, /has not come to its end.*run restore-data again/);
-  await restored("--config", file);
+  await expectRestore("--config", file);
   assert.equal((await restoredKeys(data))[0], 3_000);
 });
 

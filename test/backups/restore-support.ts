@@ -11,21 +11,21 @@ import { etcdSource } from "../../node-runtime/backup/making/etcd-source.ts";
 import type { BackupWriter, BackupRecord, BackupRepository, StateImage } from "../../node-runtime/backup/types.ts";
 import { main } from "../../node-runtime/cli/main.ts";
 import { EtcdClient } from "../../node-runtime/store/etcd/client.ts";
-import { type MemberPlace, nodeCommand, nodeEnvironment } from "../support/running-cluster.ts";
+import { type MemberSetup, nodeCommand, nodeEnvironment } from "../support/running-cluster.ts";
 import { folderFor, temporaryFolder } from "../support/temporary.ts";
-import { attempt } from "../support/command.ts";
+import { tryRun } from "../support/command.ts";
 import { mountDisk, unmountDisk } from "../support/disk.ts";
 
 export const password = "correct horse battery staple";
 
-export interface Ended {
+export interface CliResult {
   code: number;
   out: string;
   errors: string;
 }
 
 /** Runs the CLI in this process, with the same exit code and output as a separate process. */
-export async function run(...words: readonly string[]): Promise<Ended> {
+export async function run(...words: readonly string[]): Promise<CliResult> {
   const [out, errors]: [string[], string[]] = [[], []];
   const code = await main(words, {
     json: words.includes("--json"),
@@ -37,8 +37,8 @@ export async function run(...words: readonly string[]): Promise<Ended> {
 }
 
 /** Runs the CLI in a separate process. */
-export async function runProcess(...words: readonly string[]): Promise<Ended> {
-  const { code, stdout, stderr } = await attempt(nodeCommand, words, { env: nodeEnvironment() });
+export async function runProcess(...words: readonly string[]): Promise<CliResult> {
+  const { code, stdout, stderr } = await tryRun(nodeCommand, words, { env: nodeEnvironment() });
   return { code, out: stdout, errors: stderr };
 }
 
@@ -50,7 +50,7 @@ export interface BackupFolder {
   open(secret?: string): Promise<BackupRepository>;
 }
 
-export async function makeBackupFolder(t: Pick<TestContext, "after">, cluster = "test"): Promise<BackupFolder> {
+export async function createBackupFolder(t: Pick<TestContext, "after">, cluster = "test"): Promise<BackupFolder> {
   const directory = folderFor(t);
   const path = join(directory, "backups");
   const passwordFile = join(directory, "password");
@@ -69,12 +69,12 @@ export async function makeBackupFolder(t: Pick<TestContext, "after">, cluster = 
   };
 }
 
-export function makerOf(cluster = "test", system = "coordinator"): BackupWriter {
+export function createWriter(cluster = "test", system = "coordinator"): BackupWriter {
   return { ...testTimeline, cluster, system, nodeId: "node-1", version: "0.0.0-test", now: Date.now };
 }
 
 /** Backs up a running member of a multi-member cluster. */
-export async function backUpMember(folder: BackupFolder, { engineUrl }: MemberPlace): Promise<BackupRecord> {
+export async function backUpMember(folder: BackupFolder, { engineUrl }: MemberSetup): Promise<BackupRecord> {
   const client = new EtcdClient({ endpoints: [engineUrl], timeoutMilliseconds: 5_000 });
   try {
     return await writeImage(folder, await etcdSource({ client, store: noStore, now: Date.now }).image());
@@ -84,7 +84,7 @@ export async function backUpMember(folder: BackupFolder, { engineUrl }: MemberPl
 }
 
 /** Backs up a running single node. */
-export async function backUpLone(folder: BackupFolder, dataDirectory: string): Promise<BackupRecord> {
+export async function backUpSingleNode(folder: BackupFolder, dataDirectory: string): Promise<BackupRecord> {
   const file = join(dataDirectory, "store", "store.sqlite");
   return writeImage(folder, await embeddedSource({ file, store: noStore, now: Date.now }).image());
 }
@@ -93,12 +93,12 @@ export async function backUpLone(folder: BackupFolder, dataDirectory: string): P
 export async function backUpMap(
   folder: BackupFolder,
   state: ReadonlyMap<string, string>,
-  { revision = 100, at = new Date(), maker = makerOf() } = {},
+  { revision = 100, at = new Date(), maker = createWriter() } = {},
 ): Promise<BackupRecord> {
   return writeImage(folder, createImage(state, revision, at), maker);
 }
 
-async function writeImage(folder: BackupFolder, image: StateImage, maker = makerOf()): Promise<BackupRecord> {
+async function writeImage(folder: BackupFolder, image: StateImage, maker = createWriter()): Promise<BackupRecord> {
   const repository = await folder.open();
   try {
     return await repository.writeFull(image, maker);
@@ -114,7 +114,7 @@ const notWatched = (): never => {
 const noStore = { watch: notWatched, revisions: notWatched };
 
 /** Mounts a tmpfs until the test ends. `size` is in mount(8) notation. Requires root. */
-export async function smallDisk(t: Pick<TestContext, "after">, size: string): Promise<string> {
+export async function mountSmallDisk(t: Pick<TestContext, "after">, size: string): Promise<string> {
   const folder = temporaryFolder();
   await mountDisk(folder.path, size);
   t.after(async () => {
@@ -139,7 +139,7 @@ export async function fingerprint(directory: string): Promise<Record<string, str
 }
 
 /** Runs `restore-data` and asserts that it succeeds. */
-export async function restored(...words: readonly string[]): Promise<Record<string, unknown>> {
+export async function expectRestore(...words: readonly string[]): Promise<Record<string, unknown>> {
   const { code, out, errors } = await run("restore-data", ...words, "--json");
   assert.equal(code, 0, errors);
   return JSON.parse(out) as Record<string, unknown>;

@@ -6,11 +6,11 @@ import { test } from "node:test";
 import { chainEnd } from "../../node-runtime/backup/repository/chain.ts";
 import { openRepository } from "../../node-runtime/backup/repository/open.ts";
 import type { BackupRepository } from "../../node-runtime/backup/types.ts";
-import { makePlace, type NodePlace, nodeCommand, RunningCluster, spawnNode } from "../support/running-cluster.ts";
-import { attempt } from "../support/command.ts";
+import { createNodeSetup, type NodeSetup, nodeCommand, RunningCluster, spawnNode } from "../support/running-cluster.ts";
+import { tryRun } from "../support/command.ts";
 import { until } from "../support/until.ts";
 import { folderFor } from "../support/temporary.ts";
-import { makeBackupFolder } from "./restore-support.ts";
+import { createBackupFolder } from "./restore-support.ts";
 
 /** Timeout for nodes to reach a state, in ms. Allows for two cores that are busy with other work. */
 const limit = 60_000;
@@ -24,7 +24,7 @@ function repositoryAt(path: string): Promise<BackupRepository> {
 }
 
 /** Returns the user keys and values in the newest backup. */
-async function stateIn(path: string): Promise<{ keys: Map<string, string>; at: Date }> {
+async function readLatestState(path: string): Promise<{ keys: Map<string, string>; at: Date }> {
   const repository = await repositoryAt(path);
   try {
     const { backups, problems } = await repository.list();
@@ -47,13 +47,13 @@ async function stateIn(path: string): Promise<{ keys: Map<string, string>; at: D
 
 /** Runs a command that prints JSON. */
 async function json(...args: string[]): Promise<{ code: number; document: Record<string, unknown>; stderr: string }> {
-  const { code, stdout, stderr } = await attempt(nodeCommand, [...args, "--json"]);
+  const { code, stdout, stderr } = await tryRun(nodeCommand, [...args, "--json"]);
   return { code, document: JSON.parse(stdout) as Record<string, unknown>, stderr };
 }
 
 /** Returns the cluster's backups as a node lists them. */
-async function listedBy(nodes: RunningCluster, id: string) {
-  return (await nodes.yes(id, "/api/v1/backups")) as {
+async function listBackups(nodes: RunningCluster, id: string) {
+  return (await nodes.expectOk(id, "/api/v1/backups")) as {
     place: string;
     made_by: string;
     total: number;
@@ -71,14 +71,14 @@ test("three nodes: if the leader is killed, no write acknowledged before the las
     drill: { enabled: false },
     storage: { path, password_file: passwordFile },
   });
-  const nodes = await RunningCluster.make(t, 3, { backup: backupTo(first) });
+  const nodes = await RunningCluster.create(t, 3, { backup: backupTo(first) });
   for (const id of nodes.others()) nodes.launch(id);
   await nodes.ready();
   // On a busy host, members may hold a new election right after startup.
   const leader = await until("a follower asks the leader", limit, async () => {
     const leading = await nodes.leader();
     const [follower = ""] = nodes.others(leading);
-    return (await listedBy(nodes, follower)).made_by === leading ? leading : undefined;
+    return (await listBackups(nodes, follower)).made_by === leading ? leading : undefined;
   });
   const others = nodes.others(leader);
   const [follower = ""] = others;
@@ -88,7 +88,7 @@ test("three nodes: if the leader is killed, no write acknowledged before the las
     for (const end = acknowledged.length + count; acknowledged.length < end;) {
       const key = `key-${acknowledged.length}`;
       await until(key, limit, async () => {
-        const { status } = await nodes.ask(follower, `/api/v1/kv/${key}`, { method: "PUT", body: key });
+        const { status } = await nodes.request(follower, `/api/v1/kv/${key}`, { method: "PUT", body: key });
         return status < 300 ? true : undefined;
       });
       acknowledged.push({ key, at: Date.now() });
@@ -96,9 +96,9 @@ test("three nodes: if the leader is killed, no write acknowledged before the las
   };
   const covered = (id: string, path: string) =>
     until("everything is stored", limit, async () => {
-      const { latest, place } = await listedBy(nodes, id);
+      const { latest, place: setup } = await listBackups(nodes, id);
       const last = acknowledged.at(-1)?.at ?? Infinity;
-      return place.startsWith(path) && Date.parse(latest.covered_until ?? "1970-01-01") > last ? true : undefined;
+      return setup.startsWith(path) && Date.parse(latest.covered_until ?? "1970-01-01") > last ? true : undefined;
     });
 
   await write(300);
@@ -111,40 +111,40 @@ test("three nodes: if the leader is killed, no write acknowledged before the las
   await nodes.kill(leader);
   const slack = 2_000;
   const due = acknowledged.filter(({ at }) => at < killedAt - intervalMilliseconds - slack);
-  const left = await stateIn(first);
+  const left = await readLatestState(first);
   assert.deepEqual(missing(due, left.keys), []);
   t.diagnostic(`${due.length} keys were due at the kill, ${left.keys.size} of ${acknowledged.length} were stored`);
 
   await write(300);
   await covered(follower, first);
-  const all = await stateIn(first);
+  const all = await readLatestState(first);
   assert.deepEqual(missing(acknowledged, all.keys), []);
   const newLeader = await nodes.leader(others);
-  assert.equal((await listedBy(nodes, newLeader)).made_by, newLeader);
+  assert.equal((await listBackups(nodes, newLeader)).made_by, newLeader);
 
   // Request a backup from a follower, as a user would.
-  const asked = others.find((id) => id !== newLeader) ?? "";
-  const made = await json("backup-data", "--config", nodes.place(asked).file);
-  assert.equal(made.code, 0, made.stderr);
-  const record = made.document["backup"] as { id: string; kind: string; node_id: string; items: number };
+  const requestedNode = others.find((id) => id !== newLeader) ?? "";
+  const created = await json("backup-data", "--config", nodes.setup(requestedNode).file);
+  assert.equal(created.code, 0, created.stderr);
+  const record = created.document["backup"] as { id: string; kind: string; node_id: string; items: number };
   assert.deepEqual([record.kind, record.node_id], ["full", newLeader]);
   assert.ok(record.items >= acknowledged.length);
-  const listed = await json("backups", "--config", nodes.place(asked).file, "--full");
+  const listed = await json("backups", "--config", nodes.setup(requestedNode).file, "--full");
   const [newest] = listed.document["backups"] as { id: string }[];
   assert.equal(newest?.id, record.id);
-  const { events } = (await nodes.yes(asked, "/api/v1/cluster/events?type=backup-made")) as {
+  const { events } = (await nodes.expectOk(requestedNode, "/api/v1/cluster/events?type=backup-made")) as {
     events: { backup: string }[];
   };
   assert.ok(events.some(({ backup }) => backup === record.id));
 
   // Change the storage without a restart: the new storage starts with its own full backup.
   for (const id of others) {
-    await nodes.place(id).write({ backup: backupTo(second) });
-    await nodes.yes(id, "/api/v1/config/reload", { method: "POST" });
+    await nodes.setup(id).write({ backup: backupTo(second) });
+    await nodes.expectOk(id, "/api/v1/config/reload", { method: "POST" });
   }
   await write(50);
-  await covered(asked, second);
-  assert.deepEqual(missing(acknowledged, (await stateIn(second)).keys), []);
+  await covered(requestedNode, second);
+  assert.deepEqual(missing(acknowledged, (await readLatestState(second)).keys), []);
 });
 
 function missing(wanted: readonly { key: string }[], found: ReadonlyMap<string, string>): string[] {
@@ -154,57 +154,57 @@ function missing(wanted: readonly { key: string }[], found: ReadonlyMap<string, 
 test("unusable storage is logged once, counted on each failure, and affects nothing else", async (t) => {
   const path = join(folderFor(t), "storage");
   await writeFile(path, "a file where a folder should be");
-  const place = await makePlace({
+  const setup = await createNodeSetup({
     backup: { enabled: true, drill: { enabled: false }, storage: { path, encryption: false } },
   });
-  t.after(() => place.remove());
-  const node = await spawnNode(place);
+  t.after(() => setup.remove());
+  const node = await spawnNode(setup);
   t.after(async () => {
     node.process.kill("SIGTERM");
     await node.ended;
   });
   const failures = async (): Promise<number> => {
-    const text = await (await fetch(`${place.metricsUrl}/metrics`)).text();
+    const text = await (await fetch(`${setup.metricsUrl}/metrics`)).text();
     return Number(/^coordinator_backup_failures_total\{operation="full"\} (\d+)$/m.exec(text)?.[1]);
   };
   await until("it failed three times", limit, async () => ((await failures()) >= 3 ? true : undefined));
   const said = node.records.filter(({ operation }) => operation === "full");
   assert.equal(said.length, 1);
   assert.match(String(said[0]?.["reason"]), /storage/);
-  assert.equal((await fetch(`${place.url}/api/v1/ready`)).status, 200);
-  const put = await fetch(`${place.url}/api/v1/kv/a`, {
+  assert.equal((await fetch(`${setup.url}/api/v1/ready`)).status, 200);
+  const put = await fetch(`${setup.url}/api/v1/kv/a`, {
     method: "PUT",
     headers: { "content-type": "application/json" },
     body: "1",
   });
   assert.equal(put.status, 200);
-  const refused = await json("backup-data", "--config", place.file);
+  const refused = await json("backup-data", "--config", setup.file);
   assert.equal(refused.code, 1);
   assert.match(refused.stderr, /storage/);
-  const { events } = (await (await fetch(`${place.url}/api/v1/cluster/events?type=backup-failed`)).json()) as {
+  const { events } = (await (await fetch(`${setup.url}/api/v1/cluster/events?type=backup-failed`)).json()) as {
     events: unknown[];
   };
   assert.equal(events.length, 1);
 
   await rm(path);
   await mkdir(path);
-  const made = await json("backup-data", "--config", place.file);
-  assert.equal(made.code, 0, made.stderr);
+  const created = await json("backup-data", "--config", setup.file);
+  assert.equal(created.code, 0, created.stderr);
   assert.ok((await readdir(path, { recursive: true })).some((name) => name.endsWith(".json")));
   assert.equal(node.records.filter(({ msg }) => msg === "a full backup succeeded again").length, 1);
 });
 
 test("a clone of a running cluster with the same config does not write to its backups", async (t) => {
-  const folder = await makeBackupFolder(t);
+  const folder = await createBackupFolder(t);
   const { storage } = folder.config["backup"] ?? {};
   const config = { cluster: { name: "test" }, backup: { enabled: true, drill: { enabled: false }, storage } };
-  const [original, copy] = [await makePlace(config), await makePlace(config)];
-  const start = async (place: NodePlace) => {
-    const node = await spawnNode(place);
+  const [original, copy] = [await createNodeSetup(config), await createNodeSetup(config)];
+  const start = async (setup: NodeSetup) => {
+    const node = await spawnNode(setup);
     t.after(async () => {
       node.process.kill("SIGTERM");
       await node.ended;
-      await place.remove();
+      await setup.remove();
     });
   };
   await start(original);
@@ -228,20 +228,20 @@ test("a clone of a running cluster with the same config does not write to its ba
 });
 
 test("rejects a backup with a fix if backups are disabled or cannot be encrypted", async (t) => {
-  const place = await makePlace();
-  t.after(() => place.remove());
-  const off = await spawnNode(place);
-  const refused = await json("backup-data", "--config", place.file);
+  const setup = await createNodeSetup();
+  t.after(() => setup.remove());
+  const off = await spawnNode(setup);
+  const refused = await json("backup-data", "--config", setup.file);
   assert.equal(refused.code, 1);
   assert.match(refused.stderr, /backup\.enabled is false: set it to true/);
   off.process.kill("SIGTERM");
   await off.ended;
-  await place.write({ backup: { enabled: true } });
-  const { code, stderr } = await attempt(nodeCommand, ["validate-config", "--config", place.file]);
+  await setup.write({ backup: { enabled: true } });
+  const { code, stderr } = await tryRun(nodeCommand, ["validate-config", "--config", setup.file]);
   assert.equal(code, 0, stderr);
   assert.match(stderr, /backup\.storage\.password_file.*no password/);
-  const node = await spawnNode(place);
-  const open = await json("backup-data", "--config", place.file);
+  const node = await spawnNode(setup);
+  const open = await json("backup-data", "--config", setup.file);
   assert.equal(open.code, 1);
   assert.match(open.stderr, /password_file/);
   node.process.kill("SIGTERM");

@@ -2,8 +2,8 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { TestCluster } from "../../node-runtime/store/etcd/testing/etcd-cluster.ts";
 import {
-  makeCluster,
-  type MemberPlace,
+  createCluster,
+  type MemberSetup,
   type SpawnedNode,
   spawnNode,
   startMembers,
@@ -11,8 +11,17 @@ import {
 import { until } from "../support/until.ts";
 import { type BareServer, startBareServer } from "./bare-server.ts";
 import { fillRaw, fillThroughApi } from "./fill.ts";
-import { childrenOf, percentile, rssOf, type Kind } from "./measure.ts";
-import { describeRounds, inTurn, manyClients, ratioOf, type Rounds, type Side, usedBy, warmUp } from "./rounds.ts";
+import { getChildPids, percentile, readRssMegabytes, type Kind } from "./measure.ts";
+import {
+  describeRounds,
+  runRounds,
+  manyClients,
+  medianRatio,
+  type Rounds,
+  type Scenario,
+  sumCpuSeconds,
+  warmUp,
+} from "./rounds.ts";
 
 /** Targets. `rate` and `cost` (CPU time) are ratios to plain etcd with many clients. */
 const aims = {
@@ -28,7 +37,7 @@ const kinds = ["write", "read"] as const;
 const presetTiming = { election_timeout: "300ms", heartbeat_interval: "50ms" };
 
 interface Member {
-  place: MemberPlace;
+  place: MemberSetup;
   node: SpawnedNode;
 }
 
@@ -47,13 +56,13 @@ export interface ClusterReport {
 
 /** Measures a three-member cluster. @param command the node executable */
 export async function measureCluster(seconds: number, kills: number, command: string): Promise<ClusterReport> {
-  const cluster = await makeCluster(3, { consensus: presetTiming });
-  const places = cluster.members.map((place) => ({ ...place, command }));
+  const cluster = await createCluster(3, { consensus: presetTiming });
+  const setups = cluster.members.map((place) => ({ ...place, command }));
   const members: Member[] = [];
   try {
-    const nodes = await startMembers(places);
-    for (const [index, place] of places.entries()) members.push({ place, node: nodes[index] as SpawnedNode });
-    const compared = await besidePlainEtcd(members, seconds);
+    const nodes = await startMembers(setups);
+    for (const [index, place] of setups.entries()) members.push({ place, node: nodes[index] as SpawnedNode });
+    const compared = await compareWithPlainEtcd(members, seconds);
     const times: number[] = [];
     for (let kill = 0; kill < kills; kill += 1) times.push(await killLeader(members));
     const failover = {
@@ -71,7 +80,7 @@ export async function measureCluster(seconds: number, kills: number, command: st
 }
 
 /** Plain etcd runs as a separate cluster, because the nodes' etcd members also serve the nodes' watches. */
-async function besidePlainEtcd(
+async function compareWithPlainEtcd(
   members: readonly Member[],
   seconds: number,
 ): Promise<Omit<ClusterReport, "failover" | "aims">> {
@@ -89,23 +98,23 @@ async function besidePlainEtcd(
     } as const;
     await fillThroughApi(api.addresses[0] ?? "");
     await fillRaw(plain.addresses[0] ?? "");
-    const sides = kinds.flatMap((kind): Side[] => [
+    const sides = kinds.flatMap((kind): Scenario[] => [
       { ...plain, name: `plain etcd ${kind}`, kind },
       { ...api, name: kind, kind },
     ]);
     await warmUp(sides);
-    const many = await inTurn(sides, manyClients, seconds, 5);
-    const rss = await memoryOf(members);
+    const many = await runRounds(sides, manyClients, seconds, 5);
+    const rss = await measureMemory(members);
     const ratio = (kind: Kind): { rate: number; cost: number } => ({
-      rate: ratioOf(many, "perSecond", kind, `plain etcd ${kind}`),
-      cost: ratioOf(many, "serverMicroseconds", kind, `plain etcd ${kind}`),
+      rate: medianRatio(many, "perSecond", kind, `plain etcd ${kind}`),
+      cost: medianRatio(many, "serverMicroseconds", kind, `plain etcd ${kind}`),
     });
-    const loads = [await inTurn(sides, 1, seconds, 1), many];
-    const [ofMembers, ofPlain] = await Promise.all([restOf(api.pids), restOf(plain.pids)]);
+    const loads = [await runRounds(sides, 1, seconds, 1), many];
+    const [ofMembers, ofPlain] = await Promise.all([measureIdleCpu(api.pids), measureIdleCpu(plain.pids)]);
     return {
       loads,
       ratio: { write: ratio("write"), read: ratio("read") },
-      least_read_cost: await leastReadCost(members, { ...plain, name: "plain", kind: "read" }, seconds),
+      least_read_cost: await measureMinReadCost(members, { ...plain, name: "plain", kind: "read" }, seconds),
       rest: { members: ofMembers, plain: ofPlain },
       rss_megabytes: rss,
     };
@@ -115,13 +124,13 @@ async function besidePlainEtcd(
 }
 
 /** Measures a linearizable read that consists only of the read barrier, on the members' own etcd. */
-async function leastReadCost(members: readonly Member[], plain: Side, seconds: number): Promise<number> {
+async function measureMinReadCost(members: readonly Member[], plain: Scenario, seconds: number): Promise<number> {
   const servers: BareServer[] = [];
   try {
     for (const { place } of members) servers.push(await startBareServer(place.engineUrl));
-    const engines = await Promise.all(members.map(({ node }) => childrenOf(node.process.pid ?? 0)));
+    const engines = await Promise.all(members.map(({ node }) => getChildPids(node.process.pid ?? 0)));
     const pids = [...servers.map(({ pid }) => pid), ...engines.flat()];
-    const bare: Side = {
+    const bare: Scenario = {
       name: "bare",
       generator: "load.ts",
       kind: "read",
@@ -129,25 +138,30 @@ async function leastReadCost(members: readonly Member[], plain: Side, seconds: n
       pids,
     };
     await warmUp([bare]);
-    return ratioOf(await inTurn([plain, bare], manyClients, seconds, 5), "serverMicroseconds", bare.name, plain.name);
+    return medianRatio(
+      await runRounds([plain, bare], manyClients, seconds, 5),
+      "serverMicroseconds",
+      bare.name,
+      plain.name,
+    );
   } finally {
     for (const server of servers) server.stop();
   }
 }
 
-async function restOf(pids: readonly number[]): Promise<number> {
+async function measureIdleCpu(pids: readonly number[]): Promise<number> {
   const seconds = 10;
-  const before = await usedBy(pids);
+  const before = await sumCpuSeconds(pids);
   await delay(seconds * 1_000);
-  return Number(((100 * ((await usedBy(pids)) - before)) / seconds).toFixed(1));
+  return Number(((100 * ((await sumCpuSeconds(pids)) - before)) / seconds).toFixed(1));
 }
 
-async function memoryOf(members: readonly Member[]): Promise<ClusterReport["rss_megabytes"]> {
+async function measureMemory(members: readonly Member[]): Promise<ClusterReport["rss_megabytes"]> {
   const node: number[] = [];
   const etcd: number[] = [];
   for (const { node: spawned } of members) {
-    node.push(await rssOf(spawned.process.pid));
-    for (const child of await childrenOf(spawned.process.pid ?? 0)) etcd.push(await rssOf(child));
+    node.push(await readRssMegabytes(spawned.process.pid));
+    for (const child of await getChildPids(spawned.process.pid ?? 0)) etcd.push(await readRssMegabytes(child));
   }
   return { node, etcd };
 }
@@ -157,15 +171,15 @@ async function memoryOf(members: readonly Member[]): Promise<ClusterReport["rss_
  * the kill was acknowledged
  */
 async function killLeader(members: Member[]): Promise<number> {
-  const leader = await leadingMember(members);
+  const leader = await findLeader(members);
   const { pid = 0 } = leader.node.process;
-  const children = await childrenOf(pid);
+  const children = await getChildPids(pid);
   const killed = performance.now();
   for (const victim of [pid, ...children]) process.kill(victim, "SIGKILL");
   await leader.node.ended;
   const others = members.filter((member) => member !== leader);
   await until("a write is acknowledged again", 30_000, async () => {
-    for (const { place } of others) if (await writes(place)) return true;
+    for (const { place } of others) if (await tryWrite(place)) return true;
     return undefined;
   });
   const took = performance.now() - killed;
@@ -175,11 +189,11 @@ async function killLeader(members: Member[]): Promise<number> {
   return Math.round(took);
 }
 
-async function leadingMember(members: readonly Member[]): Promise<Member> {
+async function findLeader(members: readonly Member[]): Promise<Member> {
   return until("a leader is known", 30_000, async () => {
     for (const { place } of members) {
-      const answer = await fetch(`${place.url}/api/status`);
-      const { current_leader: id } = (await answer.json()) as { current_leader: string | null };
+      const response = await fetch(`${place.url}/api/status`);
+      const { current_leader: id } = (await response.json()) as { current_leader: string | null };
       const found = members.find((member) => member.place.id === id);
       if (found !== undefined) return found;
     }
@@ -187,16 +201,16 @@ async function leadingMember(members: readonly Member[]): Promise<Member> {
   });
 }
 
-async function writes({ url }: MemberPlace): Promise<boolean> {
+async function tryWrite({ url }: MemberSetup): Promise<boolean> {
   try {
-    const answer = await fetch(`${url}/api/v1/kv/failover`, {
+    const response = await fetch(`${url}/api/v1/kv/failover`, {
       method: "PUT",
       headers: { "content-type": "application/json" },
       body: "1",
       signal: AbortSignal.timeout(1_000),
     });
-    await answer.arrayBuffer();
-    return answer.ok;
+    await response.arrayBuffer();
+    return response.ok;
   } catch {
     return false;
   }

@@ -12,26 +12,26 @@ import { setTimeout as delay } from "node:timers/promises";
 import { median } from "../../node-runtime/fault-tolerance/detection/statistics.ts";
 import { bundleRuntime } from "../../toolchain/release/bundle.ts";
 import {
-  makeCluster,
-  makePlace,
+  createCluster,
+  createNodeSetup,
   nodeCommand,
-  type NodePlace,
+  type NodeSetup,
   type SpawnedNode,
   startMembers,
 } from "../support/running-cluster.ts";
 import { run } from "../support/command.ts";
 import { until } from "../support/until.ts";
-import { pin, twoCores } from "./cores.ts";
+import { pinToCore, pickTwoCores } from "./cores.ts";
 import { fillThroughApi } from "./fill.ts";
-import { measure, percentile, rssOf } from "./measure.ts";
-import { usedBy } from "./rounds.ts";
+import { measure, percentile, readRssMegabytes } from "./measure.ts";
+import { sumCpuSeconds } from "./rounds.ts";
 
 /** The allowed overhead. */
 const aims = { costPercent: 5, rssMegabytes: 20 } as const;
 
 const clients = 64;
 /** The targets apply to the standard benchmark loads. Unique values show the added cost of compression and encryption. */
-const judged = ["write", "read"] as const;
+const evaluatedKinds = ["write", "read"] as const;
 const kinds = ["write", "unique", "read"] as const;
 type Kind = (typeof kinds)[number];
 const kindNames = { write: "writes", unique: "writes of unique values (not judged)", read: "reads" } as const;
@@ -54,13 +54,13 @@ type Mode = "on" | "off";
 const modes = ["on", "off"] as const;
 
 /** A single node or the members of a cluster, not yet started. */
-interface Site {
-  places: readonly NodePlace[];
+interface Deployment {
+  places: readonly NodeSetup[];
   remove: () => Promise<void>;
 }
 
 interface Setup {
-  make: (config: Config, command: string) => Promise<Site>;
+  create: (config: Config, command: string) => Promise<Deployment>;
   /** How often the nodes are started, since two processes of one program also differ. Each start yields one pair per kind. */
   starts: number;
   /** Whether all nodes are pinned to one core and the clients to another. */
@@ -73,8 +73,8 @@ interface Setup {
  * cluster spread over the cores without help.
  */
 const setups = {
-  lone: { make: makeLone, starts: 4, onOneCore: true },
-  members: { make: makeMembers, starts: 6, onOneCore: false },
+  lone: { create: createSingleNode, starts: 4, onOneCore: true },
+  members: { create: createMembers, starts: 6, onOneCore: false },
 } satisfies Record<string, Setup>;
 
 /** Two loads measured at the same time. */
@@ -125,31 +125,31 @@ export async function measureFaultTolerance(seconds: number): Promise<FaultToler
   try {
     const passwordFile = join(folder, "password");
     await writeFile(passwordFile, "the password of the backups of a bench", { mode: 0o600 });
-    const [loneBackups, clusterBackups] = [join(folder, "lone"), join(folder, "cluster")];
-    for (const backups of [loneBackups, clusterBackups]) await mkdir(backups);
+    const [singleBackups, clusterBackups] = [join(folder, "lone"), join(folder, "cluster")];
+    for (const backups of [singleBackups, clusterBackups]) await mkdir(backups);
     const { entry } = await bundleRuntime(join(folder, "runtime"));
-    const lone = await compare(setups.lone, seconds, configs(loneBackups, passwordFile), entry);
-    const cluster = await compare(setups.members, seconds, configs(clusterBackups, passwordFile), entry);
-    return { lone_node: lone, cluster, aims, within: [lone, cluster].every(isWithin) };
+    const single = await compare(setups.lone, seconds, createConfigs(singleBackups, passwordFile), entry);
+    const cluster = await compare(setups.members, seconds, createConfigs(clusterBackups, passwordFile), entry);
+    return { lone_node: single, cluster, aims, within: [single, cluster].every(meetsTargets) };
   } finally {
     await rm(folder, { recursive: true, force: true });
   }
 }
 
-function isWithin({ pairs, cost, rssCost }: Comparison): boolean {
-  const isCheap = judged.every((kind) => cost[kind].median <= aims.costPercent);
-  return isCheap && rssCost <= aims.rssMegabytes && refusedIn(pairs) === 0;
+function meetsTargets({ pairs, cost, rssCost }: Comparison): boolean {
+  const isCheap = evaluatedKinds.every((kind) => cost[kind].median <= aims.costPercent);
+  return isCheap && rssCost <= aims.rssMegabytes && countRejected(pairs) === 0;
 }
 
 /** Rejected requests mean that something failed, which invalidates the measurement. */
-function refusedIn(pairs: Comparison["pairs"]): number {
+function countRejected(pairs: Comparison["pairs"]): number {
   return kinds.flatMap((kind) => pairs[kind]).reduce((sum, { on, off }) => sum + on.refused + off.refused, 0);
 }
 
 type Config = Readonly<Record<string, unknown>>;
 
 /** Returns configs with all of fault tolerance, checkpoints, backups and drills on, and all off. */
-function configs(backups: string, passwordFile: string): Record<Mode, Config> {
+function createConfigs(backups: string, passwordFile: string): Record<Mode, Config> {
   const parts = ["predictive_detection", "self_healing", "redundancy", "performance_tracking", "config_adaptation"];
   const faultTolerance = (enabled: boolean): Config => ({
     enabled,
@@ -171,30 +171,30 @@ function configs(backups: string, passwordFile: string): Record<Mode, Config> {
   };
 }
 
-async function makeLone(config: Config, command: string): Promise<Site> {
-  const place = await makePlace(config);
+async function createSingleNode(config: Config, command: string): Promise<Deployment> {
+  const place = await createNodeSetup(config);
   return { places: [{ ...place, command }], remove: place.remove };
 }
 
-async function makeMembers(config: Config, command: string): Promise<Site> {
-  const { members, remove } = await makeCluster(3);
+async function createMembers(config: Config, command: string): Promise<Deployment> {
+  const { members, remove } = await createCluster(3);
   for (const member of members) await member.write(config);
   return { places: members.map((member) => ({ ...member, command })), remove };
 }
 
 async function compare(
-  { make, starts, onOneCore }: Setup,
+  { create, starts, onOneCore }: Setup,
   seconds: number,
   config: Record<Mode, Config>,
   command: string,
 ): Promise<Comparison> {
-  const sites = { on: await make(config.on, command), off: await make(config.off, command) };
+  const sites = { on: await create(config.on, command), off: await create(config.off, command) };
   try {
     const rounds: Round[] = [];
     // Alternate the order: the first is slightly slower (measured: 1.4 % between nodes with the same config).
     for (let start = 0; start < starts; start += 1) {
       const order = start % 2 === 0 ? modes : modes.toReversed();
-      rounds.push(await round(sites, seconds, { isFirst: start === 0, order, onOneCore }));
+      rounds.push(await runRound(sites, seconds, { isFirst: start === 0, order, onOneCore }));
     }
     return summarize(rounds);
   } finally {
@@ -209,25 +209,25 @@ interface Round {
   rest: Record<Mode, number>;
 }
 
-async function round(
-  sites: Record<Mode, Site>,
+async function runRound(
+  sites: Record<Mode, Deployment>,
   seconds: number,
   { isFirst, order, onOneCore }: { isFirst: boolean; order: readonly Mode[]; onOneCore: boolean },
 ): Promise<Round> {
   const nodes: Record<Mode, SpawnedNode[]> = { on: [], off: [] };
   for (const mode of order) nodes[mode] = await startMembers(sites[mode].places);
-  const ofBoth = async <Figure>(take: (mode: Mode) => Promise<Figure>): Promise<Record<Mode, Figure>> => {
-    const figures = await Promise.all(order.map(async (mode) => [mode, await take(mode)] as const));
-    return Object.fromEntries(figures) as Record<Mode, Figure>;
+  const forBothModes = async <Value>(take: (mode: Mode) => Promise<Value>): Promise<Record<Mode, Value>> => {
+    const values = await Promise.all(order.map(async (mode) => [mode, await take(mode)] as const));
+    return Object.fromEntries(values) as Record<Mode, Value>;
   };
-  const cores = onOneCore ? twoCores() : undefined;
+  const cores = onOneCore ? pickTwoCores() : undefined;
   const loadBoth = (kind: Kind, length: number) =>
-    ofBoth((mode) => load(sites[mode], nodes[mode], kind, length, cores?.clients));
+    forBothModes((mode) => load(sites[mode], nodes[mode], kind, length, cores?.clients));
   try {
     if (isFirst) for (const mode of modes) await fillThroughApi(sites[mode].places[0]?.url ?? "");
-    for (const [kind, length] of warmUp) await ofBoth((mode) => load(sites[mode], nodes[mode], kind, length));
+    for (const [kind, length] of warmUp) await forBothModes((mode) => load(sites[mode], nodes[mode], kind, length));
     if (cores !== undefined)
-      for (const { process } of [...nodes.on, ...nodes.off]) await pin(process.pid, cores.servers);
+      for (const { process } of [...nodes.on, ...nodes.off]) await pinToCore(process.pid, cores.servers);
     const length = backupSeconds * Math.ceil((4 * seconds) / backupSeconds);
     const write = await loadBoth("write", length);
     await loadBoth("unique", backupSeconds);
@@ -235,11 +235,11 @@ async function round(
     // Meanwhile, the last writes are backed up.
     await loadBoth("read", 2 * backupSeconds);
     const read = await loadBoth("read", length);
-    const rss = await ofBoth((mode) => largestRss(nodes[mode]));
-    const rest = await ofBoth((mode) => restOf(nodes[mode]));
+    const rss = await forBothModes((mode) => largestRss(nodes[mode]));
+    const rest = await forBothModes((mode) => measureIdleCpu(nodes[mode]));
     const [writer] = sites.on.places;
     // Failing backups would make the overhead look low.
-    if (writer !== undefined) await untilBackedUp(writer);
+    if (writer !== undefined) await waitForBackup(writer);
     return { pairs: { write, unique, read }, rss, rest };
   } finally {
     const all = [...nodes.on, ...nodes.off];
@@ -249,76 +249,85 @@ async function round(
 }
 
 async function load(
-  { places }: Site,
+  { places }: Deployment,
   nodes: readonly SpawnedNode[],
   kind: Kind,
   seconds: number,
   core?: string,
 ): Promise<Load> {
   const urls = places.map(({ url }) => url);
-  const before = await processorTimeOf(nodes);
+  const before = await getTotalCpuSeconds(nodes);
   const { perSecond, clientMicroseconds, refused } = await measure("load.ts", urls, kind, clients, seconds, core);
-  const used = (await processorTimeOf(nodes)) - before;
-  return { perSecond, refused, nodeMicroseconds: tenths((1e6 * used) / (perSecond * seconds)), clientMicroseconds };
+  const used = (await getTotalCpuSeconds(nodes)) - before;
+  return {
+    perSecond,
+    refused,
+    nodeMicroseconds: roundToTenths((1e6 * used) / (perSecond * seconds)),
+    clientMicroseconds,
+  };
 }
 
-function tenths(value: number): number {
+function roundToTenths(value: number): number {
   return Number(value.toFixed(1));
 }
 
 async function largestRss(nodes: readonly SpawnedNode[]): Promise<number> {
-  return Math.max(...(await Promise.all(nodes.map(({ process }) => rssOf(process.pid)))));
+  return Math.max(...(await Promise.all(nodes.map(({ process }) => readRssMegabytes(process.pid)))));
 }
 
 /** Includes the nodes' etcd processes. */
-function processorTimeOf(nodes: readonly SpawnedNode[]): Promise<number> {
-  return usedBy(nodes.map(({ process: { pid } }) => pid ?? 0));
+function getTotalCpuSeconds(nodes: readonly SpawnedNode[]): Promise<number> {
+  return sumCpuSeconds(nodes.map(({ process: { pid } }) => pid ?? 0));
 }
 
 /** Measures the idle CPU usage of nodes and their etcd, in percent of a core. */
-async function restOf(nodes: readonly SpawnedNode[]): Promise<number> {
-  const before = await processorTimeOf(nodes);
+async function measureIdleCpu(nodes: readonly SpawnedNode[]): Promise<number> {
+  const before = await getTotalCpuSeconds(nodes);
   await delay(2 * backupSeconds * 1_000);
-  return tenths((100 * ((await processorTimeOf(nodes)) - before)) / (2 * backupSeconds));
+  return roundToTenths((100 * ((await getTotalCpuSeconds(nodes)) - before)) / (2 * backupSeconds));
 }
 
 function summarize(rounds: readonly Round[]): Comparison {
-  const byKind = <Figure>(of: (pairs: Pair[]) => Figure): Record<Kind, Figure> => ({
+  const byKind = <Value>(of: (pairs: Pair[]) => Value): Record<Kind, Value> => ({
     write: of(rounds.map(({ pairs }) => pairs.write)),
     unique: of(rounds.map(({ pairs }) => pairs.unique)),
     read: of(rounds.map(({ pairs }) => pairs.read)),
   });
-  const byMode = <Figure>(of: (mode: Mode) => Figure): Record<Mode, Figure> => ({ on: of("on"), off: of("off") });
-  const medians = (figure: keyof Load) =>
-    byMode((mode) => byKind((pairs) => medianOf(pairs.map((pair) => pair[mode][figure]))));
-  const rssMegabytes = byMode((mode) => medianOf(rounds.map(({ rss }) => rss[mode])));
+  const byMode = <Value>(of: (mode: Mode) => Value): Record<Mode, Value> => ({ on: of("on"), off: of("off") });
+  const medians = (metric: keyof Load) =>
+    byMode((mode) => byKind((pairs) => roundedMedian(pairs.map((pair) => pair[mode][metric]))));
+  const rssMegabytes = byMode((mode) => roundedMedian(rounds.map(({ rss }) => rss[mode])));
   return {
     pairs: byKind((pairs) => pairs),
     perSecond: medians("perSecond"),
     nodeMicroseconds: medians("nodeMicroseconds"),
-    cost: byKind((pairs) => costOf(pairs, (load) => load.nodeMicroseconds + load.clientMicroseconds)),
-    nodeCost: byKind((pairs) => costOf(pairs, (load) => load.nodeMicroseconds)),
+    cost: byKind((pairs) => computeCost(pairs, (load) => load.nodeMicroseconds + load.clientMicroseconds)),
+    nodeCost: byKind((pairs) => computeCost(pairs, (load) => load.nodeMicroseconds)),
     rssMegabytes,
     rssCost: rssMegabytes.on - rssMegabytes.off,
-    restPercent: byMode((mode) => medianOf(rounds.map(({ rest }) => rest[mode]))),
+    restPercent: byMode((mode) => roundedMedian(rounds.map(({ rest }) => rest[mode]))),
   };
 }
 
-function costOf(pairs: readonly Pair[], timeOf: (load: Load) => number): Cost {
-  const costs = pairs.map(({ on, off }) => 100 * (1 - timeOf(off) / timeOf(on)));
-  return { median: medianOf(costs), low: tenths(percentile(costs, 0.25)), high: tenths(percentile(costs, 0.75)) };
+function computeCost(pairs: readonly Pair[], getTime: (load: Load) => number): Cost {
+  const costs = pairs.map(({ on, off }) => 100 * (1 - getTime(off) / getTime(on)));
+  return {
+    median: roundedMedian(costs),
+    low: roundToTenths(percentile(costs, 0.25)),
+    high: roundToTenths(percentile(costs, 0.75)),
+  };
 }
 
 /** Not `percentile`, which picks the lower of the two middle values and would understate the cost. */
-function medianOf(values: readonly number[]): number {
-  return tenths(median(values));
+function roundedMedian(values: readonly number[]): number {
+  return roundToTenths(median(values));
 }
 
 /** Writes one more key and waits until it is in a backup. */
-async function untilBackedUp({ url, file }: NodePlace): Promise<void> {
+async function waitForBackup({ url, file }: NodeSetup): Promise<void> {
   const init = { method: "PUT", headers: { "content-type": "application/json" }, body: "true" };
-  const answer = await fetch(`${url}/api/v1/kv/backed-up`, init);
-  const { mod_revision: revision } = (await answer.json()) as { mod_revision: number };
+  const response = await fetch(`${url}/api/v1/kv/backed-up`, init);
+  const { mod_revision: revision } = (await response.json()) as { mod_revision: number };
   await until("the last change is in a backup", 120_000, async () => {
     const listing = await run(nodeCommand, ["backups", "--config", file, "--json"]);
     const { backups } = JSON.parse(listing) as { backups: { kind: string; to_revision: number }[] };
@@ -327,10 +336,10 @@ async function untilBackedUp({ url, file }: NodePlace): Promise<void> {
   });
 }
 
-export function describeFaultTolerance({ lone_node: lone, cluster, within }: FaultToleranceReport): string {
+export function describeFaultTolerance({ lone_node: single, cluster, within }: FaultToleranceReport): string {
   const spread = (cost: Cost): string => `${cost.median} % (half of the starts: ${cost.low} to ${cost.high})`;
   const lines = (name: string, { perSecond, nodeMicroseconds, cost, pairs, ...rest }: Comparison): string[] => [
-    `${name}, ${clients} clients, the median of ${pairs.write.length} starts, ${refusedIn(pairs)} requests refused:`,
+    `${name}, ${clients} clients, the median of ${pairs.write.length} starts, ${countRejected(pairs)} requests refused:`,
     ...kinds.flatMap((kind) => [
       `  ${kindNames[kind]}: ${Math.round(perSecond.off[kind])}/s off and ${Math.round(perSecond.on[kind])}/s on at the same time, ` +
         `${nodeMicroseconds.off[kind]} and ${nodeMicroseconds.on[kind]} µs of a core each`,
@@ -341,7 +350,7 @@ export function describeFaultTolerance({ lone_node: lone, cluster, within }: Fau
   ];
   return [
     `fault tolerance with every switch on, checkpoints, backups with changes every ${backupSeconds} s, against all of it off:`,
-    ...lines("a lone node", lone),
+    ...lines("a lone node", single),
     ...lines("three members", cluster),
     `the cost is ${within ? "" : "not "}within ${aims.costPercent} % of throughput and ${aims.rssMegabytes} MB`,
   ].join("\n");

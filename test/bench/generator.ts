@@ -2,51 +2,51 @@
 import { keyCount, type Load, percentile } from "./measure.ts";
 
 /** Sends a request for one key and reports whether it succeeded. */
-export type Ask = (key: number, done: (answered: boolean) => void) => void;
+export type SendRequest = (key: number, done: (ok: boolean) => void) => void;
 
 const [addresses = "", kind = "read", clients = "1", seconds = "5"] = process.argv.slice(2);
 
 export { kind };
 
 /** Runs closed-loop clients that cycle through all keys, then prints the {@link Load} and exits. */
-export async function generate(clientOf: (address: string) => Ask): Promise<never> {
+export async function generate(createClient: (address: string) => SendRequest): Promise<never> {
   const spread = addresses.split(",");
   const latencies: number[] = [];
   let [next, refused] = [0, 0];
   const before = process.cpuUsage();
   const begin = performance.now();
   const end = begin + Number(seconds) * 1_000;
-  const run = (ask: Ask, over: () => void): void => {
+  const run = (send: SendRequest, onEnd: () => void): void => {
     const started = performance.now();
     if (started >= end) {
-      over();
+      onEnd();
       return;
     }
     next = (next + 1) % keyCount;
-    ask(next, (answered) => {
-      if (answered) latencies.push(performance.now() - started);
+    send(next, (ok) => {
+      if (ok) latencies.push(performance.now() - started);
       else refused += 1;
-      run(ask, over);
+      run(send, onEnd);
     });
   };
   await Promise.all(
     Array.from({ length: Number(clients) }, (_, index) => {
-      const ask = clientOf(spread[index % spread.length] ?? "");
+      const send = createClient(spread[index % spread.length] ?? "");
       return new Promise<void>((resolve) => {
-        run(ask, resolve);
+        run(send, resolve);
       });
     }),
   );
   const took = (performance.now() - begin) / 1_000;
-  const secondsOf = ({ user, system }: NodeJS.CpuUsage): number => (user + system) / 1e6;
+  const toSeconds = ({ user, system }: NodeJS.CpuUsage): number => (user + system) / 1e6;
   const load: Load = {
     answered: latencies.length,
     refused,
     seconds: took,
-    processorSeconds: secondsOf(process.cpuUsage(before)),
+    processorSeconds: toSeconds(process.cpuUsage(before)),
     p50Milliseconds: Number(percentile(latencies, 0.5).toFixed(2)),
     p99Milliseconds: Number(percentile(latencies, 0.99).toFixed(2)),
-    lifeSeconds: secondsOf(process.cpuUsage()),
+    lifeSeconds: toSeconds(process.cpuUsage()),
   };
   process.stdout.write(JSON.stringify(load));
   process.exit();

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { EventEmitter, once } from "node:events";
 import { Agent } from "node:http";
-import { askJson } from "../support/ask.ts";
+import { requestJson } from "../support/ask.ts";
 import { until } from "../support/until.ts";
 import { type GrowthNode, repeat, sample } from "./growth-node.ts";
 
@@ -11,7 +11,7 @@ export interface Call {
   readonly name: string;
   /** Requests in one round. */
   readonly times: number;
-  readonly make: () => Promise<unknown>;
+  readonly send: () => Promise<unknown>;
 }
 
 interface Task {
@@ -28,18 +28,18 @@ const keyPath = (index: number) => `/api/v1/kv/growth/${String(index).padStart(6
 
 const post = (body: object) => ({ method: "POST", body });
 
-const submit = (node: GrowthNode, type: string) => node.ask<Task>("/api/tasks", post({ type, payload: sample }));
+const submit = (node: GrowthNode, type: string) => node.request<Task>("/api/tasks", post({ type, payload: sample }));
 
-const put = (node: GrowthNode, index: number) => node.ask(keyPath(index), { method: "PUT", body: sample });
+const put = (node: GrowthNode, index: number) => node.request(keyPath(index), { method: "PUT", body: sample });
 
 async function claim(node: GrowthNode, body: object): Promise<Task> {
-  const { tasks } = await node.ask<{ tasks: Task[] }>("/api/tasks/claim", post({ worker_id: "growth", ...body }));
+  const { tasks } = await node.request<{ tasks: Task[] }>("/api/tasks/claim", post({ worker_id: "growth", ...body }));
   assert.ok(tasks[0] !== undefined, `there is no task for ${JSON.stringify(body)}`);
   return tasks[0];
 }
 
 /** Returns a generator of numbers spread evenly below `size`. */
-function spread(size: number): () => number {
+function createIndexSequence(size: number): () => number {
   let count = 0;
   return () => (count++ * 7_919) % size;
 }
@@ -51,17 +51,17 @@ export async function fill(node: GrowthNode, size: number): Promise<Call[]> {
   await repeat(size + running, 64, async (index) => ids.push((await submit(node, `type-${index % types}`)).id));
   await claim(node, { limit: running });
   await repeat(size, 64, (index) => put(node, index));
-  const next = spread(size);
+  const next = createIndexSequence(size);
   const get = (name: string, times: number, path: () => string): Call => ({
     name,
     times,
-    make: () => node.ask(path()),
+    send: () => node.request(path()),
   });
   const page = (name: string, times: number, path: string, list: string, length: number): Call => ({
     name,
     times,
-    make: async () => {
-      assert.equal((await node.ask<Record<string, unknown[]>>(path))[list]?.length, length, path);
+    send: async () => {
+      assert.equal((await node.request<Record<string, unknown[]>>(path))[list]?.length, length, path);
     },
   });
   return [
@@ -79,22 +79,27 @@ export async function fill(node: GrowthNode, size: number): Promise<Call[]> {
 }
 
 /** Returns the write calls. Run in this order, they leave the number of pending tasks and keys unchanged. */
-export function writes(node: GrowthNode, size: number): Call[] {
+export function createWriteCalls(node: GrowthNode, size: number): Call[] {
   const held: Task[] = [];
-  const [nextKey, nextSubmitted, nextClaimed, nextHeld] = [spread(size), spread(types), spread(types), spread(many)];
-  const report = (what: string, task: Task | undefined) =>
-    node.ask(`/api/tasks/${task?.id ?? ""}/${what}`, post({ fencing_token: task?.claim.fencing_token }));
+  const [nextKey, nextSubmitted, nextClaimed, nextHeld] = [
+    createIndexSequence(size),
+    createIndexSequence(types),
+    createIndexSequence(types),
+    createIndexSequence(many),
+  ];
+  const report = (action: string, task: Task | undefined) =>
+    node.request(`/api/tasks/${task?.id ?? ""}/${action}`, post({ fencing_token: task?.claim.fencing_token }));
   return [
-    { name: "submit", times: many, make: () => submit(node, `type-${nextSubmitted()}`) },
+    { name: "submit", times: many, send: () => submit(node, `type-${nextSubmitted()}`) },
     {
       name: "claim by type",
       times: many / 2,
-      make: async () => held.push(await claim(node, { types: [`type-${nextClaimed()}`] })),
+      send: async () => held.push(await claim(node, { types: [`type-${nextClaimed()}`] })),
     },
-    { name: "claim", times: many / 2, make: async () => held.push(await claim(node, {})) },
-    { name: "heartbeat", times: many, make: () => report("heartbeat", held[nextHeld()]) },
-    { name: "complete", times: many, make: () => report("complete", held.pop()) },
-    { name: "put a key", times: many, make: () => put(node, nextKey()) },
+    { name: "claim", times: many / 2, send: async () => held.push(await claim(node, {})) },
+    { name: "heartbeat", times: many, send: () => report("heartbeat", held[nextHeld()]) },
+    { name: "complete", times: many, send: () => report("complete", held.pop()) },
+    { name: "put a key", times: many, send: () => put(node, nextKey()) },
   ];
 }
 
@@ -113,22 +118,22 @@ export async function withWorkers<Result>(
       wait_seconds: 30,
     };
     for (;;) {
-      const answer = await askJson(`${node.url}/api/tasks/claim`, { ...post(body), agent, timeout: 60_000 });
-      assert.equal(answer.status, 200, JSON.stringify(answer.body));
-      if ((answer.body as { tasks: Task[] }).tasks.length > 0) events.emit("taken");
+      const response = await requestJson(`${node.url}/api/tasks/claim`, { ...post(body), agent, timeout: 60_000 });
+      assert.equal(response.status, 200, JSON.stringify(response.body));
+      if ((response.body as { tasks: Task[] }).tasks.length > 0) events.emit("taken");
     }
   });
   const measured = async () => {
     await until(`${count} workers wait`, 30_000, async () => {
-      const { claims_waiting: waiting } = await node.ask<{ claims_waiting: number }>("/api/health/operations");
+      const { claims_waiting: waiting } = await node.request<{ claims_waiting: number }>("/api/health/operations");
       return waiting === count ? true : undefined;
     });
     return work([
-      { name: "submit, for nobody", times: some, make: () => submit(node, "unwanted") },
+      { name: "submit, for nobody", times: some, send: () => submit(node, "unwanted") },
       {
         name: "submit, and one takes it",
         times: some,
-        make: () => Promise.all([once(events, "taken"), submit(node, "shared")]),
+        send: () => Promise.all([once(events, "taken"), submit(node, "shared")]),
       },
     ]);
   };

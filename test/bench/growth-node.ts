@@ -1,9 +1,9 @@
 /** A node of the growth benchmark: starts it, sends it requests and reads its CPU time. */
 import { readdir, readFile } from "node:fs/promises";
 import { setTimeout as delay } from "node:timers/promises";
-import { askJson, type Question } from "../support/ask.ts";
-import { makeCluster, makePlace, type NodePlace, spawnNode } from "../support/running-cluster.ts";
-import { familyOf } from "./inference/processes.ts";
+import { requestJson, type JsonRequestOptions } from "../support/ask.ts";
+import { createCluster, createNodeSetup, type NodeSetup, spawnNode } from "../support/running-cluster.ts";
+import { getProcessTree } from "./inference/processes.ts";
 import { sampleValue } from "./measure.ts";
 
 export const engines = ["embedded", "etcd", "etcd without cache"] as const;
@@ -19,23 +19,24 @@ const cacheSizes = { etcd: "1Gi", "etcd without cache": "0B" };
 export interface GrowthNode {
   readonly url: string;
   /** @throws if the request is rejected */
-  readonly ask: <Body>(path: string, question?: Question) => Promise<Body>;
+  readonly request: <Body>(path: string, options?: JsonRequestOptions) => Promise<Body>;
   /** Total CPU time of all threads of the node and its etcd. */
-  readonly processorMicroseconds: () => Promise<number>;
+  readonly cpuMicroseconds: () => Promise<number>;
   readonly stop: () => Promise<void>;
 }
 
 export async function startNode(engine: Engine, command: string): Promise<GrowthNode> {
-  const { place, remove } = await placeFor(engine);
+  const { place, remove } = await prepareNode(engine);
   const node = await spawnNode({ ...place, command }).catch(async (error: unknown) => {
     await remove();
     throw error;
   });
-  const family = await familyOf(node.process.pid ?? 0);
+  const family = await getProcessTree(node.process.pid ?? 0);
   return {
     url: place.url,
-    ask: async <Body>(path: string, question?: Question) => (await ask(place.url + path, question)) as Body,
-    processorMicroseconds: () => processorMicroseconds(family),
+    request: async <Body>(path: string, options?: JsonRequestOptions) =>
+      (await requestWithRetry(place.url + path, options)) as Body,
+    cpuMicroseconds: () => readCpuMicroseconds(family),
     stop: async () => {
       node.process.kill("SIGTERM");
       await node.ended;
@@ -44,19 +45,19 @@ export async function startNode(engine: Engine, command: string): Promise<Growth
   };
 }
 
-async function placeFor(engine: Engine): Promise<{ place: NodePlace; remove: () => Promise<void> }> {
+async function prepareNode(engine: Engine): Promise<{ place: NodeSetup; remove: () => Promise<void> }> {
   if (engine === "embedded") {
-    const place = await makePlace({ tasks });
+    const place = await createNodeSetup({ tasks });
     return { place, remove: place.remove };
   }
-  const { members, remove } = await makeCluster(1, { tasks, consensus: { cache_size: cacheSizes[engine] } });
-  return { place: members[0] as NodePlace, remove };
+  const { members, remove } = await createCluster(1, { tasks, consensus: { cache_size: cacheSizes[engine] } });
+  return { place: members[0] as NodeSetup, remove };
 }
 
 /** Retries if an overloaded node responds with 503. */
-async function ask(url: string, question: Question = {}): Promise<unknown> {
+async function requestWithRetry(url: string, options: JsonRequestOptions = {}): Promise<unknown> {
   for (let tries = 1; ; tries += 1) {
-    const { status, body } = await askJson(url, { timeout: 60_000, ...question });
+    const { status, body } = await requestJson(url, { timeout: 60_000, ...options });
     if (status < 300) return body;
     if (status !== 503 || tries === 20) throw new Error(`${url}: ${status} ${JSON.stringify(body)}`);
     await delay(250);
@@ -64,7 +65,7 @@ async function ask(url: string, question: Question = {}): Promise<unknown> {
 }
 
 /** schedstat counts nanoseconds, whereas stat counts hundredths of a second. */
-async function processorMicroseconds(pids: readonly number[]): Promise<number> {
+async function readCpuMicroseconds(pids: readonly number[]): Promise<number> {
   let sum = 0;
   for (const pid of pids) {
     const threads = await readdir(`/proc/${pid}/task`);
@@ -75,10 +76,14 @@ async function processorMicroseconds(pids: readonly number[]): Promise<number> {
 }
 
 /** Runs `work` the given number of times with limited concurrency. */
-export async function repeat(times: number, atOnce: number, work: (index: number) => Promise<unknown>): Promise<void> {
+export async function repeat(
+  times: number,
+  concurrency: number,
+  work: (index: number) => Promise<unknown>,
+): Promise<void> {
   let next = 0;
   await Promise.all(
-    Array.from({ length: atOnce }, async () => {
+    Array.from({ length: concurrency }, async () => {
       while (next < times) await work(next++);
     }),
   );

@@ -2,7 +2,7 @@
  * Checks whether a request gets more expensive as a node's state grows or more workers wait. Nodes of three sizes run at the
  * same time and get one request at a time in turn, so that host noise affects all equally.
  */
-import { type Call, fill, withWorkers, writes } from "./growth-calls.ts";
+import { type Call, fill, withWorkers, createWriteCalls } from "./growth-calls.ts";
 import { type Engine, engines, type GrowthNode, repeat, startNode } from "./growth-node.ts";
 import { percentile } from "./measure.ts";
 
@@ -25,7 +25,7 @@ const rounds = { least: 9, most: 27 } as const;
  */
 const warmUp = { rounds: 15, atOnce: 8 } as const;
 
-interface Line {
+interface Row {
   call: string;
   /** CPU time of the node and its etcd per request at each size, as the median of the rounds. */
   microseconds: number[];
@@ -37,7 +37,7 @@ interface Table {
   engine: Engine;
   of: "tasks, keys, records" | "waiting workers";
   sizes: number[];
-  lines: Line[];
+  lines: Row[];
 }
 
 export interface GrowthReport {
@@ -70,32 +70,39 @@ async function measureEngine(engine: Engine, command: string): Promise<Table[]> 
     const reading = await Promise.all(started.map(async ({ node, size }) => ({ node, calls: await fill(node, size) })));
     // Reads come first, because writes lengthen the operations log.
     const lines = await compare(reading);
-    lines.push(...(await compare(started.map(({ node, size }) => ({ node, calls: writes(node, size) })))));
-    const crowd = (subjects: readonly Subject[]): Promise<Line[]> => {
+    lines.push(...(await compare(started.map(({ node, size }) => ({ node, calls: createWriteCalls(node, size) })))));
+    const compareWithWorkers = (subjects: readonly Subject[]): Promise<Row[]> => {
       const next = started[subjects.length];
       if (next === undefined) return compare(subjects);
-      return withWorkers(next.node, next.workers, (calls) => crowd([...subjects, { node: next.node, calls }]));
+      return withWorkers(next.node, next.workers, (calls) =>
+        compareWithWorkers([...subjects, { node: next.node, calls }]),
+      );
     };
     return [
       { engine, of: "tasks, keys, records", sizes: steps.map(({ size }) => size), lines },
-      { engine, of: "waiting workers", sizes: steps.map(({ workers }) => workers), lines: await crowd([]) },
+      {
+        engine,
+        of: "waiting workers",
+        sizes: steps.map(({ workers }) => workers),
+        lines: await compareWithWorkers([]),
+      },
     ];
   } finally {
     await Promise.all(started.map(({ node }) => node.stop()));
   }
 }
 
-async function compare(subjects: readonly Subject[]): Promise<Line[]> {
+async function compare(subjects: readonly Subject[]): Promise<Row[]> {
   const lines = (subjects[0]?.calls ?? []).map(({ name }, index) => ({
     name,
     cells: subjects.map(({ node, calls }) => ({ node, call: calls[index] as Call, costs: [] as number[] })),
   }));
   for (const { cells } of lines) {
-    await Promise.all(cells.map(({ call }) => repeat(warmUp.rounds * call.times, warmUp.atOnce, call.make)));
+    await Promise.all(cells.map(({ call }) => repeat(warmUp.rounds * call.times, warmUp.atOnce, call.send)));
   }
   const summary = () =>
     lines.map(({ name, cells }) =>
-      lineOf(
+      toRow(
         name,
         cells.map(({ costs }) => costs),
       ),
@@ -103,9 +110,9 @@ async function compare(subjects: readonly Subject[]): Promise<Line[]> {
   for (let round = 0; round < rounds.least || (round < rounds.most && summary().some(grows)); round += 1) {
     for (const { cells } of lines) {
       for (const { node, call, costs } of round % 2 === 0 ? cells : cells.toReversed()) {
-        const before = await node.processorMicroseconds();
-        await repeat(call.times, 1, call.make);
-        costs.push(((await node.processorMicroseconds()) - before) / call.times);
+        const before = await node.cpuMicroseconds();
+        await repeat(call.times, 1, call.send);
+        costs.push(((await node.cpuMicroseconds()) - before) / call.times);
       }
     }
   }
@@ -113,13 +120,13 @@ async function compare(subjects: readonly Subject[]): Promise<Line[]> {
 }
 
 /** @param costs the cost of each round, by size */
-function lineOf(call: string, costs: readonly (readonly number[])[]): Line {
+function toRow(call: string, costs: readonly (readonly number[])[]): Row {
   const microseconds = costs.map((ofSize) => Math.round(percentile(ofSize, 0.5)));
   return { call, microseconds, ratio: Number(((microseconds.at(-1) ?? 0) / (microseconds[0] ?? 0)).toFixed(2)) };
 }
 
 /** Also true if nothing was measured and the ratio is NaN. */
-function grows({ ratio }: Line): boolean {
+function grows({ ratio }: Row): boolean {
   return !(ratio <= allowedRatio);
 }
 

@@ -15,12 +15,12 @@ import {
 import { ensureMaterials } from "../../cli/materials.ts";
 import { startKubernetes, type Kubernetes } from "../support/kubernetes/cluster.ts";
 import { packKit } from "../support/packed-kit.ts";
-import { consumerProgram } from "../support/pulumi-project.ts";
+import { createConsumerStack } from "../support/pulumi-project.ts";
 import { temporaryFolder } from "../support/temporary.ts";
 import { root } from "../support/toolchain.ts";
 
 /** All times are in seconds. */
-export interface KubernetesFigures {
+export interface KubernetesReport {
   objects: number;
   ofTheKit: Timing;
   byHand: Timing;
@@ -49,7 +49,7 @@ const spec = (kubeconfig: string) => ({
 });
 
 /** Starts a Kubernetes cluster and runs the measurements on it. */
-export async function measureKubernetes(): Promise<KubernetesFigures> {
+export async function measureKubernetes(): Promise<KubernetesReport> {
   await using resources = new AsyncDisposableStack();
   const kubernetes = await startKubernetes({ nodes: 3 });
   resources.defer(() => kubernetes.stop());
@@ -57,7 +57,7 @@ export async function measureKubernetes(): Promise<KubernetesFigures> {
   resources.defer(() => rm(folder.path, { recursive: true, force: true }));
   await packKit();
   const program = async (name: string, text: string) => {
-    const stack = await consumerProgram(join(folder.path, name), text);
+    const stack = await createConsumerStack(join(folder.path, name), text);
     const { envVars } = stack.workspace;
     // Use the packaged provider, not the one in the source tree.
     envVars["PATH"] = [join(root, "dist", "kit", "components", "provider"), envVars["PATH"]].join(delimiter);
@@ -66,18 +66,18 @@ export async function measureKubernetes(): Promise<KubernetesFigures> {
   const { value: plan, errors } = planKubernetes(spec(kubernetes.kubeconfig));
   if (plan === undefined) throw new Error(errors.map(({ message }) => message).join("\n"));
   const both = [
-    await program("by-hand", await handWritten(plan, kubernetes, folder.path)),
+    await program("by-hand", await handWrittenProgram(plan, kubernetes, folder.path)),
     await program("kit", clusters(kubernetes, 1)),
   ];
   // Previews come first, because the host stays busy for a while after a cluster is destroyed.
-  const previews = await medians(both, (stack) => stack.preview());
-  const many: KubernetesFigures["clusters"] = [];
+  const previews = await measureMedians(both, (stack) => stack.preview());
+  const many: KubernetesReport["clusters"] = [];
   for (const count of clusterCounts) {
     const stack = await program(`clusters-${count}`, clusters(kubernetes, count));
-    const [seconds = 0] = await medians([stack], () => stack.preview());
+    const [seconds = 0] = await measureMedians([stack], () => stack.preview());
     many.push({ clusters: count, seconds });
   }
-  const ups = await medians(
+  const ups = await measureMedians(
     both,
     (stack) => stack.up(),
     (stack) => stack.destroy(),
@@ -86,7 +86,7 @@ export async function measureKubernetes(): Promise<KubernetesFigures> {
   return { objects: plan.objects.length, ofTheKit, byHand, clusters: many };
 }
 
-export function describeKubernetes({ objects, ofTheKit, byHand, clusters: many }: KubernetesFigures): string {
+export function describeKubernetes({ objects, ofTheKit, byHand, clusters: many }: KubernetesReport): string {
   const line = (name: string, key: keyof Timing) =>
     `${name.padEnd(10)} kit ${ofTheKit[key].toFixed(1).padStart(6)} s   by hand ${byHand[key].toFixed(1).padStart(6)} s   ` +
     `${(ofTheKit[key] / byHand[key]).toFixed(2)}x (aim <= 1.2x)`;
@@ -115,7 +115,7 @@ for (let number = 1; number <= ${count}; number += 1) {
 }
 
 /** Returns a program that declares every object of a cluster explicitly, with its dependencies. */
-async function handWritten(plan: KubernetesPlan, kubernetes: Kubernetes, folder: string): Promise<string> {
+async function handWrittenProgram(plan: KubernetesPlan, kubernetes: Kubernetes, folder: string): Promise<string> {
   const kept = join(folder, "materials");
   await mkdir(kept);
   const certificates = { clusterName: plan.spec.name, nodes: certificateSubjects(plan) };
@@ -139,14 +139,14 @@ function className({ apiVersion, kind }: { apiVersion: string; kind: string }): 
   return `k8s.${module}.${version ?? ""}.${kind}`;
 }
 
-async function secondsOf(work: () => Promise<unknown>): Promise<number> {
+async function measureSeconds(work: () => Promise<unknown>): Promise<number> {
   const begin = performance.now();
   await work();
   return (performance.now() - begin) / 1000;
 }
 
 /** Returns each stack's median time in seconds over interleaved rounds. `undo` is not timed. */
-async function medians(
+async function measureMedians(
   stacks: readonly Stack[],
   work: (stack: Stack) => Promise<unknown>,
   undo?: (stack: Stack) => Promise<unknown>,
@@ -154,7 +154,7 @@ async function medians(
   const all = stacks.map((): number[] => []);
   for (let round = 0; round < rounds; round += 1) {
     for (const [index, stack] of stacks.entries()) {
-      all[index]?.push(await secondsOf(() => work(stack)));
+      all[index]?.push(await measureSeconds(() => work(stack)));
       await undo?.(stack);
     }
   }

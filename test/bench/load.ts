@@ -4,7 +4,7 @@ import { Connection } from "./connection.ts";
 import { generate, kind } from "./generator.ts";
 import { sampleValue } from "./measure.ts";
 
-function requestOf(key: number, host: string): string {
+function formatRequest(key: number, host: string): string {
   const head = `/api/v1/kv/bench/${key} HTTP/1.1\r\nhost: ${host}\r\n`;
   if (kind === "read") return `GET ${head}\r\n`;
   const body = kind === "unique" ? uniqueValue(key) : sampleValue;
@@ -23,7 +23,7 @@ await generate((url) => {
     connection ??= new Connection(Number(port), (gone) => {
       if (gone === connection) connection = undefined;
     });
-    connection.send(requestOf(key, host), {
+    connection.send(formatRequest(key, host), {
       ended: ({ status, how }) => {
         done(status === 200 && how === "whole");
       },

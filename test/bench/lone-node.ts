@@ -1,14 +1,14 @@
 /** Benchmarks a single node with the embedded engine against bare fastify in the same run. */
-import { makePlace, spawnNode, type NodePlace } from "../support/running-cluster.ts";
+import { createNodeSetup, spawnNode, type NodeSetup } from "../support/running-cluster.ts";
 import { startBareServer } from "./bare-server.ts";
 import { fillThroughApi } from "./fill.ts";
-import { type Kind, percentile, rssOf } from "./measure.ts";
-import { describeRounds, inTurn, manyClients, ratioOf, type Rounds, type Side, warmUp } from "./rounds.ts";
+import { type Kind, percentile, readRssMegabytes } from "./measure.ts";
+import { describeRounds, runRounds, manyClients, medianRatio, type Rounds, type Scenario, warmUp } from "./rounds.ts";
 
 /** Targets: 10,000 writes and 15,000 reads for every 30,000 responses of bare fastify. */
 const aims = { write: 0.33, read: 0.5, rssMegabytes: 120, readyMilliseconds: 1_000 } as const;
 
-export interface LoneNodeReport {
+export interface SingleNodeReport {
   loads: Rounds[];
   /** Throughput with many clients, as a fraction of bare fastify's. */
   ratio: Record<Kind, number>;
@@ -19,28 +19,28 @@ export interface LoneNodeReport {
 }
 
 /** Measures startup time, load and memory. @param command the node executable */
-export async function measureLoneNode(seconds: number, command: string): Promise<LoneNodeReport> {
-  const place = { ...(await makePlace()), command };
+export async function measureSingleNode(seconds: number, command: string): Promise<SingleNodeReport> {
+  const place = { ...(await createNodeSetup()), command };
   const bare = await startBareServer();
   try {
-    const ready = await startTimes(place);
+    const ready = await measureStartup(place);
     const node = await spawnNode(place);
     try {
       const { pid = 0 } = node.process;
-      const atStart = await rssOf(pid);
+      const atStart = await readRssMegabytes(pid);
       await fillThroughApi(place.url);
       const own = { generator: "load.ts", addresses: [place.url], pids: [pid] } as const;
-      const sides: Side[] = [
+      const sides: Scenario[] = [
         { ...own, name: "bare fastify", kind: "read", addresses: [bare.url], pids: [bare.pid] },
         { ...own, name: "write", kind: "write" },
         { ...own, name: "read", kind: "read" },
       ];
       await warmUp(sides);
-      const many = await inTurn(sides, manyClients, seconds, 5);
-      const after = await rssOf(pid);
-      const ratio = (kind: Kind): number => ratioOf(many, "perSecond", kind, "bare fastify");
+      const many = await runRounds(sides, manyClients, seconds, 5);
+      const after = await readRssMegabytes(pid);
+      const ratio = (kind: Kind): number => medianRatio(many, "perSecond", kind, "bare fastify");
       return {
-        loads: [await inTurn(sides, 1, seconds, 1), many],
+        loads: [await runRounds(sides, 1, seconds, 1), many],
         ratio: { write: ratio("write"), read: ratio("read") },
         ready,
         rss_megabytes: { at_start: atStart, after },
@@ -57,7 +57,7 @@ export async function measureLoneNode(seconds: number, command: string): Promise
 }
 
 /** Returns the first startup time, which fills the caches, and the median of the later ones. */
-async function startTimes(place: NodePlace): Promise<{ first: number; later: number }> {
+async function measureStartup(place: NodeSetup): Promise<{ first: number; later: number }> {
   const times: number[] = [];
   for (let start = 0; start < 4; start += 1) {
     const node = await spawnNode(place);
@@ -69,7 +69,7 @@ async function startTimes(place: NodePlace): Promise<{ first: number; later: num
   return { first: Math.round(first), later: Math.round(percentile(rest, 0.5)) };
 }
 
-export function describeLoneNode({ loads, ratio, ready, rss_megabytes: rss }: LoneNodeReport): string {
+export function describeSingleNode({ loads, ratio, ready, rss_megabytes: rss }: SingleNodeReport): string {
   return [
     "one node, durable writes and linearizable reads through HTTP:",
     describeRounds(loads),

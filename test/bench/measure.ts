@@ -60,12 +60,12 @@ export async function measure(
   };
 }
 
-export async function rssOf(pid: number | undefined): Promise<number> {
+export async function readRssMegabytes(pid: number | undefined): Promise<number> {
   const status = await readFile(`/proc/${pid ?? 0}/status`, "utf8");
   return Math.round(Number(/VmRSS:\s+(\d+) kB/.exec(status)?.[1] ?? 0) / 1024);
 }
 
-export async function childrenOf(pid: number): Promise<number[]> {
+export async function getChildPids(pid: number): Promise<number[]> {
   const children = await readFile(`/proc/${pid}/task/${pid}/children`, "utf8");
   return children.split(" ").filter(Boolean).map(Number);
 }

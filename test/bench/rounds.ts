@@ -7,7 +7,7 @@ import { cpuSeconds } from "./inference/processes.ts";
 import { type Generator, type Kind, measure, percentile } from "./measure.ts";
 
 /** One load on one set of servers. */
-export interface Side {
+export interface Scenario {
   name: string;
   generator: Generator;
   addresses: readonly string[];
@@ -16,7 +16,7 @@ export interface Side {
   pids: readonly number[];
 }
 
-export interface Figures {
+export interface LoadStats {
   perSecond: number;
   p50Milliseconds: number;
   p99Milliseconds: number;
@@ -30,7 +30,7 @@ export interface Figures {
 export interface Rounds {
   clients: number;
   names: string[];
-  rounds: Figures[][];
+  rounds: LoadStats[][];
   /** Number of rounds discarded because of host noise. */
   disturbed: number;
   /** True if every round was disturbed, in which case `rounds` holds those. */
@@ -44,41 +44,46 @@ const warmUpSeconds = 10;
 /** A round is disturbed if other programs and CPU steal took more than this share of the host. */
 const disturbedShare = 0.1;
 
-export async function warmUp(sides: readonly Side[]): Promise<void> {
-  for (const { generator, addresses, kind } of sides)
+export async function warmUp(scenarios: readonly Scenario[]): Promise<void> {
+  for (const { generator, addresses, kind } of scenarios)
     await measure(generator, addresses, kind, manyClients, warmUpSeconds);
 }
 
 /** Runs `count` rounds, plus at most as many again to replace disturbed ones. */
-export async function inTurn(sides: readonly Side[], clients: number, seconds: number, count: number): Promise<Rounds> {
-  const all = [...new Set(sides.flatMap(({ pids }) => pids))];
-  const [calm, disturbed]: [Figures[][], Figures[][]] = [[], []];
-  for (let round = 0; calm.length < count && round < 2 * count; round += 1) {
-    const figures = new Map<Side, Figures>();
+export async function runRounds(
+  scenarios: readonly Scenario[],
+  clients: number,
+  seconds: number,
+  count: number,
+): Promise<Rounds> {
+  const all = [...new Set(scenarios.flatMap(({ pids }) => pids))];
+  const [clean, disturbed]: [LoadStats[][], LoadStats[][]] = [[], []];
+  for (let round = 0; clean.length < count && round < 2 * count; round += 1) {
+    const stats = new Map<Scenario, LoadStats>();
     let worst = 0;
     // Alternate the order, because the first is slightly slower.
-    for (const side of round % 2 === 0 ? sides : sides.toReversed()) {
-      const { foreignShare, ...own } = await load(side, all, clients, seconds);
-      figures.set(side, own);
+    for (const scenario of round % 2 === 0 ? scenarios : scenarios.toReversed()) {
+      const { foreignShare, ...own } = await load(scenario, all, clients, seconds);
+      stats.set(scenario, own);
       worst = Math.max(worst, foreignShare);
     }
-    (worst > disturbedShare ? disturbed : calm).push(sides.flatMap((side) => figures.get(side) ?? []));
+    (worst > disturbedShare ? disturbed : clean).push(scenarios.flatMap((scenario) => stats.get(scenario) ?? []));
   }
-  const onlyDisturbed = calm.length === 0;
-  const names = sides.map(({ name }) => name);
-  return { clients, names, rounds: onlyDisturbed ? disturbed : calm, disturbed: disturbed.length, onlyDisturbed };
+  const onlyDisturbed = clean.length === 0;
+  const names = scenarios.map(({ name }) => name);
+  return { clients, names, rounds: onlyDisturbed ? disturbed : clean, disturbed: disturbed.length, onlyDisturbed };
 }
 
 async function load(
-  { generator, addresses, kind, pids }: Side,
+  { generator, addresses, kind, pids }: Scenario,
   all: readonly number[],
   clients: number,
   seconds: number,
-): Promise<Figures & { foreignShare: number }> {
-  const look = () => Promise.all([usedBy(pids), usedBy(all), machineTime()]);
-  const [ownBefore, allBefore, before] = await look();
+): Promise<LoadStats & { foreignShare: number }> {
+  const sampleCpu = () => Promise.all([sumCpuSeconds(pids), sumCpuSeconds(all), readHostCpuTime()]);
+  const [ownBefore, allBefore, before] = await sampleCpu();
   const measured = await measure(generator, addresses, kind, clients, seconds);
-  const [ownAfter, allAfter, after] = await look();
+  const [ownAfter, allAfter, after] = await sampleCpu();
   const { answered, perSecond, p50Milliseconds, p99Milliseconds, clientMicroseconds, refused, lifeSeconds } = measured;
   const foreign = after.taken - before.taken - (allAfter - allBefore) - lifeSeconds;
   return {
@@ -89,12 +94,12 @@ async function load(
 }
 
 /** Returns the total CPU time of these processes and their children. */
-export async function usedBy(pids: readonly number[]): Promise<number> {
+export async function sumCpuSeconds(pids: readonly number[]): Promise<number> {
   return (await Promise.all(pids.map(cpuSeconds))).reduce((sum, seconds) => sum + seconds, 0);
 }
 
 /** Returns the CPU time of all cores in seconds. Steal time counts as taken. */
-async function machineTime(): Promise<{ total: number; taken: number }> {
+async function readHostCpuTime(): Promise<{ total: number; taken: number }> {
   const ticks = (await readFile("/proc/stat", "utf8")).split(/\s+/, 9).slice(1).map(Number);
   const total = ticks.reduce((sum, value) => sum + value, 0);
   const [, , , idle = 0, waiting = 0] = ticks;
@@ -102,8 +107,8 @@ async function machineTime(): Promise<{ total: number; taken: number }> {
 }
 
 /** Returns the median over all rounds of a metric's ratio between two scenarios. */
-export function ratioOf({ names, rounds }: Rounds, figure: keyof Figures, of: string, to: string): number {
-  const valueIn = (round: Figures[], name: string): number => round[names.indexOf(name)]?.[figure] ?? Number.NaN;
+export function medianRatio({ names, rounds }: Rounds, metric: keyof LoadStats, of: string, to: string): number {
+  const valueIn = (round: LoadStats[], name: string): number => round[names.indexOf(name)]?.[metric] ?? Number.NaN;
   const ratios = rounds.map((round) => valueIn(round, of) / valueIn(round, to));
   return Number(percentile(ratios, 0.5).toFixed(2));
 }
@@ -122,10 +127,10 @@ export function describeRounds(all: readonly Rounds[]): string {
   return [
     line(["", "clients", "per s", "p50 ms", "p99 ms", "server µs", "client µs", "refused"]),
     ...all.flatMap(({ clients, names, rounds, disturbed, onlyDisturbed }) => [
-      ...names.map((name, side) => {
-        const values = (figure: keyof Figures): number[] => rounds.map((round) => round[side]?.[figure] ?? 0);
+      ...names.map((name, scenario) => {
+        const values = (metric: keyof LoadStats): number[] => rounds.map((round) => round[scenario]?.[metric] ?? 0);
         const refused = values("refused").reduce((sum, count) => sum + count, 0);
-        return line([name, clients, ...shown.map((figure) => percentile(values(figure), 0.5)), refused]);
+        return line([name, clients, ...shown.map((metric) => percentile(values(metric), 0.5)), refused]);
       }),
       onlyDisturbed
         ? `  all ${disturbed} rounds were disturbed by other programs: these figures say little`

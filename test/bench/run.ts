@@ -22,7 +22,7 @@ import { describeInference } from "./inference/describe.ts";
 import { measureInference } from "./inference/inference.ts";
 import { targetNames } from "./inference/targets.ts";
 import { describeKubernetes, measureKubernetes } from "./kubernetes.ts";
-import { describeLoneNode, measureLoneNode } from "./lone-node.ts";
+import { describeSingleNode, measureSingleNode } from "./lone-node.ts";
 
 const { values } = parseArgs({
   options: {
@@ -46,9 +46,9 @@ process.on("exit", () => {
 const program = values.program === undefined ? (await bundleRuntime(folder)).entry : resolve(values.program);
 const report: Record<string, unknown> = { machine };
 if (values.only === undefined || values.only === "lone-node") {
-  const lone = await measureLoneNode(seconds, program);
-  report["lone_node"] = lone;
-  if (!values.json) process.stdout.write(`${describeLoneNode(lone)}\n\n`);
+  const single = await measureSingleNode(seconds, program);
+  report["lone_node"] = single;
+  if (!values.json) process.stdout.write(`${describeSingleNode(single)}\n\n`);
 }
 if (values.only === undefined || values.only === "cluster") {
   process.env["QUORUMKIT_ETCD"] ??= await provideEtcd();
@@ -88,8 +88,8 @@ if (values.only === "inference-soak") {
   if (!values.json) process.stdout.write(`${describeSoak(soaked)}\n`);
 }
 if (values.only === "kubernetes") {
-  const figures = await measureKubernetes();
-  report["kubernetes"] = figures;
-  if (!values.json) process.stdout.write(`${describeKubernetes(figures)}\n`);
+  const result = await measureKubernetes();
+  report["kubernetes"] = result;
+  if (!values.json) process.stdout.write(`${describeKubernetes(result)}\n`);
 }
 if (values.json) process.stdout.write(`${JSON.stringify(report)}\n`);

@@ -1,6 +1,6 @@
 /** API responses for a fake fleet of model servers of any size. */
 import type { Backend, InferenceStats, Model } from "../../node-runtime/status-page/answers.d.ts";
-import type { Answers } from "./stub-node.ts";
+import type { StubResponses } from "./stub-node.ts";
 
 const families = [
   "llama3.2",
@@ -16,7 +16,7 @@ const sizes = ["1b", "3b", "8b", "14b", "32b"];
 const gibibyte = 1024 ** 3;
 
 /** Deterministic. */
-function digestOf(text: string): string {
+function fakeDigest(text: string): string {
   return Buffer.from(text).toString("hex").padEnd(64, "0").slice(0, 64);
 }
 
@@ -29,25 +29,25 @@ function modelNames(count: number): string[] {
 }
 
 /** Creates model servers and models. Each model is on two servers, and some copies are loaded. */
-export function fleetOf(nodes: number, models: number): { backends: Backend[]; models: Model[] } {
+export function createFleet(nodes: number, models: number): { backends: Backend[]; models: Model[] } {
   const ids = Array.from({ length: nodes }, (_, index) => `ollamamax-dev-${index + 1}/local`);
   const listed = modelNames(models).map((name, index): Model => {
     const wanted = Math.min(2, nodes);
-    const holders = ids.filter((_id, place) => (place - index * 3 + nodes * models) % nodes < wanted);
+    const holders = ids.filter((_id, position) => (position - index * 3 + nodes * models) % nodes < wanted);
     return {
       name,
-      digest: digestOf(name),
+      digest: fakeDigest(name),
       size: Math.round((0.3 + ((index * 7) % 13)) * gibibyte),
       wanted_copies: wanted,
-      copies: holders.map((id, place) => ({
+      copies: holders.map((id, position) => ({
         backend: id,
         node_id: id.split("/")[0] ?? "",
-        loaded: (index + place) % 3 === 0,
-        digest: digestOf(name),
+        loaded: (index + position) % 3 === 0,
+        digest: fakeDigest(name),
       })),
     };
   });
-  const backends = ids.map((id, place): Backend => {
+  const backends = ids.map((id, position): Backend => {
     const own = listed.flatMap(({ name, digest, size, copies }) =>
       copies.filter(({ backend }) => backend === id).map(({ loaded }) => ({ name, digest, size, loaded })),
     );
@@ -63,15 +63,15 @@ export function fleetOf(nodes: number, models: number): { backends: Backend[]; m
       draining: false,
       breaker: "closed",
       warmth: 1,
-      in_flight: place % 2,
-      load: place % 5,
+      in_flight: position % 2,
+      load: position % 5,
       max_concurrent: 4,
-      latency_ms: 32.4 + place * 11,
+      latency_ms: 32.4 + position * 11,
       models: own.map(({ loaded, ...rest }) => ({
         ...rest,
         loaded: loaded ? { size_vram: Math.round(rest.size * 1.2), expires_at: "2026-01-01T00:00:00Z" } : null,
       })),
-      local: place === 0,
+      local: position === 0,
     };
   });
   return { backends, models: listed };
@@ -100,10 +100,10 @@ export const idle: InferenceStats = {
 };
 
 /** Returns all responses that the page requests from an ollamamax node. */
-export function answersOf(
+export function createResponses(
   { backends, models }: { backends: readonly Backend[]; models: readonly Model[] },
   stats: InferenceStats,
-): Answers {
+): StubResponses {
   const id = "ollamamax-dev-1";
   const times = Array.from({ length: 30 }, (_, index) => new Date(Date.now() - (30 - index) * 5_000).toISOString());
   const column = (of: (index: number) => number) => times.map((_time, index) => of(index));

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import type { Browser, Page } from "playwright-core";
 import { openPage, startBrowser } from "./browser.ts";
-import { answersOf, busy, fleetOf, idle } from "./inference-answers.ts";
+import { createResponses, busy, createFleet, idle } from "./inference-answers.ts";
 import { startStubNode } from "./stub-node.ts";
 
 let browser: Browser;
@@ -17,7 +17,7 @@ after(async () => {
 });
 
 /** Returns the visible text of a table's rows. */
-async function rowsOf(page: Page, table: string): Promise<string[][]> {
+async function readRows(page: Page, table: string): Promise<string[][]> {
   await page.locator(`${table} tbody`).waitFor();
   const rows = await page.locator(`${table} tbody tr`).all();
   return Promise.all(
@@ -31,7 +31,7 @@ async function rowsOf(page: Page, table: string): Promise<string[][]> {
 const overflow = "document.documentElement.scrollWidth - innerWidth";
 
 test("shows stats, model servers and model locations for a small cluster", async () => {
-  const fleet = fleetOf(3, 3);
+  const fleet = createFleet(3, 3);
   const [first, second, third] = fleet.backends;
   assert.ok(first && second && third);
   Object.assign(first, { warmth: 0.4 });
@@ -40,9 +40,9 @@ test("shows stats, model servers and model locations for a small cluster", async
   const copies = fleet.models[0]?.copies;
   assert.ok(copies?.[1]);
   copies[1].digest = "0".repeat(64);
-  await using node = await startStubNode(answersOf(fleet, busy));
+  await using node = await startStubNode(createResponses(fleet, busy));
   const { page, problems, requests } = await openPage(browser, node.url);
-  assert.deepEqual(await rowsOf(page, "#backend-list"), [
+  assert.deepEqual(await readRows(page, "#backend-list"), [
     [
       "ollamamax-dev-1/local 0.9.6",
       "healthy came back, gets 40 % of its share",
@@ -72,7 +72,7 @@ test("shows stats, model servers and model locations for a small cluster", async
     "ollamamax-dev-2",
     "ollamamax-dev-3",
   ]);
-  assert.deepEqual(await rowsOf(page, "#model-grid"), [
+  assert.deepEqual(await readRows(page, "#model-grid"), [
     ["gemma3:1b", "1.3 GiB", "2/2", "copy", "1.56 GiB loaded, 1.56 GiB in memory, out of the rotation", "no copy"],
     [
       "llama3.2:1b",
@@ -110,12 +110,12 @@ test("shows stats, model servers and model locations for a small cluster", async
 });
 
 test("fits many nodes and models in the window and scrolls with the keyboard", async () => {
-  const fleet = fleetOf(15, 40);
+  const fleet = createFleet(15, 40);
   fleet.models[39]?.copies.splice(0);
-  await using node = await startStubNode(answersOf(fleet, busy));
+  await using node = await startStubNode(createResponses(fleet, busy));
   for (const width of [1280, 390]) {
     const { page, problems } = await openPage(browser, node.url, { viewport: { width, height: 800 } });
-    const [top] = await rowsOf(page, "#model-grid");
+    const [top] = await readRows(page, "#model-grid");
     assert.deepEqual(top?.slice(2, 4), ["0/2", "no copy"]);
     assert.equal(await page.locator("#model-grid tbody tr").count(), 40);
     const headings = page.locator("#model-grid thead abbr");
@@ -139,15 +139,15 @@ test("fits many nodes and models in the window and scrolls with the keyboard", a
 });
 
 test("shows changes on the next poll and keeps the scroll position", async () => {
-  const fleet = fleetOf(7, 40);
-  await using node = await startStubNode(answersOf(fleet, idle));
+  const fleet = createFleet(7, 40);
+  await using node = await startStubNode(createResponses(fleet, idle));
   const { page } = await openPage(browser, node.url);
-  await rowsOf(page, "#model-grid");
+  await readRows(page, "#model-grid");
   await page.evaluate("document.querySelector('#model-grid').scrollTop = 200");
   const [first] = fleet.backends;
   assert.ok(first);
   Object.assign(first, { healthy: false, reason: "no answer within 5 s" });
-  node.answers = answersOf(fleet, busy);
+  node.answers = createResponses(fleet, busy);
   await page.locator("#backend-list .remark", { hasText: "no answer within 5 s" }).waitFor();
   assert.equal(await page.locator("#inference-stats dd").first().textContent(), "42.7 /s");
   assert.equal(await page.locator("#backend-count").textContent(), "6 of 7 healthy");
@@ -156,7 +156,7 @@ test("shows changes on the next poll and keeps the scroll position", async () =>
 });
 
 test("shows a notice if the cluster has no model servers", async () => {
-  await using node = await startStubNode(answersOf(fleetOf(0, 0), idle));
+  await using node = await startStubNode(createResponses(createFleet(0, 0), idle));
   const { page, problems } = await openPage(browser, node.url);
   await page.getByText("No model server is known. inference.backends of the config names them.").waitFor();
   await page.getByText("No model server has a model yet.").waitFor();
@@ -168,23 +168,23 @@ test("shows a notice if the cluster has no model servers", async () => {
 });
 
 test("names the data that failed to load and shows the rest", async () => {
-  const answers = answersOf(fleetOf(2, 2), busy);
-  answers["/api/v1/inference/stats"] = { status: 503, body: { detail: "not now" } };
-  await using node = await startStubNode(answers);
+  const responses = createResponses(createFleet(2, 2), busy);
+  responses["/api/v1/inference/stats"] = { status: 503, body: { detail: "not now" } };
+  await using node = await startStubNode(responses);
   const { page } = await openPage(browser, node.url);
   await page.locator("#trouble", { hasText: "inference: not now" }).waitFor();
-  assert.equal((await rowsOf(page, "#backend-list")).length, 2);
+  assert.equal((await readRows(page, "#backend-list")).length, 2);
   await page.context().close();
 });
 
 test("renders model names as plain text", async () => {
-  const fleet = fleetOf(1, 1);
+  const fleet = createFleet(1, 1);
   const [model] = fleet.models;
   assert.ok(model);
   model.name = `<img src="/none" onerror="document.title='hacked'">`;
-  await using node = await startStubNode(answersOf(fleet, busy));
+  await using node = await startStubNode(createResponses(fleet, busy));
   const { page, problems } = await openPage(browser, node.url);
-  const [[name] = []] = await rowsOf(page, "#model-grid");
+  const [[name] = []] = await readRows(page, "#model-grid");
   assert.equal(name, model.name);
   assert.equal(await page.locator("img").count(), 0);
   assert.deepEqual(problems, []);
@@ -192,11 +192,11 @@ test("renders model names as plain text", async () => {
 });
 
 test("hides the panel for another system or if the routes are missing", async () => {
-  const answers = answersOf(fleetOf(1, 1), busy);
-  const ready = answers["/api/v1/ready"];
+  const responses = createResponses(createFleet(1, 1), busy);
+  const ready = responses["/api/v1/ready"];
   assert.ok(ready);
-  const other = { ...answers, "/api/v1/ready": { ...ready, body: { ...(ready.body as object), system: "maif" } } };
-  const without = Object.fromEntries(Object.entries(answers).filter(([path]) => !path.includes("/inference/")));
+  const other = { ...responses, "/api/v1/ready": { ...ready, body: { ...(ready.body as object), system: "maif" } } };
+  const without = Object.fromEntries(Object.entries(responses).filter(([path]) => !path.includes("/inference/")));
   for (const [given, asked] of [
     [other, false],
     [without, true],

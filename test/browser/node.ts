@@ -1,19 +1,19 @@
 /** A real node for browser tests, which can be killed and restarted at the same address. */
-import { makePlace, spawnNode, type NodePlace, type SpawnedNode } from "../support/running-cluster.ts";
+import { createNodeSetup, spawnNode, type NodeSetup, type SpawnedNode } from "../support/running-cluster.ts";
 
 export class NodeProcess {
   readonly url: string;
-  readonly #place: NodePlace;
+  readonly #setup: NodeSetup;
   #node: SpawnedNode | undefined;
 
-  constructor(place: NodePlace) {
-    this.url = place.url;
-    this.#place = place;
+  constructor(setup: NodeSetup) {
+    this.url = setup.url;
+    this.#setup = setup;
   }
 
   /** Resolves when the node is ready. */
   async start(): Promise<void> {
-    this.#node = await spawnNode(this.#place);
+    this.#node = await spawnNode(this.#setup);
   }
 
   /** Kills the process, like a crash. */
@@ -25,7 +25,7 @@ export class NodeProcess {
 
   async [Symbol.asyncDispose](): Promise<void> {
     await this.kill();
-    await this.#place.remove();
+    await this.#setup.remove();
   }
 
   /** Sends a POST request. @throws Error with the response body unless the request succeeds */
@@ -40,7 +40,7 @@ export class NodeProcess {
 
 /** Creates and starts a node. `overrides` are config sections. */
 export async function startNode(overrides: Readonly<Record<string, unknown>> = {}): Promise<NodeProcess> {
-  const node = new NodeProcess(await makePlace({ ...overrides, monitoring: { enabled: false } }));
+  const node = new NodeProcess(await createNodeSetup({ ...overrides, monitoring: { enabled: false } }));
   try {
     await node.start();
     return node;

@@ -17,7 +17,7 @@ after(async () => {
 });
 
 /** Waits until an element has exactly this text. On timeout, reports the actual text. */
-async function shows(page: Page, selector: string, text: string): Promise<void> {
+async function expectText(page: Page, selector: string, text: string): Promise<void> {
   const target = page.locator(selector);
   const exact = new RegExp(`^${text.replace(/[.*+?^${}()|[\]\\]/g, "\\$&")}$`);
   try {
@@ -28,7 +28,7 @@ async function shows(page: Page, selector: string, text: string): Promise<void> 
   }
 }
 
-async function fact(page: Page, name: string): Promise<string | null> {
+async function readFact(page: Page, name: string): Promise<string | null> {
   return page
     .locator("#facts > div")
     .filter({ has: page.getByText(name, { exact: true }) })
@@ -42,15 +42,15 @@ test("shows the node's identity, health and load", async () => {
     cluster: { name: "build-farm" },
   });
   const { page, problems, requests } = await openPage(browser, node.url);
-  await shows(page, "#node-id", "coordinator-1");
-  await shows(page, "#state", "Healthy");
+  await expectText(page, "#node-id", "coordinator-1");
+  await expectText(page, "#state", "Healthy");
   assert.equal(await page.title(), "Healthy: coordinator-1");
-  await shows(page, "#subtitle", `system coordinator · cluster build-farm · leader · version ${runtimeVersion}`);
-  assert.equal(await fact(page, "Cluster"), "build-farm");
-  assert.equal(await fact(page, "Role"), "member, leader in term 1");
-  assert.equal(await fact(page, "API"), node.url.replace("http://", ""));
-  assert.equal(await fact(page, "Place"), "eu-north");
-  assert.equal(await fact(page, "Labels"), "team=platform");
+  await expectText(page, "#subtitle", `system coordinator · cluster build-farm · leader · version ${runtimeVersion}`);
+  assert.equal(await readFact(page, "Cluster"), "build-farm");
+  assert.equal(await readFact(page, "Role"), "member, leader in term 1");
+  assert.equal(await readFact(page, "API"), node.url.replace("http://", ""));
+  assert.equal(await readFact(page, "Place"), "eu-north");
+  assert.equal(await readFact(page, "Labels"), "team=platform");
   assert.match((await page.locator("#freshness").textContent()) ?? "", /^up .+ · answered at \d\d:\d\d:\d\d$/);
   const marks = await page.locator(".check .mark").allTextContents();
   assert.ok(marks.length >= 4);
@@ -75,27 +75,27 @@ test("shows the node's identity, health and load", async () => {
 test("shows a task from submission to completion", async () => {
   await using node = await startNode();
   const { page, problems } = await openPage(browser, node.url);
-  await shows(page, "#task-list", "No tasks yet.");
+  await expectText(page, "#task-list", "No tasks yet.");
   const { id } = (await node.call("/api/v1/tasks", { type: "build" })) as { id: string };
-  await shows(page, "#task-list .tag", "pending");
-  await shows(page, "[data-state=pending]", "1 pending");
+  await expectText(page, "#task-list .tag", "pending");
+  await expectText(page, "[data-state=pending]", "1 pending");
   assert.equal(await page.locator("#task-list code").getAttribute("title"), id);
   const claimed = (await node.call("/api/v1/tasks/claim", { worker_id: "worker-7" })) as {
     tasks: { claim: { fencing_token: number } }[];
   };
-  await shows(page, "#task-list .tag", "running");
-  await shows(page, "#task-list td:nth-child(5)", "worker-7");
+  await expectText(page, "#task-list .tag", "running");
+  await expectText(page, "#task-list td:nth-child(5)", "worker-7");
   await node.call(`/api/v1/tasks/${id}/complete`, { fencing_token: claimed.tasks[0]?.claim.fencing_token });
-  await shows(page, "#task-list .tag", "completed");
-  await shows(page, "[data-state=completed]", "1 completed");
-  await shows(page, "#operation-list tbody tr:nth-child(1) td:nth-child(4)", "running → completed");
+  await expectText(page, "#task-list .tag", "completed");
+  await expectText(page, "[data-state=completed]", "1 completed");
+  await expectText(page, "#operation-list tbody tr:nth-child(1) td:nth-child(4)", "running → completed");
   const changes = await page.locator("#operation-list td:nth-child(4)").allTextContents();
   assert.deepEqual(changes, ["running → completed", "pending → running", "new → pending"]);
   await page.getByRole("button", { name: "0 failed" }).click();
-  await shows(page, "#task-list", "No task is failed.");
+  await expectText(page, "#task-list", "No task is failed.");
   assert.equal(await page.locator("[data-state=failed]").getAttribute("aria-pressed"), "true");
   await page.keyboard.press("Enter");
-  await shows(page, "#task-list .tag", "completed");
+  await expectText(page, "#task-list .tag", "completed");
   assert.deepEqual(problems, []);
   await page.context().close();
 });
@@ -103,7 +103,7 @@ test("shows a task from submission to completion", async () => {
 test("announces maintenance mode and renders its reason as plain text", async () => {
   await using node = await startNode();
   const { page, problems } = await openPage(browser, node.url);
-  await shows(page, "#state", "Healthy");
+  await expectText(page, "#state", "Healthy");
   assert.equal(await page.locator("#maintenance").isVisible(), false);
   const reason = `<img src="/none" onerror="document.title='hacked'">`;
   await node.call("/api/maintenance/enable", { reason });
@@ -129,31 +129,31 @@ test("sends a credential if the node requires one, and shows no secrets", async 
     },
   });
   const { page, problems, requests } = await openPage(browser, node.url);
-  await shows(page, "#credential-text", "This node asks for a credential.");
-  await shows(page, "#state", "Ready");
+  await expectText(page, "#credential-text", "This node asks for a credential.");
+  await expectText(page, "#state", "Ready");
   const input = page.getByPlaceholder("API key or token");
   await input.fill("wrong-key-000000000000");
   await input.press("Enter");
-  await shows(page, "#credential-text", "The node doesn't accept this credential: the credential is not known");
+  await expectText(page, "#credential-text", "The node doesn't accept this credential: the credential is not known");
   assert.equal(await page.locator("#config").isVisible(), false);
   await input.fill(key);
   await input.press("Enter");
-  await shows(page, "#state", "Healthy");
+  await expectText(page, "#state", "Healthy");
   // The header may update before the rest of the page is rendered.
   await page.locator("#credential").waitFor({ state: "hidden" });
   // Security options are visible only to administrators, and secrets are never shown.
   await page.getByLabel("Search").fill("security");
-  await shows(page, "#config-found", "0 options");
+  await expectText(page, "#config-found", "0 options");
   await page.reload();
   await input.fill(admin);
   await input.press("Enter");
-  await shows(page, "#state", "Healthy");
+  await expectText(page, "#state", "Healthy");
   await page.locator("#credential").waitFor({ state: "hidden" });
   await page.getByLabel("Search").fill("security admin_token");
-  await shows(page, "#config-found", "1 option");
-  await shows(page, ".options > div:visible dd.secret", "(hidden)");
+  await expectText(page, "#config-found", "1 option");
+  await expectText(page, ".options > div:visible dd.secret", "(hidden)");
   await page.getByLabel("Search").fill("security key");
-  await shows(page, '.options > div:has(dt:text-is("security.api_keys[0].key")) dd', "(hidden)");
+  await expectText(page, '.options > div:has(dt:text-is("security.api_keys[0].key")) dd', "(hidden)");
   const everything = [await page.content(), await page.innerText("body"), page.url(), ...requests].join("\n");
   for (const secret of [admin, key]) assert.equal(everything.includes(secret), false);
   assert.equal(await page.evaluate("localStorage.length + sessionStorage.length + document.cookie.length"), 0);
@@ -169,16 +169,16 @@ test("sends a credential if the node requires one, and shows no secrets", async 
 test("reports an unreachable node and recovers when it is back", async () => {
   await using node = await startNode();
   const { page, problems } = await openPage(browser, node.url);
-  await shows(page, "#state", "Healthy");
+  await expectText(page, "#state", "Healthy");
   await node.kill();
-  await shows(page, "#state", "No answer");
+  await expectText(page, "#state", "No answer");
   const text = (await page.locator("#no-answer-text").textContent()) ?? "";
   assert.match(text, /^No answer since \d\d:\d\d:\d\d \(.+\)\. What is shown here is from then\.$/);
-  await shows(page, "#node-id", "node-1");
+  await expectText(page, "#node-id", "node-1");
   assert.equal(await page.title(), "No answer: node-1");
   await node.start();
   await page.getByRole("button", { name: "Try now" }).click();
-  await shows(page, "#state", "Healthy");
+  await expectText(page, "#state", "Healthy");
   assert.equal(await page.locator("#no-answer").isVisible(), false);
   await page.locator("#facts").getByText("member, leader in term 2").waitFor();
   // The browser logs each failed request.
@@ -192,8 +192,8 @@ test("reports an unreachable node and recovers when it is back", async () => {
 test("shows no tasks for a workload that has none", async () => {
   await using node = await startNode({ system: "maif" });
   const { page, problems } = await openPage(browser, node.url);
-  await shows(page, "#subtitle", `system maif · cluster default · leader · version ${runtimeVersion}`);
-  await shows(
+  await expectText(page, "#subtitle", `system maif · cluster default · leader · version ${runtimeVersion}`);
+  await expectText(
     page,
     "#reasons li",
     "workload artifacts is not available in this release; the node serves everything else",

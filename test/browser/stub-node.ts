@@ -18,23 +18,23 @@ const types: Readonly<Record<string, string>> = {
 };
 
 /** API responses by path. */
-export type Answers = Record<string, { status: number; body: unknown }>;
+export type StubResponses = Record<string, { status: number; body: unknown }>;
 
 export interface StubNode extends AsyncDisposable {
   readonly url: string;
   /** Other paths serve the page's files, or 404. Changes apply from the next request. */
-  answers: Answers;
+  answers: StubResponses;
 }
 
 /** Starts the stub on a free port. */
-export async function startStubNode(answers: Answers): Promise<StubNode> {
+export async function startStubNode(answers: StubResponses): Promise<StubNode> {
   const stub = { answers };
   const server = createServer((request, response) => {
     const { pathname } = new URL(request.url ?? "/", "http://stub");
-    const answer = stub.answers[pathname];
+    const stubbed = stub.answers[pathname];
     response.setHeader("content-security-policy", contentSecurityPolicy);
-    if (answer !== undefined) {
-      response.writeHead(answer.status, { "content-type": "application/json" }).end(JSON.stringify(answer.body));
+    if (stubbed !== undefined) {
+      response.writeHead(stubbed.status, { "content-type": "application/json" }).end(JSON.stringify(stubbed.body));
       return;
     }
     const file = pathname === "/" ? "index.html" : pathname.slice(1);

@@ -8,7 +8,7 @@ interface ClaimedTask {
 }
 
 const types = ["build", "test", "package", "publish"];
-const secondsOf: Readonly<Record<string, number>> = { build: 1.6, test: 2.4, package: 0.8, publish: 0.4 };
+const secondsByType: Readonly<Record<string, number>> = { build: 1.6, test: 2.4, package: 0.8, publish: 0.4 };
 
 type Call = (path: string, body: unknown) => Promise<Record<string, unknown>>;
 
@@ -40,7 +40,7 @@ async function work(call: Call, worker: string, signal: AbortSignal): Promise<vo
       tasks: ClaimedTask[];
     };
     for (const { id, type, claim } of tasks) {
-      await pause((secondsOf[type] ?? 1) * 1000 * (0.6 + 0.8 * Math.random()), signal);
+      await pause((secondsByType[type] ?? 1) * 1000 * (0.6 + 0.8 * Math.random()), signal);
       const token = { fencing_token: claim.fencing_token };
       const failed = done % 17 === 0;
       if (failed)

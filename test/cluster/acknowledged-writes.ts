@@ -4,7 +4,7 @@ import { Agent, request } from "node:http";
 import { until } from "../support/until.ts";
 
 /** The writes that must survive. */
-export class Promises {
+export class AcknowledgedWrites {
   /** Key -> revision of the acknowledged write. Each key is written once. */
   readonly keys = new Map<string, number>();
   /** Register -> the last acknowledged number and the last sent number. */
@@ -16,18 +16,18 @@ export class Promises {
 }
 
 /** One client: writes its own keys, increments its register, and submits and completes tasks until the node is killed. */
-export async function writeUntilGone(url: string, name: string, promises: Promises): Promise<void> {
-  const register = promises.registers.get(name) ?? { acknowledged: 0, sent: 0 };
-  promises.registers.set(name, register);
+export async function writeUntilKilled(url: string, name: string, acked: AcknowledgedWrites): Promise<void> {
+  const register = acked.registers.get(name) ?? { acknowledged: 0, sent: 0 };
+  acked.registers.set(name, register);
   try {
     for (let number = 1; ; number += 1) {
       const key = `once/${name}/${number}`;
       const { mod_revision: revision } = await send(url, "PUT", `/api/v1/kv/${key}`, number);
-      promises.keys.set(key, Number(revision));
+      acked.keys.set(key, Number(revision));
       register.sent += 1;
       await send(url, "PUT", `/api/v1/kv/register/${name}`, register.sent);
       register.acknowledged = register.sent;
-      if (number % 4 === 0) await oneTask(url, name, promises);
+      if (number % 4 === 0) await runTask(url, name, acked);
     }
   } catch (error) {
     if (error instanceof Refused) throw error;
@@ -35,14 +35,14 @@ export async function writeUntilGone(url: string, name: string, promises: Promis
   }
 }
 
-async function oneTask(url: string, name: string, promises: Promises): Promise<void> {
+async function runTask(url: string, name: string, acked: AcknowledgedWrites): Promise<void> {
   const { id } = await send(url, "POST", "/api/v1/tasks", { type: name, payload: { name } });
-  promises.tasks.add(String(id));
+  acked.tasks.add(String(id));
   const claimed = await send(url, "POST", "/api/v1/tasks/claim", { worker_id: name, types: [name] });
   const [task] = claimed["tasks"] as { id: string; claim: { fencing_token: number } }[];
   if (task === undefined) return;
   await send(url, "POST", `/api/v1/tasks/${task.id}/complete`, { fencing_token: task.claim.fencing_token, result: 1 });
-  promises.completed.add(task.id);
+  acked.completed.add(task.id);
 }
 
 /** The node responded with an error. Unlike a broken connection, this fails the test. */
@@ -62,10 +62,10 @@ function send(url: string, method: string, path: string, body: unknown): Promise
       response.on("data", (chunk: Buffer) => chunks.push(chunk));
       response.on("error", reject);
       response.on("end", () => {
-        const answer = Buffer.concat(chunks).toString();
+        const responseText = Buffer.concat(chunks).toString();
         const status = response.statusCode ?? 0;
-        if (status < 200 || status > 299) reject(new Refused(`${method} ${path}: ${status} ${answer}`));
-        else resolve(JSON.parse(answer) as Record<string, unknown>);
+        if (status < 200 || status > 299) reject(new Refused(`${method} ${path}: ${status} ${responseText}`));
+        else resolve(JSON.parse(responseText) as Record<string, unknown>);
       });
     });
     sent.on("error", reject);
@@ -74,31 +74,31 @@ function send(url: string, method: string, path: string, body: unknown): Promise
 }
 
 /** Describes each acknowledged write that was lost or changed. */
-export async function findBroken(url: string, promises: Promises): Promise<string[]> {
-  const broken: string[] = [];
+export async function findLostWrites(url: string, acked: AcknowledgedWrites): Promise<string[]> {
+  const violations: string[] = [];
   const found = new Map<string, { value: unknown; revision: number }>();
   for (const prefix of ["once/", "register/"]) {
     for await (const entry of listKeys(url, prefix)) {
       found.set(entry.key, { value: entry.value, revision: entry.mod_revision });
     }
   }
-  for (const [key, revision] of promises.keys) {
+  for (const [key, revision] of acked.keys) {
     const entry = found.get(key);
-    if (entry === undefined) broken.push(`${key} is gone`);
-    else if (entry.revision !== revision) broken.push(`${key} is at ${entry.revision}, not at ${revision}`);
-    else if (entry.value !== Number(key.split("/")[2])) broken.push(`${key} holds ${String(entry.value)}`);
+    if (entry === undefined) violations.push(`${key} is gone`);
+    else if (entry.revision !== revision) violations.push(`${key} is at ${entry.revision}, not at ${revision}`);
+    else if (entry.value !== Number(key.split("/")[2])) violations.push(`${key} holds ${String(entry.value)}`);
   }
-  for (const [name, { acknowledged, sent }] of promises.registers) {
+  for (const [name, { acknowledged, sent }] of acked.registers) {
     const value = Number(found.get(`register/${name}`)?.value ?? 0);
     if (value < acknowledged || value > sent) {
-      broken.push(`register ${name} holds ${value}; ${acknowledged} was acknowledged, ${sent} was sent`);
+      violations.push(`register ${name} holds ${value}; ${acknowledged} was acknowledged, ${sent} was sent`);
     }
   }
-  broken.push(...(await findBrokenTasks(url, promises)));
-  return broken;
+  violations.push(...(await findLostTasks(url, acked)));
+  return violations;
 }
 
-async function findBrokenTasks(url: string, promises: Promises): Promise<string[]> {
+async function findLostTasks(url: string, acked: AcknowledgedWrites): Promise<string[]> {
   const statuses = new Map<string, string>();
   let cursor: string | null = "";
   while (cursor !== null) {
@@ -109,8 +109,8 @@ async function findBrokenTasks(url: string, promises: Promises): Promise<string[
     for (const { id, status } of page.tasks) statuses.set(id, status);
     cursor = page.next_cursor;
   }
-  const lost = [...promises.tasks].filter((id) => !statuses.has(id)).map((id) => `task ${id} is gone`);
-  const undone = [...promises.completed]
+  const lost = [...acked.tasks].filter((id) => !statuses.has(id)).map((id) => `task ${id} is gone`);
+  const undone = [...acked.completed]
     .filter((id) => statuses.get(id) !== "completed")
     .map((id) => `task ${id} was completed and is ${statuses.get(id) ?? "gone"}`);
   return [...lost, ...undone];

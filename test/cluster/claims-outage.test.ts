@@ -2,9 +2,9 @@
 import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
-import { type Answer, askJson } from "../support/ask.ts";
+import { type JsonResponse, requestJson } from "../support/ask.ts";
 import { freeze } from "../support/freeze.ts";
-import { makePlace, RunningCluster, spawnNode } from "../support/running-cluster.ts";
+import { createNodeSetup, RunningCluster, spawnNode } from "../support/running-cluster.ts";
 import { until } from "../support/until.ts";
 
 const heartbeatTimeout = 10_000;
@@ -18,9 +18,9 @@ interface Task {
 }
 
 /** Retries on 503, as a worker does. */
-function post(url: string, body: object): Promise<Answer> {
+function post(url: string, body: object): Promise<JsonResponse> {
   return until(`${url} accepts the request`, heartbeatTimeout, async () => {
-    const response = await askJson(url, { method: "POST", body });
+    const response = await requestJson(url, { method: "POST", body });
     return response.status === 503 ? undefined : response;
   });
 }
@@ -34,10 +34,10 @@ async function submitAndClaim(url: string, more: object = {}): Promise<Task> {
 }
 
 /** Waits for the task to fail, and returns the reason. */
-function failureOf(url: string, { id }: Task, betweenPolls?: () => Promise<unknown>): Promise<string> {
+function waitForFailure(url: string, { id }: Task, betweenPolls?: () => Promise<unknown>): Promise<string> {
   return until(`task ${id} fails`, 3 * heartbeatTimeout, async () => {
     await betweenPolls?.();
-    const task = (await askJson(`${url}/api/tasks/${id}`)).body as Task;
+    const task = (await requestJson(`${url}/api/tasks/${id}`)).body as Task;
     return task.status === "failed" ? task.error?.reason : undefined;
   });
 }
@@ -49,16 +49,16 @@ async function survives(url: string, outage: (wait: () => Promise<void>) => Prom
   const late = await submitAndClaim(url, { deadline: new Date(Date.now() + heartbeatTimeout).toISOString() });
   await outage(() => delay(heartbeatTimeout + 1_000));
   // The passed deadline also proves that a sweep has run since the outage.
-  assert.equal(await failureOf(url, late), "deadline-exceeded");
+  assert.equal(await waitForFailure(url, late), "deadline-exceeded");
   const completed = await post(`${url}/api/tasks/${healthy.id}/complete`, {
     fencing_token: healthy.claim.fencing_token,
   });
   assert.equal(completed.status, 200, JSON.stringify(completed.body));
-  assert.equal(await failureOf(url, dead), "claim-expired");
+  assert.equal(await waitForFailure(url, dead), "claim-expired");
 }
 
 async function startSingleNode(t: TestContext) {
-  const place = await makePlace({ tasks });
+  const place = await createNodeSetup({ tasks });
   const running = { place, node: await spawnNode(place) };
   t.after(async () => {
     running.node.process.kill("SIGKILL");
@@ -91,7 +91,7 @@ test("claims survive a paused process", async (t) => {
 test("claims survive the loss of quorum on three members", async (t) => {
   const nodes = await RunningCluster.start(t, 3, { tasks });
   const leader = await nodes.leader();
-  await survives(nodes.place(leader).url, async (wait) => {
+  await survives(nodes.setup(leader).url, async (wait) => {
     await Promise.all(nodes.others(leader).map((id) => nodes.kill(id)));
     await wait();
     for (const id of nodes.others(leader)) nodes.launch(id);
@@ -100,13 +100,13 @@ test("claims survive the loss of quorum on three members", async (t) => {
 
 test("a dead worker loses its claim while elections repeat", async (t) => {
   const nodes = await RunningCluster.start(t, 3, { tasks });
-  const { url } = nodes.place("node-1");
+  const { url } = nodes.setup("node-1");
   const dead = await submitAndClaim(url);
   let elections = 0;
-  const reason = await failureOf(url, dead, async () => {
+  const reason = await waitForFailure(url, dead, async () => {
     const leader = await nodes.leader();
     const body = { target_node: nodes.others(leader)[0] };
-    await nodes.yes(leader, "/api/v1/cluster/transfer-leadership", { method: "POST", body });
+    await nodes.expectOk(leader, "/api/v1/cluster/transfer-leadership", { method: "POST", body });
     elections += 1;
   });
   assert.equal(reason, "claim-expired");

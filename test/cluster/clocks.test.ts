@@ -18,24 +18,24 @@ for (const seconds of [45, -45]) {
 
     // Claims are valid for 30 s; nodes check for expired claims every second.
     const work = nodes.others().map(async (id) => {
-      const task = await nodes.yes(id, "/api/tasks", { method: "POST", body: { type: id, payload: {} } });
+      const task = await nodes.expectOk(id, "/api/tasks", { method: "POST", body: { type: id, payload: {} } });
       const body = { worker_id: id, types: [id], wait_seconds: 5 };
-      const claimed = (await nodes.yes(id, "/api/tasks/claim", { method: "POST", body })) as unknown as Claimed;
+      const claimed = (await nodes.expectOk(id, "/api/tasks/claim", { method: "POST", body })) as unknown as Claimed;
       await delay(4_000);
       const token = claimed.tasks[0]?.claim.fencing_token;
       const done = { method: "POST", body: { fencing_token: token, result: 1 } };
-      await nodes.yes(id, `/api/tasks/${String(task["id"])}/complete`, done);
+      await nodes.expectOk(id, `/api/tasks/${String(task["id"])}/complete`, done);
     });
     await Promise.all(work);
-    const health = await nodes.yes("node-3", "/api/v1/health");
+    const health = await nodes.expectOk("node-3", "/api/v1/health");
     assert.equal(health["status"], "degraded");
     assert.match(
       JSON.stringify(health["reasons"]),
       new RegExp(`4[45]\\.\\d s ${seconds > 0 ? "ahead of" : "behind"} the others`),
     );
-    assert.equal((await nodes.yes("node-1", "/api/v1/health"))["status"], "healthy");
+    assert.equal((await nodes.expectOk("node-1", "/api/v1/health"))["status"], "healthy");
 
     await undo();
-    assert.equal((await nodes.yes("node-3", "/api/v1/health"))["status"], "healthy");
+    assert.equal((await nodes.expectOk("node-3", "/api/v1/health"))["status"], "healthy");
   });
 }

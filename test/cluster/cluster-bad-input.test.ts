@@ -6,46 +6,62 @@ import { createServer } from "node:net";
 import { join } from "node:path";
 import { test, type TestContext } from "node:test";
 import { promisify } from "node:util";
-import { makePlace, type MemberPlace, nodeCommand, RunningCluster, spawnNode } from "../support/running-cluster.ts";
+import {
+  createNodeSetup,
+  type MemberSetup,
+  nodeCommand,
+  RunningCluster,
+  spawnNode,
+} from "../support/running-cluster.ts";
 
 const run = promisify(execFile);
-const founders = ["node-1", "node-2", "node-3"];
+const initialMembers = ["node-1", "node-2", "node-3"];
 
 /** Runs an invalid action and checks that the running cluster is unchanged afterwards. */
-async function beside(nodes: RunningCluster, wrong: () => Promise<void>): Promise<void> {
-  const before = await nodes.snapshot(founders);
+async function assertClusterUnaffected(nodes: RunningCluster, action: () => Promise<void>): Promise<void> {
+  const before = await nodes.snapshot(initialMembers);
   assert.deepEqual(before.ready, [true, true, true]);
-  await wrong();
-  assert.deepEqual(await nodes.snapshot(founders), before);
+  await action();
+  assert.deepEqual(await nodes.snapshot(initialMembers), before);
 }
 
 /** Prepares an additional node that has one address of the cluster. */
-async function newcomer(nodes: RunningCluster, changes: Readonly<Record<string, Record<string, unknown>>> = {}) {
-  const place = await nodes.cluster.addPlace();
+async function prepareNewNode(nodes: RunningCluster, changes: Readonly<Record<string, Record<string, unknown>>> = {}) {
+  const place = await nodes.cluster.addSetup();
   const { cluster = {}, ...more } = changes;
-  await place.write({ cluster: { peers: [], join_address: nodes.place("node-1").url, ...cluster }, ...more });
+  await place.write({ cluster: { peers: [], join_address: nodes.setup("node-1").url, ...cluster }, ...more });
   return place;
 }
 
 /** Admits a node with add-node. */
-async function admit(nodes: RunningCluster, { id, ports }: MemberPlace): Promise<void> {
+async function admit(nodes: RunningCluster, { id, ports }: MemberSetup): Promise<void> {
   const body = { node_id: id, address: `127.0.0.1:${ports.peer}` };
-  await nodes.yes("node-1", "/api/v1/cluster/add-node", { method: "POST", body });
+  await nodes.expectOk("node-1", "/api/v1/cluster/add-node", { method: "POST", body });
 }
 
 /** Starts a node that cannot join: it stays up, is not ready, and its readiness has the error code and the remedy. */
-async function waits(nodes: RunningCluster, { id }: MemberPlace, says: RegExp, environment = {}): Promise<void> {
+async function assertStaysUnready(
+  nodes: RunningCluster,
+  { id }: MemberSetup,
+  pattern: RegExp,
+  environment = {},
+): Promise<void> {
   nodes.launch(id, environment);
-  const { status, reasons } = await nodes.readiness(id, (readiness) => says.test(readiness.reasons.join("\n")));
+  const { status, reasons } = await nodes.readiness(id, (readiness) => pattern.test(readiness.reasons.join("\n")));
   assert.equal(status, 503, reasons.join("\n"));
   await nodes.kill(id);
 }
 
 /** Starts a node that exits immediately and reports the reason. */
-async function ends(nodes: RunningCluster, { id }: MemberPlace, says: RegExp, environment = {}): Promise<void> {
+async function assertExits(
+  nodes: RunningCluster,
+  { id }: MemberSetup,
+  pattern: RegExp,
+  environment = {},
+): Promise<void> {
   nodes.launch(id, environment);
   const { code, errors } = await nodes.ended(id);
-  assert.match(errors, says);
+  assert.match(errors, pattern);
   assert.equal(code, 1);
 }
 
@@ -55,7 +71,7 @@ async function tokenFile({ cluster: { members } }: RunningCluster): Promise<stri
   return file;
 }
 
-async function occupied(t: TestContext): Promise<number> {
+async function occupyPort(t: TestContext): Promise<number> {
   const server = createServer().listen(0, "127.0.0.1");
   await once(server, "listening");
   t.after(() => server.close());
@@ -65,8 +81,8 @@ async function occupied(t: TestContext): Promise<number> {
 }
 
 test("validate-config and start reject a config with two members", async (t) => {
-  const nodes = await RunningCluster.make(t, 2);
-  const { file } = nodes.place("node-1");
+  const nodes = await RunningCluster.create(t, 2);
+  const { file } = nodes.setup("node-1");
   await assert.rejects(run(nodeCommand, ["validate-config", "--config", file, "--json"]), (error) => {
     const { code, stdout = "" } = error as { code?: number; stdout?: string };
     assert.equal(code, 78);
@@ -89,71 +105,95 @@ test("a misconfigured node reports an error code and a remedy, and leaves the cl
   await nodes.put("node-2", "probe", "as it was");
 
   await t.test("a join with the wrong join token", () =>
-    beside(nodes, async () => {
-      const other = await newcomer(nodes, { cluster: { join_token_file: await tokenFile(nodes) } });
-      await waits(nodes, other, /can't join through http:\S+: join-token-wrong: .*join_token/);
+    assertClusterUnaffected(nodes, async () => {
+      const other = await prepareNewNode(nodes, { cluster: { join_token_file: await tokenFile(nodes) } });
+      await assertStaysUnready(nodes, other, /can't join through http:\S+: join-token-wrong: .*join_token/);
     }),
   );
   await t.test("a join by an unknown node", () =>
-    beside(nodes, async () => {
-      await waits(nodes, await newcomer(nodes), /unknown-node: node-\d is no member that node-1 knows of; add it with/);
+    assertClusterUnaffected(nodes, async () => {
+      await assertStaysUnready(
+        nodes,
+        await prepareNewNode(nodes),
+        /unknown-node: node-\d is no member that node-1 knows of; add it with/,
+      );
     }),
   );
   await t.test("a join with a clock that is hours off", () =>
-    beside(nodes, async () => {
-      const late = await newcomer(nodes);
+    assertClusterUnaffected(nodes, async () => {
+      const late = await prepareNewNode(nodes);
       await admit(nodes, late);
       const preload = join(late.directory, "clock.mjs");
       await writeFile(preload, "const now = Date.now; Date.now = () => now() - 3 * 3_600_000;\n");
-      const says = /clock-skew: the clock of node-\d is 3 h (?:ahead of|behind) that of node-\d; .*set both by NTP/;
-      await waits(nodes, late, says, { NODE_OPTIONS: `--import=${preload}` });
+      const pattern = /clock-skew: the clock of node-\d is 3 h (?:ahead of|behind) that of node-\d; .*set both by NTP/;
+      await assertStaysUnready(nodes, late, pattern, { NODE_OPTIONS: `--import=${preload}` });
     }),
   );
   await t.test("data from a cluster with a different name", () =>
-    beside(nodes, async () => {
-      const { dataDirectory } = nodes.place("node-3");
-      const stray = await newcomer(nodes, { cluster: { name: "elsewhere" }, node: { id: "node-3" } });
+    assertClusterUnaffected(nodes, async () => {
+      const { dataDirectory } = nodes.setup("node-3");
+      const stray = await prepareNewNode(nodes, { cluster: { name: "elsewhere" }, node: { id: "node-3" } });
       await cp(dataDirectory, stray.dataDirectory, { recursive: true, filter: (path) => !path.endsWith(".sock") });
-      await ends(nodes, stray, /start failed in phase cluster: foreign-data: .*holds the data of.*cluster.*test/);
+      await assertExits(
+        nodes,
+        stray,
+        /start failed in phase cluster: foreign-data: .*holds the data of.*cluster.*test/,
+      );
     }),
   );
   await t.test("data from the other engine", (t) =>
-    beside(nodes, async () => {
-      const lone = await newcomer(nodes);
-      const { id, dataDirectory } = lone;
-      const alone = await makePlace({ node: { id }, cluster: { name: "test" }, storage: { data_dir: dataDirectory } });
+    assertClusterUnaffected(nodes, async () => {
+      const single = await prepareNewNode(nodes);
+      const { id, dataDirectory } = single;
+      const alone = await createNodeSetup({
+        node: { id },
+        cluster: { name: "test" },
+        storage: { data_dir: dataDirectory },
+      });
       t.after(alone.remove);
       const node = await spawnNode(alone);
       node.process.kill("SIGTERM");
       assert.equal(await node.ended, 0);
-      await ends(nodes, lone, /phase cluster: foreign-data: .*embedded store.*Set consensus\.engine to embedded/);
+      await assertExits(
+        nodes,
+        single,
+        /phase cluster: foreign-data: .*embedded store.*Set consensus\.engine to embedded/,
+      );
     }),
   );
   await t.test("a wrong etcd version, and a missing etcd", () =>
-    beside(nodes, async () => {
-      const place = await newcomer(nodes);
+    assertClusterUnaffected(nodes, async () => {
+      const place = await prepareNewNode(nodes);
       const old = join(place.directory, "etcd-3.5.9");
       await writeFile(old, "#!/bin/sh\necho 'etcd Version: 3.5.9'\n", { mode: 0o755 });
-      await ends(nodes, place, /phase cluster: etcd-wrong-version: .*etcd 3\.5\.9, not 3\.6/, { QUORUMKIT_ETCD: old });
+      await assertExits(nodes, place, /phase cluster: etcd-wrong-version: .*etcd 3\.5\.9, not 3\.6/, {
+        QUORUMKIT_ETCD: old,
+      });
       const missing = join(place.directory, "nothing");
-      await ends(nodes, place, /phase cluster: etcd-missing: QUORUMKIT_ETCD: .*nothing/, { QUORUMKIT_ETCD: missing });
+      await assertExits(nodes, place, /phase cluster: etcd-missing: QUORUMKIT_ETCD: .*nothing/, {
+        QUORUMKIT_ETCD: missing,
+      });
     }),
   );
   await t.test("ports in use: etcd client, etcd peer and API", (t) =>
-    beside(nodes, async () => {
-      const port = await occupied(t);
-      const place = await newcomer(nodes);
+    assertClusterUnaffected(nodes, async () => {
+      const port = await occupyPort(t);
+      const place = await prepareNewNode(nodes);
       await admit(nodes, place);
       for (const option of ["client_port", "peer_port"]) {
         await place.write({
-          cluster: { peers: [], join_address: nodes.place("node-1").url },
+          cluster: { peers: [], join_address: nodes.setup("node-1").url },
           consensus: { engine: "etcd", client_port: place.ports.client, peer_port: place.ports.peer, [option]: port },
         });
-        const says = `phase cluster: etcd-port-in-use: consensus\\.${option}: port ${port} is already in use.*Stop what`;
-        await ends(nodes, place, new RegExp(says));
+        const pattern = `phase cluster: etcd-port-in-use: consensus\\.${option}: port ${port} is already in use.*Stop what`;
+        await assertExits(nodes, place, new RegExp(pattern));
       }
-      const api = await newcomer(nodes, { api: { port } });
-      await ends(nodes, api, new RegExp(`phase api: port-in-use: API on 127\\.0\\.0\\.1:${port}: .*another port`));
+      const api = await prepareNewNode(nodes, { api: { port } });
+      await assertExits(
+        nodes,
+        api,
+        new RegExp(`phase api: port-in-use: API on 127\\.0\\.0\\.1:${port}: .*another port`),
+      );
     }),
   );
 });

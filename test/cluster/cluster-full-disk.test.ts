@@ -10,8 +10,8 @@ import { mountDisk, unmountDisk } from "../support/disk.ts";
 const diskSize = "200m";
 
 test("a member with a full disk reports it and recovers once there is space, while the others keep serving", async (t) => {
-  const nodes = await RunningCluster.make(t, 3);
-  const { dataDirectory } = nodes.place("node-3");
+  const nodes = await RunningCluster.create(t, 3);
+  const { dataDirectory } = nodes.setup("node-3");
   await mkdir(dataDirectory);
   await mountDisk(dataDirectory, diskSize);
   nodes.atEnd(() => unmountDisk(dataDirectory));
@@ -41,7 +41,7 @@ test("a member with a full disk reports it and recovers once there is space, whi
   assert.match(reasons.join("\n"), /etcd-disk-full: the disk of .* is full\. Make space on it: etcd starts again/);
   t.diagnostic(`${written} writes were acknowledged meanwhile`);
 
-  const refused = await nodes.refused("node-3", "/api/v1/kv/a", { method: "PUT", body: 1 });
+  const refused = await nodes.expectError("node-3", "/api/v1/kv/a", { method: "PUT", body: 1 });
   assert.deepEqual(
     { code: refused.code, outcome: refused.outcome },
     { code: "store-unavailable", outcome: "not-applied" },
@@ -51,7 +51,7 @@ test("a member with a full disk reports it and recovers once there is space, whi
 
   await rm(filling);
   await nodes.ready();
-  assert.equal((await nodes.yes("node-3", "/api/v1/kv/meanwhile"))["value"], 1);
+  assert.equal((await nodes.expectOk("node-3", "/api/v1/kv/meanwhile"))["value"], 1);
   await nodes.put("node-3", "after", 1);
   assert.deepEqual(await nodes.snapshot(["node-1", "node-2"]), before);
 });
@@ -60,7 +60,7 @@ test("a member with a full disk reports it and recovers once there is space, whi
 async function moveLeadership(nodes: RunningCluster): Promise<void> {
   const request = { method: "POST", body: { target_node: "node-1" } };
   await until("node-1 leads", 30_000, async () => {
-    const { status } = await nodes.ask("node-1", "/api/v1/cluster/transfer-leadership", request);
+    const { status } = await nodes.request("node-1", "/api/v1/cluster/transfer-leadership", request);
     return status === 200 ? true : undefined;
   });
 }

@@ -3,15 +3,15 @@ import { test } from "node:test";
 import { RunningCluster } from "../support/running-cluster.ts";
 import { until } from "../support/until.ts";
 
-const founders = ["node-1", "node-2", "node-3"];
+const initialMembers = ["node-1", "node-2", "node-3"];
 
 /** Adds and starts a node that has only one address of the cluster. */
 async function join(nodes: RunningCluster, through: string, more: Readonly<Record<string, unknown>> = {}) {
-  const place = await nodes.cluster.addPlace();
+  const place = await nodes.cluster.addSetup();
   const address = `127.0.0.1:${place.ports.peer}`;
-  await nodes.yes(through, "/api/v1/cluster/add-node", { method: "POST", body: { node_id: place.id, address } });
+  await nodes.expectOk(through, "/api/v1/cluster/add-node", { method: "POST", body: { node_id: place.id, address } });
   await place.write({
-    cluster: { peers: [], join_address: nodes.place(through).url },
+    cluster: { peers: [], join_address: nodes.setup(through).url },
     p2p: { enabled: true },
     ...more,
   });
@@ -24,18 +24,18 @@ test("a fourth and a fifth node join with one address, vote and serve, with and 
   const nodes = await RunningCluster.start(t, 3, { p2p: { enabled: true } });
   await nodes.put("node-1", "shared", 1);
   const fourth = await join(nodes, "node-2");
-  await nodes.voters("node-1", [...founders, fourth]);
+  await nodes.waitForVoters("node-1", [...initialMembers, fourth]);
   const fifth = await join(nodes, fourth, { p2p: { enabled: false } });
-  await nodes.voters("node-1", [...founders, fourth, fifth]);
-  assert.equal((await nodes.yes(fifth, "/api/v1/kv/shared"))["value"], 1);
+  await nodes.waitForVoters("node-1", [...initialMembers, fourth, fifth]);
+  assert.equal((await nodes.expectOk(fifth, "/api/v1/kv/shared"))["value"], 1);
   await nodes.put(fifth, "shared", 2);
-  for (const id of nodes.others()) assert.equal((await nodes.yes(id, "/api/v1/kv/shared"))["value"], 2);
+  for (const id of nodes.others()) assert.equal((await nodes.expectOk(id, "/api/v1/kv/shared"))["value"], 2);
 
-  assert.deepEqual((await nodes.yes(fifth, "/api/v1/p2p/peers"))["peers"], []);
-  for (const id of [...founders, fourth]) {
+  assert.deepEqual((await nodes.expectOk(fifth, "/api/v1/p2p/peers"))["peers"], []);
+  for (const id of [...initialMembers, fourth]) {
     const others = nodes.others(id, fifth);
     await until(`${id} is connected with ${others.join(", ")}`, 30_000, async () => {
-      const { peers } = await nodes.yes(id, "/api/v1/p2p/peers");
+      const { peers } = await nodes.expectOk(id, "/api/v1/p2p/peers");
       const names = (peers as { node_id: string | null }[]).map(({ node_id: name }) => name);
       return others.every((other) => names.includes(other)) && !names.includes(fifth) ? true : undefined;
     });
@@ -44,14 +44,14 @@ test("a fourth and a fifth node join with one address, vote and serve, with and 
   for (const id of [fifth, fourth]) {
     // etcd rejects membership changes until all members have been connected for a while.
     await until(`${id} leaves`, 30_000, async () => {
-      const { status, body } = await nodes.ask(id, "/api/v1/cluster/leave", { method: "POST" });
+      const { status, body } = await nodes.request(id, "/api/v1/cluster/leave", { method: "POST" });
       if (status !== 200) throw new Error(JSON.stringify(body));
       return true;
     });
     await nodes.readiness(id, ({ status }) => status === 503);
     assert.equal(await nodes.stop(id), 0);
   }
-  await nodes.voters("node-1", founders);
+  await nodes.waitForVoters("node-1", initialMembers);
   await nodes.put("node-1", "shared", 3);
-  assert.equal((await nodes.yes("node-3", "/api/v1/kv/shared"))["value"], 3);
+  assert.equal((await nodes.expectOk("node-3", "/api/v1/kv/shared"))["value"], 3);
 });

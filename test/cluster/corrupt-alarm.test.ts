@@ -14,23 +14,23 @@ interface Member {
 test("an alarm affects only its member's health, and clears when the member is removed", async (t) => {
   const nodes = await RunningCluster.start(t, 3);
   await nodes.put("node-1", "probe", 1);
-  const { members } = (await nodes.yes("node-1", "/api/v1/cluster/members")) as { members: Member[] };
+  const { members } = (await nodes.expectOk("node-1", "/api/v1/cluster/members")) as { members: Member[] };
   const third = members.find((member) => member.node_id === "node-3");
   assert.ok(third !== undefined);
-  await raiseAlarm(nodes.place("node-1").engineUrl, BigInt(`0x${third.member_id}`).toString(), "CORRUPT");
+  await raiseAlarm(nodes.setup("node-1").engineUrl, BigInt(`0x${third.member_id}`).toString(), "CORRUPT");
 
   const refused = await until("writes are refused", 30_000, async () => {
-    const { status, body } = await nodes.ask("node-1", "/api/v1/kv/a", { method: "PUT", body: 1 });
+    const { status, body } = await nodes.request("node-1", "/api/v1/kv/a", { method: "PUT", body: 1 });
     return status === 503 ? (body as { outcome: string; detail: string }) : undefined;
   });
   assert.equal(refused.outcome, "not-applied");
   assert.match(refused.detail, /until that member is removed/);
   for (const id of nodes.others()) {
     await nodes.readiness(id, ({ status, reasons }) => status === 200 && /differs/.test(reasons.join()));
-    assert.equal((await nodes.ask(id, "/api/v1/health")).status, 200, "a restart wouldn't help");
-    assert.equal((await nodes.yes(id, "/api/v1/kv/probe"))["value"], 1);
+    assert.equal((await nodes.request(id, "/api/v1/health")).status, 200, "a restart wouldn't help");
+    assert.equal((await nodes.expectOk(id, "/api/v1/kv/probe"))["value"], 1);
     const health = await until("the roll call has it", 30_000, async () => {
-      const { quorum, reason } = (await nodes.yes(id, "/api/v1/cluster/health")) as {
+      const { quorum, reason } = (await nodes.expectOk(id, "/api/v1/cluster/health")) as {
         quorum: { healthy: number };
         reason: string | null;
       };
@@ -38,8 +38,8 @@ test("an alarm affects only its member's health, and clears when the member is r
     });
     assert.match(health ?? "", /^node-3 holds other data than the others/);
   }
-  await nodes.refused("node-1", "/admin/cluster/force-recovery", { method: "POST" });
-  const repair = await nodes.yes("node-1", "/admin/cluster/repair", { method: "POST" });
+  await nodes.expectError("node-1", "/admin/cluster/force-recovery", { method: "POST" });
+  const repair = await nodes.expectOk("node-1", "/admin/cluster/repair", { method: "POST" });
   assert.equal(repair["state"], "needed");
   assert.match(JSON.stringify(repair["procedure"]), /recover corrupted --config node\.yaml --node node-3/);
 
@@ -49,16 +49,16 @@ test("an alarm affects only its member's health, and clears when the member is r
   await nodes.ready(["node-2"]);
   await until("node-2 leads", 30_000, async () => {
     const request = { method: "POST", body: { target_node: "node-2" } };
-    return (await nodes.ask("node-1", "/api/v1/cluster/transfer-leadership", request)).status === 200 || undefined;
+    return (await nodes.request("node-1", "/api/v1/cluster/transfer-leadership", request)).status === 200 || undefined;
   });
 
   await until("node-3 is removed", 30_000, async () => {
     const request = { method: "POST", body: { node_id: "node-3" } };
-    const { status, body } = await nodes.ask("node-1", "/api/v1/cluster/remove-node", request);
+    const { status, body } = await nodes.request("node-1", "/api/v1/cluster/remove-node", request);
     if (status !== 200) t.diagnostic(JSON.stringify(body));
     return status === 200 || undefined;
   });
   await nodes.put("node-1", "after", 1);
-  assert.equal((await nodes.yes("node-2", "/api/v1/cluster/integrity"))["status"], "consistent");
+  assert.equal((await nodes.expectOk("node-2", "/api/v1/cluster/integrity"))["status"], "consistent");
   await nodes.ready(["node-1", "node-2"]);
 });

@@ -8,7 +8,7 @@ import { until } from "../support/until.ts";
 const large = "x".repeat(200_000);
 const quota = { consensus: { quota: "64Mi" } };
 /** Self-healing would hide the manual steps. */
-const unhealed = { fault_tolerance: { self_healing: { enabled: false } } };
+const noSelfHealing = { fault_tolerance: { self_healing: { enabled: false } } };
 
 interface Written {
   key: string;
@@ -17,14 +17,14 @@ interface Written {
 }
 
 /** Creates keys concurrently through all nodes until a write is rejected. @returns the last writes */
-async function fill(nodes: RunningCluster, prefix: string, together: number): Promise<Written[]> {
+async function fill(nodes: RunningCluster, prefix: string, concurrency: number): Promise<Written[]> {
   const headers = { "if-none-match": "*" };
   for (let round = 0; round < 500; round += 1) {
     const written = await Promise.all(
-      Array.from({ length: together }, async (_, index): Promise<Written> => {
+      Array.from({ length: concurrency }, async (_, index): Promise<Written> => {
         const key = `${prefix}-${round}-${index}`;
         const id = `node-${(index % 3) + 1}`;
-        const { status, body } = await nodes.ask(id, `/api/v1/kv/${key}`, { method: "PUT", body: large, headers });
+        const { status, body } = await nodes.request(id, `/api/v1/kv/${key}`, { method: "PUT", body: large, headers });
         return { key, status, outcome: (body as { outcome?: string }).outcome };
       }),
     );
@@ -34,55 +34,55 @@ async function fill(nodes: RunningCluster, prefix: string, together: number): Pr
 }
 
 test("rewriting the same keys never exhausts the quota", async (t) => {
-  const nodes = await RunningCluster.start(t, 3, { ...quota, ...unhealed });
+  const nodes = await RunningCluster.start(t, 3, { ...quota, ...noSelfHealing });
   // Four times the quota.
   for (let count = 0; count < 1_300; count += 1) await nodes.put(`node-${(count % 3) + 1}`, `one-${count % 3}`, large);
   assert.equal((await nodes.readiness("node-1")).reasons.length, 0);
 });
 
 test("with a full quota, nodes serve reads, reject writes, restart, and accept writes after free-space", async (t) => {
-  const nodes = await RunningCluster.start(t, 3, { ...quota, ...unhealed });
+  const nodes = await RunningCluster.start(t, 3, { ...quota, ...noSelfHealing });
   await nodes.put("node-1", "probe", 1);
   const last = await fill(nodes, "full", 24);
   for (const { key, status, outcome } of last) {
     if (status === 200) continue;
     assert.equal(status, 503);
-    const there = (await nodes.ask("node-1", `/api/v1/kv/${key}`)).status === 200;
+    const there = (await nodes.request("node-1", `/api/v1/kv/${key}`)).status === 200;
     assert.ok(!there || outcome === "unknown", `${key} is there, and its write was called ${outcome}`);
   }
   const full = await nodes.readiness("node-1", ({ reasons }) => /quota is used up/.test(reasons.join()));
   assert.equal(full.status, 200);
 
   // A single write, then several concurrent ones.
-  for (const together of [1, 6]) {
-    const refused = await fill(nodes, `later-${together}`, together);
+  for (const concurrency of [1, 6]) {
+    const rejected = await fill(nodes, `later-${concurrency}`, concurrency);
     assert.deepEqual(
-      refused.map(({ status, outcome }) => [status, outcome]),
-      refused.map(() => [503, "not-applied"]),
+      rejected.map(({ status, outcome }) => [status, outcome]),
+      rejected.map(() => [503, "not-applied"]),
     );
   }
-  for (const id of nodes.others()) assert.equal((await nodes.yes(id, "/api/v1/kv/probe"))["value"], 1);
+  for (const id of nodes.others()) assert.equal((await nodes.expectOk(id, "/api/v1/kv/probe"))["value"], 1);
 
   await nodes.stop("node-3");
   nodes.launch("node-3");
   await nodes.ready(["node-3"]);
-  assert.equal((await nodes.yes("node-3", "/api/v1/kv/probe"))["value"], 1);
+  assert.equal((await nodes.expectOk("node-3", "/api/v1/kv/probe"))["value"], 1);
   await until("node-3 leads", 30_000, async () => {
     const request = { method: "POST", body: { target_node: "node-3" } };
-    return (await nodes.ask("node-1", "/api/v1/cluster/transfer-leadership", request)).status === 200 || undefined;
+    return (await nodes.request("node-1", "/api/v1/cluster/transfer-leadership", request)).status === 200 || undefined;
   });
 
-  const { entries } = (await nodes.yes("node-1", "/api/v1/kv?prefix=full-&limit=1000&keys_only=true")) as {
+  const { entries } = (await nodes.expectOk("node-1", "/api/v1/kv?prefix=full-&limit=1000&keys_only=true")) as {
     entries: { key: string }[];
   };
-  for (const { key } of entries) await nodes.yes("node-2", `/api/v1/kv/${key}`, { method: "DELETE" });
-  const command = ["free-space", "--config", nodes.place("node-1").file];
+  for (const { key } of entries) await nodes.expectOk("node-2", `/api/v1/kv/${key}`, { method: "DELETE" });
+  const command = ["free-space", "--config", nodes.setup("node-1").file];
   await run(nodeCommand, command, { env: nodeEnvironment() });
   await nodes.put("node-1", "after", large);
   for (const id of nodes.others()) {
     await nodes.readiness(id, ({ status, reasons }) => status === 200 && reasons.length === 0);
   }
-  const { members } = (await nodes.yes("node-1", "/api/v1/cluster/replication")) as {
+  const { members } = (await nodes.expectOk("node-1", "/api/v1/cluster/replication")) as {
     members: { size_bytes: number }[];
   };
   assert.ok(

@@ -8,14 +8,14 @@ import { test, type TestContext } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 import { writeTestCertificate } from "../../node-runtime/tls/testing/certificates.ts";
 import { freePorts } from "../support/ports.ts";
-import { makePlace, type NodePlace, type SpawnedNode, spawnNode } from "../support/running-cluster.ts";
+import { createNodeSetup, type NodeSetup, type SpawnedNode, spawnNode } from "../support/running-cluster.ts";
 import { until } from "../support/until.ts";
 
 const rounds = 3;
 /** One client for each entry: how long it pauses between writes, in milliseconds. */
 const pauses = [0, 0, 0, 0, 0, 0, 0, 0, 1, 1, 2, 2, 5, 5, 20, 100];
 
-async function start(t: TestContext, place: NodePlace): Promise<SpawnedNode> {
+async function start(t: TestContext, place: NodeSetup): Promise<SpawnedNode> {
   const node = await spawnNode(place);
   t.after(() => {
     node.process.kill("SIGKILL");
@@ -68,7 +68,7 @@ async function storedKeys(url: string): Promise<Set<string>> {
 
 for (const protocol of ["http", "https"]) {
   test(`${protocol}: keep-alive clients see no reset on SIGTERM, and their writes survive the restart`, async (t) => {
-    const place = await makePlace();
+    const place = await createNodeSetup();
     t.after(place.remove);
     const [tlsPort] = await freePorts(1);
     const { certFile, keyFile } = await writeTestCertificate(place.directory);

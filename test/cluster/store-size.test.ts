@@ -1,20 +1,20 @@
 /** The store of a node stays within its limit, on both engines. */
 import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
-import { askJson } from "../support/ask.ts";
-import { makePlace, RunningCluster, spawnNode } from "../support/running-cluster.ts";
+import { requestJson } from "../support/ask.ts";
+import { createNodeSetup, RunningCluster, spawnNode } from "../support/running-cluster.ts";
 import { until } from "../support/until.ts";
 
 const large = "x".repeat(250_000);
 const limit = { storage: { max_size: "100MB" } };
 
-async function ask(url: string, method = "GET", body?: unknown) {
-  const answer = await askJson(url, { method, ...(body === undefined ? {} : { body }) });
-  return { status: answer.status, body: answer.body as Record<string, unknown> };
+async function request(url: string, method = "GET", body?: unknown) {
+  const response = await requestJson(url, { method, ...(body === undefined ? {} : { body }) });
+  return { status: response.status, body: response.body as Record<string, unknown> };
 }
 
-async function loneNode(t: TestContext) {
-  const place = await makePlace(limit);
+async function startSingleNode(t: TestContext) {
+  const place = await createNodeSetup(limit);
   let node = await spawnNode(place);
   const stop = async (): Promise<void> => {
     node.process.kill("SIGKILL");
@@ -36,48 +36,48 @@ async function loneNode(t: TestContext) {
 async function rewrite(url: string): Promise<void> {
   const writers = Array.from({ length: 8 }, async () => {
     for (let count = 0; count < 150; count += 1) {
-      const { status, body } = await ask(`${url}/api/v1/kv/one`, "PUT", large);
+      const { status, body } = await request(`${url}/api/v1/kv/one`, "PUT", large);
       assert.equal(status, 200, JSON.stringify(body));
     }
   });
   await Promise.all(writers);
-  const { body } = await ask(`${url}/api/health/db`);
+  const { body } = await request(`${url}/api/health/db`);
   assert.equal(body["status"], "healthy");
   assert.ok(Number(body["size_bytes"]) + Number(body["wal_bytes"]) < 100_000_000, JSON.stringify(body));
 }
 
 test("stays within the limit while one key is rewritten: single node", async (t) => {
-  await rewrite((await loneNode(t)).place.url);
+  await rewrite((await startSingleNode(t)).place.url);
 });
 
 test("stays within the limit while one key is rewritten: etcd", async (t) => {
   const nodes = await RunningCluster.start(t, 1, { ...limit, fault_tolerance: { self_healing: { enabled: false } } });
-  await rewrite(nodes.place("node-1").url);
+  await rewrite(nodes.setup("node-1").url);
 });
 
 test("a full single node starts, lets workers finish its tasks, and accepts more once there is space", async (t) => {
-  const { place, restart } = await loneNode(t);
+  const { place, restart } = await startSingleNode(t);
   const { url } = place;
-  const submit = () => ask(`${url}/api/tasks`, "POST", { type: "work", payload: {} });
+  const submit = () => request(`${url}/api/tasks`, "POST", { type: "work", payload: {} });
   for (let count = 0; count < 10; count += 1) assert.equal((await submit()).status, 201);
   let keys = 0;
-  while (keys < 500 && (await ask(`${url}/api/v1/kv/${keys}`, "PUT", large)).status === 200) keys += 1;
+  while (keys < 500 && (await request(`${url}/api/v1/kv/${keys}`, "PUT", large)).status === 200) keys += 1;
   assert.ok(keys > 380 && keys <= 400, `${keys} keys were taken`);
 
   const node = await restart();
   assert.match(String((await node.logged("the store takes no writes"))["reason"]), /storage\.max_size/);
-  assert.match(String((await ask(`${url}/api/v1/ready`)).body["reasons"]), /storage\.max_size/);
+  assert.match(String((await request(`${url}/api/v1/ready`)).body["reasons"]), /storage\.max_size/);
   assert.match(await (await fetch(`${place.metricsUrl}/metrics`)).text(), /^coordinator_store_used_ratio\S* 1/m);
   // Concurrently, so that they share transactions.
   const workers = Array.from({ length: 10 }, async (_, index) => {
-    const [refused, claimed] = await Promise.all([
+    const [rejected, claimed] = await Promise.all([
       submit(),
-      ask(`${url}/api/tasks/claim`, "POST", { worker_id: `worker-${index}` }),
+      request(`${url}/api/tasks/claim`, "POST", { worker_id: `worker-${index}` }),
     ]);
-    assert.deepEqual([refused.status, refused.body["outcome"], claimed.status], [503, "not-applied", 200]);
+    assert.deepEqual([rejected.status, rejected.body["outcome"], claimed.status], [503, "not-applied", 200]);
     const [task] = claimed.body["tasks"] as [{ id: string; claim: { fencing_token: number } }];
     const result = { fencing_token: task.claim.fencing_token, result: 1 };
-    const [, done] = await Promise.all([submit(), ask(`${url}/api/tasks/${task.id}/complete`, "POST", result)]);
+    const [, done] = await Promise.all([submit(), request(`${url}/api/tasks/${task.id}/complete`, "POST", result)]);
     assert.equal(done.status, 200, JSON.stringify(done.body));
   });
   await Promise.all(workers);
@@ -87,8 +87,9 @@ test("a full single node starts, lets workers finish its tasks, and accepts more
   await node.logged("the store takes writes again");
   assert.equal((await submit()).status, 201);
 
-  for (let key = 0; key < keys; key += 1) assert.equal((await ask(`${url}/api/v1/kv/${key}`, "DELETE")).status, 200);
+  for (let key = 0; key < keys; key += 1)
+    assert.equal((await request(`${url}/api/v1/kv/${key}`, "DELETE")).status, 200);
   await until("the file has shrunk", 30_000, async () => {
-    return Number((await ask(`${url}/api/health/db`)).body["size_bytes"]) < 75_000_000 || undefined;
+    return Number((await request(`${url}/api/health/db`)).body["size_bytes"]) < 75_000_000 || undefined;
   });
 });

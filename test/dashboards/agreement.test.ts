@@ -24,33 +24,36 @@ for (const system of systemNames) {
 
   describe(`dashboards and alerts of ${system}`, () => {
     it("link only to existing alerts and runbooks", () => {
-      const alerts = alertsOf(spec);
-      for (const name of linkedBy(spec)) {
+      const alerts = getAlertNames(spec);
+      for (const name of getLinkedAlerts(spec)) {
         assert.ok(alerts.has(name), `there is no alert ${name}`);
         assert.ok(existsSync(join(pages, `${name}.md`)), `there is no page of ${name}`);
       }
     });
 
     it("count the same requests", () => {
-      assert.equal(written(own.clientRequests), select("requests", clientRequests));
-      assert.equal(written(own.timedRequests(system)), select("requests", timedRequests(system)));
-      assert.equal(written({ status: own.serverErrorStatus }), select("requests", { status: serverErrorStatus }));
+      assert.equal(toAlertSelector(own.clientRequests), select("requests", clientRequests));
+      assert.equal(toAlertSelector(own.timedRequests(system)), select("requests", timedRequests(system)));
+      assert.equal(
+        toAlertSelector({ status: own.serverErrorStatus }),
+        select("requests", { status: serverErrorStatus }),
+      );
       for (const latency of ["1ms", "30ms", spec.observability.alerts.objectives.latency, "1s", "10s"]) {
         const le = bucketMatcher(getBucketBound(latency));
-        assert.equal(written({ le: own.bucketMatcher(latency) }), select("requests", { le }), latency);
+        assert.equal(toAlertSelector({ le: own.bucketMatcher(latency) }), select("requests", { le }), latency);
       }
     });
   });
 }
 
 /** Returns the alert names of a cluster with standbys. */
-function alertsOf(spec: ClusterSpec): Set<string> {
+function getAlertNames(spec: ClusterSpec): Set<string> {
   const rules = alertRules({ ...alertInputOf(spec), regions: { mode: "standby" } }).flatMap((group) => group.rules);
   return new Set(rules.flatMap((rule) => ("alert" in rule ? [rule.alert] : [])));
 }
 
 /** Returns the alerts whose runbooks a cluster's dashboards link to. */
-function linkedBy({ system, observability }: ClusterSpec): Set<string> {
+function getLinkedAlerts({ system, observability }: ClusterSpec): Set<string> {
   const text = JSON.stringify(
     dashboardsFor({ system, alerts: observability.alerts, runbooks: runbookBase, standbys: true }),
   );
@@ -58,6 +61,6 @@ function linkedBy({ system, observability }: ClusterSpec): Set<string> {
 }
 
 /** Formats a dashboard selector the way the alerts do. */
-function written(matchers: Matchers): string {
+function toAlertSelector(matchers: Matchers): string {
   return ownSelect("requests", matchers).replaceAll(", ", ",");
 }

@@ -23,18 +23,18 @@ const dashboards = dashboardsFor({ system, alerts: observability.alerts, runbook
 
 describe("dashboard queries", () => {
   let observed: ObservedCluster;
-  const ends: (() => unknown)[] = [];
+  const cleanups: (() => unknown)[] = [];
 
   before(async () => {
     observed = await startObservedCluster({
       after: (work) => {
-        ends.push(work as () => unknown);
+        cleanups.push(work as () => unknown);
       },
     });
   });
 
   after(async () => {
-    for (const work of ends.reverse()) await work();
+    for (const work of cleanups.reverse()) await work();
   });
 
   for (const dashboard of dashboards) {
@@ -45,13 +45,13 @@ describe("dashboard queries", () => {
       await Promise.all(
         queries
           .filter(({ mayBeEmpty }) => mayBeEmpty === undefined)
-          .map((query) => until(nameOf(query), dataLimit, async () => (await hasData(query)) || undefined)),
+          .map((query) => until(describeQuery(query), dataLimit, async () => (await hasData(query)) || undefined)),
       );
     });
 
     it(`${uid}: those that may be empty run without an error`, async (t) => {
       for (const query of queries.filter(({ mayBeEmpty }) => mayBeEmpty !== undefined)) {
-        t.diagnostic(`${nameOf(query)}: ${(await hasData(query)) ? "has data" : "is empty"}`);
+        t.diagnostic(`${describeQuery(query)}: ${(await hasData(query)) ? "has data" : "is empty"}`);
       }
     });
   }
@@ -125,6 +125,6 @@ describe("panels that may be empty", () => {
   });
 });
 
-function nameOf({ dashboard, title, refId = "", expression }: ListedQuery): string {
+function describeQuery({ dashboard, title, refId = "", expression }: ListedQuery): string {
   return `${dashboard}, ${title} ${refId}: ${expression}`;
 }

@@ -10,11 +10,11 @@ import { draw } from "./render/draw.ts";
 const [before, gone, after] = [80, 12, 80];
 
 const folder = process.argv[2] ?? join(import.meta.dirname, "../../docs/images/dashboards");
-const ends: (() => unknown)[] = [];
+const cleanups: (() => unknown)[] = [];
 try {
   const test = {
     after: (work: unknown) => {
-      ends.push(work as () => unknown);
+      cleanups.push(work as () => unknown);
     },
   };
   // As in a real cluster. Scrapes every second would be late on a busy host.
@@ -34,5 +34,5 @@ try {
     process.stdout.write(`${file}: ${Math.round(bytes / 1024)} KiB\n`);
   });
 } finally {
-  for (const work of ends.reverse()) await work();
+  for (const work of cleanups.reverse()) await work();
 }

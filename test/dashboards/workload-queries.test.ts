@@ -12,7 +12,7 @@ import { readClusterSpec, systemNames, systems } from "@quorumkit/schema";
 import { stringify } from "yaml";
 import { sampleInput, createSample } from "../../alerts/testing/sample.ts";
 import { healthySeries } from "../../alerts/testing/scenario.ts";
-import { attempt } from "../support/command.ts";
+import { tryRun } from "../support/command.ts";
 import { temporaryFolder } from "../support/temporary.ts";
 import { ensureDebianPackages } from "../support/toolchain.ts";
 
@@ -59,7 +59,7 @@ describe("promtool evaluates every query of the workload dashboard", () => {
           { lineWidth: 0, aliasDuplicateObjects: false },
         ),
       );
-      const { code, stdout, stderr } = await attempt("promtool", ["test", "rules", tests]);
+      const { code, stdout, stderr } = await tryRun("promtool", ["test", "rules", tests]);
       assert.equal(code, 0, `${stdout}${stderr}`);
     });
   }

@@ -22,7 +22,7 @@ after(() => {
 });
 
 /** The checked parts of a file that Docker's tools have parsed. */
-interface Shown {
+interface ParsedConfig {
   services: Record<
     string,
     {
@@ -37,7 +37,7 @@ interface Shown {
 }
 
 /** Writes a plan's files to a separate directory, and returns the path of the main file. */
-function place(name: string, { main, files }: OutputFiles): string {
+function writePlan(name: string, { main, files }: OutputFiles): string {
   for (const { path, text } of files) {
     const file = join(folder, name, path);
     mkdirSync(dirname(file), { recursive: true });
@@ -47,20 +47,22 @@ function place(name: string, { main, files }: OutputFiles): string {
 }
 
 /** Parses a file with Compose. Its output is again a Compose file, so `$` is doubled. */
-async function readByCompose(file: string): Promise<Shown> {
+async function readByCompose(file: string): Promise<ParsedConfig> {
   const text = await run(compose, ["--file", file, "config", "--format", "json"]);
   return JSON.parse(text, (_key, value: unknown) =>
     typeof value === "string" ? value.replaceAll("$$", "$") : value,
-  ) as Shown;
+  ) as ParsedConfig;
 }
 
 /** Parses a file with `docker stack`. Its YAML has unquoted strings that other parsers read as numbers. */
-async function readByStack(file: string): Promise<Shown> {
-  const shown = parse(await run(cli, ["stack", "config", "--compose-file", file]), { schema: "failsafe" }) as Shown;
-  for (const { environment = {} } of Object.values(shown.services)) {
+async function readByStack(file: string): Promise<ParsedConfig> {
+  const parsed = parse(await run(cli, ["stack", "config", "--compose-file", file]), {
+    schema: "failsafe",
+  }) as ParsedConfig;
+  for (const { environment = {} } of Object.values(parsed.services)) {
     for (const [name, text] of Object.entries(environment)) environment[name] = expanded(text);
   }
-  return shown;
+  return parsed;
 }
 
 /** Swarm then evaluates each variable as a template, whose only permitted action is the escape for two braces. */
@@ -71,7 +73,7 @@ function expanded(template: string): string {
 }
 
 /** The tools reject some values that a real plan cannot have: invalid image names and unrealistic sizes. */
-function presentable(plan: ServicePlan): ServicePlan {
+function sanitizePlan(plan: ServicePlan): ServicePlan {
   const services = plan.services.map((service): PlannedService => {
     const texts = (list: readonly string[]) => list.map((text) => text.toWellFormed());
     const { healthCheck, command } = service;
@@ -92,13 +94,13 @@ function presentable(plan: ServicePlan): ServicePlan {
   return { ...plan, services };
 }
 
-function reservationsOf({ services }: Shown, name: string): Record<string, unknown> {
+function getReservations({ services }: ParsedConfig, name: string): Record<string, unknown> {
   return services[name]?.deploy?.resources?.reservations ?? {};
 }
 
-function compare(shown: Shown, plan: ServicePlan): void {
+function compare(parsed: ParsedConfig, plan: ServicePlan): void {
   for (const service of plan.services) {
-    const read = shown.services[service.name];
+    const read = parsed.services[service.name];
     assert.ok(read, service.name);
     assert.equal(read.image, service.image.name);
     assert.deepEqual(read.command ?? [], service.command);
@@ -112,8 +114,8 @@ function compare(shown: Shown, plan: ServicePlan): void {
 
 describe("Docker's tools parse the files as intended", () => {
   test("a plan that uses every feature", async () => {
-    compare(await readByCompose(place("full", composeFile(fullPlan, materials))), fullPlan);
-    compare(await readByStack(place("full", swarmStack(fullPlan, materials, requests))), fullPlan);
+    compare(await readByCompose(writePlan("full", composeFile(fullPlan, materials))), fullPlan);
+    compare(await readByStack(writePlan("full", swarmStack(fullPlan, materials, requests))), fullPlan);
   });
 
   test("model servers with GPUs, which Swarm declares differently", async () => {
@@ -134,14 +136,14 @@ describe("Docker's tools parse the files as intended", () => {
     );
     const names = from.flatMap((content) => ("from" in content ? [content.from] : []));
     const made = { nameKey: "a key", texts: Object.fromEntries(names.map((name) => [name, "made up"])) };
-    const compose = await readByCompose(place("models", composeFile(plan, made)));
+    const compose = await readByCompose(writePlan("models", composeFile(plan, made)));
     compare(compose, plan);
-    assert.deepEqual(reservationsOf(compose, "models-1-ollama")["devices"], [
+    assert.deepEqual(getReservations(compose, "models-1-ollama")["devices"], [
       { driver: "nvidia", count: 2, capabilities: ["gpu"] },
     ]);
-    const stack = await readByStack(place("models", swarmStack(plan, made, requests)));
+    const stack = await readByStack(writePlan("models", swarmStack(plan, made, requests)));
     compare(stack, plan);
-    assert.deepEqual(reservationsOf(stack, "models-1-ollama")["generic_resources"], [
+    assert.deepEqual(getReservations(stack, "models-1-ollama")["generic_resources"], [
       { discrete_resource_spec: { kind: "NVIDIA-GPU", value: "2" } },
     ]);
   });
@@ -149,10 +151,10 @@ describe("Docker's tools parse the files as intended", () => {
   test("any plan", async () => {
     let number = 0;
     await fc.assert(
-      fc.asyncProperty(arbitraryPlan.map(presentable), async (plan) => {
+      fc.asyncProperty(arbitraryPlan.map(sanitizePlan), async (plan) => {
         const name = `any-${(number += 1)}`;
-        compare(await readByCompose(place(name, composeFile(plan, materials))), plan);
-        compare(await readByStack(place(name, swarmStack(plan, materials, requests))), plan);
+        compare(await readByCompose(writePlan(name, composeFile(plan, materials))), plan);
+        compare(await readByStack(writePlan(name, swarmStack(plan, materials, requests))), plan);
       }),
       { numRuns: 40 },
     );
@@ -201,8 +203,8 @@ test("secret variables keep every character", async () => {
   ];
   const variables = values.map((text, index) => [`A${index}`, { text, secret: true }] as const);
   const plan: ServicePlan = { ...fullPlan, services: [{ ...service, environment: Object.fromEntries(variables) }] };
-  compare(await readByCompose(place("secret", composeFile(plan, materials))), plan);
+  compare(await readByCompose(writePlan("secret", composeFile(plan, materials))), plan);
   const lines = variables.filter(([, { text }]) => !/[\r\n]/.test(text));
   const flat: ServicePlan = { ...fullPlan, services: [{ ...service, environment: Object.fromEntries(lines) }] };
-  compare(await readByStack(place("secret", swarmStack(flat, materials, requests))), flat);
+  compare(await readByStack(writePlan("secret", swarmStack(flat, materials, requests))), flat);
 });

@@ -7,14 +7,14 @@ import { after, before, describe, test } from "node:test";
 import { parse, stringify } from "yaml";
 import { run as runQuorumkit } from "../../cli/program.ts";
 import { freePortBlock, freePorts } from "../support/ports.ts";
-import { attempt, run } from "../support/command.ts";
+import { tryRun, run } from "../support/command.ts";
 import { buildImages, provideDocker, type Docker } from "../support/docker.ts";
 import { provideImages } from "../support/images.ts";
-import { nodeClient, type NodeClient } from "../support/node-client.ts";
+import { createNodeClient, type NodeClient } from "../support/node-client.ts";
 import { temporaryFolder } from "../support/temporary.ts";
 import { root } from "../support/toolchain.ts";
 import { until } from "../support/until.ts";
-import { certificateOf, shownAt } from "./shown-certificate.ts";
+import { createCertificate, getServedName } from "./shown-certificate.ts";
 
 const compose = process.env["QUORUMKIT_DOCKER_COMPOSE"] ?? "docker-compose";
 const token = "an-admin-token-that-is-long-enough-for-it";
@@ -72,7 +72,7 @@ describe("a cluster from its compose file", () => {
 
   /** Overwrites the load balancer's certificate files, keeping them readable for its container's user. */
   async function writeCertificate(name: string): Promise<void> {
-    const { certificate, key } = await certificateOf(name);
+    const { certificate, key } = await createCertificate(name);
     writeFileSync(join(folder, "fullchain.pem"), certificate);
     writeFileSync(join(folder, "privkey.pem"), key, { mode: 0o644 });
   }
@@ -99,7 +99,7 @@ describe("a cluster from its compose file", () => {
 
   before(async () => {
     resources.defer(async () => {
-      await attempt(compose, ["--file", join(output, "compose.yaml"), "down", "--volumes", "--timeout", "5"], {
+      await tryRun(compose, ["--file", join(output, "compose.yaml"), "down", "--volumes", "--timeout", "5"], {
         env: { ...process.env, DOCKER_HOST: docker.host },
       });
     });
@@ -108,7 +108,7 @@ describe("a cluster from its compose file", () => {
     https = secure;
     await writeCertificate("first");
     const address = (port: number) => `http://127.0.0.1:${port}`;
-    nodes = [0, 1, 2].map((position) => nodeClient(address(nodePort + position), token));
+    nodes = [0, 1, 2].map((position) => createNodeClient(address(nodePort + position), token));
     urls = {
       node: address(nodePort),
       balancer: address(http),
@@ -162,15 +162,15 @@ describe("a cluster from its compose file", () => {
     await first.put("kept", "from the first");
     assert.equal(await second.get("kept"), "from the first");
     await third.put("other", 3);
-    assert.equal(await nodeClient(urls.balancer, token).get("other"), 3);
+    assert.equal(await createNodeClient(urls.balancer, token).get("other"), 3);
   });
 
   test("rejects a website whose name resolves to this host", async () => {
     const status = (url: string, host: string) =>
       new Promise((resolve, reject) => {
-        const sent = request(`${url}/api/v1/kv`, { headers: { host }, agent: false }, (answer) => {
-          answer.resume().once("end", () => {
-            resolve(answer.statusCode);
+        const sent = request(`${url}/api/v1/kv`, { headers: { host }, agent: false }, (response) => {
+          response.resume().once("end", () => {
+            resolve(response.statusCode);
           });
         });
         sent.once("error", reject).end();
@@ -182,8 +182,8 @@ describe("a cluster from its compose file", () => {
 
   test("monitoring covers the entire cluster", async () => {
     await until("every target of Prometheus is up", 90_000, async () => {
-      const answer = await fetch(`${urls.prometheus}/api/v1/targets?state=active`);
-      const { data } = (await answer.json()) as { data: { activeTargets: { health: string }[] } };
+      const response = await fetch(`${urls.prometheus}/api/v1/targets?state=active`);
+      const { data } = (await response.json()) as { data: { activeTargets: { health: string }[] } };
       const { activeTargets: targets } = data;
       return (targets.length > 3 && targets.every(({ health }) => health === "up")) || undefined;
     });
@@ -228,11 +228,11 @@ describe("a cluster from its compose file", () => {
   });
 
   test("the load balancer serves an overwritten certificate after a SIGHUP inside its container", async () => {
-    assert.equal(await shownAt(https), "first");
+    assert.equal(await getServedName(https), "first");
     const before = await onDaemon("ps", "--quiet", "load-balancer");
     await writeCertificate("second");
     await onDaemon("exec", "-T", "load-balancer", "sh", "-c", "kill -HUP 1");
-    await until("it is shown", 30_000, async () => (await shownAt(https)) === "second" || undefined);
+    await until("it is shown", 30_000, async () => (await getServedName(https)) === "second" || undefined);
     assert.equal(await onDaemon("ps", "--quiet", "load-balancer"), before);
   });
 
@@ -279,7 +279,7 @@ describe("a swarm from its stack file", () => {
 
   before(async () => {
     const [http = 0] = await freePorts(1);
-    balancer = nodeClient(`http://127.0.0.1:${http}`, token);
+    balancer = createNodeClient(`http://127.0.0.1:${http}`, token);
     sections = {
       name: "bills",
       // Swarm has no volume that several nodes can share.
@@ -295,18 +295,18 @@ describe("a swarm from its stack file", () => {
     if (state.trim() === "inactive") {
       await docker.docker("swarm", "init", "--advertise-addr", "127.0.0.1");
       resources.defer(async () => {
-        await attempt("docker", ["--host", docker.host, "swarm", "leave", "--force"]);
+        await tryRun("docker", ["--host", docker.host, "swarm", "leave", "--force"]);
       });
     }
     resources.defer(async () => {
-      await attempt("docker", ["--host", docker.host, "stack", "rm", "bills"]);
+      await tryRun("docker", ["--host", docker.host, "stack", "rm", "bills"]);
     });
   });
 
   test("all of its services run, and the load balancer accepts writes and reads", async (t) => {
     const { before: labels } = JSON.parse(await writeFiles("bills", "--swarm", "--json")) as { before: string[] };
-    const machine = (await docker.docker("info", "--format", "{{.Swarm.NodeID}}")).trim();
-    for (const label of labels) await docker.docker(...label.replace("MACHINE", machine).split(" ").slice(1));
+    const swarmNode = (await docker.docker("info", "--format", "{{.Swarm.NodeID}}")).trim();
+    for (const label of labels) await docker.docker(...label.replace("MACHINE", swarmNode).split(" ").slice(1));
     const started = performance.now();
     await deploy();
     await until("all services run", 120_000, async () => {
@@ -323,12 +323,12 @@ describe("a swarm from its stack file", () => {
   });
 
   test("identical files change nothing, and a change reaches the nodes without data loss", async () => {
-    const taskOf = (service: string) =>
+    const getTaskTemplate = (service: string) =>
       docker.docker("service", "inspect", "--format", "{{json .Spec.TaskTemplate}}", `bills_${service}`);
-    const before = await Promise.all(["bills-1", "load-balancer"].map(taskOf));
+    const before = await Promise.all(["bills-1", "load-balancer"].map(getTaskTemplate));
     await writeFiles("bills", "--swarm");
     await deploy();
-    assert.deepEqual(await Promise.all(["bills-1", "load-balancer"].map(taskOf)), before);
+    assert.deepEqual(await Promise.all(["bills-1", "load-balancer"].map(getTaskTemplate)), before);
 
     const containers = async () => {
       const ids = await docker.docker("ps", "--quiet", "--filter", "name=bills_bills-");

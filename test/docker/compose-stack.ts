@@ -5,8 +5,8 @@ import { join } from "node:path";
 import type { Stack } from "@pulumi/pulumi/automation/index.js";
 import { parse } from "yaml";
 import { freePortBlock, freePorts } from "../support/ports.ts";
-import { type Changes, makeProject, type Project, StackUnderTest } from "../support/pulumi-project.ts";
-import { attempt } from "../support/command.ts";
+import { type Changes, createProject, type Project, StackUnderTest } from "../support/pulumi-project.ts";
+import { tryRun } from "../support/command.ts";
 import type { Docker } from "../support/docker.ts";
 import { root } from "../support/toolchain.ts";
 import { until } from "../support/until.ts";
@@ -27,7 +27,7 @@ export interface Sample {
 }
 
 /** A stack and its network. Container names start with the stack name. */
-export interface StackPlace {
+export interface StackNetwork {
   name: string;
   /** The containers' network, and this host's address in it. */
   subnet: string;
@@ -40,14 +40,14 @@ export const coordinators = { name: "coordinator-compose", subnet: "10.213.85.0/
 export class ComposeStack extends StackUnderTest {
   readonly docker: Docker;
   readonly ports: Ports;
-  readonly place: StackPlace;
+  readonly place: StackNetwork;
   readonly #file: { config: { "quorumkit:cluster": Record<string, unknown> } };
 
   private constructor(
     docker: Docker,
     project: Project,
     stack: Stack,
-    { ports, place, file }: { ports: Ports; place: StackPlace; file: string },
+    { ports, place, file }: { ports: Ports; place: StackNetwork; file: string },
   ) {
     super(project, stack);
     this.docker = docker;
@@ -56,8 +56,8 @@ export class ComposeStack extends StackUnderTest {
     this.#file = parse(file) as { config: { "quorumkit:cluster": Record<string, unknown> } };
   }
 
-  static async open(docker: Docker, place: StackPlace = coordinators): Promise<ComposeStack> {
-    const project = await makeProject();
+  static async open(docker: Docker, place: StackNetwork = coordinators): Promise<ComposeStack> {
+    const project = await createProject();
     const file = await readFile(join(root, "stacks", `Pulumi.${place.name}.yaml`), "utf8");
     const stack = await project.stack(place.name);
     const node = await freePortBlock(5, 1, 1);
@@ -70,7 +70,7 @@ export class ComposeStack extends StackUnderTest {
   async write(changes: Changes = {}): Promise<void> {
     const { ports, place } = this;
     const { subnet, gateway } = place;
-    const places = {
+    const overrides = {
       target: { compose: { docker_host: this.docker.host, node_port: ports.node, subnet } },
       // All of the test's clients share one address.
       load_balancer: {
@@ -91,7 +91,7 @@ export class ComposeStack extends StackUnderTest {
       },
       monitoring: { scrape_interval: "2s" },
     };
-    const cluster = layer(layer(this.#file.config["quorumkit:cluster"], places), changes);
+    const cluster = layer(layer(this.#file.config["quorumkit:cluster"], overrides), changes);
     await this.project.write(place.name, { cluster });
   }
 
@@ -149,7 +149,7 @@ export class ComposeStack extends StackUnderTest {
   }
 
   /** Waits until a different node is the leader. */
-  otherLeader(number: number): Promise<true> {
+  waitForOtherLeader(number: number): Promise<true> {
     return until("another leads", 60_000, async () => ((await this.leader()) === number ? undefined : true));
   }
 
@@ -162,7 +162,7 @@ export class ComposeStack extends StackUnderTest {
 
   /** Removes everything that remains of the stack on the daemon. */
   async remove(): Promise<void> {
-    const docker = (...args: string[]) => attempt("docker", ["--host", this.docker.host, ...args]);
+    const docker = (...args: string[]) => tryRun("docker", ["--host", this.docker.host, ...args]);
     for (const [service] of await this.states()) await docker("rm", "--force", this.container(service));
     for (const kind of ["network", "volume"]) {
       const { stdout } = await docker(kind, "ls", "--quiet", "--filter", `name=^${this.place.name}-`);

@@ -13,7 +13,14 @@ const resources = new AsyncDisposableStack();
 let compose: ComposeStack;
 let webhook: Webhook;
 
-const around = ["alertmanager", "grafana", "load-balancer", "nginx-exporter", "node-exporter", "prometheus"] as const;
+const supportingServices = [
+  "alertmanager",
+  "grafana",
+  "load-balancer",
+  "nginx-exporter",
+  "node-exporter",
+  "prometheus",
+] as const;
 
 function nodes(count: number): string[] {
   return Array.from({ length: count }, (_, index) => `coordinator-${index + 1}`);
@@ -35,11 +42,16 @@ const post = (path: string, body: unknown) => postJson(`${compose.balancer}${pat
 const read = (key: string) => readValue(compose.balancer, key);
 
 /** Runs `work` while a client sends requests through the load balancer. */
-const loaded = (t: TestContext, work: (client: SteadyClient) => Promise<unknown>) =>
+const withLoad = (t: TestContext, work: (client: SteadyClient) => Promise<unknown>) =>
   underLoad(t, compose.balancer, work);
 
 /** Waits until the alert reaches the receiver. */
-function told(t: TestContext, since: number, alert: string, status: PostedAlert["status"]): Promise<PostedAlert> {
+function waitForAlert(
+  t: TestContext,
+  since: number,
+  alert: string,
+  status: PostedAlert["status"],
+): Promise<PostedAlert> {
   return until(`${alert} ${status} reaches the receiver`, 240_000, () => {
     const found = webhook.alerts.find(
       (received) => received.at > since && received.labels["alertname"] === alert && received.status === status,
@@ -76,7 +88,9 @@ test("all services are healthy, and task requests succeed through the load balan
   resources.defer(() => webhook.stop());
   assert.deepEqual(
     await compose.states(),
-    [...around, ...nodes(3)].sort().map((name) => [name, name === "nginx-exporter" ? "running" : "healthy"]),
+    [...supportingServices, ...nodes(3)]
+      .sort()
+      .map((name) => [name, name === "nginx-exporter" ? "running" : "healthy"]),
   );
   const submitted = await post("/api/tasks", { type: "report", payload: { month: 11 } });
   const claimed = await post("/api/tasks/claim", { worker_id: "worker-1" });
@@ -133,9 +147,9 @@ test("a node is killed: no request fails, and the alert fires and resolves", asy
   const name = compose.container(`coordinator-${follower}`);
   const since = Date.now();
   try {
-    const { retried } = await loaded(t, async () => {
+    const { retried } = await withLoad(t, async () => {
       await compose.docker.docker("kill", name);
-      const alert = await told(t, since, "NodeDown", "firing");
+      const alert = await waitForAlert(t, since, "NodeDown", "firing");
       assert.equal(alert.labels["instance"], `coordinator-${follower}`);
       assert.equal(alert.labels["severity"], "critical");
       assert.match(alert.annotations["runbook_url"] ?? "", /NodeDown\.md$/);
@@ -148,14 +162,14 @@ test("a node is killed: no request fails, and the alert fires and resolves", asy
     // Later tests need three members regardless of this test's outcome.
     await compose.docker.docker("start", name);
   }
-  await told(t, Date.now(), "NodeDown", "resolved");
+  await waitForAlert(t, Date.now(), "NodeDown", "resolved");
 });
 
 test("the leader is killed: writes continue with a new leader, and an update restarts the node", async (t) => {
   const leader = await compose.leader();
-  await loaded(t, async () => {
+  await withLoad(t, async () => {
     await compose.docker.docker("kill", compose.container(`coordinator-${leader}`));
-    await timed(t, "another leads", () => compose.otherLeader(leader));
+    await timed(t, "another leads", () => compose.waitForOtherLeader(leader));
     await timed(t, "up after the leader was killed", () => compose.up());
   });
   assert.ok(await compose.isReady(leader));
@@ -167,11 +181,11 @@ test("a node is partitioned: it serves no requests, and recovers automatically",
   const [network = ""] = (await compose.docker.docker("network", "ls", "--format", "{{.Name}}"))
     .split("\n")
     .filter((line) => line.startsWith("coordinator-compose"));
-  await loaded(t, async (client) => {
+  await withLoad(t, async (client) => {
     await compose.docker.docker("network", "disconnect", network, name);
-    await timed(t, "another leads", () => compose.otherLeader(leader));
+    await timed(t, "another leads", () => compose.waitForOtherLeader(leader));
     assert.equal(await compose.isReady(leader), false);
-    await client.writes(100);
+    await client.waitForWrites(100);
     await compose.docker.docker("network", "connect", "--alias", `coordinator-${leader}`, network, name);
     await until("it is ready again", 60_000, async () => (await compose.isReady(leader)) || undefined);
   });
@@ -192,7 +206,7 @@ test("a change that needs a restart rolls out one node at a time, the leader las
   const preview = await compose.preview(rolling);
   assert.match(preview, /replaces the container/);
   assert.match(preview, /one at a time/);
-  await loaded(t, async () => {
+  await withLoad(t, async () => {
     await timed(t, "rolling three nodes", () => compose.up(rolling));
   });
   const started = await Promise.all([1, 2, 3].map((number) => compose.startedAt(`coordinator-${number}`)));
@@ -204,7 +218,7 @@ test("a change that needs a restart rolls out one node at a time, the leader las
 });
 
 test("members join and leave while clients keep working", async (t) => {
-  await loaded(t, async () => {
+  await withLoad(t, async () => {
     await timed(t, "3 to 5 members", () => compose.up({ ...rolling, members: 5 }));
     assert.deepEqual((await compose.states()).filter(([name]) => name.startsWith("coordinator-")).length, 5);
     await timed(t, "5 to 3 members", () => compose.up({ ...rolling, members: 3 }));

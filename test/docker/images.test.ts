@@ -7,7 +7,7 @@ import { buildImage, copyFromImage, type BuiltImage } from "../../toolchain/imag
 import { makeContext } from "../../toolchain/image/context.ts";
 import type { Bom } from "../../toolchain/image/sbom/cyclonedx.ts";
 import { listSchemaProblems } from "../../toolchain/testing/cyclonedx-schema.ts";
-import { attempt } from "../support/command.ts";
+import { tryRun } from "../support/command.ts";
 import {
   buildImages,
   loadBalancerImage,
@@ -52,7 +52,7 @@ async function runIn(
   options: readonly string[] = confined,
 ): Promise<string> {
   const [program = "", ...args] = command;
-  const { code, stdout, stderr } = await attempt("docker", [
+  const { code, stdout, stderr } = await tryRun("docker", [
     ...["--host", docker.host, "run", "--rm", ...options, "--entrypoint", program],
     ...[image, ...args],
   ]);
@@ -69,7 +69,7 @@ interface ImageConfig {
   WorkingDir: string;
 }
 
-async function configOf(image: string): Promise<ImageConfig> {
+async function getImageConfig(image: string): Promise<ImageConfig> {
   return JSON.parse(await docker.docker("image", "inspect", "--format", "{{json .Config}}", image)) as ImageConfig;
 }
 
@@ -89,7 +89,7 @@ test("both images run as an unprivileged user, and declare their command, ports 
     },
   };
   for (const [image, { command, ports }] of Object.entries(expected)) {
-    const config = await configOf(image);
+    const config = await getImageConfig(image);
     assert.equal(config.User, "10001:10001");
     assert.deepEqual(config.Entrypoint, ["quorumkit-node"]);
     assert.deepEqual(config.Cmd, command);
@@ -202,8 +202,8 @@ test("third-party images exist under the names in the schema, with the official 
   };
   for (const [kind, program] of Object.entries(programs) as [ImageKind, string][]) {
     assert.equal(images[kind]?.name, names[kind]);
-    assert.deepEqual((await configOf(names[kind])).Entrypoint, [program]);
-    const { stdout, stderr } = await attempt("docker", [
+    assert.deepEqual((await getImageConfig(names[kind])).Entrypoint, [program]);
+    const { stdout, stderr } = await tryRun("docker", [
       ...["--host", docker.host, "run", "--rm", ...confined, "--user", "65534:65534"],
       ...[names[kind], "--version"],
     ]);
@@ -245,7 +245,7 @@ test("the Grafana substitute is healthy only with data sources and dashboards, a
   );
   try {
     const ask = (path: string) =>
-      attempt("docker", [
+      tryRun("docker", [
         ...["--host", docker.host, "exec", container],
         ...["wget", "-q", "-O", "-", `http://127.0.0.1:3000${path}`],
       ]);

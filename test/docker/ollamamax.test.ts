@@ -4,7 +4,14 @@ import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { buildImages, provideDocker } from "../support/docker.ts";
 import { imageKinds, provideImages } from "../support/images.ts";
-import { chat, copiesOf, healthyBackends, provideModel, quickModels, withoutOne } from "../support/model-cluster.ts";
+import {
+  chat,
+  waitForCopies,
+  waitForHealthyBackends,
+  provideModel,
+  fastModelOptions,
+  assertSurvivesBackendLoss,
+} from "../support/model-cluster.ts";
 import { type Changes } from "../support/pulumi-project.ts";
 import { timed, until } from "../support/until.ts";
 import { ComposeStack } from "./compose-stack.ts";
@@ -14,10 +21,10 @@ let compose: ComposeStack;
 
 const ids = [1, 2, 3].map((number) => `ollamamax-${number}`);
 const servers = ids.map((id) => `${id}-ollama`);
-const watchers = ["alertmanager", "grafana", "nginx-exporter", "node-exporter", "prometheus"];
+const monitoringServices = ["alertmanager", "grafana", "nginx-exporter", "node-exporter", "prometheus"];
 
 /** Monitoring is off, because the coordinator tests cover it. */
-const alone = {
+const withoutMonitoring = {
   observability: Object.fromEntries(
     ["prometheus", "alertmanager", "grafana", "node_exporter", "nginx_exporter"].map((name) => [
       name,
@@ -26,9 +33,9 @@ const alone = {
   ),
   model_servers: { requests: { memory: "128Mi" }, limits: { memory: "1Gi" } },
   // A replaced model server may not yet be detected as healthy when the next one stops.
-  ...layer(quickModels, { fault_tolerance: { redundancy: { default_factor: 3 } } }),
+  ...layer(fastModelOptions, { fault_tolerance: { redundancy: { default_factor: 3 } } }),
 };
-const up = (changes: Changes = {}) => compose.up(layer(alone, changes));
+const up = (changes: Changes = {}) => compose.up(layer(withoutMonitoring, changes));
 
 before(async () => {
   const docker = await provideDocker();
@@ -46,7 +53,7 @@ before(async () => {
 after(() => resources.disposeAsync());
 
 test("a preview requests GPUs that the host lacks, and does nothing else", async () => {
-  const text = await compose.preview(layer(alone, { model_servers: { gpus: { count: 1 } } }));
+  const text = await compose.preview(layer(withoutMonitoring, { model_servers: { gpus: { count: 1 } } }));
   assert.match(text, /gpus *: "driver=nvidia,count=1"/);
   assert.deepEqual(await compose.states(), []);
 });
@@ -58,7 +65,7 @@ test("nodes and their model servers are healthy without any privileges", async (
     states,
     ["load-balancer", ...ids, ...servers].sort().map((name) => [name, "healthy"]),
   );
-  assert.ok(states.every(([name]) => !watchers.includes(name)));
+  assert.ok(states.every(([name]) => !monitoringServices.includes(name)));
   for (const server of servers) {
     const text = await compose.docker.docker("inspect", compose.container(server));
     const [found] = JSON.parse(text) as {
@@ -72,28 +79,28 @@ test("nodes and their model servers are healthy without any privileges", async (
     assert.deepEqual(PortBindings ?? {}, {});
   }
   assert.deepEqual(
-    await healthyBackends(compose.balancer, 3),
+    await waitForHealthyBackends(compose.balancer, 3),
     ids.map((id) => `${id}/local`),
   );
 });
 
 test("a model is uploaded through the load balancer, responds there, and is replicated", async (t) => {
   await provideModel(t, compose.balancer, "tiny");
-  assert.deepEqual(await timed(t, "three copies", () => copiesOf(compose.balancer, "tiny", 3)), ids);
+  assert.deepEqual(await timed(t, "three copies", () => waitForCopies(compose.balancer, "tiny", 3)), ids);
 });
 
 test("a model server is killed: every chat succeeds, and the server recovers", async (t) => {
-  const lost = await withoutOne(t, compose.balancer, "tiny", (id) =>
+  const lost = await assertSurvivesBackendLoss(t, compose.balancer, "tiny", (id) =>
     compose.docker.docker("kill", compose.container(`${id}-ollama`)),
   );
   await compose.docker.docker("start", compose.container(`${lost}-ollama`));
-  await healthyBackends(compose.balancer, 3);
+  await waitForHealthyBackends(compose.balancer, 3);
 });
 
 test("a changed limit replaces the model servers one at a time, but no node", async (t) => {
   const nodes = await Promise.all(ids.map((id) => compose.startedAt(id)));
   const changed = { model_servers: { limits: { memory: "1100Mi" } } };
-  assert.match(await compose.preview(layer(alone, changed)), /ollamamax-1-ollama/);
+  assert.match(await compose.preview(layer(withoutMonitoring, changed)), /ollamamax-1-ollama/);
   let asked = 0;
   const over = new AbortController();
   const asking = (async () => {

@@ -29,12 +29,12 @@ async function preview(changes: Changes, ...args: string[]): Promise<StackPrevie
 }
 
 /** Runs an update and returns the services whose containers it started. */
-async function startedBy(changes: Changes): Promise<string[]> {
+async function upAndListRestarted(changes: Changes): Promise<string[]> {
   const services = (await compose.states()).map(([name]) => name);
-  const look = () => Promise.all(services.map((name) => compose.startedAt(name)));
-  const earlier = await look();
+  const getStartTimes = () => Promise.all(services.map((name) => compose.startedAt(name)));
+  const earlier = await getStartTimes();
   await compose.up(changes);
-  const later = await look();
+  const later = await getStartTimes();
   return services.filter((_, index) => earlier[index] !== later[index]);
 }
 
@@ -50,7 +50,7 @@ test("a changed alert threshold", async () => {
   const { verdict, alerts, reason } = await preview(changes);
   assert.equal(verdict, "hot", reason);
   assert.ok(alerts.changed.length > 0 && alerts.added.length + alerts.removed.length === 0, JSON.stringify(alerts));
-  assert.deepEqual(await startedBy(changes), []);
+  assert.deepEqual(await upAndListRestarted(changes), []);
 });
 
 test("an option that restarts nodes", async () => {
@@ -58,7 +58,7 @@ test("an option that restarts nodes", async () => {
   const { verdict, order, reason } = await preview(changes);
   assert.equal(verdict, "rolls-nodes", reason);
   assert.equal(order.length, 3);
-  assert.deepEqual(await startedBy(changes), nodes);
+  assert.deepEqual(await upAndListRestarted(changes), nodes);
 });
 
 test("a missing image: only the update can determine whether it exists", async () => {

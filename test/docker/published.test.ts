@@ -41,19 +41,19 @@ const changes = () => ({
   target: { compose: { publish_address: address, pages_address: address } },
 });
 
-interface Answer {
+interface HttpResponse {
   status: number;
   text: string;
 }
 
 /** Sends an HTTPS request that trusts the CA from the stack's outputs. */
-function ask(port: number, path: string, headers: Record<string, string>, ca: string): Promise<Answer> {
+function httpsGet(port: number, path: string, headers: Record<string, string>, ca: string): Promise<HttpResponse> {
   return new Promise((resolve, reject) => {
-    const sent = request({ host: address, port, path, headers, ca, agent: false }, (answer) => {
+    const sent = request({ host: address, port, path, headers, ca, agent: false }, (response) => {
       let text = "";
-      answer.on("data", (part: Buffer) => (text += part.toString()));
-      answer.on("end", () => {
-        resolve({ status: answer.statusCode ?? 0, text });
+      response.on("data", (part: Buffer) => (text += part.toString()));
+      response.on("end", () => {
+        resolve({ status: response.statusCode ?? 0, text });
       });
     });
     sent.once("error", reject).end();
@@ -75,7 +75,7 @@ test("a preview lists what is exposed to whom, and how to keep it open", async (
 test("remote clients need a credential and TLS, and nodes see their real addresses", async () => {
   await compose.up(changes());
   const [ca, token] = [await output("caCertificate"), await output("adminToken")];
-  const status = (path: string, headers = {}) => ask(https, path, headers, ca).then((answer) => answer.status);
+  const status = (path: string, headers = {}) => httpsGet(https, path, headers, ca).then((response) => response.status);
   assert.equal(await status("/api/v1/kv"), 401);
   assert.equal(await status("/api/v1/kv", { authorization: `Bearer ${token}` }), 200);
   assert.equal(await status("/api/v1/config", { authorization: `Bearer ${token}` }), 200);
@@ -103,10 +103,10 @@ test("the monitoring UIs require a password", async () => {
     [prometheus, "/api/v1/query?query=up"],
     [alertmanager, "/api/v2/status"],
   ] as const) {
-    assert.equal((await ask(port, path, {}, ca)).status, 401);
-    assert.equal((await ask(port, path, { authorization }, ca)).status, 200);
+    assert.equal((await httpsGet(port, path, {}, ca)).status, 401);
+    assert.equal((await httpsGet(port, path, { authorization }, ca)).status, 200);
   }
-  assert.equal((await ask(grafana, "/api/health", {}, ca)).status, 200);
+  assert.equal((await httpsGet(grafana, "/api/health", {}, ca)).status, 200);
   assert.equal(await output("prometheusAddress"), `https://${address}:${prometheus}`);
 });
 

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { buildNodeImage, type Docker, nodeImage, provideDocker } from "../support/docker.ts";
 import { freePortBlock } from "../support/ports.ts";
-import { consumerProgram } from "../support/pulumi-project.ts";
+import { createConsumerStack } from "../support/pulumi-project.ts";
 import { RecoverScenario } from "../support/recover-scenario.ts";
 import { temporaryFolder } from "../support/temporary.ts";
 import { until } from "../support/until.ts";
@@ -31,7 +31,7 @@ before(async () => {
   };
   const program = `import { ComposeCluster } from "@quorumkit/components";
 new ComposeCluster("orders", ${JSON.stringify(args)});`;
-  const stack = await consumerProgram(resources.use(temporaryFolder()).path, program, ["docker"]);
+  const stack = await createConsumerStack(resources.use(temporaryFolder()).path, program, ["docker"]);
   resources.defer(async () => {
     await stack.destroy();
   });
@@ -53,8 +53,8 @@ async function assertAllKeys(): Promise<void> {
 }
 
 test("a healthy cluster passes the diagnosis, and quorum recovery rejects it", async (t) => {
-  assert.match(await scenario.follow(t, "runbooks/procedures/README.md"), /orders is healthy/);
-  await scenario.assertRefusesHealthyCluster();
+  assert.match(await scenario.runPageCommands(t, "runbooks/procedures/README.md"), /orders is healthy/);
+  await scenario.assertRejectsHealthyCluster();
 });
 
 test("after two members lose their data, the documented commands restore every key", async (t) => {
@@ -67,7 +67,7 @@ test("after two members lose their data, the documented commands restore every k
   assert.match(unconfirmed.stdout, /from the data of orders-3/, unconfirmed.stderr);
   assert.match(unconfirmed.stderr, /nothing was changed/);
 
-  assert.match(await scenario.follow(t, "runbooks/procedures/quorum-lost.md"), /The quorum is lost/);
+  assert.match(await scenario.runPageCommands(t, "runbooks/procedures/quorum-lost.md"), /The quorum is lost/);
   await assertAllKeys();
   await inVolume(3, "ls recovery/replaced-*/etcd/member/snap/db");
   await scenario.assertNoDrift();
@@ -94,18 +94,21 @@ test("an interrupted recovery continues, and keeps the member with the newest da
 test("a corrupted member is found and replaced", async (t) => {
   await engine.docker("stop", container(3));
   await inVolume(3, "dd if=/dev/urandom of=etcd/member/snap/db bs=4096 count=10 conv=notrunc");
-  const printed = await scenario.follow(t, "runbooks/procedures/corrupted-member.md");
+  const printed = await scenario.runPageCommands(t, "runbooks/procedures/corrupted-member.md");
   assert.match(printed, /orders-3 has corrupted data.*\n.*Run `quorumkit recover replace --member orders-3`/);
   await assertAllKeys();
 });
 
 test("an emergency restart keeps every key", async (t) => {
-  await scenario.follow(t, "runbooks/procedures/emergency-restart.md");
+  await scenario.runPageCommands(t, "runbooks/procedures/emergency-restart.md");
   await assertAllKeys();
 });
 
 test("exec backs up through a running member and restores into a stopped one", async (t) => {
-  assert.match(await scenario.follow(t, "recovery.md"), /Keep the single-member cluster that orders-1 already has/);
+  assert.match(
+    await scenario.runPageCommands(t, "recovery.md"),
+    /Keep the single-member cluster that orders-1 already has/,
+  );
   await assertAllKeys();
   await scenario.assertNoDrift();
 });
@@ -121,6 +124,9 @@ test("the smaller side of a split brain rejoins, and the larger side is protecte
 
   const refused = await scenario.recover("replace", "--member", "orders-1", "orders-2", "--yes");
   assert.match(refused.stderr, /not the smaller side/);
-  assert.match(await scenario.follow(t, "runbooks/procedures/split-brain.md"), /Split brain.*--member orders-3`/);
+  assert.match(
+    await scenario.runPageCommands(t, "runbooks/procedures/split-brain.md"),
+    /Split brain.*--member orders-3`/,
+  );
   await assertAllKeys();
 });

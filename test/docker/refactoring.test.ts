@@ -7,10 +7,10 @@ import * as docker from "@pulumi/docker";
 import * as pulumi from "@pulumi/pulumi";
 import { LocalWorkspace, type Stack } from "@pulumi/pulumi/automation/index.js";
 import { ComposeCluster, SingleNode } from "@quorumkit/components";
-import { attempt, run } from "../support/command.ts";
+import { tryRun, run } from "../support/command.ts";
 import { buildNodeImage, nodeImage, provideDocker, type Docker } from "../support/docker.ts";
-import { passOverEndedEngines } from "../support/inline-programs.ts";
-import { nodeClient, type NodeClient } from "../support/node-client.ts";
+import { ignoreEngineShutdownRejections } from "../support/inline-programs.ts";
+import { createNodeClient, type NodeClient } from "../support/node-client.ts";
 import { freePorts } from "../support/ports.ts";
 import { pulumiEnvironment } from "../support/pulumi-project.ts";
 import { temporaryFolder } from "../support/temporary.ts";
@@ -18,7 +18,7 @@ import { temporaryFolder } from "../support/temporary.ts";
 const name = `moves-${process.pid}`;
 const image = `quorumkit-test/moves:${process.pid}`;
 const token = "an-admin-token-that-is-long-enough-for-it";
-const urnOf = {
+const componentUrns = {
   lone: `urn:pulumi:${name}::shop::quorumkit:single-node:SingleNode::lone`,
   orders: `urn:pulumi:${name}::shop::quorumkit:compose:ComposeCluster::orders`,
 };
@@ -46,7 +46,7 @@ class Shop extends pulumi.ComponentResource {
   }
 }
 
-function makeClusters({ wrapped = false, aliases = false, provider }: Program): void {
+function createClusters({ wrapped = false, aliases = false, provider }: Program): void {
   const [port = 0, metricsPort = 0, nodePort = 0] = ports;
   const options = (urn: string): pulumi.ComponentResourceOptions => ({
     ...(parent === undefined ? {} : { parent }),
@@ -63,7 +63,7 @@ function makeClusters({ wrapped = false, aliases = false, provider }: Program): 
       ...{ ...common, name: "lone", api: { port }, monitoring: { metricsPort } },
       target: { singleNode: { runOn: "container", container: { dockerHost, image } } },
     },
-    options(urnOf.lone),
+    options(componentUrns.lone),
   );
   new ComposeCluster(
     "orders",
@@ -72,19 +72,19 @@ function makeClusters({ wrapped = false, aliases = false, provider }: Program): 
       observability: { prometheus: off, alertmanager: off, grafana: off, nodeExporter: off, nginxExporter: off },
       target: { kind: "compose", compose: { dockerHost, nodePort, image } },
     },
-    options(urnOf.orders),
+    options(componentUrns.orders),
   );
 }
 
-function programOf(program: Program): () => Promise<void> {
+function createProgram(program: Program): () => Promise<void> {
   return () => {
-    makeClusters(program);
+    createClusters(program);
     return Promise.resolve();
   };
 }
 
 before(async () => {
-  passOverEndedEngines();
+  ignoreEngineShutdownRejections();
   engine = await provideDocker();
   resources.defer(() => engine.stop());
   resources.defer(removeLeftovers);
@@ -97,7 +97,7 @@ before(async () => {
   await engine.docker("tag", nodeImage, image);
   ports = await freePorts(3);
   const [lone = 0, , orders = 0] = ports;
-  clients = [lone, orders].map((port) => nodeClient(`http://127.0.0.1:${port}`, token));
+  clients = [lone, orders].map((port) => createNodeClient(`http://127.0.0.1:${port}`, token));
   // The program runs in this process, and stores the containers' files there.
   process.env["XDG_STATE_HOME"] = join(home, "state");
   const workDir = join(home, "project");
@@ -115,7 +115,7 @@ after(() => resources.disposeAsync());
 
 /** A pre-existing daemon keeps anything that is not removed. */
 async function removeLeftovers(): Promise<void> {
-  const docker = (...args: string[]) => attempt("docker", ["--host", engine.host, ...args]);
+  const docker = (...args: string[]) => tryRun("docker", ["--host", engine.host, ...args]);
   await docker("rm", "--force", ...containers);
   const { stdout } = await docker("volume", "ls", "--quiet", "--filter", `name=${name}`);
   await docker("volume", "rm", "--force", ...stdout.split("\n").filter((volume) => volume !== ""));
@@ -125,15 +125,15 @@ async function removeLeftovers(): Promise<void> {
 
 /** Runs an update and returns what it changed. */
 async function up(program: Program = {}, replace: string[] = []): Promise<string[]> {
-  const options = { color: "never", replace, program: programOf(program) } as const;
+  const options = { color: "never", replace, program: createProgram(program) } as const;
   const { summary } = await stack.up(options);
   return Object.keys(summary.resourceChanges ?? {});
 }
 
 /** Runs a preview that must fail, and returns its output. */
-async function refused(program: Program = {}): Promise<string> {
+async function failingPreview(program: Program = {}): Promise<string> {
   try {
-    await stack.preview({ color: "never", program: programOf(program) });
+    await stack.preview({ color: "never", program: createProgram(program) });
   } catch (error) {
     return (error as Error).message;
   }
@@ -145,7 +145,7 @@ async function ids(): Promise<string[]> {
 }
 
 /** Asserts that both nodes serve the data that was written first. */
-async function isAllThere(): Promise<void> {
+async function assertDataIntact(): Promise<void> {
   for (const client of clients) {
     assert.equal((await client.ready()).ready, true);
     assert.equal(await client.get("kept"), "since the first start");
@@ -153,7 +153,7 @@ async function isAllThere(): Promise<void> {
 }
 
 /** Returns the URNs of resources whose types have these suffixes. */
-async function urnsOf(...types: string[]): Promise<string[]> {
+async function findUrns(...types: string[]): Promise<string[]> {
   const { deployment } = (await stack.exportStack()) as { deployment: { resources: { urn: string }[] } };
   const urns = deployment.resources.map(({ urn }) => urn);
   return urns.filter((urn) => types.some((type) => urn.split("::")[2]?.endsWith(`:${type}`)));
@@ -162,74 +162,74 @@ async function urnsOf(...types: string[]): Promise<string[]> {
 test("resources that only check or write files are replaced without replacing the containers", async () => {
   await up();
   for (const client of clients) await client.put("kept", "since the first start");
-  const made = await ids();
-  const urns = await urnsOf("DockerHost", "NodeConfigFile", "NodeReady", "LeaderLast", "RemoteImage", "Volume");
+  const originalIds = await ids();
+  const urns = await findUrns("DockerHost", "NodeConfigFile", "NodeReady", "LeaderLast", "RemoteImage", "Volume");
   assert.equal(urns.length, 12);
   await up({}, urns);
-  await isAllThere();
-  assert.deepEqual(await ids(), made);
+  await assertDataIntact();
+  assert.deepEqual(await ids(), originalIds);
   assert.deepEqual(await up(), ["same"]);
 });
 
 test("networks and containers are replaced without data loss", async () => {
-  const made = await ids();
-  await up({}, await urnsOf("Network"));
-  await isAllThere();
+  const originalIds = await ids();
+  await up({}, await findUrns("Network"));
+  await assertDataIntact();
   const again = await ids();
-  for (const id of again) assert.ok(!made.includes(id));
-  await up({}, await urnsOf("Container"));
-  await isAllThere();
+  for (const id of again) assert.ok(!originalIds.includes(id));
+  await up({}, await findUrns("Container"));
+  await assertDataIntact();
   for (const id of await ids()) assert.ok(!again.includes(id));
 });
 
 test("moved components are rejected without an alias, and nothing changes with the suggested alias", async () => {
-  const made = await ids();
-  const text = await refused({ wrapped: true });
+  const originalIds = await ids();
+  const text = await failingPreview({ wrapped: true });
   assert.ok(
-    Object.values(urnOf).some((urn) => text.includes(`aliases: ["${urn}"]`)),
+    Object.values(componentUrns).some((urn) => text.includes(`aliases: ["${urn}"]`)),
     text,
   );
   await up({ wrapped: true, aliases: true });
-  assert.deepEqual(await ids(), made);
-  await isAllThere();
+  assert.deepEqual(await ids(), originalIds);
+  await assertDataIntact();
 });
 
 test("a lost state is detected before anything is overwritten", async () => {
   const state = await stack.exportStack();
   const deployment = { ...(state.deployment as object), resources: [] };
   await stack.importStack({ ...state, deployment });
-  assert.match(await refused({ wrapped: true }), /If the state of this stack was lost, remove the containers/);
+  assert.match(await failingPreview({ wrapped: true }), /If the state of this stack was lost, remove the containers/);
   await stack.importStack(state);
   assert.deepEqual(await up({ wrapped: true, aliases: true }), ["same"]);
 });
 
 test("a rebuilt image is rolled out exactly once", async () => {
-  const made = await ids();
+  const originalIds = await ids();
   const input = `FROM ${nodeImage}\nLABEL again=1\n`;
   await run("docker", ["--host", engine.host, "build", "--quiet", "--tag", image, "-"], { input });
   const program = { wrapped: true, aliases: true };
   const { changeSummary } = await stack.preview({
     color: "never",
-    program: programOf(program),
+    program: createProgram(program),
   });
   assert.equal(changeSummary.replace, 2);
   await up(program);
-  for (const id of await ids()) assert.ok(!made.includes(id));
-  await isAllThere();
+  for (const id of await ids()) assert.ok(!originalIds.includes(id));
+  await assertDataIntact();
   assert.deepEqual(await up(program), ["same"]);
 });
 
 test("an explicit provider is used if it points to the spec's engine", async () => {
-  const made = await ids();
+  const originalIds = await ids();
   const program = { wrapped: true, aliases: true };
   assert.match(
-    await refused({ ...program, provider: `unix://${home}/nowhere.sock` }),
+    await failingPreview({ ...program, provider: `unix://${home}/nowhere.sock` }),
     /the Docker provider that the component is given leads to unix:.*nowhere\.sock, while target\.\S+docker_host is/,
   );
   await up({ ...program, provider: engine.host });
-  assert.deepEqual(await ids(), made);
+  assert.deepEqual(await ids(), originalIds);
   assert.deepEqual(
-    (await urnsOf("docker")).map((urn) => urn.split("::").at(-1)),
+    (await findUrns("docker")).map((urn) => urn.split("::").at(-1)),
     ["given"],
   );
   assert.deepEqual(await up({ ...program, provider: engine.host }), ["same"]);
@@ -240,7 +240,7 @@ test("a DOCKER_CONTEXT that points elsewhere is rejected", async () => {
   await run("docker", ["context", "create", "other", "--docker", `host=unix://${home}/nowhere.sock`], { env });
   stack.workspace.envVars["DOCKER_CONTEXT"] = "other";
   assert.match(
-    await refused({ wrapped: true, aliases: true }),
+    await failingPreview({ wrapped: true, aliases: true }),
     /the context other of DOCKER_CONTEXT leads to unix:.*nowhere\.sock/,
   );
   delete stack.workspace.envVars["DOCKER_CONTEXT"];

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
-import { buildImages, type Docker, provideOwnDocker } from "../support/docker.ts";
+import { buildImages, type Docker, startDedicatedDocker } from "../support/docker.ts";
 import { provideImages } from "../support/images.ts";
 import { freePorts } from "../support/ports.ts";
 import type { Changes } from "../support/pulumi-project.ts";
@@ -11,7 +11,7 @@ import { temporaryFolder } from "../support/temporary.ts";
 import { readValue, underLoad } from "../support/under-load.ts";
 import { timed, until } from "../support/until.ts";
 import { ComposeStack } from "./compose-stack.ts";
-import { certificateOf, shownAt } from "./shown-certificate.ts";
+import { createCertificate, getServedName } from "./shown-certificate.ts";
 
 const resources = new AsyncDisposableStack();
 const folder = resources.use(temporaryFolder()).path;
@@ -21,7 +21,7 @@ let https: number;
 let changes: Changes;
 
 before(async () => {
-  docker = await provideOwnDocker();
+  docker = await startDedicatedDocker();
   resources.defer(() => docker.stop());
   await buildImages(docker);
   await provideImages(docker);
@@ -38,7 +38,7 @@ after(() => resources.disposeAsync());
 /** Writes certificate and key as certbot does: new root-only files, and updated symlinks to them. */
 async function renew(number: number): Promise<void> {
   const nodes = [1, 2, 3].map((node) => `coordinator-${node}`);
-  const { certificate, key, ca } = await certificateOf(`certificate-${number}`, ...nodes);
+  const { certificate, key, ca } = await createCertificate(`certificate-${number}`, ...nodes);
   for (const [name, text] of Object.entries({ fullchain: certificate, privkey: key, ca })) {
     writeFileSync(join(folder, `${name}${number}.pem`), text, { mode: 0o600 });
     rmSync(join(folder, `${name}.pem`), { force: true });
@@ -47,13 +47,14 @@ async function renew(number: number): Promise<void> {
 }
 
 /** Returns the certificate names that the load balancer and the nodes serve, in that order. */
-const shown = () => Promise.all([https, ...[0, 1, 2].map((number) => compose.ports.node + number)].map(shownAt));
+const servedCertificates = () =>
+  Promise.all([https, ...[0, 1, 2].map((number) => compose.ports.node + number)].map(getServedName));
 
-const processOf = async (service: string) =>
+const getPid = async (service: string) =>
   Number(await docker.docker("inspect", "--format", "{{.State.Pid}}", compose.container(service)));
 
 /** Waits until everything has recovered automatically and the cluster still has its data. */
-async function servesAgain(): Promise<void> {
+async function waitForRecovery(): Promise<void> {
   await until("all containers are well", 180_000, async () => {
     const states = await compose.states();
     // The nginx exporter's image has no tool for a health check.
@@ -71,34 +72,34 @@ async function servesAgain(): Promise<void> {
 test("nodes and load balancer serve a certificate whose key only root can read", async () => {
   await renew(1);
   await compose.up(changes);
-  assert.deepEqual(new Set(await shown()), new Set(["certificate-1"]));
-  await servesAgain();
+  assert.deepEqual(new Set(await servedCertificates()), new Set(["certificate-1"]));
+  await waitForRecovery();
 });
 
 test("runbook commands work unchanged in a container, without --config", async () => {
-  const said = await docker.docker(
+  const output = await docker.docker(
     "exec",
     compose.container("coordinator-2"),
     "quorumkit-node",
     "free-space",
     "--json",
   );
-  assert.equal((JSON.parse(said) as { ok: boolean }).ok, true);
+  assert.equal((JSON.parse(output) as { ok: boolean }).ok, true);
 });
 
 test("pulumi up applies a renewed certificate while clients keep working", async (t) => {
   const serving = ["load-balancer", "coordinator-1", "coordinator-2", "coordinator-3"];
-  const before = await Promise.all(serving.map(processOf));
+  const before = await Promise.all(serving.map(getPid));
   await underLoad(t, compose.balancer, async () => {
     await renew(2);
     assert.match(await compose.up(changes), /fullchain\.pem: is new, reloaded without a restart/);
     await until(
       "it is shown",
       10_000,
-      async () => (await shown()).every((name) => name === "certificate-2") || undefined,
+      async () => (await servedCertificates()).every((name) => name === "certificate-2") || undefined,
     );
   });
-  assert.deepEqual(await Promise.all(serving.map(processOf)), before);
+  assert.deepEqual(await Promise.all(serving.map(getPid)), before);
 });
 
 test("the preview rejects what cannot change in place, and nothing is touched", async () => {
@@ -116,29 +117,29 @@ test("after a hot change, every crashed container recovers, even if all crash at
   await compose.up(changes);
   const services = (await compose.states()).map(([name]) => name);
   for (const service of services) {
-    const crashed = await processOf(service);
+    const crashed = await getPid(service);
     process.kill(crashed, "SIGKILL");
     await until(`${service} is started again`, 60_000, async () => {
-      const now = await processOf(service);
+      const now = await getPid(service);
       return (now !== 0 && now !== crashed) || undefined;
     });
   }
-  await timed(t, "one after the other", servesAgain);
-  for (const crashed of await Promise.all(services.map(processOf))) process.kill(crashed, "SIGKILL");
-  await timed(t, "all at once", servesAgain);
+  await timed(t, "one after the other", waitForRecovery);
+  for (const crashed of await Promise.all(services.map(getPid))) process.kill(crashed, "SIGKILL");
+  await timed(t, "all at once", waitForRecovery);
 });
 
 test("a restarted container serves again", async () => {
   for (const service of ["load-balancer", "prometheus", "alertmanager", "coordinator-1"]) {
     await docker.docker("restart", compose.container(service));
   }
-  await servesAgain();
-  assert.deepEqual(new Set(await shown()), new Set(["certificate-2"]));
+  await waitForRecovery();
+  assert.deepEqual(new Set(await servedCertificates()), new Set(["certificate-2"]));
 });
 
 test("everything recovers automatically after a restart of the Docker engine", async (t) => {
   await docker.restart();
-  await timed(t, "after the engine's restart", servesAgain);
-  assert.deepEqual(new Set(await shown()), new Set(["certificate-2"]));
+  await timed(t, "after the engine's restart", waitForRecovery);
+  assert.deepEqual(new Set(await servedCertificates()), new Set(["certificate-2"]));
   assert.doesNotMatch(await compose.preview(changes), /replace/);
 });

@@ -10,9 +10,9 @@ import * as pulumi from "@pulumi/pulumi";
 import { LocalWorkspace, type Stack } from "@pulumi/pulumi/automation/index.js";
 import { createHost, createNetwork, createService, getServiceShape } from "../../components/resources/docker/index.ts";
 import type { PlannedService } from "../../components/plan/service.ts";
-import { attempt, run } from "../support/command.ts";
+import { tryRun, run } from "../support/command.ts";
 import { baseImage, provideBaseImage, provideDocker, type Docker } from "../support/docker.ts";
-import { passOverEndedEngines } from "../support/inline-programs.ts";
+import { ignoreEngineShutdownRejections } from "../support/inline-programs.ts";
 import { freePorts } from "../support/ports.ts";
 import { temporaryFolder } from "../support/temporary.ts";
 import { root } from "../support/toolchain.ts";
@@ -34,7 +34,7 @@ let planned: PlannedService;
 let startTimeout = "60s";
 
 /** Logs the contents of its files on every start and reload. */
-const teller = `say() { echo "$1 $(cat /etc/teller/text) $(cat /etc/teller/hidden) $(cat /etc/cold/text)" >> /data/said; }
+const loggerScript = `say() { echo "$1 $(cat /etc/teller/text) $(cat /etc/teller/hidden) $(cat /etc/cold/text)" >> /data/said; }
 trap "say reload" HUP
 trap "exit 0" TERM
 say start
@@ -45,7 +45,7 @@ function service(changes: Partial<PlannedService> = {}): PlannedService {
     name: "teller",
     kind: "prometheus",
     image: { name: image, option: "observability.prometheus.image" },
-    command: ["-c", teller],
+    command: ["-c", loggerScript],
     environment: { COLOUR: { text: "red" } },
     user: { uid: 65534, gid: 65534 },
     files: [
@@ -88,7 +88,7 @@ function service(changes: Partial<PlannedService> = {}): PlannedService {
 }
 
 /** Returns the service with different file contents. */
-function saying(text: string, cold = "cold"): PlannedService {
+function serviceWithFiles(text: string, cold = "cold"): PlannedService {
   const [hot, other] = service().files;
   assert.ok(hot && other);
   const [, hidden] = hot.files;
@@ -119,13 +119,13 @@ class Boxes extends pulumi.ComponentResource {
   }
 }
 
-function makeBoxes(): Promise<void> {
+function createBoxes(): Promise<void> {
   new Boxes();
   return Promise.resolve();
 }
 
 before(async () => {
-  passOverEndedEngines();
+  ignoreEngineShutdownRejections();
   docker = await provideDocker();
   resources.defer(() => docker.stop());
   resources.defer(removeLeftovers);
@@ -145,7 +145,7 @@ before(async () => {
   mkdirSync(join(home, "backend"));
   writeFileSync(join(workDir, "Pulumi.yaml"), "name: boxes\nruntime: nodejs\n");
   stack = await LocalWorkspace.createOrSelectStack(
-    { stackName: name, projectName: "boxes", program: makeBoxes },
+    { stackName: name, projectName: "boxes", program: createBoxes },
     {
       workDir,
       envVars: {
@@ -163,10 +163,10 @@ after(() => resources.disposeAsync());
 
 /** A pre-existing daemon keeps anything that is not removed. */
 async function removeLeftovers(): Promise<void> {
-  await attempt("docker", ["--host", docker.host, "rm", "--force", container]);
-  await attempt("docker", ["--host", docker.host, "volume", "rm", "--force", `${name}-teller-data`]);
-  await attempt("docker", ["--host", docker.host, "network", "rm", `${name}-boxes`]);
-  await attempt("docker", ["--host", docker.host, "image", "rm", "--force", image]);
+  await tryRun("docker", ["--host", docker.host, "rm", "--force", container]);
+  await tryRun("docker", ["--host", docker.host, "volume", "rm", "--force", `${name}-teller-data`]);
+  await tryRun("docker", ["--host", docker.host, "network", "rm", `${name}-boxes`]);
+  await tryRun("docker", ["--host", docker.host, "image", "rm", "--force", image]);
 }
 
 async function up(next: PlannedService, options: { refresh?: boolean } = {}): Promise<string> {
@@ -182,7 +182,7 @@ async function preview(next: PlannedService): Promise<string> {
 }
 
 /** Runs an operation that must fail, and returns its output. */
-async function failing(operation: () => Promise<unknown>): Promise<string> {
+async function expectFailure(operation: () => Promise<unknown>): Promise<string> {
   try {
     await operation();
   } catch (error) {
@@ -192,7 +192,7 @@ async function failing(operation: () => Promise<unknown>): Promise<string> {
 }
 
 /** The output of `docker inspect`. */
-interface Inspected {
+interface ContainerInfo {
   Id: string;
   State: { Pid: number; Health: { Status: string } };
   Config: { User: string; Labels: Record<string, string> };
@@ -200,34 +200,34 @@ interface Inspected {
   Mounts: { Destination: string; RW: boolean }[];
 }
 
-async function inspect(): Promise<Inspected> {
-  const [found] = JSON.parse(await docker.docker("inspect", container)) as Inspected[];
+async function inspect(): Promise<ContainerInfo> {
+  const [found] = JSON.parse(await docker.docker("inspect", container)) as ContainerInfo[];
   assert.ok(found);
   return found;
 }
 
 /** Waits until the service has logged this many lines, and returns them. */
-function said(lines: number): Promise<string[]> {
+function waitForLines(lines: number): Promise<string[]> {
   return until(`${lines} lines are said`, 20_000, async () => {
     const text = (await docker.docker("exec", container, "cat", "/data/said")).trim().split("\n");
     return text.length >= lines ? text : undefined;
   });
 }
 
-async function namesOf(kind: "ps" | "network" | "volume"): Promise<string[]> {
+async function listNames(kind: "ps" | "network" | "volume"): Promise<string[]> {
   const args = kind === "ps" ? ["ps", "--all", "--format", "{{.Names}}"] : [kind, "ls", "--format", "{{.Name}}"];
   const all = (await docker.docker(...args)).split("\n");
   return all.filter((each) => each.startsWith(name)).sort();
 }
 
-async function nothingExists(): Promise<void> {
-  for (const kind of ["ps", "network", "volume"] as const) assert.deepEqual(await namesOf(kind), [], kind);
+async function assertNothingExists(): Promise<void> {
+  for (const kind of ["ps", "network", "volume"] as const) assert.deepEqual(await listNames(kind), [], kind);
 }
 
 test("reports an unreachable engine with its option, in a preview and in an update", async () => {
   dockerHost = `unix://${home}/nowhere.sock`;
   for (const operation of [() => preview(service()), () => up(service())]) {
-    const text = await failing(operation);
+    const text = await expectFailure(operation);
     assert.match(text, /target\.compose\.docker_host: no Docker engine answers at unix:.*nowhere\.sock/);
     assert.match(text, /systemctl start docker/);
     assert.doesNotMatch(text, /Error pinging/);
@@ -242,7 +242,7 @@ test("reports a used port, a used name and a missing host file before creating a
   const hostPaths = [{ host: `${home}/none.crt`, path: "/etc/none.crt" }];
   try {
     for (const operation of [() => preview(service({ hostPaths })), () => up(service({ hostPaths }))]) {
-      const text = await failing(operation);
+      const text = await expectFailure(operation);
       assert.match(
         text,
         new RegExp(`observability\\.prometheus\\.port: port ${port} of 127\\.0\\.0\\.1 is already in use`),
@@ -255,25 +255,25 @@ test("reports a used port, a used name and a missing host file before creating a
     server.close();
     await docker.docker("rm", container);
   }
-  await nothingExists();
+  await assertNothingExists();
 });
 
 test("reports a nonexistent image before creating anything", async () => {
   const missing = service({ image: { name: "127.0.0.1:1/none:1", option: "observability.prometheus.image" } });
   assert.match(await preview(missing), /127\.0\.0\.1:1\/none:1 is not on the Docker host, it will be pulled/);
-  const text = await failing(() => up(missing));
+  const text = await expectFailure(() => up(missing));
   assert.match(
     text,
     /observability\.prometheus\.image: the image 127\.0\.0\.1:1\/none:1 is not on .* and can't be pulled/,
   );
-  await nothingExists();
+  await assertNothingExists();
 });
 
 test("up creates a container that is healthy and hardened, and reads its files", async () => {
   await up(service());
   const { State: state, Config: config, HostConfig: host, Mounts: mounts } = await inspect();
   assert.equal(state.Health.Status, "healthy");
-  assert.deepEqual(await said(1), ["start one swordfish cold"]);
+  assert.deepEqual(await waitForLines(1), ["start one swordfish cold"]);
   assert.equal(config.User, "65534:65534");
   assert.deepEqual([host.ReadonlyRootfs, host.CapDrop, host.Memory], [true, ["ALL"], 64 * 1024 * 1024]);
   assert.ok(host.Ulimits.some(({ Name: limit, Soft: soft }) => limit === "nofile" && soft === 4_096));
@@ -282,7 +282,7 @@ test("up creates a container that is healthy and hardened, and reads its files",
     ["/data"],
   );
   assert.equal(config.Labels["quorumkit.stack"], `boxes/${name}`);
-  assert.deepEqual(await namesOf("network"), [`${name}-boxes`]);
+  assert.deepEqual(await listNames("network"), [`${name}-boxes`]);
 });
 
 test("a second up changes nothing, with or without refresh", async () => {
@@ -295,31 +295,31 @@ test("a second up changes nothing, with or without refresh", async () => {
 
 test("a reloadable file is reloaded by a signal to the same container", async () => {
   const { Id: id, State: state } = await inspect();
-  const text = await preview(saying("two"));
+  const text = await preview(serviceWithFiles("two"));
   assert.match(text, /text: changed, reloaded without a restart \(SIGHUP\)/);
   assert.doesNotMatch(text, /replace/);
-  await up(saying("two"));
-  assert.deepEqual(await said(2), ["start one swordfish cold", "reload two swordfish cold"]);
+  await up(serviceWithFiles("two"));
+  assert.deepEqual(await waitForLines(2), ["start one swordfish cold", "reload two swordfish cold"]);
   const now = await inspect();
   assert.deepEqual([now.Id, now.State.Pid], [id, state.Pid]);
 });
 
 test("a non-reloadable file replaces the container and keeps the data", async () => {
   const { Id: id } = await inspect();
-  const text = await preview(saying("two", "colder"));
+  const text = await preview(serviceWithFiles("two", "colder"));
   assert.match(text, /text: changed, replaces the container/);
   assert.match(text, /docker:index\/container:Container/);
-  await up(saying("two", "colder"));
+  await up(serviceWithFiles("two", "colder"));
   assert.notEqual((await inspect()).Id, id);
-  assert.equal((await said(3)).at(-1), "start two swordfish colder");
+  assert.equal((await waitForLines(3)).at(-1), "start two swordfish colder");
 });
 
 test("a changed checksum replaces the container", async () => {
   const { Id: id } = await inspect();
-  await up({ ...saying("two", "colder"), checksum: "second" });
+  await up({ ...serviceWithFiles("two", "colder"), checksum: "second" });
   assert.notEqual((await inspect()).Id, id);
-  assert.equal((await said(4)).length, 4);
-  planned = { ...saying("two", "colder"), checksum: "second" };
+  assert.equal((await waitForLines(4)).length, 4);
+  planned = { ...serviceWithFiles("two", "colder"), checksum: "second" };
 });
 
 test("detects and rewrites files that were changed or removed manually", async () => {
@@ -328,7 +328,7 @@ test("detects and rewrites files that were changed or removed manually", async (
   assert.match(await preview(planned), /text: was changed by somebody, it will be written again/);
   await up(planned);
   assert.equal(await readFile(file, "utf8"), "two");
-  assert.equal((await said(5)).at(-1), "reload two swordfish colder");
+  assert.equal((await waitForLines(5)).at(-1), "reload two swordfish colder");
   await rm(join(home, "files", "teller", "etc-cold", "text"));
   assert.match(await preview(planned), /text: was removed by somebody/);
   const { Id: id } = await inspect();
@@ -362,7 +362,7 @@ test("a container that does not become healthy fails the update, with its output
   const { checksum } = planned;
   planned = broken;
   startTimeout = "8s";
-  const text = await failing(() => up(broken));
+  const text = await expectFailure(() => up(broken));
   assert.match(text, new RegExp(`container ${container} was not healthy within 8 s`));
   assert.match(text, /Its health check said: not today/);
   startTimeout = "60s";
@@ -372,7 +372,7 @@ test("a container that does not become healthy fails the update, with its output
 
 test("destroy removes everything but the data", async () => {
   await stack.destroy({ color: "never" });
-  assert.deepEqual(await namesOf("ps"), []);
-  assert.deepEqual(await namesOf("network"), []);
-  assert.deepEqual(await namesOf("volume"), [`${name}-teller-data`]);
+  assert.deepEqual(await listNames("ps"), []);
+  assert.deepEqual(await listNames("network"), []);
+  assert.deepEqual(await listNames("volume"), [`${name}-teller-data`]);
 });

@@ -7,11 +7,11 @@ import { networkInterfaces } from "node:os";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
 import type { Stack } from "@pulumi/pulumi/automation/index.js";
-import { makeProject, type Project } from "../support/pulumi-project.ts";
+import { createProject, type Project } from "../support/pulumi-project.ts";
 import { freePorts } from "../support/ports.ts";
-import { attempt } from "../support/command.ts";
+import { tryRun } from "../support/command.ts";
 import { buildNodeImage, nodeImage, provideDocker, type Docker } from "../support/docker.ts";
-import { nodeClient, type NodeClient } from "../support/node-client.ts";
+import { createNodeClient, type NodeClient } from "../support/node-client.ts";
 import { until } from "../support/until.ts";
 
 const name = `boxed-${process.pid}`;
@@ -75,7 +75,7 @@ async function failingUp(change: Change): Promise<string> {
 }
 
 /** The output of `docker inspect`. */
-interface Inspected {
+interface ContainerInfo {
   Id: string;
   State: { Pid: number; Running: boolean; Health: { Status: string } };
   Config: { User: string; Labels: Record<string, string> };
@@ -92,8 +92,8 @@ interface Inspected {
   Mounts: { Type: string; Destination: string; RW: boolean }[];
 }
 
-async function inspect(): Promise<Inspected> {
-  const [found] = JSON.parse(await docker.docker("inspect", container)) as Inspected[];
+async function inspect(): Promise<ContainerInfo> {
+  const [found] = JSON.parse(await docker.docker("inspect", container)) as ContainerInfo[];
   assert.ok(found);
   return found;
 }
@@ -103,21 +103,21 @@ before(async () => {
   resources.defer(() => docker.stop());
   resources.defer(removeLeftovers);
   await buildNodeImage(docker);
-  project = await makeProject();
+  project = await createProject();
   resources.defer(() => project.remove());
   stack = await project.stack(name);
   encryptedToken = await project.encrypt(name, token);
   [port = 0, metricsPort = 0, otherPort = 0] = await freePorts(3);
-  node = nodeClient(`http://127.0.0.1:${port}`, token);
+  node = createNodeClient(`http://127.0.0.1:${port}`, token);
 });
 
 after(() => resources.disposeAsync());
 
 /** A pre-existing daemon keeps anything that is not removed. */
 async function removeLeftovers(): Promise<void> {
-  await attempt("docker", ["--host", docker.host, "rm", "--force", container]);
-  await attempt("docker", ["--host", docker.host, "volume", "rm", "--force", volume, `${container}-backups`]);
-  await attempt("docker", ["--host", docker.host, "network", "rm", container]);
+  await tryRun("docker", ["--host", docker.host, "rm", "--force", container]);
+  await tryRun("docker", ["--host", docker.host, "volume", "rm", "--force", volume, `${container}-backups`]);
+  await tryRun("docker", ["--host", docker.host, "network", "rm", container]);
 }
 
 test("the image is small, runs as an unprivileged user, and lets any user use every system's data directory", async () => {
@@ -151,12 +151,12 @@ test("the image is small, runs as an unprivileged user, and lets any user use ev
 
 test("up starts a container whose node is ready, and exports how to reach it", async () => {
   await up();
-  const answer = await node.ready();
-  assert.equal(answer.ready, true);
-  assert.equal(answer.node_id, "orders-1");
+  const response = await node.ready();
+  assert.equal(response.ready, true);
+  assert.equal(response.node_id, "orders-1");
   const outputs = await stack.outputs();
   assert.equal(outputs["address"]?.value, `http://127.0.0.1:${port}`);
-  assert.equal(outputs["configChecksum"]?.value, answer.config.checksum);
+  assert.equal(outputs["configChecksum"]?.value, response.config.checksum);
   await node.put("kept", "since the first start");
   task = await node.submit({ order: 7 });
   await until("docker calls it healthy", 30_000, async () => {
@@ -195,7 +195,7 @@ test("the kernel enforces these restrictions on the node", async () => {
   assert.match(status, /^NoNewPrivs:\t1$/m);
   assert.match(status, /^Seccomp:\t2$/m);
   for (const place of ["/usr", "/etc/quorumkit", "/opt/quorumkit", "/var/lib"]) {
-    const { code, stderr } = await attempt("docker", [
+    const { code, stderr } = await tryRun("docker", [
       "--host",
       docker.host,
       "exec",

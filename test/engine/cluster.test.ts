@@ -7,8 +7,8 @@ import { setTimeout as delay } from "node:timers/promises";
 import type { Stack } from "@pulumi/pulumi/automation/index.js";
 import { findNodes, signalProcess, waitForExit } from "../../components/provider/process/process-table.ts";
 import { freePortBlock } from "../support/ports.ts";
-import { makeProject, type Project } from "../support/pulumi-project.ts";
-import { SteadyClient, type Experience } from "../support/under-load.ts";
+import { createProject, type Project } from "../support/pulumi-project.ts";
+import { SteadyClient, type ClientStats } from "../support/under-load.ts";
 
 const name = "grow";
 /** Each node's ports are consecutive; the next node's start ten higher. */
@@ -52,12 +52,12 @@ function addresses(members: number): string[] {
   return ids(members).map((_, index) => `http://127.0.0.1:${base + index * step}`);
 }
 
-function fileOf(id: string, file: string): string {
+function nodeFile(id: string, file: string): string {
   return join(project.nodeDirectory(name), id, file);
 }
 
 async function pids(members: number): Promise<number[]> {
-  const found = await Promise.all(ids(members).map((id) => findNodes(fileOf(id, "node.yaml"))));
+  const found = await Promise.all(ids(members).map((id) => findNodes(nodeFile(id, "node.yaml"))));
   return found.map((nodes, index) => {
     assert.equal(nodes.length, 1, `one ${name}-${index + 1} runs`);
     return nodes[0]?.pid ?? 0;
@@ -80,7 +80,7 @@ async function membersAt(address: string): Promise<{ node_id: string; voter: boo
 }
 
 /** Checks the voting members as seen by each member. */
-async function requireVoters(members: number): Promise<void> {
+async function assertVoters(members: number): Promise<void> {
   for (const address of addresses(members)) {
     const found = (await membersAt(address)).map(({ node_id: id, voter }) => [id, voter]);
     assert.deepEqual(
@@ -122,32 +122,32 @@ async function failingUp(): Promise<string> {
 }
 
 /** Runs `work` while clients write and read. No acknowledged write may be lost and no request may fail permanently. */
-async function underLoad(members: number, work: () => Promise<unknown>): Promise<Experience> {
+async function underLoad(members: number, work: () => Promise<unknown>): Promise<ClientStats> {
   loads += 1;
   const client = new SteadyClient(`load-${loads}`, () => addresses(members));
   try {
     await work();
   } finally {
-    experience = await client.stop();
+    loadResult = await client.stop();
   }
-  const { acknowledged, failed } = experience;
+  const { acknowledged, failed } = loadResult;
   assert.deepEqual(failed, []);
   assert.ok(acknowledged.size > 50, `${acknowledged.size} writes`);
   for (const [key, value] of acknowledged) assert.equal(await get(addresses(members)[0] ?? "", key), value, key);
-  return experience;
+  return loadResult;
 }
 
 let loads = 0;
-let experience: Experience;
+let loadResult: ClientStats;
 
 /** Polls the members during `work` and returns the maximum number that were unready at the same time. */
-async function mostMissing(members: number, work: () => Promise<unknown>): Promise<number> {
-  let most = 0;
+async function maxUnreadyDuring(members: number, work: () => Promise<unknown>): Promise<number> {
+  let max = 0;
   let over = false;
   const watch = async () => {
     while (!over) {
       const answers = await Promise.all(addresses(members).map(readiness));
-      most = Math.max(most, answers.filter((answer) => answer?.ready !== true).length);
+      max = Math.max(max, answers.filter((answer) => answer?.ready !== true).length);
       await delay(50);
     }
   };
@@ -158,11 +158,11 @@ async function mostMissing(members: number, work: () => Promise<unknown>): Promi
     over = true;
     await watching;
   }
-  return most;
+  return max;
 }
 
 before(async () => {
-  project = await makeProject();
+  project = await createProject();
   base = await freePortBlock(Object.keys(listeners).length, step, 5);
   stack = await project.stack(name);
 });
@@ -183,7 +183,7 @@ test("rejects two members or overlapping ports and creates nothing", async () =>
       `with a port_step of ${step}, api\\.port of ${name}-2 is port ${base + step}, which is monitoring\\.metrics_port of ${name}-1`,
     ),
   );
-  assert.deepEqual((await findNodes(fileOf(`${name}-1`, "node.yaml"))).length, 0);
+  assert.deepEqual((await findNodes(nodeFile(`${name}-1`, "node.yaml"))).length, 0);
 });
 
 test("up bootstraps a three-member cluster and outputs how to use it", async () => {
@@ -194,7 +194,7 @@ test("up bootstraps a three-member cluster and outputs how to use it", async () 
   assert.equal(outputs["address"]?.value, addresses(3)[0]);
   assert.deepEqual(outputs["nodeIds"]?.value, ids(3));
   assert.match(String(outputs["clusterId"]?.value), /\S/);
-  await requireVoters(3);
+  await assertVoters(3);
   for (const [index, address] of addresses(3).entries()) await put(address, `kept-${index}`, index);
   for (const [index] of addresses(3).entries()) {
     for (const address of addresses(3)) assert.equal(await get(address, `kept-${index}`), index);
@@ -209,15 +209,15 @@ test("a second up changes nothing", async () => {
 });
 
 test("the join token and the keys are only in files that only their owner can read", async () => {
-  const token = await readFile(fileOf(`${name}-1`, "join-token"), "utf8");
-  const key = (await readFile(fileOf(`${name}-1`, "node.key"), "utf8")).split("\n")[1] ?? "";
+  const token = await readFile(nodeFile(`${name}-1`, "join-token"), "utf8");
+  const key = (await readFile(nodeFile(`${name}-1`, "node.key"), "utf8")).split("\n")[1] ?? "";
   for (const file of ["join-token", "node.key", "node.crt", "ca.crt", "node.yaml"]) {
-    assert.equal((await stat(fileOf(`${name}-1`, file))).mode & 0o777, 0o600, file);
+    assert.equal((await stat(nodeFile(`${name}-1`, file))).mode & 0o777, 0o600, file);
   }
   await project.write(name, cluster(5));
   const shown = await preview();
-  const state = await project.recorded();
-  const logs = await Promise.all(ids(3).map((id) => readFile(fileOf(id, "node.log"), "utf8")));
+  const state = await project.readBackend();
+  const logs = await Promise.all(ids(3).map((id) => readFile(nodeFile(id, "node.log"), "utf8")));
   for (const secret of [token, key]) {
     assert.ok(secret.length > 30);
     assert.ok(!shown.includes(secret), "not in the preview");
@@ -241,7 +241,7 @@ test("scales from three to five under load without restarting the three", async 
   await project.write(name, cluster(5));
   await underLoad(3, up);
   assert.deepEqual(await pids(3), before);
-  await requireVoters(5);
+  await assertVoters(5);
   for (const address of addresses(5)) assert.equal(await get(address, "kept-0"), 0);
 });
 
@@ -255,8 +255,8 @@ test("scales from five to three under load and removes members before stopping t
   });
   assert.match(text, /removed member grow-5[\s\S]*removed member grow-4/);
   assert.deepEqual(await pids(3), before);
-  await requireVoters(3);
-  for (const id of ["grow-4", "grow-5"]) assert.equal((await findNodes(fileOf(id, "node.yaml"))).length, 0, id);
+  await assertVoters(3);
+  for (const id of ["grow-4", "grow-5"]) assert.equal((await findNodes(nodeFile(id, "node.yaml"))).length, 0, id);
 });
 
 test("a hot option is reloaded by the running processes", async () => {
@@ -273,7 +273,7 @@ test("a hot option is reloaded by the running processes", async () => {
 
 test("rewrites a lost certificate and reloads it without a restart", async () => {
   const before = await pids(3);
-  const file = fileOf(`${name}-2`, "node.crt");
+  const file = nodeFile(`${name}-2`, "node.crt");
   const certificate = await readFile(file, "utf8");
   await rm(file);
   assert.match(await preview(), /node\.crt: written beside the config, reloaded without a restart/);
@@ -288,7 +288,7 @@ test("any other option restarts one node at a time while writes continue", async
   assert.match(await preview(), /consensus\.snapshot_threshold: rolling, restarts the node \(\d+ -> 2000\)/);
   let missing = 0;
   const { longest } = await underLoad(3, async () => {
-    missing = await mostMissing(3, up);
+    missing = await maxUnreadyDuring(3, up);
   });
   const now = await pids(3);
   for (const [index, pid] of before.entries()) assert.notEqual(now[index], pid);
@@ -297,7 +297,7 @@ test("any other option restarts one node at a time while writes continue", async
 });
 
 test("rejects a restart that would lose the quorum, and starts stopped members first", async () => {
-  const [, , third] = await Promise.all(ids(3).map((id) => findNodes(fileOf(id, "node.yaml"))));
+  const [, , third] = await Promise.all(ids(3).map((id) => findNodes(nodeFile(id, "node.yaml"))));
   const killed = third?.[0];
   assert.ok(killed);
   await signalProcess(killed, "SIGKILL");
@@ -313,20 +313,20 @@ test("rejects a restart that would lose the quorum, and starts stopped members f
   assert.match(await preview(), /the node is not running: it will be started/);
   await up();
   assert.deepEqual(await pids(2), before);
-  await requireVoters(3);
+  await assertVoters(3);
 });
 
 test("destroy stops all nodes and keeps the data; up resumes the cluster", async () => {
   const clusterId: unknown = (await stack.outputs())["clusterId"]?.value;
   await stack.destroy({ color: "never" });
-  for (const id of ids(3)) assert.equal((await findNodes(fileOf(id, "node.yaml"))).length, 0, id);
-  await assert.rejects(stat(fileOf(`${name}-1`, "join-token")), /ENOENT/);
+  for (const id of ids(3)) assert.equal((await findNodes(nodeFile(id, "node.yaml"))).length, 0, id);
+  await assert.rejects(stat(nodeFile(`${name}-1`, "join-token")), /ENOENT/);
   await up();
   assert.equal((await stack.outputs())["clusterId"]?.value, clusterId);
-  await requireVoters(3);
+  await assertVoters(3);
   const [first = ""] = addresses(3);
   assert.equal(await get(first, "kept-2"), 2);
-  for (const [key, value] of experience.acknowledged) assert.equal(await get(first, key), value, key);
+  for (const [key, value] of loadResult.acknowledged) assert.equal(await get(first, key), value, key);
   await stack.destroy({ color: "never" });
 });
 
@@ -335,7 +335,7 @@ test("three-to-one: setting the engine explicitly changes nothing, and then one 
   await up();
   await project.write(name, cluster(1));
   assert.match(await failingUp(), /engine/);
-  await requireVoters(3);
+  await assertVoters(3);
 
   const named = { consensus: { engine: "etcd" }, p2p: { tls: { enabled: false } } };
   await project.write(name, cluster(3, named));
@@ -345,16 +345,16 @@ test("three-to-one: setting the engine explicitly changes nothing, and then one 
   const [first] = await pids(3);
   await project.write(name, cluster(1, named));
   await underLoad(1, up);
-  await requireVoters(1);
+  await assertVoters(1);
   assert.deepEqual(await pids(1), [first]);
-  for (const id of ids(3).slice(1)) assert.equal((await findNodes(fileOf(id, "node.yaml"))).length, 0, id);
+  for (const id of ids(3).slice(1)) assert.equal((await findNodes(nodeFile(id, "node.yaml"))).length, 0, id);
 
   // It also starts without the other members.
   await stack.destroy({ color: "never" });
   await up();
   const [lone = ""] = addresses(1);
   for (const index of [0, 1, 2]) assert.equal(await get(lone, `through-${index}`), index);
-  for (const [key, value] of experience.acknowledged) assert.equal(await get(lone, key), value, key);
+  for (const [key, value] of loadResult.acknowledged) assert.equal(await get(lone, key), value, key);
   await put(lone, "alone", true);
   await stack.destroy({ color: "never" });
 });

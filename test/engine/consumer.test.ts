@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
 import { run } from "../support/command.ts";
-import { makeProject, makeRepository, packKit, type ForeignProject } from "../support/packed-kit.ts";
+import { createConsumerProject, createRepository, packKit, type ConsumerProject } from "../support/packed-kit.ts";
 import { freePorts } from "../support/ports.ts";
 
 let folder: string;
@@ -25,7 +25,7 @@ before(async () => {
       `npm@${version}`,
     ]);
   }
-  sources = { tarball: await packKit(), "git URL": await makeRepository(join(folder, "repository")) };
+  sources = { tarball: await packKit(), "git URL": await createRepository(join(folder, "repository")) };
 });
 
 after(() => rm(folder, { recursive: true, force: true }));
@@ -86,7 +86,7 @@ async function program(): Promise<string> {
   ].join("\n");
 }
 
-async function install(project: ForeignProject, source: string, version = "11"): Promise<void> {
+async function install(project: ConsumerProject, source: string, version = "11"): Promise<void> {
   const npm = join(folder, `npm-${version}`, "node_modules", "npm", "bin", "npm-cli.js");
   await project.run("node", npm, "install", "--no-audit", "--no-fund", "--prefer-offline", source);
 }
@@ -98,7 +98,7 @@ async function succeed(ended: Promise<{ code: number; stdout: string; stderr: st
 }
 
 /** Deploys, sends a request and destroys. Pulumi must print no warnings. */
-async function runThrough(project: ForeignProject): Promise<void> {
+async function runLifecycle(project: ConsumerProject): Promise<void> {
   await succeed(project.pulumi("stack", "init", "test"));
   const printed = await succeed(project.pulumi("up", "--yes", "--skip-preview"));
   try {
@@ -125,11 +125,14 @@ for (const [version, source, format] of [
   ["11", "git URL", "CommonJS"],
 ] as const) {
   test(`from a ${source} by npm ${version}, in a project of ${format}`, async () => {
-    const project = await makeProject({ ...(format === "ESM" ? esm : commonJs), "index.ts": await program() });
+    const project = await createConsumerProject({
+      ...(format === "ESM" ? esm : commonJs),
+      "index.ts": await program(),
+    });
     try {
       await install(project, sources[source], version);
       await project.run("npx", "tsc", "--noEmit", "-p", ".");
-      await runThrough(project);
+      await runLifecycle(project);
     } finally {
       await project.remove();
     }
@@ -139,7 +142,7 @@ for (const [version, source, format] of [
 test("quorumkit/aws compiles and loads if @pulumi/aws is installed", async () => {
   const text =
     'import { BackupBucket, EksCluster } from "quorumkit/aws";\nconsole.log(BackupBucket.name, EksCluster.name);';
-  const project = await makeProject({ ...commonJs, "index.ts": text, "module.mjs": text });
+  const project = await createConsumerProject({ ...commonJs, "index.ts": text, "module.mjs": text });
   try {
     await install(project, sources.tarball);
     await install(project, "@pulumi/aws@7.48.0");
@@ -158,7 +161,7 @@ test("installs neither the node's web framework nor its p2p stack; invalid args 
     'new SingleNode("a", { name: "a", system: "coordinator", monitoring: { logLevel: "loud" } });',
     'new SingleNode("b", { name: "b" });',
   ];
-  const project = await makeProject({ ...esm, "index.ts": wrong.join("\n") });
+  const project = await createConsumerProject({ ...esm, "index.ts": wrong.join("\n") });
   try {
     await install(project, sources.tarball);
     const installed = await readdir(join(project.directory, "node_modules"));
@@ -180,7 +183,7 @@ test("installs neither the node's web framework nor its p2p stack; invalid args 
 
 test("works with the former names, a resource without a component, and the oldest SDK", async () => {
   const [port = 0, metricsPort = 0] = await freePorts(2);
-  const project = await makeProject({
+  const project = await createConsumerProject({
     ...esm,
     "index.ts": `
 import { strict as assert } from "node:assert";
@@ -215,21 +218,21 @@ export const address = node.address;
   try {
     await project.run("npm", "install", "--no-audit", "--no-fund", "@pulumi/pulumi@3.142.0");
     await install(project, sources.tarball);
-    assert.equal(await sdks(project), 1);
+    assert.equal(await countSdkCopies(project), 1);
     await project.run("npx", "tsc", "-p", ".");
-    await runThrough(project);
+    await runLifecycle(project);
   } finally {
     await project.remove();
   }
 });
 
-async function sdks({ directory }: ForeignProject): Promise<number> {
+async function countSdkCopies({ directory }: ConsumerProject): Promise<number> {
   const lock = JSON.parse(await readFile(join(directory, "package-lock.json"), "utf8")) as { packages: object };
   return Object.keys(lock.packages).filter((path) => path.endsWith("node_modules/@pulumi/pulumi")).length;
 }
 
 test("works with the Automation API, an inline program, the newest SDK and a custom Pulumi home", async () => {
-  const project = await makeProject({
+  const project = await createConsumerProject({
     "package.json": '{ "name": "orders", "type": "module" }',
     "main.ts": `
 import { LocalWorkspace } from "@pulumi/pulumi/automation/index.js";
@@ -250,7 +253,7 @@ try {
   try {
     await install(project, "@pulumi/pulumi@latest");
     await install(project, sources.tarball);
-    assert.equal(await sdks(project), 1);
+    assert.equal(await countSdkCopies(project), 1);
     assert.match(await project.run("node", "main.ts"), /"ready":true/);
   } finally {
     await project.remove();
@@ -258,7 +261,7 @@ try {
 });
 
 test("explains the fix if Node.js is too old or the Pulumi home is not writable", async () => {
-  const project = await makeProject({ ...commonJs, "index.ts": await program() });
+  const project = await createConsumerProject({ ...commonJs, "index.ts": await program() });
   try {
     await install(project, sources.tarball);
     await succeed(project.pulumi("stack", "init", "test"));
@@ -295,7 +298,7 @@ test("explains the fix if Node.js is too old or the Pulumi home is not writable"
   }
 });
 
-async function preview(project: ForeignProject, env: NodeJS.ProcessEnv): Promise<string> {
+async function preview(project: ConsumerProject, env: NodeJS.ProcessEnv): Promise<string> {
   const before = { ...project.env };
   Object.assign(project.env, env);
   const { stdout, stderr } = await project.pulumi("preview", "--stack", "test");

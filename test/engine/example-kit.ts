@@ -1,20 +1,20 @@
 /** Copies of the examples with the packed package installed, each with free ports and its own Pulumi state. */
 import { readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { makeProject, type ForeignProject } from "../support/packed-kit.ts";
+import { createConsumerProject, type ConsumerProject } from "../support/packed-kit.ts";
 import { freePortBlock } from "../support/ports.ts";
 import { provideEtcd, root } from "../support/toolchain.ts";
 
 /** A copy of an example. Disposing of it destroys its stack. */
 export interface Example extends AsyncDisposable {
-  project: ForeignProject;
+  project: ConsumerProject;
   /** Runs `pulumi up` and returns the outputs, with secrets in plain text. */
   up: () => Promise<Record<string, unknown>>;
 }
 
 /** Copies an example and installs the package. `more` is added to the cluster's args, since its default ports may be in use. */
 export async function copyExample(name: string, tarball: string, more: string): Promise<Example> {
-  const project = await makeProject(join(root, "examples", name));
+  const project = await createConsumerProject(join(root, "examples", name));
   project.env["QUORUMKIT_ETCD"] = await provideEtcd();
   for (const file of ["index.ts", "main.ts", "team-queue.ts"].map((program) => join(project.directory, program))) {
     const text = await readFile(file, "utf8").catch(() => "");

@@ -3,12 +3,12 @@ import assert from "node:assert/strict";
 import { rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { test, type TestContext } from "node:test";
-import { attempt } from "../support/command.ts";
-import { makeProject } from "../support/pulumi-project.ts";
+import { tryRun } from "../support/command.ts";
+import { createProject } from "../support/pulumi-project.ts";
 
 /** Creates a project without any AWS configuration. */
 async function withoutAccount(t: TestContext, stack: string) {
-  const project = await makeProject();
+  const project = await createProject();
   t.after(project.remove);
   const { directory } = project;
   const env = {
@@ -21,7 +21,7 @@ async function withoutAccount(t: TestContext, stack: string) {
   };
   const pulumi = async (...args: string[]) => {
     const all = [...args, "--stack", stack, "--non-interactive", "--color", "never"];
-    const { code, stdout, stderr } = await attempt("pulumi", all, { cwd: directory, env, timeout: 600_000 });
+    const { code, stdout, stderr } = await tryRun("pulumi", all, { cwd: directory, env, timeout: 600_000 });
     return { code, text: stdout + stderr };
   };
   assert.equal((await pulumi("stack", "init")).code, 0);
@@ -49,8 +49,8 @@ new FixedOptions("fixed", { values: { "aws:region": new Config("aws").require("r
 `,
   );
   const inRegion = (region: string, ...command: string[]) => pulumi(...command, "--config", `aws:region=${region}`);
-  const made = await inRegion("us-west-2", "up", "--yes", "--skip-preview");
-  assert.equal(made.code, 0, made.text);
+  const created = await inRegion("us-west-2", "up", "--yes", "--skip-preview");
+  assert.equal(created.code, 0, created.text);
   const moved = await inRegion("us-east-1", "preview");
   assert.notEqual(moved.code, 0);
   assert.match(moved.text, /aws:region was us-west-2 and is now us-east-1, .* Set it back\. Add a region\./);

@@ -7,8 +7,8 @@ import { findNodes } from "../../components/provider/process/process-table.ts";
 import { provideBuilt } from "../../toolchain/installer/provide-tool.mjs";
 import { importCodeTool } from "../../toolchain/testing/tools.mjs";
 import { freePorts } from "../support/ports.ts";
-import { makeProject, type Project, pulumiEnvironment } from "../support/pulumi-project.ts";
-import { attempt, run } from "../support/command.ts";
+import { createProject, type Project, pulumiEnvironment } from "../support/pulumi-project.ts";
+import { tryRun, run } from "../support/command.ts";
 
 const token = "s3cr3t-admin-token-that-must-stay-encrypted";
 let project: Project;
@@ -18,7 +18,7 @@ let program: string;
 let env: NodeJS.ProcessEnv;
 
 before(async () => {
-  project = await makeProject();
+  project = await createProject();
   configFile = join(project.nodeDirectory("running"), "node.yaml");
   const [port, metricsPort] = await freePorts(2);
   const stack = await project.stack("running");
@@ -44,7 +44,7 @@ after(() => project.remove());
 test("import exits with 0, and the generated program has no changes", async () => {
   const [node] = await findNodes(configFile);
   const writer = await provideBuilt(importCodeTool, []);
-  const { code, stdout, stderr } = await attempt(
+  const { code, stdout, stderr } = await tryRun(
     "pulumi",
     ["import", "quorumkit:host:NodeProcess", "node", configFile, "--out", "index.ts", "--yes", "--non-interactive"],
     { cwd: program, env: { ...env, PATH: [writer, env["PATH"]].join(delimiter) } },
@@ -58,7 +58,7 @@ test("import exits with 0, and the generated program has no changes", async () =
   assert.deepEqual(await findNodes(configFile), [node]);
   // The generated code has the token in plain text, not marked as a secret.
   assert.ok(text.includes(token));
-  assert.ok(!(await project.recorded()).includes(token));
+  assert.ok(!(await project.readBackend()).includes(token));
 });
 
 test("get reads the running node", async () => {

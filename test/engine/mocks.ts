@@ -1,15 +1,15 @@
 /** Pulumi mocks for component tests: they record registered resources and respond like a provider. */
 import * as pulumi from "@pulumi/pulumi";
 
-export interface Registered {
+export interface RegisteredResource {
   type: string;
   name: string;
   inputs: Record<string, unknown>;
 }
 
 /** Installs mocks; returns the list that fills with registered resources. */
-export async function recordResources(preview = false, outputs = outputsOf): Promise<Registered[]> {
-  const resources: Registered[] = [];
+export async function recordResources(preview = false, outputs = mockOutputs): Promise<RegisteredResource[]> {
+  const resources: RegisteredResource[] = [];
   // An earlier component may still be registering its outputs, which wait for its children.
   await pulumi.runtime.disconnect();
   await pulumi.runtime.setMocks(
@@ -34,7 +34,7 @@ export type Registration = Parameters<Monitor["registerResource"]>[0];
 
 /** Runs a program to completion under mocks. In a `firstPreview`, all provider outputs are unknown. */
 export async function captureRegistrations(program: () => unknown, firstPreview = false): Promise<Registration[]> {
-  await recordResources(firstPreview, firstPreview ? () => ({}) : outputsOf);
+  await recordResources(firstPreview, firstPreview ? () => ({}) : mockOutputs);
   const monitor = pulumi.runtime.getMonitor();
   if (monitor === undefined) throw new Error("no mocks");
   const requests: Registration[] = [];
@@ -51,7 +51,7 @@ export async function captureRegistrations(program: () => unknown, firstPreview 
 }
 
 /** Returns the outputs that a provider would add. */
-function outputsOf(type: string, inputs: unknown, _name: string): Record<string, unknown> {
+function mockOutputs(type: string, inputs: unknown, _name: string): Record<string, unknown> {
   switch (type) {
     case "quorumkit:security:RandomToken":
       return { token: "the-token" };
@@ -74,7 +74,7 @@ function outputsOf(type: string, inputs: unknown, _name: string): Record<string,
   }
 }
 
-export function valueOf<Value>(output: pulumi.Output<Value>): Promise<pulumi.Unwrap<Value>> {
+export function resolveOutput<Value>(output: pulumi.Output<Value>): Promise<pulumi.Unwrap<Value>> {
   return new Promise((resolve) => {
     output.apply((value) => {
       resolve(value as pulumi.Unwrap<Value>);

@@ -41,7 +41,7 @@ after(async () => {
 });
 
 /** Clones the repository, including uncommitted changes, and assigns free ports. */
-async function makeClone(): Promise<void> {
+async function createClone(): Promise<void> {
   await copyCheckout(clone);
   const [apiPort, metricsPort] = await freePorts(2);
   const stackFile = join(clone, "stacks", "Pulumi.dev.yaml");
@@ -70,7 +70,7 @@ async function call(address: string, path: string, body?: unknown): Promise<unkn
 }
 
 test("a new user starts a node, keeps a task through kill -9, and stops the node", async () => {
-  await makeClone();
+  await createClone();
   const started = await npm("start");
   const address = /^ {2}address +(\S+)$/m.exec(started)?.[1];
   const tryIt = /^ {2}try it +(.+)$/m.exec(started)?.[1];

@@ -7,8 +7,15 @@ import { after, before, test } from "node:test";
 import type { Stack } from "@pulumi/pulumi/automation/index.js";
 import { parse } from "yaml";
 import { findNodes, identify, signalProcess, waitForExit } from "../../components/provider/process/process-table.ts";
-import { chat, copiesOf, healthyBackends, provideModel, quickModels, withoutOne } from "../support/model-cluster.ts";
-import { type Changes, makeProject, type Project } from "../support/pulumi-project.ts";
+import {
+  chat,
+  waitForCopies,
+  waitForHealthyBackends,
+  provideModel,
+  fastModelOptions,
+  assertSurvivesBackendLoss,
+} from "../support/model-cluster.ts";
+import { type Changes, createProject, type Project } from "../support/pulumi-project.ts";
 import { timed, until } from "../support/until.ts";
 import { provideOllama, root } from "../support/toolchain.ts";
 import { freePortBlock } from "../support/ports.ts";
@@ -24,7 +31,7 @@ let file: { config: { "quorumkit:cluster": Record<string, unknown> } };
 before(async () => {
   // Nodes find the Ollama binary through this variable.
   process.env["QUORUMKIT_OLLAMA"] = await provideOllama();
-  project = await makeProject();
+  project = await createProject();
   base = await freePortBlock(6, step, 3);
   stack = await project.stack(name);
   file = parse(await readFile(join(root, "stacks", `Pulumi.${name}.yaml`), "utf8")) as typeof file;
@@ -40,7 +47,7 @@ async function write(changes: Changes = {}): Promise<void> {
     consensus: { client_port: base + 3, peer_port: base + 4, heartbeat_interval: "100ms", election_timeout: "1s" },
     inference: { model_server: { port: base + 5, environment: { OLLAMA_NUM_PARALLEL: "1" } } },
     target: { local_cluster: { start_timeout: "90s" } },
-    ...quickModels,
+    ...fastModelOptions,
   };
   await project.write(name, { cluster: layer(layer(file.config["quorumkit:cluster"], places), changes) });
 }
@@ -60,7 +67,7 @@ async function versionAt(position: number): Promise<string | undefined> {
 }
 
 /** Finds a node's Ollama among its child processes. */
-async function ollamaOf(id: string): Promise<number> {
+async function findOllamaPid(id: string): Promise<number> {
   const [node] = await findNodes(join(project.nodeDirectory(name), id, "node.yaml"));
   assert.ok(node, `${id} runs`);
   const children = await readFile(`/proc/${node.pid}/task/${node.pid}/children`, "utf8");
@@ -76,17 +83,17 @@ test("up creates three nodes, each with its own Ollama", async (t) => {
   await timed(t, "up of three nodes and three Ollamas", () => stack.up({ color: "never" }));
   assert.equal((await stack.outputs())["address"]?.value, address());
   assert.deepEqual(
-    await healthyBackends(address(), 3),
+    await waitForHealthyBackends(address(), 3),
     ids.map((id) => `${id}/local`),
   );
   for (const position of [0, 1, 2]) assert.match((await versionAt(position)) ?? "", /^\d+\.\d+/);
 });
 
 test("a second up changes nothing", async () => {
-  const pids = await Promise.all(ids.map(ollamaOf));
+  const pids = await Promise.all(ids.map(findOllamaPid));
   const { summary } = await stack.up({ color: "never" });
   assert.deepEqual(summary.resourceChanges, { same: 12 });
-  assert.deepEqual(await Promise.all(ids.map(ollamaOf)), pids);
+  assert.deepEqual(await Promise.all(ids.map(findOllamaPid)), pids);
 });
 
 test("a model on one Ollama is served by every node and replicated", async (t) => {
@@ -94,19 +101,19 @@ test("a model on one Ollama is served by every node and replicated", async (t) =
   for (const position of [0, 1, 2]) {
     await until(`node ${position + 1} answers`, 30_000, () => chat(address(position), "tiny"));
   }
-  const nodes = await timed(t, "two copies", () => copiesOf(address(), "tiny", 2));
+  const nodes = await timed(t, "two copies", () => waitForCopies(address(), "tiny", 2));
   t.diagnostic(`copies on ${nodes.join(", ")}`);
 });
 
 test("if an Ollama is killed, every chat succeeds and its node restarts it", async (t) => {
-  const lost = await withoutOne(t, address(), "tiny", async (id) => {
-    const identity = await identify(await ollamaOf(id));
+  const lost = await assertSurvivesBackendLoss(t, address(), "tiny", async (id) => {
+    const identity = await identify(await findOllamaPid(id));
     assert.ok(identity);
     await signalProcess(identity, "SIGKILL");
     assert.ok(await waitForExit(identity, 10_000));
   });
   await until(`the Ollama of ${lost} runs again`, 60_000, () => versionAt(ids.indexOf(lost)));
-  await healthyBackends(address(), 3);
+  await waitForHealthyBackends(address(), 3);
 });
 
 test("destroy stops the Ollamas with their nodes and keeps the models", async () => {

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import type { Stack } from "@pulumi/pulumi/automation/index.js";
-import { consumerProgram } from "../support/pulumi-project.ts";
+import { createConsumerStack } from "../support/pulumi-project.ts";
 import { freePorts } from "../support/ports.ts";
 import { temporaryFolder } from "../support/temporary.ts";
 
@@ -31,7 +31,7 @@ export const health = orders.address.apply(async (url) =>
 
 before(async () => {
   const [port = 0, metricsPort = 0] = await freePorts(2);
-  stack = await consumerProgram(folder.path, program(port, metricsPort), []);
+  stack = await createConsumerStack(folder.path, program(port, metricsPort), []);
 });
 
 after(async () => {
@@ -40,14 +40,14 @@ after(async () => {
 });
 
 /** Parses the outputs that an update or a preview prints. */
-function outputsIn(text: string): Record<string, string> {
+function parseOutputs(text: string): Record<string, string> {
   const [, list = ""] = /\nOutputs:\n([^]*?)\n\n/.exec(text) ?? [];
   return Object.fromEntries(Array.from(list.matchAll(/(\w+) *: (.*)/g), ([, name = "", value = ""]) => [name, value]));
 }
 
 test("only names and paths are known in the first preview", async () => {
   const { stdout } = await stack.preview({ color: "never" });
-  const { nodeId, dataDirectory, ...others } = outputsIn(stdout);
+  const { nodeId, dataDirectory, ...others } = parseOutputs(stdout);
   assert.equal(nodeId, '"orders-1"');
   assert.match(dataDirectory ?? "", /orders\/data"$/);
   assert.deepEqual(Object.keys(others), [
@@ -79,12 +79,12 @@ test("a resource that uses the address depends on the node", async () => {
 });
 
 test("all outputs are known in later previews, including after an in-place change", async () => {
-  const asked = (text: string) => Object.keys(outputsIn(text)).filter((name) => name !== "health");
+  const outputNames = (text: string) => Object.keys(parseOutputs(text)).filter((name) => name !== "health");
   const unchanged = await stack.preview({ color: "never" });
   assert.deepEqual(unchanged.changeSummary, { same: 8 });
-  assert.deepEqual(asked(unchanged.stdout), []);
+  assert.deepEqual(outputNames(unchanged.stdout), []);
   await stack.setConfig("logLevel", { value: "debug" });
   const { stdout } = await stack.preview({ color: "never" });
-  assert.deepEqual(asked(stdout), ["configChecksum"]);
-  assert.match(outputsIn(stdout)["configChecksum"] ?? "", /^"[0-9a-f]{64}" => "[0-9a-f]{64}"$/);
+  assert.deepEqual(outputNames(stdout), ["configChecksum"]);
+  assert.match(parseOutputs(stdout)["configChecksum"] ?? "", /^"[0-9a-f]{64}" => "[0-9a-f]{64}"$/);
 });

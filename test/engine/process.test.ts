@@ -12,7 +12,7 @@ import {
   type ProcessIdentity,
 } from "../../components/provider/process/process-table.ts";
 import { freePorts } from "../support/ports.ts";
-import { makeProject, type Project } from "../support/pulumi-project.ts";
+import { createProject, type Project } from "../support/pulumi-project.ts";
 
 const name = "life";
 const processType = "quorumkit:host:NodeProcess";
@@ -88,7 +88,7 @@ async function failingUp(): Promise<string> {
 }
 
 before(async () => {
-  project = await makeProject();
+  project = await createProject();
   [port = 0, metricsPort = 0, otherPort = 0] = await freePorts(3);
   stack = await project.stack(name);
   encrypted = { token: await project.encrypt(name, token), otherToken: await project.encrypt(name, otherToken) };
@@ -101,15 +101,15 @@ after(() => project.remove());
 test("up starts a node that is ready, and exports how to reach it", async () => {
   await up();
   const outputs = await stack.outputs();
-  const answer = await ready();
-  assert.equal(answer.ready, true);
+  const response = await ready();
+  assert.equal(response.ready, true);
   assert.equal(outputs["address"]?.value, `http://127.0.0.1:${port}`);
   assert.equal(outputs["metricsAddress"]?.value, `http://127.0.0.1:${metricsPort}/metrics`);
   assert.equal(outputs["statusPage"]?.value, `http://127.0.0.1:${port}/`);
   assert.equal(outputs["tryIt"]?.value, `curl -sS http://127.0.0.1:${port}/api/health`);
   assert.equal(outputs["nodeId"]?.value, "life-1");
   assert.equal(outputs["dataDirectory"]?.value, join(project.nodeDirectory(name), "data"));
-  assert.equal(outputs["configChecksum"]?.value, answer.config.checksum);
+  assert.equal(outputs["configChecksum"]?.value, response.config.checksum);
   assert.equal((await stat(configFile)).mode & 0o777, 0o600);
   await put("kept", "since the first start");
 });
@@ -126,7 +126,7 @@ test("a secret is in the config file, but in no preview and not in the state", a
   await project.write(name, cluster({ security: { admin_token: { secure: encrypted.otherToken } } }));
   const text = await preview();
   assert.match(text, /security\.admin_token: hot, reloaded without a restart \(\(hidden\) -> \(hidden\)\)/);
-  const state = await project.recorded();
+  const state = await project.readBackend();
   for (const secret of [token, otherToken]) {
     assert.ok(!text.includes(secret), "not in the preview");
     assert.ok(!state.includes(secret), "not in the state");
@@ -262,7 +262,7 @@ test("a running node can be imported by the path of its config file", async () =
     ...["--yes", "--generate-code=false", "--protect=false", "--stack", name],
   );
   assert.equal(code, 0, text);
-  const state = await project.recorded();
+  const state = await project.readBackend();
   assert.match(state, new RegExp(`"pid": ?${pid}\\b`));
   assert.ok(!state.includes(token));
   await up();

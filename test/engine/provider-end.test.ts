@@ -14,7 +14,7 @@ import {
 } from "../../components/provider/process/process-table.ts";
 import { freePorts } from "../support/ports.ts";
 import { until } from "../support/until.ts";
-import { makeProject, type Project } from "../support/pulumi-project.ts";
+import { createProject, type Project } from "../support/pulumi-project.ts";
 
 const name = "killed";
 let project: Project;
@@ -22,7 +22,7 @@ let ports: number[];
 let configFile: string;
 
 before(async () => {
-  project = await makeProject();
+  project = await createProject();
   ports = await freePorts(2);
   configFile = join(project.nodeDirectory(name), "node.yaml");
   await project.stack(name);

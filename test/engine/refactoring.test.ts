@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { after, before, test } from "node:test";
 import type { Stack, UpOptions } from "@pulumi/pulumi/automation/index.js";
 import { findNodes } from "../../components/provider/process/process-table.ts";
-import { consumerProgram } from "../support/pulumi-project.ts";
+import { createConsumerStack } from "../support/pulumi-project.ts";
 import { freePortBlock, freePorts } from "../support/ports.ts";
 import { temporaryFolder } from "../support/temporary.ts";
 import { until } from "../support/until.ts";
@@ -63,7 +63,7 @@ async function nodeWith(...keys: string[]): Promise<number | undefined> {
 
 const configFile = () => join(folder.path, "state/quorumkit/shop/test/orders/node.yaml");
 
-async function refusal(command: Promise<unknown>): Promise<string> {
+async function expectRejection(command: Promise<unknown>): Promise<string> {
   return command.then(
     () => assert.fail("it should have been refused"),
     (error: unknown) => String(error),
@@ -73,7 +73,7 @@ async function refusal(command: Promise<unknown>): Promise<string> {
 before(async () => {
   [port = 0, metricsPort = 0] = await freePorts(2);
   otherPorts = await freePortBlock(5, 10, 4);
-  stack = await consumerProgram(folder.path, "", []);
+  stack = await createConsumerStack(folder.path, "", []);
   await write();
   await stack.up();
 });
@@ -122,7 +122,7 @@ test("a node keeps running after a forced replacement of its resource", async ()
 
 test("rejects two resources for the same node in the preview, by name", async () => {
   await write({ more: 'new SingleNode("twin", args);' });
-  const text = await refusal(stack.preview());
+  const text = await expectRejection(stack.preview());
   assert.match(
     text,
     /node orders-1 (would share (api\.port \d+|the config file \S+) with node orders-1 of|runs already for) urn:\S+::(orders|twin)-process/,
@@ -163,7 +163,7 @@ test("a cluster that is wrapped without an alias gets new keys while serving, wi
 
 test("deletes the resources on a host before the host", async () => {
   // A token simulates the host: its value is known once it is created, and a new length replaces it.
-  const machine = (length: number) => `
+  const hostProgram = (length: number) => `
     const machine = new RandomToken("machine", { length: ${length} }, { deleteBeforeReplace: true });
     new NodeProcess("on-machine", {
       configFile: pulumi.interpolate\`${folder.path}/\${pulumi.unsecret(machine.token)}/node.yaml\`,
@@ -175,9 +175,9 @@ test("deletes the resources on a host before the host", async () => {
         storage: { data_dir: "${folder.path}/moved" },
       },
     });`;
-  await write({ more: machine(40) });
+  await write({ more: hostProgram(40) });
   await stack.up();
-  await write({ more: machine(41) });
+  await write({ more: hostProgram(41) });
   const steps: string[] = [];
   await stack.up({
     onEvent: ({ resourcePreEvent }) => {
@@ -206,7 +206,7 @@ test("a cancelled update leaves the node running, and the next update resumes", 
         interrupt.abort();
       }, 500);
   };
-  await refusal(stack.up({ onEvent, signal: interrupt.signal }));
+  await expectRejection(stack.up({ onEvent, signal: interrupt.signal }));
   await until("the node runs", 10_000, async () => (await nodeWith("a", "b")) !== undefined);
   await stack.up();
   assert.notEqual(await nodeWith("a", "b"), before);

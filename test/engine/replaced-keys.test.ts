@@ -9,7 +9,7 @@ import { createSignedSender } from "../../components/provider/cluster/node-api.t
 import { findNodes } from "../../components/provider/process/process-table.ts";
 import { keysAmong } from "../../toolchain/installer/stack.mjs";
 import { freePortBlock } from "../support/ports.ts";
-import { makeProject, type Project } from "../support/pulumi-project.ts";
+import { createProject, type Project } from "../support/pulumi-project.ts";
 import { SteadyClient } from "../support/under-load.ts";
 
 const name = "keys";
@@ -20,7 +20,7 @@ let stack: Stack;
 let base: number;
 
 before(async () => {
-  project = await makeProject();
+  project = await createProject();
   base = await freePortBlock(5, step, ids.length);
   stack = await project.stack(name);
   await project.write(name, {
@@ -45,7 +45,7 @@ function address(index: number): string {
   return `http://127.0.0.1:${base + index * step}`;
 }
 
-function fileOf(id: string, file: string): Promise<string> {
+function readNodeFile(id: string, file: string): Promise<string> {
   return readFile(join(project.nodeDirectory(name), id, file), "utf8");
 }
 
@@ -55,15 +55,15 @@ async function pids(): Promise<number[]> {
 }
 
 /** Replaces child resources under client load, and checks that no acknowledged write is lost. */
-async function replace(t: TestContext, ...endings: string[]): Promise<void> {
+async function replace(t: TestContext, ...suffixes: string[]): Promise<void> {
   const urns = keysAmong(await stack.exportStack()).filter((urn) =>
-    endings.some((ending) => urn.endsWith(`::cluster${ending}`)),
+    suffixes.some((ending) => urn.endsWith(`::cluster${ending}`)),
   );
-  assert.equal(urns.length, endings.length);
-  const client = new SteadyClient(`load${endings.join("")}`, () => ids.map((_, index) => address(index)));
-  await client.writes(10);
+  assert.equal(urns.length, suffixes.length);
+  const client = new SteadyClient(`load${suffixes.join("")}`, () => ids.map((_, index) => address(index)));
+  await client.waitForWrites(10);
   await stack.up({ replace: urns });
-  await client.writes(10);
+  await client.waitForWrites(10);
   const { acknowledged, failed, retried, longest } = await client.stop();
   t.diagnostic(
     `${acknowledged.size} writes, ${retried.length} requests made again, the longest ${Math.round(longest)} ms`,
@@ -81,8 +81,8 @@ interface Files {
   key: string;
 }
 
-async function certificatesOf(id: string): Promise<Files> {
-  const [ca, cert, key] = await Promise.all(["ca.crt", "node.crt", "node.key"].map((file) => fileOf(id, file)));
+async function readCertificates(id: string): Promise<Files> {
+  const [ca, cert, key] = await Promise.all(["ca.crt", "node.crt", "node.key"].map((file) => readNodeFile(id, file)));
   return { ca: ca ?? "", cert: cert ?? "", key: key ?? "" };
 }
 
@@ -109,10 +109,10 @@ function accepts(index: number, files: Files): Promise<boolean> {
 }
 
 test("rotates the CA without restarting the nodes, and finally trusts only the new one", async (t) => {
-  const [old, running] = [await certificatesOf("keys-1"), await pids()];
+  const [old, running] = [await readCertificates("keys-1"), await pids()];
   for (const [index] of ids.entries()) assert.equal(await accepts(index, old), true);
   await replace(t, "-certificates");
-  const now = await certificatesOf("keys-1");
+  const now = await readCertificates("keys-1");
   assert.notEqual(now.ca, old.ca);
   for (const [index] of ids.entries()) {
     assert.equal(await accepts(index, now), true);
@@ -122,9 +122,9 @@ test("rotates the CA without restarting the nodes, and finally trusts only the n
 });
 
 test("rotates the join token in the same way", async (t) => {
-  const [old, running] = [await fileOf("keys-1", "join-token"), await pids()];
+  const [old, running] = [await readNodeFile("keys-1", "join-token"), await pids()];
   await replace(t, "-token");
-  const now = await fileOf("keys-1", "join-token");
+  const now = await readNodeFile("keys-1", "join-token");
   assert.notEqual(now, old);
   for (const [index, id] of ids.entries()) {
     const question = { method: "GET", path: "/api/v1/cluster/members" } as const;
@@ -139,9 +139,9 @@ test("rotates the join token in the same way", async (t) => {
 });
 
 test("replaces all credentials of a stolen node at once, so its files no longer grant access", async (t) => {
-  const [old, token] = [await certificatesOf("keys-3"), await fileOf("keys-3", "admin-token")];
+  const [old, token] = [await readCertificates("keys-3"), await readNodeFile("keys-3", "admin-token")];
   await replace(t, "-certificates", "-token", "-admin-token", "-backup-password");
-  const now = await certificatesOf("keys-3");
+  const now = await readCertificates("keys-3");
   const status = async (index: number, credential: string) => {
     const headers = { authorization: `Bearer ${credential.trim()}` };
     return (await fetch(`${address(index)}/api/debug/raft_log`, { headers })).status;
@@ -149,7 +149,7 @@ test("replaces all credentials of a stolen node at once, so its files no longer 
   for (const [index] of ids.entries()) {
     assert.equal(await accepts(index, { ...old, ca: now.ca }), false, "its certificate");
     assert.equal(await status(index, token), 401);
-    assert.equal(await status(index, await fileOf("keys-1", "admin-token")), 200);
+    assert.equal(await status(index, await readNodeFile("keys-1", "admin-token")), 200);
   }
 });
 

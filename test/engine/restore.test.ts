@@ -54,11 +54,11 @@ test("disaster recovery on processes", async (t) => {
     await project.stack("clone");
     const { api, monitoring } = portsFrom(base + 30);
     await scenario.write("clone", cloneHeading, { api, monitoring, restore: { at: beforeMistake } });
-    await scenario.follow(cloneHeading);
+    await scenario.runSection(cloneHeading);
     await scenario.assertAllKeys(await scenario.address("clone"));
     assert.equal((await project.pulumi("destroy", "--stack", "clone", "--yes")).code, 0);
     await scenario.put(address, "order-7", "written again");
-    await scenario.backedUp();
+    await scenario.waitForBackup();
   });
 
   await t.test("bad input fails in the preview, names the cause and starts nothing", async () => {
@@ -94,13 +94,13 @@ test("disaster recovery on processes", async (t) => {
     assert.match(await (await fetch(`http://127.0.0.1:${base + 1}/metrics`)).text(), /backup_timeline_conflict 1/);
     assert.match((await project.pulumi("preview", "--stack", "prod")).text, /holds another timeline/);
     assert.deepEqual(await objects(), before);
-    await scenario.follow("If an empty cluster is already running");
+    await scenario.runSection("If an empty cluster is already running");
     await scenario.assertAllKeys(address);
   });
 
   await t.test("the restored cluster continues the backups with its new password", async () => {
     await scenario.put(address, "after-the-restore", 1);
-    await scenario.backedUp();
+    await scenario.waitForBackup();
   });
 
   await t.test("after losing everything but the bucket, four steps bring back every key", async () => {

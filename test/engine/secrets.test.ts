@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { after, before, test } from "node:test";
 import type { Stack } from "@pulumi/pulumi/automation/index.js";
 import { freePorts } from "../support/ports.ts";
-import { makeProject, type Project } from "../support/pulumi-project.ts";
+import { createProject, type Project } from "../support/pulumi-project.ts";
 
 const name = "secrets";
 const secrets = ["of-the-cluster", "of-a-merge", "of-a-patch"].map(
@@ -16,7 +16,7 @@ let stack: Stack;
 let write: (logLevel: string, webhookKey?: number) => Promise<void>;
 
 before(async () => {
-  project = await makeProject();
+  project = await createProject();
   stack = await project.stack(name);
   const encrypted: { secure: string }[] = [];
   for (const secret of secrets) encrypted.push({ secure: await project.encrypt(name, secret) });
@@ -55,7 +55,7 @@ test("secrets of the cluster and of overrides reach the node, and are encrypted 
   const texts = await Promise.all(files.map((file) => readFile(file, "utf8")));
   for (const [index, secret] of secrets.entries()) assert.ok(texts[index]?.includes(secret), secret);
   assertHidden(stdout + stderr);
-  assertHidden(await project.recorded());
+  assertHidden(await project.readBackend());
 });
 
 test("a preview shows the changed component args, except secrets", async () => {

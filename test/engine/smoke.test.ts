@@ -4,7 +4,7 @@ import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { test } from "node:test";
 import { findNodes } from "../../components/provider/process/process-table.ts";
-import { makeProject } from "../support/pulumi-project.ts";
+import { createProject } from "../support/pulumi-project.ts";
 import { freePortBlock } from "../support/ports.ts";
 import { runtimeVersion } from "../support/runtime.ts";
 import { Violation } from "../support/violation.ts";
@@ -14,13 +14,13 @@ const step = 10;
 const ids = [1, 2, 3].map((number) => `${name}-${number}`);
 
 test("up bootstraps a cluster, every write is readable on all nodes, a second up changes nothing, destroy stops it", async (t) => {
-  const project = await makeProject();
+  const project = await createProject();
   t.after(project.remove);
   const base = await freePortBlock(5, step, ids.length);
   const addresses = ids.map((_, index) => `http://127.0.0.1:${base + index * step}`);
-  const fileOf = (id: string, file: string) => join(project.nodeDirectory(name), id, file);
+  const nodeFile = (id: string, file: string) => join(project.nodeDirectory(name), id, file);
   const pids = async () => {
-    const nodes = await Promise.all(ids.map((id) => findNodes(fileOf(id, "node.yaml"))));
+    const nodes = await Promise.all(ids.map((id) => findNodes(nodeFile(id, "node.yaml"))));
     return nodes.map((found) => found.map(({ pid }) => pid));
   };
   const cluster = {
@@ -69,8 +69,8 @@ test("up bootstraps a cluster, every write is readable on all nodes, a second up
   const change = await stack.preview({ diff: true, color: "never" });
   assert.match(change.stdout, /\+ onChange: \{\n\s+\+ api\.body_limit: "rolling, restarts the node"/);
 
-  const token = await readFile(fileOf(ids[0] ?? "", "join-token"), "utf8");
-  const written = [made.stdout, made.stderr, again.stdout, await project.recorded()].join("\n");
+  const token = await readFile(nodeFile(ids[0] ?? "", "join-token"), "utf8");
+  const written = [made.stdout, made.stderr, again.stdout, await project.readBackend()].join("\n");
   if (written.includes(token)) throw new Violation("Pulumi shows or stores the join token");
 
   await stack.destroy({ color: "never" });

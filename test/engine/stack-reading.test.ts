@@ -5,17 +5,17 @@ import { join } from "node:path";
 import { after, before, test } from "node:test";
 import { parseStackText } from "../../components/plan/stack-file/config.ts";
 import { freePorts } from "../support/ports.ts";
-import { makeProject, type Project } from "../support/pulumi-project.ts";
+import { createProject, type Project } from "../support/pulumi-project.ts";
 
 let project: Project;
 
 before(async () => {
-  project = await makeProject();
+  project = await createProject();
 });
 
 after(() => project.remove());
 
-async function succeeding(...args: string[]): Promise<string> {
+async function runPulumi(...args: string[]): Promise<string> {
   const { code, text } = await project.pulumi(...args);
   assert.equal(code, 0, text);
   return text;
@@ -51,7 +51,7 @@ test("commands that run without Pulumi parse every scalar as Pulumi does", async
   const text = `config:\n  words:\n${words.map((word) => `    - ${word}\n`).join("")}`;
   await project.stack("words");
   await project.write("words", text);
-  const known = JSON.parse(await succeeding("config", "get", "words", "--stack", "words")) as unknown;
+  const known = JSON.parse(await runPulumi("config", "get", "words", "--stack", "words")) as unknown;
   assert.deepEqual(parseStackText(text, "quorumkit").config["quorumkit:words"], known);
 });
 
@@ -60,7 +60,7 @@ test("date-without-quotes: accepts an unquoted date as a timestamp and rejects i
   const key =
     "{ name: ci, key: k7Qx2mVt9LpR4sWzk7Qx2mVt9LpR4sWz, permissions: [readonly], expires_at: 2099-12-31T23:59:59Z }";
   await project.write("dates", await stackText("dates", `security: { api_keys: [${key}] }`));
-  await succeeding("preview", "--stack", "dates");
+  await runPulumi("preview", "--stack", "dates");
   await project.write(
     "dates",
     await stackText("dates", "backup: { storage: { type: s3, bucket: copies, prefix: 2027-01-01 } }"),
@@ -91,8 +91,8 @@ test("secret-in-plain-state, secret-in-provider-state, encrypted-option-hides-ou
   const file = join(project.directory, "elsewhere.yaml");
   await writeFile(file, await readFile(own));
   await project.write(name, "config: {}");
-  const printed = await succeeding("up", "--yes", "--diff", "--stack", name, "--config-file", file);
-  assert.ok(!`${printed}${await project.recorded()}`.includes(bucket));
+  const printed = await runPulumi("up", "--yes", "--diff", "--stack", name, "--config-file", file);
+  assert.ok(!`${printed}${await project.readBackend()}`.includes(bucket));
   assert.ok((await readFile(join(project.nodeDirectory(name), "node.yaml"), "utf8")).includes(bucket));
   const outputs = Object.entries(await stack.outputs());
   assert.deepEqual(
@@ -102,9 +102,9 @@ test("secret-in-plain-state, secret-in-provider-state, encrypted-option-hides-ou
 
   // If nothing is encrypted, Pulumi passes the whole cluster config to the provider in plain text.
   await project.write(name, await stackText(name, `security: { admin_token: ${token} }`));
-  const changed = await succeeding("up", "--yes", "--diff", "--stack", name);
+  const changed = await runPulumi("up", "--yes", "--diff", "--stack", name);
   assert.match(changed, /backup\.storage\.bucket: .*\(\[secret\] -> \(none\)\)/);
   assert.ok(!changed.includes(bucket) && !changed.includes(token));
-  assert.ok(!(await succeeding("stack", "export", "--stack", name)).includes(token));
+  assert.ok(!(await runPulumi("stack", "export", "--stack", name)).includes(token));
   await stack.destroy();
 });

@@ -4,7 +4,7 @@ import { readdirSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
 import { systemNames, environmentNames } from "@quorumkit/schema";
-import { makeProject, type Project } from "../support/pulumi-project.ts";
+import { createProject, type Project } from "../support/pulumi-project.ts";
 
 const stackFiles = readdirSync(join(import.meta.dirname, "..", "..", "stacks"))
   .map((file) => /^Pulumi\.(.+)\.yaml$/.exec(file)?.[1])
@@ -12,7 +12,7 @@ const stackFiles = readdirSync(join(import.meta.dirname, "..", "..", "stacks"))
 let project: Project;
 
 before(async () => {
-  project = await makeProject();
+  project = await createProject();
 });
 
 after(() => project.remove());

@@ -9,9 +9,9 @@ import { join } from "node:path";
 import { after, before, test } from "node:test";
 import type { Stack } from "@pulumi/pulumi/automation/index.js";
 import { findNodes, signalProcess, waitForExit } from "../../components/provider/process/process-table.ts";
-import { attempt } from "../support/command.ts";
+import { tryRun } from "../support/command.ts";
 import { freePorts } from "../support/ports.ts";
-import { consumerProgram } from "../support/pulumi-project.ts";
+import { createConsumerStack } from "../support/pulumi-project.ts";
 
 const folder = await realpath(await mkdtemp(join(tmpdir(), "quorumkit-stop-")));
 const nodeDirectory = join(folder, "state", "quorumkit", "shop", "test", "orders");
@@ -23,7 +23,7 @@ let stack: Stack;
 let env: NodeJS.ProcessEnv;
 
 before(async () => {
-  stack = await consumerProgram(folder, "");
+  stack = await createConsumerStack(folder, "");
   env = { ...process.env, ...stack.workspace.envVars, NO_COLOR: "1" };
 });
 
@@ -58,7 +58,7 @@ new kubernetes.core.v1.ConfigMap("billing", { metadata: { name: "${name}" } }, {
 }
 
 async function withoutTerminal(command: string, expectedCode = 0) {
-  const ended = await attempt("quorumkit", [command, "--stack", "test"], { cwd: folder, env });
+  const ended = await tryRun("quorumkit", [command, "--stack", "test"], { cwd: folder, env });
   assert.equal(ended.code, expectedCode, ended.stdout + ended.stderr);
   return ended;
 }

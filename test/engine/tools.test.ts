@@ -4,7 +4,7 @@ import { existsSync } from "node:fs";
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
-import { makeProject, type Project, pulumiEnvironment } from "../support/pulumi-project.ts";
+import { createProject, type Project, pulumiEnvironment } from "../support/pulumi-project.ts";
 import { run } from "../support/command.ts";
 import { freePorts } from "../support/ports.ts";
 import { provideEtcd, root } from "../support/toolchain.ts";
@@ -17,7 +17,7 @@ before(async () => {
   etcd = await provideEtcd();
   // Simulates a host with no etcd configured.
   delete process.env["QUORUMKIT_ETCD"];
-  project = await makeProject();
+  project = await createProject();
 });
 
 after(() => project.remove());

@@ -10,8 +10,8 @@ import { test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 import { promisify } from "node:util";
 import { call, startTestNode } from "../../node-runtime/node/testing/in-process-node.ts";
-import { askJson } from "../support/ask.ts";
-import { makePlace, spawnNode } from "../support/running-cluster.ts";
+import { requestJson } from "../support/ask.ts";
+import { createNodeSetup, spawnNode } from "../support/running-cluster.ts";
 import { until } from "../support/until.ts";
 import { folderFor } from "../support/temporary.ts";
 
@@ -63,7 +63,7 @@ test("the worker processes tasks and finishes its current ones on SIGTERM", asyn
 });
 
 test("the worker keeps its task through an outage that is longer than the lease", async (t) => {
-  const place = await makePlace({ tasks: { heartbeat_timeout: "6s" } });
+  const place = await createNodeSetup({ tasks: { heartbeat_timeout: "6s" } });
   let node = await spawnNode(place);
   const file = join(place.directory, "worker.ts");
   await writeFile(file, block("ts"));
@@ -75,10 +75,12 @@ test("the worker keeps its task through an outage that is longer than the lease"
     await place.remove();
   });
   const submission = { type: "report", payload: { month: 12 }, max_attempts: 1 };
-  const { id } = (await askJson(`${place.url}/api/tasks`, { method: "POST", body: submission })).body as { id: string };
+  const { id } = (await requestJson(`${place.url}/api/tasks`, { method: "POST", body: submission })).body as {
+    id: string;
+  };
   const statusAfter = (before: string) =>
     until(`the task is no longer ${before}`, 10_000, async () => {
-      const { status, body } = await askJson(`${place.url}/api/tasks/${id}`);
+      const { status, body } = await requestJson(`${place.url}/api/tasks/${id}`);
       const task = body as { status: string };
       return status === 200 && task.status !== before ? task.status : undefined;
     });

@@ -14,8 +14,8 @@ import {
   typeOf,
 } from "@quorumkit/schema";
 import { stringify } from "yaml";
-import { askJson } from "../support/ask.ts";
-import { makePlace, spawnNode, type NodePlace, type SpawnedNode } from "../support/running-cluster.ts";
+import { requestJson } from "../support/ask.ts";
+import { createNodeSetup, spawnNode, type NodeSetup, type SpawnedNode } from "../support/running-cluster.ts";
 import { until } from "../support/until.ts";
 
 interface Option {
@@ -47,14 +47,14 @@ const startValues = new Map<string, unknown>([
 
 type Tree = Record<string, unknown>;
 
-function valueOf({ path, standard }: Option): unknown {
+function getStartValue({ path, standard }: Option): unknown {
   const name = path.join(".");
   return startValues.has(name) ? startValues.get(name) : standard;
 }
 
 /** Returns a different value that is in range and conflicts with nothing. */
 function otherValue(option: Option): unknown {
-  const value = valueOf(option);
+  const value = getStartValue(option);
   switch (option.type) {
     case "boolean":
       return value !== true;
@@ -97,26 +97,26 @@ function read(tree: unknown, path: readonly string[]): unknown {
   return path.reduce<unknown>((value, name) => (value as Tree | undefined)?.[name], tree);
 }
 
-class Reloaded {
-  readonly place: NodePlace;
+class ReloadableNode {
+  readonly place: NodeSetup;
   readonly node: SpawnedNode;
   readonly #text: string;
 
-  private constructor(place: NodePlace, node: SpawnedNode, text: string) {
+  private constructor(place: NodeSetup, node: SpawnedNode, text: string) {
     this.place = place;
     this.node = node;
     this.#text = text;
   }
 
-  static async start(t: Pick<TestContext, "after">): Promise<Reloaded> {
-    const place = await makePlace({ fault_tolerance: start });
+  static async start(t: Pick<TestContext, "after">): Promise<ReloadableNode> {
+    const place = await createNodeSetup({ fault_tolerance: start });
     const node = await spawnNode(place);
     t.after(async () => {
       node.process.kill("SIGTERM");
       await node.ended;
       await place.remove();
     });
-    return new Reloaded(place, node, await readFile(place.file, "utf8"));
+    return new ReloadableNode(place, node, await readFile(place.file, "utf8"));
   }
 
   async write(tree: Tree): Promise<void> {
@@ -125,7 +125,7 @@ class Reloaded {
   }
 
   async get(path: string): Promise<Tree> {
-    return (await askJson(`${this.place.url}${path}`)).body as Tree;
+    return (await requestJson(`${this.place.url}${path}`)).body as Tree;
   }
 
   async effective(): Promise<{ options: unknown; checksum: unknown; generation: unknown }> {
@@ -137,7 +137,7 @@ class Reloaded {
    * Reloads the file with a signal, as an operator would.
    * @returns the resulting log record
    */
-  async bySignal(): Promise<Tree> {
+  async reloadBySignal(): Promise<Tree> {
     const { records, process } = this.node;
     const before = records.length;
     process.kill("SIGHUP");
@@ -146,20 +146,20 @@ class Reloaded {
     );
   }
 
-  byApi(): ReturnType<typeof askJson> {
-    return askJson(`${this.place.url}/api/v1/config/reload`, { method: "POST" });
+  byApi(): ReturnType<typeof requestJson> {
+    return requestJson(`${this.place.url}/api/v1/config/reload`, { method: "POST" });
   }
 }
 
 test("every option applies immediately, by file and SIGHUP or by API, and is logged", async (t) => {
-  const reloaded = await Reloaded.start(t);
+  const reloaded = await ReloadableNode.start(t);
   assert.ok(options.length >= 38, `the schema has ${options.length} options`);
   for (const option of options) {
     const name = `fault_tolerance.${option.path.join(".")}`;
-    const [before, after] = [valueOf(option), otherValue(option)];
+    const [before, after] = [getStartValue(option), otherValue(option)];
     assert.notEqual(after, before, name);
     await reloaded.write(withValue(option.path, after));
-    const { msg, changes } = await reloaded.bySignal();
+    const { msg, changes } = await reloaded.reloadBySignal();
     assert.equal(msg, "config reloaded", name);
     const change = { path: name, apply: "hot", before: JSON.stringify(before), after: JSON.stringify(after) };
     assert.deepEqual(changes, [change]);
@@ -175,7 +175,7 @@ test("every option applies immediately, by file and SIGHUP or by API, and is log
 });
 
 test("components use the new values immediately", async (t) => {
-  const reloaded = await Reloaded.start(t);
+  const reloaded = await ReloadableNode.start(t);
   const tolerance = () => reloaded.get("/api/v1/metrics/fault-tolerance");
   const prediction = () => reloaded.get("/api/v1/metrics/prediction");
   const performance = () => reloaded.get("/api/v1/metrics/performance");
@@ -205,26 +205,26 @@ test("components use the new values immediately", async (t) => {
       ["self_healing.monitoring_interval", "12s", adapted("monitoring_interval")],
       ["retry_delay", "3s", adapted("retry_delay")],
     ];
-  for (const [path, value, look, shows = value] of witnesses) {
-    const before = await until(`${path} is shown`, 30_000, look);
+  for (const [path, value, probe, shows = value] of witnesses) {
+    const before = await until(`${path} is shown`, 30_000, probe);
     await reloaded.write(withValue(path.split("."), value));
     assert.equal((await reloaded.byApi()).status, 200, path);
     await until(`${path} shows ${JSON.stringify(shows)}`, 30_000, async () => {
-      const now = await look();
+      const now = await probe();
       return JSON.stringify(now) === JSON.stringify(shows) ? true : undefined;
     });
     await reloaded.write(start);
     await reloaded.byApi();
     await until(`${path} shows ${JSON.stringify(before)} again`, 30_000, async () =>
-      JSON.stringify(await look()) === JSON.stringify(before) ? true : undefined,
+      JSON.stringify(await probe()) === JSON.stringify(before) ? true : undefined,
     );
   }
 });
 
 test("rejects out-of-range and conflicting values with name and range, and changes nothing", async (t) => {
-  const reloaded = await Reloaded.start(t);
+  const reloaded = await ReloadableNode.start(t);
   const before = await reloaded.effective();
-  const refused = async (tree: Tree, wanted: RegExp): Promise<void> => {
+  const expectRejected = async (tree: Tree, wanted: RegExp): Promise<void> => {
     await reloaded.write(tree);
     const { status, body } = await reloaded.byApi();
     assert.equal(status, 422, JSON.stringify(tree));
@@ -239,7 +239,7 @@ test("rejects out-of-range and conflicting values with name and range, and chang
       const range = [min, max].map((text) =>
         option.type === "duration" ? formatDuration(parseDuration(text ?? "")) : text,
       );
-      await refused(
+      await expectRejected(
         withValue(option.path, value),
         new RegExp(`${name} must be between ${String(range[0])} and ${String(range[1])}, got ${shown}`),
       );
@@ -247,16 +247,16 @@ test("rejects out-of-range and conflicting values with name and range, and chang
     }
   }
   t.diagnostic(`${count} values out of range`);
-  await refused(
+  await expectRejected(
     { predictive_detection: { enabled: false } },
     /predictive self-healing requires predictive detection to be enabled/,
   );
-  await refused(
+  await expectRejected(
     { performance_tracking: { window_size: "2m" } },
     /performance tracking window size must be at least 3x healing interval/,
   );
   await reloaded.write({ self_healing: { healing_interval: "5s" } });
-  const line = await reloaded.bySignal();
+  const line = await reloaded.reloadBySignal();
   assert.equal(line["msg"], "config reload refused");
   assert.match(String(line["reason"]), /healing_interval must be between 10s and 30m0s, got 5s/);
   assert.ok(reloaded.node.records.some(({ msg }) => msg === "configuration validation failed"));
@@ -264,10 +264,10 @@ test("rejects out-of-range and conflicting values with name and range, and chang
 });
 
 test("disable and enable update the file, keep its comments, and toggle the same setting", async (t) => {
-  const reloaded = await Reloaded.start(t);
+  const reloaded = await ReloadableNode.start(t);
   const { place } = reloaded;
   await writeFile(place.file, `# kept\n${await readFile(place.file, "utf8")}`);
-  const post = (name: string) => askJson(`${place.url}/api/v1/config/fault-tolerance/${name}`, { method: "POST" });
+  const post = (name: string) => requestJson(`${place.url}/api/v1/config/fault-tolerance/${name}`, { method: "POST" });
   const enabled = async () => (await reloaded.get("/api/v1/metrics/fault-tolerance"))["enabled"];
   const off = await post("disable");
   assert.equal((off.body as Tree)["outcome"], "written", JSON.stringify(off.body));

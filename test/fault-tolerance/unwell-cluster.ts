@@ -30,7 +30,7 @@ export interface HealingEvent {
   reason: string;
 }
 
-export class UnwellCluster {
+export class FaultyCluster {
   readonly nodes: RunningCluster;
   readonly #launched = new Map<string, Launched>();
 
@@ -40,12 +40,12 @@ export class UnwellCluster {
 
   static async start(
     t: Pick<TestContext, "after">,
-    more: Parameters<typeof RunningCluster.make>[2] = {},
-  ): Promise<UnwellCluster> {
-    const unwell = new UnwellCluster(await RunningCluster.make(t, 3, { ...quickHealing, ...more }));
-    for (const id of unwell.nodes.others()) unwell.#launched.set(id, unwell.nodes.launch(id));
-    await unwell.nodes.ready();
-    return unwell;
+    more: Parameters<typeof RunningCluster.create>[2] = {},
+  ): Promise<FaultyCluster> {
+    const cluster = new FaultyCluster(await RunningCluster.create(t, 3, { ...quickHealing, ...more }));
+    for (const id of cluster.nodes.others()) cluster.#launched.set(id, cluster.nodes.launch(id));
+    await cluster.nodes.ready();
+    return cluster;
   }
 
   /** Returns the node IDs, leader first. */
@@ -71,51 +71,51 @@ export class UnwellCluster {
   }
 
   /** Waits for a log message with this prefix, skipping the node's first `after` lines. */
-  logged(id: string, beginning: string, after = 0, limit = 180_000): Promise<Record<string, unknown>> {
+  waitForLog(id: string, prefix: string, after = 0, limit = 180_000): Promise<Record<string, unknown>> {
     const { records } = this.#node(id);
-    return until(`${id} logs ${beginning}`, limit, () =>
-      Promise.resolve(records.slice(after).find(({ msg }) => String(msg).startsWith(beginning))),
+    return until(`${id} logs ${prefix}`, limit, () =>
+      Promise.resolve(records.slice(after).find(({ msg }) => String(msg).startsWith(prefix))),
     );
   }
 
-  lines(id: string): number {
+  logLength(id: string): number {
     return this.#node(id).records.length;
   }
 
   /** Returns the log records whose message has this prefix. */
-  said(id: string, beginning: string, after = 0): Record<string, unknown>[] {
+  findLogs(id: string, prefix: string, after = 0): Record<string, unknown>[] {
     return this.#node(id)
       .records.slice(after)
-      .filter(({ msg }) => String(msg).startsWith(beginning));
+      .filter(({ msg }) => String(msg).startsWith(prefix));
   }
 
   /** Returns the value of a series in `/metrics/fault-tolerance`, or undefined if it is absent. */
   async metric(id: string, series: string): Promise<number | undefined> {
-    const answer = await fetch(`${this.nodes.place(id).metricsUrl}/metrics/fault-tolerance`);
-    const line = (await answer.text()).split("\n").find((each) => each.startsWith(`coordinator_${series} `));
+    const response = await fetch(`${this.nodes.setup(id).metricsUrl}/metrics/fault-tolerance`);
+    const line = (await response.text()).split("\n").find((each) => each.startsWith(`coordinator_${series} `));
     return line === undefined ? undefined : Number(line.split(" ").at(-1));
   }
 
-  async healingEvents(through: string): Promise<HealingEvent[]> {
-    const { events } = (await this.nodes.yes(through, "/api/v1/cluster/events?limit=100")) as {
+  async healingEvents(nodeId: string): Promise<HealingEvent[]> {
+    const { events } = (await this.nodes.expectOk(nodeId, "/api/v1/cluster/events?limit=100")) as {
       events: HealingEvent[];
     };
     return events.filter(({ type }) => type === "healing");
   }
 
   /** Waits for a healing event that has these fields. */
-  event(through: string, wanted: Partial<HealingEvent>): Promise<HealingEvent> {
+  waitForEvent(nodeId: string, wanted: Partial<HealingEvent>): Promise<HealingEvent> {
     return until(`there is a healing event ${JSON.stringify(wanted)}`, 60_000, async () =>
-      (await this.healingEvents(through)).find((event) =>
+      (await this.healingEvents(nodeId)).find((event) =>
         Object.entries(wanted).every(([name, value]) => event[name as keyof HealingEvent] === value),
       ),
     );
   }
 
   /** Waits until no disruptive action is running or has just finished. */
-  async budgetFree(through: string): Promise<void> {
+  async waitForFreeBudget(nodeId: string): Promise<void> {
     await until("the disruption budget is free", 180_000, async () => {
-      const { healing } = (await this.nodes.yes(through, "/api/v1/metrics/fault-tolerance")) as {
+      const { healing } = (await this.nodes.expectOk(nodeId, "/api/v1/metrics/fault-tolerance")) as {
         healing: { budget: unknown };
       };
       return healing.budget === null ? true : undefined;

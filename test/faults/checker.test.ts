@@ -19,7 +19,7 @@ const remove = (client: number, call: number, end: number, applied: boolean) =>
   line(client, call, end, { kind: "delete", result: { applied } });
 const unknown = { outcome: "unknown", return: undefined };
 
-async function judge(t: TestContext, lines: readonly (Record<string, unknown> | string)[], seconds = 20) {
+async function checkLines(t: TestContext, lines: readonly (Record<string, unknown> | string)[], seconds = 20) {
   const folder = folderFor(t);
   const file = join(folder, "history.jsonl");
   writeFileSync(file, lines.map((item) => (typeof item === "string" ? item : JSON.stringify(item))).join("\n"));
@@ -73,7 +73,7 @@ const good: Record<string, Record<string, unknown>[]> = {
 
 for (const [name, lines] of Object.entries(good)) {
   test(`linearizable: ${name}`, async (t) => {
-    const { verdict, report } = await judge(t, lines);
+    const { verdict, report } = await checkLines(t, lines);
     assert.deepEqual([verdict, report.ok, report.operations], ["linearizable", true, lines.length]);
   });
 }
@@ -112,7 +112,7 @@ const bad: Record<string, { lines: Record<string, unknown>[]; offender: number |
 
 for (const [name, { lines, offender }] of Object.entries(bad)) {
   test(`not linearizable: ${name}`, async (t) => {
-    const { verdict, report } = await judge(t, [...lines, write(9, 0, 1, "other", { key: "b" })]);
+    const { verdict, report } = await checkLines(t, [...lines, write(9, 0, 1, "other", { key: "b" })]);
     assert.deepEqual([verdict, report.ok, report.violations?.length], ["violated", false, 1]);
     const [violation] = report.violations ?? [];
     assert.equal(violation?.key, "a");
@@ -155,7 +155,7 @@ const malformed: Record<string, [string, RegExp]> = {
 
 for (const [name, [text, message]] of Object.entries(malformed)) {
   test(`bad input: ${name}`, async (t) => {
-    await assert.rejects(judge(t, [write(0, 0, 1, "x"), text]), message);
+    await assert.rejects(checkLines(t, [write(0, 0, 1, "x"), text]), message);
   });
 }
 
@@ -166,6 +166,6 @@ test("rejects a missing file", async () => {
 test("a history that cannot be checked in time is undecided, not linearizable", async (t) => {
   // Writes with unknown outcome that were never read: any of them may take effect at any time.
   const lines = Array.from({ length: 60 }, (_, number) => write(number, number, 0, `u${number}`, unknown));
-  const { verdict, report } = await judge(t, [write(99, 0, 1, "x"), ...lines, read(99, 200, 201, "never")], 1);
+  const { verdict, report } = await checkLines(t, [write(99, 0, 1, "x"), ...lines, read(99, 200, 201, "never")], 1);
   assert.deepEqual([verdict, report.ok, report.undecided], ["undecided", false, ["a"]]);
 });

@@ -1,12 +1,12 @@
 /** Runs the linearizability checker (toolchain/testing/go/linearizability) on a history. */
-import { attempt } from "../support/command.ts";
+import { tryRun } from "../support/command.ts";
 import { provideChecker } from "../support/toolchain.ts";
 
 /** The meaning of the checker's exit code. */
 export type Verdict = "linearizable" | "violated" | "undecided";
 
 /** An operation that fits no linearization. */
-export interface Offender {
+export interface OffendingOperation {
   /** Line in the history file. */
   line: number;
   client: number;
@@ -15,7 +15,7 @@ export interface Offender {
 }
 
 /** The checker's output. */
-export interface Report {
+export interface CheckerReport {
   ok: boolean;
   keys: number;
   operations: number;
@@ -23,7 +23,7 @@ export interface Report {
   failed: number;
   seconds: number;
   undecided?: string[];
-  violations?: { key: string; explained: number; operations: number; offending: Offender[]; page?: string }[];
+  violations?: { key: string; explained: number; operations: number; offending: OffendingOperation[]; page?: string }[];
 }
 
 const verdicts: readonly (Verdict | undefined)[] = ["linearizable", "violated", undefined, "undecided"];
@@ -35,11 +35,11 @@ const verdicts: readonly (Verdict | undefined)[] = ["linearizable", "violated", 
 export async function checkHistory(
   file: string,
   options: { seconds?: number; pages?: string } = {},
-): Promise<{ verdict: Verdict; report: Report }> {
+): Promise<{ verdict: Verdict; report: CheckerReport }> {
   const { seconds = 60, pages } = options;
   const args = ["-timeout", `${seconds}s`, ...(pages === undefined ? [] : ["-pages", pages]), file];
-  const { code, stdout, stderr } = await attempt(await provideChecker(), args, { timeout: (seconds + 60) * 1000 });
+  const { code, stdout, stderr } = await tryRun(await provideChecker(), args, { timeout: (seconds + 60) * 1000 });
   const verdict = verdicts[code];
   if (verdict === undefined) throw new Error(stderr.trim());
-  return { verdict, report: JSON.parse(stdout) as Report };
+  return { verdict, report: JSON.parse(stdout) as CheckerReport };
 }

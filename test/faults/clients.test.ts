@@ -5,7 +5,7 @@ import { createServer, type IncomingMessage } from "node:http";
 import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { test, type TestContext } from "node:test";
-import { runClient, type Load } from "./clients.ts";
+import { runClient, type ClientContext } from "./clients.ts";
 import { History, type Operation } from "./history.ts";
 import { Random } from "../support/random.ts";
 import { KeyPool } from "./workloads.ts";
@@ -14,7 +14,7 @@ import { folderFor } from "../support/temporary.ts";
 type Reply = { status: number; body: unknown } | "hang up";
 
 /** Runs one client call against a server with the given reply, and returns the history line. */
-async function oneCall(t: TestContext, operation: Operation, reply: Reply | "nobody listens") {
+async function recordOneCall(t: TestContext, operation: Operation, reply: Reply | "nobody listens") {
   const requests: { line: string; body: string }[] = [];
   const server = createServer((request: IncomingMessage, response) => {
     let body = "";
@@ -47,7 +47,7 @@ async function oneCall(t: TestContext, operation: Operation, reply: Reply | "nob
     },
   };
   const keys = new KeyPool("k", 1);
-  const load: Load = {
+  const load: ClientContext = {
     ...{ members: [member], workload, keys, history, consistency: "linearizable", stop: stop.signal },
   };
   try {
@@ -116,7 +116,7 @@ const cases: {
 
 for (const { name, operation, reply, outcome, result } of cases) {
   test(`${name} is recorded as ${outcome}`, async (t) => {
-    const { line } = await oneCall(t, operation, reply);
+    const { line } = await recordOneCall(t, operation, reply);
     assert.deepEqual([line["outcome"], line["result"]], [outcome, result]);
     assert.equal("return" in line, outcome !== "unknown");
   });
@@ -124,17 +124,17 @@ for (const { name, operation, reply, outcome, result } of cases) {
 
 test("sends calls in the API's format and records the value that they compare", async (t) => {
   const done = { status: 200, body: { mod_revision: 8 } };
-  const changed = await oneCall(t, cas, done);
+  const changed = await recordOneCall(t, cas, done);
   assert.deepEqual(changed.request, { line: "PUT /api/v1/kv/k1?compare_revision=7", body: '"v"' });
   assert.equal(changed.line["expected"], "u");
-  const created = await oneCall(t, create, done);
+  const created = await recordOneCall(t, create, done);
   assert.equal(created.request?.line, "PUT /api/v1/kv/k1?compare_revision=0");
   assert.equal("expected" in created.line, false);
-  assert.equal((await oneCall(t, remove, done)).request?.line, "DELETE /api/v1/kv/k1");
+  assert.equal((await recordOneCall(t, remove, done)).request?.line, "DELETE /api/v1/kv/k1");
   const answer = { status: 200, body: { value: "v" } };
-  assert.equal((await oneCall(t, read, answer)).request?.line, "GET /api/v1/kv/k1?consistency=linearizable");
+  assert.equal((await recordOneCall(t, read, answer)).request?.line, "GET /api/v1/kv/k1?consistency=linearizable");
 });
 
 test("stops the client on a response that no fault explains", async (t) => {
-  await assert.rejects(oneCall(t, write, problem(400, "invalid-request")), /write k1: 400 .*invalid-request/);
+  await assert.rejects(recordOneCall(t, write, problem(400, "invalid-request")), /write k1: 400 .*invalid-request/);
 });

@@ -1,9 +1,9 @@
 /** Key-value API clients that send one request at a time and record each in the history. */
 import { Agent } from "node:http";
 import { setTimeout as delay } from "node:timers/promises";
-import { askJson, TimeoutError, type Answer } from "../support/ask.ts";
+import { requestJson, TimeoutError, type JsonResponse } from "../support/ask.ts";
 import { credentials, type Member } from "./configs.ts";
-import type { History, Operation, Outcome, Seen } from "./history.ts";
+import type { History, Operation, Outcome, ObservedValue } from "./history.ts";
 import type { Random } from "../support/random.ts";
 import type { KeyPool, Workload } from "./workloads.ts";
 
@@ -14,13 +14,13 @@ const timeout = 4_000;
  * How long a client avoids a node that timed out, and how long it pauses after each call, in ms. Without the pause, twelve
  * clients would saturate the CPUs and the test would measure an overloaded host.
  */
-const avoidance = 2_000;
-const rest = 25;
+const avoidMilliseconds = 2_000;
+const pauseMilliseconds = 25;
 
 export type Consistency = "linearizable" | "stale";
 
 /** State shared by the clients of a run. */
-export interface Load {
+export interface ClientContext {
   members: readonly Member[];
   workload: Workload;
   keys: KeyPool;
@@ -34,7 +34,7 @@ export interface Load {
  * Runs one client until it is stopped. Even-numbered clients stick to one member, so that every member always has load; the
  * others rotate. Throws if a node rejects a valid request.
  */
-export async function runClient(number: number, load: Load, random: Random): Promise<void> {
+export async function runClient(number: number, load: ClientContext, random: Random): Promise<void> {
   const agent = new Agent({ keepAlive: true, maxSockets: 1 });
   const avoided = new Map<string, number>();
   let values = 0;
@@ -54,11 +54,11 @@ export async function runClient(number: number, load: Load, random: Random): Pro
       if (roaming && (avoided.get(member.id) ?? 0) > performance.now()) continue;
       const operation = load.workload.next(view, random);
       const call = load.history.now();
-      const { ended, late } = await carryOut(member, operation, load.consistency, agent);
+      const { ended, late } = await execute(member, operation, load.consistency, agent);
       load.history.record(number, member.id, call, operation, ended);
-      load.keys.used(operation.key, ended.outcome === "unknown", seenBy(operation, ended));
-      if (late) avoided.set(member.id, performance.now() + avoidance);
-      await delay(rest);
+      load.keys.recordUse(operation.key, ended.outcome === "unknown", getObservedValue(operation, ended));
+      if (late) avoided.set(member.id, performance.now() + avoidMilliseconds);
+      await delay(pauseMilliseconds);
     }
   } finally {
     agent.destroy();
@@ -66,36 +66,36 @@ export async function runClient(number: number, load: Load, random: Random): Pro
 }
 
 /** Returns the key's state as observed by a call, or undefined if the call reveals nothing. */
-function seenBy(operation: Operation, ended: Outcome): Seen | null | undefined {
+function getObservedValue(operation: Operation, ended: Outcome): ObservedValue | null | undefined {
   if (ended.outcome !== "ok" || ended.applied === false) return undefined;
   if (operation.kind === "delete") return null;
   const value = operation.kind === "read" ? ended.value : operation.value;
   return value === undefined ? null : { value, revision: ended.revision ?? 0 };
 }
 
-async function carryOut(
+async function execute(
   member: Member,
   operation: Operation,
   consistency: Consistency,
   agent: Agent,
 ): Promise<{ ended: Outcome; late: boolean }> {
   try {
-    const { path, method, body } = requestFor(operation, consistency);
-    const answer = await askJson(`${member.url}${path}`, {
+    const { path, method, body } = toRequest(operation, consistency);
+    const response = await requestJson(`${member.url}${path}`, {
       method,
       timeout,
       agent,
       headers: credentials,
       ...(body === undefined ? {} : { body }),
     });
-    return { ended: outcomeOf(operation, answer), late: false };
+    return { ended: classifyResponse(operation, response), late: false };
   } catch (error) {
     if (error instanceof UnexpectedAnswer) throw error;
-    return { ended: brokenOff(operation, error), late: error instanceof TimeoutError };
+    return { ended: classifyError(operation, error), late: error instanceof TimeoutError };
   }
 }
 
-function requestFor(operation: Operation, consistency: Consistency): { path: string; method: string; body?: string } {
+function toRequest(operation: Operation, consistency: Consistency): { path: string; method: string; body?: string } {
   const path = `/api/v1/kv/${operation.key}`;
   switch (operation.kind) {
     case "read":
@@ -118,15 +118,15 @@ class UnexpectedAnswer extends Error {
   override readonly name = "UnexpectedAnswer";
 }
 
-interface Body {
+interface ResponseBody {
   value?: string;
   mod_revision?: number;
   code?: string;
   outcome?: string;
 }
 
-function outcomeOf(operation: Operation, { status, body }: Answer): Outcome {
-  const { value, mod_revision: revision, code = "", outcome } = body as Body;
+function classifyResponse(operation: Operation, { status, body }: JsonResponse): Outcome {
+  const { value, mod_revision: revision, code = "", outcome } = body as ResponseBody;
   const known = revision === undefined ? {} : { revision };
   if (status === 200) {
     if (operation.kind === "read") return { outcome: "ok", ...known, ...(value === undefined ? {} : { value }) };
@@ -146,19 +146,19 @@ function outcomeOf(operation: Operation, { status, body }: Answer): Outcome {
 /** These errors mean that no connection was established, so nothing was sent. */
 const neverSent = new Set(["ECONNREFUSED", "EHOSTUNREACH", "ENETUNREACH"]);
 
-function brokenOff(operation: Operation, error: unknown): Outcome {
+function classifyError(operation: Operation, error: unknown): Outcome {
   const code = error instanceof TimeoutError ? "no answer in time" : String((error as NodeJS.ErrnoException).code);
   const reason = `${operation.kind === "read" ? "read" : "write"}: ${code}`;
   return { outcome: operation.kind === "read" || neverSent.has(code) ? "failed" : "unknown", reason };
 }
 
 /** Lists all keys with a prefix on one member. */
-export async function everything(member: Member, prefix: string): Promise<Map<string, Seen>> {
-  const found = new Map<string, Seen>();
+export async function listEntries(member: Member, prefix: string): Promise<Map<string, ObservedValue>> {
+  const found = new Map<string, ObservedValue>();
   for (let cursor: string | null = ""; cursor !== null;) {
     const more: string = cursor === "" ? "" : `&cursor=${encodeURIComponent(cursor)}`;
     const url = `${member.url}/api/v1/kv?prefix=${encodeURIComponent(prefix)}&limit=1000${more}`;
-    const { status, body } = await askJson(url, { headers: credentials });
+    const { status, body } = await requestJson(url, { headers: credentials });
     if (status !== 200) throw new Error(`listing keys at ${member.id}: ${status} ${JSON.stringify(body)}`);
     const page = body as {
       entries: { key: string; value: string; mod_revision: number }[];
@@ -171,10 +171,15 @@ export async function everything(member: Member, prefix: string): Promise<Map<st
 }
 
 /** Reads all keys of the run from one member and records the reads, so that the checker detects lost writes. */
-export async function readEverything(client: number, member: Member, prefix: string, history: History): Promise<void> {
+export async function recordFinalReads(
+  client: number,
+  member: Member,
+  prefix: string,
+  history: History,
+): Promise<void> {
   const call = history.now();
-  const there = await everything(member, prefix);
-  for (const key of new Set([...history.keys, ...there.keys()])) {
-    history.record(client, member.id, call, { kind: "read", key }, { outcome: "ok", ...there.get(key) });
+  const entries = await listEntries(member, prefix);
+  for (const key of new Set([...history.keys, ...entries.keys()])) {
+    history.record(client, member.id, call, { kind: "read", key }, { outcome: "ok", ...entries.get(key) });
   }
 }

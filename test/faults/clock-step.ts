@@ -29,12 +29,12 @@ export type Undo = () => Promise<void>;
 /** Steps the clock of a process forward or back by whole seconds. @throws Error if this host does not support it */
 export async function stepClock(pid: number, seconds: number): Promise<Undo> {
   if (process.arch !== "x64") throw new Error(`clocks of processes are stepped on x64 only; this is ${process.arch}`);
-  const vdso = await vdsoOf(pid);
+  const vdso = await findVdso(pid);
   const memory = await open(`/proc/${pid}/mem`, "r+");
   try {
     const image = Buffer.alloc(vdso.size);
     await memory.read(image, 0, vdso.size, vdso.start);
-    const symbols = symbolsOf(image);
+    const symbols = parseSymbols(image);
     const patches = Object.entries(replacements).map(([name, replacement]) => {
       const symbol = symbols.get(name);
       const bytes = replacement(seconds);
@@ -54,7 +54,7 @@ export async function stepClock(pid: number, seconds: number): Promise<Undo> {
   }
 }
 
-async function undo(pid: number, vdso: Area, patches: readonly { at: number; before: Buffer }[]): Promise<void> {
+async function undo(pid: number, vdso: MemoryRange, patches: readonly { at: number; before: Buffer }[]): Promise<void> {
   let memory: FileHandle;
   try {
     memory = await open(`/proc/${pid}/mem`, "r+");
@@ -72,12 +72,12 @@ async function undo(pid: number, vdso: Area, patches: readonly { at: number; bef
   }
 }
 
-interface Area {
+interface MemoryRange {
   start: number;
   size: number;
 }
 
-async function vdsoOf(pid: number): Promise<Area> {
+async function findVdso(pid: number): Promise<MemoryRange> {
   const found = /^([0-9a-f]+)-([0-9a-f]+) .*\[vdso\]$/m.exec(await readFile(`/proc/${pid}/maps`, "utf8"));
   const [start = 0, end = 0] = [found?.[1], found?.[2]].map((text) => parseInt(text ?? "0", 16));
   if (start === 0) throw new Error(`process ${pid} has no vDSO`);
@@ -85,7 +85,7 @@ async function vdsoOf(pid: number): Promise<Area> {
 }
 
 /** Returns the functions of an ELF image by name. */
-function symbolsOf(image: Buffer): Map<string, { offset: number; size: number }> {
+function parseSymbols(image: Buffer): Map<string, { offset: number; size: number }> {
   const number = (at: number): number => Number(image.readBigUInt64LE(at));
   const sections = number(40);
   const [sectionSize, count] = [image.readUInt16LE(58), image.readUInt16LE(60)];
@@ -106,11 +106,11 @@ function symbolsOf(image: Buffer): Map<string, { offset: number; size: number }>
 }
 
 /** Runs `work` while every thread of the process is stopped outside the vDSO. */
-async function whileStopped(pid: number, vdso: Area, work: () => Promise<void>): Promise<void> {
+async function whileStopped(pid: number, vdso: MemoryRange, work: () => Promise<void>): Promise<void> {
   for (let attempt = 0; attempt < 100; attempt += 1) {
     process.kill(pid, "SIGSTOP");
     try {
-      if (await standsOutside(pid, vdso)) {
+      if (await threadsAreOutside(pid, vdso)) {
         await work();
         return;
       }
@@ -122,7 +122,7 @@ async function whileStopped(pid: number, vdso: Area, work: () => Promise<void>):
   throw new Error(`a thread of ${pid} never left the vDSO`);
 }
 
-async function standsOutside(pid: number, { start, size }: Area): Promise<boolean> {
+async function threadsAreOutside(pid: number, { start, size }: MemoryRange): Promise<boolean> {
   for (const thread of await readdir(`/proc/${pid}/task`)) {
     const text = await readFile(`/proc/${pid}/task/${thread}/syscall`, "utf8").catch(() => "");
     // The last field is the program counter, or `running` if the thread has not stopped yet.

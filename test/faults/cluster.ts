@@ -7,15 +7,15 @@ import { stringify } from "yaml";
 import { nodeCommand } from "../support/runtime.ts";
 import { provideEtcd } from "../support/toolchain.ts";
 import { until } from "../support/until.ts";
-import { askJson } from "../support/ask.ts";
-import { testAuthority, writeCertificate } from "../support/certificates.ts";
-import { configOf, credentials, joinToken, placesOf, type Member, type Sections } from "./configs.ts";
+import { requestJson } from "../support/ask.ts";
+import { createTestCa, writeCertificate } from "../support/certificates.ts";
+import { buildNodeConfig, credentials, joinToken, layoutNodes, type Member, type Sections } from "./configs.ts";
 import { mountDisk, unmountDisk } from "../support/disk.ts";
 import { MemoryGroup } from "./memory-group.ts";
-import { Network, processesOf } from "./network.ts";
+import { Network, listHostPids } from "./network.ts";
 
 /** How long a cluster may take to become ready after a start or a fault, in ms. */
-const readyLimit = 120_000;
+const readyTimeout = 120_000;
 
 /** How many times the supervisor starts a node. */
 const maximumStarts = 4;
@@ -37,7 +37,7 @@ export interface ClusterOptions {
   /** Merged into each node's config. */
   more?: Sections;
   /** Merged on top of `more` for the node at this zero-based index. */
-  moreOf?: (place: number) => Sections;
+  nodeOverrides?: (index: number) => Sections;
   /** Runs after the hosts are created and before any node starts. */
   prepare?: (cluster: Cluster) => Promise<void>;
   /** The node executable. Default: the runtime under test. */
@@ -59,7 +59,7 @@ export class Cluster {
     this.#options = options;
     this.#network = network;
     this.#etcd = etcd;
-    const nodes = placesOf(directory, network.hosts, options.members);
+    const nodes = layoutNodes(directory, network.hosts, options.members);
     this.members = nodes.filter(({ role }) => role === "member");
     this.gateways = nodes.filter(({ role }) => role === "gateway");
   }
@@ -67,13 +67,13 @@ export class Cluster {
   /** Creates a cluster in a folder and waits until it is ready. */
   static async start(directory: string, options: ClusterOptions): Promise<Cluster> {
     const etcd = await provideEtcd();
-    const network = await Network.make(options.members + (options.gateways ?? 0));
+    const network = await Network.create(options.members + (options.gateways ?? 0));
     const cluster = new Cluster(directory, options, network, etcd);
     try {
-      await cluster.#makePlaces();
+      await cluster.#prepareNodes();
       await options.prepare?.(cluster);
       await Promise.all(cluster.members.map((member) => cluster.launch(member)));
-      await cluster.ready();
+      await cluster.waitUntilReady();
       for (const gateway of cluster.gateways) await cluster.launchSupervised([gateway]);
       return cluster;
     } catch (error) {
@@ -87,18 +87,18 @@ export class Cluster {
     return [...this.members, ...this.gateways];
   }
 
-  async #makePlaces(): Promise<void> {
-    const { disk, memoryGroups = false, more = {}, moreOf } = this.#options;
-    const authority = await testAuthority();
+  async #prepareNodes(): Promise<void> {
+    const { disk, memoryGroups = false, more = {}, nodeOverrides } = this.#options;
+    const ca = await createTestCa();
     const tokenFile = join(this.directory, "join-token");
     await writeFile(tokenFile, joinToken, { mode: 0o600 });
-    for (const [place, node] of this.nodes.entries()) {
+    for (const [index, node] of this.nodes.entries()) {
       const folder = join(this.directory, node.id);
-      const files = await writeCertificate(authority, folder, node.id, node.host.address);
+      const files = await writeCertificate(ca, folder, node.id, node.host.address);
       await mkdir(node.dataDirectory, { recursive: true });
       if (disk !== undefined) await mountDisk(node.dataDirectory, disk);
-      if (memoryGroups) node.group = await MemoryGroup.make(node.id);
-      const config = configOf(node, this.nodes, files, tokenFile, more, moreOf?.(place) ?? {});
+      if (memoryGroups) node.group = await MemoryGroup.create(node.id);
+      const config = buildNodeConfig(node, this.nodes, files, tokenFile, more, nodeOverrides?.(index) ?? {});
       await writeFile(node.configFile, stringify(config));
     }
   }
@@ -131,21 +131,21 @@ export class Cluster {
     await Promise.all(
       nodes.map(async (node) => {
         for (let start = 1; ; start += 1) {
-          if (await this.#readyOrEnded(node, await this.launch(node))) return;
+          if (await this.#waitForReadyOrExit(node, await this.launch(node))) return;
           const errors = await readFile(`${node.logFile}.errors`, "utf8");
-          const said = errors.trim().split("\n").at(-1) ?? "";
-          if (start === maximumStarts) throw new Error(`${node.id} ended ${start} times: ${said}`);
-          this.notes.push(`${node.id} was started again: ${said}`);
+          const lastError = errors.trim().split("\n").at(-1) ?? "";
+          if (start === maximumStarts) throw new Error(`${node.id} ended ${start} times: ${lastError}`);
+          this.notes.push(`${node.id} was started again: ${lastError}`);
         }
       }),
     );
   }
 
   /** @returns true if the node is ready, false if its process has exited */
-  async #readyOrEnded(node: Member, child: ChildProcess): Promise<boolean> {
-    const { ready } = await until(`${node.id} is ready, or has ended`, readyLimit, async () => {
+  async #waitForReadyOrExit(node: Member, child: ChildProcess): Promise<boolean> {
+    const { ready } = await until(`${node.id} is ready, or has ended`, readyTimeout, async () => {
       if (child.exitCode !== null || child.signalCode !== null) return { ready: false };
-      const { status } = await askJson(`${node.url}/api/v1/ready`, { headers: credentials });
+      const { status } = await requestJson(`${node.url}/api/v1/ready`, { headers: credentials });
       return status === 200 ? { ready: true } : undefined;
     });
     return ready;
@@ -162,21 +162,21 @@ export class Cluster {
   }
 
   /** Waits until the given members (default: all) are ready. */
-  async ready(members: readonly Member[] = this.members): Promise<void> {
-    await Promise.all(members.map((member) => this.#memberReady(member)));
+  async waitUntilReady(members: readonly Member[] = this.members): Promise<void> {
+    await Promise.all(members.map((member) => this.#waitForMember(member)));
   }
 
-  async #memberReady(member: Member): Promise<void> {
+  async #waitForMember(member: Member): Promise<void> {
     let last = "it does not answer";
     try {
-      await until(`${member.id} is ready`, readyLimit, async () => {
-        const { status, body } = await askJson(`${member.url}/api/v1/ready`, { headers: credentials });
+      await until(`${member.id} is ready`, readyTimeout, async () => {
+        const { status, body } = await requestJson(`${member.url}/api/v1/ready`, { headers: credentials });
         last = JSON.stringify((body as { reasons?: unknown }).reasons);
         return status === 200 || undefined;
       });
     } catch (error) {
       const errors = await readFile(`${member.logFile}.errors`, "utf8").catch(() => "");
-      throw new Error(`${member.id} was not ready within ${readyLimit / 1000} s: ${last}\n${errors.slice(-2000)}`, {
+      throw new Error(`${member.id} was not ready within ${readyTimeout / 1000} s: ${last}\n${errors.slice(-2000)}`, {
         cause: error,
       });
     }
@@ -184,12 +184,12 @@ export class Cluster {
 
   /** Returns the leader of the latest term that the reachable members report. */
   leader(): Promise<Member> {
-    return until("somebody leads", readyLimit, async () => {
-      const answers = await Promise.allSettled(
-        this.members.map((member) => askJson(`${member.url}/api/status`, { headers: credentials, timeout: 1_000 })),
+    return until("somebody leads", readyTimeout, async () => {
+      const responses = await Promise.allSettled(
+        this.members.map((member) => requestJson(`${member.url}/api/status`, { headers: credentials, timeout: 1_000 })),
       );
-      const views = answers
-        .flatMap((answer) => (answer.status === "fulfilled" ? [answer.value.body as Status] : []))
+      const views = responses
+        .flatMap((response) => (response.status === "fulfilled" ? [response.value.body as Status] : []))
         .filter(({ current_leader: leader }) => typeof leader === "string")
         .sort((a, b) => b.term - a.term);
       return this.members.find(({ id }) => id === views[0]?.current_leader);
@@ -206,14 +206,14 @@ export class Cluster {
   }
 
   /** Sends a signal to a member's node, its etcd, or both. */
-  async signal(member: Member, signal: NodeJS.Signals, part: Part = "all"): Promise<void> {
+  async signal(member: Member, signal: NodeJS.Signals, part: ProcessSelector = "all"): Promise<void> {
     for (const pid of await this.processes(member, part)) sendSignal(pid, signal);
   }
 
   /** Returns the pids of a member's processes. */
-  async processes(member: Member, part: Part = "all"): Promise<number[]> {
+  async processes(member: Member, part: ProcessSelector = "all"): Promise<number[]> {
     const found: number[] = [];
-    for (const pid of await processesOf(member.host)) {
+    for (const pid of await listHostPids(member.host)) {
       const name = (await readFile(`/proc/${pid}/comm`, "utf8").catch(() => "")).trim();
       if (part === "all" || (name === "etcd") === (part === "engine")) found.push(pid);
     }
@@ -224,15 +224,15 @@ export class Cluster {
   async kill(member: Member): Promise<void> {
     await until(`${member.id} is gone`, 10_000, async () => {
       await this.signal(member, "SIGKILL");
-      return (await processesOf(member.host)).length === 0 || undefined;
+      return (await listHostPids(member.host)).length === 0 || undefined;
     });
   }
 
   /** Stops a member gracefully and waits until it has exited. */
   async stop(member: Member): Promise<void> {
     await this.signal(member, "SIGTERM", "node");
-    await until(`${member.id} has stopped`, readyLimit, async () =>
-      (await processesOf(member.host)).length === 0 ? true : undefined,
+    await until(`${member.id} has stopped`, readyTimeout, async () =>
+      (await listHostPids(member.host)).length === 0 ? true : undefined,
     );
   }
 
@@ -240,12 +240,12 @@ export class Cluster {
   async replace(member: Member): Promise<void> {
     await this.#removeNode(member);
     await this.kill(member);
-    await this.emptyDisk(member);
+    await this.wipeData(member);
     await this.launch(member);
   }
 
   /** Deletes all data of a stopped member. */
-  async emptyDisk({ dataDirectory }: Member): Promise<void> {
+  async wipeData({ dataDirectory }: Member): Promise<void> {
     for (const name of await readdir(dataDirectory)) {
       await rm(join(dataDirectory, name), { recursive: true, force: true });
     }
@@ -254,38 +254,38 @@ export class Cluster {
   /** Retries, because the cluster rejects changes until all members have been connected for 5 s. */
   async #removeNode(member: Member): Promise<void> {
     const body = { node_id: member.id };
-    await until(`remove-node takes ${member.id}`, readyLimit, async () => {
+    await until(`remove-node takes ${member.id}`, readyTimeout, async () => {
       const leader = await this.leader();
       const through = leader === member ? this.others(member)[0] : leader;
       const url = `${through?.url ?? ""}/api/v1/cluster/remove-node`;
-      const answer = await askJson(url, { method: "POST", headers: credentials, body });
-      if (answer.status < 300) return true;
-      throw new Error(`${through?.id ?? ""}: ${answer.status} ${JSON.stringify(answer.body)}`);
+      const response = await requestJson(url, { method: "POST", headers: credentials, body });
+      if (response.status < 300) return true;
+      throw new Error(`${through?.id ?? ""}: ${response.status} ${JSON.stringify(response.body)}`);
     });
   }
 
   /** Partitions the two sides from each other, in both directions. */
-  async separate(side: readonly Member[], other: readonly Member[]): Promise<void> {
-    await this.silence(side, other);
-    await this.silence(other, side);
+  async partition(side: readonly Member[], other: readonly Member[]): Promise<void> {
+    await this.dropTraffic(side, other);
+    await this.dropTraffic(other, side);
   }
 
   /** Drops all packets from `senders` to `receivers`. The opposite direction still works. */
-  async silence(senders: readonly Member[], receivers: readonly Member[]): Promise<void> {
-    for (const from of senders) for (const to of receivers) await this.#network.cut(from.host, to.host);
+  async dropTraffic(senders: readonly Member[], receivers: readonly Member[]): Promise<void> {
+    for (const from of senders) for (const to of receivers) await this.#network.dropTraffic(from.host, to.host);
   }
 
   /** Removes all partitions. */
-  mend(): Promise<void> {
-    return this.#network.mend();
+  healNetwork(): Promise<void> {
+    return this.#network.heal();
   }
 
   /** Requests the cluster's integrity report from one member. */
   async integrity(): Promise<unknown> {
     const [first] = this.members;
-    const answer = await askJson(`${first?.url ?? ""}/api/v1/cluster/integrity`, { headers: credentials });
-    if (answer.status !== 200) throw new Error(`integrity: ${answer.status} ${JSON.stringify(answer.body)}`);
-    return answer.body;
+    const response = await requestJson(`${first?.url ?? ""}/api/v1/cluster/integrity`, { headers: credentials });
+    if (response.status !== 200) throw new Error(`integrity: ${response.status} ${JSON.stringify(response.body)}`);
+    return response.body;
   }
 
   /** Kills all processes and removes the network. The folder is kept, without the members' disks. */
@@ -299,7 +299,7 @@ export class Cluster {
 }
 
 /** Which of a member's processes to select. */
-type Part = "all" | "node" | "engine";
+type ProcessSelector = "all" | "node" | "engine";
 
 function sendSignal(pid: number, signal: NodeJS.Signals): void {
   try {

@@ -31,25 +31,25 @@ export interface Member {
 export type Sections = Readonly<Record<string, Readonly<Record<string, unknown>>>>;
 
 /** Assigns ids, URLs and paths under a folder: members first, then gateways. */
-export function placesOf(directory: string, hosts: readonly Host[], members: number): Member[] {
+export function layoutNodes(directory: string, hosts: readonly Host[], members: number): Member[] {
   return hosts.map((host, index) => {
     const role = index < members ? "member" : "gateway";
     const id = role === "member" ? `node-${index + 1}` : `gateway-${index + 1 - members}`;
-    const place = join(directory, id);
+    const folder = join(directory, id);
     return {
       id,
       role,
       host,
       url: `http://${host.address}:${apiPort}`,
-      configFile: join(place, "node.yaml"),
-      dataDirectory: join(place, "data"),
-      logFile: join(place, "log.jsonl"),
+      configFile: join(folder, "node.yaml"),
+      dataDirectory: join(folder, "data"),
+      logFile: join(folder, "log.jsonl"),
     };
   });
 }
 
 /** Returns a node's config, with `more` merged in section by section. */
-export function configOf(
+export function buildNodeConfig(
   node: Member,
   all: readonly Member[],
   files: CertificateFiles,

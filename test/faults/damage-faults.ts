@@ -5,49 +5,51 @@
 import { open, readdir, readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { until } from "../support/until.ts";
-import { askJson } from "../support/ask.ts";
+import { requestJson } from "../support/ask.ts";
 import { anyMember, type Fault } from "./faults.ts";
 import type { Cluster } from "./cluster.ts";
 import { credentials, type Member } from "./configs.ts";
 import type { Random } from "../support/random.ts";
 
-function damaging(name: string, damage: (member: Member, random: Random) => Promise<string>): Fault {
+function corruptionFault(name: string, corrupt: (member: Member, random: Random) => Promise<string>): Fault {
   return {
     name,
     seconds: 0,
     inject: async (cluster, random) => {
       const victim = await anyMember(cluster, random);
       await cluster.kill(victim);
-      const done = await damage(victim, random);
+      const description = await corrupt(victim, random);
       await cluster.launch(victim);
-      cluster.notes.push(`${done}; ${victim.id} says: ${await saysDamaged(cluster, victim, done)}`);
+      cluster.notes.push(
+        `${description}; ${victim.id} says: ${await waitForCorruptionReport(cluster, victim, description)}`,
+      );
       await cluster.replace(victim);
-      await cluster.ready([victim]);
+      await cluster.waitUntilReady([victim]);
       return () => Promise.resolve();
     },
   };
 }
 
 /** Corrupts both meta pages, since one would be enough to open the database. */
-export const damagedData = damaging("damaged data file", async (member, random) => {
-  const file = databaseOf(member);
+export const corruptedDatabase = corruptionFault("damaged data file", async (member, random) => {
+  const file = databasePath(member);
   const flipped =
-    (await flip(file, random, 8, [headAt, headAt + headSize])) +
-    (await flip(file, random, 8, [pageSize + headAt, pageSize + headAt + headSize]));
+    (await flip(file, random, 8, [metaOffset, metaOffset + metaSize])) +
+    (await flip(file, random, 8, [pageSize + metaOffset, pageSize + metaOffset + metaSize]));
   return `${flipped} bytes of the heads of the database flipped`;
 });
 
 /** bbolt's first two pages each hold a meta record after the page header. */
-const [pageSize, headAt, headSize] = [4096, 16, 64];
+const [pageSize, metaOffset, metaSize] = [4096, 16, 64];
 
 /** Changes records so that they remain readable. Only a comparison with other members can detect this. */
-export const changedData = damaging("changed records in the data file", async (member, random) => {
-  const file = await open(databaseOf(member), "r+");
+export const alteredRecords = corruptionFault("changed records in the data file", async (member, random) => {
+  const file = await open(databasePath(member), "r+");
   try {
     const image = await file.readFile();
     let changed = 0;
-    for (let at = image.indexOf(recordName); at >= 0; at = image.indexOf(recordName, at + 1)) {
-      const digit = at + recordName.length + random.below(6);
+    for (let at = image.indexOf(keyPrefix); at >= 0; at = image.indexOf(keyPrefix, at + 1)) {
+      const digit = at + keyPrefix.length + random.below(6);
       await file.write(String(random.below(10)), digit);
       changed += 1;
     }
@@ -59,10 +61,10 @@ export const changedData = damaging("changed records in the data file", async (m
 });
 
 /** The run's keys are this prefix followed by six digits. */
-const recordName = "faults/";
+const keyPrefix = "faults/";
 
 /** Corrupts the middle of the newest WAL segment. */
-export const damagedLog = damaging("damaged log", async (member, random) => {
+export const corruptedWal = corruptionFault("damaged log", async (member, random) => {
   const directory = join(member.dataDirectory, "etcd", "member", "wal");
   const newest = (await readdir(directory))
     .filter((name) => name.endsWith(".wal"))
@@ -76,7 +78,7 @@ export const damagedLog = damaging("damaged log", async (member, random) => {
   return `${flipped} bytes of ${newest} flipped`;
 });
 
-function databaseOf(member: Member): string {
+function databasePath(member: Member): string {
   return join(member.dataDirectory, "etcd", "member", "snap", "db");
 }
 
@@ -99,15 +101,15 @@ async function flip(path: string, random: Random, count: number, [from, to]: [nu
 }
 
 /** Waits until the member reports the corruption, in its readiness or on exit. It must not become ready. */
-function saysDamaged(cluster: Cluster, member: Member, done: string): Promise<string> {
-  return until(`${member.id} names the damage (${done})`, 60_000, async () => {
+function waitForCorruptionReport(cluster: Cluster, member: Member, description: string): Promise<string> {
+  return until(`${member.id} names the damage (${description})`, 60_000, async () => {
     const errors = await readFile(`${member.logFile}.errors`, "utf8");
     const last = errors.trim().split("\n").at(-1) ?? "";
     if ((await cluster.processes(member, "node")).length === 0) {
       if (/damaged/.test(last)) return last;
       throw new Error(`it ended: ${last}`);
     }
-    const { status, body } = await askJson(`${member.url}/api/v1/ready`, { headers: credentials });
+    const { status, body } = await requestJson(`${member.url}/api/v1/ready`, { headers: credentials });
     const { reasons } = body as { reasons: string[] };
     if (status === 200) throw new Error("it is ready");
     return reasons.find((reason) => reason.includes("damaged"));

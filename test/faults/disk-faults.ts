@@ -1,26 +1,26 @@
 /** Full and slow disks. */
 import { fillDisk, slowSyncs } from "../support/disk.ts";
 import { until } from "../support/until.ts";
-import { askJson } from "../support/ask.ts";
-import { type Choose, type Fault, follower, leader } from "./faults.ts";
+import { requestJson } from "../support/ask.ts";
+import { type VictimSelector, type Fault, follower, leader } from "./faults.ts";
 import { credentials, type Member } from "./configs.ts";
 
 /**
  * Needs a cluster with per-member disks. The member must report why it is unready, and recover automatically once there is
  * space.
  */
-function fullDisk(name: string, choose: Choose): Fault {
+function fullDisk(name: string, choose: VictimSelector): Fault {
   return {
     name,
     seconds: 2,
     inject: async (cluster, random) => {
       const victim = await choose(cluster, random);
-      const makeRoom = await fillDisk(victim.dataDirectory);
-      cluster.notes.push(`${victim.id} says: ${await saysFull(victim)}`);
+      const freeSpace = await fillDisk(victim.dataDirectory);
+      cluster.notes.push(`${victim.id} says: ${await waitForDiskFull(victim)}`);
       return async () => {
-        await makeRoom();
+        await freeSpace();
         const begin = performance.now();
-        await cluster.ready([victim]);
+        await cluster.waitUntilReady([victim]);
         cluster.notes.push(`${victim.id} was ready ${seconds(begin)} s after there was room`);
       };
     },
@@ -31,9 +31,9 @@ export const fullDiskOfLeader = fullDisk("full disk of leader", leader);
 export const fullDiskOfFollower = fullDisk("full disk of follower", follower);
 
 /** Small writes fit into the space that etcd preallocated, but eventually a write fails. */
-function saysFull(member: Member): Promise<string> {
+function waitForDiskFull(member: Member): Promise<string> {
   return until(`${member.id} says that its disk is full`, 30_000, async () => {
-    const { body } = await askJson(`${member.url}/api/v1/ready`, { headers: credentials });
+    const { body } = await requestJson(`${member.url}/api/v1/ready`, { headers: credentials });
     const { reasons } = body as { reasons: string[] };
     return reasons.find((reason) => reason.includes("etcd-disk-full"));
   });
@@ -42,7 +42,7 @@ function saysFull(member: Member): Promise<string> {
 /** Added latency per fsync in ms, like a busy shared disk. */
 const fsyncDelay = 250;
 
-function slowDisk(name: string, choose: Choose): Fault {
+function slowDisk(name: string, choose: VictimSelector): Fault {
   return {
     name,
     seconds: 5,

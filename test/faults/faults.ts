@@ -4,14 +4,14 @@ import type { Cluster } from "./cluster.ts";
 import type { Member } from "./configs.ts";
 
 /** Selects the member that a fault hits. */
-export type Choose = (cluster: Cluster, random: Random) => Promise<Member>;
+export type VictimSelector = (cluster: Cluster, random: Random) => Promise<Member>;
 
-export const leader: Choose = (cluster) => cluster.leader();
-export const follower: Choose = async (cluster, random) => random.pick(await cluster.followers());
-export const anyMember: Choose = (cluster, random) => Promise.resolve(random.pick(cluster.members));
+export const leader: VictimSelector = (cluster) => cluster.leader();
+export const follower: VictimSelector = async (cluster, random) => random.pick(await cluster.followers());
+export const anyMember: VictimSelector = (cluster, random) => Promise.resolve(random.pick(cluster.members));
 
 /** Returns how many members may be down at once. */
-function spare(cluster: Cluster): number {
+function toleratedFailures(cluster: Cluster): number {
   return Math.floor((cluster.members.length - 1) / 2);
 }
 
@@ -26,7 +26,7 @@ export interface Fault {
   inject: (cluster: Cluster, random: Random) => Promise<Heal>;
 }
 
-function killing(name: string, choose: Choose): Fault {
+function killFault(name: string, choose: VictimSelector): Fault {
   return {
     name,
     seconds: 4,
@@ -39,8 +39,8 @@ function killing(name: string, choose: Choose): Fault {
 }
 
 /** Simulates a power loss. */
-export const killLeader = killing("kill leader", leader);
-export const killFollower = killing("kill follower", follower);
+export const killLeader = killFault("kill leader", leader);
+export const killFollower = killFault("kill follower", follower);
 
 /** Kills as many members at once as the cluster tolerates, including the leader. */
 export const killMinority: Fault = {
@@ -48,7 +48,7 @@ export const killMinority: Fault = {
   seconds: 4,
   inject: async (cluster, random) => {
     const first = await cluster.leader();
-    const victims = [first, ...random.shuffle(cluster.others(first))].slice(0, spare(cluster));
+    const victims = [first, ...random.shuffle(cluster.others(first))].slice(0, toleratedFailures(cluster));
     await Promise.all(victims.map((victim) => cluster.kill(victim)));
     return async () => {
       await Promise.all(victims.map((victim) => cluster.launch(victim)));
@@ -57,7 +57,7 @@ export const killMinority: Fault = {
 };
 
 /** The node dies and orphans its etcd; the next start must handle that. */
-export const killNodeAlone: Fault = {
+export const killNodeOnly: Fault = {
   name: "kill node, not its etcd",
   seconds: 3,
   inject: async (cluster) => {
@@ -77,7 +77,7 @@ export const killEngine: Fault = {
   },
 };
 
-function pausing(name: string, choose: Choose): Fault {
+function pauseFault(name: string, choose: VictimSelector): Fault {
   return {
     name,
     seconds: 5,
@@ -90,8 +90,8 @@ function pausing(name: string, choose: Choose): Fault {
 }
 
 /** Simulates a host that freezes and then resumes. */
-export const pauseLeader = pausing("pause leader", leader);
-export const pauseFollower = pausing("pause follower", follower);
+export const pauseLeader = pauseFault("pause leader", leader);
+export const pauseFollower = pauseFault("pause follower", follower);
 
 function partition(name: string, cut: (cluster: Cluster, random: Random) => Promise<void>): Fault {
   return {
@@ -99,26 +99,26 @@ function partition(name: string, cut: (cluster: Cluster, random: Random) => Prom
     seconds: 5,
     inject: async (cluster, random) => {
       await cut(cluster, random);
-      return () => cluster.mend();
+      return () => cluster.healNetwork();
     },
   };
 }
 
 export const isolateLeader = partition("isolate leader", async (cluster) => {
   const alone = await cluster.leader();
-  await cluster.separate([alone], cluster.others(alone));
+  await cluster.partition([alone], cluster.others(alone));
 });
 
 export const isolateFollower = partition("isolate follower", async (cluster, random) => {
   const alone = await follower(cluster, random);
-  await cluster.separate([alone], cluster.others(alone));
+  await cluster.partition([alone], cluster.others(alone));
 });
 
 /** Partitions off the largest possible minority, including the leader. */
 export const split = partition("split in majority and minority", async (cluster, random) => {
   const first = await cluster.leader();
-  const minority = [first, ...random.shuffle(cluster.others(first))].slice(0, spare(cluster));
-  await cluster.separate(
+  const minority = [first, ...random.shuffle(cluster.others(first))].slice(0, toleratedFailures(cluster));
+  await cluster.partition(
     minority,
     cluster.members.filter((member) => !minority.includes(member)),
   );
@@ -127,20 +127,20 @@ export const split = partition("split in majority and minority", async (cluster,
 /** The leader can send but not receive. */
 export const deafLeader = partition("leader hears nobody", async (cluster) => {
   const deaf = await cluster.leader();
-  await cluster.silence(cluster.others(deaf), [deaf]);
+  await cluster.dropTraffic(cluster.others(deaf), [deaf]);
 });
 
 /** The leader can receive but not send. */
 export const muteLeader = partition("nobody hears leader", async (cluster) => {
   const mute = await cluster.leader();
-  await cluster.silence([mute], cluster.others(mute));
+  await cluster.dropTraffic([mute], cluster.others(mute));
 });
 
 /** Two sides that are connected only through one member. */
 export const bridge = partition("two sides and one between", async (cluster, random) => {
   const [, ...others] = random.shuffle(cluster.members);
   const half = Math.ceil(others.length / 2);
-  await cluster.separate(others.slice(0, half), others.slice(half));
+  await cluster.partition(others.slice(0, half), others.slice(half));
 });
 
 /** Simulates an upgrade: restarts each member once the previous one is ready. */
@@ -151,7 +151,7 @@ export const rollingRestart: Fault = {
     for (const member of random.shuffle(cluster.members)) {
       await cluster.stop(member);
       await cluster.launch(member);
-      await cluster.ready([member]);
+      await cluster.waitUntilReady([member]);
     }
     return () => Promise.resolve();
   },
@@ -164,7 +164,7 @@ export const replaceMember: Fault = {
   inject: async (cluster, random) => {
     const member = random.pick(cluster.members);
     await cluster.replace(member);
-    await cluster.ready([member]);
+    await cluster.waitUntilReady([member]);
     return () => Promise.resolve();
   },
 };

@@ -3,7 +3,7 @@ import { createWriteStream, type WriteStream } from "node:fs";
 import { once } from "node:events";
 
 /** A key's value as observed by a client. */
-export interface Seen {
+export interface ObservedValue {
   value: string;
   /** The key's revision, which a compare-and-set compares. */
   revision: number;
@@ -13,7 +13,7 @@ export type Operation =
   | { kind: "read"; key: string }
   | { kind: "write"; key: string; value: string }
   /** `expected: null` means that the key must not exist. */
-  | { kind: "cas"; key: string; expected: Seen | null; value: string }
+  | { kind: "cas"; key: string; expected: ObservedValue | null; value: string }
   | { kind: "delete"; key: string };
 
 /** `failed` certainly had no effect; `unknown` may take effect at any later time, or never. */
@@ -22,10 +22,10 @@ export type Outcome =
   | { outcome: "failed" | "unknown"; reason: string };
 
 /** Nanoseconds since the start of the run, on a clock that all clients share. */
-export type Moment = number;
+export type Timestamp = number;
 
 /** Number of calls by outcome. */
-export interface Counts {
+export interface OperationCounts {
   operations: number;
   ok: number;
   failed: number;
@@ -36,11 +36,11 @@ export interface Counts {
 
 export class History {
   readonly file: string;
-  readonly counts: Counts = { operations: 0, ok: 0, failed: 0, unknown: 0, reasons: new Map() };
+  readonly counts: OperationCounts = { operations: 0, ok: 0, failed: 0, unknown: 0, reasons: new Map() };
   /** Every key that was written or read. */
   readonly keys = new Set<string>();
   /** Times at which writes were acknowledged, in order. */
-  readonly acknowledged: Moment[] = [];
+  readonly acknowledged: Timestamp[] = [];
   readonly #stream: WriteStream;
   readonly #begin = process.hrtime.bigint();
 
@@ -49,11 +49,11 @@ export class History {
     this.#stream = createWriteStream(file);
   }
 
-  now(): Moment {
+  now(): Timestamp {
     return Number(process.hrtime.bigint() - this.#begin);
   }
 
-  record(client: number, node: string, call: Moment, operation: Operation, ended: Outcome): void {
+  record(client: number, node: string, call: Timestamp, operation: Operation, ended: Outcome): void {
     const end = this.now();
     this.keys.add(operation.key);
     this.#count(operation, ended, end);
@@ -75,7 +75,7 @@ export class History {
     this.#stream.write(`${JSON.stringify(line)}\n`);
   }
 
-  #count(operation: Operation, ended: Outcome, end: Moment): void {
+  #count(operation: Operation, ended: Outcome, end: Timestamp): void {
     this.counts.operations += 1;
     this.counts[ended.outcome] += 1;
     if (ended.outcome !== "ok") {
@@ -85,13 +85,13 @@ export class History {
     }
   }
 
-  acknowledgedBetween(from: Moment, to: Moment): number {
-    return this.acknowledged.filter((moment) => moment >= from && moment <= to).length;
+  acknowledgedBetween(from: Timestamp, to: Timestamp): number {
+    return this.acknowledged.filter((timestamp) => timestamp >= from && timestamp <= to).length;
   }
 
   /** The longest time without an acknowledged write, in seconds. */
   longestGap(): number {
-    const gaps = this.acknowledged.map((moment, index) => moment - (this.acknowledged[index - 1] ?? 0));
+    const gaps = this.acknowledged.map((timestamp, index) => timestamp - (this.acknowledged[index - 1] ?? 0));
     return gaps.reduce((longest, gap) => Math.max(longest, gap), 0) / 1e9;
   }
 

@@ -5,9 +5,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import { Random, testSeed as seed } from "../support/random.ts";
-import { describeLostQuorum, runLostQuorum, type Way } from "./lost-quorum.ts";
+import { describeLostQuorum, runLostQuorum, type RecoveryMethod } from "./lost-quorum.ts";
 
-const runs: readonly { members: 3 | 5; way: Way }[] = [
+const runs: readonly { members: 3 | 5; way: RecoveryMethod }[] = [
   { members: 3, way: "restore-data" },
   { members: 3, way: "force-single" },
   { members: 5, way: "restore-data" },

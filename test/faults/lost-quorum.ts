@@ -8,13 +8,13 @@ import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { run } from "../support/command.ts";
 import { until } from "../support/until.ts";
-import { askJson } from "../support/ask.ts";
+import { requestJson } from "../support/ask.ts";
 import { Cluster } from "./cluster.ts";
 import { credentials, type Member } from "./configs.ts";
 import type { Random } from "../support/random.ts";
-import { everything } from "./clients.ts";
+import { listEntries } from "./clients.ts";
 
-export type Way = "restore-data" | "force-single";
+export type RecoveryMethod = "restore-data" | "force-single";
 
 interface Write {
   key: string;
@@ -22,7 +22,7 @@ interface Write {
   revision: number;
 }
 
-export interface LostQuorum {
+export interface LostQuorumResult {
   /** Writes acknowledged before the quorum was lost, ordered by revision. */
   acknowledged: Write[];
   /** The revision up to which the command reports all changes as recovered. */
@@ -44,58 +44,63 @@ export interface LostQuorum {
 const prefix = "lost/";
 
 /** How long to write, in ms: long enough for several incremental backups. */
-const writing: Record<Way, number> = { "restore-data": 12_000, "force-single": 2_000 };
+const writeMilliseconds: Record<RecoveryMethod, number> = { "restore-data": 12_000, "force-single": 2_000 };
 
-export async function runLostQuorum(directory: string, members: 3 | 5, way: Way, random: Random): Promise<LostQuorum> {
-  const cluster = await Cluster.start(directory, { members, more: { backup: await backupsIn(directory) } });
+export async function runLostQuorum(
+  directory: string,
+  members: 3 | 5,
+  method: RecoveryMethod,
+  random: Random,
+): Promise<LostQuorumResult> {
+  const cluster = await Cluster.start(directory, { members, more: { backup: await createBackupConfig(directory) } });
   try {
     const writers = new Writers(cluster);
-    if (way === "restore-data") {
+    if (method === "restore-data") {
       await delay(2_000);
       await runOn(cluster, cluster.members[0], "backup-data");
     }
-    await delay(writing[way]);
-    const victims = await majority(cluster, random);
+    await delay(writeMilliseconds[method]);
+    const victims = await chooseMajority(cluster, random);
     const survivors = cluster.members.filter((member) => !victims.includes(member));
-    if (way === "force-single") {
+    if (method === "force-single") {
       // Partition the survivors, so that they lack some acknowledged writes.
-      await cluster.separate(survivors, victims);
+      await cluster.partition(survivors, victims);
       await delay(2_500);
     }
     const begin = performance.now();
     await Promise.all(victims.map((victim) => cluster.kill(victim)));
-    await cluster.mend();
+    await cluster.healNetwork();
     const acknowledged = await writers.end();
-    await Promise.all(victims.map((victim) => cluster.emptyDisk(victim)));
+    await Promise.all(victims.map((victim) => cluster.wipeData(victim)));
     const [first] = survivors;
-    const refused = await refusal(first);
+    const refused = await waitForWriteRejection(first);
     const stale = await staleRead(first, acknowledged);
-    const { printed, covered } = await (way === "restore-data" ? restore : forceSingle)(cluster, survivors);
-    await cluster.ready();
+    const { printed, covered } = await (method === "restore-data" ? restore : forceSingle)(cluster, survivors);
+    await cluster.waitUntilReady();
     const back = (performance.now() - begin) / 1000;
-    const next = await takesWrites(cluster);
-    const judged = await judge(cluster, writers.tried, acknowledged, covered);
-    return { acknowledged, covered, printed, refused, stale, ...judged, next, back };
+    const next = await verifyWritable(cluster);
+    const discrepancies = await findDiscrepancies(cluster, writers.tried, acknowledged, covered);
+    return { acknowledged, covered, printed, refused, stale, ...discrepancies, next, back };
   } finally {
     await cluster.remove();
   }
 }
 
-async function backupsIn(directory: string): Promise<Record<string, unknown>> {
-  const place = join(directory, "backups");
-  await mkdir(place);
+async function createBackupConfig(directory: string): Promise<Record<string, unknown>> {
+  const folder = join(directory, "backups");
+  await mkdir(folder);
   const passwordFile = join(directory, "backup-password");
   await writeFile(passwordFile, "fault-tests-password-of-backups", { mode: 0o600 });
   return {
     enabled: true,
     delta: { enabled: true, interval: "5s" },
     drill: { enabled: false },
-    storage: { type: "filesystem", path: place, encryption: true, password_file: passwordFile },
+    storage: { type: "filesystem", path: folder, encryption: true, password_file: passwordFile },
   };
 }
 
 /** Picks the leader and enough other members to break the quorum. */
-async function majority(cluster: Cluster, random: Random): Promise<Member[]> {
+async function chooseMajority(cluster: Cluster, random: Random): Promise<Member[]> {
   const leader = await cluster.leader();
   const count = Math.floor(cluster.members.length / 2) + 1;
   return [leader, ...random.shuffle(cluster.others(leader))].slice(0, count);
@@ -133,15 +138,15 @@ class Writers {
 /** @returns the revision of an acknowledged write */
 async function put(member: Member, key: string, value: string): Promise<number | undefined> {
   const url = `${member.url}/api/v1/kv/${key}`;
-  const { status, body } = await askJson(url, { method: "PUT", headers: credentials, body: value, timeout: 4_000 });
+  const { status, body } = await requestJson(url, { method: "PUT", headers: credentials, body: value, timeout: 4_000 });
   return status === 200 ? (body as { mod_revision: number }).mod_revision : undefined;
 }
 
 /** Waits until a member has detected the loss of quorum, and returns its response to a write. */
-function refusal(member: Member | undefined): Promise<string> {
+function waitForWriteRejection(member: Member | undefined): Promise<string> {
   return until("writes are refused without a quorum", 30_000, async () => {
     const url = `${member?.url ?? ""}/api/v1/kv/${prefix}refused`;
-    const { status, body } = await askJson(url, { method: "PUT", headers: credentials, body: "no" });
+    const { status, body } = await requestJson(url, { method: "PUT", headers: credentials, body: "no" });
     const { code } = body as { code?: string };
     return code === "no-quorum" ? `${status} ${code}` : undefined;
   });
@@ -149,7 +154,7 @@ function refusal(member: Member | undefined): Promise<string> {
 
 async function staleRead(member: Member | undefined, [write]: readonly Write[]): Promise<string> {
   const url = `${member?.url ?? ""}/api/v1/kv/${write?.key ?? ""}?consistency=stale`;
-  const { status, body } = await askJson(url, { headers: credentials });
+  const { status, body } = await requestJson(url, { headers: credentials });
   return `${status} ${String((body as { value?: unknown }).value === write?.value)}`;
 }
 
@@ -161,10 +166,10 @@ interface Recovered {
 /** Stops all members, restores the backup on one, and starts the others with empty disks. */
 async function restore(cluster: Cluster, survivors: readonly Member[]): Promise<Recovered> {
   await Promise.all(survivors.map((survivor) => cluster.kill(survivor)));
-  await Promise.all(survivors.map((survivor) => cluster.emptyDisk(survivor)));
+  await Promise.all(survivors.map((survivor) => cluster.wipeData(survivor)));
   const [first, ...others] = cluster.members;
   const { text, document } = await runOn(cluster, first, "restore-data", "--backup-id", "latest");
-  await startAnew(cluster, first, others);
+  await restartMembers(cluster, first, others);
   return { printed: text, covered: Number(document["revision_before"]) };
 }
 
@@ -173,16 +178,16 @@ async function forceSingle(cluster: Cluster, survivors: readonly Member[]): Prom
   const [first, ...others] = survivors;
   // Abandon the other survivors, as an operator would with unreachable members.
   await Promise.all(others.map((other) => cluster.kill(other)));
-  await Promise.all(others.map((other) => cluster.emptyDisk(other)));
+  await Promise.all(others.map((other) => cluster.wipeData(other)));
   const { text, document } = await runOn(cluster, first, "recover", "force-single", "--yes", "--no-start");
-  await startAnew(cluster, first, first === undefined ? [] : cluster.others(first));
+  await restartMembers(cluster, first, first === undefined ? [] : cluster.others(first));
   return { printed: text, covered: Number(document["revision"]) };
 }
 
-async function startAnew(cluster: Cluster, first: Member | undefined, others: readonly Member[]): Promise<void> {
+async function restartMembers(cluster: Cluster, first: Member | undefined, others: readonly Member[]): Promise<void> {
   if (first === undefined) throw new Error("no member is left");
   await cluster.launch(first);
-  await cluster.ready([first]);
+  await cluster.waitUntilReady([first]);
   for (const other of others) await cluster.launch(other);
 }
 
@@ -190,16 +195,16 @@ async function startAnew(cluster: Cluster, first: Member | undefined, others: re
 async function runOn(
   cluster: Cluster,
   member: Member | undefined,
-  ...words: readonly string[]
+  ...command: readonly string[]
 ): Promise<{ text: string; document: Record<string, unknown> }> {
   if (member === undefined) throw new Error("no member is left");
-  const [program = "", ...args] = cluster.commandOn(member, ...words, "--config", member.configFile, "--json");
+  const [program = "", ...args] = cluster.commandOn(member, ...command, "--config", member.configFile, "--json");
   const text = await run(program, args, { env: cluster.environment });
   return { text: text.trim(), document: JSON.parse(text) as Record<string, unknown> };
 }
 
 /** @returns the lowest revision of the new writes */
-async function takesWrites(cluster: Cluster): Promise<number> {
+async function verifyWritable(cluster: Cluster): Promise<number> {
   const revisions: number[] = [];
   for (const member of cluster.members) {
     const revision = await put(member, `${prefix}after/${member.id}`, "new");
@@ -209,7 +214,7 @@ async function takesWrites(cluster: Cluster): Promise<number> {
   return Math.min(...revisions);
 }
 
-async function judge(
+async function findDiscrepancies(
   cluster: Cluster,
   tried: ReadonlySet<string>,
   acknowledged: readonly Write[],
@@ -218,11 +223,11 @@ async function judge(
   const [missing, surplus]: [string[], string[]] = [[], []];
   const later = new Set(acknowledged.filter(({ revision }) => revision > covered).map(({ key }) => key));
   for (const member of cluster.members) {
-    const there = await everything(member, prefix);
+    const entries = await listEntries(member, prefix);
     for (const { key, value, revision } of acknowledged) {
-      if (revision <= covered && there.get(key)?.value !== value) missing.push(`${key} at ${member.id}`);
+      if (revision <= covered && entries.get(key)?.value !== value) missing.push(`${key} at ${member.id}`);
     }
-    for (const key of there.keys()) {
+    for (const key of entries.keys()) {
       const known = tried.has(key) || key.startsWith(`${prefix}after/`);
       if (later.has(key) || !known) surplus.push(`${key} at ${member.id}`);
     }
@@ -231,7 +236,7 @@ async function judge(
 }
 
 /** Formats the result for the test report. */
-export function describeLostQuorum({ acknowledged, covered, ...run }: LostQuorum): string[] {
+export function describeLostQuorum({ acknowledged, covered, ...run }: LostQuorumResult): string[] {
   const kept = acknowledged.filter(({ revision }) => revision <= covered).length;
   return [
     `${acknowledged.length} acknowledged writes; ${kept} up to revision ${covered}, which came back, ${acknowledged.length - kept} after it, which are lost`,

@@ -2,14 +2,14 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { setTimeout as delay } from "node:timers/promises";
-import { anyMember, type Choose, type Fault, follower, leader } from "./faults.ts";
+import { anyMember, type VictimSelector, type Fault, follower, leader } from "./faults.ts";
 import { stepClock } from "./clock-step.ts";
 import type { Cluster } from "./cluster.ts";
 import type { Member } from "./configs.ts";
 import type { MemoryGroup } from "./memory-group.ts";
 
 /** Steps the clocks of one member's node and etcd only. */
-function clockStep(name: string, choose: Choose, sign: 1 | -1): Fault {
+function clockStep(name: string, choose: VictimSelector, sign: 1 | -1): Fault {
   return {
     name,
     seconds: 5,
@@ -20,7 +20,7 @@ function clockStep(name: string, choose: Choose, sign: 1 | -1): Fault {
       const undo = await Promise.all(processes.map((pid) => stepClock(pid, step)));
       cluster.notes.push(`clocks of ${processes.length} processes of ${victim.id} went ${step} s`);
       return async () => {
-        await Promise.all(undo.map((putRight) => putRight()));
+        await Promise.all(undo.map((restore) => restore()));
       };
     },
   };
@@ -30,39 +30,39 @@ export const clockAhead = clockStep("clock of leader jumps ahead", leader, 1);
 export const clockBack = clockStep("clock of follower jumps back", follower, -1);
 
 /** Limits memory so that code and files are repeatedly reread from disk. At worst, only the member is killed. */
-export const littleMemory: Fault = {
+export const memoryPressure: Fault = {
   name: "little memory",
   seconds: 5,
   inject: async (cluster, random) => {
     const victim = await follower(cluster, random);
-    const group = groupOf(victim);
-    const held = await group.held();
-    await group.limit(held + 16 * megabyte);
+    const group = requireMemoryGroup(victim);
+    const held = await group.unreclaimableBytes();
+    await group.setLimit(held + 16 * megabyte);
     return async () => {
-      await group.unlimited();
-      const killed = await restartIfGone(cluster, victim);
+      await group.removeLimit();
+      const killed = await restartIfKilled(cluster, victim);
       cluster.notes.push(`${victim.id} had ${toMegabytes(held)} + 16 MB${killed}`);
     };
   },
 };
 
 /** A noisy neighbour in the member's cgroup allocates memory until the OOM killer acts. */
-export const noMemory: Fault = {
+export const outOfMemory: Fault = {
   name: "no memory left",
   seconds: 3,
   inject: async (cluster, random) => {
     const victim = await anyMember(cluster, random);
-    const group = groupOf(victim);
-    const before = await group.kills();
-    const held = await group.held();
+    const group = requireMemoryGroup(victim);
+    const before = await group.countOomKills();
+    const held = await group.unreclaimableBytes();
     // With little headroom the node is the largest process; with more, the neighbour is.
-    await group.limit(held + (96 + random.below(128)) * megabyte);
+    await group.setLimit(held + (96 + random.below(128)) * megabyte);
     const neighbour = await startNeighbour(group);
     return async () => {
       neighbour.kill("SIGKILL");
-      await group.unlimited();
-      const kills = (await group.kills()) - before;
-      const killed = await restartIfGone(cluster, victim);
+      await group.removeLimit();
+      const kills = (await group.countOomKills()) - before;
+      const killed = await restartIfKilled(cluster, victim);
       cluster.notes.push(`${victim.id} had ${toMegabytes(held)} MB, the kernel killed ${kills} processes${killed}`);
     };
   },
@@ -74,17 +74,17 @@ function toMegabytes(bytes: number): number {
   return Math.round(bytes / megabyte);
 }
 
-function groupOf({ id, group }: Member): MemoryGroup {
+function requireMemoryGroup({ id, group }: Member): MemoryGroup {
   if (group === undefined) throw new Error(`${id} has no group that bounds its memory`);
   return group;
 }
 
 /** Allocates 4 MB every 20 ms and never frees it. */
-const greedy = `const all = []; setInterval(() => all.push(Buffer.alloc(4 << 20, 1)), 20); process.stdout.write("takes");`;
+const memoryHogScript = `const all = []; setInterval(() => all.push(Buffer.alloc(4 << 20, 1)), 20); process.stdout.write("takes");`;
 
 async function startNeighbour(group: MemoryGroup): Promise<{ kill: (signal: NodeJS.Signals) => boolean }> {
   const join = `echo $$ > ${group.processesFile} && exec "$@"`;
-  const child = spawn("sh", ["-c", join, "sh", process.execPath, "-e", greedy], {
+  const child = spawn("sh", ["-c", join, "sh", process.execPath, "-e", memoryHogScript], {
     stdio: ["ignore", "pipe", "inherit"],
   });
   const ended = once(child, "exit").then(() => {
@@ -96,7 +96,7 @@ async function startNeighbour(group: MemoryGroup): Promise<{ kill: (signal: Node
 }
 
 /** Restarts a killed node, like a service supervisor. @returns a phrase for the notes */
-async function restartIfGone(cluster: Cluster, member: Member): Promise<string> {
+async function restartIfKilled(cluster: Cluster, member: Member): Promise<string> {
   if ((await cluster.processes(member, "node")).length > 0) return ", the node lived on";
   await cluster.launch(member);
   return ", the node among them";
@@ -132,14 +132,14 @@ export const flapping: Fault = {
   inject: async (cluster, random) => {
     const victim = await anyMember(cluster, random);
     for (let time = 0; time < 8; time += 1) {
-      const away = 200 + random.below(1_000);
+      const downtime = 200 + random.below(1_000);
       if (random.number() < 0.5) {
-        await cluster.separate([victim], cluster.others(victim));
-        await delay(away);
-        await cluster.mend();
+        await cluster.partition([victim], cluster.others(victim));
+        await delay(downtime);
+        await cluster.healNetwork();
       } else {
         await cluster.signal(victim, "SIGSTOP");
-        await delay(away);
+        await delay(downtime);
         await cluster.signal(victim, "SIGCONT");
       }
       await delay(100 + random.below(400));

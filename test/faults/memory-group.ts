@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { until } from "../support/until.ts";
 
 /** File and key names of a cgroup version. */
-interface Names {
+interface CgroupLayout {
   root: string;
   limit: string;
   unlimited: string;
@@ -14,7 +14,7 @@ interface Names {
   kills: { file: string; key: string };
 }
 
-const versions: readonly Names[] = [
+const versions: readonly CgroupLayout[] = [
   {
     root: "/sys/fs/cgroup/memory",
     limit: "memory.limit_in_bytes",
@@ -33,49 +33,49 @@ const versions: readonly Names[] = [
 
 const prefix = "qkf-memory-";
 
-let made = 0;
+let createdCount = 0;
 
 export class MemoryGroup {
   /** A process that writes its pid to this file joins the group, and so do its children. */
   readonly processesFile: string;
   readonly #directory: string;
-  readonly #names: Names;
+  readonly #layout: CgroupLayout;
 
-  private constructor(directory: string, names: Names) {
+  private constructor(directory: string, layout: CgroupLayout) {
     this.#directory = directory;
-    this.#names = names;
+    this.#layout = layout;
     this.processesFile = join(directory, "cgroup.procs");
   }
 
   /** Creates a group without a limit. @throws Error if the host has no memory cgroups or the user lacks permission */
-  static async make(name: string): Promise<MemoryGroup> {
-    const names = await versionHere();
-    await removeLeftovers(names.root);
-    made += 1;
-    const directory = join(names.root, `${prefix}${process.pid}-${made}-${name}`);
+  static async create(name: string): Promise<MemoryGroup> {
+    const layout = await detectLayout();
+    await removeLeftovers(layout.root);
+    createdCount += 1;
+    const directory = join(layout.root, `${prefix}${process.pid}-${createdCount}-${name}`);
     await mkdir(directory);
-    return new MemoryGroup(directory, names);
+    return new MemoryGroup(directory, layout);
   }
 
-  limit(bytes: number): Promise<void> {
-    return writeFile(join(this.#directory, this.#names.limit), String(Math.ceil(bytes)));
+  setLimit(bytes: number): Promise<void> {
+    return writeFile(join(this.#directory, this.#layout.limit), String(Math.ceil(bytes)));
   }
 
-  unlimited(): Promise<void> {
-    return writeFile(join(this.#directory, this.#names.limit), this.#names.unlimited);
+  removeLimit(): Promise<void> {
+    return writeFile(join(this.#directory, this.#layout.limit), this.#layout.unlimited);
   }
 
-  async held(): Promise<number> {
-    const parts = await Promise.all(this.#names.held.map((key) => this.#figure("memory.stat", key)));
+  async unreclaimableBytes(): Promise<number> {
+    const parts = await Promise.all(this.#layout.held.map((key) => this.#readStat("memory.stat", key)));
     return parts.reduce((sum, part) => sum + part, 0);
   }
 
   /** Counts OOM kills since the group was created. */
-  kills(): Promise<number> {
-    return this.#figure(this.#names.kills.file, this.#names.kills.key);
+  countOomKills(): Promise<number> {
+    return this.#readStat(this.#layout.kills.file, this.#layout.kills.key);
   }
 
-  async #figure(file: string, key: string): Promise<number> {
+  async #readStat(file: string, key: string): Promise<number> {
     const text = await readFile(join(this.#directory, file), "utf8");
     const found = new RegExp(`^${key} (\\d+)$`, "m").exec(text)?.[1];
     if (found === undefined) throw new Error(`${join(this.#directory, file)} has no ${key}`);
@@ -91,11 +91,12 @@ export class MemoryGroup {
   }
 }
 
-async function versionHere(): Promise<Names> {
-  for (const names of versions) {
-    const text = await readFile(join(names.root, "cgroup.controllers"), "utf8").catch(() => "");
-    const first = names === versions[0] ? await hasFile(names.root, names.limit) : text.split(/\s+/).includes("memory");
-    if (first) return names;
+async function detectLayout(): Promise<CgroupLayout> {
+  for (const layout of versions) {
+    const text = await readFile(join(layout.root, "cgroup.controllers"), "utf8").catch(() => "");
+    const first =
+      layout === versions[0] ? await hasFile(layout.root, layout.limit) : text.split(/\s+/).includes("memory");
+    if (first) return layout;
   }
   throw new Error("this machine has no control groups for memory (neither version 1 nor 2 at /sys/fs/cgroup)");
 }

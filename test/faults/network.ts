@@ -4,7 +4,7 @@
  * never affect the tests' access. Needs root.
  */
 import { networkInterfaces } from "node:os";
-import { attempt, run } from "../support/command.ts";
+import { tryRun, run } from "../support/command.ts";
 import { ensureDebianPackages } from "../support/toolchain.ts";
 
 const prefix = "qkf";
@@ -15,7 +15,7 @@ export interface Host {
   address: string;
 }
 
-let made = 0;
+let createdCount = 0;
 
 export class Network {
   readonly hosts: readonly Host[];
@@ -27,13 +27,13 @@ export class Network {
   }
 
   /** Creates a network of `count` hosts. */
-  static async make(count: number): Promise<Network> {
+  static async create(count: number): Promise<Network> {
     if (process.getuid?.() !== 0)
       throw new Error("the fault tests make network namespaces, which needs root: use sudo");
     await ensureDebianPackages(["iproute2", "iptables"]);
     await removeLeftovers();
-    made += 1;
-    const name = `${prefix}-${process.pid}-${made}`;
+    createdCount += 1;
+    const name = `${prefix}-${process.pid}-${createdCount}`;
     const base = freeSubnet();
     const hub = `${name}-hub`;
     const hosts = Array.from({ length: count }, (_, index) => ({
@@ -42,7 +42,7 @@ export class Network {
     }));
     const network = new Network(hub, hosts);
     try {
-      await network.#build(`${prefix}${process.pid % 1_000_000}x${made}`, base);
+      await network.#build(`${prefix}${process.pid % 1_000_000}x${createdCount}`, base);
     } catch (error) {
       await network.remove();
       throw error;
@@ -70,13 +70,13 @@ export class Network {
   }
 
   /** Drops all packets from one host to another. The opposite direction still works. */
-  async cut(from: Host, to: Host): Promise<void> {
-    await inside(to, "iptables", "--wait", "--append", "INPUT", "--source", from.address, "--jump", "DROP");
+  async dropTraffic(from: Host, to: Host): Promise<void> {
+    await runOnHost(to, "iptables", "--wait", "--append", "INPUT", "--source", from.address, "--jump", "DROP");
   }
 
   /** Removes all drop rules. */
-  async mend(): Promise<void> {
-    await Promise.all(this.hosts.map((host) => inside(host, "iptables", "--wait", "--flush", "INPUT")));
+  async heal(): Promise<void> {
+    await Promise.all(this.hosts.map((host) => runOnHost(host, "iptables", "--wait", "--flush", "INPUT")));
   }
 
   /** Removes the network and kills all processes in it. */
@@ -86,7 +86,7 @@ export class Network {
 }
 
 /** Returns a host's pids in ascending order. */
-export async function processesOf(host: Host): Promise<number[]> {
+export async function listHostPids(host: Host): Promise<number[]> {
   const text = await ip("netns", "pids", host.namespace);
   return text
     .split("\n")
@@ -99,12 +99,12 @@ function ip(...args: string[]): Promise<string> {
   return run("ip", args);
 }
 
-export function inside(host: Host, ...command: string[]): Promise<string> {
+export function runOnHost(host: Host, ...command: string[]): Promise<string> {
   return ip("netns", "exec", host.namespace, ...command);
 }
 
 /** Subnets that this process has allocated, since a second network may be created before the first has its link. */
-const given = new Set<string>();
+const allocatedSubnets = new Set<string>();
 
 /** Returns the first three octets of a /24 that no local interface uses. */
 function freeSubnet(): string {
@@ -113,8 +113,8 @@ function freeSubnet(): string {
     .map(({ address }) => address);
   for (let third = 0; third < 256; third += 1) {
     const base = `10.231.${(process.pid + third) % 256}`;
-    if (given.has(base) || taken.some((address) => address.startsWith(`${base}.`))) continue;
-    given.add(base);
+    if (allocatedSubnets.has(base) || taken.some((address) => address.startsWith(`${base}.`))) continue;
+    allocatedSubnets.add(base);
     return base;
   }
   throw new Error("every network of 10.231.0.0/16 is in use on this machine");
@@ -127,8 +127,8 @@ async function namespaces(): Promise<string[]> {
 
 async function removeNamespace(name: string): Promise<void> {
   if (!(await namespaces()).includes(name)) return;
-  for (const pid of await processesOf({ namespace: name, address: "" })) kill(pid);
-  await attempt("ip", ["netns", "delete", name]);
+  for (const pid of await listHostPids({ namespace: name, address: "" })) kill(pid);
+  await tryRun("ip", ["netns", "delete", name]);
 }
 
 /** Removes namespaces left behind by killed test runs. */

@@ -1,8 +1,8 @@
 /** Runs a scenario from an empty folder to the verdict. */
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
-import { checkHistory, type Report, type Verdict } from "./checker.ts";
-import { readEverything, runClient } from "./clients.ts";
+import { checkHistory, type CheckerReport, type Verdict } from "./checker.ts";
+import { recordFinalReads, runClient } from "./clients.ts";
 import { Cluster } from "./cluster.ts";
 import type { Fault } from "./faults.ts";
 import { History } from "./history.ts";
@@ -11,11 +11,11 @@ import type { Scenario } from "./scenarios.ts";
 import { KeyPool } from "./workloads.ts";
 
 /** Fault-free time before the first fault and after each fault. */
-const calm = 1_500;
+const quietMilliseconds = 1_500;
 
-export interface Summary {
+export interface ScenarioSummary {
   verdict: Verdict;
-  report: Report;
+  report: CheckerReport;
   /** In order of occurrence, with the number of writes acknowledged during each. */
   faults: { name: string; seconds: number; acknowledged: number; notes: string[] }[];
   /** Acknowledged writes of the whole run. */
@@ -38,20 +38,20 @@ export interface RunOptions {
 }
 
 /** Runs a scenario. All processes are stopped when it returns; the folder is kept. */
-export async function runScenario(scenario: Scenario, options: RunOptions): Promise<Summary> {
+export async function runScenario(scenario: Scenario, options: RunOptions): Promise<ScenarioSummary> {
   const cluster = await Cluster.start(options.directory, {
     ...scenario.cluster,
     members: scenario.members,
     ...(options.entry === undefined ? {} : { entry: options.entry }),
   });
   const history = new History(join(options.directory, "history.jsonl"));
-  let ended: Pick<Summary, "faults" | "integrity">;
+  let ended: Pick<ScenarioSummary, "faults" | "integrity">;
   try {
     const faults = await underLoad(scenario, cluster, history, new Random(options.seed), options.seconds);
     // At the end, every member must return the same data, including all acknowledged writes.
-    await cluster.ready();
+    await cluster.waitUntilReady();
     for (const [index, member] of cluster.members.entries()) {
-      await readEverything(scenario.clients + index, member, prefix, history);
+      await recordFinalReads(scenario.clients + index, member, prefix, history);
     }
     ended = { faults, integrity: await cluster.integrity() };
   } finally {
@@ -79,7 +79,7 @@ async function underLoad(
   history: History,
   random: Random,
   seconds: number,
-): Promise<Summary["faults"]> {
+): Promise<ScenarioSummary["faults"]> {
   const stop = new AbortController();
   const keys = new KeyPool(prefix, scenario.workload.keys);
   const { workload, consistency } = scenario;
@@ -103,21 +103,21 @@ async function injectAll(
   history: History,
   random: Random,
   seconds: number,
-): Promise<Summary["faults"]> {
-  const happened: Summary["faults"] = [];
+): Promise<ScenarioSummary["faults"]> {
+  const injected: ScenarioSummary["faults"] = [];
   const end = performance.now() + seconds * 1000;
-  await delay(calm);
+  await delay(quietMilliseconds);
   do {
     for (const fault of random.shuffle(faults)) {
-      if (happened.length >= faults.length && performance.now() >= end) break;
+      if (injected.length >= faults.length && performance.now() >= end) break;
       const from = history.now();
       const heal = await fault.inject(cluster, random);
       await delay(fault.seconds * 1000);
       const to = history.now();
       await heal();
-      await cluster.ready();
-      await delay(calm);
-      happened.push({
+      await cluster.waitUntilReady();
+      await delay(quietMilliseconds);
+      injected.push({
         name: fault.name,
         seconds: (to - from) / 1e9,
         acknowledged: history.acknowledgedBetween(from, to),
@@ -125,5 +125,5 @@ async function injectAll(
       });
     }
   } while (performance.now() < end);
-  return happened;
+  return injected;
 }

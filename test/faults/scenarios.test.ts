@@ -8,24 +8,24 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describe, test } from "node:test";
 import { testSeed as seed } from "../support/random.ts";
-import { runScenario, type Summary } from "./run-scenario.ts";
+import { runScenario, type ScenarioSummary } from "./run-scenario.ts";
 import { scenarios, type Scenario } from "./scenarios.ts";
 
-const seconds = numberFrom("FAULTS_SECONDS", () => 10);
+const seconds = readEnvNumber("FAULTS_SECONDS", () => 10);
 const only = process.env["FAULTS_SCENARIO"] ?? "";
 
 // Two at a time, since a scenario mostly waits.
 describe("clusters under load with injected faults", { concurrency: 2 }, () => {
-  for (const scenario of scenarios.filter(({ name }) => name.includes(only))) declare(scenario);
+  for (const scenario of scenarios.filter(({ name }) => name.includes(only))) defineTest(scenario);
 });
 
-function declare(scenario: Scenario): void {
+function defineTest(scenario: Scenario): void {
   test(scenario.name, { timeout: (seconds + 600) * 1000 }, async (t) => {
     const directory = mkdtempSync(join(tmpdir(), "quorumkit-faults-"));
     try {
       const summary = await runScenario(scenario, { directory, seed, seconds });
       for (const line of describeSummary(summary)) t.diagnostic(line);
-      judge(scenario, summary);
+      assertSummary(scenario, summary);
     } catch (error) {
       const again = `TEST_SEED=${seed} FAULTS_SECONDS=${seconds} FAULTS_SCENARIO='${scenario.name}'`;
       throw new Error(
@@ -39,7 +39,7 @@ function declare(scenario: Scenario): void {
   });
 }
 
-function judge({ consistency }: Scenario, { verdict, report, faults, integrity }: Summary): void {
+function assertSummary({ consistency }: Scenario, { verdict, report, faults, integrity }: ScenarioSummary): void {
   if (consistency === "stale") {
     assert.equal(verdict, "violated", "stale reads through a partition have to be found out");
     return;
@@ -51,7 +51,7 @@ function judge({ consistency }: Scenario, { verdict, report, faults, integrity }
   assert.equal((integrity as { status?: unknown }).status, "consistent", JSON.stringify(integrity));
 }
 
-function describeSummary({ report, faults, acknowledged, longestGap, reasons }: Summary): string[] {
+function describeSummary({ report, faults, acknowledged, longestGap, reasons }: ScenarioSummary): string[] {
   const list = faults.map(({ name, acknowledged }) => `${name} (${acknowledged} writes meanwhile)`).join(", ");
   return [
     `${report.operations} calls on ${report.keys} keys, ${report.failed} failed, ${report.unknown} unknown; judged in ${report.seconds.toFixed(1)} s`,
@@ -64,9 +64,9 @@ function describeSummary({ report, faults, acknowledged, longestGap, reasons }: 
   ];
 }
 
-function numberFrom(name: string, otherwise: () => number): number {
+function readEnvNumber(name: string, fallback: () => number): number {
   const text = process.env[name] ?? "";
-  if (text === "") return otherwise();
+  if (text === "") return fallback();
   if (!/^\d{1,10}$/.test(text)) throw new Error(`${name} must be a whole number, got ${JSON.stringify(text)}`);
   return Number(text);
 }

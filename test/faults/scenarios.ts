@@ -23,39 +23,39 @@ export interface Scenario {
   consistency: Consistency;
 }
 
-const usual = { members: 3, clients: 12, consistency: "linearizable" } as const;
+const defaults = { members: 3, clients: 12, consistency: "linearizable" } as const;
 
 /** Fits two 64 MB segments of etcd's WAL, plus the database. */
 const disk = "224m";
 
 export const scenarios: readonly Scenario[] = [
   {
-    ...usual,
+    ...defaults,
     name: "three members crash",
     workload: workloads.registers,
-    faults: [faults.killLeader, faults.killFollower, faults.killEngine, faults.killNodeAlone],
+    faults: [faults.killLeader, faults.killFollower, faults.killEngine, faults.killNodeOnly],
   },
   {
-    ...usual,
+    ...defaults,
     name: "three members hang",
     workload: workloads.registers,
     faults: [faults.pauseLeader, faults.pauseFollower],
   },
   {
-    ...usual,
+    ...defaults,
     name: "three members are cut off",
     workload: workloads.registers,
     faults: [faults.isolateLeader, faults.isolateFollower, faults.deafLeader, faults.muteLeader],
   },
   {
-    ...usual,
+    ...defaults,
     name: "three members are operated on",
     workload: workloads.creation,
     clients: 6,
     faults: [faults.rollingRestart, faults.replaceMember],
   },
   {
-    ...usual,
+    ...defaults,
     name: "five members, everything",
     members: 5,
     workload: workloads.contention,
@@ -63,35 +63,35 @@ export const scenarios: readonly Scenario[] = [
     faults: [faults.killMinority, faults.pauseLeader, faults.split, faults.bridge, faults.replaceMember],
   },
   {
-    ...usual,
+    ...defaults,
     name: "three members with bad disks",
     workload: workloads.registers,
     cluster: { disk },
     faults: [disks.fullDiskOfLeader, disks.fullDiskOfFollower, disks.slowDiskOfLeader, disks.slowDiskOfFollower],
   },
   {
-    ...usual,
+    ...defaults,
     name: "three members with damaged files",
     workload: workloads.creation,
     clients: 6,
-    faults: [damage.damagedData, damage.changedData, damage.damagedLog],
+    faults: [damage.corruptedDatabase, damage.alteredRecords, damage.corruptedWal],
   },
   {
-    ...usual,
+    ...defaults,
     name: "three members on sick machines",
     workload: workloads.registers,
     cluster: { memoryGroups: true },
     faults: [
       machines.clockAhead,
       machines.clockBack,
-      machines.littleMemory,
-      machines.noMemory,
+      machines.memoryPressure,
+      machines.outOfMemory,
       machines.stalls,
       machines.flapping,
     ],
   },
   {
-    ...usual,
+    ...defaults,
     name: "five members with bad disks, damaged files and sick machines",
     members: 5,
     workload: workloads.contention,
@@ -100,18 +100,18 @@ export const scenarios: readonly Scenario[] = [
     faults: [
       disks.fullDiskOfLeader,
       disks.slowDiskOfLeader,
-      damage.damagedData,
-      damage.changedData,
-      damage.damagedLog,
+      damage.corruptedDatabase,
+      damage.alteredRecords,
+      damage.corruptedWal,
       machines.clockAhead,
       machines.clockBack,
-      machines.noMemory,
+      machines.outOfMemory,
       machines.stalls,
       machines.flapping,
     ],
   },
   {
-    ...usual,
+    ...defaults,
     name: "stale reads are found out",
     workload: workloads.freshness,
     faults: [faults.isolateFollower],

@@ -11,7 +11,7 @@ test("the same seed gives the same numbers, and a different seed different ones"
 });
 
 /** Counts a thousand calls by kind. */
-function kindsOf(workload: Workload): Map<string, number> {
+function countKinds(workload: Workload): Map<string, number> {
   const kinds = new Map<string, number>();
   const view = { number: 0, keys: new KeyPool("k", workload.keys), freshValue: () => "v" };
   const random = new Random(1);
@@ -23,20 +23,20 @@ function kindsOf(workload: Workload): Map<string, number> {
 }
 
 test("workloads mix their calls", () => {
-  assert.deepEqual([...kindsOf(registers).keys()].sort(), ["cas", "delete", "read", "write"]);
-  assert.deepEqual([...kindsOf(contention).keys()].sort(), ["cas", "read"]);
-  assert.deepEqual([...kindsOf(creation)], [["cas", 1000]]);
+  assert.deepEqual([...countKinds(registers).keys()].sort(), ["cas", "delete", "read", "write"]);
+  assert.deepEqual([...countKinds(contention).keys()].sort(), ["cas", "read"]);
+  assert.deepEqual([...countKinds(creation)], [["cas", 1000]]);
 });
 
 test("retires a key that was used often or has many unknown outcomes", () => {
   const keys = new KeyPool("k", 1);
   const first = keys.pick(new Random(1));
-  for (let count = 0; count < 3; count += 1) keys.used(first, true, undefined);
+  for (let count = 0; count < 3; count += 1) keys.recordUse(first, true, undefined);
   assert.equal(keys.pick(new Random(1)), first);
-  keys.used(first, true, undefined);
+  keys.recordUse(first, true, undefined);
   const second = keys.pick(new Random(1));
   assert.notEqual(second, first);
-  for (let count = 0; count < 400; count += 1) keys.used(second, false, { value: "v", revision: count });
+  for (let count = 0; count < 400; count += 1) keys.recordUse(second, false, { value: "v", revision: count });
   assert.notEqual(keys.pick(new Random(1)), second);
   assert.equal(keys.lastSeen(second), null);
 });

@@ -1,5 +1,5 @@
 /** Client workloads. A workload is data: add new ones to this file and use them in a scenario. */
-import type { Operation, Seen } from "./history.ts";
+import type { Operation, ObservedValue } from "./history.ts";
 import type { Random } from "../support/random.ts";
 
 /** The state from which a client chooses its next call. */
@@ -25,8 +25,8 @@ export interface Workload {
 export class KeyPool {
   readonly #prefix: string;
   readonly #active: { key: string; operations: number; unknown: number }[] = [];
-  readonly #seen = new Map<string, Seen | null>();
-  #made = 0;
+  readonly #seen = new Map<string, ObservedValue | null>();
+  #createdCount = 0;
 
   constructor(prefix: string, size: number) {
     this.#prefix = prefix;
@@ -39,17 +39,17 @@ export class KeyPool {
   }
 
   /** Returns a new key that no other call will use. */
-  once(): string {
+  uniqueKey(): string {
     return this.#fresh().key;
   }
 
   /** Returns the value of a key that any client last observed, or null if the key was absent. */
-  lastSeen(key: string): Seen | null {
+  lastSeen(key: string): ObservedValue | null {
     return this.#seen.get(key) ?? null;
   }
 
   /** Records a finished call. `seen` is set if the call revealed the key's value. */
-  used(key: string, unknown: boolean, seen: Seen | null | undefined): void {
+  recordUse(key: string, unknown: boolean, seen: ObservedValue | null | undefined): void {
     if (seen !== undefined) this.#seen.set(key, seen);
     const index = this.#active.findIndex((item) => item.key === key);
     const use = this.#active[index];
@@ -63,8 +63,8 @@ export class KeyPool {
   }
 
   #fresh(): { key: string; operations: number; unknown: number } {
-    this.#made += 1;
-    return { key: `${this.#prefix}${String(this.#made).padStart(6, "0")}`, operations: 0, unknown: 0 };
+    this.#createdCount += 1;
+    return { key: `${this.#prefix}${String(this.#createdCount).padStart(6, "0")}`, operations: 0, unknown: 0 };
   }
 }
 
@@ -97,7 +97,7 @@ export const contention: Workload = {
 export const creation: Workload = {
   name: "creation",
   keys: 1,
-  next: ({ keys, freshValue }) => ({ kind: "cas", key: keys.once(), expected: null, value: freshValue() }),
+  next: ({ keys, freshValue }) => ({ kind: "cas", key: keys.uniqueKey(), expected: null, value: freshValue() }),
 };
 
 /** A few keys that are constantly written and read, so that stale reads show immediately. */

@@ -1,10 +1,10 @@
 /** Tests the limits of API keys: models, daily tokens and priority. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { assertRetryAfter, bothShapes, errorText, firstPartOf, Gateway, type GatewayOptions } from "./gateway.ts";
+import { assertRetryAfter, bothApis, errorText, readFirstChunk, Gateway, type GatewayOptions } from "./gateway.ts";
 
 const adminToken = "admin-token-2b8d5fe0c1a74396";
-const keyOf = (name: string): string => `key-of-${name}-6f0a91c3d7e8`;
+const apiKey = (name: string): string => `key-of-${name}-6f0a91c3d7e8`;
 
 function withKeys(
   keys: readonly { name: string; quotas?: object; inference?: object }[],
@@ -14,25 +14,25 @@ function withKeys(
   const security = {
     auth: { enabled: true },
     admin_token: adminToken,
-    api_keys: keys.map((key) => ({ key: keyOf(key.name), permissions, ...key })),
+    api_keys: keys.map((key) => ({ key: apiKey(key.name), permissions, ...key })),
   };
   return { ...options, key: adminToken, more: { security } };
 }
 
 test("requires a valid key, and rejects in the format of the called API", async (t) => {
   const gateway = await Gateway.start(t, withKeys([{ name: "reader" }], { mocks: { a: {} } }));
-  for (const { path, body } of bothShapes) {
-    const nobody = await fetch(`${gateway.url}${path}`, {
+  for (const { path, body } of bothApis) {
+    const anonymous = await fetch(`${gateway.url}${path}`, {
       method: "POST",
       headers: { "content-type": "application/json" },
       body: JSON.stringify(body),
     });
-    assert.equal(nobody.status, 401, path);
-    await errorText(path, nobody);
+    assert.equal(anonymous.status, 401, path);
+    await errorText(path, anonymous);
     assert.equal((await gateway.send(path, body, { key: "wrong-key-000000000000" })).status, 401);
-    assert.equal((await gateway.send(path, body, { key: keyOf("reader") })).status, 200);
+    assert.equal((await gateway.send(path, body, { key: apiKey("reader") })).status, 200);
   }
-  const deleting = await gateway.send("/api/delete", { model: "tiny" }, { key: keyOf("reader"), method: "DELETE" });
+  const deleting = await gateway.send("/api/delete", { model: "tiny" }, { key: apiKey("reader"), method: "DELETE" });
   assert.equal(deleting.status, 403);
   await errorText("/api/delete", deleting);
   assert.equal(gateway.mock("a").behaviour.models.length, 1);
@@ -44,28 +44,28 @@ test("a key can list and use only its allowed models", async (t) => {
     t,
     withKeys([{ name: "narrow", inference: { models: ["llama3.2:*"] } }], { mocks: { a: { models } } }),
   );
-  const key = keyOf("narrow");
+  const key = apiKey("narrow");
   await gateway.generate();
   for (const path of ["/api/ps", ...["models", "backends", "explain"].map((list) => `/api/v1/inference/${list}`)]) {
-    assert.doesNotMatch(JSON.stringify(await gateway.yes(path, undefined, { key })), /tiny/, path);
+    assert.doesNotMatch(JSON.stringify(await gateway.expectOk(path, undefined, { key })), /tiny/, path);
   }
   assert.equal((await gateway.send("/api/show", { model: "tiny" }, { key })).status, 403);
   assert.equal((await gateway.send("/api/chat", { model: "llama3.2:1b", Model: "tiny" }, { key })).status, 400);
   gateway.mock("a").recorder.counts.generating = 0;
-  const { models: listed } = await gateway.yes<{ models: { name: string }[] }>("/api/tags", undefined, { key });
+  const { models: listed } = await gateway.expectOk<{ models: { name: string }[] }>("/api/tags", undefined, { key });
   assert.deepEqual(
     listed.map(({ name }) => name),
     ["llama3.2:1b"],
   );
-  const { data } = await gateway.yes<{ data: { id: string }[] }>("/v1/models", undefined, { key });
+  const { data } = await gateway.expectOk<{ data: { id: string }[] }>("/v1/models", undefined, { key });
   assert.deepEqual(
     data.map(({ id }) => id),
     ["llama3.2:1b"],
   );
-  for (const { path, body } of bothShapes) {
-    const refused = await gateway.send(path, body, { key });
-    assert.equal(refused.status, 403, path);
-    await errorText(path, refused);
+  for (const { path, body } of bothApis) {
+    const rejected = await gateway.send(path, body, { key });
+    assert.equal(rejected.status, 403, path);
+    await errorText(path, rejected);
     assert.equal((await gateway.send(path, { ...body, model: "llama3.2:1b" }, { key })).status, 200);
   }
   // Suggestions must not reveal models that the key may not see.
@@ -80,18 +80,18 @@ test("the request that exhausts the daily token quota completes, and the next on
   const keys = [{ name: "poor", quotas: { tokens_per_day: 12 } }, { name: "rich" }];
   // Each request uses 5 input and 8 output tokens.
   const gateway = await Gateway.start(t, withKeys(keys, { mocks: { a: { promptTokens: 5, tokens: 8 } } }));
-  const key = keyOf("poor");
-  const first = await gateway.send("/api/chat", { ...bothShapes[0].body, stream: true }, { key });
+  const key = apiKey("poor");
+  const first = await gateway.send("/api/chat", { ...bothApis[0].body, stream: true }, { key });
   assert.equal(first.status, 200);
   assert.match(await first.text(), /"eval_count":8/);
-  for (const { path, body } of bothShapes) {
-    const refused = await gateway.send(path, body, { key });
-    assert.equal(refused.status, 429, path);
-    assert.equal(refused.headers.get("x-should-retry"), "false");
-    assertRetryAfter(refused);
-    assert.match(await errorText(path, refused), /token/);
+  for (const { path, body } of bothApis) {
+    const rejected = await gateway.send(path, body, { key });
+    assert.equal(rejected.status, 429, path);
+    assert.equal(rejected.headers.get("x-should-retry"), "false");
+    assertRetryAfter(rejected);
+    assert.match(await errorText(path, rejected), /token/);
   }
-  assert.equal((await gateway.send("/api/chat", bothShapes[0].body, { key: keyOf("rich") })).status, 200);
+  assert.equal((await gateway.send("/api/chat", bothApis[0].body, { key: apiKey("rich") })).status, 200);
   assert.equal(gateway.mock("a").recorder.counts.generating, 2);
   assert.equal(await gateway.metric("ollama_inference_refused_total", { reason: "quota" }), 2);
 });
@@ -103,10 +103,10 @@ test("serves queued requests by priority, then FIFO, and caps the priority at th
     withKeys(keys, { mocks: { a: { faults: [{ kind: "hang" }] } }, maxConcurrent: 1 }),
   );
   const mock = gateway.mock("a");
-  const ask = (prompt: string, key: string, priority?: string): Promise<Response> =>
-    gateway.generate("tiny", { key: keyOf(key), ...(priority && { headers: { "x-priority": priority } }) }, prompt);
-  const answers = [ask("first", "normal")];
-  await mock.recorder.reached("it works on one", ({ hung }) => hung === 1);
+  const send = (prompt: string, key: string, priority?: string): Promise<Response> =>
+    gateway.generate("tiny", { key: apiKey(key), ...(priority && { headers: { "x-priority": priority } }) }, prompt);
+  const responses = [send("first", "normal")];
+  await mock.recorder.waitFor("it works on one", ({ hung }) => hung === 1);
   const waiting: [prompt: string, key: string, priority?: string][] = [
     ["low 1", "low"],
     ["normal 1", "normal"],
@@ -116,11 +116,11 @@ test("serves queued requests by priority, then FIFO, and caps the priority at th
     ["high 2", "high"],
   ];
   for (const [position, question] of waiting.entries()) {
-    answers.push(ask(...question));
-    await gateway.queued(position + 1);
+    responses.push(send(...question));
+    await gateway.waitForQueued(position + 1);
   }
   mock.release();
-  for (const answer of await Promise.all(answers)) assert.equal(answer.status, 200);
+  for (const response of await Promise.all(responses)) assert.equal(response.status, 200);
   assert.deepEqual(
     mock.recorder.bodies().map(({ prompt }) => prompt),
     ["first", "high 1", "high 2", "normal 1", "normal 2", "low 1", "low 2"],
@@ -134,19 +134,23 @@ test("charges streams that the client aborts, and ends long streams when the quo
   ];
   const mocks = { a: { tokens: 10_000, faults: [{ kind: "hang" as const, afterTokens: 10 }] } };
   const gateway = await Gateway.start(t, withKeys(keys, { mocks }));
-  const [, { path, body }] = bothShapes;
+  const [, { path, body }] = bothApis;
   let streams = 0;
   for (; streams <= 100; streams += 1) {
     const gone = new AbortController();
-    const answer = await gateway.send(path, { ...body, stream: true }, { key: keyOf("leaver"), signal: gone.signal });
-    if (answer.status === 429) break;
-    await firstPartOf(answer);
+    const response = await gateway.send(
+      path,
+      { ...body, stream: true },
+      { key: apiKey("leaver"), signal: gone.signal },
+    );
+    if (response.status === 429) break;
+    await readFirstChunk(response);
     gone.abort();
   }
   assert.ok(streams > 50 && streams <= 100, `${streams} streams of ten tokens and a short prompt`);
   gateway.mock("a").set({ faults: [], tokensPerSecond: 100 });
-  const answers = await Promise.all(
-    [1, 2, 3].map(() => gateway.send(path, { ...body, stream: true }, { key: keyOf("reader") })),
+  const responses = await Promise.all(
+    [1, 2, 3].map(() => gateway.send(path, { ...body, stream: true }, { key: apiKey("reader") })),
   );
-  for (const answer of answers) assert.match((await answer.text()).slice(-200), /used up its tokens of the day/);
+  for (const response of responses) assert.match((await response.text()).slice(-200), /used up its tokens of the day/);
 });

@@ -13,13 +13,13 @@ async function start(t: TestContext): Promise<Gateway> {
 }
 
 /** Returns the number of inference requests that reached the model servers. */
-function worked(gateway: Gateway): number {
+function countGenerations(gateway: Gateway): number {
   return gateway.mock("a").recorder.counts.generating;
 }
 
 test("returns 404 for an unknown model, with similar names and their backends, in both APIs", async (t) => {
   const gateway = await start(t);
-  const questions: [path: string, body: object][] = [
+  const requests: [path: string, body: object][] = [
     ["/api/generate", { model: "tinny", prompt: "hello" }],
     ["/api/chat", { model: "tinny", messages }],
     ["/api/embed", { model: "tinny", input: "hello" }],
@@ -27,22 +27,22 @@ test("returns 404 for an unknown model, with similar names and their backends, i
     ["/v1/completions", { model: "tinny", prompt: "hello" }],
     ["/v1/embeddings", { model: "tinny", input: "hello" }],
   ];
-  for (const [path, body] of questions) {
-    const answer = await gateway.send(path, body);
-    assert.equal(answer.status, 404, path);
-    const message = await errorText(path, answer);
+  for (const [path, body] of requests) {
+    const response = await gateway.send(path, body);
+    assert.equal(response.status, 404, path);
+    const message = await errorText(path, response);
     assert.match(message, /tinny/, path);
     assert.match(message, /tiny:latest/, path);
     assert.match(message, /node-1/, path);
   }
-  assert.equal(worked(gateway), 0);
-  assert.equal(await gateway.metric("ollama_inference_refused_total", { reason: "unknown-model" }), questions.length);
+  assert.equal(countGenerations(gateway), 0);
+  assert.equal(await gateway.metric("ollama_inference_refused_total", { reason: "unknown-model" }), requests.length);
   assert.equal((await gateway.generate("llama3.2:1b")).status, 200);
 });
 
 test("returns 400 and names the field for invalid JSON, wrong types or missing fields", async (t) => {
   const gateway = await start(t);
-  const questions: [path: string, body: unknown, names: RegExp][] = [
+  const requests: [path: string, body: unknown, names: RegExp][] = [
     ["/api/generate", '{"model": "tiny", ', /JSON/],
     ["/v1/chat/completions", "hello", /JSON/],
     ["/api/generate", "[1]", /./],
@@ -57,13 +57,13 @@ test("returns 400 and names the field for invalid JSON, wrong types or missing f
     ["/api/chat", { model: "tiny", messages, options: "fast" }, /options/],
     ["/v1/chat/completions", { model: "tiny", messages, max_tokens: "many" }, /max_tokens/],
   ];
-  for (const [path, body, names] of questions) {
-    const answer = await gateway.send(path, body);
+  for (const [path, body, names] of requests) {
+    const response = await gateway.send(path, body);
     const said = JSON.stringify(body);
-    assert.equal(answer.status, 400, `${path} ${said}`);
-    assert.match(await errorText(path, answer), names, `${path} ${said}`);
+    assert.equal(response.status, 400, `${path} ${said}`);
+    assert.match(await errorText(path, response), names, `${path} ${said}`);
   }
-  assert.equal(worked(gateway), 0);
+  assert.equal(countGenerations(gateway), 0);
 });
 
 test("rejects an oversized body, prompt or output token count", async (t) => {
@@ -75,9 +75,9 @@ test("rejects an oversized body, prompt or output token count", async (t) => {
       ["/api/generate", { model: "tiny", prompt: text }],
       ["/v1/chat/completions", { model: "tiny", messages: [{ role: "user", content: text }] }],
     ] as const) {
-      const answer = await gateway.send(path, body);
-      assert.equal(answer.status, 413, path);
-      const message = await errorText(path, answer);
+      const response = await gateway.send(path, body);
+      assert.equal(response.status, 413, path);
+      const message = await errorText(path, response);
       assert.ok(!message.includes(text.slice(0, 100)), "the prompt is not said again");
     }
   }
@@ -85,9 +85,9 @@ test("rejects an oversized body, prompt or output token count", async (t) => {
     ["/api/generate", { model: "tiny", prompt: "hello", options: { num_predict: 1_000 } }],
     ["/v1/chat/completions", { model: "tiny", messages, max_tokens: 1_000 }],
   ] as const) {
-    const answer = await gateway.send(path, body);
-    assert.equal(answer.status, 400, path);
-    assert.match(await errorText(path, answer), /num_predict|max_tokens/);
+    const response = await gateway.send(path, body);
+    assert.equal(response.status, 400, path);
+    assert.match(await errorText(path, response), /num_predict|max_tokens/);
   }
-  assert.equal(worked(gateway), 0);
+  assert.equal(countGenerations(gateway), 0);
 });

@@ -1,17 +1,17 @@
 /** An ollamamax cluster with one mock model server per node, reachable only through that node. */
 import assert from "node:assert/strict";
 import type { TestContext } from "node:test";
-import type { Behaviour } from "../support/mock-ollama/behaviour.ts";
+import type { MockBehaviour } from "../support/mock-ollama/behaviour.ts";
 import { MockOllama } from "../support/mock-ollama/server.ts";
 import { RunningCluster } from "../support/running-cluster.ts";
 import { until } from "../support/until.ts";
-import { GatewayClient, stateLimit } from "./gateway.ts";
+import { GatewayClient, stateTimeout } from "./gateway.ts";
 
 type Section = Readonly<Record<string, unknown>>;
 
 /** Writes the config of an ollamamax member. */
-export async function writeMember(nodes: RunningCluster, id: string, sections: Section): Promise<void> {
-  await nodes.place(id).write({ system: "ollamamax", ...sections });
+export async function writeMemberConfig(nodes: RunningCluster, id: string, sections: Section): Promise<void> {
+  await nodes.setup(id).write({ system: "ollamamax", ...sections });
 }
 
 export interface ClusterOptions {
@@ -40,15 +40,15 @@ export class GatewayCluster {
   /** Starts one node per mock, and waits until all nodes see all backends as healthy. */
   static async start(
     t: Pick<TestContext, "after">,
-    behaviours: readonly Partial<Behaviour>[],
+    behaviours: readonly Partial<MockBehaviour>[],
     { inference = {}, maxConcurrent = 4, more = {}, key }: ClusterOptions = {},
   ): Promise<GatewayCluster> {
-    const nodes = await RunningCluster.make(t, behaviours.length);
+    const nodes = await RunningCluster.create(t, behaviours.length);
     const mocks = await Promise.all(behaviours.map((behaviour) => MockOllama.start(behaviour)));
     t.after(() => Promise.all(mocks.map((mock) => mock.refuse())));
     for (const [position, id] of nodes.others().entries()) {
       const backends = [{ name: "local", url: mocks[position]?.url, max_concurrent: maxConcurrent }];
-      await writeMember(nodes, id, {
+      await writeMemberConfig(nodes, id, {
         fault_tolerance: { redundancy: { enabled: false }, health_check_interval: "5s" },
         inference: { backends, ...inference },
         ...more,
@@ -57,12 +57,12 @@ export class GatewayCluster {
     }
     await nodes.ready();
     const cluster = new GatewayCluster(nodes, mocks, key);
-    for (const id of nodes.others()) await cluster.sees(id, mocks.length);
+    for (const id of nodes.others()) await cluster.waitForBackends(id, mocks.length);
     return cluster;
   }
 
   client(id: string): GatewayClient {
-    return new GatewayClient(this.nodes.place(id).url, this.#key);
+    return new GatewayClient(this.nodes.setup(id).url, this.#key);
   }
 
   /** Returns a node's mock. */
@@ -73,8 +73,8 @@ export class GatewayCluster {
   }
 
   /** Waits until a node sees this many healthy backends. */
-  async sees(id: string, count: number): Promise<void> {
-    await until(`${id} sees ${count} healthy backends`, stateLimit, async () => {
+  async waitForBackends(id: string, count: number): Promise<void> {
+    await until(`${id} sees ${count} healthy backends`, stateTimeout, async () => {
       const backends = await this.client(id).backends();
       return backends.filter(({ healthy }) => healthy).length === count || undefined;
     });

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { GatewayCluster } from "./cluster-gateway.ts";
-import { bothShapes, errorText, firstPartOf } from "./gateway.ts";
+import { bothApis, errorText, readFirstChunk } from "./gateway.ts";
 
 const only = (name: string) => ({ models: [{ name: "tiny:latest" }, { name }] });
 const adminToken = "admin-token-c0b7d2f4918a6e35";
@@ -19,10 +19,10 @@ test("forwards a request for another node's model byte for byte, and propagates 
   const backend = await client.backend("node-3/local");
   assert.equal(backend.via, "node");
   for (const id of ids) {
-    const { models } = await cluster.client(id).yes<{ models: { name: string }[] }>("/api/tags");
+    const { models } = await cluster.client(id).expectOk<{ models: { name: string }[] }>("/api/tags");
     assert.deepEqual(models.map(({ name }) => name).sort(), ["one:1b", "three:1b", "tiny:latest", "two:1b"], id);
   }
-  for (const { path, body } of bothShapes) {
+  for (const { path, body } of bothApis) {
     for (const stream of [true, false]) {
       const asked = { ...body, model: "three:1b", stream };
       const through = await client.send(path, asked);
@@ -41,28 +41,28 @@ test("forwards a request for another node's model byte for byte, and propagates 
 
   // A client disconnect at node-1 cancels the work on node-3's backend.
   mock.set({ faults: [{ kind: "hang", afterTokens: 1 }] });
-  const gone = new AbortController();
-  const asked = client.send("/api/chat", { ...bothShapes[0].body, model: "three:1b" }, { signal: gone.signal });
+  const abort = new AbortController();
+  const asked = client.send("/api/chat", { ...bothApis[0].body, model: "three:1b" }, { signal: abort.signal });
   const { hung, cancelled } = mock.recorder.counts;
-  await mock.recorder.reached("it hangs", (counts) => counts.hung === hung + 1);
-  assert.match(await firstPartOf(await asked), / t0/);
-  gone.abort();
-  await mock.recorder.reached("it is cancelled", (counts) => counts.cancelled === cancelled + 1);
+  await mock.recorder.waitFor("it hangs", (counts) => counts.hung === hung + 1);
+  assert.match(await readFirstChunk(await asked), / t0/);
+  abort.abort();
+  await mock.recorder.waitFor("it is cancelled", (counts) => counts.cancelled === cancelled + 1);
 
   // A stream that node-3's backend drops ends with an error record at node-1.
   mock.set({ faults: [{ kind: "drop", afterTokens: 2 }] });
-  const cut = await client.send("/api/chat", { ...bothShapes[0].body, model: "three:1b" });
+  const cut = await client.send("/api/chat", { ...bothApis[0].body, model: "three:1b" });
   const lines = (await cut.text()).trimEnd().split("\n");
   assert.deepEqual(Object.keys(JSON.parse(lines.at(-1) ?? "") as object), ["error"]);
 
   // The forwarding route requires a node's signature, so other clients cannot use it.
-  const url = `${cluster.nodes.place("node-3").url}/api/v1/inference/backends/local/forward/api/chat`;
+  const url = `${cluster.nodes.setup("node-3").url}/api/v1/inference/backends/local/forward/api/chat`;
   const before = mock.recorder.counts.generating;
   for (const headers of [{}, { authorization: `Bearer ${readerKey}` }]) {
     const stranger = await fetch(url, {
       method: "POST",
       headers: { "content-type": "application/json", ...headers },
-      body: JSON.stringify({ ...bothShapes[0].body, model: "three:1b" }),
+      body: JSON.stringify({ ...bothApis[0].body, model: "three:1b" }),
     });
     assert.ok([401, 403].includes(stranger.status), `${stranger.status}`);
     await stranger.text();
@@ -76,13 +76,16 @@ test("a node enforces its model server's concurrency limit for requests from all
   });
   const mock = cluster.mock("node-3");
   mock.set({ firstTokenMilliseconds: 100 });
-  const answers = await Promise.all(ids.flatMap((id) => [0, 1].map(() => cluster.client(id).generate("three:1b"))));
-  const statuses = answers.map(({ status }) => status);
+  const responses = await Promise.all(ids.flatMap((id) => [0, 1].map(() => cluster.client(id).generate("three:1b"))));
+  const statuses = responses.map(({ status }) => status);
   t.diagnostic(`answers: ${statuses.join(", ")}; at most ${mock.recorder.counts.mostActive} at the same time`);
   assert.equal(mock.recorder.counts.mostActive, 1);
   // Each request succeeds or gets a Retry-After.
-  for (const answer of answers) {
-    assert.ok(answer.ok || answer.headers.get("retry-after") !== null, `${answer.status} ${await answer.text()}`);
+  for (const response of responses) {
+    assert.ok(
+      response.ok || response.headers.get("retry-after") !== null,
+      `${response.status} ${await response.text()}`,
+    );
   }
   assert.ok(statuses.includes(200));
 });
@@ -92,14 +95,14 @@ test("unloads a model through another node, even if its model server is full", a
   const cluster = await GatewayCluster.start(t, [{}, loaded, {}], { maxConcurrent: 1 });
   const [client, mock] = [cluster.client("node-1"), cluster.mock("node-2")];
   mock.set({ faults: [{ kind: "hang", afterTokens: 1 }] });
-  const gone = new AbortController();
-  const chat = { ...bothShapes[0].body, model: "two:1b" };
-  await firstPartOf(await client.send("/api/chat", chat, { signal: gone.signal }));
+  const abort = new AbortController();
+  const chat = { ...bothApis[0].body, model: "two:1b" };
+  await readFirstChunk(await client.send("/api/chat", chat, { signal: abort.signal }));
   mock.set({ faults: [] });
-  const answer = await client.send("/api/generate", { model: "two:1b", keep_alive: 0 });
-  assert.equal(answer.status, 200, await answer.text());
+  const response = await client.send("/api/generate", { model: "two:1b", keep_alive: 0 });
+  assert.equal(response.status, 200, await response.text());
   assert.equal(mock.recorder.counts.generating, 2);
-  gone.abort();
+  abort.abort();
 });
 
 test("a drain on one node applies to all, and a node crash costs each other node at most one failed request", async (t) => {
@@ -107,27 +110,27 @@ test("a drain on one node applies to all, and a node crash costs each other node
   const servedBy = async (id: string, count: number): Promise<Set<string | null>> => {
     const seen = new Set<string | null>();
     for (let request = 0; request < count; request += 1) {
-      const answer = await cluster.client(id).generate("tiny", {}, `question ${request}`);
-      assert.equal(answer.status, 200, await answer.clone().text());
-      await answer.text();
-      seen.add(answer.headers.get("x-quorumkit-node"));
+      const response = await cluster.client(id).generate("tiny", {}, `question ${request}`);
+      assert.equal(response.status, 200, await response.clone().text());
+      await response.text();
+      seen.add(response.headers.get("x-quorumkit-node"));
     }
     return seen;
   };
   assert.deepEqual(await servedBy("node-1", 9), new Set(ids));
-  await cluster.client("node-1").yes("/api/v1/inference/backends/node-2/local/drain", {});
+  await cluster.client("node-1").expectOk("/api/v1/inference/backends/node-2/local/drain", {});
   for (const id of ids) {
-    await cluster.client(id).reaches("drains", "node-2/local", ({ draining }) => draining);
+    await cluster.client(id).waitForBackend("drains", "node-2/local", ({ draining }) => draining);
     assert.deepEqual(await servedBy(id, 6), new Set(["node-1", "node-3"]));
   }
-  await cluster.client("node-3").yes("/api/v1/inference/backends/node-2/local/undrain", {});
-  for (const id of ids) await cluster.client(id).reaches("is back", "node-2/local", ({ draining }) => !draining);
+  await cluster.client("node-3").expectOk("/api/v1/inference/backends/node-2/local/undrain", {});
+  for (const id of ids) await cluster.client(id).waitForBackend("is back", "node-2/local", ({ draining }) => !draining);
 
   await cluster.nodes.kill("node-3");
   await cluster.mock("node-3").refuse();
   for (const id of ["node-1", "node-2"]) {
     assert.deepEqual(await servedBy(id, 12), new Set(["node-1", "node-2"]));
-    const retries = await unreachableRetries(cluster.nodes.place(id).metricsUrl);
+    const retries = await unreachableRetries(cluster.nodes.setup(id).metricsUrl);
     assert.ok(retries <= 1, `${id} has tried ${retries} requests again`);
     assert.ok(
       (await cluster.client(id).backends()).every((backend) => backend.id !== "node-3/local" || !usable(backend)),
@@ -150,18 +153,18 @@ async function unreachableRetries(metricsUrl: string): Promise<number> {
 test("all nodes agree on where a model runs with which options, and on which backend pulls it", async (t) => {
   const cluster = await GatewayCluster.start(t, [{}, {}, {}]);
   const servedBy = async (id: string, path: string, body: unknown): Promise<string | null> => {
-    const answer = await cluster.client(id).send(path, body);
-    assert.equal(answer.status, 200, await answer.text());
-    return answer.headers.get("x-quorumkit-backend");
+    const response = await cluster.client(id).send(path, body);
+    assert.equal(response.status, 200, await response.text());
+    return response.headers.get("x-quorumkit-backend");
   };
-  const ask = (id: string, context: number) =>
+  const generate = (id: string, context: number) =>
     servedBy(id, "/api/generate", { model: "tiny", options: { num_ctx: context } });
-  const homes = [await ask("node-1", 2_048), await ask("node-1", 4_096)];
+  const homes = [await generate("node-1", 2_048), await generate("node-1", 4_096)];
   assert.notEqual(homes[0], homes[1]);
   for (const id of ids) {
     for (const home of homes)
-      await cluster.client(id).reaches("has it loaded", home ?? "", ({ models }) => models[0]?.loaded !== null);
-    assert.deepEqual([await ask(id, 2_048), await ask(id, 4_096)], homes, id);
+      await cluster.client(id).waitForBackend("has it loaded", home ?? "", ({ models }) => models[0]?.loaded !== null);
+    assert.deepEqual([await generate(id, 2_048), await generate(id, 4_096)], homes, id);
   }
   const pullers = await Promise.all(
     ids.map(async (id) => {

@@ -1,16 +1,16 @@
 /** A single ollamamax node in front of mock model servers, for deterministic tests. */
 import assert from "node:assert/strict";
 import type { TestContext } from "node:test";
-import { makePlace, spawnNode, type NodePlace, type SpawnedNode } from "../support/running-cluster.ts";
-import type { Behaviour } from "../support/mock-ollama/behaviour.ts";
+import { createNodeSetup, spawnNode, type NodeSetup, type SpawnedNode } from "../support/running-cluster.ts";
+import type { MockBehaviour } from "../support/mock-ollama/behaviour.ts";
 import { MockOllama } from "../support/mock-ollama/server.ts";
 import { until } from "../support/until.ts";
 
 /** How long a node may take to reach a state, in ms. */
-export const stateLimit = 30_000;
+export const stateTimeout = 30_000;
 
 /** Response timeout in ms, so that a test cannot hang. */
-const answerLimit = 60_000;
+const responseTimeout = 60_000;
 
 /** The fields of a backend in `GET /api/v1/inference/backends` that tests use. */
 export interface BackendRecord {
@@ -37,7 +37,7 @@ export interface DecisionRecord {
   candidates: { backend: string; score: number | null; excluded: string | null }[];
 }
 
-export interface Sending {
+export interface SendOptions {
   key?: string;
   headers?: Readonly<Record<string, string>>;
   signal?: AbortSignal;
@@ -48,7 +48,7 @@ type Section = Readonly<Record<string, unknown>>;
 
 export interface GatewayOptions {
   /** Keyed by backend name. */
-  mocks: Readonly<Record<string, Partial<Behaviour>>>;
+  mocks: Readonly<Record<string, Partial<MockBehaviour>>>;
   /** URLs of additional backends that are already running, by name. */
   servers?: Readonly<Record<string, string>>;
   /** Per backend. Default: 4. */
@@ -72,7 +72,11 @@ export class GatewayClient {
   }
 
   /** Sends a request. The body may be a string that is not valid JSON. */
-  send(path: string, body?: unknown, { key = this.#key, headers, signal, method }: Sending = {}): Promise<Response> {
+  send(
+    path: string,
+    body?: unknown,
+    { key = this.#key, headers, signal, method }: SendOptions = {},
+  ): Promise<Response> {
     return fetch(`${this.url}${path}`, {
       method: method ?? (body === undefined ? "GET" : "POST"),
       headers: {
@@ -81,25 +85,25 @@ export class GatewayClient {
         ...headers,
       },
       ...(body === undefined ? {} : { body: typeof body === "string" ? body : JSON.stringify(body) }),
-      signal: AbortSignal.any([AbortSignal.timeout(answerLimit), ...(signal === undefined ? [] : [signal])]),
+      signal: AbortSignal.any([AbortSignal.timeout(responseTimeout), ...(signal === undefined ? [] : [signal])]),
     });
   }
 
   /** Sends a short non-streaming request, and returns the response regardless of its status. */
-  generate(model = "tiny", sending: Sending = {}, prompt = "hello"): Promise<Response> {
-    return this.send("/api/generate", { model, prompt, stream: false }, sending);
+  generate(model = "tiny", options: SendOptions = {}, prompt = "hello"): Promise<Response> {
+    return this.send("/api/generate", { model, prompt, stream: false }, options);
   }
 
   /** Sends a request that must succeed, and returns the parsed body. */
-  async yes<Answer>(path: string, body?: unknown, sending: Sending = {}): Promise<Answer> {
-    const answer = await this.send(path, body, sending);
-    const text = await answer.text();
-    assert.ok(answer.ok, `${path}: ${answer.status} ${text}`);
-    return JSON.parse(text) as Answer;
+  async expectOk<Body>(path: string, body?: unknown, options: SendOptions = {}): Promise<Body> {
+    const response = await this.send(path, body, options);
+    const text = await response.text();
+    assert.ok(response.ok, `${path}: ${response.status} ${text}`);
+    return JSON.parse(text) as Body;
   }
 
   async backends(): Promise<BackendRecord[]> {
-    return (await this.yes<{ backends: BackendRecord[] }>("/api/v1/inference/backends")).backends;
+    return (await this.expectOk<{ backends: BackendRecord[] }>("/api/v1/inference/backends")).backends;
   }
 
   async backend(id: string): Promise<BackendRecord> {
@@ -110,31 +114,31 @@ export class GatewayClient {
   }
 
   /** Waits until a backend satisfies the condition. */
-  reaches(what: string, id: string, wanted: (backend: BackendRecord) => boolean): Promise<BackendRecord> {
-    return until(`${id} ${what}`, stateLimit, async () => {
+  waitForBackend(what: string, id: string, wanted: (backend: BackendRecord) => boolean): Promise<BackendRecord> {
+    return until(`${id} ${what}`, stateTimeout, async () => {
       const backend = await this.backend(id);
       return wanted(backend) ? backend : undefined;
     });
   }
 
   /** Waits until this many requests are queued. */
-  async queued(count: number): Promise<void> {
-    await until(`${count} requests wait`, stateLimit, async () => {
-      const { queued } = await this.yes<{ queued: number }>("/api/v1/inference/stats");
+  async waitForQueued(count: number): Promise<void> {
+    await until(`${count} requests wait`, stateTimeout, async () => {
+      const { queued } = await this.expectOk<{ queued: number }>("/api/v1/inference/stats");
       return queued === count || undefined;
     });
   }
 
   /** Returns the backend that the scheduler would choose now. */
-  async next(model = "tiny"): Promise<string> {
-    const { decision } = await this.yes<{ decision: DecisionRecord }>(`/api/v1/inference/explain?model=${model}`);
+  async nextBackend(model = "tiny"): Promise<string> {
+    const { decision } = await this.expectOk<{ decision: DecisionRecord }>(`/api/v1/inference/explain?model=${model}`);
     assert.ok(decision.chosen !== null, JSON.stringify(decision));
     return decision.chosen;
   }
 
-  async decisionOf(requestId: string): Promise<DecisionRecord> {
+  async getDecision(requestId: string): Promise<DecisionRecord> {
     const path = `/api/v1/inference/explain?request=${encodeURIComponent(requestId)}`;
-    const { decisions } = await this.yes<{ decisions: DecisionRecord[] }>(path);
+    const { decisions } = await this.expectOk<{ decisions: DecisionRecord[] }>(path);
     const [decision] = decisions;
     assert.ok(decision !== undefined, `there is no decision for ${requestId}`);
     return decision;
@@ -143,17 +147,17 @@ export class GatewayClient {
 
 export class Gateway extends GatewayClient {
   readonly node: SpawnedNode;
-  readonly #place: NodePlace;
+  readonly #environment: NodeSetup;
   readonly #mocks: ReadonlyMap<string, MockOllama>;
   readonly #sections: Section;
 
   private constructor(
-    parts: { place: NodePlace; node: SpawnedNode; mocks: ReadonlyMap<string, MockOllama>; sections: Section },
+    parts: { place: NodeSetup; node: SpawnedNode; mocks: ReadonlyMap<string, MockOllama>; sections: Section },
     key: string | undefined,
   ) {
     super(parts.place.url, key);
     this.node = parts.node;
-    this.#place = parts.place;
+    this.#environment = parts.place;
     this.#mocks = parts.mocks;
     this.#sections = parts.sections;
   }
@@ -169,7 +173,7 @@ export class Gateway extends GatewayClient {
       ...options.more,
       inference: { backends, ...options.inference },
     };
-    const place = await makePlace({ system: "ollamamax", ...sections });
+    const place = await createNodeSetup({ system: "ollamamax", ...sections });
     const node = await spawnNode(place);
     t.after(async () => {
       node.process.kill("SIGKILL");
@@ -178,7 +182,7 @@ export class Gateway extends GatewayClient {
       await place.remove();
     });
     const gateway = new Gateway({ place, node, mocks, sections }, options.key);
-    await until("every backend is healthy", stateLimit, async () => {
+    await until("every backend is healthy", stateTimeout, async () => {
       const found = await gateway.backends();
       return (found.length === backends.length && found.every(({ healthy }) => healthy)) || undefined;
     });
@@ -194,18 +198,18 @@ export class Gateway extends GatewayClient {
 
   /** Returns the mock that the scheduler would choose now, and another one. */
   async nextAndOther(model = "tiny"): Promise<[next: MockOllama, nextId: string, other: MockOllama, otherId: string]> {
-    const next = await this.next(model);
+    const next = await this.nextBackend(model);
     const other = [...this.#mocks.keys()].map((name) => `node-1/${name}`).find((id) => id !== next);
     assert.ok(other !== undefined);
     return [this.mock(next), next, this.mock(other), other];
   }
 
   /** Changes `inference` options at runtime. */
-  async change(changes: Section): Promise<void> {
+  async reconfigure(changes: Section): Promise<void> {
     const inference = { ...(this.#sections["inference"] as Section), ...changes };
-    await this.#place.write({ ...this.#sections, inference });
-    await this.yes("/api/v1/config/reload", {});
-    const { config } = await this.yes<{ config: { last_reload: { ok: boolean; error?: string } | null } }>(
+    await this.#environment.write({ ...this.#sections, inference });
+    await this.expectOk("/api/v1/config/reload", {});
+    const { config } = await this.expectOk<{ config: { last_reload: { ok: boolean; error?: string } | null } }>(
       "/api/v1/ready",
     );
     assert.deepEqual(config.last_reload?.ok, true, JSON.stringify(config));
@@ -213,7 +217,7 @@ export class Gateway extends GatewayClient {
 
   /** Returns the sum of a metric's series that have these labels. */
   async metric(name: string, labels: Readonly<Record<string, string>> = {}): Promise<number> {
-    const text = await (await fetch(`${this.#place.metricsUrl}/metrics`)).text();
+    const text = await (await fetch(`${this.#environment.metricsUrl}/metrics`)).text();
     return text
       .split("\n")
       .filter((line) => line.startsWith(`${name}{`) || line.startsWith(`${name} `))
@@ -223,9 +227,9 @@ export class Gateway extends GatewayClient {
 }
 
 /** Asserts that an error has the format of the called API, and returns its message. */
-export async function errorText(path: string, answer: Response): Promise<string> {
-  const text = await answer.text();
-  assert.match(answer.headers.get("content-type") ?? "", /^application\/json/, text);
+export async function errorText(path: string, response: Response): Promise<string> {
+  const text = await response.text();
+  assert.match(response.headers.get("content-type") ?? "", /^application\/json/, text);
   const { error } = JSON.parse(text) as { error: unknown };
   if (!path.startsWith("/v1/")) {
     assert.ok(typeof error === "string" && error !== "", text);
@@ -239,18 +243,18 @@ export async function errorText(path: string, answer: Response): Promise<string>
 }
 
 /** Returns the first chunk of a stream and leaves the rest unread. */
-export async function firstPartOf(answer: Response): Promise<string> {
-  const { value } = (await answer.body?.getReader().read()) as { value?: Uint8Array };
+export async function readFirstChunk(response: Response): Promise<string> {
+  const { value } = (await response.body?.getReader().read()) as { value?: Uint8Array };
   return new TextDecoder().decode(value);
 }
 
 /** Asserts that a response has a Retry-After header in whole seconds. */
-export function assertRetryAfter(answer: Response): void {
-  assert.match(answer.headers.get("retry-after") ?? "(none)", /^[1-9]\d*$/);
+export function assertRetryAfter(response: Response): void {
+  assert.match(response.headers.get("retry-after") ?? "(none)", /^[1-9]\d*$/);
 }
 
 /** One chat request for each API. */
-export const bothShapes = [
+export const bothApis = [
   { path: "/api/chat", body: { model: "tiny", messages: [{ role: "user", content: "hello" }] } },
   { path: "/v1/chat/completions", body: { model: "tiny", messages: [{ role: "user", content: "hello" }] } },
 ] as const;

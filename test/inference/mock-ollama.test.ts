@@ -2,10 +2,10 @@
 import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
 import { startMockProcess } from "../support/mock-ollama/process.ts";
-import type { Behaviour } from "../support/mock-ollama/behaviour.ts";
+import type { MockBehaviour } from "../support/mock-ollama/behaviour.ts";
 import { MockOllama } from "../support/mock-ollama/server.ts";
 
-async function start(t: TestContext, behaviour: Partial<Behaviour> = {}): Promise<MockOllama> {
+async function start(t: TestContext, behaviour: Partial<MockBehaviour> = {}): Promise<MockOllama> {
   const mock = await MockOllama.start(behaviour);
   t.after(() => mock[Symbol.asyncDispose]());
   return mock;
@@ -63,25 +63,25 @@ test("streams end with the token counts, in the format of each API", async (t) =
 
 test("serves models, embeddings and errors", async (t) => {
   const mock = await start(t, { models: [{ name: "tiny:latest" }, { name: "other:1b" }] });
-  const ask = async (path: string): Promise<unknown> => (await fetch(`${mock.url}${path}`)).json();
-  assert.deepEqual(await ask("/api/version"), { version: "0.9.6" });
-  const { models } = (await ask("/api/tags")) as { models: { name: string; digest: string }[] };
+  const get = async (path: string): Promise<unknown> => (await fetch(`${mock.url}${path}`)).json();
+  assert.deepEqual(await get("/api/version"), { version: "0.9.6" });
+  const { models } = (await get("/api/tags")) as { models: { name: string; digest: string }[] };
   assert.deepEqual(
     models.map(({ name }) => name),
     ["tiny:latest", "other:1b"],
   );
   assert.match(models[0]?.digest ?? "", /^[0-9a-f]{64}$/);
-  assert.deepEqual(await ask("/api/ps"), { models: [] });
+  assert.deepEqual(await get("/api/ps"), { models: [] });
   const embedded = await post(mock, "/api/embed", { model: "tiny", input: ["a", "b"] });
   const { embeddings } = (await embedded.json()) as { embeddings: number[][] };
   assert.equal(embeddings.length, 2);
   assert.notDeepEqual(embeddings[0], embeddings[1]);
-  assert.equal(((await ask("/api/ps")) as { models: unknown[] }).models.length, 1);
+  assert.equal(((await get("/api/ps")) as { models: unknown[] }).models.length, 1);
   const unknown = await post(mock, "/v1/chat/completions", { ...chat, model: "none" });
   assert.equal(unknown.status, 404);
   assert.equal(((await unknown.json()) as { error: { type: string } }).error.type, "not_found_error");
   await (await post(mock, "/api/pull", { model: "new" })).text();
-  assert.equal(((await ask("/v1/models")) as { data: unknown[] }).data.length, 3);
+  assert.equal(((await get("/v1/models")) as { data: unknown[] }).data.length, 3);
 });
 
 test("injects faults: errors for the next requests, a seeded fraction, hangs, mid-stream drops, outages", async (t) => {
@@ -89,16 +89,16 @@ test("injects faults: errors for the next requests, a seeded fraction, hangs, mi
   const statuses: number[] = [];
   for (let request = 0; request < 3; request += 1) statuses.push((await post(mock, "/api/chat", chat)).status);
   assert.deepEqual(statuses, [503, 503, 200]);
-  const shareOf = async (): Promise<string> => {
+  const failurePattern = async (): Promise<string> => {
     mock.set({ faults: [{ kind: "error", share: 0.5 }], seed: 7 });
     let seen = "";
     for (let request = 0; request < 20; request += 1) seen += (await post(mock, "/api/chat", chat)).ok ? "." : "x";
     return seen;
   };
-  const first = await shareOf();
+  const first = await failurePattern();
   assert.match(first, /x/);
   assert.match(first, /\./);
-  assert.equal(await shareOf(), first);
+  assert.equal(await failurePattern(), first);
 
   mock.set({ faults: [{ kind: "drop", afterTokens: 2 }] });
   const cut = await post(mock, "/api/generate", { model: "tiny", prompt: "hello" });
@@ -113,12 +113,12 @@ test("injects faults: errors for the next requests, a seeded fraction, hangs, mi
   mock.set({ faults: [{ kind: "hang", afterTokens: 1 }] });
   const gone = new AbortController();
   const abandoned = await post(mock, "/api/chat", chat, gone.signal);
-  await mock.recorder.reached("it hangs", ({ hung }) => hung === 1);
+  await mock.recorder.waitFor("it hangs", ({ hung }) => hung === 1);
   gone.abort();
-  await mock.recorder.reached("the end of the client is seen", ({ cancelled }) => cancelled === 1);
+  await mock.recorder.waitFor("the end of the client is seen", ({ cancelled }) => cancelled === 1);
   await assert.rejects(abandoned.text());
   const held = post(mock, "/api/chat", chat);
-  await mock.recorder.reached("it hangs again", ({ hung }) => hung === 2);
+  await mock.recorder.waitFor("it hangs again", ({ hung }) => hung === 2);
   mock.release();
   assert.equal(records(await (await held).text()).length, 5);
 

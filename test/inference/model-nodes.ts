@@ -70,7 +70,7 @@ export async function startModelNode(
       nodeUrl: () => url,
       fetchJson: jsonFetcher(client),
     });
-    const keeping = createModelManager({
+    const manager = createModelManager({
       ...{ nodeId, dataDirectory: directory, fleet, store, metrics, log, now: Date.now },
       settings: () => settings,
       client,
@@ -79,19 +79,19 @@ export async function startModelNode(
       retryMilliseconds: parseDuration("200ms"),
       pauseMilliseconds: 20,
     });
-    keeping.routes(app);
+    manager.routes(app);
     url = await app.listen({ host: "127.0.0.1", port: 0 });
     await fleet.start();
-    keeping.start();
+    manager.start();
     let stopped: Promise<void> | undefined;
     const end = async (): Promise<void> => {
-      await keeping.stop();
+      await manager.stop();
       await fleet.stop();
       await client.close();
       await app.close();
     };
     return {
-      ...{ fleet, keeping, metrics },
+      ...{ fleet, keeping: manager, metrics },
       stop: () => (stopped ??= end()),
       start: async () => {
         Object.assign(node, await run());
@@ -104,22 +104,27 @@ export async function startModelNode(
 export { openTestStore } from "../../node-runtime/workloads/tasks/testing/nodes.ts";
 
 /** Waits until the fleet satisfies a condition. */
-export function whenFleet(fleet: LiveFleet, holds: () => boolean, what: string, limit = 30_000): Promise<void> {
+export function waitForFleet(
+  fleet: LiveFleet,
+  condition: () => boolean,
+  what: string,
+  timeout = 30_000,
+): Promise<void> {
   return new Promise((resolve, reject) => {
     const finish = (act: () => void): void => {
       unsubscribe();
       clearTimeout(timer);
       act();
     };
-    const look = (): void => {
-      if (holds()) finish(resolve);
+    const check = (): void => {
+      if (condition()) finish(resolve);
     };
     const timer = setTimeout(() => {
       finish(() => {
-        reject(new Error(`not within ${limit / 1000} s: ${what}`));
+        reject(new Error(`not within ${timeout / 1000} s: ${what}`));
       });
-    }, limit);
-    const unsubscribe = fleet.onChange(look);
-    look();
+    }, timeout);
+    const unsubscribe = fleet.onChange(check);
+    check();
   });
 }

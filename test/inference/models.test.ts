@@ -15,12 +15,12 @@ import { provideTinyModel } from "../support/ollama/tiny-model.ts";
 import { freePorts } from "../support/ports.ts";
 import { provideOllama } from "../support/toolchain.ts";
 import { until } from "../support/until.ts";
-import { openTestStore, startModelNode, whenFleet, type ModelNode } from "./model-nodes.ts";
+import { openTestStore, startModelNode, waitForFleet, type ModelNode } from "./model-nodes.ts";
 
-const limit = 30_000;
+const timeout = 30_000;
 
 /** Returns a model's entry in `/api/tags`; undefined if there is none. */
-async function tagOf(url: string, name: string): Promise<{ digest: string; modified_at: string } | undefined> {
+async function fetchTag(url: string, name: string): Promise<{ digest: string; modified_at: string } | undefined> {
   const response = await fetch(`${url}/api/tags`);
   const { models } = (await response.json()) as { models: { name: string; digest: string; modified_at: string }[] };
   return models.find((model) => model.name === name);
@@ -43,7 +43,11 @@ async function twoNodes(t: TestContext): Promise<[ModelNode, ModelNode]> {
   const store = await openTestStore(t);
   const first = await startModelNode(t, { nodeId: "node-1", store, others: [] });
   const second = await startModelNode(t, { nodeId: "node-2", store, others: [first] });
-  await whenFleet(first.fleet, () => first.fleet.list().filter(({ healthy }) => healthy).length === 2, "two backends");
+  await waitForFleet(
+    first.fleet,
+    () => first.fleet.list().filter(({ healthy }) => healthy).length === 2,
+    "two backends",
+  );
   return [first, second];
 }
 
@@ -51,8 +55,8 @@ test("replicates a new model to the other node as blocks, and a newer version to
   const [first, second] = await twoNodes(t);
   await provideTinyModel(first.ollama.url, "tiny");
   await first.fleet.refresh("local");
-  await whenFleet(second.fleet, () => copies(second, "tiny:latest").length === 2, "two copies");
-  const [made, copied] = await Promise.all([first, second].map(({ ollama }) => tagOf(ollama.url, "tiny:latest")));
+  await waitForFleet(second.fleet, () => copies(second, "tiny:latest").length === 2, "two copies");
+  const [made, copied] = await Promise.all([first, second].map(({ ollama }) => fetchTag(ollama.url, "tiny:latest")));
   assert.equal(copied?.digest, made?.digest);
   const younger = Date.parse(copied?.modified_at ?? "") - Date.parse(made?.modified_at ?? "");
   assert.ok(younger <= 0 && younger >= -2, `the copy is ${younger} ms younger`);
@@ -64,10 +68,10 @@ test("replicates a new model to the other node as blocks, and a newer version to
 
   await provideTinyModel(first.ollama.url, "tiny", { seed: 8 });
   await first.fleet.refresh("local");
-  const newer = await tagOf(first.ollama.url, "tiny:latest");
+  const newer = await fetchTag(first.ollama.url, "tiny:latest");
   assert.notEqual(newer?.digest, made?.digest);
-  await until("the newer version on the other", limit, async () =>
-    (await tagOf(second.ollama.url, "tiny:latest"))?.digest === newer?.digest ? true : undefined,
+  await until("the newer version on the other", timeout, async () =>
+    (await fetchTag(second.ollama.url, "tiny:latest"))?.digest === newer?.digest ? true : undefined,
   );
   assert.ok((await generate(second.ollama.url, "tiny")) > 0);
   // The transfer leaves no temporary files.
@@ -91,13 +95,13 @@ test("rejects a corrupted block, and completes the copy once the block is repair
   await writeFile(join(blobs, weights.name), damaged);
   await first.fleet.refresh("local");
   await second.start();
-  const failed = await until("a refusal", limit, () =>
+  const failed = await until("a refusal", timeout, () =>
     Promise.resolve(second.records.find(({ msg }) => String(msg).startsWith("a copy of tiny:latest could not"))),
   );
   assert.match(String(failed["reason"]), /refused and deleted: node-1: what it sent makes another digest/);
-  assert.equal(await tagOf(second.ollama.url, "tiny:latest"), undefined);
+  assert.equal(await fetchTag(second.ollama.url, "tiny:latest"), undefined);
   await writeFile(join(blobs, weights.name), weights.data);
-  await whenFleet(second.fleet, () => copies(second, "tiny:latest").length === 2, "two copies");
+  await waitForFleet(second.fleet, () => copies(second, "tiny:latest").length === 2, "two copies");
   assert.ok((await generate(second.ollama.url, "tiny")) > 0);
   assert.match(await second.metrics.text(), /model_transfers_total\{way="blocks",outcome="failed"\} [1-9]/);
 });
@@ -106,21 +110,21 @@ test("a model that was deleted while a node was down does not return with that n
   const [first, second] = await twoNodes(t);
   await provideTinyModel(first.ollama.url, "tiny");
   await first.fleet.refresh("local");
-  await whenFleet(second.fleet, () => copies(second, "tiny:latest").length === 2, "two copies");
+  await waitForFleet(second.fleet, () => copies(second, "tiny:latest").length === 2, "two copies");
   await second.stop();
   await first.keeping.markDeleted("tiny");
-  await whenFleet(first.fleet, () => copies(first, "tiny:latest").length === 0, "no copy on the first");
-  assert.notEqual(await tagOf(second.ollama.url, "tiny:latest"), undefined);
+  await waitForFleet(first.fleet, () => copies(first, "tiny:latest").length === 0, "no copy on the first");
+  assert.notEqual(await fetchTag(second.ollama.url, "tiny:latest"), undefined);
   await second.start();
-  await until("no copy on the second", limit, async () =>
-    (await tagOf(second.ollama.url, "tiny:latest")) === undefined ? true : undefined,
+  await until("no copy on the second", timeout, async () =>
+    (await fetchTag(second.ollama.url, "tiny:latest")) === undefined ? true : undefined,
   );
-  assert.equal(await tagOf(first.ollama.url, "tiny:latest"), undefined);
+  assert.equal(await fetchTag(first.ollama.url, "tiny:latest"), undefined);
   // Once recreated, the model behaves like any other.
   await provideTinyModel(first.ollama.url, "tiny", { seed: 9 });
   await first.keeping.clearTombstone("tiny");
   await first.fleet.refresh("local");
-  await whenFleet(second.fleet, () => copies(second, "tiny:latest").length === 2, "two copies again");
+  await waitForFleet(second.fleet, () => copies(second, "tiny:latest").length === 2, "two copies again");
 });
 
 test("keeps a model in inference.preload loaded indefinitely", async (t) => {
@@ -129,12 +133,12 @@ test("keeps a model in inference.preload loaded indefinitely", async (t) => {
   await provideTinyModel(node.ollama.url, "tiny");
   await node.fleet.refresh("local");
   const loaded = () => node.fleet.find("node-1/local")?.models[0]?.loaded ?? null;
-  await whenFleet(node.fleet, () => loaded() !== null, "a loaded model");
+  await waitForFleet(node.fleet, () => loaded() !== null, "a loaded model");
   assert.ok(Date.parse(loaded()?.expiresAt ?? "") > Date.now() + 365 * 24 * 3_600_000);
 });
 
 /** Sets up a managed Ollama on a free port. */
-async function managed(t: TestContext) {
+async function setUpManagedOllama(t: TestContext) {
   const directory = await temporaryDirectory(t);
   const [port = 0] = await freePorts(1);
   const inference = {
@@ -146,7 +150,7 @@ async function managed(t: TestContext) {
 }
 
 test("restarts a killed managed Ollama automatically, with its models", async (t) => {
-  const { url, config } = await managed(t);
+  const { url, config } = await setUpManagedOllama(t);
   const server = new EngineSupervisor({
     engine: ollama,
     config: () => config,
@@ -155,27 +159,27 @@ test("restarts a killed managed Ollama automatically, with its models", async (t
   });
   t.after(() => server.stop());
   const running = (): Promise<number> =>
-    until("it runs", limit, () => {
+    until("it runs", timeout, () => {
       const { phase, pid } = server.state;
       return Promise.resolve(phase === "running" ? pid : undefined);
     });
   await server.start();
   const pid = await running();
   await provideTinyModel(url, "tiny");
-  const { digest } = (await tagOf(url, "tiny:latest")) ?? {};
+  const { digest } = (await fetchTag(url, "tiny:latest")) ?? {};
   assert.ok((await generate(url, "tiny")) > 0);
   process.kill(pid, "SIGKILL");
-  await until("it is gone", limit, () => Promise.resolve(server.state.phase === "running" ? undefined : true));
+  await until("it is gone", timeout, () => Promise.resolve(server.state.phase === "running" ? undefined : true));
   const next = await running();
   assert.notEqual(next, pid);
-  assert.equal((await tagOf(url, "tiny:latest"))?.digest, digest);
+  assert.equal((await fetchTag(url, "tiny:latest"))?.digest, digest);
   assert.ok((await generate(url, "tiny")) > 0);
   await server.stop();
-  assert.deepEqual(await groupOf([pid, next]), []);
+  assert.deepEqual(await listGroupProcesses([pid, next]), []);
 });
 
 test("the next node process stops a managed Ollama that outlived its node", async (t) => {
-  const { directory, url, port, config } = await managed(t);
+  const { directory, url, port, config } = await setUpManagedOllama(t);
   const file = join(import.meta.dirname, "..", "support", "ollama", "run-model-server.ts");
   const node = spawn(process.execPath, [file, directory, String(port), config.inference.modelServer.binary ?? ""], {
     stdio: ["ignore", "pipe", "inherit"],
@@ -191,15 +195,15 @@ test("the next node process stops a managed Ollama that outlived its node", asyn
   const server = new EngineSupervisor({ engine: ollama, config: () => config, environment: process.env, log });
   t.after(() => server.stop());
   await server.start();
-  await until("it runs", limit, () => Promise.resolve(server.state.phase === "running" ? true : undefined));
+  await until("it runs", timeout, () => Promise.resolve(server.state.phase === "running" ? true : undefined));
   assert.notEqual(server.state.pid, pid);
-  assert.deepEqual(await groupOf([pid]), []);
+  assert.deepEqual(await listGroupProcesses([pid]), []);
   assert.ok(records.some(({ msg }) => String(msg).includes("of an earlier run")));
   await server.stop();
 });
 
 /** Returns the processes in these process groups. */
-async function groupOf(groups: readonly number[]): Promise<number[]> {
+async function listGroupProcesses(groups: readonly number[]): Promise<number[]> {
   const names = (await readdir("/proc")).filter((name) => /^\d+$/.test(name));
   const found = await Promise.all(
     names.map(async (name) => {

@@ -8,9 +8,9 @@ import { copyModels, startOllama, type RunningOllama } from "../support/ollama/o
 import { provideTinyModel } from "../support/ollama/tiny-model.ts";
 import { RunningCluster } from "../support/running-cluster.ts";
 import { until } from "../support/until.ts";
-import { writeMember } from "./cluster-gateway.ts";
-import { GatewayClient, stateLimit } from "./gateway.ts";
-import { StreamLoad, tally, type Ending } from "./stream-load.ts";
+import { writeMemberConfig } from "./cluster-gateway.ts";
+import { GatewayClient, stateTimeout } from "./gateway.ts";
+import { StreamLoad, tally, type RequestResult } from "./stream-load.ts";
 
 /** Exceeds the model servers' total concurrency, so that some requests are queued. */
 const clients = 8;
@@ -23,7 +23,7 @@ interface Member {
 }
 
 async function start(t: TestContext, count: number): Promise<{ nodes: RunningCluster; members: Member[] }> {
-  const nodes = await RunningCluster.make(t, count);
+  const nodes = await RunningCluster.create(t, count);
   const members: Member[] = [];
   t.after(() => Promise.all(members.map(({ ollama }) => ollama.stop())));
   for (const id of nodes.others()) {
@@ -32,7 +32,7 @@ async function start(t: TestContext, count: number): Promise<{ nodes: RunningClu
     members.push({ id, ollama });
     if (first !== undefined) await copyModels(first.ollama, ollama);
     else await provideTinyModel(ollama.url, "tiny", { parameters: { num_predict: tokens } });
-    await writeMember(nodes, id, {
+    await writeMemberConfig(nodes, id, {
       fault_tolerance: { redundancy: { enabled: false }, health_check_interval: "5s" },
       inference: {
         backends: [{ name: "local", url: ollama.url, max_concurrent: 2 }],
@@ -44,25 +44,30 @@ async function start(t: TestContext, count: number): Promise<{ nodes: RunningClu
     nodes.launch(id);
   }
   await nodes.ready();
-  for (const { id } of members) await seesHealthy(nodes, id, count);
+  for (const { id } of members) await waitForHealthy(nodes, id, count);
   return { nodes, members };
 }
 
-function seesHealthy(nodes: RunningCluster, id: string, count: number): Promise<unknown> {
-  return until(`${id} sees ${count} healthy model servers`, stateLimit, async () => {
-    const backends = await new GatewayClient(nodes.place(id).url).backends();
+function waitForHealthy(nodes: RunningCluster, id: string, count: number): Promise<unknown> {
+  return until(`${id} sees ${count} healthy model servers`, stateTimeout, async () => {
+    const backends = await new GatewayClient(nodes.setup(id).url).backends();
     return backends.filter(({ healthy }) => healthy).length === count || undefined;
   });
 }
 
 /** Asserts that only streams that had started before the kill ended with an error. */
-function assertOnlyBegunOnesFailed(t: TestContext, what: string, endings: readonly Ending[], killed: number): void {
-  t.diagnostic(`${what}: ${tally(endings)}`);
-  const after = endings.filter(({ asked }) => asked > killed);
+function assertOnlyStartedStreamsFailed(
+  t: TestContext,
+  what: string,
+  results: readonly RequestResult[],
+  killed: number,
+): void {
+  t.diagnostic(`${what}: ${tally(results)}`);
+  const after = results.filter(({ asked }) => asked > killed);
   t.diagnostic(`${what}: asked after the kill: ${tally(after)}`);
-  const wrong = endings.filter(({ how }) => how === "refused" || how === "broken");
+  const wrong = results.filter(({ how }) => how === "refused" || how === "broken");
   assert.deepEqual(wrong, []);
-  const cut = endings.filter(({ how }) => how === "error-record");
+  const cut = results.filter(({ how }) => how === "error-record");
   assert.ok(
     cut.every(({ asked, began }) => began && asked < killed),
     JSON.stringify(cut),
@@ -74,16 +79,16 @@ function assertOnlyBegunOnesFailed(t: TestContext, what: string, endings: readon
 
 test("survives losing half of all model servers under load", async (t) => {
   const { nodes, members } = await start(t, 3);
-  const urls = members.map(({ id }) => nodes.place(id).url);
+  const urls = members.map(({ id }) => nodes.setup(id).url);
   const load = new StreamLoad({ urls: () => urls, model: "tiny", clients });
-  await load.more(3 * clients);
+  await load.waitForMore(3 * clients);
   // Two of three: more than half.
   const [, ...victims] = members;
   const killed = performance.now();
   await Promise.all(victims.map(({ ollama }) => ollama.kill()));
-  await load.more(3 * clients);
-  assertOnlyBegunOnesFailed(t, "two of three model servers killed", await load.stop(), killed);
-  for (const { id } of members) await seesHealthy(nodes, id, 1);
+  await load.waitForMore(3 * clients);
+  assertOnlyStartedStreamsFailed(t, "two of three model servers killed", await load.stop(), killed);
+  for (const { id } of members) await waitForHealthy(nodes, id, 1);
 });
 
 test("survives losing an entire node and its model server under load", async (t) => {
@@ -91,12 +96,12 @@ test("survives losing an entire node and its model server under load", async (t)
   const [victim, ...rest] = members;
   assert.ok(victim !== undefined);
   // The victim's own clients lose their connection. What matters are the requests that other nodes forwarded to it.
-  const urls = rest.map(({ id }) => nodes.place(id).url);
+  const urls = rest.map(({ id }) => nodes.setup(id).url);
   const load = new StreamLoad({ urls: () => urls, model: "tiny", clients });
-  await load.more(3 * clients);
+  await load.waitForMore(3 * clients);
   const killed = performance.now();
   await Promise.all([nodes.kill(victim.id), victim.ollama.kill()]);
-  await load.more(3 * clients);
-  assertOnlyBegunOnesFailed(t, "one of three nodes killed", await load.stop(), killed);
+  await load.waitForMore(3 * clients);
+  assertOnlyStartedStreamsFailed(t, "one of three nodes killed", await load.stop(), killed);
   await nodes.ready(rest.map(({ id }) => id));
 });

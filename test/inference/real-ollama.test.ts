@@ -39,7 +39,7 @@ test("clients", async (t) => {
 
   await t.test("the openai client gets the vector that Ollama computed", async () => {
     const { data } = await openai.embeddings.create({ model: "tiny", input: ["a", "the node"] });
-    const { embeddings } = await direct.yes<{ embeddings: number[][] }>("/api/embed", {
+    const { embeddings } = await direct.expectOk<{ embeddings: number[][] }>("/api/embed", {
       model: "tiny",
       input: ["a", "the node"],
     });
@@ -63,7 +63,7 @@ test("clients", async (t) => {
     ] as const;
     for (const [own, path, text] of routes) {
       const options = { temperature: 0, num_predict: 8 };
-      const whole = await gateway.yes<{ prompt_eval_count: number; eval_count: number }>(own, {
+      const whole = await gateway.expectOk<{ prompt_eval_count: number; eval_count: number }>(own, {
         model: "tiny",
         ...text,
         options,
@@ -73,8 +73,8 @@ test("clients", async (t) => {
         const before = await counted();
         const body = { model: "tiny", ...text, temperature: 0, max_tokens: 8, stream: true, stream_options: wish };
         const [through, plain] = [
-          await gateway.send(path, body).then(timeless),
-          await direct.send(path, body).then(timeless),
+          await gateway.send(path, body).then(withoutVolatileFields),
+          await direct.send(path, body).then(withoutVolatileFields),
         ];
         assert.equal(through, plain);
         assert.equal((await counted()) - before, whole.prompt_eval_count + whole.eval_count, path);
@@ -91,21 +91,25 @@ test("clients", async (t) => {
   await t.test(
     "treats invalid requests for which Ollama returns 500 as client errors, and blocks nothing",
     async () => {
-      const mistakes = [
+      const invalidRequests = [
         { options: { num_ctx: "x" } },
         { format: "yaml" },
         { format: { type: "nothing" } },
         { template: "{{" },
       ];
       for (let round = 0; round < 14; round += 1) {
-        for (const mistake of mistakes) {
-          const answer = await gateway.send("/api/generate", {
+        for (const mistake of invalidRequests) {
+          const response = await gateway.send("/api/generate", {
             model: "tiny",
             prompt: "a",
             stream: round % 2 === 0,
             ...mistake,
           });
-          assert.equal(answer.status, 400, `${JSON.stringify(mistake)}: ${await errorText("/api/generate", answer)}`);
+          assert.equal(
+            response.status,
+            400,
+            `${JSON.stringify(mistake)}: ${await errorText("/api/generate", response)}`,
+          );
         }
       }
       assert.equal((await gateway.generate()).status, 200);
@@ -115,11 +119,11 @@ test("clients", async (t) => {
 
   await t.test("does not forward headers that Ollama would reject", async () => {
     const headers = { expect: "100-continue", origin: "https://chat.example", host: "api.example" };
-    const asked = request(`${gateway.url}/api/chat`, { method: "POST", headers });
-    asked.once("continue", () => asked.end(JSON.stringify({ model: "tiny", messages })));
-    const [answer] = (await once(asked, "response")) as [IncomingMessage];
-    await answer.toArray();
-    assert.deepEqual([answer.statusCode, answer.headers["access-control-allow-origin"]], [200, headers.origin]);
+    const outgoing = request(`${gateway.url}/api/chat`, { method: "POST", headers });
+    outgoing.once("continue", () => outgoing.end(JSON.stringify({ model: "tiny", messages })));
+    const [response] = (await once(outgoing, "response")) as [IncomingMessage];
+    await response.toArray();
+    assert.deepEqual([response.statusCode, response.headers["access-control-allow-origin"]], [200, headers.origin]);
   });
 
   await t.test("a keep_alive survives requests without one, and health checks", async () => {
@@ -152,8 +156,8 @@ test("clients", async (t) => {
 });
 
 /** Returns the response body without the fields that differ between responses. */
-async function timeless(answer: Response): Promise<string> {
-  return (await answer.text()).replaceAll(/"id":"[^"]*"|"created":\d+/g, "");
+async function withoutVolatileFields(response: Response): Promise<string> {
+  return (await response.text()).replaceAll(/"id":"[^"]*"|"created":\d+/g, "");
 }
 
 test("loads each of two context sizes, or of two models when only one fits, just once", async (t) => {

@@ -6,8 +6,8 @@
  */
 import { readdir } from "node:fs/promises";
 import { setTimeout as delay } from "node:timers/promises";
-import { makePlace, spawnNode } from "../support/running-cluster.ts";
-import { rssOf } from "../bench/measure.ts";
+import { createNodeSetup, spawnNode } from "../support/running-cluster.ts";
+import { readRssMegabytes } from "../bench/measure.ts";
 import { startMockProcess, type MockProcess } from "../support/mock-ollama/process.ts";
 import { until } from "../support/until.ts";
 
@@ -18,7 +18,7 @@ const allowedGrowth = 0.1;
 const defaultRate = 160;
 const samplesPerFifth = 40;
 /** Only samples from this final fraction of a fifth count. */
-const windowShare = 0.5;
+const windowFraction = 0.5;
 
 export interface SoakOptions {
   seconds: number;
@@ -26,7 +26,7 @@ export interface SoakOptions {
   rate?: number;
 }
 
-export interface Held {
+export interface ResourceUsage {
   /** The minimum of the samples, which reflects usage right after garbage collection. */
   rssMegabytes: number;
   heapMegabytes: number;
@@ -40,8 +40,8 @@ export interface SoakReport {
   requests: number;
   /** Request counts by kind and outcome. */
   endings: Record<string, number>;
-  first: Held;
-  last: Held;
+  first: ResourceUsage;
+  last: ResourceUsage;
   /** Fractions: 0.05 means 5 % more. */
   growth: { rss: number; heap: number; handles: number };
   /** Empty if the run passed. */
@@ -79,7 +79,7 @@ export async function soak({ seconds, rate = defaultRate }: SoakOptions): Promis
     startMockProcess({ ...behaviour, seed: 1 }),
     startMockProcess({ ...behaviour, seed: 2 }),
   ]);
-  const place = await makePlace({
+  const place = await createNodeSetup({
     system: "ollamamax",
     fault_tolerance: { redundancy: { enabled: false } },
     inference: {
@@ -94,13 +94,17 @@ export async function soak({ seconds, rate = defaultRate }: SoakOptions): Promis
       ended = code;
     });
     try {
-      await until("the node answers", 30_000, async () => (await ask(place.url, "whole", 0)) === "200" || undefined);
+      await until(
+        "the node answers",
+        30_000,
+        async () => (await sendRequest(place.url, "whole", 0)) === "200" || undefined,
+      );
       const { pid = 0 } = node.process;
       const traffic = sendTraffic(place.url, seconds, rate);
       const samples = await takeSamples({ pid, metricsUrl: place.metricsUrl, seconds });
-      const endings = await traffic;
+      const outcomes = await traffic;
       if (ended !== undefined) throw new Error(`the node ended with ${ended}: ${node.errors()}`);
-      return reportOf({ seconds, rate, endings, samples, left: await leftAtWork(mocks) });
+      return buildReport({ seconds, rate, endings: outcomes, samples, left: await countOrphanedRequests(mocks) });
     } finally {
       node.process.kill("SIGTERM");
       await node.ended;
@@ -112,16 +116,16 @@ export async function soak({ seconds, rate = defaultRate }: SoakOptions): Promis
 }
 
 async function sendTraffic(url: string, seconds: number, rate: number): Promise<Record<string, number>> {
-  const endings: Record<string, number> = {};
+  const outcomes: Record<string, number> = {};
   const open = new Set<Promise<void>>();
   const begin = performance.now();
   for (let next = 0; ;) {
     const due = Math.min(((performance.now() - begin) * rate) / 1_000, seconds * rate);
     for (; next < due; next += 1) {
       const kind = kinds[next % kinds.length] ?? "whole";
-      const request = ask(url, kind, next).then((how) => {
-        const name = `${kind}: ${how}`;
-        endings[name] = (endings[name] ?? 0) + 1;
+      const request = sendRequest(url, kind, next).then((outcome) => {
+        const name = `${kind}: ${outcome}`;
+        outcomes[name] = (outcomes[name] ?? 0) + 1;
         open.delete(request);
       });
       open.add(request);
@@ -130,14 +134,14 @@ async function sendTraffic(url: string, seconds: number, rate: number): Promise<
     await delay(5);
   }
   await Promise.all(open);
-  return endings;
+  return outcomes;
 }
 
 /** Sends one request. @returns its status or outcome */
-async function ask(url: string, kind: Kind, number: number): Promise<string> {
-  const gone = new AbortController();
+async function sendRequest(url: string, kind: Kind, number: number): Promise<string> {
+  const abort = new AbortController();
   const messages = [{ role: "user", content: `question ${number % 5_000}` }];
-  const questions: Readonly<Record<Kind, [path: string, body: unknown]>> = {
+  const requests: Readonly<Record<Kind, [path: string, body: unknown]>> = {
     stream: number % 2 === 0 ? ["/api/chat", { model: "tiny", messages }] : openAiStream(messages),
     whole: ["/api/generate", { model: "tiny", prompt: `question ${number}`, stream: false }],
     embed: ["/api/embed", { model: "tiny", input: `text ${number}` }],
@@ -145,21 +149,21 @@ async function ask(url: string, kind: Kind, number: number): Promise<string> {
     "unknown-model": ["/api/generate", { model: `model-${number}`, prompt: "hello" }],
     malformed: ["/v1/chat/completions", '{"model": '],
   };
-  const [path, body] = questions[kind];
+  const [path, body] = requests[kind];
   try {
-    const answer = await fetch(`${url}${path}`, {
+    const response = await fetch(`${url}${path}`, {
       method: "POST",
       headers: { "content-type": "application/json" },
       body: typeof body === "string" ? body : JSON.stringify(body),
-      signal: gone.signal,
+      signal: abort.signal,
     });
-    if (kind === "hang-up" && answer.ok) {
-      await answer.body?.getReader().read();
-      gone.abort();
+    if (kind === "hang-up" && response.ok) {
+      await response.body?.getReader().read();
+      abort.abort();
       return "hung up";
     }
-    const text = await answer.text();
-    return answer.ok && /^(?:data: )?\{"error":/m.test(text) ? "error record" : String(answer.status);
+    const text = await response.text();
+    return response.ok && /^(?:data: )?\{"error":/m.test(text) ? "error record" : String(response.status);
   } catch {
     return "broken";
   }
@@ -183,12 +187,12 @@ async function takeSamples(parts: { pid: number; metricsUrl: string; seconds: nu
 async function sample({ pid, metricsUrl }: { pid: number; metricsUrl: string }, at: number): Promise<Sample> {
   const text = await (await fetch(`${metricsUrl}/metrics`)).text();
   const heap = Number(/^\S*nodejs_heap_size_used_bytes(?:\{\S*\})? (\S+)$/m.exec(text)?.[1] ?? Number.NaN) / 2 ** 20;
-  const [rss, handles] = await Promise.all([rssOf(pid), readdir(`/proc/${pid}/fd`)]);
+  const [rss, handles] = await Promise.all([readRssMegabytes(pid), readdir(`/proc/${pid}/fd`)]);
   return { at, rss, heap, handles: handles.length };
 }
 
 /** Counts the requests still running on model servers after all clients left. Must be 0: abandoned work is cancelled. */
-async function leftAtWork(mocks: readonly MockProcess[]): Promise<number> {
+async function countOrphanedRequests(mocks: readonly MockProcess[]): Promise<number> {
   try {
     return await until("model servers have ended what nobody waits for", 10_000, async () => {
       const counts = await Promise.all(mocks.map((mock) => mock.counts()));
@@ -201,29 +205,29 @@ async function leftAtWork(mocks: readonly MockProcess[]): Promise<number> {
 }
 
 /** Returns the usage at the end of a fifth, counted from 1. */
-function heldAtEndOf(fifth: number, samples: readonly Sample[]): Held {
+function usageAtEndOf(fifth: number, samples: readonly Sample[]): ResourceUsage {
   const end = fifth / 5;
-  const window = samples.filter(({ at }) => at <= end + 1e-9 && at > end - windowShare / 5);
-  const least = (values: number[]): number => Math.round(Math.min(...values) * 10) / 10;
+  const window = samples.filter(({ at }) => at <= end + 1e-9 && at > end - windowFraction / 5);
+  const minimum = (values: number[]): number => Math.round(Math.min(...values) * 10) / 10;
   const handles = window.map((one) => one.handles).sort((a, b) => a - b);
   return {
-    rssMegabytes: least(window.map(({ rss }) => rss)),
-    heapMegabytes: least(window.map(({ heap }) => heap)),
+    rssMegabytes: minimum(window.map(({ rss }) => rss)),
+    heapMegabytes: minimum(window.map(({ heap }) => heap)),
     handles: handles[handles.length >> 1] ?? 0,
   };
 }
 
-function reportOf(parts: {
+function buildReport(parts: {
   seconds: number;
   rate: number;
   endings: Record<string, number>;
   samples: readonly Sample[];
   left: number;
 }): SoakReport {
-  const { seconds, rate, endings, samples, left } = parts;
-  const first = heldAtEndOf(1, samples);
-  const last = heldAtEndOf(5, samples);
-  const share = (of: (held: Held) => number): number => Number((of(last) / of(first) - 1).toFixed(3));
+  const { seconds, rate, endings: outcomes, samples, left } = parts;
+  const first = usageAtEndOf(1, samples);
+  const last = usageAtEndOf(5, samples);
+  const share = (of: (usage: ResourceUsage) => number): number => Number((of(last) / of(first) - 1).toFixed(3));
   const growth = {
     rss: share(({ rssMegabytes }) => rssMegabytes),
     heap: share(({ heapMegabytes }) => heapMegabytes),
@@ -233,27 +237,27 @@ function reportOf(parts: {
     ...Object.entries(growth)
       .filter(([, value]) => !(value <= allowedGrowth))
       .map(([name, value]) => `${name} grew by ${(value * 100).toFixed(1)} %`),
-    ...wrongEndings(endings, seconds * rate),
+    ...findUnexpectedOutcomes(outcomes, seconds * rate),
     ...(left === 0 ? [] : [`model servers still worked on ${left} requests that nobody waited for`]),
   ];
-  const requests = Object.values(endings).reduce((sum, count) => sum + count, 0);
-  return { seconds, rate, requests, endings, first, last, growth, problems };
+  const requests = Object.values(outcomes).reduce((sum, count) => sum + count, 0);
+  return { seconds, rate, requests, endings: outcomes, first, last, growth, problems };
 }
 
-const rightEnding =
+const expectedOutcome =
   /^(?:(?:stream|whole|embed): 200|stream: error record|hang-up: hung up|unknown-model: 404|malformed: 400)$/;
 
 /** Occurs if a model fails, or if both model servers fail in a row. */
-const unluckyEnding = /^(?:stream|whole|embed|hang-up): (?:50[0234]|broken)$/;
-const allowedUnlucky = 0.01;
+const toleratedFailure = /^(?:stream|whole|embed|hang-up): (?:50[0234]|broken)$/;
+const maxFailureRatio = 0.01;
 
-function wrongEndings(endings: Readonly<Record<string, number>>, requests: number): string[] {
-  const entries = Object.entries(endings).filter(([name]) => !rightEnding.test(name));
-  const unlucky = entries.filter(([name]) => unluckyEnding.test(name));
-  const share = unlucky.reduce((sum, [, count]) => sum + count, 0) / requests;
+function findUnexpectedOutcomes(outcomes: Readonly<Record<string, number>>, requests: number): string[] {
+  const entries = Object.entries(outcomes).filter(([name]) => !expectedOutcome.test(name));
+  const tolerated = entries.filter(([name]) => toleratedFailure.test(name));
+  const share = tolerated.reduce((sum, [, count]) => sum + count, 0) / requests;
   return [
-    ...entries.filter((entry) => !unlucky.includes(entry)).map(([name, count]) => `${count} of ${name}`),
-    ...(share <= allowedUnlucky ? [] : [`${(share * 100).toFixed(2)} % failed though another model server was there`]),
+    ...entries.filter((entry) => !tolerated.includes(entry)).map(([name, count]) => `${count} of ${name}`),
+    ...(share <= maxFailureRatio ? [] : [`${(share * 100).toFixed(2)} % failed though another model server was there`]),
   ];
 }
 

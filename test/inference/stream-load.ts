@@ -1,6 +1,6 @@
 /** Clients that continuously request streams and record the result of each request. */
 
-export interface Ending {
+export interface RequestResult {
   /** HTTP status; 0 if there was no response. */
   status: number;
   /**
@@ -18,7 +18,7 @@ export interface Ending {
   detail: string;
 }
 
-const questions = [
+const endpoints = [
   { path: "/api/generate", body: (text: string) => ({ prompt: text }), last: /"done":true/, error: /^\{"error":"/m },
   { path: "/api/chat", body: chat, last: /"done":true/, error: /^\{"error":"/m },
   {
@@ -34,7 +34,7 @@ function chat(text: string): { messages: { role: string; content: string }[] } {
 }
 
 export class StreamLoad {
-  readonly endings: Ending[] = [];
+  readonly endings: RequestResult[] = [];
   readonly #urls: () => readonly string[];
   readonly #model: string;
   readonly #clients: Promise<void>[];
@@ -46,11 +46,11 @@ export class StreamLoad {
   constructor({ urls, model, clients }: { urls: () => readonly string[]; model: string; clients: number }) {
     this.#urls = urls;
     this.#model = model;
-    this.#clients = Array.from({ length: clients }, () => this.#client());
+    this.#clients = Array.from({ length: clients }, () => this.#runClient());
   }
 
   /** Waits until this many more requests have finished. */
-  async more(count: number): Promise<void> {
+  async waitForMore(count: number): Promise<void> {
     const wanted = this.endings.length + count;
     while (this.endings.length < wanted && !this.#stopped) {
       await new Promise<void>((resolve) => {
@@ -60,54 +60,61 @@ export class StreamLoad {
   }
 
   /** Stops after the in-flight requests have finished. */
-  async stop(): Promise<Ending[]> {
+  async stop(): Promise<RequestResult[]> {
     this.#stopped = true;
     await Promise.all(this.#clients);
     return this.endings;
   }
 
-  async #client(): Promise<void> {
+  async #runClient(): Promise<void> {
     while (!this.#stopped) {
       const urls = this.#urls();
       const turn = (this.#turn += 1);
       const url = urls[turn % urls.length];
       if (url === undefined) throw new Error("there is no node to ask");
-      this.endings.push(await this.#ask(url, turn));
-      for (const told of this.#waiting.splice(0)) told();
+      this.endings.push(await this.#send(url, turn));
+      for (const resolve of this.#waiting.splice(0)) resolve();
     }
   }
 
-  async #ask(url: string, turn: number): Promise<Ending> {
-    const question = questions[turn % questions.length] ?? questions[0];
-    const ending: Ending = { status: 0, how: "broken", began: false, asked: performance.now(), ended: 0, detail: "" };
+  async #send(url: string, turn: number): Promise<RequestResult> {
+    const endpoint = endpoints[turn % endpoints.length] ?? endpoints[0];
+    const result: RequestResult = {
+      status: 0,
+      how: "broken",
+      began: false,
+      asked: performance.now(),
+      ended: 0,
+      detail: "",
+    };
     let text = "";
     try {
-      const answer = await fetch(`${url}${question.path}`, {
+      const response = await fetch(`${url}${endpoint.path}`, {
         method: "POST",
         headers: { "content-type": "application/json" },
-        body: JSON.stringify({ model: this.#model, ...question.body(`question ${turn}: the node is up`) }),
+        body: JSON.stringify({ model: this.#model, ...endpoint.body(`question ${turn}: the node is up`) }),
         signal: AbortSignal.timeout(120_000),
       });
-      ending.status = answer.status;
+      result.status = response.status;
       const decoder = new TextDecoder();
-      for await (const part of answer.body ?? []) {
-        ending.began ||= answer.ok;
+      for await (const part of response.body ?? []) {
+        result.began ||= response.ok;
         text += decoder.decode(part as Uint8Array, { stream: true });
       }
-      if (!answer.ok) ending.how = text.includes('"error"') ? "refused" : "broken";
-      else if (question.last.test(text)) ending.how = "whole";
-      else if (question.error.test(text)) ending.how = "error-record";
+      if (!response.ok) result.how = text.includes('"error"') ? "refused" : "broken";
+      else if (endpoint.last.test(text)) result.how = "whole";
+      else if (endpoint.error.test(text)) result.how = "error-record";
     } catch (error) {
-      ending.detail = error instanceof Error ? `${error.message} ${String(error.cause)}` : String(error);
+      result.detail = error instanceof Error ? `${error.message} ${String(error.cause)}` : String(error);
     }
-    ending.ended = performance.now();
-    if (ending.how !== "whole") ending.detail += ` ${question.path} ${ending.status} ${text.slice(-300)}`;
-    return ending;
+    result.ended = performance.now();
+    if (result.how !== "whole") result.detail += ` ${endpoint.path} ${result.status} ${text.slice(-300)}`;
+    return result;
   }
 }
 
 /** Summarizes the results in one line. */
-export function tally(endings: readonly Ending[]): string {
-  const count = (how: Ending["how"]): number => endings.filter((ending) => ending.how === how).length;
+export function tally(endings: readonly RequestResult[]): string {
+  const count = (how: RequestResult["how"]): number => endings.filter((result) => result.how === how).length;
   return `${endings.length} requests: ${count("whole")} whole, ${count("error-record")} ended with an error record after they had begun, ${count("refused")} refused before, ${count("broken")} broken off without a word`;
 }

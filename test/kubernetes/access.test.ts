@@ -61,7 +61,7 @@ test("the tryIt command works unchanged", async () => {
 
 test("nodes see the clients' real addresses", async () => {
   await status("/api/v1/kv", { "x-api-key": "a-key-that-nobody-has" });
-  const refusal = await until("the refusal is in the audit log", 30_000, async () => {
+  const rejection = await until("the refusal is in the audit log", 30_000, async () => {
     const log = await stack.kubectl("logs", `${clusterName}-1`);
     return log.split("\n").findLast((line) => line.includes('"outcome":"unauthorized"'));
   });
@@ -69,7 +69,7 @@ test("nodes see the clients' real addresses", async () => {
     ...["get", "pods", "--selector", "app.kubernetes.io/component=load-balancer"],
     ...["--output", "jsonpath={.items[*].status.podIP}"],
   );
-  const { from } = JSON.parse(refusal) as { from: string };
+  const { from } = JSON.parse(rejection) as { from: string };
   assert.ok(!balancers.split(" ").includes(from), `${from} is a load balancer`);
 });
 

@@ -8,7 +8,7 @@ import { parse, stringify } from "yaml";
 import { startKubernetes, type Kubernetes } from "../support/kubernetes/cluster.ts";
 import { temporaryFolder } from "../support/temporary.ts";
 import { timed } from "../support/until.ts";
-import { consumerProgram } from "../support/pulumi-project.ts";
+import { createConsumerStack } from "../support/pulumi-project.ts";
 
 const resources = new AsyncDisposableStack();
 let kubernetes: Kubernetes;
@@ -54,7 +54,7 @@ after(() => resources.disposeAsync());
 async function project(text: string): Promise<Stack> {
   const folder = temporaryFolder();
   resources.use(folder);
-  return consumerProgram(folder.path, text);
+  return createConsumerStack(folder.path, text);
 }
 
 const head = () => `

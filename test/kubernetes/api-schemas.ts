@@ -36,36 +36,39 @@ export async function writeSchemas(kubernetes: Kubernetes, folder: string, versi
       // For kubeconform, the group of `v1` is `v1`.
       const directory = join(folder, only.group === "" ? only.version : only.group, only.version);
       await mkdir(directory, { recursive: true });
-      await writeFile(join(directory, `${only.kind.toLowerCase()}.json`), JSON.stringify(whole(name, all)));
+      await writeFile(join(directory, `${only.kind.toLowerCase()}.json`), JSON.stringify(bundleSchema(name, all)));
     }
   }
 }
 
 /** Returns a schema together with all the schemas that it references. */
-function whole(name: string, all: Readonly<Record<string, Schema>>): Schema {
+function bundleSchema(name: string, all: Readonly<Record<string, Schema>>): Schema {
   const definitions: Record<string, unknown> = {};
   const add = (wanted: string) => {
     if (wanted in definitions) return;
     definitions[wanted] = true;
-    definitions[wanted] = strict(all[wanted] ?? {}, add);
+    definitions[wanted] = toStrictSchema(all[wanted] ?? {}, add);
   };
   add(name);
   return { $schema: "http://json-schema.org/draft-07/schema#", $ref: `#/definitions/${name}`, definitions };
 }
 
 /** Returns the schema with unknown fields forbidden. Calls `onReference` for each schema that it references. */
-function strict(value: unknown, refer: (name: string) => void): unknown {
-  if (Array.isArray(value)) return value.map((item) => strict(item, refer));
+function toStrictSchema(value: unknown, onReference: (name: string) => void): unknown {
+  if (Array.isArray(value)) return value.map((item) => toStrictSchema(item, onReference));
   if (!isMap(value)) return value;
   const result: Schema = {};
   for (const [key, item] of Object.entries(value)) {
     if (key === "properties" && isMap(item)) {
-      result[key] = Object.fromEntries(Object.entries(item).map(([name, schema]) => [name, strict(schema, refer)]));
+      result[key] = Object.fromEntries(
+        Object.entries(item).map(([name, schema]) => [name, toStrictSchema(schema, onReference)]),
+      );
     } else if (key === "$ref" && typeof item === "string") {
       const name = item.slice(referencePrefix.length);
-      refer(name);
+      onReference(name);
       result[key] = `#/definitions/${name}`;
-    } else if (key !== "description") result[key] = ["default", "enum"].includes(key) ? item : strict(item, refer);
+    } else if (key !== "description")
+      result[key] = ["default", "enum"].includes(key) ? item : toStrictSchema(item, onReference);
   }
   const closed =
     value["type"] === "object" &&

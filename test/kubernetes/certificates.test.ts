@@ -16,7 +16,7 @@ let stack: KubernetesStack;
 let address: string;
 
 /** A CA whose key changes on every renewal of its certificate. */
-const authority = [
+const caManifests = [
   { kind: "Issuer", metadata: { name: "self-signed" }, spec: { selfSigned: {} } },
   {
     kind: "Certificate",
@@ -50,7 +50,7 @@ before(async () => {
     manager.kill();
     await ended;
   });
-  await kubernetes.apply([{ apiVersion: "v1", kind: "Namespace", metadata: { name: clusterName } }, ...authority]);
+  await kubernetes.apply([{ apiVersion: "v1", kind: "Namespace", metadata: { name: clusterName } }, ...caManifests]);
   stack = await KubernetesStack.open(kubernetes);
   resources.defer(() => stack.remove());
   await stack.up(issued);
@@ -71,7 +71,7 @@ async function renew(name: string): Promise<void> {
 }
 
 /** Returns the fingerprints of the CAs that each member currently trusts. */
-function trusted(): Promise<string[]> {
+function getTrustedCas(): Promise<string[]> {
   const program =
     `const { X509Certificate: C } = require("node:crypto");` +
     `const text = require("node:fs").readFileSync("/var/lib/quorumkit/keys/ca.pem", "utf8");` +
@@ -81,10 +81,10 @@ function trusted(): Promise<string[]> {
 }
 
 /** Waits until all members trust exactly one CA that differs from `former`. */
-function untilAnother(t: TestContext, former: string): Promise<string> {
+function waitForNewCa(t: TestContext, former: string): Promise<string> {
   return timed(t, "another authority alone is trusted", () =>
     until("the former authority is dropped", 300_000, async () => {
-      const [first = "", ...others] = await trusted();
+      const [first = "", ...others] = await getTrustedCas();
       const settled = first !== former && !first.includes(",") && others.every((one) => one === first);
       return settled ? first : undefined;
     }),
@@ -92,28 +92,28 @@ function untilAnother(t: TestContext, former: string): Promise<string> {
 }
 
 test("members adopt a new cert-manager CA while they keep serving", async (t) => {
-  const [former = ""] = await trusted();
+  const [former = ""] = await getTrustedCas();
   const before = await stack.uids();
   await underLoad(t, address, async () => {
     await renew("authority");
     await renew(`${clusterName}-certificate`);
-    await untilAnother(t, former);
+    await waitForNewCa(t, former);
   });
   assert.deepEqual(await stack.uids(), before);
 });
 
 test("the kit's own CA replaces cert-manager's, and is then rotated itself", async (t) => {
-  let [former = ""] = await trusted();
+  let [former = ""] = await getTrustedCas();
   await underLoad(t, address, async () => {
     await timed(t, "up with the kit's own authority", () => stack.up(own));
-    former = await untilAnother(t, former);
+    former = await waitForNewCa(t, former);
     await stack.write(own);
-    await stack.stack.up({ replace: [await urnOf("cluster-certificates")] });
-    await untilAnother(t, former);
+    await stack.stack.up({ replace: [await findUrn("cluster-certificates")] });
+    await waitForNewCa(t, former);
   });
 });
 
-async function urnOf(name: string): Promise<string> {
+async function findUrn(name: string): Promise<string> {
   const { deployment } = (await stack.stack.exportStack()) as { deployment: { resources: { urn: string }[] } };
   const found = deployment.resources.find(({ urn }) => urn.endsWith(`::${name}`));
   assert.ok(found);

@@ -99,41 +99,41 @@ async function rolledOut(name: string): Promise<void> {
 }
 
 /** Fetches a URL from inside a pod. Returns undefined if it is unreachable. */
-async function seenFrom(pod: string, url: string): Promise<string | undefined> {
-  const ended = await kubernetes.tryKubectl(["--namespace", namespace, "exec", pod, "--", "/pod", "get", url]);
-  if (ended.code === 0) return ended.stdout;
-  assert.match(ended.stderr, /timeout|deadline|refused/i, ended.stderr);
+async function getFromPod(pod: string, url: string): Promise<string | undefined> {
+  const result = await kubernetes.tryKubectl(["--namespace", namespace, "exec", pod, "--", "/pod", "get", url]);
+  if (result.code === 0) return result.stdout;
+  assert.match(result.stderr, /timeout|deadline|refused/i, result.stderr);
   return undefined;
 }
 
 async function get(url: string): Promise<string> {
-  const answer = await fetch(url, { headers: { connection: "close" }, signal: AbortSignal.timeout(5000) });
-  return answer.text();
+  const reply = await fetch(url, { headers: { connection: "close" }, signal: AbortSignal.timeout(5000) });
+  return reply.text();
 }
 
 /** Waits for the address of a LoadBalancer Service. */
-function addressOf(name: string): Promise<string> {
+function waitForAddress(name: string): Promise<string> {
   return until(`${name} has an address`, limit, async () => {
     const path = "jsonpath={.status.loadBalancer.ingress[0].ip}";
     return (await kubectl("get", "service", name, "--output", path)) || undefined;
   });
 }
 
-async function machineOf(pod: string): Promise<string> {
+async function getNodeName(pod: string): Promise<string> {
   return kubectl("get", "pod", pod, "--output", "jsonpath={.spec.nodeName}");
 }
 
 test("pods run on three Kubernetes nodes in three zones, and reach each other by name", async () => {
   const pods = ["web-0", "web-1", "web-2"];
-  assert.equal(new Set(await Promise.all(pods.map(machineOf))).size, 3);
+  assert.equal(new Set(await Promise.all(pods.map(getNodeName))).size, 3);
   await Promise.all(
     pods.flatMap((from) =>
       pods.map(async (to) => {
-        assert.equal(await seenFrom(from, `http://${to}.web-nodes:8080`), `${to}\n`);
+        assert.equal(await getFromPod(from, `http://${to}.web-nodes:8080`), `${to}\n`);
       }),
     ),
   );
-  assert.match((await seenFrom("web-0", "http://web")) ?? "", /^web-\d\n$/);
+  assert.match((await getFromPod("web-0", "http://web")) ?? "", /^web-\d\n$/);
 });
 
 test("this host reaches a LoadBalancer address, even if only the pod's Kubernetes node routes to it", async () => {
@@ -145,7 +145,7 @@ test("this host reaches a LoadBalancer address, even if only the pod's Kubernete
     ports: [{ port: 81, targetPort: 8080 }],
   };
   await kubernetes.apply([service("web-local", local)]);
-  const addresses = await Promise.all(["web", "web-local"].map(addressOf));
+  const addresses = await Promise.all(["web", "web-local"].map(waitForAddress));
   assert.notEqual(addresses[0], addresses[1]);
   assert.match(await get(`http://${addresses[0]}`), /^web-\d\n$/);
   const answers = await until("the machine of web-1 is led to", limit, () =>
@@ -159,23 +159,23 @@ test("pods reach this host", async (t) => {
   t.after(() => server.close());
   await once(server, "listening");
   const { port } = server.address() as AddressInfo;
-  assert.equal(await seenFrom("web-0", `http://${kubernetes.hostAddress}:${port}`), "this machine");
+  assert.equal(await getFromPod("web-0", `http://${kubernetes.hostAddress}:${port}`), "this machine");
 });
 
 test("a volume keeps what an unprivileged user wrote after its pod moves to another Kubernetes node", async () => {
   await kubectl("exec", "web-2", "--", "/pod", "put", "http://127.0.0.1:8080", "kept");
-  const machine = await machineOf("web-2");
-  await kubectl("cordon", machine);
+  const kubernetesNode = await getNodeName("web-2");
+  await kubectl("cordon", kubernetesNode);
   try {
     // Allow two pods in one zone, which the StatefulSet's own constraint forbids.
     const patch = { spec: { template: { spec: { topologySpreadConstraints: null } } } };
     await kubectl("patch", "statefulset", "web", "--patch", JSON.stringify(patch));
     await rolledOut("web");
   } finally {
-    await kubectl("uncordon", machine);
+    await kubectl("uncordon", kubernetesNode);
   }
-  assert.notEqual(await machineOf("web-2"), machine);
-  assert.equal(await seenFrom("web-0", "http://web-2.web-nodes:8080"), "web-2\nkept");
+  assert.notEqual(await getNodeName("web-2"), kubernetesNode);
+  assert.equal(await getFromPod("web-0", "http://web-2.web-nodes:8080"), "web-2\nkept");
 });
 
 test("a NetworkPolicy admits one pod and blocks another, on each Kubernetes node", async () => {
@@ -187,14 +187,14 @@ test("a NetworkPolicy admits one pod and blocks another, on each Kubernetes node
   };
   const metadata = { name: "only-web-0", namespace };
   const url = "http://web-1.web-nodes:8080";
-  assert.equal(await seenFrom("web-2", url), "web-1\n");
+  assert.equal(await getFromPod("web-2", url), "web-1\n");
   await kubernetes.apply([{ apiVersion: "networking.k8s.io/v1", kind: "NetworkPolicy", metadata, spec }]);
   await until("web-2 is kept out", limit, async () =>
-    (await seenFrom("web-2", url)) === undefined ? true : undefined,
+    (await getFromPod("web-2", url)) === undefined ? true : undefined,
   );
-  assert.equal(await seenFrom("web-0", url), "web-1\n");
+  assert.equal(await getFromPod("web-0", url), "web-1\n");
   await kubectl("delete", "networkpolicy", "only-web-0");
-  await until("web-2 is let in again", limit, async () => (await seenFrom("web-2", url)) && true);
+  await until("web-2 is let in again", limit, async () => (await getFromPod("web-2", url)) && true);
 });
 
 test("pod resource metrics are available, and a HorizontalPodAutoscaler uses them", async () => {

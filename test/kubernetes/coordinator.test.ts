@@ -7,23 +7,23 @@ import { postJson, readValue } from "../support/under-load.ts";
 import { startKubernetes, type Kubernetes } from "../support/kubernetes/cluster.ts";
 import type { Changes } from "../support/pulumi-project.ts";
 import { timed, until } from "../support/until.ts";
-import { startBuckets, type RunningBuckets } from "../support/versitygw.ts";
+import { startS3Server, type S3Server } from "../support/versitygw.ts";
 import { clusterName, KubernetesStack, memberNames } from "./kubernetes-stack.ts";
-import { strangersReach } from "./strangers.ts";
+import { findReachable } from "./strangers.ts";
 
 const resources = new AsyncDisposableStack();
 let kubernetes: Kubernetes;
 let stack: KubernetesStack;
 let address: string;
-let buckets: RunningBuckets;
+let buckets: S3Server;
 const bucket = "coordinator-backups";
 
 before(async () => {
   kubernetes = await startKubernetes({ nodes: 3 });
   resources.defer(() => kubernetes.stop());
-  buckets = await startBuckets({ host: kubernetes.hostAddress });
+  buckets = await startS3Server({ host: kubernetes.hostAddress });
   resources.defer(() => buckets.stop());
-  await buckets.makeBucket(bucket);
+  await buckets.createBucket(bucket);
   const { accessKeyId, secretAccessKey } = buckets.owner;
   const keys = { access_key_id: accessKeyId, secret_access_key: secretAccessKey };
   const storage = { bucket, endpoint: buckets.url, region: "us-east-1", ...keys };
@@ -107,7 +107,7 @@ test("an unrelated pod reaches the API and nothing else", async () => {
     metrics: `http://${node}:9090/metrics`,
     alertmanager: `http://${clusterName}-alertmanager.${clusterName}.svc:9093/-/healthy`,
   };
-  assert.deepEqual(await strangersReach(kubernetes, urls), ["api"]);
+  assert.deepEqual(await findReachable(kubernetes, urls), ["api"]);
 });
 
 test("every target is scraped, and only the watchdog fires", async () => {

@@ -2,9 +2,9 @@
 import { layer } from "@quorumkit/schema";
 import { CoreV1Api, KubeConfig } from "@kubernetes/client-node";
 import type { Stack } from "@pulumi/pulumi/automation/index.js";
-import { type Changes, makeProject, type Project, StackUnderTest } from "../support/pulumi-project.ts";
+import { type Changes, createProject, type Project, StackUnderTest } from "../support/pulumi-project.ts";
 import type { Kubernetes } from "../support/kubernetes/cluster.ts";
-import { clusterOfStack } from "../support/stack-files.ts";
+import { readStackCluster } from "../support/stack-files.ts";
 import { until } from "../support/until.ts";
 
 /** The pod fields that tests check. */
@@ -28,22 +28,22 @@ export const memberNames = (count: number) =>
   Array.from({ length: count }, (_, index) => `${clusterName}-${index + 1}`);
 
 /** A stack and the cluster that it creates. */
-export interface StackPlace {
+export interface StackTarget {
   stack: string;
   cluster: string;
   /** Whether it remains one of several regions. Otherwise it is a standalone cluster. */
   regions?: boolean;
 }
 
-export const coordinators: StackPlace = { stack: "prod-us-west", cluster: clusterName };
+export const coordinators: StackTarget = { stack: "prod-us-west", cluster: clusterName };
 
 /** For tests that are not about access: clients need no credential and no CA. */
-const openByName = { security: { auth: { enabled: false } }, load_balancer: { tls: { enabled: false } } };
+const openAccess = { security: { auth: { enabled: false } }, load_balancer: { tls: { enabled: false } } };
 
 /** The stack, with helpers that inspect its resources. */
 export class KubernetesStack extends StackUnderTest {
   readonly kubernetes: Kubernetes;
-  readonly place: StackPlace;
+  readonly place: StackTarget;
   readonly #api: CoreV1Api;
   readonly #changes: Changes;
   readonly #file: Changes;
@@ -52,7 +52,7 @@ export class KubernetesStack extends StackUnderTest {
     kubernetes: Kubernetes,
     project: Project,
     stack: Stack,
-    { place, file, changes }: { place: StackPlace; file: Changes; changes: Changes },
+    { place, file, changes }: { place: StackTarget; file: Changes; changes: Changes },
   ) {
     super(project, stack);
     this.kubernetes = kubernetes;
@@ -68,11 +68,11 @@ export class KubernetesStack extends StackUnderTest {
   static async open(
     kubernetes: Kubernetes,
     changes: Changes = {},
-    place: StackPlace = coordinators,
-    access: Changes = openByName,
+    place: StackTarget = coordinators,
+    access: Changes = openAccess,
   ): Promise<KubernetesStack> {
-    const project = await makeProject();
-    const file = clusterOfStack(place.stack, place);
+    const project = await createProject();
+    const file = readStackCluster(place.stack, place);
     return new KubernetesStack(kubernetes, project, await project.stack(place.stack), {
       place,
       file,
@@ -82,7 +82,7 @@ export class KubernetesStack extends StackUnderTest {
 
   /** Returns the stack file's spec, adapted to a test host and with these changes. */
   cluster(changes: Changes = {}): Record<string, unknown> {
-    const places = {
+    const testSettings = {
       target: { kubernetes: { kubeconfig: this.kubernetes.kubeconfig } },
       // Three members and their supporting services share two CPUs.
       resources: { requests: { cpu: "100m", memory: "256Mi", storage: "1Gi" } },
@@ -92,7 +92,7 @@ export class KubernetesStack extends StackUnderTest {
       // Amazon S3 is unreachable from here, and a failed backup fires an alert.
       backup: { enabled: false },
     };
-    const layers = [places, this.#changes, changes];
+    const layers = [testSettings, this.#changes, changes];
     return layer(this.#file, ...layers);
   }
 

@@ -3,17 +3,17 @@ import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
 import { getNamespace } from "../../components/plan/kubernetes-names.ts";
 import type { KubernetesObject } from "../../components/targets/kubernetes/object.ts";
-import { attempt } from "../support/command.ts";
+import { tryRun } from "../support/command.ts";
 import { startKubernetes, type Kubernetes } from "../support/kubernetes/cluster.ts";
 import { customResources, provideKubeconform } from "../../toolchain/testing/kubernetes.mjs";
 import { temporaryFolder } from "../support/temporary.ts";
 import { until } from "../support/until.ts";
 import { schemaLocation, writeSchemas } from "./api-schemas.ts";
-import { manifestsOf, planOf, specs } from "./specs.ts";
+import { renderManifests, planSpec, specs } from "./specs.ts";
 
 const planned = specs.map((spec) => {
-  const plan = planOf(spec);
-  return { title: spec.title, namespace: getNamespace(plan.spec), manifests: manifestsOf(plan) };
+  const plan = planSpec(spec);
+  return { title: spec.title, namespace: getNamespace(plan.spec), manifests: renderManifests(plan) };
 });
 const all = planned.flatMap(({ manifests }) => manifests);
 
@@ -51,7 +51,7 @@ async function apply(manifests: readonly KubernetesObject[], ...options: readonl
 }
 
 /** Applies manifests as a server-side dry run. */
-function judge(manifests: readonly KubernetesObject[], ...options: readonly string[]): Promise<void> {
+function dryRun(manifests: readonly KubernetesObject[], ...options: readonly string[]): Promise<void> {
   return apply(manifests, "--dry-run=server", ...options);
 }
 
@@ -61,12 +61,12 @@ function documents(manifests: readonly KubernetesObject[]): string {
 
 describe("the API server accepts every object without warnings", { concurrency: 2 }, () => {
   for (const { title, manifests } of planned) {
-    test(title, () => judge(manifests.filter((manifest) => !kept.has(manifest))));
+    test(title, () => dryRun(manifests.filter((manifest) => !kept.has(manifest))));
   }
 
   test("with server-side apply", async () => {
     const { manifests = [] } = planned.find(({ namespace }) => namespace === "scaled") ?? {};
-    await judge(
+    await dryRun(
       manifests.filter((manifest) => !kept.has(manifest)),
       "--server-side",
     );
@@ -80,10 +80,10 @@ test("this check detects an unknown field and an overprivileged pod", async () =
   const { template, ...spec } = nodes["spec"] as { template: { spec: object } };
   const rooted = { ...template, spec: { ...template.spec, hostNetwork: true } };
   await assert.rejects(
-    judge([{ ...nodes, spec: { ...spec, template, replica: 3 } }]),
+    dryRun([{ ...nodes, spec: { ...spec, template, replica: 3 } }]),
     /unknown field \\?"spec\.replica/,
   );
-  await assert.rejects(judge([{ ...nodes, spec: { ...spec, template: rooted } }]), /violate PodSecurity/);
+  await assert.rejects(dryRun([{ ...nodes, spec: { ...spec, template: rooted } }]), /violate PodSecurity/);
 });
 
 test("admission policy expressions pass type checking", async () => {
@@ -106,7 +106,7 @@ test("kubeconform accepts every object with that server's schemas, and recognize
   await writeSchemas(kubernetes, folder.path, new Set(all.map(({ apiVersion }) => apiVersion)));
   const program = await provideKubeconform();
   const conform = (manifests: readonly KubernetesObject[]) =>
-    attempt(program, ["-strict", "-summary", "-schema-location", `${folder.path}/${schemaLocation}`, "-"], {
+    tryRun(program, ["-strict", "-summary", "-schema-location", `${folder.path}/${schemaLocation}`, "-"], {
       input: documents(manifests),
     });
   const { code, stdout, stderr } = await conform(all);

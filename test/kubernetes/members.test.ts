@@ -26,7 +26,7 @@ before(async () => {
 after(() => resources.disposeAsync());
 
 /** Runs `work` while a client sends requests to the public address. */
-const loaded = (t: TestContext, work: () => Promise<unknown>) => underLoad(t, address, work);
+const withLoad = (t: TestContext, work: () => Promise<unknown>) => underLoad(t, address, work);
 
 test("a hot change restarts no pod", async (t) => {
   const before = await stack.uids();
@@ -64,7 +64,7 @@ const rolling: Changes = { ...grown, api: { keep_alive_timeout: "75s" } };
 
 test("volumes are expanded while the nodes run", async (t) => {
   const before = await stack.uids();
-  await loaded(t, async () => {
+  await withLoad(t, async () => {
     await timed(t, "up with larger volumes", () => stack.up(grown));
   });
   assert.deepEqual(await stack.uids(), before);
@@ -87,7 +87,7 @@ test("a change that needs a restart replaces unhealthy pods first, then one at a
   const leader = await stack.leader(address);
   const followers = memberNames(3).filter((name) => name !== leader);
   const [frozen = "", other = ""] = followers;
-  await loaded(t, async () => {
+  await withLoad(t, async () => {
     await freeze(frozen);
     await until(`${frozen} is not ready`, 60_000, async () => {
       return (await stack.pods()).find(({ name }) => name === frozen)?.ready === false ? true : undefined;
@@ -101,7 +101,7 @@ test("a change that needs a restart replaces unhealthy pods first, then one at a
 
 test("members join and leave while clients keep working and no other member restarts", async (t) => {
   const before = await stack.uids();
-  await loaded(t, async () => {
+  await withLoad(t, async () => {
     await timed(t, "3 to 5 members", () => stack.up({ ...rolling, members: 5 }));
     assert.deepEqual((await stack.uids()).slice(0, 3), before);
     await timed(t, "5 to 3 members", () => stack.up({ ...rolling, members: 3 }));
@@ -116,7 +116,7 @@ test("members join and leave while clients keep working and no other member rest
 
 test("the leader's pod is killed: writes continue, and the pod recovers", async (t) => {
   const leader = await stack.leader(address);
-  await loaded(t, async () => {
+  await withLoad(t, async () => {
     await stack.kubectl("delete", "pod", leader, "--grace-period=0", "--force");
     await timed(t, "another leads", () =>
       until("another leads", 30_000, async () => ((await stack.leader(address)) === leader ? undefined : true)),
@@ -128,7 +128,7 @@ test("the leader's pod is killed: writes continue, and the pod recovers", async 
 test("a volume is lost: its node rejoins automatically", async (t) => {
   const leader = await stack.leader(address);
   const lost = memberNames(3).find((name) => name !== leader) ?? "";
-  await loaded(t, async () => {
+  await withLoad(t, async () => {
     await stack.kubectl("delete", "persistentvolumeclaim", `data-${lost}`, "--wait=false");
     await stack.kubectl("delete", "pod", lost, "--grace-period=1");
     await timed(t, "the node without data votes again", async () => {
@@ -145,7 +145,7 @@ test("a volume is lost: its node rejoins automatically", async (t) => {
 test("a Kubernetes node is drained: one member moves at a time, and no request fails", async (t) => {
   const [pod] = await stack.pods();
   assert.ok(pod);
-  await loaded(t, async () => {
+  await withLoad(t, async () => {
     await timed(t, "drain", () =>
       kubernetes.kubectl("drain", pod.machine, "--ignore-daemonsets", "--delete-emptydir-data", "--timeout=180s"),
     );
@@ -166,7 +166,7 @@ test("a Kubernetes node is drained: one member moves at a time, and no request f
 });
 
 test("a missing image is reported, and the old pods keep serving", async (t) => {
-  await loaded(t, async () => {
+  await withLoad(t, async () => {
     const text = await timed(t, "up with a missing image", () =>
       stack.failingUp({ ...rolling, target: { kubernetes: { image: "quorumkit/node:none" } } }),
     );

@@ -9,17 +9,17 @@ interface Service {
   status: { loadBalancer?: { ingress?: { ip: string }[] } };
 }
 
-export interface Names {
+export interface DnsServer {
   /** Publishes the hostnames that Services currently request. */
   publish: () => Promise<void>;
   stop: () => void;
 }
 
 /** Starts the upstream DNS server that the cluster's nodes use for non-Kubernetes names. It starts empty. */
-export async function startNames(kubernetes: Kubernetes): Promise<Names> {
+export async function startDnsServer(kubernetes: Kubernetes): Promise<DnsServer> {
   const addresses = new Map<string, string>();
   const socket = createSocket("udp4", (query, from) => {
-    socket.send(answerTo(query, addresses), from.port, from.address);
+    socket.send(buildResponse(query, addresses), from.port, from.address);
   });
   await once(socket.bind(53, kubernetes.hostAddress), "listening");
   return {
@@ -35,7 +35,7 @@ export async function startNames(kubernetes: Kubernetes): Promise<Names> {
 }
 
 /** RFC 1035, 4.1, for one question. */
-function answerTo(query: Buffer, addresses: ReadonlyMap<string, string>): Buffer {
+function buildResponse(query: Buffer, addresses: ReadonlyMap<string, string>): Buffer {
   const labels: string[] = [];
   let at = 12;
   for (let length = query.readUInt8(at); length > 0; length = query.readUInt8(at)) {
@@ -43,10 +43,10 @@ function answerTo(query: Buffer, addresses: ReadonlyMap<string, string>): Buffer
     at += 1 + length;
   }
   const address = addresses.get(labels.join(".").toLowerCase());
-  const answers = address !== undefined && query.readUInt16BE(at + 1) === 1;
+  const hasRecord = address !== undefined && query.readUInt16BE(at + 1) === 1;
   const code = address === undefined ? 3 : 0;
-  const head = [...query.subarray(0, 2), 0x85, 0x80 | code, 0, 1, 0, Number(answers), 0, 0, 0, 0];
+  const head = [...query.subarray(0, 2), 0x85, 0x80 | code, 0, 1, 0, Number(hasRecord), 0, 0, 0, 0];
   // The question's name, type A, class IN, TTL of one second, four bytes of data.
-  const record = answers ? [0xc0, 12, 0, 1, 0, 1, 0, 0, 0, 1, 0, 4, ...address.split(".").map(Number)] : [];
+  const record = hasRecord ? [0xc0, 12, 0, 1, 0, 1, 0, 0, 0, 1, 0, 4, ...address.split(".").map(Number)] : [];
   return Buffer.from([...head, ...query.subarray(12, at + 5), ...record]);
 }

@@ -3,8 +3,15 @@ import { layer } from "@quorumkit/schema";
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { startKubernetes, type Kubernetes } from "../support/kubernetes/cluster.ts";
-import { startImages } from "../support/kubernetes/image-store.ts";
-import { chat, copiesOf, healthyBackends, provideModel, quickModels, withoutOne } from "../support/model-cluster.ts";
+import { preloadedImages } from "../support/kubernetes/image-store.ts";
+import {
+  chat,
+  waitForCopies,
+  waitForHealthyBackends,
+  provideModel,
+  fastModelOptions,
+  assertSurvivesBackendLoss,
+} from "../support/model-cluster.ts";
 import { type Changes } from "../support/pulumi-project.ts";
 import { timed, until } from "../support/until.ts";
 import { KubernetesStack } from "./kubernetes-stack.ts";
@@ -24,12 +31,12 @@ const small = {
   observability: Object.fromEntries(
     ["prometheus", "alertmanager", "grafana"].map((name) => [name, { enabled: false }]),
   ),
-  ...quickModels,
+  ...fastModelOptions,
 };
 const up = (changes: Changes = {}) => stack.up(layer(small, changes));
 
 before(async () => {
-  kubernetes = await startKubernetes({ nodes: 3, images: [...startImages, "ollama"] });
+  kubernetes = await startKubernetes({ nodes: 3, images: [...preloadedImages, "ollama"] });
   resources.defer(() => kubernetes.stop());
   stack = await KubernetesStack.open(kubernetes, {}, place);
   resources.defer(() => stack.remove());
@@ -38,7 +45,7 @@ before(async () => {
 after(() => resources.disposeAsync());
 
 /** Returns the restart count of a pod's model server. */
-async function restartsOf(pod: string): Promise<number> {
+async function getRestartCount(pod: string): Promise<number> {
   const path = '{.status.containerStatuses[?(@.name=="ollama")].restartCount}';
   return Number(await stack.kubectl("get", "pod", pod, "--output", `jsonpath=${path}`));
 }
@@ -61,7 +68,7 @@ test("all members are ready, each with its model server and a volume for its mod
   const claims = await stack.kubectl("get", "persistentvolumeclaims", "--output", "name");
   for (const id of ids) assert.match(claims, new RegExp(`/models-${id}\\n`));
   assert.deepEqual(
-    await healthyBackends(address, 3),
+    await waitForHealthyBackends(address, 3),
     ids.map((id) => `${id}/local`),
   );
 });
@@ -73,17 +80,17 @@ test("a second update changes nothing", async () => {
 
 test("a model is uploaded through the Service, responds there, and is replicated", async (t) => {
   await provideModel(t, address, "tiny");
-  const nodes = await timed(t, "two copies", () => copiesOf(address, "tiny", 2));
+  const nodes = await timed(t, "two copies", () => waitForCopies(address, "tiny", 2));
   t.diagnostic(`copies on ${nodes.join(", ")}`);
 });
 
 test("a model server is terminated: every chat succeeds, and the pod restarts it", async (t) => {
-  const lost = await withoutOne(t, address, "tiny", (id) =>
+  const lost = await assertSurvivesBackendLoss(t, address, "tiny", (id) =>
     stack.kubectl("exec", id, "--container", "ollama", "--", "sh", "-c", "kill -TERM 1"),
   );
-  await until(`${lost} started it again`, 60_000, async () => ((await restartsOf(lost)) > 0 ? true : undefined));
+  await until(`${lost} started it again`, 60_000, async () => ((await getRestartCount(lost)) > 0 ? true : undefined));
   await stack.allReady();
-  await healthyBackends(address, 3);
+  await waitForHealthyBackends(address, 3);
 });
 
 test("a model server is reachable only from its own node", async () => {

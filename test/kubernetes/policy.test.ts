@@ -13,14 +13,14 @@ import type { PlannedObject } from "../../components/targets/kubernetes/object.t
 import { getRequiredMaterials, planKubernetes, resolveObjects } from "../../components/targets/kubernetes/plan.ts";
 import { certificateSubjects } from "../../components/targets/kubernetes/preflight.ts";
 import { readPlainStack } from "../../components/plan/stack-file/plain-stack.ts";
-import { makeProject, type Project, pulumiEnvironment } from "../support/pulumi-project.ts";
+import { createProject, type Project, pulumiEnvironment } from "../support/pulumi-project.ts";
 import { root } from "../support/toolchain.ts";
 
 const minutes = 60_000;
 const pack = join(root, "policy");
 const rule = "election-timeout-at-least-five-heartbeats";
 
-interface Ran {
+interface PulumiResult {
   code: number;
   text: string;
 }
@@ -29,15 +29,15 @@ describe("stacks of this repository", () => {
   let project: Project;
 
   before(async () => {
-    project = await makeProject();
+    project = await createProject();
   });
 
   after(() => project.remove());
 
   test("pass: a single node and a three-node cluster", { timeout: 5 * minutes }, async () => {
     for (const stack of ["dev", "dev-cluster"]) {
-      const made = await project.pulumi("stack", "init", stack);
-      assert.equal(made.code, 0, made.text);
+      const initialized = await project.pulumi("stack", "init", stack);
+      assert.equal(initialized.code, 0, initialized.text);
       const { code, text } = await project.pulumi("preview", "--stack", stack, "--policy-pack", pack);
       assert.equal(code, 0, text);
       assert.match(text, /quorumkit@v\d+\.\d+\.\d+/);
@@ -65,15 +65,15 @@ describe("resources that other programs create", () => {
           plugins: { providers: [{ name: "quorumkit", path: "components/provider" }] },
         }),
       );
-      const made = await pulumi("stack", "init", "test");
-      assert.equal(made.code, 0, made.text);
+      const initialized = await pulumi("stack", "init", "test");
+      assert.equal(initialized.code, 0, initialized.text);
     },
     { timeout: 2 * minutes },
   );
 
   after(() => rm(directory, { recursive: true, force: true }));
 
-  const pulumi = (...args: string[]): Promise<Ran> =>
+  const pulumi = (...args: string[]): Promise<PulumiResult> =>
     new Promise((resolve) => {
       const env = { ...process.env, ...pulumiEnvironment(directory) };
       const options = { cwd: directory, env, maxBuffer: 64 * 1024 * 1024 };
@@ -102,7 +102,7 @@ for (const { key, manifest } of JSON.parse(readFileSync("objects.json", "utf8"))
   const rendered = () => join(directory, "rendered");
 
   /** Lists a stack's resources other than the stack itself and its providers. */
-  async function madeResources(): Promise<string[]> {
+  async function listCreatedResources(): Promise<string[]> {
     const { text } = await pulumi("stack", "export");
     const { deployment } = JSON.parse(text) as { deployment: { resources?: { type: string }[] } };
     return (deployment.resources ?? []).map(({ type }) => type).filter((type) => !type.startsWith("pulumi:"));
@@ -131,7 +131,7 @@ for (const { key, manifest } of JSON.parse(readFileSync("objects.json", "utf8"))
     assert.match(text, /consensus\.election_timeout 2s must be at least 5x consensus\.heartbeat_interval 900ms/);
     assert.match(text, /want at least 4\.5s/);
     await assert.rejects(access(rendered()));
-    assert.deepEqual(await madeResources(), []);
+    assert.deepEqual(await listCreatedResources(), []);
   });
 
   test("rejects what a node cannot detect on its own, and starts no node", { timeout: 5 * minutes }, async () => {
@@ -154,7 +154,7 @@ new NodeProcess("grape-1", ${JSON.stringify({ configFile, config })});
     assert.notEqual(code, 0, text);
     assert.match(text, /\[mandatory\].*vector-copies-within-members.*NodeProcess: grape-1/);
     await assert.rejects(readFile(configFile));
-    assert.deepEqual(await madeResources(), []);
+    assert.deepEqual(await listCreatedResources(), []);
   });
 });
 

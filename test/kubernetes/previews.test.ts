@@ -45,14 +45,18 @@ async function preview(...args: string[]): Promise<StackPreview> {
 }
 
 /** Previews the stack file, applies it while a client writes, and checks that both match the verdict. */
-async function agree(name: string, verdict: Verdict, replaced: readonly string[] = []): Promise<StackPreview> {
+async function assertPrediction(
+  name: string,
+  verdict: Verdict,
+  replaced: readonly string[] = [],
+): Promise<StackPreview> {
   const previewed = await preview();
   assert.equal(previewed.verdict, verdict, previewed.reason);
   const [pods, leader] = [await stack.pods(), await stack.leader(address)];
   const client = new SteadyClient(name, () => [address]);
-  await client.writes(10);
+  await client.waitForWrites(10);
   const { code, text } = await up();
-  await client.writes(10);
+  await client.waitForWrites(10);
   const { acknowledged, failed, retried } = await client.stop();
   assert.equal(code === 0, verdict !== "refused" && verdict !== "failed", text);
   if (verdict === "nothing") assert.doesNotMatch(text, /\d+ (?:created|updated|replaced|deleted)/);
@@ -71,24 +75,28 @@ async function agree(name: string, verdict: Verdict, replaced: readonly string[]
   return previewed;
 }
 
-const optionsOf = ({ options }: StackPreview) =>
+const getOptionChanges = ({ options }: StackPreview) =>
   options.map(({ option, before: was, after: now }) => [option, was, now]);
 
 test("hot: nodes reload the log level", async () => {
   await stack.write({ monitoring: { log_level: "debug" } });
   assert.equal((await preview("--look")).verdict, "hot");
-  assert.deepEqual(optionsOf(await agree("hot", "hot")), [["monitoring.log_level", '"info"', '"debug"']]);
+  assert.deepEqual(getOptionChanges(await assertPrediction("hot", "hot")), [
+    ["monitoring.log_level", '"info"', '"debug"'],
+  ]);
 });
 
 test("removed option: its default applies again", async () => {
   await stack.write();
-  assert.deepEqual(optionsOf(await agree("removed", "hot")), [["monitoring.log_level", '"debug"', '"info"']]);
+  assert.deepEqual(getOptionChanges(await assertPrediction("removed", "hot")), [
+    ["monitoring.log_level", '"debug"', '"info"'],
+  ]);
 });
 
 test("nothing: a comment in the stack file", async () => {
   await writeFile(stackFile(), `# The shop's tasks.\n${await readFile(stackFile(), "utf8")}`);
   assert.equal((await preview("--look")).verdict, "nothing");
-  await agree("nothing", "nothing");
+  await assertPrediction("nothing", "nothing");
 });
 
 /** The changes that have been applied so far. */
@@ -97,7 +105,7 @@ let applied: Changes = {};
 test("rolling: followers restart from the highest ordinal, and then the leader", async () => {
   applied = { consensus: { snapshot_threshold: 2_000 } };
   await stack.write(applied);
-  const { options, order } = await agree("rolling", "rolls-nodes", three);
+  const { options, order } = await assertPrediction("rolling", "rolls-nodes", three);
   assert.deepEqual(
     options.map(({ option }) => option),
     ["consensus.snapshot_threshold"],
@@ -120,41 +128,41 @@ test("restart: the nodes get a new image", async () => {
   for (const { machine } of kubernetes.workers) await tagImage(machine, current.trim(), image);
   applied = { ...applied, target: { kubernetes: { image } } };
   await stack.write(applied);
-  await agree("restart", "rolls-nodes", three);
+  await assertPrediction("restart", "rolls-nodes", three);
 });
 
 test("port: writes fail until the pods listen on the port that the network policies allow", async () => {
   applied = { ...applied, api: { port: 8085 } };
   await stack.write(applied);
-  await agree("port", "interrupts-writes", three);
+  await assertPrediction("port", "interrupts-writes", three);
 });
 
 test("rename: the data belongs to the old name", async () => {
   await stack.write({ ...applied, name: "store" });
-  assert.match((await agree("rename", "refused")).reason, /can't change .*in place/);
+  assert.match((await assertPrediction("rename", "refused")).reason, /can't change .*in place/);
 });
 
 test("corrupted secret", async () => {
   await stack.write(applied);
   const text = await readFile(stackFile(), "utf8");
   await writeFile(stackFile(), text.replace("config:", "config:\n  quorumkit:note:\n    secure: v1:AAAA:AAAA"));
-  await agree("corrupted", "failed");
+  await assertPrediction("corrupted", "failed");
 });
 
 test("five errors, all reported at once", async () => {
   const mistakes = { api: { port: 99_999 }, monitoring: { log_level: "loud" }, consensus: { election_timeout: "1" } };
   await stack.write({ ...applied, ...mistakes, members: 4, storag: { data_dir: "/srv" } });
-  assert.match((await agree("mistakes", "refused")).reason, /has 5 problems/);
+  assert.match((await assertPrediction("mistakes", "refused")).reason, /has 5 problems/);
 });
 
 test("members: two more join", async () => {
   applied = { ...applied, members: 5 };
   await stack.write(applied);
-  assert.match((await agree("members", "hot")).reason, /^coordinator-4 and coordinator-5 join\./);
+  assert.match((await assertPrediction("members", "hot")).reason, /^coordinator-4 and coordinator-5 join\./);
   await stack.allReady(5);
 });
 
 test("a violation of a mandatory policy is rejected", async () => {
   await stack.write(applied, { nodes: { merge: { spec: { template: { spec: { hostNetwork: true } } } } } });
-  assert.match((await agree("policy", "refused")).reason, /quorumkit forbids it/);
+  assert.match((await assertPrediction("policy", "refused")).reason, /quorumkit forbids it/);
 });

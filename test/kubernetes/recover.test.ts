@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { type Kubernetes, startKubernetes } from "../support/kubernetes/cluster.ts";
 import { RecoverScenario } from "../support/recover-scenario.ts";
-import { startBuckets } from "../support/versitygw.ts";
+import { startS3Server } from "../support/versitygw.ts";
 import { KubernetesStack } from "./kubernetes-stack.ts";
 
 const resources = new AsyncDisposableStack();
@@ -15,9 +15,9 @@ let address: string;
 before(async () => {
   kubernetes = await startKubernetes({ nodes: 1, images: ["node"] });
   resources.defer(() => kubernetes.stop());
-  const buckets = await startBuckets({ host: kubernetes.hostAddress });
+  const buckets = await startS3Server({ host: kubernetes.hostAddress });
   resources.defer(() => buckets.stop());
-  await buckets.makeBucket("backups");
+  await buckets.createBucket("backups");
   const { accessKeyId, secretAccessKey } = buckets.owner;
   const storage = { endpoint: buckets.url, access_key_id: accessKeyId, secret_access_key: secretAccessKey };
   const off = { enabled: false };
@@ -43,8 +43,8 @@ async function assertServesAllKeys(): Promise<void> {
 }
 
 test("a healthy cluster passes the diagnosis, and quorum recovery rejects it", async (t) => {
-  assert.match(await scenario.follow(t, "runbooks/procedures/README.md"), /orders is healthy/);
-  await scenario.assertRefusesHealthyCluster();
+  assert.match(await scenario.runPageCommands(t, "runbooks/procedures/README.md"), /orders is healthy/);
+  await scenario.assertRejectsHealthyCluster();
 });
 
 test("after two members lose their volumes, the documented commands restore every key", async (t) => {
@@ -52,7 +52,7 @@ test("after two members lose their volumes, the documented commands restore ever
   await stack.kubectl("delete", "pod", "orders-1", "orders-2", "--grace-period=1");
 
   await scenario.killAt("Creating a single-member cluster", "quorum", "--yes");
-  assert.match(await scenario.follow(t, "runbooks/procedures/quorum-lost.md"), /from the data of orders-3/);
+  assert.match(await scenario.runPageCommands(t, "runbooks/procedures/quorum-lost.md"), /from the data of orders-3/);
   await assertServesAllKeys();
   await scenario.assertNoDrift();
 });
@@ -65,13 +65,16 @@ test("Pulumi can still change the number of replicas", async () => {
 
 test("a member is replaced while the other pods keep running", async (t) => {
   const [first, second] = await stack.uids();
-  await scenario.follow(t, "runbooks/procedures/replace-node.md");
+  await scenario.runPageCommands(t, "runbooks/procedures/replace-node.md");
   await assertServesAllKeys();
   assert.deepEqual((await stack.uids()).slice(0, 2), [first, second]);
 });
 
 test("exec backs up through a running member and restores from S3 into a stopped one", async (t) => {
-  assert.match(await scenario.follow(t, "recovery.md"), /Keep the single-member cluster that orders-1 already has/);
+  assert.match(
+    await scenario.runPageCommands(t, "recovery.md"),
+    /Keep the single-member cluster that orders-1 already has/,
+  );
   await assertServesAllKeys();
   await scenario.assertNoDrift();
 });

@@ -5,7 +5,7 @@ import { readFile, writeFile } from "node:fs/promises";
 import { type AddressInfo, createServer } from "node:net";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
-import { makeProject, type Project } from "../support/pulumi-project.ts";
+import { createProject, type Project } from "../support/pulumi-project.ts";
 import { root } from "../support/toolchain.ts";
 
 const stack = "prod-us-west";
@@ -13,7 +13,7 @@ const pack = join(root, "policy");
 let project: Project;
 
 before(async () => {
-  project = await makeProject();
+  project = await createProject();
   // Ignore any kubeconfig on this host.
   process.env["KUBECONFIG"] = join(project.directory, "no-kubeconfig");
   assert.equal((await project.pulumi("stack", "init", stack)).code, 0);
@@ -29,7 +29,7 @@ async function withSpec(from: string, to: string, ...command: string[]) {
   return project.pulumi(...command, "--stack", stack).finally(() => writeFile(file, text));
 }
 
-async function assertNothingMade(): Promise<void> {
+async function assertNothingCreated(): Promise<void> {
   const { text } = await project.pulumi("stack", "export", "--stack", stack);
   assert.doesNotMatch(text, /"type": "(?:quorumkit|kubernetes):/);
 }
@@ -69,7 +69,7 @@ test("an update without regions.secret is rejected with the command that sets it
     text,
     /error: regions\.secret is not set.* --stack prod-us-west --secret --path 'quorumkit:cluster\.regions\.secret'/,
   );
-  await assertNothingMade();
+  await assertNothingCreated();
 });
 
 test("with the secret, an update reports the missing cluster and never prints the secret", async () => {
@@ -81,7 +81,7 @@ test("with the secret, an update reports the missing cluster and never prints th
   assert.match(text, /error: target\.kubernetes\.kubeconfig: there is no kubeconfig.* Fix: /);
   assert.doesNotMatch(text, /stand-in/);
   assert.ok(!text.includes(secret));
-  await assertNothingMade();
+  await assertNothingCreated();
 });
 
 test("an update of a region whose cluster does not respond fails in its preview, with the cause", async (context) => {

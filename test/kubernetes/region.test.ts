@@ -4,15 +4,15 @@ import { after, before, test } from "node:test";
 import { regionChecks } from "@quorumkit/schema";
 import { startKubernetes, type Kubernetes } from "../support/kubernetes/cluster.ts";
 import { until } from "../support/until.ts";
-import { type RunningBuckets, startBuckets } from "../support/versitygw.ts";
+import { type S3Server, startS3Server } from "../support/versitygw.ts";
 import type { KubernetesStack } from "./kubernetes-stack.ts";
-import { type Names, startNames } from "./names.ts";
-import { clientOf, openRegion, type RegionName, secret } from "./regions.ts";
+import { type DnsServer, startDnsServer } from "./names.ts";
+import { createRegionClient, openRegion, type RegionName, secret } from "./regions.ts";
 
 const resources = new AsyncDisposableStack();
 let kubernetes: Kubernetes;
-let buckets: RunningBuckets;
-let names: Names;
+let buckets: S3Server;
+let names: DnsServer;
 let west: KubernetesStack;
 let east: KubernetesStack;
 
@@ -20,7 +20,7 @@ let east: KubernetesStack;
 async function open(name: RegionName): Promise<KubernetesStack> {
   const { accessKeyId, secretAccessKey } = buckets.owner;
   const storage = { endpoint: buckets.url, access_key_id: accessKeyId, secret_access_key: secretAccessKey };
-  await buckets.makeBucket(`coordinator-backups-${name}`);
+  await buckets.createBucket(`coordinator-backups-${name}`);
   const regions = { "us-east": { members: 1 }, "eu-west": { role: "witness" } };
   const stack = await openRegion(kubernetes, name, regions, { backup: { enabled: true, storage } });
   resources.defer(() => stack.remove());
@@ -30,9 +30,9 @@ async function open(name: RegionName): Promise<KubernetesStack> {
 before(async () => {
   kubernetes = await startKubernetes({ nodes: 1, images: ["node", "load-balancer"] });
   resources.defer(() => kubernetes.stop());
-  buckets = await startBuckets({ host: kubernetes.hostAddress });
+  buckets = await startS3Server({ host: kubernetes.hostAddress });
   resources.defer(() => buckets.stop());
-  names = await startNames(kubernetes);
+  names = await startDnsServer(kubernetes);
   resources.defer(names.stop);
   [west, east] = [await open("us-west"), await open("us-east")];
 });
@@ -40,12 +40,12 @@ before(async () => {
 after(() => resources.disposeAsync());
 
 test("a region starts before any other exists, and reports the peers that its witness waits for", async () => {
-  const said = await west.up();
-  const ends = ["us-east", "eu-west"].map(
+  const output = await west.up();
+  const endpoints = ["us-east", "eu-west"].map(
     (region) => `coordinator-witness-${region}-1.${region}.internal.example.com (TCP 8443, 2380)`,
   );
-  assert.ok(said.includes(`coordinator-witness-us-west-1 waits for ${ends.join(" and ")}`), said);
-  assert.ok(!said.includes(secret));
+  assert.ok(output.includes(`coordinator-witness-us-west-1 waits for ${endpoints.join(" and ")}`), output);
+  assert.ok(!output.includes(secret));
   assert.ok(!(await west.kubectl("get", "configmaps,statefulsets", "--output", "yaml")).includes(secret));
   const pods = (await west.kubectl("get", "pods", "--selector", "quorumkit.io/node", "--output", "name")).trim();
   assert.deepEqual(
@@ -55,29 +55,29 @@ test("a region starts before any other exists, and reports the peers that its wi
 });
 
 test("without witnesses it accepts no writes, and its unauthenticated DNS health check reports that", async () => {
-  const ask = await clientOf(west);
-  assert.equal((await ask(regionChecks.primary, { open: true })).status, 503);
-  assert.equal((await ask("/api/v1/kv/early", { value: "no" })).status, 503);
+  const client = await createRegionClient(west);
+  assert.equal((await client(regionChecks.primary, { open: true })).status, 503);
+  assert.equal((await client("/api/v1/kv/early", { value: "no" })).status, 503);
 });
 
 test("with the other regions' witnesses it becomes the primary and accepts a write", async () => {
   await Promise.all([east.up(), (await open("eu-west")).up()]);
   await names.publish();
-  const ask = await clientOf(west);
+  const client = await createRegionClient(west);
   await until("us-west is the primary", 240_000, async () => {
-    return (await ask(regionChecks.primary, { open: true })).status === 200 || undefined;
+    return (await client(regionChecks.primary, { open: true })).status === 200 || undefined;
   });
-  assert.equal((await ask("/api/v1/kv/order", { value: "kept in both" })).status, 200);
+  assert.equal((await client("/api/v1/kv/order", { value: "kept in both" })).status, 200);
 });
 
 test("the standby replicates the write, rejects its own writes, and works with the primary's CA and token", async () => {
-  const ask = await clientOf(east, west);
+  const client = await createRegionClient(east, west);
   await until("us-east has the write", 120_000, async () => {
-    return (await ask("/api/v1/kv/order?consistency=stale")).text.includes("kept in both") || undefined;
+    return (await client("/api/v1/kv/order?consistency=stale")).text.includes("kept in both") || undefined;
   });
-  const refused = await ask("/api/v1/kv/order", { value: "no" });
+  const refused = await client("/api/v1/kv/order", { value: "no" });
   assert.equal(refused.status, 421);
   assert.match(refused.text, /not-primary/);
-  assert.equal((await ask(regionChecks.primary, { open: true })).status, 503);
-  assert.equal((await ask(regionChecks.readable, { open: true })).status, 200);
+  assert.equal((await client(regionChecks.primary, { open: true })).status, 503);
+  assert.equal((await client(regionChecks.readable, { open: true })).status, 200);
 });

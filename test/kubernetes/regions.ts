@@ -2,9 +2,9 @@
 import { request } from "node:https";
 import { layer, mapAt } from "@quorumkit/schema";
 import type { Kubernetes } from "../support/kubernetes/cluster.ts";
-import { addressesOf } from "../support/kubernetes/network.ts";
+import { getAddresses } from "../support/kubernetes/network.ts";
 import type { Changes } from "../support/pulumi-project.ts";
-import { clusterOfStack } from "../support/stack-files.ts";
+import { readStackCluster } from "../support/stack-files.ts";
 import { KubernetesStack } from "./kubernetes-stack.ts";
 
 export type RegionName = "us-west" | "us-east" | "eu-west";
@@ -19,14 +19,14 @@ export function openRegion(
   changes: Changes = {},
 ): Promise<KubernetesStack> {
   const stack = `prod-${name}`;
-  const { pods, loadBalancers, host } = addressesOf(kubernetes.index);
+  const { pods, loadBalancers, host } = getAddresses(kubernetes.index);
   // Region networks must not overlap, but here all regions share the same networks, so each lists a different one.
   const networks = { "us-west": pods, "us-east": loadBalancers, "eu-west": host.replace(/\d+$/, "0/24") };
-  const listed = mapAt(clusterOfStack(stack, { regions: true }), "regions")["list"] as { name: RegionName }[];
+  const listed = mapAt(readStackCluster(stack, { regions: true }), "regions")["list"] as { name: RegionName }[];
   const list = listed.map((region) =>
     layer({ ...region, networks: [networks[region.name]] }, regions[region.name] ?? {}),
   );
-  const here = {
+  const testSettings = {
     regions: { secret, list },
     // One admission policy proves that it accepts a region's config. Three would overload a small API server.
     target: {
@@ -34,18 +34,18 @@ export function openRegion(
     },
     observability: { prometheus: { enabled: false } },
   };
-  return KubernetesStack.open(kubernetes, layer(here, changes), { stack, cluster: name, regions: true }, {});
+  return KubernetesStack.open(kubernetes, layer(testSettings, changes), { stack, cluster: name, regions: true }, {});
 }
 
-export async function outputOf(stack: KubernetesStack, name: string): Promise<string> {
+export async function getOutput(stack: KubernetesStack, name: string): Promise<string> {
   return String((await stack.stack.outputs())[name]?.value);
 }
 
 /** Creates a client for one region. It uses the endpoint's hostname, and the CA and token of the stack `trusted`. */
-export async function clientOf(stack: KubernetesStack, trusted = stack) {
+export async function createRegionClient(stack: KubernetesStack, trusted = stack) {
   const { hostname: host } = new URL(await stack.address());
   const servername = `${stack.place.cluster}.coordinator.example.com`;
-  const [ca, token] = [await outputOf(trusted, "caCertificate"), await outputOf(trusted, "adminToken")];
+  const [ca, token] = [await getOutput(trusted, "caCertificate"), await getOutput(trusted, "adminToken")];
   return (path: string, { value, open = false }: { value?: string; open?: boolean } = {}) =>
     new Promise<{ status: number; text: string }>((resolve) => {
       const headers = {
@@ -59,11 +59,11 @@ export async function clientOf(stack: KubernetesStack, trusted = stack) {
       const fail = ({ message }: Error) => {
         resolve({ status: 0, text: message });
       };
-      const sent = request({ host, servername, ca, method, path, headers, agent: false, signal }, (answer) => {
+      const sent = request({ host, servername, ca, method, path, headers, agent: false, signal }, (response) => {
         let text = "";
-        answer.on("data", (chunk: Buffer) => (text += chunk.toString()));
-        answer.on("error", fail).once("end", () => {
-          resolve({ status: answer.statusCode ?? 0, text });
+        response.on("data", (chunk: Buffer) => (text += chunk.toString()));
+        response.on("error", fail).once("end", () => {
+          resolve({ status: response.statusCode ?? 0, text });
         });
       });
       sent.on("error", fail).end(value === undefined ? undefined : JSON.stringify(value));

@@ -17,7 +17,7 @@ before(async () => {
 after(() => kubernetes.stop());
 
 /** The arguments of each `kubectl apply`, by cluster name. */
-const ways: Record<string, (output: string) => string[][]> = {
+const applyVariants: Record<string, (output: string) => string[][]> = {
   directories: (output) => [["-f", output, "-f", join(output, "secrets")]],
   recursive: (output) => [["--server-side", "-R", "-f", output]],
   kustomize: (output) => [
@@ -26,7 +26,7 @@ const ways: Record<string, (output: string) => string[][]> = {
   ],
 };
 
-for (const [name, commands] of Object.entries(ways)) {
+for (const [name, commands] of Object.entries(applyVariants)) {
   test(`kubectl applies every object: ${name}`, async () => {
     using folder = temporaryFolder();
     const output = join(folder.path, "manifests");

@@ -186,17 +186,17 @@ export const specs: readonly NamedSpec[] = [
 ];
 
 /** Plans a test cluster, which must be valid. */
-export function planOf({ args, discovered }: NamedSpec): KubernetesPlan {
+export function planSpec({ args, discovered }: NamedSpec): KubernetesPlan {
   const { value, errors } = planKubernetes(args, discovered);
   if (value === undefined) throw new Error(errors.map(({ message }) => message).join("\n"));
   return value;
 }
 
 /** Returns a plan's manifests, with placeholders for generated secrets and certificates. */
-export function manifestsOf(plan: KubernetesPlan): KubernetesObject[] {
+export function renderManifests(plan: KubernetesPlan): KubernetesObject[] {
   const text = JSON.stringify(plan.objects.map(({ manifest }) => manifest));
   const names = [...text.matchAll(/"(\$\{quorumkit:[^}"]+\})"/g)].flatMap(
-    ([, whole = ""]) => deferredName(whole) ?? [],
+    ([, reference = ""]) => deferredName(reference) ?? [],
   );
   const texts = Object.fromEntries(names.map((name) => [name, `made up for ${name}`]));
   return resolveObjects(plan, { "name-key": "a key", ...texts }).map(({ manifest }) => manifest);

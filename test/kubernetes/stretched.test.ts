@@ -4,12 +4,12 @@ import { after, before, test } from "node:test";
 import { startKubernetes, type Kubernetes } from "../support/kubernetes/cluster.ts";
 import { until } from "../support/until.ts";
 import type { KubernetesStack } from "./kubernetes-stack.ts";
-import { type Names, startNames } from "./names.ts";
-import { clientOf, openRegion, outputOf, type RegionName } from "./regions.ts";
+import { type DnsServer, startDnsServer } from "./names.ts";
+import { createRegionClient, openRegion, getOutput, type RegionName } from "./regions.ts";
 
 const resources = new AsyncDisposableStack();
 let kubernetes: Kubernetes;
-let names: Names;
+let names: DnsServer;
 let west: KubernetesStack;
 let east: KubernetesStack;
 let eu: KubernetesStack;
@@ -23,7 +23,7 @@ async function open(name: RegionName): Promise<KubernetesStack> {
 before(async () => {
   kubernetes = await startKubernetes({ nodes: 1, images: ["node", "load-balancer"] });
   resources.defer(() => kubernetes.stop());
-  names = await startNames(kubernetes);
+  names = await startDnsServer(kubernetes);
   resources.defer(names.stop);
   [west, east, eu] = [await open("us-west"), await open("us-east"), await open("eu-west")];
 });
@@ -31,13 +31,13 @@ before(async () => {
 after(() => resources.disposeAsync());
 
 /** A change that replaces the pods. */
-const memoryOf = (memory: string) => ({ resources: { limits: { memory } } });
+const memoryLimit = (memory: string) => ({ resources: { limits: { memory } } });
 
 /** Waits until the members in us-west report this many members as unreachable. */
-async function unreached(count: number): Promise<void> {
-  const ask = await clientOf(west);
+async function waitForUnreachable(count: number): Promise<void> {
+  const client = await createRegionClient(west);
   await until(`all but ${count} of five members are reached`, 240_000, async () => {
-    const { status, text } = await ask("/api/v1/cluster/members");
+    const { status, text } = await client("/api/v1/cluster/members");
     if (status !== 200) return undefined;
     const { members } = JSON.parse(text) as { members: { status: string }[] };
     const having = (wanted: string) => members.filter(({ status: is }) => is === wanted).length;
@@ -46,14 +46,14 @@ async function unreached(count: number): Promise<void> {
 }
 
 test("each region starts independently, and then they form one cluster", async () => {
-  const [said] = await Promise.all([west.up(), east.up(), eu.up()]);
+  const [output] = await Promise.all([west.up(), east.up(), eu.up()]);
   assert.match(
-    said,
+    output,
     /coordinator-us-west-1 waits for .*coordinator-eu-west-1\.eu-west\.internal\.example\.com \(TCP \d+, 2380\)/,
   );
   await names.publish();
-  await unreached(0);
-  const [write, read] = [await clientOf(west), await clientOf(eu, west)];
+  await waitForUnreachable(0);
+  const [write, read] = [await createRegionClient(west), await createRegionClient(eu, west)];
   assert.equal((await write("/api/v1/kv/order", { value: "everywhere" })).status, 200);
   await until("eu-west has the write", 60_000, async () => {
     return (await read("/api/v1/kv/order")).text.includes("everywhere") || undefined;
@@ -61,16 +61,16 @@ test("each region starts independently, and then they form one cluster", async (
 });
 
 test("a region does a rolling update of its members, and reads the cluster ID", async () => {
-  const said = await west.up(memoryOf("900Mi"));
-  assert.match(said, /replaces coordinator-us-west-1/);
-  assert.match(said, /replaces coordinator-us-west-2/);
-  assert.match(await outputOf(west, "clusterId"), /^[0-9a-f]+$/);
+  const output = await west.up(memoryLimit("900Mi"));
+  assert.match(output, /replaces coordinator-us-west-1/);
+  assert.match(output, /replaces coordinator-us-west-2/);
+  assert.match(await getOutput(west, "clusterId"), /^[0-9a-f]+$/);
 });
 
 test("while a region is down, a rollout that would lose the quorum is rejected, and writes continue", async () => {
   await east.kubectl("scale", "statefulset", "coordinator-us-east", "--replicas", "0");
-  await unreached(2);
-  const said = await west.failingUp(memoryOf("800Mi"));
-  assert.match(said, /the regions can't do without coordinator-us-west-1 now: 2 of 5 would vote, and a quorum is 3/);
-  assert.equal((await (await clientOf(west))("/api/v1/kv/later", { value: "still" })).status, 200);
+  await waitForUnreachable(2);
+  const output = await west.failingUp(memoryLimit("800Mi"));
+  assert.match(output, /the regions can't do without coordinator-us-west-1 now: 2 of 5 would vote, and a quorum is 3/);
+  assert.equal((await (await createRegionClient(west))("/api/v1/kv/later", { value: "still" })).status, 200);
 });

@@ -19,7 +19,7 @@ const limit = 20_000;
 
 export type Backend = Pick<BalancedNode, "id" | "port"> & Partial<BalancedNode>;
 
-export interface Wanted {
+export interface BalancerOptions {
   backends: readonly Backend[];
   /** The spec's `load_balancer` section, in file notation. */
   loadBalancer?: Record<string, unknown>;
@@ -31,7 +31,7 @@ export interface Wanted {
   watch?: boolean;
 }
 
-export interface Balanced {
+export interface RunningBalancer {
   url: string;
   secureUrl: string;
   metricsUrl: string;
@@ -45,13 +45,13 @@ export interface Balanced {
   /** Resolves with its exit code or the signal that terminated it. */
   ended: Promise<number | string>;
   /** Rewrites its files from a different spec. Does not trigger a reload. */
-  write: (wanted: Wanted) => Promise<void>;
+  write: (options: BalancerOptions) => Promise<void>;
   /** Returns a metric's value, or undefined if it is absent. `series` is the name with labels. */
   metric: (series: string) => Promise<number | undefined>;
 }
 
 /** Builds a spec, which must be valid. */
-export function specOf({ loadBalancer = {}, more = {} }: Omit<Wanted, "backends">): ClusterSpec {
+export function createSpec({ loadBalancer = {}, more = {} }: Omit<BalancerOptions, "backends">): ClusterSpec {
   const { value, errors } = readClusterSpec({
     name: "orders",
     system: "coordinator",
@@ -64,7 +64,7 @@ export function specOf({ loadBalancer = {}, more = {} }: Omit<Wanted, "backends"
 }
 
 /** Creates a directory that nginx workers can read: if started by root, they run as `nobody`. It is removed after the test. */
-export async function makeDirectory(t: Pick<TestContext, "after">): Promise<string> {
+export async function createTempDirectory(t: Pick<TestContext, "after">): Promise<string> {
   const directory = await emptyDirectory();
   t.after(() => rm(directory, { recursive: true, force: true }));
   return directory;
@@ -78,13 +78,13 @@ async function emptyDirectory(): Promise<string> {
 
 /**
  * Starts a load balancer without waiting for it to respond. It stops after the test.
- * @param spoil changes its files (`balancer.yaml`, `nginx.conf`) before it starts
+ * @param tamper changes its files (`balancer.yaml`, `nginx.conf`) before it starts
  */
 export async function launchBalancer(
   t: Pick<TestContext, "after">,
-  wanted: Wanted,
-  spoil?: (directory: string) => Promise<void>,
-): Promise<Balanced> {
+  options: BalancerOptions,
+  tamper?: (directory: string) => Promise<void>,
+): Promise<RunningBalancer> {
   const directory = await emptyDirectory();
   // Hooks run in registration order, so one hook stops the process before it removes the directory.
   let stop = () => Promise.resolve();
@@ -94,7 +94,7 @@ export async function launchBalancer(
   });
   const [http = 0, https = 0, status = 0, metrics = 0, requestsPort = 0] = await freePorts(5);
   await Promise.all(["run", "temporary"].map((name) => mkdir(join(directory, name))));
-  const place: Partial<BalancerLayout> = {
+  const baseLayout: Partial<BalancerLayout> = {
     listenAddress: "127.0.0.1",
     nginxDirectory: directory,
     runDirectory: join(directory, "run"),
@@ -105,9 +105,15 @@ export async function launchBalancer(
   };
   const configFile = join(directory, "balancer.yaml");
   const nginxFile = join(directory, "nginx.conf");
-  const write = async ({ backends, loadBalancer, more = {}, nodeAuthority, pages = [] }: Wanted): Promise<void> => {
-    const here = { ...place, pages, ...(nodeAuthority === undefined ? {} : { nodeAuthority }) };
-    const spec = specOf({ loadBalancer: { http_port: http, https_port: https, ...loadBalancer }, more });
+  const write = async ({
+    backends,
+    loadBalancer,
+    more = {},
+    nodeAuthority,
+    pages = [],
+  }: BalancerOptions): Promise<void> => {
+    const layout = { ...baseLayout, pages, ...(nodeAuthority === undefined ? {} : { nodeAuthority }) };
+    const spec = createSpec({ loadBalancer: { http_port: http, https_port: https, ...loadBalancer }, more });
     const nodes = backends.map((backend) => ({
       host: "127.0.0.1",
       secure: false,
@@ -115,19 +121,23 @@ export async function launchBalancer(
       weight: 1,
       ...backend,
     }));
-    await writeFile(nginxFile, nginxConfig(spec, nodes, here));
-    await writeFile(configFile, balancerConfig(spec, nodes, here, nginxFile));
+    await writeFile(nginxFile, nginxConfig(spec, nodes, layout));
+    await writeFile(configFile, balancerConfig(spec, nodes, layout, nginxFile));
   };
-  await write(wanted);
-  await spoil?.(directory);
+  await write(options);
+  await tamper?.(directory);
   const outputFile = join(directory, "output");
   // A file, not a pipe: nginx opens its stdout by name, and Node.js pipes are sockets.
   const output = await open(outputFile, "a");
-  const child = spawn(nodeCommand, ["balance", "--config", configFile, ...(wanted.watch === true ? ["--watch"] : [])], {
-    cwd: directory,
-    env: { PATH: process.env["PATH"] ?? "" },
-    stdio: ["ignore", output.fd, "pipe"],
-  });
+  const child = spawn(
+    nodeCommand,
+    ["balance", "--config", configFile, ...(options.watch === true ? ["--watch"] : [])],
+    {
+      cwd: directory,
+      env: { PATH: process.env["PATH"] ?? "" },
+      stdio: ["ignore", output.fd, "pipe"],
+    },
+  );
   await output.close();
   let errors = "";
   child.stderr?.on("data", (chunk: Buffer) => {
@@ -167,28 +177,28 @@ export async function launchBalancer(
 }
 
 /** Starts a load balancer and waits until it responds. */
-export async function startBalancer(t: Pick<TestContext, "after">, wanted: Wanted): Promise<Balanced> {
-  const balanced = await launchBalancer(t, wanted);
-  const early = balanced.ended.then((code) => {
-    throw new Error(`the balancer ended with ${code}: ${balanced.errors()}`);
+export async function startBalancer(t: Pick<TestContext, "after">, options: BalancerOptions): Promise<RunningBalancer> {
+  const balancer = await launchBalancer(t, options);
+  const early = balancer.ended.then((code) => {
+    throw new Error(`the balancer ended with ${code}: ${balancer.errors()}`);
   });
   try {
-    await Promise.race([until("nginx answers", limit, () => answers(balanced.statusUrl)), early]);
+    await Promise.race([until("nginx answers", limit, () => responds(balancer.statusUrl)), early]);
   } finally {
     early.catch(() => undefined);
   }
-  return balanced;
+  return balancer;
 }
 
-async function answers(url: string): Promise<true> {
+async function responds(url: string): Promise<true> {
   await (await fetch(url)).arrayBuffer();
   return true;
 }
 
 /** Waits for a matching record in the access log or the balancer's own log. */
-export function logged(
-  balanced: Balanced,
+export function waitForLog(
+  balancer: RunningBalancer,
   matches: (record: Record<string, unknown>) => boolean,
 ): Promise<Record<string, unknown>> {
-  return until("a record in the log", limit, async () => (await balanced.records()).find(matches));
+  return until("a record in the log", limit, async () => (await balancer.records()).find(matches));
 }

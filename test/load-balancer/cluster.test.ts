@@ -2,13 +2,13 @@
 import assert from "node:assert/strict";
 import { Agent } from "node:http";
 import { test, type TestContext } from "node:test";
-import { askJson } from "../support/ask.ts";
+import { requestJson } from "../support/ask.ts";
 import { RunningCluster } from "../support/running-cluster.ts";
 import { until } from "../support/until.ts";
-import { startBalancer, type Balanced } from "./balanced.ts";
+import { startBalancer, type RunningBalancer } from "./balanced.ts";
 
 /** Time within which writes must reach a newly elected leader, in ms. */
-const soon = 2_000;
+const maxRerouteDelay = 2_000;
 
 interface Traffic {
   requests: number;
@@ -18,7 +18,7 @@ interface Traffic {
 }
 
 /** Sends sequential requests, each on a new connection, until `stop` is aborted. */
-function keepAsking(url: string, method: string, stop: AbortSignal, headers: Record<string, string> = {}) {
+function keepRequesting(url: string, method: string, stop: AbortSignal, headers: Record<string, string> = {}) {
   const traffic: Traffic = { requests: 0, failures: [], slowest: 0 };
   const agent = new Agent({ keepAlive: false });
   const done = (async () => {
@@ -26,7 +26,7 @@ function keepAsking(url: string, method: string, stop: AbortSignal, headers: Rec
       traffic.requests += 1;
       const begin = performance.now();
       const body = method === "GET" ? {} : { body: traffic.requests };
-      const failure = await askJson(url, { method, headers, agent, timeout: 20_000, ...body }).then(
+      const failure = await requestJson(url, { method, headers, agent, timeout: 20_000, ...body }).then(
         ({ status, body: answer }) => (status === 200 ? undefined : `${status} ${JSON.stringify(answer)}`),
         (error: unknown) => String(error),
       );
@@ -40,12 +40,15 @@ function keepAsking(url: string, method: string, stop: AbortSignal, headers: Rec
 }
 
 /** Minimum number of requests of each kind during and after the leader change. */
-const enough = 50;
+const minRequests = 50;
 
 /** Waits until every client has sent enough requests, and stops the clients. */
-async function finish(clients: readonly ReturnType<typeof keepAsking>[], stop: AbortController): Promise<Traffic[]> {
+async function finish(
+  clients: readonly ReturnType<typeof keepRequesting>[],
+  stop: AbortController,
+): Promise<Traffic[]> {
   await until("every client has sent enough", 60_000, () =>
-    Promise.resolve(clients.every(({ traffic }) => traffic.requests >= enough) ? true : undefined),
+    Promise.resolve(clients.every(({ traffic }) => traffic.requests >= minRequests) ? true : undefined),
   );
   stop.abort();
   return Promise.all(clients.map(({ done }) => done));
@@ -53,7 +56,7 @@ async function finish(clients: readonly ReturnType<typeof keepAsking>[], stop: A
 
 interface Running {
   cluster: RunningCluster;
-  balanced: Balanced;
+  balanced: RunningBalancer;
 }
 
 async function start(t: TestContext): Promise<Running> {
@@ -65,13 +68,13 @@ async function start(t: TestContext): Promise<Running> {
       ? true
       : undefined,
   );
-  const put = await askJson(`${balanced.url}/api/v1/kv/read`, { method: "PUT", body: 1 });
+  const put = await requestJson(`${balanced.url}/api/v1/kv/read`, { method: "PUT", body: 1 });
   assert.equal(put.status, 200);
   return { cluster, balanced };
 }
 
 /** Measures the time until writes are routed to a node, in ms. Polls only the metrics. */
-async function moved(balanced: Balanced, leader: string): Promise<number> {
+async function measureReroute(balanced: RunningBalancer, leader: string): Promise<number> {
   const begin = performance.now();
   await until(`writes go to ${leader}`, 20_000, async () =>
     (await balanced.metric(`load_balancer_backend_leads{node_id="${leader}"}`)) === 1 ? true : undefined,
@@ -85,19 +88,19 @@ function report(t: TestContext, name: string, traffic: readonly Traffic[]): void
   t.diagnostic(`${name}: ${requests} requests, the slowest took ${slowest} ms`);
 }
 
-async function handedOver(t: TestContext, { cluster, balanced }: Running): Promise<void> {
+async function leadershipTransferred(t: TestContext, { cluster, balanced }: Running): Promise<void> {
   const first = await cluster.leader();
   const [second = ""] = cluster.others(first);
   const stop = new AbortController();
   const traffic = [
-    keepAsking(`${balanced.url}/api/v1/kv/read`, "GET", stop.signal),
-    keepAsking(`${balanced.url}/api/v1/kv/plain`, "PUT", stop.signal),
+    keepRequesting(`${balanced.url}/api/v1/kv/read`, "GET", stop.signal),
+    keepRequesting(`${balanced.url}/api/v1/kv/plain`, "PUT", stop.signal),
   ];
   const transfer = { method: "POST", body: { target_node: second } };
-  await cluster.yes(first, "/api/v1/cluster/transfer-leadership", transfer);
-  const milliseconds = await moved(balanced, second);
+  await cluster.expectOk(first, "/api/v1/cluster/transfer-leadership", transfer);
+  const milliseconds = await measureReroute(balanced, second);
   t.diagnostic(`writes went to the new leader ${milliseconds} ms after it led`);
-  assert.ok(milliseconds < soon, `${milliseconds} ms`);
+  assert.ok(milliseconds < maxRerouteDelay, `${milliseconds} ms`);
   const seen = await finish(traffic, stop);
   report(t, "handed over", seen);
   assert.deepEqual(
@@ -110,11 +113,11 @@ async function leaderKilled(t: TestContext, { cluster, balanced }: Running): Pro
   const first = await cluster.leader();
   const stop = new AbortController();
   const safe = [
-    keepAsking(`${balanced.url}/api/v1/kv/read`, "GET", stop.signal),
-    keepAsking(`${balanced.url}/api/v1/kv/read?consistency=stale`, "GET", stop.signal),
-    keepAsking(`${balanced.url}/api/v1/kv/plain`, "PUT", stop.signal),
+    keepRequesting(`${balanced.url}/api/v1/kv/read`, "GET", stop.signal),
+    keepRequesting(`${balanced.url}/api/v1/kv/read?consistency=stale`, "GET", stop.signal),
+    keepRequesting(`${balanced.url}/api/v1/kv/plain`, "PUT", stop.signal),
   ];
-  const once = keepAsking(`${balanced.url}/api/v1/kv/read`, "PUT", stop.signal, { "if-match": "*" });
+  const once = keepRequesting(`${balanced.url}/api/v1/kv/read`, "PUT", stop.signal, { "if-match": "*" });
   const begin = performance.now();
   await cluster.kill(first);
   // The survivors still report the dead leader until they have elected a new leader.
@@ -123,11 +126,11 @@ async function leaderKilled(t: TestContext, { cluster, balanced }: Running): Pro
     return leader === first ? undefined : leader;
   });
   t.diagnostic(`another leader ${Math.round(performance.now() - begin)} ms after the kill`);
-  const milliseconds = await moved(balanced, second);
+  const milliseconds = await measureReroute(balanced, second);
   t.diagnostic(`writes went to it ${milliseconds} ms later`);
-  assert.ok(milliseconds < soon, `${milliseconds} ms`);
+  assert.ok(milliseconds < maxRerouteDelay, `${milliseconds} ms`);
   await until("writes are answered", 20_000, async () =>
-    (await askJson(`${balanced.url}/api/v1/kv/after`, { method: "POST" })).status !== 503 ? true : undefined,
+    (await requestJson(`${balanced.url}/api/v1/kv/after`, { method: "POST" })).status !== 503 ? true : undefined,
   );
   const seen = await finish(safe, stop);
   report(t, "killed", seen);
@@ -143,14 +146,14 @@ async function leaderKilled(t: TestContext, { cluster, balanced }: Running): Pro
 async function followerKilled(t: TestContext, { cluster, balanced }: Running): Promise<void> {
   const [follower = ""] = cluster.others(await cluster.leader());
   const stop = new AbortController();
-  const traffic = ["a", "b", "c"].map(() => keepAsking(`${balanced.url}/api/v1/kv/read`, "GET", stop.signal));
-  traffic.push(keepAsking(`${balanced.url}/api/v1/kv/plain`, "PUT", stop.signal));
+  const traffic = ["a", "b", "c"].map(() => keepRequesting(`${balanced.url}/api/v1/kv/read`, "GET", stop.signal));
+  traffic.push(keepRequesting(`${balanced.url}/api/v1/kv/plain`, "PUT", stop.signal));
   const ready = (id: string) => balanced.metric(`load_balancer_backend_ready{node_id="${id}"}`);
   await cluster.kill(follower);
   await until("the node gets no requests", 10_000, async () => ((await ready(follower)) === 0 ? true : undefined));
   cluster.launch(follower);
   await until("the node gets requests", 30_000, async () => {
-    const { body } = await askJson(`${balanced.url}/api/v1/cluster/leader`);
+    const { body } = await requestJson(`${balanced.url}/api/v1/cluster/leader`);
     return (body as { answered_by?: string }).answered_by === follower ? true : undefined;
   });
   const seen = await finish(traffic, stop);
@@ -161,13 +164,13 @@ async function followerKilled(t: TestContext, { cluster, balanced }: Running): P
   );
 }
 
-async function watched({ balanced }: Running): Promise<void> {
+async function watchStreams({ balanced }: Running): Promise<void> {
   const watch = await fetch(`${balanced.url}/api/v1/kv-watch?prefix=seen/`);
   assert.equal(watch.headers.get("content-type"), "text/event-stream; charset=utf-8");
   const reader = (watch.body ?? assert.fail()).pipeThrough(new TextDecoderStream()).getReader();
   let text = "";
   for (const key of ["one", "two"]) {
-    const put = await askJson(`${balanced.url}/api/v1/kv/seen/${key}`, { method: "PUT", body: key });
+    const put = await requestJson(`${balanced.url}/api/v1/kv/seen/${key}`, { method: "PUT", body: key });
     assert.equal(put.status, 200);
     while (!text.includes(`seen/${key}`)) text += (await reader.read()).value ?? assert.fail("the stream ended");
   }
@@ -176,8 +179,10 @@ async function watched({ balanced }: Running): Promise<void> {
 
 test("in front of a cluster", async (t) => {
   const running = await start(t);
-  await t.test("watch events arrive through the load balancer immediately", () => watched(running));
-  await t.test("leadership transfer: writes follow the leader, and nothing fails", (step) => handedOver(step, running));
+  await t.test("watch events arrive through the load balancer immediately", () => watchStreams(running));
+  await t.test("leadership transfer: writes follow the leader, and nothing fails", (step) =>
+    leadershipTransferred(step, running),
+  );
   await t.test("a killed follower causes no failures, and returns automatically", (step) =>
     followerKilled(step, running),
   );

@@ -15,7 +15,7 @@ import { renderUpstreams } from "../../node-runtime/balancer/upstreams.ts";
 import { writeTestCertificate, type TestCertificate } from "../../node-runtime/tls/testing/certificates.ts";
 import { loadBalancer } from "../../schema/concerns/load-balancer.ts";
 import { arbitraryFor } from "../../schema/testing/arbitrary.ts";
-import { makeDirectory, specOf } from "./balanced.ts";
+import { createTempDirectory, createSpec } from "./balanced.ts";
 
 const run = promisify(execFile);
 
@@ -78,8 +78,8 @@ function cases(certificate: TestCertificate, cache: string): fc.Arbitrary<Case> 
     });
 }
 
-async function placeIn(t: TestContext): Promise<{ directory: string; place: Partial<BalancerLayout> }> {
-  const directory = await makeDirectory(t);
+async function createLayout(t: TestContext): Promise<{ directory: string; place: Partial<BalancerLayout> }> {
+  const directory = await createTempDirectory(t);
   await mkdir(join(directory, "temporary"));
   const place = { runDirectory: directory, temporaryDirectory: join(directory, "temporary"), accessLog: "/dev/null" };
   return { directory, place };
@@ -88,7 +88,7 @@ async function placeIn(t: TestContext): Promise<{ directory: string; place: Part
 /** Writes all files of a spec as the container and the balancer have them, and validates them with nginx. */
 async function check(
   spec: ClusterSpec,
-  { directory, place }: Awaited<ReturnType<typeof placeIn>>,
+  { directory, place }: Awaited<ReturnType<typeof createLayout>>,
   { ready = [], leader = null, secure = false }: Partial<Case>,
 ): Promise<void> {
   const own = nodes.map((node) => ({ ...node, secure }));
@@ -102,12 +102,14 @@ async function check(
   const args = ["-e", "stderr", "-p", directory, "-c", join(directory, "nginx.conf"), "-t", "-q"];
   const { stderr } = await run("nginx", args);
   // The load balancer's container may have a higher open file limit than this host allows.
-  const said = stderr.split("\n").filter((line) => line !== "" && !line.includes("exceed open file resource limit"));
-  assert.deepEqual(said, []);
+  const messages = stderr
+    .split("\n")
+    .filter((line) => line !== "" && !line.includes("exceed open file resource limit"));
+  assert.deepEqual(messages, []);
 }
 
 test("nginx accepts every valid load balancer spec", async (t) => {
-  const files = await placeIn(t);
+  const files = await createLayout(t);
   const certificate = await writeTestCertificate(files.directory);
   let valid = 0;
   await fc.assert(
@@ -123,7 +125,7 @@ test("nginx accepts every valid load balancer spec", async (t) => {
 });
 
 test("nginx accepts handwritten specs", async (t) => {
-  const files = await placeIn(t);
+  const files = await createLayout(t);
   const { certFile, keyFile } = await writeTestCertificate(files.directory);
   const tls = { enabled: true, cert_file: certFile, key_file: keyFile };
   const path = join(files.directory, 'a "cache" of; ours {1}');
@@ -146,7 +148,7 @@ test("nginx accepts handwritten specs", async (t) => {
   ];
   const ids = nodes.map(({ id }) => id);
   for (const one of written) {
-    const spec = specOf({ loadBalancer: one });
+    const spec = createSpec({ loadBalancer: one });
     await check(spec, files, { ready: ids, leader: ids[0] ?? null });
     await check(spec, files, { ready: [] });
     await check(spec, files, { ready: ids.slice(1), leader: null, secure: true });

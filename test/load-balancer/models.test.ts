@@ -5,22 +5,22 @@ import { createServer, request, type IncomingMessage } from "node:http";
 import type { AddressInfo } from "node:net";
 import { test, type TestContext } from "node:test";
 import { until } from "../support/until.ts";
-import { echoOf, sendJson, StubNode } from "./stub-node.ts";
-import { startBalancer, type Balanced } from "./balanced.ts";
+import { readEcho, sendJson, StubNode } from "./stub-node.ts";
+import { startBalancer, type RunningBalancer } from "./balanced.ts";
 
 /** Only the first health check runs, so only nginx notices what a test does to a node. */
-const blind = { health_check: { interval: "10m", timeout: "10s" }, rate_limits: { enabled: false } };
+const singleCheck = { health_check: { interval: "10m", timeout: "10s" }, rate_limits: { enabled: false } };
 
 async function start(
   t: TestContext,
   count = 3,
   loadBalancer: Record<string, unknown> = {},
   more: Record<string, unknown> = {},
-): Promise<{ nodes: StubNode[]; balanced: Balanced }> {
+): Promise<{ nodes: StubNode[]; balanced: RunningBalancer }> {
   const nodes = await StubNode.startAll(t, count);
   const balanced = await startBalancer(t, {
     backends: nodes.map(({ backend }) => backend),
-    loadBalancer: { ...blind, strategy: "round_robin", ...loadBalancer },
+    loadBalancer: { ...singleCheck, strategy: "round_robin", ...loadBalancer },
     more: { system: "ollamamax", ...more },
   });
   for (const { id } of nodes) {
@@ -45,12 +45,12 @@ const operations: [string, string][] = [
 test("requests go to any node, and are counted as inference", async (t) => {
   const { balanced } = await start(t);
   for (const [method, path] of operations) {
-    const asked = new Set<string>();
+    const reached = new Set<string>();
     for (let count = 0; count < 9; count += 1) {
       const init = method === "GET" ? {} : { body: "{}" };
-      asked.add((await echoOf(await fetch(`${balanced.url}${path}`, { method, ...init }))).node);
+      reached.add((await readEcho(await fetch(`${balanced.url}${path}`, { method, ...init }))).node);
     }
-    assert.equal(asked.size, 3, `${method} ${path}`);
+    assert.equal(reached.size, 3, `${method} ${path}`);
   }
   await until("all are counted", 5_000, async () => {
     const counted = await balanced.metric('load_balancer_requests_total{kind="inference",status="200"}');
@@ -62,7 +62,7 @@ test("requests go to any node, and are counted as inference", async (t) => {
   ] as const;
   for (const [method, path] of changes) {
     for (let count = 0; count < 3; count += 1) {
-      assert.equal((await echoOf(await fetch(`${balanced.url}${path}`, { method }))).node, "node-1", path);
+      assert.equal((await readEcho(await fetch(`${balanced.url}${path}`, { method }))).node, "node-1", path);
     }
   }
 });
@@ -72,13 +72,13 @@ test("responses are streamed", async (t) => {
   const [node] = nodes as [StubNode];
   for (const path of ["/api/chat", "/api/pull", "/v1/chat/completions"]) {
     let end: () => void = () => undefined;
-    node.answer = (_request, response) => {
+    node.handler = (_request, response) => {
       response.writeHead(200, { "content-type": "application/x-ndjson" });
       response.write('{"part":1}\n');
       end = () => response.end('{"part":2}\n');
     };
-    const answer = await fetch(`${balanced.url}${path}`, { method: "POST", body: "{}" });
-    const reader = (answer.body ?? assert.fail()).pipeThrough(new TextDecoderStream()).getReader();
+    const reply = await fetch(`${balanced.url}${path}`, { method: "POST", body: "{}" });
+    const reader = (reply.body ?? assert.fail()).pipeThrough(new TextDecoderStream()).getReader();
     assert.equal((await reader.read()).value, '{"part":1}\n', path);
     end();
     assert.equal((await reader.read()).value, '{"part":2}\n', path);
@@ -91,10 +91,10 @@ test("streams a blob of any size, and applies the inference limit to other bodie
   const { nodes, balanced } = await start(t, 1, { max_body_size: "64Ki" }, more);
   const [node] = nodes as [StubNode];
   const half = new Uint8Array(512 * 1024);
-  node.answer = (_request, response, body) => response.end(String(body.length));
+  node.handler = (_request, response, body) => response.end(String(body.length));
   const send = async (path: string, body: Uint8Array<ArrayBuffer>) => {
-    const answer = await fetch(`${balanced.url}${path}`, { method: "POST", body });
-    return [answer.status, await answer.text()] as const;
+    const reply = await fetch(`${balanced.url}${path}`, { method: "POST", body });
+    return [reply.status, await reply.text()] as const;
   };
   assert.deepEqual(await send("/api/chat", half), [200, String(half.length)]);
   assert.equal((await send("/api/v1/documents", half))[0], 413);
@@ -123,7 +123,7 @@ test("a node receives the start of a blob before the client has sent its end", a
   const { port } = server.address() as AddressInfo;
   const balanced = await startBalancer(t, {
     backends: [{ id: "node-1", port }],
-    loadBalancer: blind,
+    loadBalancer: singleCheck,
     more: { system: "ollamamax" },
   });
   await until("the node is ready", 10_000, async () =>
@@ -134,9 +134,9 @@ test("a node receives the start of a blob before the client has sent its end", a
   upload.write(new Uint8Array(256 * 1024));
   await begun.promise;
   upload.end();
-  const [answer] = await answered;
-  assert.equal(answer.statusCode, 200);
-  answer.resume();
+  const [reply] = await answered;
+  assert.equal(reply.statusCode, 200);
+  reply.resume();
 });
 
 test("passes a node's response through, and never retries a request that was sent", async (t) => {
@@ -145,20 +145,20 @@ test("passes a node's response through, and never retries a request that was sen
   for (const status of [429, 503]) {
     for (const node of nodes) {
       node.received.length = 0;
-      node.answer = (_request, response) => {
+      node.handler = (_request, response) => {
         response.writeHead(status, { "content-type": "application/json", "retry-after": "7" }).end('{"error":"full"}');
       };
     }
-    const answer = await fetch(`${balanced.url}/api/chat`, { method: "POST", body: "{}" });
+    const reply = await fetch(`${balanced.url}/api/chat`, { method: "POST", body: "{}" });
     assert.deepEqual(
-      [answer.status, answer.headers.get("retry-after"), await answer.json()],
+      [reply.status, reply.headers.get("retry-after"), await reply.json()],
       [status, "7", { error: "full" }],
     );
     assert.equal(received(), 1);
   }
   for (const node of nodes) {
     node.received.length = 0;
-    node.answer = (broken) => {
+    node.handler = (broken) => {
       broken.socket.destroy();
     };
   }
@@ -171,23 +171,23 @@ test("a node that is down causes no failures", async (t) => {
   const { nodes, balanced } = await start(t, 3);
   await nodes[1]?.close();
   for (let count = 0; count < 9; count += 1) {
-    const answer = await fetch(`${balanced.url}/api/chat`, { method: "POST", body: "{}" });
-    assert.notEqual((await echoOf(answer)).node, "node-2");
+    const reply = await fetch(`${balanced.url}/api/chat`, { method: "POST", body: "{}" });
+    assert.notEqual((await readEcho(reply)).node, "node-2");
   }
 });
 
 test("its own errors use the format of the requested API", async (t) => {
   const { nodes, balanced } = await start(t, 1);
   for (const node of nodes) await node.close();
-  const ask = async (path: string) => {
-    const answer = await fetch(`${balanced.url}${path}`, { method: "POST", body: "{}" });
-    return [answer.status, (await answer.json()) as Record<string, unknown>] as const;
+  const post = async (path: string) => {
+    const reply = await fetch(`${balanced.url}${path}`, { method: "POST", body: "{}" });
+    return [reply.status, (await reply.json()) as Record<string, unknown>] as const;
   };
-  const [status, ollama] = await ask("/api/chat");
+  const [status, ollama] = await post("/api/chat");
   assert.equal(status, 502);
   assert.equal(ollama["error"], ollama["detail"]);
   assert.equal(ollama["code"], "peer-unreachable");
-  const [, openai] = await ask("/v1/chat/completions");
+  const [, openai] = await post("/v1/chat/completions");
   assert.deepEqual(openai["error"], {
     message: ollama["detail"],
     type: "load_balancer_error",

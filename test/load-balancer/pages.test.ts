@@ -8,13 +8,13 @@ import { webUiUsers, formatWebUiUsers } from "../../components/services/load-bal
 import { writeTestCertificate } from "../../node-runtime/tls/testing/certificates.ts";
 import { freePorts } from "../support/ports.ts";
 import { until } from "../support/until.ts";
-import { launchBalancer, makeDirectory, specOf, startBalancer } from "./balanced.ts";
-import { echoOf, StubNode } from "./stub-node.ts";
+import { launchBalancer, createTempDirectory, createSpec, startBalancer } from "./balanced.ts";
+import { readEcho, StubNode } from "./stub-node.ts";
 
 const calm = { health_check: { interval: "10m", timeout: "10s" }, rate_limits: { enabled: false } };
 
 /** Requests a web UI over HTTPS. */
-function ask(
+function requestUi(
   port: number,
   credentials?: string,
 ): Promise<{ status: number; text: string; challenge: string | undefined }> {
@@ -39,25 +39,25 @@ test("serves the monitoring UIs over TLS, with a password if they have no authen
     const publish = { address: "127.0.0.1", port: listen, option: `observability.${name}.port` };
     return { name, host: "127.0.0.1", port: behind.backend.port, listen, publish };
   });
-  const { certFile, keyFile } = await writeTestCertificate(await makeDirectory(t));
+  const { certFile, keyFile } = await writeTestCertificate(await createTempDirectory(t));
   const loadBalancer = { ...calm, tls: { cert_file: certFile, key_file: keyFile } };
   const balanced = await launchBalancer(t, { backends: [node.backend], loadBalancer, pages }, (directory) =>
-    writeFile(join(directory, webUiUsers), formatWebUiUsers(specOf({}), "the-drawn-password")),
+    writeFile(join(directory, webUiUsers), formatWebUiUsers(createSpec({}), "the-drawn-password")),
   );
-  const opened = await until("the page answers", 20_000, () => ask(prometheus, "admin:the-drawn-password"));
+  const opened = await until("the page answers", 20_000, () => requestUi(prometheus, "admin:the-drawn-password"));
   assert.equal(opened.status, 200, balanced.errors());
   const { url, headers } = JSON.parse(opened.text) as { url: string; headers: Record<string, string> };
   assert.deepEqual([url, headers["authorization"]], ["/graph?g0.expr=up", undefined]);
-  const refused = await ask(prometheus);
+  const refused = await requestUi(prometheus);
   assert.deepEqual([refused.status, refused.challenge], [401, 'Basic realm="prometheus"']);
-  assert.equal((await ask(prometheus, "admin:another-password")).status, 401);
+  assert.equal((await requestUi(prometheus, "admin:another-password")).status, 401);
   // Grafana has its own accounts.
-  assert.equal((await ask(grafana)).status, 200);
+  assert.equal((await requestUi(grafana)).status, 200);
 
   // nginx reads the file for each request.
-  await writeFile(join(balanced.directory, webUiUsers), formatWebUiUsers(specOf({}), "before:after"));
-  assert.equal((await ask(prometheus, "admin:before:after")).status, 200);
-  assert.equal((await ask(prometheus, "admin:before")).status, 401);
+  await writeFile(join(balanced.directory, webUiUsers), formatWebUiUsers(createSpec({}), "before:after"));
+  assert.equal((await requestUi(prometheus, "admin:before:after")).status, 200);
+  assert.equal((await requestUi(prometheus, "admin:before")).status, 401);
 });
 
 test("behind a trusted proxy, uses the client address that the proxy reports, not the proxy's own", async (t) => {
@@ -66,7 +66,7 @@ test("behind a trusted proxy, uses the client address that the proxy reports, no
     const loadBalancer = { ...calm, trusted_proxies: trusted };
     const { url } = await startBalancer(t, { backends: nodes.map(({ backend }) => backend), loadBalancer });
     const answer = await fetch(`${url}/a`, { headers: { "x-forwarded-for": "192.0.2.1, 203.0.113.9, 10.0.0.7" } });
-    return (await echoOf(answer)).headers["x-forwarded-for"];
+    return (await readEcho(answer)).headers["x-forwarded-for"];
   };
   assert.equal(await start(["127.0.0.1/32", "10.0.0.0/8"]), "203.0.113.9");
   assert.equal(await start([]), "127.0.0.1");

@@ -6,7 +6,7 @@ import { test, type TestContext } from "node:test";
 import { loadBalancerMetrics } from "@quorumkit/schema";
 import { parse, stringify } from "yaml";
 import { until } from "../support/until.ts";
-import { launchBalancer, logged, startBalancer, type Balanced } from "./balanced.ts";
+import { launchBalancer, waitForLog, startBalancer, type RunningBalancer } from "./balanced.ts";
 import { StubNode, sendJson } from "./stub-node.ts";
 
 const calm = { health_check: { interval: "250ms", timeout: "250ms" }, rate_limits: { enabled: false } };
@@ -17,7 +17,7 @@ async function start(t: TestContext) {
   return { nodes, backends, balanced: await startBalancer(t, { backends, loadBalancer: calm }) };
 }
 
-const reloads = (balanced: Balanced, outcome: "done" | "refused") =>
+const reloads = (balanced: RunningBalancer, outcome: "done" | "refused") =>
   balanced.metric(`load_balancer_reloads_total{outcome="${outcome}"}`);
 
 test("exits with 78 and the reason if the config is invalid", async (t) => {
@@ -73,7 +73,7 @@ test("a reload keeps the known node health, so one late response removes no node
   for (const node of nodes) node.silent = true;
   await balanced.write({ backends, loadBalancer: { ...patient, max_body_size: "1Ki" } });
   balanced.process.kill("SIGHUP");
-  await logged(balanced, ({ msg }) => msg === "config taken over");
+  await waitForLog(balanced, ({ msg }) => msg === "config taken over");
   assert.equal((await fetch(balanced.url)).status, 200);
 });
 
@@ -89,7 +89,7 @@ test("SIGHUP reloads changed files, and rejects a config that nginx rejects", as
   const path = join(balanced.directory, "nginx.conf");
   await writeFile(path, `nonsense;\n${await readFile(path, "utf8")}`);
   balanced.process.kill("SIGHUP");
-  const record = await logged(balanced, ({ msg }) => String(msg).startsWith("changed config refused"));
+  const record = await waitForLog(balanced, ({ msg }) => String(msg).startsWith("changed config refused"));
   assert.match(String(record["reason"]), /unknown directive "nonsense"/);
   assert.equal(await reloads(balanced, "refused"), (before ?? 0) + 1);
   assert.equal((await fetch(url, { method: "PUT", body: "x".repeat(2_000) })).status, 413, "the old one is kept");
@@ -104,7 +104,7 @@ test("SIGHUP applies a config with fewer nodes", async (t) => {
   const { balanced, backends } = await start(t);
   await balanced.write({ backends: backends.slice(0, 1), loadBalancer: calm });
   balanced.process.kill("SIGHUP");
-  await logged(balanced, ({ msg }) => msg === "config taken over");
+  await waitForLog(balanced, ({ msg }) => msg === "config taken over");
   assert.equal(await balanced.metric('load_balancer_backend_ready{node_id="node-2"}'), undefined);
   assert.equal(await balanced.metric('load_balancer_backend_ready{node_id="node-1"}'), 1);
 });
@@ -113,7 +113,7 @@ test("SIGTERM finishes in-flight requests, and exits with 0", async (t) => {
   const { balanced, nodes } = await start(t);
   const waiting: (() => void)[] = [];
   for (const node of nodes) {
-    node.answer = (_request, response) => {
+    node.handler = (_request, response) => {
       waiting.push(() => {
         sendJson(response, 200, { finished: true });
       });

@@ -11,7 +11,7 @@ import { startBalancer } from "./balanced.ts";
 import { sendJson, sendRaw, StubNode } from "./stub-node.ts";
 
 /** Starts two identical nodes behind the load balancer of `west`. `asked` counts the requests that reached them. */
-async function start(t: TestContext, answer: (response: ServerResponse) => void, loadBalancer = {}) {
+async function start(t: TestContext, handle: (response: ServerResponse) => void, loadBalancer = {}) {
   const nodes = await StubNode.startAll(t, 2);
   const balanced = await startBalancer(t, {
     backends: nodes.map(({ backend }) => backend),
@@ -21,8 +21,8 @@ async function start(t: TestContext, answer: (response: ServerResponse) => void,
   for (const node of nodes) {
     const series = `load_balancer_backend_ready{node_id="${node.id}"}`;
     await until(`${node.id} is ready`, 20_000, async () => (await balanced.metric(series)) === 1 || undefined);
-    node.answer = (_request, response) => {
-      answer(response);
+    node.handler = (_request, response) => {
+      handle(response);
     };
   }
   const asked = (path: string) => nodes.flatMap(({ received }) => received).filter(({ url }) => url === path).length;

@@ -1,15 +1,15 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { until } from "../support/until.ts";
-import { echoOf, problemOf, StubNode } from "./stub-node.ts";
-import { startBalancer, type Balanced } from "./balanced.ts";
+import { readEcho, expectProblem, StubNode } from "./stub-node.ts";
+import { startBalancer, type RunningBalancer } from "./balanced.ts";
 
 const quick = { health_check: { interval: "250ms", timeout: "250ms" }, rate_limits: { enabled: false } };
 /** Only the first health check runs, so only nginx notices what a test does to a node. */
-const blind = { health_check: { interval: "10m", timeout: "10s" }, rate_limits: { enabled: false } };
+const singleCheck = { health_check: { interval: "10m", timeout: "10s" }, rate_limits: { enabled: false } };
 
 /** On two busy cores, a first check can take too long. */
-async function allReady(balanced: Balanced, nodes: readonly StubNode[]): Promise<void> {
+async function allReady(balanced: RunningBalancer, nodes: readonly StubNode[]): Promise<void> {
   for (const { id } of nodes) {
     await until(`${id} is ready`, 10_000, async () =>
       (await balanced.metric(`load_balancer_backend_ready{node_id="${id}"}`)) === 1 ? true : undefined,
@@ -17,8 +17,8 @@ async function allReady(balanced: Balanced, nodes: readonly StubNode[]): Promise
   }
 }
 
-async function who(url: string, init?: RequestInit): Promise<string> {
-  return (await echoOf(await fetch(url, init))).node;
+async function respondingNode(url: string, init?: RequestInit): Promise<string> {
+  return (await readEcho(await fetch(url, init))).node;
 }
 
 test("reads go to all ready nodes, and writes and admin calls to the leader", async (t) => {
@@ -27,10 +27,11 @@ test("reads go to all ready nodes, and writes and admin calls to the leader", as
   const { url } = balanced;
   await allReady(balanced, nodes);
   const readers = new Set<string>();
-  for (let count = 0; count < 12; count += 1) readers.add(await who(`${url}/api/v1/kv/a`));
+  for (let count = 0; count < 12; count += 1) readers.add(await respondingNode(`${url}/api/v1/kv/a`));
   assert.deepEqual([...readers].sort(), ["node-1", "node-2", "node-3"]);
   const searchers = new Set<string>();
-  for (let count = 0; count < 12; count += 1) searchers.add(await who(`${url}/api/v1/search`, { method: "POST" }));
+  for (let count = 0; count < 12; count += 1)
+    searchers.add(await respondingNode(`${url}/api/v1/search`, { method: "POST" }));
   assert.deepEqual([...searchers].sort(), ["node-1", "node-2", "node-3"]);
   const writes = [
     ["PUT", "/api/v1/kv/a"],
@@ -43,12 +44,12 @@ test("reads go to all ready nodes, and writes and admin calls to the leader", as
     ["POST", "/%61dmin/cluster/repair"],
   ] as const;
   const moved = async (leader: string) => {
-    for (const [method, path] of writes) assert.equal(await who(`${url}${path}`, { method }), leader, path);
+    for (const [method, path] of writes) assert.equal(await respondingNode(`${url}${path}`, { method }), leader, path);
   };
   await moved("node-1");
   for (const node of nodes) [node.leader, node.term] = ["node-2", 2];
   await until("writes go to node-2", 5_000, async () =>
-    (await who(`${url}/api/v1/kv/a`, { method: "PUT" })) === "node-2" ? true : undefined,
+    (await respondingNode(`${url}/api/v1/kv/a`, { method: "PUT" })) === "node-2" ? true : undefined,
   );
   await moved("node-2");
 });
@@ -64,37 +65,37 @@ test("a node gets no requests while it is not ready, and the response is 503 if 
     (await balanced.metric('load_balancer_backend_ready{node_id="node-1"}')) === 0 ? true : undefined,
   );
   await until("nginx knows", 5_000, async () =>
-    (await who(`${url}/a`, { method: "PUT" })) === "node-2" ? true : undefined,
+    (await respondingNode(`${url}/a`, { method: "PUT" })) === "node-2" ? true : undefined,
   );
-  for (let count = 0; count < 6; count += 1) assert.equal(await who(`${url}/a`), "node-2");
+  for (let count = 0; count < 6; count += 1) assert.equal(await respondingNode(`${url}/a`), "node-2");
   second.ready = false;
   const none = await until("nobody is ready", 5_000, async () => {
-    const answer = await fetch(`${url}/health`);
-    return answer.status === 503 ? answer : undefined;
+    const reply = await fetch(`${url}/health`);
+    return reply.status === 503 ? reply : undefined;
   });
   assert.equal(none.headers.get("retry-after"), "1");
-  assert.equal((await problemOf(none))["code"], "not-ready");
+  assert.equal((await expectProblem(none))["code"], "not-ready");
   for (const method of ["GET", "PUT", "POST"]) {
-    const problem = await problemOf(await fetch(`${url}/api/v1/kv/a`, { method }));
+    const problem = await expectProblem(await fetch(`${url}/api/v1/kv/a`, { method }));
     assert.deepEqual([problem["status"], problem["outcome"]], [503, "not-applied"]);
   }
   first.ready = true;
   await until("node-1 is asked again", 5_000, async () => ((await fetch(`${url}/health`)).ok ? true : undefined));
-  assert.equal(await who(`${url}/a`), "node-1");
+  assert.equal(await respondingNode(`${url}/a`), "node-1");
 });
 
 test("retries a broken request only if that is safe", async (t) => {
   const nodes = await StubNode.startAll(t, 3);
   const [leader] = nodes as [StubNode];
   // High enough that nginx does not mark the leader as down during the test.
-  const health_check = { ...blind.health_check, failure_threshold: 100 };
-  const loadBalancer = { ...blind, health_check };
+  const health_check = { ...singleCheck.health_check, failure_threshold: 100 };
+  const loadBalancer = { ...singleCheck, health_check };
   const balanced = await startBalancer(t, { backends: nodes.map(({ backend }) => backend), loadBalancer });
   const { url } = balanced;
   const send = (method: string, headers: Record<string, string> = {}) =>
     fetch(`${url}/api/v1/kv/a`, { method, headers, ...(method === "GET" ? {} : { body: "{}" }) });
   const breaking = (node: StubNode) => {
-    node.answer = (request) => {
+    node.handler = (request) => {
       request.socket.destroy();
     };
   };
@@ -103,7 +104,7 @@ test("retries a broken request only if that is safe", async (t) => {
   for (let count = 0; count < 6; count += 1) assert.equal((await send("GET")).status, 200);
   for (const method of ["PUT", "DELETE"]) {
     leader.received.length = 0;
-    const { node } = await echoOf(await send(method));
+    const { node } = await readEcho(await send(method));
     assert.notEqual(node, "node-1");
   }
   const once: [string, Record<string, string>][] = [
@@ -115,9 +116,9 @@ test("retries a broken request only if that is safe", async (t) => {
   ];
   for (const [method, headers] of once) {
     for (const node of nodes) node.received.length = 0;
-    const answer = await send(method, headers);
-    const problem = await problemOf(answer);
-    assert.equal(answer.status, 502);
+    const reply = await send(method, headers);
+    const problem = await expectProblem(reply);
+    assert.equal(reply.status, 502);
     assert.equal(problem["outcome"], "unknown", `${method} ${JSON.stringify(headers)}`);
     const all = nodes.flatMap(({ received }) => received);
     assert.equal(all.filter(({ node }) => node === "node-1").length, 1, `${method} was sent to the leader once`);
@@ -125,7 +126,7 @@ test("retries a broken request only if that is safe", async (t) => {
 
   await leader.close();
   for (const [method, headers] of [...once, ["PUT", {}], ["GET", {}]] as typeof once) {
-    const { node } = await echoOf(await send(method, headers));
+    const { node } = await readEcho(await send(method, headers));
     assert.notEqual(node, "node-1", `${method} ${JSON.stringify(headers)} reached another node`);
   }
   await until("retries are counted", 5_000, async () =>
@@ -136,15 +137,15 @@ test("retries a broken request only if that is safe", async (t) => {
 test("passes a node's response through, and retries only reads and plain PUTs", async (t) => {
   const nodes = await StubNode.startAll(t, 2);
   const [first, second] = nodes as [StubNode, StubNode];
-  const { url } = await startBalancer(t, { backends: nodes.map(({ backend }) => backend), loadBalancer: blind });
-  first.answer = (_request, response) => {
+  const { url } = await startBalancer(t, { backends: nodes.map(({ backend }) => backend), loadBalancer: singleCheck });
+  first.handler = (_request, response) => {
     response
       .writeHead(503, { "content-type": "application/problem+json" })
       .end('{"outcome":"unknown","from":"node-1"}');
   };
   const statuses = async (method: string, headers: Record<string, string> = {}) => {
-    const answer = await fetch(`${url}/api/v1/kv/a`, { method, headers });
-    return [answer.status, ((await answer.json()) as { from?: string }).from];
+    const reply = await fetch(`${url}/api/v1/kv/a`, { method, headers });
+    return [reply.status, ((await reply.json()) as { from?: string }).from];
   };
   assert.deepEqual(await statuses("POST"), [503, "node-1"]);
   assert.deepEqual(await statuses("PUT", { "if-match": "*" }), [503, "node-1"]);
@@ -155,9 +156,9 @@ test("passes a node's response through, and retries only reads and plain PUTs", 
 
 test("a client cannot get all nodes marked as down by provoking failures", async (t) => {
   const nodes = await StubNode.startAll(t, 2);
-  const { url } = await startBalancer(t, { backends: nodes.map(({ backend }) => backend), loadBalancer: blind });
+  const { url } = await startBalancer(t, { backends: nodes.map(({ backend }) => backend), loadBalancer: singleCheck });
   for (const node of nodes) {
-    node.answer = (request, response) => {
+    node.handler = (request, response) => {
       response.writeHead(request.url === "/fails" ? 503 : 200).end();
     };
   }
@@ -170,25 +171,25 @@ test("consistent hashing keeps a key on one node, and weights distribute request
   const backends = nodes.map(({ backend }) => backend);
   const hashed = await startBalancer(t, {
     backends,
-    loadBalancer: { ...blind, strategy: "consistent_hash", hash_key: "path" },
+    loadBalancer: { ...singleCheck, strategy: "consistent_hash", hash_key: "path" },
   });
   const places = new Set<string>();
   for (let key = 0; key < 30; key += 1) {
     const path = `${hashed.url}/api/v1/kv/${key}`;
-    const node = await who(path);
+    const node = await respondingNode(path);
     places.add(node);
-    assert.equal(await who(`${path}?consistency=stale`), node);
+    assert.equal(await respondingNode(`${path}?consistency=stale`), node);
   }
   assert.equal(places.size, 3);
   await nodes[2]?.close();
   for (let key = 0; key < 10; key += 1) assert.equal((await fetch(`${hashed.url}/api/v1/kv/${key}`)).status, 200);
   const weighted = await startBalancer(t, {
     backends: backends.slice(0, 2).map((backend, index) => ({ ...backend, weight: index === 0 ? 9 : 1 })),
-    loadBalancer: { ...blind, strategy: "round_robin" },
+    loadBalancer: { ...singleCheck, strategy: "round_robin" },
   });
   const counts = { "node-1": 0, "node-2": 0 } as Record<string, number>;
   for (let count = 0; count < 60; count += 1) {
-    const node = await who(`${weighted.url}/a`);
+    const node = await respondingNode(`${weighted.url}/a`);
     counts[node] = (counts[node] ?? 0) + 1;
   }
   // The two workers count separately or share the zone: nine in ten, give or take one round each.

@@ -10,8 +10,8 @@ import { connect as connectTls, type TLSSocket } from "node:tls";
 import { promisify } from "node:util";
 import { writeTestCertificate } from "../../node-runtime/tls/testing/certificates.ts";
 import { until } from "../support/until.ts";
-import { echoOf, problemOf, StubNode } from "./stub-node.ts";
-import { logged, makeDirectory, startBalancer } from "./balanced.ts";
+import { readEcho, expectProblem, StubNode } from "./stub-node.ts";
+import { waitForLog, createTempDirectory, startBalancer } from "./balanced.ts";
 
 const calm = { health_check: { interval: "10m", timeout: "10s" }, rate_limits: { enabled: false } };
 
@@ -26,8 +26,8 @@ async function start(t: TestContext, loadBalancer: Record<string, unknown>, more
   return { node, ...balanced, balanced };
 }
 
-async function certificateOf(t: TestContext) {
-  const directory = await makeDirectory(t);
+async function createCertificate(t: TestContext) {
+  const directory = await createTempDirectory(t);
   const certificate = await writeTestCertificate(directory);
   const { certFile, keyFile } = certificate;
   return { directory, ...certificate, tls: { enabled: true, cert_file: certFile, key_file: keyFile } };
@@ -42,7 +42,7 @@ async function curl(...args: string[]): Promise<string> {
 test("streams arrive incrementally with any method", async (t) => {
   const { url, node } = await start(t, {});
   let end: () => void = () => undefined;
-  node.answer = (_request, response) => {
+  node.handler = (_request, response) => {
     response.writeHead(200, { "content-type": "text/event-stream" });
     response.write("id: 1\n\n");
     end = () => response.end("id: 2\n\n");
@@ -54,8 +54,8 @@ test("streams arrive incrementally with any method", async (t) => {
     ["/api/v1/chat", { method: "POST", body: "{}" }],
   ];
   for (const [path, init] of streams) {
-    const answer = await fetch(`${url}${path}`, init);
-    const reader = (answer.body ?? assert.fail()).pipeThrough(new TextDecoderStream()).getReader();
+    const reply = await fetch(`${url}${path}`, init);
+    const reader = (reply.body ?? assert.fail()).pipeThrough(new TextDecoderStream()).getReader();
     assert.equal((await reader.read()).value, "id: 1\n\n", "the first part is there before the second one is sent");
     end();
     assert.equal((await reader.read()).value, "id: 2\n\n");
@@ -64,7 +64,7 @@ test("streams arrive incrementally with any method", async (t) => {
 });
 
 test("HTTPS with HTTP/2 and modern ciphers; HTTP is redirected", async (t) => {
-  const { tls, notAfter } = await certificateOf(t);
+  const { tls, notAfter } = await createCertificate(t);
   const { url, secureUrl, balanced } = await start(t, { tls });
   assert.equal(
     await curl("--http2", "-o", "/dev/null", "-w", "%{http_version} %{http_code}", `${secureUrl}/a`),
@@ -81,7 +81,7 @@ test("HTTPS with HTTP/2 and modern ciphers; HTTP is redirected", async (t) => {
   stream.close();
   client.close();
 
-  const cipherOf = async (options: Record<string, unknown>): Promise<string> => {
+  const getCipher = async (options: Record<string, unknown>): Promise<string> => {
     const socket = connectTls({
       port: Number(new URL(secureUrl).port),
       host: "127.0.0.1",
@@ -93,10 +93,10 @@ test("HTTPS with HTTP/2 and modern ciphers; HTTP is redirected", async (t) => {
     socket.destroy();
     return name;
   };
-  assert.match(await cipherOf({ maxVersion: "TLSv1.2" }), /^ECDHE-.*(?:GCM|POLY1305)/);
-  await assert.rejects(cipherOf({ maxVersion: "TLSv1.2", ciphers: "AES128-GCM-SHA256" }), /handshake failure|alert/);
+  assert.match(await getCipher({ maxVersion: "TLSv1.2" }), /^ECDHE-.*(?:GCM|POLY1305)/);
+  await assert.rejects(getCipher({ maxVersion: "TLSv1.2", ciphers: "AES128-GCM-SHA256" }), /handshake failure|alert/);
   await assert.rejects(
-    cipherOf({ minVersion: "TLSv1.1", maxVersion: "TLSv1.1", ciphers: "ALL@SECLEVEL=0" }),
+    getCipher({ minVersion: "TLSv1.1", maxVersion: "TLSv1.1", ciphers: "ALL@SECLEVEL=0" }),
     /version|alert|unsupported/i,
   );
 
@@ -112,10 +112,10 @@ test("HTTPS with HTTP/2 and modern ciphers; HTTP is redirected", async (t) => {
 });
 
 test("reloads a new certificate automatically, but not a broken certificate", async (t) => {
-  const { tls, directory } = await certificateOf(t);
+  const { tls, directory } = await createCertificate(t);
   const { secureUrl, balanced } = await start(t, { tls });
   const metric = "load_balancer_certificate_expiry_timestamp_seconds";
-  const shown = async () => {
+  const served = async () => {
     const request = get(`${secureUrl}/a`, { rejectUnauthorized: false, agent: new Agent() });
     const [response] = (await once(request, "response")) as [{ socket: TLSSocket; resume: () => void }];
     const { valid_to: end } = response.socket.getPeerCertificate();
@@ -124,24 +124,24 @@ test("reloads a new certificate automatically, but not a broken certificate", as
   };
   const { notAfter } = await writeTestCertificate(directory, { days: 90 });
   await until("the new certificate is shown", 10_000, async () =>
-    (await shown()) === notAfter.getTime() ? true : undefined,
+    (await served()) === notAfter.getTime() ? true : undefined,
   );
   assert.equal(await balanced.metric(metric), notAfter.getTime() / 1_000);
   await writeFile(join(directory, "node.crt"), "not a certificate");
-  await logged(balanced, ({ msg }) => String(msg).startsWith("changed certificate refused"));
-  assert.equal(await shown(), notAfter.getTime());
+  await waitForLog(balanced, ({ msg }) => String(msg).startsWith("changed certificate refused"));
+  assert.equal(await served(), notAfter.getTime());
 });
 
 test("serves its configured hostname, and rejects any other", async (t) => {
   const { url } = await start(t, { server_name: "orders.example" });
   const own = await curl("-H", "Host: orders.example", `${url}/a`);
   assert.equal((JSON.parse(own) as { headers: { host: string } }).headers.host, "orders.example");
-  assert.equal((await problemOf(await fetch(`${url}/a`)))["code"], "misdirected");
+  assert.equal((await expectProblem(await fetch(`${url}/a`)))["code"], "misdirected");
   assert.equal((await fetch(`${url}/health`)).status, 200);
 });
 
 test("requires a client certificate if configured", async (t) => {
-  const { tls, certFile, keyFile } = await certificateOf(t);
+  const { tls, certFile, keyFile } = await createCertificate(t);
   const { secureUrl } = await start(t, { tls: { ...tls, ca_file: certFile, verify_peer: true } });
   const without = JSON.parse(await curl(`${secureUrl}/a`)) as { status: number };
   assert.equal(without.status, 400);
@@ -150,13 +150,13 @@ test("requires a client certificate if configured", async (t) => {
 });
 
 test("caches searches per query and credential", async (t) => {
-  const directory = await makeDirectory(t);
+  const directory = await createTempDirectory(t);
   const { url, node } = await start(t, { cache: { enabled: true, path: join(directory, "cache") } });
   const search = async (body: string, headers: Record<string, string> = {}, path = "/api/v1/search") => {
-    const answer = await fetch(`${url}${path}`, { method: "POST", body, headers });
-    const echo = await echoOf(answer);
+    const reply = await fetch(`${url}${path}`, { method: "POST", body, headers });
+    const echo = await readEcho(reply);
     assert.equal(echo.body, body);
-    return answer.headers.get("x-cache");
+    return reply.headers.get("x-cache");
   };
   const key = { "x-api-key": "a" };
   assert.equal(await search("one", key), "MISS");
@@ -174,18 +174,18 @@ test("caches searches per query and credential", async (t) => {
 });
 
 test("supports HTTPS to nodes, and verifies their certificates if a CA is given", async (t) => {
-  const { certFile, keyFile } = await certificateOf(t);
+  const { certFile, keyFile } = await createCertificate(t);
   const [cert, key] = await Promise.all([readFile(certFile, "utf8"), readFile(keyFile, "utf8")]);
   const [node] = (await StubNode.startAll(t, 1, { cert, key })) as [StubNode];
   const backends = [node.backend];
-  const nodeOf = async (nodeAuthority?: { file: string; name: string }) => {
+  const requestThrough = async (nodeAuthority?: { file: string; name: string }) => {
     const wanted = { backends, loadBalancer: calm, ...(nodeAuthority === undefined ? {} : { nodeAuthority }) };
     const { url } = await startBalancer(t, wanted);
     return fetch(`${url}/a`);
   };
-  assert.equal((await echoOf(await nodeOf())).node, "node-1");
-  assert.equal((await echoOf(await nodeOf({ file: certFile, name: "localhost" }))).node, "node-1");
-  assert.equal((await nodeOf({ file: certFile, name: "somebody-else" })).status, 503, "nobody is ready");
-  const { certFile: foreign } = await certificateOf(t);
-  assert.equal((await nodeOf({ file: foreign, name: "localhost" })).status, 503, "nobody is ready");
+  assert.equal((await readEcho(await requestThrough())).node, "node-1");
+  assert.equal((await readEcho(await requestThrough({ file: certFile, name: "localhost" }))).node, "node-1");
+  assert.equal((await requestThrough({ file: certFile, name: "somebody-else" })).status, 503, "nobody is ready");
+  const { certFile: foreign } = await createCertificate(t);
+  assert.equal((await requestThrough({ file: foreign, name: "localhost" })).status, 503, "nobody is ready");
 });

@@ -4,24 +4,24 @@ import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { slowSyncs } from "../support/disk.ts";
 import type { Random } from "../support/random.ts";
-import { Cage, type Load, signal, type Subject } from "./subject.ts";
+import { Cgroup, type PacedLoad, signal, type RecordedNode } from "./subject.ts";
 
-export interface Stage {
+export interface FaultContext {
   random: Random;
   /** The recorded node; in a cluster, the leader. */
-  subject: Subject;
+  subject: RecordedNode;
   /** The other nodes of a cluster. */
-  followers: readonly Subject[];
-  load: Load;
+  followers: readonly RecordedNode[];
+  load: PacedLoad;
   /** Registers cleanup that always runs at the end, in reverse order. */
   atEnd: (work: () => Promise<void>) => void;
 }
 
 /** Injects a fault and resolves when it is over. */
-export type MakeFault = (stage: Stage) => Promise<void>;
+export type FaultInjector = (context: FaultContext) => Promise<void>;
 
 /** Repeats `step` for the given time, passing the progress from 0 to 1. */
-async function over(seconds: number, step: (share: number) => Promise<void> | void): Promise<void> {
+async function repeatFor(seconds: number, step: (share: number) => Promise<void> | void): Promise<void> {
   const begin = performance.now();
   for (;;) {
     const share = (performance.now() - begin) / 1000 / seconds;
@@ -33,12 +33,12 @@ async function over(seconds: number, step: (share: number) => Promise<void> | vo
 const mebibyte = 2 ** 20;
 
 /** A noisy neighbour fills the data disk. */
-export function fillDisk(seconds: number, mebibytes: number, uneven: boolean): MakeFault {
+export function fillDisk(seconds: number, mebibytes: number, uneven: boolean): FaultInjector {
   return async ({ subject, random }) => {
     const file = join(subject.place.directory, "data", "neighbour.log");
     const chunk = Buffer.alloc(Math.round((mebibytes * mebibyte) / seconds / 2));
     let full = false;
-    await over(seconds, async () => {
+    await repeatFor(seconds, async () => {
       const factor = uneven ? 2 * random.number() : 1;
       const part = chunk.subarray(0, Math.round(chunk.length * Math.min(1, factor)));
       if (!full) await appendFile(file, part).catch(() => (full = true));
@@ -49,7 +49,7 @@ export function fillDisk(seconds: number, mebibytes: number, uneven: boolean): M
 }
 
 /** Stalls a follower's WAL fsyncs while clients write at the given rate per second. */
-export function haltLog(seconds: number, rate: (random: Random) => number): MakeFault {
+export function stallWal(seconds: number, rate: (random: Random) => number): FaultInjector {
   return async ({ followers, load, random }) => {
     const pid = followers[0]?.enginePid ?? 0;
     const folder = `/proc/${pid}/fd`;
@@ -60,7 +60,7 @@ export function haltLog(seconds: number, rate: (random: Random) => number): Make
       open.find((file) => file.endsWith(".wal")),
     );
     load.writes = 1;
-    await over(seconds, async () => {
+    await repeatFor(seconds, async () => {
       load.rate = rate(random);
       await delay(1_000);
     });
@@ -69,25 +69,25 @@ export function haltLog(seconds: number, rate: (random: Random) => number): Make
 }
 
 /** The node leaks memory in a cgroup with a limit. */
-export function leak(seconds: number, mebibytes: number, uneven: boolean): MakeFault {
+export function leak(seconds: number, mebibytes: number, uneven: boolean): FaultInjector {
   return async ({ subject, random }) => {
-    await over(seconds, async () => {
+    await repeatFor(seconds, async () => {
       const factor = uneven ? 2 * random.number() : 1;
-      subject.do({ leakBytes: Math.round(((mebibytes * mebibyte) / seconds / 2) * factor) });
+      subject.inject({ leakBytes: Math.round(((mebibytes * mebibyte) / seconds / 2) * factor) });
       await delay(500);
     });
   };
 }
 
 /** Stops a process for a growing part of each period. */
-export function bursts(whom: (stage: Stage) => number, times: BurstTimes): MakeFault {
-  return async (stage) => {
+export function bursts(getPid: (context: FaultContext) => number, times: BurstTimes): FaultInjector {
+  return async (context) => {
     const { seconds, period, from, to, hold = 0 } = times;
-    const { random } = stage;
-    await over(seconds + hold, async (share) => {
-      const grown = Math.min(1, (share * (seconds + hold)) / seconds);
-      const stopped = (from + (to - from) * grown) * (0.9 + 0.2 * random.number());
-      const pid = whom(stage);
+    const { random } = context;
+    await repeatFor(seconds + hold, async (share) => {
+      const progress = Math.min(1, (share * (seconds + hold)) / seconds);
+      const stopped = (from + (to - from) * progress) * (0.9 + 0.2 * random.number());
+      const pid = getPid(context);
       signal(pid, "SIGSTOP");
       await delay(stopped);
       signal(pid, "SIGCONT");
@@ -107,10 +107,10 @@ interface BurstTimes {
 }
 
 /** Blocks the event loop for a growing part of each period. */
-export function stalls(seconds: number, period: number, from: number, to: number): MakeFault {
+export function stalls(seconds: number, period: number, from: number, to: number): FaultInjector {
   return async ({ subject, random }) => {
-    await over(seconds, async (share) => {
-      subject.do({ stallMilliseconds: (from + (to - from) * share) * (0.8 + 0.4 * random.number()) });
+    await repeatFor(seconds, async (share) => {
+      subject.inject({ stallMilliseconds: (from + (to - from) * share) * (0.8 + 0.4 * random.number()) });
       await delay(period);
     });
   };
@@ -118,32 +118,32 @@ export function stalls(seconds: number, period: number, from: number, to: number
 
 /** Gradually reduces the CPU quota, like a noisy neighbour. */
 export function throttle(
-  whom: (stage: Stage) => number,
+  getPid: (context: FaultContext) => number,
   seconds: number,
   from: number,
   to: number,
   hold = 0,
-): MakeFault {
-  return async (stage) => {
-    const cage = await Cage.make("cpu", `cpu-${stage.subject.pid}`);
-    stage.atEnd(() => cage.remove());
-    await cage.set("cpu.cfs_period_us", 100_000);
-    await cage.set("cpu.cfs_quota_us", Math.round(from * 100_000));
-    await cage.set("cgroup.procs", whom(stage));
-    await over(seconds + hold, async (share) => {
-      const grown = Math.min(1, (share * (seconds + hold)) / seconds);
-      await cage.set("cpu.cfs_quota_us", Math.max(1_000, Math.round(from * (to / from) ** grown * 100_000)));
+): FaultInjector {
+  return async (context) => {
+    const cgroup = await Cgroup.create("cpu", `cpu-${context.subject.pid}`);
+    context.atEnd(() => cgroup.remove());
+    await cgroup.set("cpu.cfs_period_us", 100_000);
+    await cgroup.set("cpu.cfs_quota_us", Math.round(from * 100_000));
+    await cgroup.set("cgroup.procs", getPid(context));
+    await repeatFor(seconds + hold, async (share) => {
+      const progress = Math.min(1, (share * (seconds + hold)) / seconds);
+      await cgroup.set("cpu.cfs_quota_us", Math.max(1_000, Math.round(from * (to / from) ** progress * 100_000)));
       await delay(1_000);
     });
-    await cage.set("cpu.cfs_quota_us", -1);
+    await cgroup.set("cpu.cfs_quota_us", -1);
   };
 }
 
-export const own = ({ subject }: Stage): number => subject.pid;
-export const ownEngine = ({ subject }: Stage): number => subject.enginePid;
+export const nodePid = ({ subject }: FaultContext): number => subject.pid;
+export const etcdPid = ({ subject }: FaultContext): number => subject.enginePid;
 
 /** Kills the engine repeatedly; the node restarts it. */
-export function endEngine(pauses: readonly number[]): MakeFault {
+export function killEngine(pauses: readonly number[]): FaultInjector {
   return async ({ subject }) => {
     for (const pause of pauses) {
       signal(subject.enginePid, "SIGKILL");
@@ -153,9 +153,9 @@ export function endEngine(pauses: readonly number[]): MakeFault {
 }
 
 /** Changes the request rate every second. */
-export function loads(seconds: number, rate: (second: number, random: Random) => number): MakeFault {
+export function varyLoad(seconds: number, rate: (second: number, random: Random) => number): FaultInjector {
   return async ({ load, random }) => {
-    await over(seconds, async (share) => {
+    await repeatFor(seconds, async (share) => {
       load.rate = rate(Math.floor(share * seconds), random);
       await delay(1_000);
     });
@@ -163,7 +163,7 @@ export function loads(seconds: number, rate: (second: number, random: Random) =>
 }
 
 /** Fills the store with large values. */
-export function fillStore(seconds: number, rate: number, valueBytes: number): MakeFault {
+export function fillStore(seconds: number, rate: number, valueBytes: number): FaultInjector {
   return async ({ load }) => {
     Object.assign(load, { rate, valueBytes, writes: 1 });
     await delay(seconds * 1_000);
@@ -172,19 +172,19 @@ export function fillStore(seconds: number, rate: number, valueBytes: number): Ma
 }
 
 /** Moves the recorded node into a cgroup with a memory limit. */
-export async function limitMemory(pid: number, mebibytes: number): Promise<Cage> {
-  const cage = await Cage.make("memory", `memory-${pid}`);
-  await cage.set("memory.limit_in_bytes", mebibytes * mebibyte);
-  await cage.set("cgroup.procs", pid);
-  return cage;
+export async function limitMemory(pid: number, mebibytes: number): Promise<Cgroup> {
+  const cgroup = await Cgroup.create("memory", `memory-${pid}`);
+  await cgroup.set("memory.limit_in_bytes", mebibytes * mebibyte);
+  await cgroup.set("cgroup.procs", pid);
+  return cgroup;
 }
 
 /** Alternates three consecutive stalls with a quiet period. The stalls get longer each time. */
-export function flaps(seconds: number, period: number): MakeFault {
+export function flaps(seconds: number, period: number): FaultInjector {
   return async ({ subject }) => {
-    await over(seconds, async (share) => {
+    await repeatFor(seconds, async (share) => {
       for (let count = 0; count < 3; count += 1) {
-        subject.do({ stallMilliseconds: 150 + 800 * share });
+        subject.inject({ stallMilliseconds: 150 + 800 * share });
         await delay(1_000);
       }
       await delay(period - 3_000);
@@ -192,10 +192,10 @@ export function flaps(seconds: number, period: number): MakeFault {
   };
 }
 
-export function writeAndRemove(seconds: number, mebibytes: number): MakeFault {
+export function writeAndRemove(seconds: number, mebibytes: number): FaultInjector {
   return async ({ subject }) => {
     const file = join(subject.place.directory, "data", "backup.tmp");
-    await over(seconds, async () => {
+    await repeatFor(seconds, async () => {
       await appendFile(file, Buffer.alloc(Math.round((mebibytes * mebibyte) / seconds / 2)));
       await delay(500);
     });

@@ -7,54 +7,54 @@ import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { signalNames } from "../../node-runtime/fault-tolerance/types.ts";
 import { Random } from "../support/random.ts";
-import { makeCluster, makePlace, type NodePlace } from "../support/running-cluster.ts";
+import { createCluster, createNodeSetup, type NodeSetup } from "../support/running-cluster.ts";
 import { until } from "../support/until.ts";
-import { troubleIn, writeRecording } from "./recording.ts";
+import { findBreachTime, writeRecording } from "./recording.ts";
 import { limitMemory } from "./faults.ts";
 import { mkdir } from "node:fs/promises";
 import { type Run, runs } from "./runs.ts";
-import { Load, Subject } from "./subject.ts";
+import { PacedLoad, RecordedNode } from "./subject.ts";
 import { mountDisk, unmountDisk } from "../support/disk.ts";
 
 /** Memory limit in MiB for the memory runs. */
 const memoryLimit = 420;
 
-async function placesOf(run: Run): Promise<{ places: readonly NodePlace[]; remove: () => Promise<void> }> {
+async function prepareNodes(run: Run): Promise<{ places: readonly NodeSetup[]; remove: () => Promise<void> }> {
   if (run.engine === "embedded") {
-    const place = await makePlace({ p2p: { enabled: false }, ...run.config });
-    return { places: [place], remove: () => place.remove() };
+    const setup = await createNodeSetup({ p2p: { enabled: false }, ...run.config });
+    return { places: [setup], remove: () => setup.remove() };
   }
-  const { members, remove } = await makeCluster(run.nodes ?? 1, { p2p: { enabled: false }, ...run.config });
+  const { members, remove } = await createCluster(run.nodes ?? 1, { p2p: { enabled: false }, ...run.config });
   return { places: members, remove };
 }
 
 async function record(run: Run, seed: number): Promise<void> {
   const random = new Random(seed);
-  const ends: (() => Promise<void>)[] = [];
+  const cleanups: (() => Promise<void>)[] = [];
   const atEnd = (work: () => Promise<void>): void => {
-    ends.unshift(work);
+    cleanups.unshift(work);
   };
   try {
-    const { places, remove } = await placesOf(run);
+    const { places: setups, remove } = await prepareNodes(run);
     atEnd(remove);
-    const [place] = places;
-    if (run.disk !== undefined && place !== undefined) {
-      const data = join(place.directory, "data");
+    const [setup] = setups;
+    if (run.disk !== undefined && setup !== undefined) {
+      const data = join(setup.directory, "data");
       await mkdir(data, { recursive: true });
       await mountDisk(data, `${run.disk}m`);
       atEnd(() => unmountDisk(data));
     }
-    const subjects = places.map((at) => new Subject(at));
+    const subjects = setups.map((at) => new RecordedNode(at));
     for (const node of subjects) atEnd(() => node.stop());
     await Promise.all(subjects.map((node) => node.ready()));
     const subject = await until("a node leads", 30_000, () =>
       Promise.resolve(subjects.find(({ told }) => told?.leads === true)),
     );
     if (run.signals.includes("memory_used_share")) {
-      const cage = await limitMemory(subject.pid, memoryLimit);
-      atEnd(() => cage.remove());
+      const cgroup = await limitMemory(subject.pid, memoryLimit);
+      atEnd(() => cgroup.remove());
     }
-    const load = new Load(subject.place.url, run.rate, random.fork());
+    const load = new PacedLoad(subject.place.url, run.rate, random.fork());
     atEnd(() => {
       load.stop();
       return Promise.resolve();
@@ -81,17 +81,17 @@ async function record(run: Run, seed: number): Promise<void> {
           signal,
           start: Math.round(start),
           end: Math.round(end),
-          trouble: troubleIn(moments, signal, start),
+          trouble: findBreachTime(moments, signal, start),
         })),
       },
       moments,
     });
-    const troubles = run.signals.map((signal) => `${signal} ${troubleIn(moments, signal, start) ?? "never"}`);
+    const troubles = run.signals.map((signal) => `${signal} ${findBreachTime(moments, signal, start) ?? "never"}`);
     process.stdout.write(
       `${run.name}: ${moments.length} s, fault from ${Math.round(start)}, trouble: ${troubles.join()}\n`,
     );
   } finally {
-    for (const work of ends)
+    for (const work of cleanups)
       await work().catch((error: unknown) => process.stderr.write(`${run.name}: ${String(error)}\n`));
   }
 }

@@ -14,13 +14,13 @@ import { createPhases } from "../../node-runtime/node/node-phases.ts";
 import { startPhases } from "../../node-runtime/common/phases.ts";
 
 /** A command from the parent: block the event loop, or leak memory. */
-export interface Deed {
+export interface FaultCommand {
   stallMilliseconds?: number;
   leakBytes?: number;
 }
 
 /** Sent to the parent once a second. */
-export interface Told {
+export interface NodeReport {
   sample: TimedSample;
   enginePid: number | null;
   leads: boolean;
@@ -31,14 +31,14 @@ const resolution = 10;
 
 const [file = ""] = process.argv.slice(2);
 assert.ok(process.send !== undefined, "it has to be forked");
-const tell = process.send.bind(process);
+const send = process.send.bind(process);
 const node = await assemble(await loadConfig({ file, environment: process.env }), {});
-const quiet = () => undefined;
+const noop = () => undefined;
 const stopPhases = await startPhases(createPhases(node), {
-  starting: quiet,
-  started: quiet,
-  stopped: quiet,
-  stopFailed: quiet,
+  starting: noop,
+  started: noop,
+  stopped: noop,
+  stopFailed: noop,
 });
 const { deps, engine } = node;
 const { config } = deps;
@@ -72,12 +72,12 @@ async function sample(): Promise<void> {
   delay = { meanMilliseconds: late(histogram.mean), maximumMilliseconds: late(histogram.max) };
   histogram.reset();
   await deps.load.sample();
-  const told: Told = {
+  const report: NodeReport = {
     sample: await reader.read(60 * second),
     enginePid: engine?.pid() ?? null,
     leads: engine?.cluster === undefined || engine.cluster.raftStatus().role === "leader",
   };
-  tell(told);
+  send(report);
 }
 
 setInterval(() => {
@@ -90,9 +90,9 @@ setInterval(() => {
   void sample();
 }, second);
 
-const kept: Buffer[] = [];
-process.on("message", ({ stallMilliseconds = 0, leakBytes = 0 }: Deed) => {
-  if (leakBytes > 0) kept.push(Buffer.alloc(leakBytes, kept.length));
+const leaked: Buffer[] = [];
+process.on("message", ({ stallMilliseconds = 0, leakBytes = 0 }: FaultCommand) => {
+  if (leakBytes > 0) leaked.push(Buffer.alloc(leakBytes, leaked.length));
   const end = performance.now() + stallMilliseconds;
   while (performance.now() < end);
 });

@@ -5,7 +5,7 @@ import { signalLimits } from "../../node-runtime/fault-tolerance/detection/limit
 import { type SignalName, signalNames } from "../../node-runtime/fault-tolerance/types.ts";
 
 /** An injected fault. Times are seconds into the recording. */
-export interface Fault {
+export interface RecordedFault {
   /** The signal that the fault should drive over its limit. */
   readonly signal: SignalName;
   readonly start: number;
@@ -14,7 +14,7 @@ export interface Fault {
   readonly trouble: number | null;
 }
 
-export interface RecordingHead {
+export interface RecordingHeader {
   readonly format: 1;
   readonly run: string;
   /** `tune`: used to tune the detectors. `score`: used to score them. */
@@ -24,18 +24,18 @@ export interface RecordingHead {
   readonly made: string;
   readonly recordedAt: string;
   readonly signals: readonly string[];
-  readonly faults: readonly Fault[];
+  readonly faults: readonly RecordedFault[];
 }
 
 /** The signals of one second. */
-export interface Moment {
+export interface RecordedSample {
   readonly time: number;
   readonly values: Readonly<Record<SignalName, number | null>>;
 }
 
 export interface Recording {
-  readonly head: RecordingHead;
-  readonly moments: readonly Moment[];
+  readonly head: RecordingHeader;
+  readonly moments: readonly RecordedSample[];
 }
 
 const directory = new URL("recordings/", import.meta.url);
@@ -52,14 +52,14 @@ export async function writeRecording({ head, moments }: Recording): Promise<void
 }
 
 /** Returns the time at which a fault drove a signal to its limit. */
-export function troubleIn(moments: readonly Moment[], signal: SignalName, start: number): number | null {
+export function findBreachTime(moments: readonly RecordedSample[], signal: SignalName, start: number): number | null {
   const known = moments.flatMap(({ time, values }) => {
     const value = values[signal];
     return value === null ? [] : [{ time, value }];
   });
-  const usual = known.filter(({ time }) => time < start).map(({ value }) => value);
+  const baseline = known.filter(({ time }) => time < start).map(({ value }) => value);
   const { limit, factor } = signalLimits[signal];
-  const bound = factor === undefined || usual.length === 0 ? limit : Math.max(limit, factor * median(usual));
+  const bound = factor === undefined || baseline.length === 0 ? limit : Math.max(limit, factor * median(baseline));
   const found = known.find(
     ({ time }, index) =>
       time >= start && index >= 2 && median(known.slice(index - 2, index + 1).map(({ value }) => value)) >= bound,
@@ -69,13 +69,13 @@ export function troubleIn(moments: readonly Moment[], signal: SignalName, start:
 
 function parse(text: string): Recording {
   const [first = "{}", ...rest] = text.trimEnd().split("\n");
-  const head = JSON.parse(first) as RecordingHead;
-  const moments = rest.map((line): Moment => {
-    const [time, ...figures] = JSON.parse(line) as (number | null)[];
-    const of = (name: SignalName): number | null => figures[head.signals.indexOf(name)] ?? null;
+  const head = JSON.parse(first) as RecordingHeader;
+  const moments = rest.map((line): RecordedSample => {
+    const [time, ...row] = JSON.parse(line) as (number | null)[];
+    const of = (name: SignalName): number | null => row[head.signals.indexOf(name)] ?? null;
     return {
       time: time ?? 0,
-      values: Object.fromEntries(signalNames.map((name) => [name, of(name)])) as Moment["values"],
+      values: Object.fromEntries(signalNames.map((name) => [name, of(name)])) as RecordedSample["values"],
     };
   });
   return { head, moments };

@@ -2,19 +2,19 @@
 import type { SignalName } from "../../node-runtime/fault-tolerance/types.ts";
 import {
   bursts,
-  endEngine,
+  killEngine,
   fillDisk,
   fillStore,
   flaps,
-  haltLog,
+  stallWal,
   leak,
-  loads,
-  own,
-  ownEngine,
+  varyLoad,
+  nodePid,
+  etcdPid,
   stalls,
   throttle,
   writeAndRemove,
-  type MakeFault,
+  type FaultInjector,
 } from "./faults.ts";
 
 export interface Run {
@@ -34,22 +34,22 @@ export interface Run {
   readonly signals: readonly SignalName[];
   /** Seconds before the fault. */
   readonly calm: number;
-  readonly fault: MakeFault;
+  readonly fault: FaultInjector;
   /** Seconds after the fault. */
   readonly after: number;
 }
 
-const lone = { engine: "embedded", rate: 40, after: 6 } as const;
+const single = { engine: "embedded", rate: 40, after: 6 } as const;
 const etcd = { engine: "etcd", rate: 30, after: 6 } as const;
 const cluster = { engine: "etcd", nodes: 3, rate: 60, after: 6 } as const;
 const smallQuota = { consensus: { quota: "64Mi" } };
 /** How long a write waits for etcd. */
-const patience = (time: string) => ({ consensus: { request_timeout: time } });
+const requestTimeout = (time: string) => ({ consensus: { request_timeout: time } });
 const none = { signals: [], after: 5, calm: 20 } as const;
 
 export const runs: readonly Run[] = [
   {
-    ...lone,
+    ...single,
     name: "disk-1",
     half: "tune",
     disk: 64,
@@ -59,7 +59,7 @@ export const runs: readonly Run[] = [
     fault: fillDisk(65, 62, false),
   },
   {
-    ...lone,
+    ...single,
     name: "disk-2",
     half: "score",
     disk: 96,
@@ -89,7 +89,7 @@ export const runs: readonly Run[] = [
     fault: fillStore(80, 13, 64_000),
   },
   {
-    ...lone,
+    ...single,
     name: "memory-1",
     half: "tune",
     signals: ["memory_used_share"],
@@ -98,7 +98,7 @@ export const runs: readonly Run[] = [
     fault: leak(68, 272, false),
   },
   {
-    ...lone,
+    ...single,
     name: "memory-2",
     half: "score",
     signals: ["memory_used_share"],
@@ -107,45 +107,45 @@ export const runs: readonly Run[] = [
     fault: leak(72, 272, true),
   },
   {
-    ...lone,
+    ...single,
     name: "latency-1",
     half: "tune",
     signals: ["latency_p95_ms"],
     calm: 25,
     made: "SIGSTOP of the node for 10 growing to 450 ms in each second",
-    fault: bursts(own, { seconds: 60, period: 1_000, from: 10, to: 450, hold: 8 }),
+    fault: bursts(nodePid, { seconds: 60, period: 1_000, from: 10, to: 450, hold: 8 }),
   },
   {
-    ...lone,
+    ...single,
     name: "latency-2",
     half: "score",
     signals: ["latency_p95_ms"],
     calm: 30,
     made: "a neighbour takes the processor: the node is left 80 shrinking to 3 % of one (cgroup)",
-    fault: throttle(own, 60, 0.8, 0.03, 6),
+    fault: throttle(nodePid, 60, 0.8, 0.03, 6),
   },
   {
     ...etcd,
     name: "errors-1",
     half: "tune",
-    config: patience("500ms"),
+    config: requestTimeout("500ms"),
     signals: ["error_share"],
     calm: 22,
     made: "SIGSTOP of etcd for 300 growing to 1150 ms in each 1.5 s, with a request_timeout of 500 ms",
-    fault: bursts(ownEngine, { seconds: 60, period: 1_500, from: 300, to: 1_150, hold: 5 }),
+    fault: bursts(etcdPid, { seconds: 60, period: 1_500, from: 300, to: 1_150, hold: 5 }),
   },
   {
     ...etcd,
     name: "errors-2",
     half: "score",
-    config: patience("150ms"),
+    config: requestTimeout("150ms"),
     signals: ["error_share"],
     calm: 27,
     made: "SIGSTOP of etcd for 130 growing to 420 ms in each 1.5 s, with a request_timeout of 150 ms",
-    fault: bursts(ownEngine, { seconds: 65, period: 1_500, from: 130, to: 420, hold: 5 }),
+    fault: bursts(etcdPid, { seconds: 65, period: 1_500, from: 130, to: 420, hold: 5 }),
   },
   {
-    ...lone,
+    ...single,
     name: "stalls-1",
     half: "tune",
     signals: ["event_loop_delay_ms"],
@@ -154,7 +154,7 @@ export const runs: readonly Run[] = [
     fault: stalls(65, 1_000, 20, 750),
   },
   {
-    ...lone,
+    ...single,
     name: "stalls-2",
     half: "score",
     signals: ["event_loop_delay_ms"],
@@ -169,7 +169,7 @@ export const runs: readonly Run[] = [
     signals: ["commit_p99_ms"],
     calm: 25,
     made: "SIGSTOP of etcd for 10 growing to 350 ms in each second",
-    fault: bursts(ownEngine, { seconds: 60, period: 1_000, from: 10, to: 350, hold: 8 }),
+    fault: bursts(etcdPid, { seconds: 60, period: 1_000, from: 10, to: 350, hold: 8 }),
   },
   {
     ...etcd,
@@ -178,10 +178,10 @@ export const runs: readonly Run[] = [
     signals: ["commit_p99_ms"],
     calm: 30,
     made: "a neighbour takes the processor: etcd is left 60 shrinking to 1 % of one (cgroup)",
-    fault: throttle(ownEngine, 60, 0.6, 0.01, 6),
+    fault: throttle(etcdPid, 60, 0.6, 0.01, 6),
   },
   {
-    ...lone,
+    ...single,
     name: "flapping-1",
     half: "tune",
     signals: ["event_loop_delay_ms"],
@@ -190,7 +190,7 @@ export const runs: readonly Run[] = [
     fault: flaps(75, 10_000),
   },
   {
-    ...lone,
+    ...single,
     name: "flapping-2",
     half: "score",
     signals: ["event_loop_delay_ms"],
@@ -205,7 +205,7 @@ export const runs: readonly Run[] = [
     signals: ["restarts"],
     calm: 22,
     made: "SIGKILL of etcd three times, 17 s apart; the node restarts it",
-    fault: endEngine([17, 17, 12]),
+    fault: killEngine([17, 17, 12]),
   },
   {
     ...etcd,
@@ -214,42 +214,49 @@ export const runs: readonly Run[] = [
     signals: ["restarts"],
     calm: 25,
     made: "SIGKILL of etcd three times, 22 s apart; the node restarts it",
-    fault: endEngine([22, 22, 12]),
+    fault: killEngine([22, 22, 12]),
   },
-  { ...lone, ...none, name: "calm-1", half: "tune", made: "an even load", fault: loads(75, () => 40) },
-  { ...etcd, ...none, name: "calm-2", half: "score", made: "an even load on a lone etcd", fault: loads(75, () => 30) },
+  { ...single, ...none, name: "calm-1", half: "tune", made: "an even load", fault: varyLoad(75, () => 40) },
+  {
+    ...etcd,
+    ...none,
+    name: "calm-2",
+    half: "score",
+    made: "an even load on a lone etcd",
+    fault: varyLoad(75, () => 30),
+  },
   {
     ...etcd,
     ...none,
     name: "steps-1",
     half: "tune",
     made: "load in steps: 30, 150, 30, 100 requests a second on a lone etcd",
-    fault: loads(80, (second) => [30, 150, 30, 100][Math.floor(second / 20)] ?? 30),
+    fault: varyLoad(80, (second) => [30, 150, 30, 100][Math.floor(second / 20)] ?? 30),
   },
   {
-    ...lone,
+    ...single,
     ...none,
     name: "steps-2",
     half: "score",
     made: "load in steps: 40, 300, 40, 200 requests a second",
-    fault: loads(80, (second) => [40, 300, 40, 200][Math.floor(second / 20)] ?? 40),
+    fault: varyLoad(80, (second) => [40, 300, 40, 200][Math.floor(second / 20)] ?? 40),
   },
   {
-    ...lone,
+    ...single,
     ...none,
     name: "idle-1",
     half: "tune",
     rate: 0.5,
     made: "next to nothing to do",
-    fault: loads(70, () => 0.5),
+    fault: varyLoad(70, () => 0.5),
   },
   {
-    ...lone,
+    ...single,
     ...none,
     name: "wave-2",
     half: "score",
     made: "load in waves of 40 s between 20 and 220 requests a second",
-    fault: loads(90, (second) => 120 - 100 * Math.cos((second / 40) * 2 * Math.PI)),
+    fault: varyLoad(90, (second) => 120 - 100 * Math.cos((second / 40) * 2 * Math.PI)),
   },
   {
     ...cluster,
@@ -257,7 +264,7 @@ export const runs: readonly Run[] = [
     name: "cluster-1",
     half: "tune",
     made: "three nodes, load in steps of 50 and 150 requests a second",
-    fault: loads(75, (second) => (Math.floor(second / 15) % 2 === 0 ? 50 : 150)),
+    fault: varyLoad(75, (second) => (Math.floor(second / 15) % 2 === 0 ? 50 : 150)),
   },
   {
     ...cluster,
@@ -265,10 +272,10 @@ export const runs: readonly Run[] = [
     name: "cluster-2",
     half: "score",
     made: "three nodes, 20 to 160 requests a second by chance",
-    fault: loads(75, (_, random) => 20 + random.below(140)),
+    fault: varyLoad(75, (_, random) => 20 + random.below(140)),
   },
   {
-    ...lone,
+    ...single,
     ...none,
     name: "half-disk-2",
     half: "score",
@@ -276,7 +283,7 @@ export const runs: readonly Run[] = [
     made: "a backup is written to the disk (96 MiB tmpfs), to 45 % of it in 30 s, and is removed 30 s later",
     fault: writeAndRemove(30, 43),
   },
-  { ...etcd, ...none, name: "one-restart-1", half: "tune", made: "SIGKILL of etcd, once", fault: endEngine([60]) },
+  { ...etcd, ...none, name: "one-restart-1", half: "tune", made: "SIGKILL of etcd, once", fault: killEngine([60]) },
   {
     ...cluster,
     name: "lag-1",
@@ -284,7 +291,7 @@ export const runs: readonly Run[] = [
     signals: ["follower_lag"],
     calm: 22,
     made: "the disk below the log of one of two followers stands still, at 15 writes a second",
-    fault: haltLog(55, () => 15),
+    fault: stallWal(55, () => 15),
   },
   {
     ...cluster,
@@ -293,6 +300,6 @@ export const runs: readonly Run[] = [
     signals: ["follower_lag"],
     calm: 30,
     made: "the disk below the log of one of two followers stands still, at 5 to 30 writes a second by chance",
-    fault: haltLog(55, (random) => 5 + random.below(25)),
+    fault: stallWal(55, (random) => 5 + random.below(25)),
   },
 ];

@@ -22,7 +22,7 @@ export type Sensitivity = (typeof sensitivities)[number];
 const samplesPerWindow = 60;
 
 /** An alarm, or a limit breach without an alarm. Times are in recorded seconds. */
-export interface Event {
+export interface AlarmEvent {
   readonly run: string;
   readonly signal: SignalName;
   readonly detector: DetectorName | null;
@@ -35,7 +35,7 @@ export interface Event {
 }
 
 /** An injected fault and the alarm's lead time before the breach (null if there was no alarm). */
-export interface JudgedFault {
+export interface ScoredFault {
   readonly run: string;
   readonly signal: SignalName;
   readonly leadSeconds: number | null;
@@ -57,7 +57,7 @@ export interface Score {
 }
 
 /** Returns the outcome of every alarm in a recording. An alarm that is still open at the end counts as false. */
-export function replay({ head, moments }: Recording, sensitivity: Sensitivity): Event[] {
+export function replay({ head, moments }: Recording, sensitivity: Sensitivity): AlarmEvent[] {
   const { confidenceThreshold, threshold, interval, window } = sensitivity;
   const roundEvery = Math.round((interval / window) * samplesPerWindow);
   const windowMilliseconds = samplesPerWindow * 1000;
@@ -66,8 +66,8 @@ export function replay({ head, moments }: Recording, sensitivity: Sensitivity): 
   const open = new Map<SignalName, { raised: number; expected: number }>();
   const ended = (alarm: { raised: number; expected: number }): boolean =>
     head.faults.some(({ start, end }) => alarm.raised >= start && alarm.raised < end && alarm.expected > end);
-  const events: Event[] = [];
-  const note = (outcomes: readonly PredictionOutcome[], time: number): void => {
+  const events: AlarmEvent[] = [];
+  const recordOutcomes = (outcomes: readonly PredictionOutcome[], time: number): void => {
     for (const { kind, signal, detector } of outcomes) {
       const trouble = kind === "false-alarm" ? null : time;
       const alarm = open.get(signal);
@@ -78,13 +78,13 @@ export function replay({ head, moments }: Recording, sensitivity: Sensitivity): 
   };
   const round = (time: number): void => {
     const { raised, outcomes } = predictor.round(time * 1000, time * 1000);
-    note(outcomes, time);
+    recordOutcomes(outcomes, time);
     for (const { signal, expectedAt } of raised) {
       open.set(signal, { raised: time, expected: expectedAt === null ? time : expectedAt / 1000 });
     }
   };
   moments.forEach(({ time, values }, index) => {
-    note(predictor.push({ at: time * 1000, elapsed: time * 1000, values }), time);
+    recordOutcomes(predictor.push({ at: time * 1000, elapsed: time * 1000, values }), time);
     if (index % roundEvery === 0) round(time);
   });
   round((moments.at(-1)?.time ?? 0) + samplesPerWindow + 1);
@@ -92,7 +92,7 @@ export function replay({ head, moments }: Recording, sensitivity: Sensitivity): 
 }
 
 /** Determines whether a recording's faults were predicted on their target signals. */
-function faultsIn({ head }: Recording, events: readonly Event[]): JudgedFault[] {
+function scoreFaults({ head }: Recording, events: readonly AlarmEvent[]): ScoredFault[] {
   return head.faults.map(({ signal, start }) => {
     const trouble = events.find((event) => event.signal === signal && event.trouble !== null && event.trouble >= start);
     const { raised = null, trouble: at = null } = trouble ?? {};
@@ -101,33 +101,33 @@ function faultsIn({ head }: Recording, events: readonly Event[]): JudgedFault[] 
 }
 
 /** Returns the scores for one sensitivity: first overall, then for each signal that had an alarm or a fault. */
-export function scoresOf(
+export function scoreBySignal(
   recordings: readonly Recording[],
   sensitivity: Sensitivity,
 ): readonly (readonly [SignalName | "all", Score])[] {
   const events = recordings.flatMap((recording) => replay(recording, sensitivity));
   const faults = recordings.flatMap((recording) =>
-    faultsIn(
+    scoreFaults(
       recording,
       events.filter(({ run }) => run === recording.head.run),
     ),
   );
   const names = [...new Set([...events, ...faults].map(({ signal }) => signal))].sort();
   return [
-    ["all", scoreOf(events, faults)],
+    ["all", computeScore(events, faults)],
     ...names.map((name) => {
       const own = <Item extends { signal: SignalName }>(items: readonly Item[]) =>
         items.filter(({ signal }) => signal === name);
-      return [name, scoreOf(own(events), own(faults))] as const;
+      return [name, computeScore(own(events), own(faults))] as const;
     }),
   ];
 }
 
-function scoreOf(events: readonly Event[], faults: readonly JudgedFault[]): Score {
+function computeScore(events: readonly AlarmEvent[], faults: readonly ScoredFault[]): Score {
   const alarms = events.filter(({ raised, undecided }) => raised !== null && !undecided);
   const confirmed = alarms.filter(({ trouble }) => trouble !== null).length;
   const leads = faults.flatMap(({ leadSeconds }) => (leadSeconds === null ? [] : [leadSeconds]));
-  const meant = (event: Event): boolean =>
+  const isInjected = (event: AlarmEvent): boolean =>
     faults.some(({ run, signal }) => run === event.run && signal === event.signal);
   return {
     alarms: alarms.length,
@@ -139,7 +139,7 @@ function scoreOf(events: readonly Event[], faults: readonly JudgedFault[]): Scor
     recall: faults.length === 0 ? null : leads.length / faults.length,
     medianLead: leads.length === 0 ? null : median(leads),
     worstLead: leads.length === 0 ? null : Math.min(...leads),
-    further: events.filter((event) => event.raised === null && !meant(event)).length,
+    further: events.filter((event) => event.raised === null && !isInjected(event)).length,
   };
 }
 
@@ -148,30 +148,30 @@ const end = "<!-- scores: end -->";
 const document = new URL("../../docs/prediction.md", import.meta.url);
 
 /** Formats the tables as they appear in the document. */
-export function tables(recordings: readonly Recording[]): string {
+export function formatTables(recordings: readonly Recording[]): string {
   const half = (name: string) => recordings.filter(({ head }) => head.half === name);
   const parts = (["score", "tune"] as const).map((name) => {
     const title = name === "score" ? "Scored on" : "Tuned on, for comparison";
-    const calm = half(name).filter(({ head }) => head.faults.length === 0).length;
-    const heading = `### ${title}: ${half(name).length} recordings, ${calm} of them without a fault\n`;
-    return [heading, ...sensitivities.map((sensitivity) => table(half(name), sensitivity))].join("\n");
+    const faultFree = half(name).filter(({ head }) => head.faults.length === 0).length;
+    const heading = `### ${title}: ${half(name).length} recordings, ${faultFree} of them without a fault\n`;
+    return [heading, ...sensitivities.map((sensitivity) => formatTable(half(name), sensitivity))].join("\n");
   });
   return parts.join("\n");
 }
 
-function table(recordings: readonly Recording[], sensitivity: Sensitivity): string {
+function formatTable(recordings: readonly Recording[], sensitivity: Sensitivity): string {
   const { name, confidenceThreshold, threshold, interval, window } = sensitivity;
-  const rows = scoresOf(recordings, sensitivity).map(([signal, score]) => [
+  const rows = scoreBySignal(recordings, sensitivity).map(([signal, score]) => [
     signal === "all" ? "**all**" : `\`${signal}\``,
     `${score.alarms}`,
     `${score.confirmed}`,
     `${score.undecided}`,
     `${score.faults}`,
     `${score.predicted}`,
-    figure(score.precision, 2),
-    figure(score.recall, 2),
-    figure(score.medianLead, 0),
-    figure(score.worstLead, 0),
+    formatNumber(score.precision, 2),
+    formatNumber(score.recall, 2),
+    formatNumber(score.medianLead, 0),
+    formatNumber(score.worstLead, 0),
     `${score.further}`,
   ]);
   const head = [
@@ -195,12 +195,12 @@ function table(recordings: readonly Recording[], sensitivity: Sensitivity): stri
   return [about, "", line(head), rule, ...rows.map(line), ""].join("\n");
 }
 
-function figure(value: number | null, digits: number): string {
+function formatNumber(value: number | null, digits: number): string {
   return value === null ? "-" : value.toFixed(digits);
 }
 
 /** Extracts the tables from the document. @throws if its markers are missing */
-export function tablesIn(text: string): string {
+export function extractTables(text: string): string {
   const [from, to] = [text.indexOf(begin), text.indexOf(end)];
   if (from === -1 || to < from) throw new Error(`docs/prediction.md has to hold the lines ${begin} and ${end}`);
   return text.slice(from + begin.length, to).trim();
@@ -212,7 +212,7 @@ export function readDocument(): Promise<string> {
 
 async function writeTables(text: string): Promise<void> {
   const before = await readDocument();
-  tablesIn(before);
+  extractTables(before);
   const head = before.slice(0, before.indexOf(begin) + begin.length);
   await writeFile(document, `${head}\n\n${text.trim()}\n\n${before.slice(before.indexOf(end))}`);
 }
@@ -228,18 +228,18 @@ if (import.meta.main) {
       for (const { run, signal, detector, raised, trouble, undecided } of wanted.flatMap((one) =>
         replay(one, sensitivity),
       )) {
-        const words = [
+        const cells = [
           sensitivity.name,
           run,
           signal,
           detector ?? "nobody",
-          figure(raised, 0),
-          undecided ? "undecided" : figure(trouble, 0),
+          formatNumber(raised, 0),
+          undecided ? "undecided" : formatNumber(trouble, 0),
         ];
-        process.stdout.write(`${words.join("\t")}\n`);
+        process.stdout.write(`${cells.join("\t")}\n`);
       }
     }
   }
-  process.stdout.write(tables(wanted));
-  if (values.write === true) await writeTables(tables(recordings));
+  process.stdout.write(formatTables(wanted));
+  if (values.write === true) await writeTables(formatTables(recordings));
 }

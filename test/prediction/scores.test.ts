@@ -3,16 +3,16 @@ import assert from "node:assert/strict";
 import { stat } from "node:fs/promises";
 import { test } from "node:test";
 import { signalNames } from "../../node-runtime/fault-tolerance/types.ts";
-import { readRecordings, troubleIn } from "./recording.ts";
+import { readRecordings, findBreachTime } from "./recording.ts";
 import { runs } from "./runs.ts";
-import { readDocument, replay, scoresOf, sensitivities, tables, tablesIn } from "./score.ts";
+import { readDocument, replay, scoreBySignal, sensitivities, formatTables, extractTables } from "./score.ts";
 
 const recordings = await readRecordings();
 const scored = recordings.filter(({ head }) => head.half === "score");
 
 test("the document's tables match the recordings", async () => {
   const message = "node test/prediction/score.ts --write";
-  assert.equal(tablesIn(await readDocument()), tables(recordings).trim(), message);
+  assert.equal(extractTables(await readDocument()), formatTables(recordings).trim(), message);
 });
 
 test("every run has a recording that matches its definition", async () => {
@@ -36,14 +36,14 @@ test("every run has a recording that matches its definition", async () => {
 test("every fault breaches its limit at the recorded time", () => {
   for (const { head, moments } of recordings) {
     for (const { signal, start, end, trouble } of head.faults) {
-      assert.equal(trouble, troubleIn(moments, signal, start), `${head.run}: ${signal}`);
+      assert.equal(trouble, findBreachTime(moments, signal, start), `${head.run}: ${signal}`);
       assert.ok(trouble !== null && trouble > start && trouble <= end + 6, `${head.run}: ${signal} at ${trouble}`);
     }
   }
 });
 
 /** Minimum overall scores on the half that was not used for tuning. */
-const least = {
+const minimums = {
   high: { precision: 0.65, recall: 0.8, medianLead: 18 },
   default: { precision: 0.72, recall: 0.8, medianLead: 18 },
   balanced: { precision: 0.72, recall: 0.8, medianLead: 18 },
@@ -52,8 +52,8 @@ const least = {
 
 for (const sensitivity of sensitivities) {
   test(`${sensitivity.name}: precision, recall and lead time do not regress`, () => {
-    const [, all] = scoresOf(scored, sensitivity)[0] ?? [];
-    const { precision, recall, medianLead } = least[sensitivity.name];
+    const [, all] = scoreBySignal(scored, sensitivity)[0] ?? [];
+    const { precision, recall, medianLead } = minimums[sensitivity.name];
     assert.ok((all?.precision ?? 0) >= precision, `precision ${all?.precision}`);
     assert.ok((all?.recall ?? 0) >= recall, `recall ${all?.recall}`);
     assert.ok((all?.medianLead ?? 0) >= medianLead, `median lead ${all?.medianLead}`);
@@ -61,9 +61,9 @@ for (const sensitivity of sensitivities) {
 }
 
 test("steps, waves and steady load never raise a false alarm; a disk that fills only halfway does at most sensitivities", () => {
-  const calm = scored.filter(({ head }) => head.faults.length === 0);
+  const faultFree = scored.filter(({ head }) => head.faults.length === 0);
   for (const sensitivity of sensitivities) {
-    const events = calm.flatMap((recording) => replay(recording, sensitivity));
+    const events = faultFree.flatMap((recording) => replay(recording, sensitivity));
     const wrong = events.filter(({ raised, trouble }) => raised !== null && trouble === null).map(({ run }) => run);
     assert.deepEqual(wrong, sensitivity.name === "conservative" ? [] : ["half-disk-2"], sensitivity.name);
   }

@@ -5,31 +5,31 @@ import { mkdir, rmdir, writeFile } from "node:fs/promises";
 import { readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { Agent } from "node:http";
-import { askJson } from "../support/ask.ts";
+import { requestJson } from "../support/ask.ts";
 import { Random } from "../support/random.ts";
-import { type NodePlace, nodeEnvironment } from "../support/running-cluster.ts";
-import type { Moment } from "./recording.ts";
-import type { Deed, Told } from "./recorded-node.ts";
+import { type NodeSetup, nodeEnvironment } from "../support/running-cluster.ts";
+import type { RecordedSample } from "./recording.ts";
+import type { FaultCommand, NodeReport } from "./recorded-node.ts";
 
 const program = fileURLToPath(new URL("recorded-node.ts", import.meta.url));
 
-export class Subject {
-  readonly place: NodePlace;
+export class RecordedNode {
+  readonly place: NodeSetup;
   readonly process: ChildProcess;
-  readonly moments: Moment[] = [];
-  told: Told | undefined;
+  readonly moments: RecordedSample[] = [];
+  told: NodeReport | undefined;
   /** When the recording began, by this process's clock. */
   #begin = 0;
   #first: number | undefined;
 
-  constructor(place: NodePlace) {
+  constructor(place: NodeSetup) {
     this.place = place;
     this.process = fork(program, [place.file], {
       cwd: place.directory,
       env: nodeEnvironment(),
       stdio: ["ignore", "ignore", "inherit", "ipc"],
     });
-    this.process.on("message", (told: Told) => {
+    this.process.on("message", (told: NodeReport) => {
       this.told = told;
       if (this.#begin === 0) return;
       this.#first ??= told.sample.elapsed;
@@ -64,8 +64,8 @@ export class Subject {
     this.#begin = performance.now();
   }
 
-  do(deed: Deed): void {
-    this.process.send(deed);
+  inject(command: FaultCommand): void {
+    this.process.send(command);
   }
 
   async stop(): Promise<void> {
@@ -89,13 +89,13 @@ export function signal(pid: number, name: NodeJS.Signals): void {
 }
 
 /** Paced reads and writes. Failures are ignored here, because the node counts them. */
-export class Load {
+export class PacedLoad {
   readonly #url: string;
   readonly #random: Random;
   readonly #agent = new Agent({ keepAlive: true, maxSockets: 64 });
   readonly #timer: NodeJS.Timeout;
   #owed = 0;
-  #open = 0;
+  #inFlight = 0;
   #written = 0;
   /** Requests per second. */
   rate: number;
@@ -109,7 +109,7 @@ export class Load {
     this.#random = random;
     this.#timer = setInterval(() => {
       this.#owed = Math.min(this.#owed + this.rate / 20, this.rate);
-      for (; this.#owed >= 1; this.#owed -= 1) this.#ask();
+      for (; this.#owed >= 1; this.#owed -= 1) this.#sendRequest();
     }, 50);
   }
 
@@ -118,24 +118,24 @@ export class Load {
     this.#agent.destroy();
   }
 
-  #ask(): void {
+  #sendRequest(): void {
     // Like a fixed pool of clients: a client that waits for a response sends nothing else.
-    if (this.#open >= 200) return;
-    this.#open += 1;
+    if (this.#inFlight >= 200) return;
+    this.#inFlight += 1;
     const write = this.#random.number() < this.writes;
     this.#written += write ? 1 : 0;
     const key = `run/${write && this.valueBytes > 1_000 ? this.#written : this.#random.below(500)}`;
-    const question = write ? { method: "PUT", body: { text: "x".repeat(this.valueBytes) } } : {};
-    askJson(`${this.#url}/api/v1/kv/${key}`, { ...question, agent: this.#agent, timeout: 8_000 })
+    const options = write ? { method: "PUT", body: { text: "x".repeat(this.valueBytes) } } : {};
+    requestJson(`${this.#url}/api/v1/kv/${key}`, { ...options, agent: this.#agent, timeout: 8_000 })
       .catch(() => undefined)
       .finally(() => {
-        this.#open -= 1;
+        this.#inFlight -= 1;
       });
   }
 }
 
 /** A cgroup (v1) that limits a process's memory or CPU time. */
-export class Cage {
+export class Cgroup {
   readonly #directory: string;
   readonly #outer: string;
 
@@ -144,12 +144,12 @@ export class Cage {
     this.#directory = directory;
   }
 
-  static async make(kind: "memory" | "cpu", name: string): Promise<Cage> {
+  static async create(kind: "memory" | "cpu", name: string): Promise<Cgroup> {
     const own = new RegExp(`^\\d+:${kind}:(.*)$`, "m").exec(readFileSync("/proc/self/cgroup", "utf8"))?.[1] ?? "/";
     const outer = `/sys/fs/cgroup/${kind}${own}`;
     const directory = `${outer}/quorumkit-${name}-${process.pid}`;
     await mkdir(directory);
-    return new Cage(outer, directory);
+    return new Cgroup(outer, directory);
   }
 
   async set(file: string, value: number): Promise<void> {

@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { after, before, type TestContext, test } from "node:test";
 import { verdictTitles, type Verdict } from "../../cli/preview/report.ts";
 import { readValue, SteadyClient } from "../support/under-load.ts";
-import { type Outcome, PreviewedCluster, stack } from "./running-cluster.ts";
+import { type UpdateOutcome, PreviewedCluster, stack } from "./running-cluster.ts";
 
 let cluster: PreviewedCluster;
 
@@ -22,14 +22,19 @@ const three = [1, 2, 3].map((number) => `${stack}-${number}`);
 const none = { kept: [], restarted: [], started: [], stopped: [] };
 
 /** Compares the comment with its snapshot, and with what the update does while a client writes. */
-async function agree(t: TestContext, name: string, verdict: Verdict, expected: Partial<Outcome>): Promise<void> {
+async function assertPrediction(
+  t: TestContext,
+  name: string,
+  verdict: Verdict,
+  expected: Partial<UpdateOutcome>,
+): Promise<void> {
   const comment = await cluster.comment();
   t.assert.fileSnapshot(comment, join(import.meta.dirname, "comments", `${name}.md`), { serializers: [String] });
   assert.ok(comment.includes(`**${stack}: ${verdictTitles[verdict]}**`), comment);
   const client = new SteadyClient(name, () => cluster.addresses);
-  await client.writes(10);
+  await client.waitForWrites(10);
   const { text, ...outcome } = await cluster.up();
-  await client.writes(10);
+  await client.waitForWrites(10);
   const { acknowledged, failed } = await client.stop();
   assert.deepEqual(outcome, { code: 0, ...none, ...expected }, text);
   assert.deepEqual(failed, []);
@@ -37,49 +42,49 @@ async function agree(t: TestContext, name: string, verdict: Verdict, expected: P
 }
 
 /** The update fails, and all nodes keep running. */
-const refused = { code: 1, kept: three };
+const rejected = { code: 1, kept: three };
 
 test("hot: nodes reload the log level while they run", async (t) => {
   await cluster.write({ monitoring: { log_level: "debug" } });
-  await agree(t, "hot", "hot", { kept: three });
+  await assertPrediction(t, "hot", "hot", { kept: three });
 });
 
 test("removed option: its default applies again", async (t) => {
   await cluster.write({});
-  await agree(t, "removed-option", "hot", { kept: three });
+  await assertPrediction(t, "removed-option", "hot", { kept: three });
 });
 
 test("nothing: a comment in the stack file", async (t) => {
   await writeFile(cluster.file, `# The shop's tasks.\n${await cluster.readFile()}`);
-  await agree(t, "nothing", "nothing", { kept: three });
+  await assertPrediction(t, "nothing", "nothing", { kept: three });
 });
 
 test("rolling: nodes restart one at a time, and writes continue", async (t) => {
   await cluster.write({ consensus: { snapshot_threshold: 2_000 } });
-  await agree(t, "rolling", "rolls-nodes", { restarted: three });
+  await assertPrediction(t, "rolling", "rolls-nodes", { restarted: three });
 });
 
 test("restart: the nodes get a new runtime release", async (t) => {
-  const runtime = await cluster.makeRelease("99.0.0");
+  const runtime = await cluster.createRelease("99.0.0");
   await cluster.write({ consensus: { snapshot_threshold: 2_000 } }, { process: { merge: { runtime } } });
-  await agree(t, "restart", "rolls-nodes", { restarted: three });
+  await assertPrediction(t, "restart", "rolls-nodes", { restarted: three });
 });
 
 test("port: the API moves", async (t) => {
-  cluster.move();
+  cluster.moveApi();
   await cluster.write({});
-  await agree(t, "port", "rolls-nodes", { restarted: three });
+  await assertPrediction(t, "port", "rolls-nodes", { restarted: three });
 });
 
 test("rename: the data belongs to the old name", async (t) => {
   await cluster.write({ name: "store" });
-  await agree(t, "rename", "refused", refused);
+  await assertPrediction(t, "rename", "refused", rejected);
 });
 
 test("corrupted secret", async (t) => {
   const text = await cluster.readFile();
   await writeFile(cluster.file, text.replace("config:", "config:\n  quorumkit:note:\n    secure: v1:AAAA:AAAA"));
-  await agree(t, "damaged-secret", "failed", refused);
+  await assertPrediction(t, "damaged-secret", "failed", rejected);
 });
 
 test("five errors, all reported at once", async (t) => {
@@ -90,10 +95,10 @@ test("five errors, all reported at once", async (t) => {
     consensus: { election_timeout: "1" },
     storag: { data_dir: "/srv" },
   });
-  await agree(t, "mistakes", "refused", refused);
+  await assertPrediction(t, "mistakes", "refused", rejected);
 });
 
 test("members: two more join", async (t) => {
   await cluster.write({ members: 5 });
-  await agree(t, "members", "hot", { kept: three, started: [`${stack}-4`, `${stack}-5`] });
+  await assertPrediction(t, "members", "hot", { kept: three, started: [`${stack}-4`, `${stack}-5`] });
 });

@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { after, before, test } from "node:test";
 import type { Drift, StackDrift } from "../../cli/preview/report.ts";
 import { findNodes, signalProcess, waitForExit } from "../../components/provider/process/process-table.ts";
-import { attempt } from "../support/command.ts";
+import { tryRun } from "../support/command.ts";
 import { until } from "../support/until.ts";
 import { PreviewedCluster, stack } from "./running-cluster.ts";
 
@@ -19,27 +19,27 @@ before(async () => {
 
 after(() => cluster[Symbol.asyncDispose]());
 
-const nobody = { GITHUB_STEP_SUMMARY: "" };
+const noSummary = { GITHUB_STEP_SUMMARY: "" };
 
 /** Runs the nightly job and returns its report and exit code. */
-async function ask(): Promise<{ code: number; stack: StackDrift | undefined }> {
+async function runDriftJob(): Promise<{ code: number; stack: StackDrift | undefined }> {
   const args = ["--drift", "--stack", stack, "--format", "json", "--comment", "github"];
-  const { code, stdout, stderr } = await cluster.preview(args, { nightly: true }, nobody);
+  const { code, stdout, stderr } = await cluster.preview(args, { nightly: true }, noSummary);
   assert.equal(stderr, "");
   return { code, stack: (JSON.parse(stdout) as Drift).stacks[0] };
 }
 
 /** Like `runDriftJob`, and asserts that the state is unchanged. */
-async function look(): ReturnType<typeof ask> {
+async function checkDrift(): ReturnType<typeof runDriftJob> {
   const state = () => cluster.project.pulumi("stack", "export", "--stack", stack);
   const before = await state();
-  const answer = await ask();
+  const answer = await runDriftJob();
   assert.deepEqual(await state(), before);
   return answer;
 }
 
 /** Returns a node's PID and config file. */
-async function nodeOf(id: string) {
+async function findNode(id: string) {
   const file = join(cluster.project.nodeDirectory(stack), id, "node.yaml");
   const [identity] = await findNodes(file);
   assert.ok(identity, id);
@@ -49,13 +49,13 @@ async function nodeOf(id: string) {
 const openIssues = () => cluster.forge.forge.issues.filter(({ closed }) => closed !== true);
 
 test("an untouched cluster has no drift, even after a node restart", async () => {
-  assert.equal((await look()).code, 0);
-  const { file, identity } = await nodeOf("shop-2");
+  assert.equal((await checkDrift()).code, 0);
+  const { file, identity } = await findNode("shop-2");
   const command = (await readFile(`/proc/${identity.pid}/cmdline`, "utf8")).split("\0").slice(0, -1);
   const environment = (await readFile(`/proc/${identity.pid}/environ`, "utf8")).split("\0").slice(0, -1);
   await signalProcess(identity, "SIGTERM");
   assert.ok(await waitForExit(identity, 20_000));
-  const gone = await look();
+  const gone = await checkDrift();
   assert.equal(gone.code, 3);
   assert.deepEqual(
     gone.stack?.differences.map(({ resource, what, right }) => [resource, what, right]),
@@ -63,7 +63,7 @@ test("an untouched cluster has no drift, even after a node restart", async () =>
   );
   // Restart it as an operator or a process supervisor would.
   const [program = "", ...args] = command;
-  await attempt("sh", [
+  await tryRun("sh", [
     "-c",
     'setsid "$@" </dev/null >/dev/null 2>&1 &',
     "sh",
@@ -74,35 +74,35 @@ test("an untouched cluster has no drift, even after a node restart", async () =>
     ...args,
   ]);
   await until("it runs again", 20_000, async () => (await findNodes(file))[0]);
-  await until("it is as declared", 60_000, async () => ((await look()).code === 0 ? true : undefined));
+  await until("it is as declared", 60_000, async () => ((await checkDrift()).code === 0 ? true : undefined));
   assert.deepEqual(openIssues(), []);
 });
 
 test("a manually changed log level opens one issue until it is reverted", async () => {
-  const { file, identity } = await nodeOf("shop-2");
+  const { file, identity } = await findNode("shop-2");
   const declared = await readFile(file, "utf8");
   await writeFile(file, declared.replace("log_level: info", "log_level: debug"));
   await signalProcess(identity, "SIGHUP");
   const first = await until("it is noticed", 20_000, async () => {
-    const { code, stack: found } = await look();
+    const { code, stack: found } = await checkDrift();
     return code === 3 ? found : undefined;
   });
   assert.deepEqual(
     first.differences.map(({ resource, what, right }) => [resource, what, right]),
     [["cluster-process-2", 'monitoring.log_level is "debug", and should be "info"', "hand"]],
   );
-  assert.deepEqual((await look()).stack, first);
+  assert.deepEqual((await checkDrift()).stack, first);
   assert.equal(openIssues().length, 1);
   assert.match(openIssues()[0]?.text ?? "", /Last look: .* UTC/);
   assert.equal((await cluster.up()).code, 0);
-  assert.equal((await look()).code, 0);
+  assert.equal((await checkDrift()).code, 0);
   assert.deepEqual(openIssues(), []);
 });
 
 test("a merged but unapplied change is not reported as a manual change", async () => {
   await cluster.write({ monitoring: { log_level: "warn" } });
   await cluster.commit("Log less");
-  const { code, stack: found } = await look();
+  const { code, stack: found } = await checkDrift();
   assert.equal(code, 3);
   assert.deepEqual([...new Set(found?.differences.map(({ right }) => right))], ["program"]);
 });
@@ -110,7 +110,7 @@ test("a merged but unapplied change is not reported as a manual change", async (
 test("a change applied from another branch is treated as current", async () => {
   assert.equal((await cluster.up()).code, 0);
   await cluster.git("checkout", "--quiet", "HEAD~1");
-  const { code, stack: found } = await look();
+  const { code, stack: found } = await checkDrift();
   assert.equal(code, 3);
   assert.deepEqual([...new Set(found?.differences.map(({ right }) => right))], ["state"]);
   await cluster.git("checkout", "--quiet", "main");
@@ -129,7 +129,7 @@ test("drift cannot be checked during an update; after a killed update, previews 
   });
   // Freeze the update during the check.
   update.kill("SIGSTOP");
-  const during = await ask();
+  const during = await runDriftJob();
   assert.deepEqual([during.code, during.stack?.differences], [4, []]);
   assert.match(during.stack?.reason ?? "", /it is being updated, or its update was killed/);
   update.kill("SIGKILL");

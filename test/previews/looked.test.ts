@@ -16,7 +16,7 @@ before(async () => {
 after(() => cluster[Symbol.asyncDispose]());
 
 /** Asserts that the preview and the update both report this blocker. */
-async function agree(reason: RegExp): Promise<void> {
+async function assertBothFail(reason: RegExp): Promise<void> {
   const { stacks } = await cluster.report("--stack", stack, "--look");
   assert.deepEqual([stacks[0]?.verdict, stacks[0]?.basis], ["refused", "nodes"]);
   assert.match(stacks[0]?.reason ?? "", reason);
@@ -32,7 +32,7 @@ test("a new node's port is in use", async () => {
   const server = createServer().listen(port, "127.0.0.1");
   await once(server, "listening");
   await cluster.write({ members: 5 });
-  await agree(new RegExp(`api\\.port: port ${port} is already in use`));
+  await assertBothFail(new RegExp(`api\\.port: port ${port} is already in use`));
   server.close();
   await cluster.write({});
   assert.equal((await cluster.up()).code, 0);
@@ -44,5 +44,5 @@ test("a restart while a member is down", async () => {
   await signalProcess(third, "SIGKILL");
   assert.ok(await waitForExit(third, 10_000));
   await cluster.write({ consensus: { snapshot_threshold: 2_000 } });
-  await agree(/1 of 3 would be ready, and a quorum is 2; not ready: shop-3/);
+  await assertBothFail(/1 of 3 would be ready, and a quorum is 2; not ready: shop-3/);
 });

@@ -8,7 +8,7 @@ import type { Stack } from "@pulumi/pulumi/automation/index.js";
 import type { StackPreview } from "../../cli/preview/report.ts";
 import { runPreview } from "../support/preview-command.ts";
 import { freePorts } from "../support/ports.ts";
-import { consumerProgram } from "../support/pulumi-project.ts";
+import { createConsumerStack } from "../support/pulumi-project.ts";
 import { temporaryFolder } from "../support/temporary.ts";
 
 const folder = temporaryFolder();
@@ -32,7 +32,7 @@ export const { dataDirectory } = node;
 
 before(async () => {
   ports = await freePorts(2);
-  stack = await consumerProgram(folder.path, program("{ protect: true }"), []);
+  stack = await createConsumerStack(folder.path, program("{ protect: true }"), []);
   await stack.up({ color: "never" });
 });
 
@@ -45,7 +45,7 @@ after(async () => {
 
 const write = (text: string) => writeFile(join(folder.path, "index.ts"), text);
 
-async function previewOf(text: string, args = ["--stack", "test"], variables = {}): Promise<StackPreview> {
+async function previewProgram(text: string, args = ["--stack", "test"], variables = {}): Promise<StackPreview> {
   await write(text);
   return runPreview({ directory: folder.path, environment: { ...stack.workspace.envVars, ...variables } }, ...args);
 }
@@ -58,26 +58,26 @@ const request = (method: string, body?: string) =>
   });
 
 test("protect: removing the component is rejected", async () => {
-  const { verdict, reason } = await previewOf("");
+  const { verdict, reason } = await previewProgram("");
   assert.deepEqual([verdict, /protected resources: .*orders-process/.test(reason)], ["refused", true], reason);
   await assert.rejects(stack.up(), /protected/);
 });
 
 test("removing protect is a change", async () => {
-  const { verdict, reason } = await previewOf(program("{}"));
+  const { verdict, reason } = await previewProgram(program("{}"));
   assert.deepEqual([verdict, reason.startsWith("`protect` or `retainOnDelete` is removed")], ["hot", true], reason);
   await stack.up();
 });
 
 test("aliases: renaming the component changes nothing", async () => {
   const renamed = program('{ aliases: [{ name: "orders" }] }').replace('SingleNode("orders"', 'SingleNode("shop"');
-  const { verdict, reason } = await previewOf(renamed);
+  const { verdict, reason } = await previewProgram(renamed);
   assert.ok(["nothing", "hot"].includes(verdict), reason);
 });
 
 test("the verdict is unknown if the backend has none of the project's stacks", async () => {
   using empty = temporaryFolder();
-  const { verdict, reason } = await previewOf(program("{}"), [], { PULUMI_BACKEND_URL: `file://${empty.path}` });
+  const { verdict, reason } = await previewProgram(program("{}"), [], { PULUMI_BACKEND_URL: `file://${empty.path}` });
   assert.deepEqual([verdict, reason.startsWith("Pulumi has no stack test")], ["unknown", true], reason);
 });
 
@@ -88,7 +88,7 @@ test("replacementTrigger: replacing a node without keep_data deletes its data", 
   await write(triggered("one"));
   await stack.up();
   assert.equal((await request("PUT", "1")).ok, true);
-  const { verdict, reason } = await previewOf(triggered("two"));
+  const { verdict, reason } = await previewProgram(triggered("two"));
   assert.equal(verdict, "deletes-data", reason);
   await stack.up();
   assert.equal((await request("GET")).status, 404);
@@ -98,7 +98,7 @@ test("retainOnDelete: the node is only removed from the state", async () => {
   await write(program("{ retainOnDelete: true }"));
   const { outputs } = await stack.up();
   const state = await stack.exportStack();
-  const { verdict, reason } = await previewOf("");
+  const { verdict, reason } = await previewProgram("");
   assert.equal(verdict, "hot", reason);
   assert.match(reason, /^orders-1 is only removed from the state, and keeps running unmanaged/);
   await stack.up();

@@ -6,7 +6,7 @@ import { after, before, test } from "node:test";
 import type { Stack } from "@pulumi/pulumi/automation/index.js";
 import { runPreview } from "../support/preview-command.ts";
 import { freePorts } from "../support/ports.ts";
-import { consumerProgram } from "../support/pulumi-project.ts";
+import { createConsumerStack } from "../support/pulumi-project.ts";
 import { temporaryFolder } from "../support/temporary.ts";
 
 const folder = temporaryFolder();
@@ -28,7 +28,7 @@ new SingleNode("node", {
 
 before(async () => {
   ports = (await freePorts(3)) as typeof ports;
-  stack = await consumerProgram(folder.path, program(String(ports[0])).replace(/^const drawn.*$/m, ""), []);
+  stack = await createConsumerStack(folder.path, program(String(ports[0])).replace(/^const drawn.*$/m, ""), []);
   await stack.up({ color: "never" });
 });
 

@@ -3,10 +3,10 @@ import { cp, readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { findNodes } from "../../components/provider/process/process-table.ts";
 import type { Preview } from "../../cli/preview/report.ts";
-import { attempt, type Ended, run } from "../support/command.ts";
+import { tryRun, type CommandResult, run } from "../support/command.ts";
 import { freePortBlock } from "../support/ports.ts";
-import { type Changes, makeProject, type Project } from "../support/pulumi-project.ts";
-import { type Job, type RunningForge, startForge } from "../support/stand-ins/forge.ts";
+import { type Changes, createProject, type Project } from "../support/pulumi-project.ts";
+import { type JobOptions, type RunningForge, startForge } from "../support/stand-ins/forge.ts";
 import { runtimeDirectory } from "../support/runtime.ts";
 import { root } from "../support/toolchain.ts";
 
@@ -16,7 +16,7 @@ export const stack = "shop";
 const shownPort = 21_000;
 const step = 10;
 
-export interface Outcome {
+export interface UpdateOutcome {
   code: number;
   /** Node IDs, by what happened to their processes. */
   kept: string[];
@@ -42,7 +42,7 @@ export class PreviewedCluster implements AsyncDisposable {
 
   /** Starts the nodes and commits the stack file. */
   static async start(): Promise<PreviewedCluster> {
-    const cluster = new PreviewedCluster(await makeProject(), await startForge(), await freePortBlock(6, step, 5));
+    const cluster = new PreviewedCluster(await createProject(), await startForge(), await freePortBlock(6, step, 5));
     await cluster.write({});
     await cluster.project.stack(stack);
     const { code, text } = await cluster.project.pulumi("up", "--yes", "--skip-preview", "--stack", stack);
@@ -61,12 +61,12 @@ export class PreviewedCluster implements AsyncDisposable {
   }
 
   /** Moves the API to different ports in the next spec. */
-  move(): void {
+  moveApi(): void {
     this.#api = this.#port + 5;
   }
 
   /** Copies this repository's runtime as a different release, and returns its folder. */
-  async makeRelease(version: string): Promise<string> {
+  async createRelease(version: string): Promise<string> {
     const folder = join(this.project.directory, `runtime-${version}`);
     await cp(runtimeDirectory, folder, { recursive: true });
     const file = join(folder, "package.json");
@@ -120,11 +120,11 @@ export class PreviewedCluster implements AsyncDisposable {
   }
 
   /** Runs `quorumkit preview` as a pull request job or, without `job`, as a user. */
-  preview(args: readonly string[], job?: Job, env: NodeJS.ProcessEnv = {}): Promise<Ended> {
+  preview(args: readonly string[], job?: JobOptions, env: NodeJS.ProcessEnv = {}): Promise<CommandResult> {
     this.#runs += 1;
     const { directory, environment } = this.project;
     const jobEnvironment = job && this.forge.job("github", directory, { run: this.#runs, ...job });
-    return attempt(process.execPath, [join(root, "cli/quorumkit.mjs"), "preview", ...args], {
+    return tryRun(process.execPath, [join(root, "cli/quorumkit.mjs"), "preview", ...args], {
       cwd: directory,
       env: { ...process.env, ...environment, ...jobEnvironment, ...env },
     });
@@ -155,7 +155,7 @@ export class PreviewedCluster implements AsyncDisposable {
   }
 
   /** Runs an update and reports what happened to the nodes. */
-  async up(): Promise<Outcome & { text: string }> {
+  async up(): Promise<UpdateOutcome & { text: string }> {
     const before = await this.#processes();
     const { code, text } = await this.project.pulumi("up", "--yes", "--skip-preview", "--stack", stack);
     const after = await this.#processes();

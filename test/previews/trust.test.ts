@@ -4,7 +4,7 @@ import { appendFile, mkdir, readFile, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
 import type { Preview, StackPreview } from "../../cli/preview/report.ts";
-import { attempt } from "../support/command.ts";
+import { tryRun } from "../support/command.ts";
 import { until } from "../support/until.ts";
 import { PreviewedCluster, stack } from "./running-cluster.ts";
 
@@ -23,15 +23,15 @@ function only({ stacks }: Preview): StackPreview {
   return first;
 }
 
-async function untouched(work: () => Promise<void>): Promise<void> {
-  const look = async () => {
+async function assertUnchanged(work: () => Promise<void>): Promise<void> {
+  const snapshot = async () => {
     const { text: stacks } = await cluster.project.pulumi("stack", "ls", "--json");
     const { text: state } = await cluster.project.pulumi("stack", "export", "--stack", stack);
     return { stacks, state, files: await cluster.git("status", "--porcelain", "--", "stacks") };
   };
-  const before = await look();
+  const before = await snapshot();
   await work();
-  assert.deepEqual(await look(), before);
+  assert.deepEqual(await snapshot(), before);
 }
 
 test("a different home directory changes nothing", async () => {
@@ -49,7 +49,7 @@ test("from a different host, plans no starts and reports the nodes as unchecked"
   const there = ["--fork", "--pid", "--mount-proc", "--mount", "sh", "-c", script, "sh"];
   const command = ["preview", "--stack", stack, "--look", "--format", "json"];
   const env = { ...process.env, ...environment };
-  const { stdout, stderr } = await attempt("unshare", [...there, ...command], { cwd: directory, env });
+  const { stdout, stderr } = await tryRun("unshare", [...there, ...command], { cwd: directory, env });
   const { verdict, basis, unchecked } = only(JSON.parse(stdout || stderr) as Preview);
   assert.deepEqual([verdict, basis], ["nothing", "state"]);
   assert.deepEqual(unchecked, ["Its nodes: they run on another machine than this one"]);
@@ -72,7 +72,7 @@ test("keeps the selected stack selected, even if a preview is aborted", async ()
     "--stack",
     stack,
   ];
-  await attempt("timeout", broken, { cwd: directory, env });
+  await tryRun("timeout", broken, { cwd: directory, env });
   const { text } = await cluster.project.pulumi("stack", "--show-name");
   assert.equal(text.trim(), "dev");
   await cluster.project.pulumi("stack", "rm", "dev", "--yes");
@@ -136,7 +136,7 @@ test("no output contains a secret", async () => {
 });
 
 test("reports missing and unreadable stacks as such", async () => {
-  await untouched(async () => {
+  await assertUnchanged(async () => {
     const unknown = await cluster.report("--stack", "nowhere");
     assert.match(only(unknown).reason, /Pulumi has no stack nowhere yet/);
     const wrong = { PULUMI_CONFIG_PASSPHRASE: "wrong" };
@@ -148,7 +148,7 @@ test("reports missing and unreadable stacks as such", async () => {
 
 test("a stack without its file keeps running, and a renamed file is a different stack", async () => {
   await cluster.commit("Keep what Pulumi has written").catch(() => undefined);
-  await untouched(async () => {
+  await assertUnchanged(async () => {
     await cluster.git("mv", `stacks/Pulumi.${stack}.yaml`, "stacks/Pulumi.store.yaml");
     const { stacks } = await cluster.report("--since", "HEAD");
     await cluster.git("mv", "stacks/Pulumi.store.yaml", `stacks/Pulumi.${stack}.yaml`);

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { readdirSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { attempt } from "../support/command.ts";
+import { tryRun } from "../support/command.ts";
 import { provideActionlint, root } from "../support/toolchain.ts";
 
 test("actionlint finds no problems", async () => {
@@ -11,5 +11,5 @@ test("actionlint finds no problems", async () => {
   const files = readdirSync(folder);
   assert.equal(files.length, 2);
   const command = ["-shellcheck=", "-pyflakes=", ...files.map((file) => join(folder, file))];
-  assert.deepEqual(await attempt(await provideActionlint(), command), { code: 0, stdout: "", stderr: "" });
+  assert.deepEqual(await tryRun(await provideActionlint(), command), { code: 0, stdout: "", stderr: "" });
 });

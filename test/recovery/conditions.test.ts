@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { readdir, stat } from "node:fs/promises";
 import { join } from "node:path";
 import { test, type TestContext } from "node:test";
-import { damage, names, RecoveryCluster } from "./place.ts";
+import { corruptFile, findingNames, RecoveryCluster } from "./place.ts";
 import { until } from "../support/until.ts";
 
 /** Logs the duration of a step. */
@@ -24,14 +24,14 @@ test("a member's crash, hang, corrupted WAL and corrupted database are detected 
   for (let count = 0; count < 50; count += 1) await running.write("node-1", `before-${count}`, "x".repeat(500));
 
   await timed(t, "healthy", async () => {
-    const look = await running.recover("node-1");
-    assert.deepEqual([look.healthy, look.code, look.findings], [true, 0, []], look.stdout);
+    const diagnosis = await running.recover("node-1");
+    assert.deepEqual([diagnosis.healthy, diagnosis.code, diagnosis.findings], [true, 0, []], diagnosis.stdout);
   });
 
   await timed(t, "process-crash", async () => {
     await running.kill("node-3");
     const seen = await running.recover("node-3");
-    assert.deepEqual(names(seen), ["process-crash node-3"], seen.stdout);
+    assert.deepEqual(findingNames(seen), ["process-crash node-3"], seen.stdout);
     assert.equal(seen.code, 1);
     assert.equal(seen.findings[0]?.done, null);
     // From another host this could be a graceful stop, and the report notes that.
@@ -48,7 +48,7 @@ test("a member's crash, hang, corrupted WAL and corrupted database are detected 
   await timed(t, "deadlock", async () => {
     await running.signal("node-3", "SIGSTOP");
     const acted = await running.recover("node-3", "--act");
-    assert.ok(names(acted).includes("deadlock node-3"), acted.stdout);
+    assert.ok(findingNames(acted).includes("deadlock node-3"), acted.stdout);
     assert.equal(
       acted.findings.find(({ condition }) => condition === "deadlock")?.done?.ok,
       true,
@@ -61,30 +61,30 @@ test("a member's crash, hang, corrupted WAL and corrupted database are detected 
   await timed(t, "log-corruption", async () => {
     await running.stop("node-2");
     const stopped = await running.recover("node-2");
-    assert.ok(!names(stopped).some((name) => name.endsWith("node-2")), stopped.stdout);
+    assert.ok(!findingNames(stopped).some((name) => name.endsWith("node-2")), stopped.stdout);
     await running.write("node-1", "without-2", "1");
-    const log = await largestFile(join(running.place("node-2").dataDirectory, "etcd", "member", "wal"));
-    await damage(log, 20_000, 64);
+    const log = await largestFile(join(running.setup("node-2").dataDirectory, "etcd", "member", "wal"));
+    await corruptFile(log, 20_000, 64);
     const acted = await running.recover("node-2", "--act");
-    assert.deepEqual(names(acted), ["log-corruption node-2"], acted.stdout);
+    assert.deepEqual(findingNames(acted), ["log-corruption node-2"], acted.stdout);
     assert.match(
       acted.findings[0]?.evidence[0] ?? "",
       /\.wal is damaged at byte \d+: a (?:checksum is wrong|record that can't be read)/,
     );
     assert.equal(acted.findings[0]?.done?.ok, true, acted.stdout + acted.stderr);
     await running.ready();
-    await running.whole();
+    await running.assertNoDataLoss();
   });
 
   await timed(t, "database-corruption", async () => {
     await running.kill("node-1");
-    const database = join(running.place("node-1").dataDirectory, "etcd", "member", "snap", "db");
-    for (let page = 2; page < 12; page += 1) await damage(database, page * 4096, 4096);
+    const database = join(running.setup("node-1").dataDirectory, "etcd", "member", "snap", "db");
+    for (let page = 2; page < 12; page += 1) await corruptFile(database, page * 4096, 4096);
     const acted = await running.recover("node-1", "--act");
-    assert.deepEqual(names(acted), ["database-corruption node-1"], acted.stdout);
+    assert.deepEqual(findingNames(acted), ["database-corruption node-1"], acted.stdout);
     assert.equal(acted.findings[0]?.done?.ok, true, acted.stdout + acted.stderr);
     await running.ready();
-    const kept = await readdir(join(running.place("node-1").dataDirectory, "recovery"));
+    const kept = await readdir(join(running.setup("node-1").dataDirectory, "recovery"));
     assert.ok(
       kept.some((name) => name.startsWith("replaced-")),
       kept.join(),
@@ -95,14 +95,14 @@ test("a member's crash, hang, corrupted WAL and corrupted database are detected 
     const [first = "", second = ""] = running.others("node-1");
     await Promise.all([running.kill(first), running.kill(second)]);
     const lost = await running.recover("node-1", "--act");
-    assert.equal(names(lost)[0], "quorum-lost cluster", lost.stdout);
+    assert.equal(findingNames(lost)[0], "quorum-lost cluster", lost.stdout);
     assert.equal(lost.findings[0]?.action, null);
     assert.match(lost.findings[0].guide.join("\n"), /force-single[^]*restore-data/);
     await Promise.all([running.launch(first), running.launch(second)]);
     await running.ready();
   });
 
-  await running.whole();
+  await running.assertNoDataLoss();
   await running.recover("node-1");
   const events = await running.events("node-1");
   t.diagnostic(
@@ -129,16 +129,16 @@ test("a full quota: history is compacted, databases are defragmented, and the cl
   await until("the quota is used up", 120_000, async () => {
     written += 1;
     const path = `/api/v1/kv/large-${written}`;
-    const { status, body } = await running.ask("node-1", path, { method: "PUT", body: value });
+    const { status, body } = await running.request("node-1", path, { method: "PUT", body: value });
     return status >= 400 && /quota|space/i.test(JSON.stringify(body)) ? true : undefined;
   });
   const found = await running.recover("node-2");
   assert.ok(
-    names(found).some((name) => name.startsWith("resource-exhaustion")),
+    findingNames(found).some((name) => name.startsWith("resource-exhaustion")),
     found.stdout,
   );
   for (let number = 1; number <= written; number += 1) {
-    await running.ask("node-1", `/api/v1/kv/large-${number}`, { method: "DELETE" });
+    await running.request("node-1", `/api/v1/kv/large-${number}`, { method: "DELETE" });
   }
   const acted = await running.recover("node-2", "--act");
   assert.ok(
@@ -146,5 +146,5 @@ test("a full quota: history is compacted, databases are defragmented, and the cl
     acted.stdout + acted.stderr,
   );
   await running.write("node-3", "after", "1");
-  await running.whole();
+  await running.assertNoDataLoss();
 });

@@ -6,8 +6,8 @@ import { until } from "../support/until.ts";
 import { RecoveryCluster } from "./place.ts";
 
 /** Returns the voters' etcd member IDs. A replaced member has a new ID. */
-async function votersOf(running: RecoveryCluster, through: string): Promise<string[]> {
-  const { body } = await running.ask(through, "/api/v1/cluster/members");
+async function getVoters(running: RecoveryCluster, nodeId: string): Promise<string[]> {
+  const { body } = await running.request(nodeId, "/api/v1/cluster/members");
   const { members } = body as { members: { node_id: string; member_id: string; voter: boolean }[] };
   return members.map(({ node_id: id, member_id: member, voter }) => `${id} ${member} ${voter}`).sort();
 }
@@ -15,7 +15,7 @@ async function votersOf(running: RecoveryCluster, through: string): Promise<stri
 test("two of three are down: the third is untouched and reports which nodes to bring back, and nothing is lost", async (t) => {
   const running = await RecoveryCluster.start(t, 3, quickHealing);
   await running.writeMany("node-1", "before", 50);
-  const [processes, voters] = await Promise.all([running.processes("node-1"), votersOf(running, "node-1")]);
+  const [processes, voters] = await Promise.all([running.processes("node-1"), getVoters(running, "node-1")]);
   await Promise.all([running.signal("node-2", "SIGSTOP"), running.kill("node-3")]);
 
   for (let look = 0; look < 2; look += 1) {
@@ -28,19 +28,19 @@ test("two of three are down: the third is untouched and reports which nodes to b
       stdout,
     );
     // Docker and Kubernetes use this endpoint to decide whether a restart would help.
-    assert.equal((await running.ask("node-1", "/api/v1/health")).status, 200);
+    assert.equal((await running.request("node-1", "/api/v1/health")).status, 200);
   }
 
   await Promise.all([running.signal("node-2", "SIGCONT"), running.launch("node-3")]);
   await running.ready();
-  await running.whole();
+  await running.assertNoDataLoss();
   assert.deepEqual(await running.processes("node-1"), processes);
-  assert.deepEqual(await votersOf(running, "node-1"), voters);
+  assert.deepEqual(await getVoters(running, "node-1"), voters);
 });
 
 test("five nodes fail in turn: all stay voters, the third failure stops writes, and one returning node restores them", async (t) => {
   const running = await RecoveryCluster.start(t, 5, quickHealing);
-  const voters = await votersOf(running, "node-1");
+  const voters = await getVoters(running, "node-1");
   for (const id of ["node-5", "node-4"]) {
     await running.kill(id);
     // If it was the leader, writes fail until the next election.
@@ -48,15 +48,15 @@ test("five nodes fail in turn: all stay voters, the third failure stops writes, 
       running.write("node-1", `without-${id}`, "1").then(() => true),
     );
   }
-  assert.deepEqual(await votersOf(running, "node-1"), voters);
+  assert.deepEqual(await getVoters(running, "node-1"), voters);
   await running.kill("node-3");
-  const refused = await running.ask("node-1", "/api/v1/kv/lost", { method: "PUT", body: "1", timeout: 30_000 });
+  const refused = await running.request("node-1", "/api/v1/kv/lost", { method: "PUT", body: "1", timeout: 30_000 });
   assert.equal(refused.status, 503, JSON.stringify(refused.body));
   await running.recover("node-1", "--act");
 
   await running.launch("node-4");
   await running.ready(["node-1", "node-2", "node-4"]);
   await running.write("node-2", "back", "1");
-  await running.whole(["node-1", "node-2", "node-4"]);
-  assert.deepEqual(await votersOf(running, "node-1"), voters);
+  await running.assertNoDataLoss(["node-1", "node-2", "node-4"]);
+  assert.deepEqual(await getVoters(running, "node-1"), voters);
 });

@@ -5,11 +5,11 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
-import { askJson } from "../support/ask.ts";
+import { requestJson } from "../support/ask.ts";
 import { Cluster } from "../faults/cluster.ts";
 import { credentials } from "../faults/configs.ts";
 import { nodeCommand, nodeEnvironment } from "../support/running-cluster.ts";
-import { names, type Look } from "./place.ts";
+import { findingNames, type Diagnosis } from "./place.ts";
 
 test("a partitioned member and its stale term are reported; it is left untouched, and recovers with the network", async (t) => {
   if (process.getuid?.() !== 0) {
@@ -22,27 +22,31 @@ test("a partitioned member and its stale term are reported; it is left untouched
     await cluster.remove();
     await rm(directory, { recursive: true, force: true });
   });
-  const recover = async (): Promise<Look> => {
+  const recover = async (): Promise<Diagnosis> => {
     const config = (await cluster.leader()).configFile;
     return new Promise((resolve) => {
       const options = { env: nodeEnvironment(), timeout: 100_000 };
       execFile(nodeCommand, ["recover", "--config", config, "--json", "--supervised"], options, (_error, out) => {
-        resolve(JSON.parse(out.split("\n")[0] ?? "") as Look);
+        resolve(JSON.parse(out.split("\n")[0] ?? "") as Diagnosis);
       });
     });
   };
   const write = async (key: string, value: string): Promise<void> => {
     const { url } = await cluster.leader();
-    const { status } = await askJson(`${url}/api/v1/kv/${key}`, { method: "PUT", headers: credentials, body: value });
+    const { status } = await requestJson(`${url}/api/v1/kv/${key}`, {
+      method: "PUT",
+      headers: credentials,
+      body: value,
+    });
     assert.ok(status < 300, `${key}: ${status}`);
   };
 
   await write("kept", "1");
   const [cut] = await cluster.followers();
   assert.ok(cut !== undefined);
-  await cluster.separate([cut], cluster.others(cut));
+  await cluster.partition([cut], cluster.others(cut));
   const partition = await recover();
-  assert.ok(names(partition).includes(`network-partition ${cut.id}`), JSON.stringify(partition));
+  assert.ok(findingNames(partition).includes(`network-partition ${cut.id}`), JSON.stringify(partition));
   assert.equal(partition.findings.find(({ node }) => node === cut.id)?.action, null);
   await write("meanwhile", "1");
 
@@ -50,7 +54,7 @@ test("a partitioned member and its stale term are reported; it is left untouched
   const leader = await cluster.leader();
   const [target] = (await cluster.followers()).filter(({ id }) => id !== cut.id);
   const move = { method: "POST", headers: credentials, body: { target_node: target?.id } };
-  const moved = await askJson(`${leader.url}/api/v1/cluster/transfer-leadership`, move);
+  const moved = await requestJson(`${leader.url}/api/v1/cluster/transfer-leadership`, move);
   assert.equal(moved.status, 200, JSON.stringify(moved.body));
   const behind = await recover();
   const finding = behind.findings.find(({ condition }) => condition === "term-divergence");
@@ -58,7 +62,7 @@ test("a partitioned member and its stale term are reported; it is left untouched
   assert.match(finding.evidence.join(), /is in term \d+, and others are in term \d+: it doesn't hear the leader/);
   assert.equal(finding.action, null);
 
-  await cluster.mend();
-  await cluster.ready();
-  assert.deepEqual(names(await recover()), []);
+  await cluster.healNetwork();
+  await cluster.waitUntilReady();
+  assert.deepEqual(findingNames(await recover()), []);
 });

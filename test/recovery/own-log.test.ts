@@ -6,7 +6,7 @@ import { nodeCommand, nodeEnvironment, RunningCluster } from "../support/running
 import { until } from "../support/until.ts";
 
 test("a member with a separate WAL becomes a single-member cluster with all acknowledged writes", async (t) => {
-  const running = await RunningCluster.make(t, 3);
+  const running = await RunningCluster.create(t, 3);
   for (const { id, write, dataDirectory } of running.cluster.members) {
     await write({ storage: { data_dir: dataDirectory, wal_dir: `${dataDirectory}-log` } });
     running.launch(id);
@@ -18,12 +18,12 @@ test("a member with a separate WAL becomes a single-member cluster with all ackn
   for (let count = 0; count < 30; count += 1) await running.put("node-2", `key-${count}`, count);
   await Promise.all(["node-1", "node-2"].map((id) => running.kill(id)));
 
-  const { file, directory } = running.place("node-1");
+  const { file, directory } = running.setup("node-1");
   const command = ["recover", "force-single", "--config", file, "--yes", "--no-start"];
   const said = await run(nodeCommand, command, { env: nodeEnvironment(), cwd: directory });
   t.diagnostic(said.trim());
   running.launch("node-1");
   await running.ready(["node-1"]);
-  const { entries } = await running.yes("node-1", "/api/v1/kv?prefix=key-&limit=100");
+  const { entries } = await running.expectOk("node-1", "/api/v1/kv?prefix=key-&limit=100");
   assert.equal((entries as unknown[]).length, 30);
 });

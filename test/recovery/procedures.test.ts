@@ -8,13 +8,13 @@ import { fileURLToPath } from "node:url";
 import { parse, stringify } from "yaml";
 import { nodeEnvironment } from "../support/running-cluster.ts";
 import { commandPath } from "../support/runtime.ts";
-import { damage, RecoveryCluster } from "./place.ts";
-import { attempt } from "../support/command.ts";
+import { corruptFile, RecoveryCluster } from "./place.ts";
+import { tryRun } from "../support/command.ts";
 
 const folder = fileURLToPath(new URL("../../docs/runbooks/procedures", import.meta.url));
 
 /** Returns a page's fenced commands for hosts, in order. The Docker and Kubernetes tests run the others. */
-async function commandsOf(page: string): Promise<string[]> {
+async function readCommands(page: string): Promise<string[]> {
   const text = await readFile(join(folder, page), "utf8");
   return [...text.matchAll(/^ *```sh\n([\s\S]*?)^ *```$/gm)]
     .map(([, block = ""]) => block.replaceAll(/^ +/gm, ""))
@@ -23,17 +23,17 @@ async function commandsOf(page: string): Promise<string[]> {
 
 /** Runs the commands verbatim, with the config files in the working directory. */
 async function follow(t: TestContext, page: string, running: RecoveryCluster): Promise<void> {
-  const blocks = await commandsOf(page);
+  const blocks = await readCommands(page);
   assert.ok(blocks.length > 0, page);
   const begin = performance.now();
   for (const block of blocks) {
     const options = { cwd: running.directory, env: { ...nodeEnvironment(), PATH: commandPath() } };
-    const { code, stdout, stderr } = await attempt("sh", ["-e", "-c", block], options);
+    const { code, stdout, stderr } = await tryRun("sh", ["-e", "-c", block], options);
     assert.equal(code, 0, `${page}:\n${block}\n${stdout}${stderr}`);
   }
   t.diagnostic(`${page}: ${blocks.length} blocks in ${((performance.now() - begin) / 1000).toFixed(1)} s`);
   await running.ready();
-  await running.whole();
+  await running.assertNoDataLoss();
 }
 
 /** Rewrites a node's config file with changes. */
@@ -60,16 +60,16 @@ test("restart, corrupted member, replaced member, split brain, lost quorum: each
   for (let count = 0; count < 20; count += 1) await running.write("node-2", `key-${count}`, `value-${count}`);
 
   // Rejected commands change nothing.
-  const early = await running.command("recover", "force-single", "--config", running.place("node-1").file, "--yes");
+  const early = await running.command("recover", "force-single", "--config", running.setup("node-1").file, "--yes");
   assert.equal(early.code, 1);
   assert.match(early.stderr, /the cluster has its quorum/);
-  const unasked = await running.command("recover", "restart", "--config", running.place("node-1").file);
+  const unasked = await running.command("recover", "restart", "--config", running.setup("node-1").file);
   assert.match(unasked.stderr, /nothing has been done: say --yes/);
   const strange = await running.command(
     "recover",
     "replace",
     "--config",
-    running.place("node-1").file,
+    running.setup("node-1").file,
     "--node",
     "node-9",
     "--yes",
@@ -83,7 +83,7 @@ test("restart, corrupted member, replaced member, split brain, lost quorum: each
     "recover",
     "corrupted",
     "--config",
-    running.place("node-3").file,
+    running.setup("node-3").file,
     "--node",
     "node-3",
     "--yes",
@@ -93,16 +93,16 @@ test("restart, corrupted member, replaced member, split brain, lost quorum: each
   await follow(t, "emergency-restart.md", running);
 
   await running.kill("node-3");
-  await damage(join(running.place("node-3").dataDirectory, "etcd", "member", "snap", "db"), 8_192, 40_000);
+  await corruptFile(join(running.setup("node-3").dataDirectory, "etcd", "member", "snap", "db"), 8_192, 40_000);
   await follow(t, "corrupted-member.md", running);
 
   await running.kill("node-3");
-  await rm(running.place("node-3").dataDirectory, { recursive: true });
+  await rm(running.setup("node-3").dataDirectory, { recursive: true });
   await follow(t, "replace-node.md", running);
 
   // node-3 bootstraps its own cluster, as a node does whose config has lost its peers.
   await running.stop("node-3");
-  const { file, dataDirectory } = running.place("node-3");
+  const { file, dataDirectory } = running.setup("node-3");
   const kept = await readFile(file, "utf8");
   await rm(dataDirectory, { recursive: true });
   await rewrite(file, (config) => {
@@ -119,7 +119,7 @@ test("restart, corrupted member, replaced member, split brain, lost quorum: each
   await follow(t, "split-brain.md", running);
 
   await Promise.all([running.kill("node-2"), running.kill("node-3")]);
-  await rm(running.place("node-2").dataDirectory, { recursive: true });
+  await rm(running.setup("node-2").dataDirectory, { recursive: true });
   await follow(t, "quorum-lost.md", running);
 });
 
@@ -130,11 +130,11 @@ test("all data is lost: the latest backup restores it", async (t) => {
     backup: { enabled: true, storage: { path, encryption: false } },
   });
   for (let count = 0; count < 20; count += 1) await running.write("node-1", `key-${count}`, `value-${count}`);
-  const made = await running.command("backup-data", "--config", running.place("node-2").file);
+  const made = await running.command("backup-data", "--config", running.setup("node-2").file);
   assert.equal(made.code, 0, made.stderr);
   for (const id of running.ids) {
     await running.kill(id);
-    await rm(running.place(id).dataDirectory, { recursive: true });
+    await rm(running.setup(id).dataDirectory, { recursive: true });
   }
   await follow(t, "complete-loss.md", running);
 });

@@ -8,9 +8,9 @@ import { open, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { stringify } from "yaml";
 import type { RegionStatus } from "../../node-runtime/regions/forms.ts";
-import { type Host, Network, processesOf } from "../faults/network.ts";
-import { askJson } from "../support/ask.ts";
-import { testAuthority, writeCertificate } from "../support/certificates.ts";
+import { type Host, Network, listHostPids } from "../faults/network.ts";
+import { requestJson } from "../support/ask.ts";
+import { createTestCa, writeCertificate } from "../support/certificates.ts";
 import { nodeCommand, runtimeDirectory } from "../support/runtime.ts";
 import { provideEtcd, root } from "../support/toolchain.ts";
 import { until } from "../support/until.ts";
@@ -20,20 +20,20 @@ const witnessToken = "the-token-of-the-witnesses-of-these-regions";
 export const headers = { authorization: `Bearer ${adminToken}` };
 
 const sizes = { east: 3, west: 1, eu: 1 };
-export type Name = keyof typeof sizes;
-export const names = Object.keys(sizes) as Name[];
+export type RegionName = keyof typeof sizes;
+export const regionNames = Object.keys(sizes) as RegionName[];
 
 interface Node {
   id: string;
-  region: Name;
+  region: RegionName;
   host: Host;
   /** Port offset. */
   shift: number;
   folder: string;
 }
 
-const urlOf = ({ host, shift }: Node): string => `http://${host.address}:${8080 + shift}`;
-const portsOf = ({ shift }: Node) => ({ client_port: 2379 + shift, peer_port: 2380 + shift });
+const getUrl = ({ host, shift }: Node): string => `http://${host.address}:${8080 + shift}`;
+const getPorts = ({ shift }: Node) => ({ client_port: 2379 + shift, peer_port: 2380 + shift });
 
 export class StandbyRegions {
   readonly #network: Network;
@@ -44,39 +44,39 @@ export class StandbyRegions {
   private constructor(directory: string, network: Network, etcd: string) {
     this.#network = network;
     this.#etcd = etcd;
-    const node = (region: Name, id: string, shift: number): Node => {
+    const node = (region: RegionName, id: string, shift: number): Node => {
       return { id, region, shift, host: this.#host(region), folder: join(directory, region, id) };
     };
-    this.#members = names.flatMap((region) =>
+    this.#members = regionNames.flatMap((region) =>
       Array.from({ length: sizes[region] }, (_, index) => node(region, `orders-${index + 1}`, 10 * index)),
     );
-    this.#witnesses = names.map((region) => node(region, `witness-${region}`, 100));
+    this.#witnesses = regionNames.map((region) => node(region, `witness-${region}`, 100));
   }
 
   static async start(directory: string, disasterRecovery: object): Promise<StandbyRegions> {
-    const regions = new StandbyRegions(directory, await Network.make(names.length), await provideEtcd());
+    const regions = new StandbyRegions(directory, await Network.create(regionNames.length), await provideEtcd());
     await regions.#writeConfigs(disasterRecovery);
-    for (const name of names) await regions.launch(name);
+    for (const name of regionNames) await regions.launch(name);
     return regions;
   }
 
   async #writeConfigs(disasterRecovery: object): Promise<void> {
-    const authority = await testAuthority();
+    const ca = await createTestCa();
     for (const node of [...this.#members, ...this.#witnesses]) {
       const isWitness = this.#witnesses.includes(node);
       const all = isWitness ? this.#witnesses : this.#members.filter(({ region }) => region === node.region);
       const { id, region, shift, folder, host } = node;
-      const files = await writeCertificate(authority, folder, id, host.address);
+      const files = await writeCertificate(ca, folder, id, host.address);
       const peers = all.filter((other) => other !== node);
       const nearestFirst = this.#witnesses.toSorted(
         (a, b) => Number(b.region === region) - Number(a.region === region),
       );
       const multiRegion = {
         ...{ mode: "standby", region, primary: "east", disaster_recovery: disasterRecovery },
-        regions: names.map((name) => ({ name, url: this.url(name) })),
-        ...{ witnesses: nearestFirst.map(urlOf), witness_token: witnessToken },
+        regions: regionNames.map((name) => ({ name, url: this.url(name) })),
+        ...{ witnesses: nearestFirst.map(getUrl), witness_token: witnessToken },
       };
-      const etcd = { engine: "etcd", ...portsOf(node), election_timeout: "2s", heartbeat_interval: "200ms" };
+      const etcd = { engine: "etcd", ...getPorts(node), election_timeout: "2s", heartbeat_interval: "200ms" };
       const config = {
         system: "coordinator",
         node: { id, address: host.address },
@@ -89,7 +89,7 @@ export class StandbyRegions {
             id: peer.id,
             host: peer.host.address,
             port: 8080 + peer.shift,
-            ...portsOf(peer),
+            ...getPorts(peer),
           })),
         },
         consensus: region === "eu" && !isWitness ? {} : etcd,
@@ -105,23 +105,23 @@ export class StandbyRegions {
   }
 
   /** Returns the URL of each member. */
-  urls(name: Name): string[] {
-    return this.#members.filter(({ region }) => region === name).map(urlOf);
+  urls(name: RegionName): string[] {
+    return this.#members.filter(({ region }) => region === name).map(getUrl);
   }
 
-  url(name: Name): string {
+  url(name: RegionName): string {
     return this.urls(name)[0] ?? "";
   }
 
-  witnessUrl(name: Name): string {
-    return this.#witnesses.filter(({ region }) => region === name).map(urlOf)[0] ?? "";
+  witnessUrl(name: RegionName): string {
+    return this.#witnesses.filter(({ region }) => region === name).map(getUrl)[0] ?? "";
   }
 
-  metricsUrl(name: Name): string {
+  metricsUrl(name: RegionName): string {
     return `http://${this.#host(name).address}:9090/metrics`;
   }
 
-  async launch(name: Name): Promise<void> {
+  async launch(name: RegionName): Promise<void> {
     for (const { folder, host } of [...this.#witnesses, ...this.#members].filter(({ region }) => region === name)) {
       await using log = await open(join(folder, "log.jsonl"), "a");
       const program = [process.execPath, nodeCommand];
@@ -136,8 +136,8 @@ export class StandbyRegions {
   }
 
   /** Signals every process of a region, including its witness. */
-  async signal(name: Name, signal: NodeJS.Signals): Promise<void> {
-    for (const pid of await processesOf(this.#host(name))) {
+  async signal(name: RegionName, signal: NodeJS.Signals): Promise<void> {
+    for (const pid of await listHostPids(this.#host(name))) {
       try {
         process.kill(pid, signal);
       } catch {
@@ -146,50 +146,50 @@ export class StandbyRegions {
     }
   }
 
-  async kill(name: Name): Promise<void> {
+  async kill(name: RegionName): Promise<void> {
     await until(`${name} is gone`, 10_000, async () => {
       await this.signal(name, "SIGKILL");
-      return (await processesOf(this.#host(name))).length === 0 || undefined;
+      return (await listHostPids(this.#host(name))).length === 0 || undefined;
     });
   }
 
   /** Drops traffic in one direction between two regions. Clients still reach both. */
-  silence(from: Name, to: Name): Promise<void> {
-    return this.#network.cut(this.#host(from), this.#host(to));
+  dropTraffic(from: RegionName, to: RegionName): Promise<void> {
+    return this.#network.dropTraffic(this.#host(from), this.#host(to));
   }
 
-  async cutOff(name: Name): Promise<void> {
-    for (const other of names.filter((each) => each !== name)) {
-      await this.silence(name, other);
-      await this.silence(other, name);
+  async partition(name: RegionName): Promise<void> {
+    for (const other of regionNames.filter((each) => each !== name)) {
+      await this.dropTraffic(name, other);
+      await this.dropTraffic(other, name);
     }
   }
 
-  mend(): Promise<void> {
-    return this.#network.mend();
+  healNetwork(): Promise<void> {
+    return this.#network.heal();
   }
 
-  async status(name: Name): Promise<RegionStatus> {
-    const { status, body } = await askJson(`${this.url(name)}/api/v1/regions/status`, { headers });
+  async status(name: RegionName): Promise<RegionStatus> {
+    const { status, body } = await requestJson(`${this.url(name)}/api/v1/regions/status`, { headers });
     if (status !== 200) throw new Error(`${name}: ${JSON.stringify(body)}`);
     return body as RegionStatus;
   }
 
   /** Waits until one of these regions accepts writes and the others replicate it with little lag. */
-  settled(among: readonly Name[] = names): Promise<Name> {
+  waitUntilSettled(among: readonly RegionName[] = regionNames): Promise<RegionName> {
     return until(`one of ${among.join(", ")} is the primary, and the others follow`, 120_000, async () => {
       const all = await Promise.all(among.map((name) => this.status(name)));
       const primary = all.find(({ writable }) => writable);
       const follows = ({ position, lag_seconds: lag, reason }: RegionStatus) =>
         position?.epoch === primary?.position?.epoch && lag !== null && lag < 2 && reason === null;
-      if (primary !== undefined && all.every(follows)) return primary.region as Name;
+      if (primary !== undefined && all.every(follows)) return primary.region as RegionName;
       throw new Error(JSON.stringify(all));
     });
   }
 
   /** Runs `quorumkit regions …` against one region, as an operator would. */
-  command(at: Name, ...words: string[]): Promise<{ code: number; out: string; err: string }> {
-    const args = [join(root, "cli/quorumkit.mjs"), "regions", ...words, "--url", this.url(at)];
+  command(at: RegionName, ...commandArgs: string[]): Promise<{ code: number; out: string; err: string }> {
+    const args = [join(root, "cli/quorumkit.mjs"), "regions", ...commandArgs, "--url", this.url(at)];
     const env = { PATH: process.env["PATH"], QUORUMKIT_ADMIN_TOKEN: adminToken, QUORUMKIT_RUNTIME: runtimeDirectory };
     return new Promise((resolve) => {
       execFile(process.execPath, args, { env, maxBuffer: 2 ** 28 }, (error, out, err) => {
@@ -202,8 +202,8 @@ export class StandbyRegions {
     return this.#network.remove();
   }
 
-  #host(name: Name): Host {
-    const host = this.#network.hosts[names.indexOf(name)];
+  #host(name: RegionName): Host {
+    const host = this.#network.hosts[regionNames.indexOf(name)];
     if (host === undefined) throw new Error(`no host for ${name}`);
     return host;
   }

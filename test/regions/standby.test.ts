@@ -6,14 +6,14 @@ import { join } from "node:path";
 import { after, before, test, type TestContext } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 import { regionChecks } from "@quorumkit/schema";
-import { askJson } from "../support/ask.ts";
+import { requestJson } from "../support/ask.ts";
 import { until } from "../support/until.ts";
-import { headers, type Name, names, StandbyRegions } from "./standby-regions.ts";
+import { headers, type RegionName, regionNames, StandbyRegions } from "./standby-regions.ts";
 
 /** Times are `performance.now()` values. */
 interface Write {
   key: string;
-  region: Name;
+  region: RegionName;
   sent: number;
   answered: number;
   revision: number;
@@ -29,12 +29,12 @@ let loops: Promise<unknown>;
 let numbered = 0;
 let failed = false;
 
-async function loop(region: Name, url: string): Promise<void> {
+async function loop(region: RegionName, url: string): Promise<void> {
   while (!stop.signal.aborted) {
     const key = `loop/${String((numbered += 1)).padStart(8, "0")}`;
     const sent = performance.now();
     const question = { method: "PUT", headers, body: key, timeout: 120_000 };
-    const answer = await askJson(`${url}/api/v1/kv/${key}`, question).catch(() => undefined);
+    const answer = await requestJson(`${url}/api/v1/kv/${key}`, question).catch(() => undefined);
     if (answer?.status === 200) {
       const { mod_revision: revision } = answer.body as { mod_revision: number };
       writes.push({ key, region, sent, answered: performance.now(), revision });
@@ -45,7 +45,7 @@ async function loop(region: Name, url: string): Promise<void> {
 
 before(async () => {
   regions = await StandbyRegions.start(directory, {});
-  loops = Promise.all(names.flatMap((name) => regions.urls(name).map((url) => loop(name, url))));
+  loops = Promise.all(regionNames.flatMap((name) => regions.urls(name).map((url) => loop(name, url))));
 });
 
 after(async () => {
@@ -56,12 +56,12 @@ after(async () => {
 });
 
 /** Each scenario starts from the state that the previous scenario left. */
-function scene(title: string, play: (t: TestContext) => Promise<void>): void {
+function scenario(title: string, body: (t: TestContext) => Promise<void>): void {
   test(title, { timeout }, async (t) => {
     if (failed) throw new Error("an earlier scene has failed");
     try {
-      await play(t);
-      await requireNothingLost(t);
+      await body(t);
+      await assertNothingLost(t);
     } catch (error) {
       failed = true;
       throw new Error(`logs are kept in ${directory}`, { cause: error });
@@ -69,53 +69,55 @@ function scene(title: string, play: (t: TestContext) => Promise<void>): void {
   });
 }
 
-const ask = (name: Name, path: string, method = "GET", body?: unknown) =>
-  askJson(regions.url(name) + path, { method, headers, body });
-const checks = (name: Name) =>
+const request = (name: RegionName, path: string, method = "GET", body?: unknown) =>
+  requestJson(regions.url(name) + path, { method, headers, body });
+const checks = (name: RegionName) =>
   Promise.all(
-    [regionChecks.readable, regionChecks.primary].map(async (path) => (await askJson(regions.url(name) + path)).status),
+    [regionChecks.readable, regionChecks.primary].map(
+      async (path) => (await requestJson(regions.url(name) + path)).status,
+    ),
   );
 /** A standby's checks use the state of its last poll, so they can lag behind its status. */
-const untilReadable = (name: Name) =>
+const untilReadable = (name: RegionName) =>
   until(`${name} is readable`, 20_000, async () => (await checks(name))[0] === 200 || undefined);
-const others = (name: Name) => names.filter((each) => each !== name);
+const others = (name: RegionName) => regionNames.filter((each) => each !== name);
 const seconds = (milliseconds: number) => `${(milliseconds / 1000).toFixed(1)} s`;
 
-function writeAt(among: readonly Name[], since = performance.now()): Promise<Write> {
+function writeAt(among: readonly RegionName[], since = performance.now()): Promise<Write> {
   return until(`a write at ${among.join(" or ")}`, 60_000, () =>
     Promise.resolve(writes.find(({ region, sent }) => among.includes(region) && sent > since)),
   );
 }
 
-async function succeeds(at: Name, ...words: string[]): Promise<string> {
+async function expectSuccess(at: RegionName, ...words: string[]): Promise<string> {
   const { code, out, err } = await regions.command(at, ...words);
   assert.equal(code, 0, err);
   return out.trim();
 }
 
 /** @returns the acknowledged writes that a failover has left unreplicated since the last call */
-async function takeSetAside(): Promise<Write[]> {
+async function collectUnreplicated(): Promise<Write[]> {
   const keys = new Set<string>();
-  for (const name of names) {
+  for (const name of regionNames) {
     const { set_aside: count } = await regions.status(name);
     if (count === 0) continue;
-    const lines = (await succeeds(name, "set-aside", "--region", name)).split("\n");
+    const lines = (await expectSuccess(name, "set-aside", "--region", name)).split("\n");
     assert.equal(lines.length, count);
     for (const line of lines) {
       const { key, value } = JSON.parse(line) as { key: string; value: unknown };
       if (key === `kv/${String(value)}`) keys.add(String(value));
     }
-    await succeeds(name, "clear-set-aside", "--region", name, "--count", String(count));
+    await expectSuccess(name, "clear-set-aside", "--region", name, "--count", String(count));
   }
   for (const key of keys) listed.add(key);
   return writes.filter(({ key }) => keys.has(key));
 }
 
-async function keysAt(name: Name): Promise<Set<string>> {
+async function keysAt(name: RegionName): Promise<Set<string>> {
   const keys = new Set<string>();
   for (let cursor: string | null = ""; cursor !== null;) {
     const query = `prefix=loop/&limit=1000&consistency=stale${cursor === "" ? "" : `&cursor=${cursor}`}`;
-    const page = (await ask(name, `/api/v1/kv?${query}`)).body as {
+    const page = (await request(name, `/api/v1/kv?${query}`)).body as {
       entries: { key: string; value: string }[];
       next_cursor: string | null;
     };
@@ -126,11 +128,11 @@ async function keysAt(name: Name): Promise<Set<string>> {
 }
 
 /** Asserts that every acknowledged write is in every region or listed as unreplicated, and that primaries never overlapped. */
-async function requireNothingLost(t: TestContext): Promise<void> {
-  await writeAt([await regions.settled()]);
+async function assertNothingLost(t: TestContext): Promise<void> {
+  await writeAt([await regions.waitUntilSettled()]);
   const answered = [...writes];
-  await takeSetAside();
-  for (const name of names) {
+  await collectUnreplicated();
+  for (const name of regionNames) {
     await until(`${name} has every write`, 20_000, async () => {
       const keys = await keysAt(name);
       const missing = answered.filter(({ key }) => !keys.has(key) && !listed.has(key));
@@ -139,10 +141,10 @@ async function requireNothingLost(t: TestContext): Promise<void> {
     });
   }
   // Revisions increase across primaries: no write was sent to an old primary after a new primary had acknowledged one.
-  let firstAnswer = Number.POSITIVE_INFINITY;
+  let firstAck = Number.POSITIVE_INFINITY;
   for (const write of answered.toSorted((a, b) => b.revision - a.revision)) {
-    assert.ok(write.sent < firstAnswer, `${write.region} answered ${write.key} after a later write had been answered`);
-    firstAnswer = Math.min(firstAnswer, write.answered);
+    assert.ok(write.sent < firstAck, `${write.region} answered ${write.key} after a later write had been answered`);
+    firstAck = Math.min(firstAck, write.answered);
   }
   t.diagnostic(`${answered.length} writes answered so far, ${listed.size} listed, none missing`);
 }
@@ -150,21 +152,21 @@ async function requireNothingLost(t: TestContext): Promise<void> {
 /** Fails the primary, waits for the next primary, restores the old one, and logs the cost. */
 async function losePrimary(
   t: TestContext,
-  lose: (name: Name) => Promise<void>,
-  bringBack: (name: Name) => Promise<void>,
+  lose: (name: RegionName) => Promise<void>,
+  bringBack: (name: RegionName) => Promise<void>,
 ) {
-  const old = await regions.settled();
+  const old = await regions.waitUntilSettled();
   await lose(old);
   const lostAt = performance.now();
   const first = await writeAt(others(old), lostAt);
-  assert.equal(await regions.settled(others(old)), first.region);
+  assert.equal(await regions.waitUntilSettled(others(old)), first.region);
   await bringBack(old);
-  assert.equal(await regions.settled(), first.region, "the old primary stays a standby");
+  assert.equal(await regions.waitUntilSettled(), first.region, "the old primary stays a standby");
   await untilReadable(old);
   assert.deepEqual(await checks(old), [200, 503]);
   const last = writes.findLast(({ region }) => region === old);
   assert.ok(last !== undefined && last.sent < first.sent);
-  const lost = await takeSetAside();
+  const lost = await collectUnreplicated();
   const rpo = lost[0] === undefined ? 0 : last.answered - lost[0].sent;
   t.diagnostic(
     `${old} to ${first.region}: RTO ${seconds(first.answered - lostAt)}, ` +
@@ -173,18 +175,18 @@ async function losePrimary(
   return { primary: first.region, lost };
 }
 
-scene("the initial primary accepts writes, and standbys point clients to it", async (t) => {
-  assert.equal(await regions.settled(), "east");
-  await Promise.all(names.map(untilReadable));
-  assert.deepEqual(await Promise.all(names.map(checks)), [
+scenario("the initial primary accepts writes, and standbys point clients to it", async (t) => {
+  assert.equal(await regions.waitUntilSettled(), "east");
+  await Promise.all(regionNames.map(untilReadable));
+  assert.deepEqual(await Promise.all(regionNames.map(checks)), [
     [200, 200],
     [200, 503],
     [200, 503],
   ]);
   for (const answer of [
-    await ask("west", "/api/v1/kv/a", "PUT", 1),
-    await ask("eu", "/api/v1/kv/a"),
-    await ask("eu", "/api/v1/tasks"),
+    await request("west", "/api/v1/kv/a", "PUT", 1),
+    await request("eu", "/api/v1/kv/a"),
+    await request("eu", "/api/v1/tasks"),
   ]) {
     const { code, primary, primary_url: url } = answer.body as Record<string, unknown>;
     assert.deepEqual(
@@ -195,70 +197,70 @@ scene("the initial primary accepts writes, and standbys point clients to it", as
   const refused = await regions.command("west", "fail-over", "--to", "west");
   assert.match(refused.err, /east is the primary, and alive\. Fix: quorumkit regions switch --to west/);
   assert.match((await regions.command("west", "switch", "--to", "mars")).err, /there is no region "mars"/);
-  t.diagnostic(await succeeds("eu", "status"));
+  t.diagnostic(await expectSuccess("eu", "status"));
 });
 
-scene(
+scenario(
   "switchover and failback lose nothing, twice; claims stay valid, and new fencing tokens are higher",
   async (t) => {
-    const claim = async (name: Name): Promise<{ id: string; token: number }> => {
-      const { body } = await ask(name, "/api/v1/tasks/claim", "POST", { worker_id: "worker" });
+    const claim = async (name: RegionName): Promise<{ id: string; token: number }> => {
+      const { body } = await request(name, "/api/v1/tasks/claim", "POST", { worker_id: "worker" });
       const [task] = (body as { tasks: [{ id: string; claim: { fencing_token: number } }] }).tasks;
       return { id: task.id, token: task.claim.fencing_token };
     };
     for (let count = 0; count < 3; count += 1)
-      assert.equal((await ask("east", "/api/v1/tasks", "POST", { type: "pack" })).status, 201);
+      assert.equal((await request("east", "/api/v1/tasks", "POST", { type: "pack" })).status, 201);
     let held = await claim("east");
-    const { mod_revision: revision } = (await ask("east", "/api/v1/kv/guarded", "PUT", 1)).body as {
+    const { mod_revision: revision } = (await request("east", "/api/v1/kv/guarded", "PUT", 1)).body as {
       mod_revision: number;
     };
     for (const name of ["west", "eu"] as const) {
-      t.diagnostic(await succeeds("eu", "switch", "--to", name));
-      assert.equal(await regions.settled(), name);
+      t.diagnostic(await expectSuccess("eu", "switch", "--to", name));
+      assert.equal(await regions.waitUntilSettled(), name);
       const next = await claim(name);
       assert.ok(next.token > held.token, `${next.token} comes after ${held.token}`);
-      const completed = await ask(name, `/api/v1/tasks/${held.id}/complete`, "POST", { fencing_token: held.token });
+      const completed = await request(name, `/api/v1/tasks/${held.id}/complete`, "POST", { fencing_token: held.token });
       assert.equal(completed.status, 200, JSON.stringify(completed.body));
       held = next;
-      assert.equal((await ask(name, `/api/v1/kv/guarded?compare_revision=${revision}`, "PUT", 2)).status, 409);
-      t.diagnostic(await succeeds("eu", "fail-back"));
-      assert.equal(await regions.settled(), "east");
+      assert.equal((await request(name, `/api/v1/kv/guarded?compare_revision=${revision}`, "PUT", 2)).status, 409);
+      t.diagnostic(await expectSuccess("eu", "fail-back"));
+      assert.equal(await regions.waitUntilSettled(), "east");
     }
-    assert.deepEqual(await takeSetAside(), []);
+    assert.deepEqual(await collectUnreplicated(), []);
   },
 );
 
-scene("a drill performs a real failover and fails back", async (t) => {
-  const said = await succeeds("west", "drill");
-  t.diagnostic(said);
-  assert.match(said, /^RTO \d+\.\d s \(target 900 s\), RPO \d+\.\d s \(target 300 s\)/);
-  assert.equal(await regions.settled(), "east");
-  assert.deepEqual(await takeSetAside(), []);
+scenario("a drill performs a real failover and fails back", async (t) => {
+  const output = await expectSuccess("west", "drill");
+  t.diagnostic(output);
+  assert.match(output, /^RTO \d+\.\d s \(target 900 s\), RPO \d+\.\d s \(target 300 s\)/);
+  assert.equal(await regions.waitUntilSettled(), "east");
+  assert.deepEqual(await collectUnreplicated(), []);
   await until("the drill is in the metrics of a standby", 20_000, async () => {
     const text = await (await fetch(regions.metricsUrl("eu"))).text();
     return text.includes("\ncoordinator_region_drill_succeeded 1\n") || undefined;
   });
 });
 
-scene("a partitioned standby reports its lag, changes nothing, and catches up", async () => {
+scenario("a partitioned standby reports its lag, changes nothing, and catches up", async () => {
   const { primary } = await regions.status("east");
-  await regions.cutOff("west");
+  await regions.partition("west");
   await until(
     "west shows more lag than a lease",
     30_000,
     async () => ((await regions.status("west")).lag_seconds ?? 0) > 25 || undefined,
   );
   await writeAt(["east"]);
-  await regions.mend();
-  await regions.settled();
+  await regions.healNetwork();
+  await regions.waitUntilSettled();
   assert.deepEqual((await regions.status("east")).primary, primary);
 });
 
-scene(
+scenario(
   "a one-way link failure causes no failover; if the primary then dies, the newest replica is promoted",
   async (t) => {
     const { primary: before } = await regions.status("east");
-    await regions.silence("east", "west");
+    await regions.dropTraffic("east", "west");
     await until(
       "west shows more lag than a lease",
       30_000,
@@ -270,16 +272,16 @@ scene(
     const killed = performance.now();
     const first = await writeAt(["west", "eu"], killed);
     // Not earlier: east's kernel still has packets for west.
-    await regions.mend();
+    await regions.healNetwork();
     t.diagnostic(`east to ${first.region}: RTO ${seconds(first.answered - killed)}`);
     assert.equal(first.region, "eu", "though west comes first in the list");
     await regions.launch("east");
-    assert.equal(await regions.settled(), "eu");
-    await succeeds("west", "fail-back");
+    assert.equal(await regions.waitUntilSettled(), "eu");
+    await expectSuccess("west", "fail-back");
   },
 );
 
-scene("the primary is killed", async (t) => {
+scenario("the primary is killed", async (t) => {
   await losePrimary(
     t,
     (name) => regions.kill(name),
@@ -287,54 +289,57 @@ scene("the primary is killed", async (t) => {
   );
 });
 
-scene("a region that missed two primaries lists no invented deletions; its witness is reported as down", async () => {
-  const old = await regions.settled();
-  const witnessesDown = (count: number) =>
-    until(`the other regions report ${count} of 3 witnesses as down, and one primary`, 20_000, async () => {
-      for (const name of others(old)) {
-        const text = await (await fetch(regions.metricsUrl(name))).text();
-        const values = [...text.matchAll(/^coordinator_region_witness_up\{witness="(.*)"\} (\d)$/gm)];
-        const down = values.filter(([, , up]) => up === "0").map(([, url]) => url);
-        assert.deepEqual([values.length, down], [3, count === 0 ? [] : [regions.witnessUrl(old)]]);
-        assert.match(text, /^coordinator_region_witnessed 1$/m);
-        assert.match(text, /^coordinator_region_primaries 1$/m);
-      }
-      return true;
-    });
-  await witnessesDown(0);
-  await regions.kill(old);
-  const second = await regions.settled(others(old));
-  await writeAt([second]);
-  await witnessesDown(1);
-  const third = others(old).find((name) => name !== second) ?? second;
-  await succeeds(second, "switch", "--to", third);
-  await regions.launch(old);
-  await regions.settled();
-  await witnessesDown(0);
-  // The clients of this test never delete a key.
-  assert.doesNotMatch(await succeeds(old, "set-aside", "--region", old), /"deleted":true|"uncertain":true/);
-});
+scenario(
+  "a region that missed two primaries lists no invented deletions; its witness is reported as down",
+  async () => {
+    const old = await regions.waitUntilSettled();
+    const witnessesDown = (count: number) =>
+      until(`the other regions report ${count} of 3 witnesses as down, and one primary`, 20_000, async () => {
+        for (const name of others(old)) {
+          const text = await (await fetch(regions.metricsUrl(name))).text();
+          const values = [...text.matchAll(/^coordinator_region_witness_up\{witness="(.*)"\} (\d)$/gm)];
+          const down = values.filter(([, , up]) => up === "0").map(([, url]) => url);
+          assert.deepEqual([values.length, down], [3, count === 0 ? [] : [regions.witnessUrl(old)]]);
+          assert.match(text, /^coordinator_region_witnessed 1$/m);
+          assert.match(text, /^coordinator_region_primaries 1$/m);
+        }
+        return true;
+      });
+    await witnessesDown(0);
+    await regions.kill(old);
+    const second = await regions.waitUntilSettled(others(old));
+    await writeAt([second]);
+    await witnessesDown(1);
+    const third = others(old).find((name) => name !== second) ?? second;
+    await expectSuccess(second, "switch", "--to", third);
+    await regions.launch(old);
+    await regions.waitUntilSettled();
+    await witnessesDown(0);
+    // The clients of this test never delete a key.
+    assert.doesNotMatch(await expectSuccess(old, "set-aside", "--region", old), /"deleted":true|"uncertain":true/);
+  },
+);
 
-scene(
+scenario(
   "the primary is partitioned: it stops automatically, and lists the writes that it accepted meanwhile",
   async (t) => {
     const { lost } = await losePrimary(
       t,
-      (name) => regions.cutOff(name),
-      () => regions.mend(),
+      (name) => regions.partition(name),
+      () => regions.healNetwork(),
     );
     assert.notEqual(lost.length, 0);
   },
 );
 
-scene("the primary can receive but not send", async (t) => {
-  const lose = async (name: Name) => {
-    for (const other of others(name)) await regions.silence(name, other);
+scenario("the primary can receive but not send", async (t) => {
+  const lose = async (name: RegionName) => {
+    for (const other of others(name)) await regions.dropTraffic(name, other);
   };
-  await losePrimary(t, lose, () => regions.mend());
+  await losePrimary(t, lose, () => regions.healNetwork());
 });
 
-scene("the primary is frozen, and resumes as if nothing had happened", async (t) => {
+scenario("the primary is frozen, and resumes as if nothing had happened", async (t) => {
   await losePrimary(
     t,
     (name) => regions.signal(name, "SIGSTOP"),

@@ -1,11 +1,11 @@
 /** Adds latency between hosts without netem: their etcd connections are proxied through this process, which delays them. */
 import { once } from "node:events";
 import { type AddressInfo, connect, createServer, type Server, type Socket } from "node:net";
-import { type Host, inside } from "../faults/network.ts";
+import { type Host, runOnHost } from "../faults/network.ts";
 
 const etcdPorts = [2379, 2380];
 
-export class Distance {
+export class NetworkLatency {
   readonly #milliseconds: number;
   readonly #servers: Server[] = [];
   readonly #sockets = new Set<Socket>();
@@ -16,15 +16,18 @@ export class Distance {
   }
 
   /** Adds the latency between all of these hosts, for new connections. */
-  async between(hosts: readonly Host[]): Promise<void> {
+  async applyBetween(hosts: readonly Host[]): Promise<void> {
     for (const to of hosts) {
-      const tests = to.address.replace(/\d+$/, "1");
+      const testAddress = to.address.replace(/\d+$/, "1");
       // etcd checks a peer's address against its certificate, and all certificates contain this address.
-      await translate(to, `INPUT --source ${tests} --protocol tcp --dport 2380 --jump SNAT --to-source 127.0.0.1`);
+      await addNatRule(
+        to,
+        `INPUT --source ${testAddress} --protocol tcp --dport 2380 --jump SNAT --to-source 127.0.0.1`,
+      );
       for (const port of etcdPorts) {
-        const late = `${tests}:${await this.#listen(tests, to.address, port)}`;
-        const rule = `OUTPUT --destination ${to.address} --protocol tcp --dport ${port} --jump DNAT --to ${late}`;
-        for (const from of hosts) if (from !== to) await translate(from, rule);
+        const proxyAddress = `${testAddress}:${await this.#listen(testAddress, to.address, port)}`;
+        const rule = `OUTPUT --destination ${to.address} --protocol tcp --dport ${port} --jump DNAT --to ${proxyAddress}`;
+        for (const from of hosts) if (from !== to) await addNatRule(from, rule);
       }
     }
   }
@@ -37,8 +40,8 @@ export class Distance {
   async #listen(own: string, address: string, port: number): Promise<number> {
     const server = createServer((near) => {
       const far = connect(port, address);
-      this.#pass(near, far);
-      this.#pass(far, near);
+      this.#forward(near, far);
+      this.#forward(far, near);
     });
     this.#servers.push(server);
     await once(server.listen(0, own), "listening");
@@ -46,7 +49,7 @@ export class Distance {
   }
 
   /** Timers with equal delays fire in the order in which they were set. */
-  #pass(from: Socket, to: Socket): void {
+  #forward(from: Socket, to: Socket): void {
     this.#sockets.add(from);
     from.setNoDelay(true);
     from.on("data", (bytes) => setTimeout(() => to.write(bytes), this.#milliseconds));
@@ -58,6 +61,6 @@ export class Distance {
   }
 }
 
-function translate(host: Host, rule: string): Promise<string> {
-  return inside(host, "iptables", "--wait", "--table", "nat", "--append", ...rule.split(" "));
+function addNatRule(host: Host, rule: string): Promise<string> {
+  return runOnHost(host, "iptables", "--wait", "--table", "nat", "--append", ...rule.split(" "));
 }

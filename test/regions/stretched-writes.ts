@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { setTimeout as delay } from "node:timers/promises";
 import { credentials, type Member } from "../faults/configs.ts";
-import { askJson } from "../support/ask.ts";
+import { requestJson } from "../support/ask.ts";
 import { until } from "../support/until.ts";
 
 const prefix = "numbered-";
@@ -43,10 +43,12 @@ export class NumberedWrites {
    * Waits until each of these nodes has acknowledged a write that started at or after `time`.
    * @returns the time of the last of these acknowledgements
    */
-  answeredBy(nodes: readonly Member[], time: number): Promise<number> {
+  waitForAcks(nodes: readonly Member[], time: number): Promise<number> {
     return until(`${nodes.map(({ id }) => id).join(", ")} answer writes`, 60_000, () => {
-      const ends = nodes.map((node) => this.since(time, [node]).find(({ failure }) => failure === null)?.ended ?? NaN);
-      return Promise.resolve(ends.some(Number.isNaN) ? undefined : Math.max(...ends));
+      const ackTimes = nodes.map(
+        (node) => this.since(time, [node]).find(({ failure }) => failure === null)?.ended ?? NaN,
+      );
+      return Promise.resolve(ackTimes.some(Number.isNaN) ? undefined : Math.max(...ackTimes));
     });
   }
 
@@ -59,16 +61,16 @@ export class NumberedWrites {
    * Stops, and asserts that each node has every acknowledged write exactly once.
    * @returns the number of acknowledged writes
    */
-  async requireKept(nodes: readonly Member[]): Promise<number> {
+  async assertDurable(nodes: readonly Member[]): Promise<number> {
     await this.stop();
-    const answered = this.#writes.filter(({ failure }) => failure === null).map(({ key }) => key);
+    const acknowledged = this.#writes.filter(({ failure }) => failure === null).map(({ key }) => key);
     for (const node of nodes) {
       const versions = await until(`${node.id} lists its keys`, 60_000, () => versionsAt(node));
-      const lost = answered.filter((key) => !versions.has(key));
+      const lost = acknowledged.filter((key) => !versions.has(key));
       const twice = [...versions].filter(([, version]) => version !== 1);
       assert.deepEqual({ node: node.id, lost, twice }, { node: node.id, lost: [], twice: [] });
     }
-    return answered.length;
+    return acknowledged.length;
   }
 
   async #loop(node: Member): Promise<void> {
@@ -76,7 +78,11 @@ export class NumberedWrites {
       this.#number += 1;
       const key = `${prefix}${this.#number}`;
       const began = performance.now();
-      const failure = await askJson(`${node.url}/api/v1/kv/${key}`, { method: "PUT", headers: credentials, body: key })
+      const failure = await requestJson(`${node.url}/api/v1/kv/${key}`, {
+        method: "PUT",
+        headers: credentials,
+        body: key,
+      })
         .then(({ status, body }) => (status === 200 ? null : `${status} ${JSON.stringify(body)}`))
         .catch(String);
       this.#writes.push({ key, node, began, ended: performance.now(), failure });
@@ -88,7 +94,7 @@ export class NumberedWrites {
 async function versionsAt({ url }: Member): Promise<Map<string, number>> {
   const versions = new Map<string, number>();
   for (let more = ""; ;) {
-    const { status, body } = await askJson(`${url}/api/v1/kv?prefix=${prefix}&limit=1000${more}`, {
+    const { status, body } = await requestJson(`${url}/api/v1/kv?prefix=${prefix}&limit=1000${more}`, {
       headers: credentials,
     });
     assert.equal(status, 200, JSON.stringify(body));

@@ -6,16 +6,16 @@ import { type AddressInfo } from "node:net";
 import { test } from "node:test";
 import { issueCertificate } from "../../components/provider/security/authority.ts";
 import type { RunningProgram } from "../support/prometheus.ts";
-import { Place } from "./place.ts";
+import { RunbookRunner } from "./place.ts";
 
 test("supporting services", async (t) => {
-  let answer = 404;
-  const receiver = createServer((_request, response) => response.writeHead(answer).end());
+  let receiverStatus = 404;
+  const receiver = createServer((_request, response) => response.writeHead(receiverStatus).end());
   receiver.listen(0, "127.0.0.1");
   await once(receiver, "listening");
   t.after(() => receiver.close());
   const url = `http://127.0.0.1:${(receiver.address() as AddressInfo).port}/`;
-  const place = await Place.start(t, {
+  const runner = await RunbookRunner.start(t, {
     spec: {
       observability: {
         alertmanager: { receivers: [{ name: "team", url }], group_wait: "1s", group_interval: "5s" },
@@ -23,7 +23,7 @@ test("supporting services", async (t) => {
       },
     },
   });
-  const { cluster, balancer, prometheus, alertmanager, spec, authority } = place.observed;
+  const { cluster, balancer, prometheus, alertmanager, spec, authority } = runner.observed;
 
   /**
    * Changes a file and has its program reload it.
@@ -40,20 +40,20 @@ test("supporting services", async (t) => {
   };
   let undo: () => unknown = () => undefined;
 
-  await place.follow({
+  await runner.follow({
     alert: "AlertmanagerNotificationsFailing",
     // The watchdog always fires.
     cause: () =>
-      cluster.yes("node-1", "/api/v1/config/fault-tolerance/disable", { method: "POST", headers: place.admin }),
+      cluster.expectOk("node-1", "/api/v1/config/fault-tolerance/disable", { method: "POST", headers: runner.admin }),
     actions: {
       "A new address or key": () => {
-        answer = 200;
+        receiverStatus = 200;
       },
     },
   });
-  await cluster.yes("node-1", "/api/v1/config/fault-tolerance/enable", { method: "POST", headers: place.admin });
+  await cluster.expectOk("node-1", "/api/v1/config/fault-tolerance/enable", { method: "POST", headers: runner.admin });
 
-  await place.follow({
+  await runner.follow({
     alert: "TargetDown",
     labels: { job: "alertmanager" },
     cause: () => {
@@ -61,7 +61,7 @@ test("supporting services", async (t) => {
     },
     stays: true,
   });
-  await place.follow({
+  await runner.follow({
     alert: "PrometheusNotificationsDropped",
     cause: () => undefined,
     actions: {
@@ -72,7 +72,7 @@ test("supporting services", async (t) => {
   });
 
   const prometheusFile = `${prometheus.directory}/prometheus.yml`;
-  await place.follow({
+  await runner.follow({
     alert: "PrometheusConfigReloadRefused",
     names: { "/etc/prometheus/prometheus.yml": prometheusFile },
     cause: async () => {
@@ -81,7 +81,7 @@ test("supporting services", async (t) => {
     actions: { "Correct what the log names in the spec, and apply": () => undo() },
   });
   const alertmanagerFile = `${alertmanager.directory}/alertmanager.yml`;
-  await place.follow({
+  await runner.follow({
     alert: "AlertmanagerConfigReloadRefused",
     names: { "/etc/alertmanager/alertmanager.yml": alertmanagerFile },
     cause: async () => {
@@ -92,18 +92,18 @@ test("supporting services", async (t) => {
     actions: { "Correct `observability.alertmanager` in the spec and apply": () => undo() },
   });
 
-  await place.follow({
+  await runner.follow({
     alert: "LoadBalancerReloadRefused",
     cause: async () => {
       undo = await edit(balancer.program, balancer.files.nginx, (text) => text.replace("http {", "http { nonsense;"));
     },
     actions: { "Correct the spec or the file, and apply": () => undo() },
   });
-  const { port } = new URL(cluster.place("node-3").url);
-  await place.follow({
+  const { port } = new URL(cluster.setup("node-3").url);
+  await runner.follow({
     alert: "LoadBalancerBackendOut",
     labels: { node_id: "node-3" },
-    names: { "http://NODE:8080": cluster.place("node-3").url },
+    names: { "http://NODE:8080": cluster.setup("node-3").url },
     cause: async () => {
       undo = await edit(balancer.program, balancer.files.balancer, (text) => text.replace(port, "1"));
     },
@@ -112,21 +112,21 @@ test("supporting services", async (t) => {
 
   const { certFile = "", keyFile = "" } = spec.loadBalancer.tls;
   const certify = async (milliseconds: number): Promise<void> => {
-    const words = { name: "load-balancer", hosts: ["127.0.0.1", "localhost"] };
+    const subject = { name: "load-balancer", hosts: ["127.0.0.1", "localhost"] };
     const now = Date.now();
-    const { certificate, key } = await issueCertificate(authority, words, now - 1_000, now + milliseconds);
+    const { certificate, key } = await issueCertificate(authority, subject, now - 1_000, now + milliseconds);
     await writeFile(certFile, certificate);
     await writeFile(keyFile, key);
     balancer.program.signal("SIGHUP");
   };
-  await place.follow({
+  await runner.follow({
     alert: "LoadBalancerCertificateExpiry",
     names: { "LOAD_BALANCER:443": `127.0.0.1:${spec.loadBalancer.httpsPort}` },
     cause: () => certify(600_000),
     actions: { "Put the new certificate, with its chain, and its key into the files": () => certify(86_400_000) },
   });
 
-  await place.follow({
+  await runner.follow({
     alert: "LoadBalancerDown",
     names: { LOAD_BALANCER: `127.0.0.1:${spec.loadBalancer.httpPort}` },
     cause: () => {
@@ -154,7 +154,7 @@ test("supporting services", async (t) => {
   });
   for (const alert of ["LoadBalancerNoBackend", "BalancerAvailabilityBudgetBurn", "LoadBalancerNoLeader"]) {
     const isLast = alert === "LoadBalancerNoLeader";
-    await place.follow({
+    await runner.follow({
       alert,
       cause: () => {
         if (alert === "LoadBalancerNoBackend") signalNodes("SIGSTOP");

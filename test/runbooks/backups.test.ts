@@ -7,11 +7,11 @@ import { parse, stringify } from "yaml";
 import { openRepository } from "../../node-runtime/backup/repository/open.ts";
 import { folderSettings, createImage, testWriter } from "../../node-runtime/backup/repository/testing/fixtures.ts";
 import { stepClock, type Undo } from "../faults/clock-step.ts";
-import { attempt } from "../support/command.ts";
+import { tryRun } from "../support/command.ts";
 import { nodeCommand, nodeEnvironment } from "../support/running-cluster.ts";
 import { folderFor } from "../support/temporary.ts";
 import { until } from "../support/until.ts";
-import { Place } from "./place.ts";
+import { RunbookRunner } from "./place.ts";
 
 test("backups", async (t) => {
   const folder = folderFor(t);
@@ -21,39 +21,39 @@ test("backups", async (t) => {
   // Put a file where the folder should be.
   await writeFile(storage, "");
   const backup = { enabled: true, storage: { path: storage, password_file: passwordFile }, drill: { enabled: false } };
-  const place = await Place.start(t, {
+  const runner = await RunbookRunner.start(t, {
     nodes: { backup },
     spec: { backup, observability: { alerts: { thresholds: { backup_age: "30s", certificate_expiry: "1h" } } } },
   });
-  const { cluster } = place.observed;
+  const { cluster } = runner.observed;
   const command = (...args: string[]) =>
-    attempt(nodeCommand, [...args, "--config", cluster.place("node-1").file], { env: nodeEnvironment() });
+    tryRun(nodeCommand, [...args, "--config", cluster.setup("node-1").file], { env: nodeEnvironment() });
 
-  await place.follow({
+  await runner.follow({
     alert: "BackupFailing",
     labels: { operation: "full" },
     cause: () => command("backup-data"),
     stays: true,
   });
-  await place.follow({
+  await runner.follow({
     alert: "BackupMissing",
     labels: { severity: "critical" },
     cause: () => undefined,
     actions: { "Correct `backup.storage`": () => rm(storage) },
   });
-  await place.follow({ alert: "BackupUnverified", labels: { reason: "never" }, cause: () => undefined });
-  await place.follow({
+  await runner.follow({ alert: "BackupUnverified", labels: { reason: "never" }, cause: () => undefined });
+  await runner.follow({
     alert: "BackupShrunk",
     cause: async () => {
       const keys = Array.from({ length: 20 }, (_, index) => `large-${index}`);
       for (const key of keys) await cluster.put("node-1", key, randomBytes(100_000).toString("base64"));
       await command("backup-data");
-      for (const key of keys) await cluster.yes("node-1", `/api/v1/kv/${key}`, { method: "DELETE" });
+      for (const key of keys) await cluster.expectOk("node-1", `/api/v1/kv/${key}`, { method: "DELETE" });
       await command("backup-data");
     },
   });
-  await place.follow({ alert: "BackupTooOld", labels: { severity: "warning" }, cause: () => undefined });
-  await place.follow({
+  await runner.follow({ alert: "BackupTooOld", labels: { severity: "warning" }, cause: () => undefined });
+  await runner.follow({
     alert: "DrillFailed",
     cause: async () => {
       const files = await readdir(storage, { recursive: true, withFileTypes: true });
@@ -73,11 +73,11 @@ test("timelines and clocks", async (t) => {
     drill: { enabled: false },
   });
   const backup = backupIn("first");
-  const place = await Place.start(t, { nodes: { backup }, spec: { backup } });
-  const { cluster, clusterName } = place.observed;
+  const runner = await RunbookRunner.start(t, { nodes: { backup }, spec: { backup } });
+  const { cluster, clusterName } = runner.observed;
   const setPrefix = async (prefix: string) => {
     for (const id of cluster.others()) {
-      const { file } = cluster.place(id);
+      const { file } = cluster.setup(id);
       await writeFile(
         file,
         stringify({ ...(parse(await readFile(file, "utf8")) as object), backup: backupIn(prefix) }),
@@ -86,7 +86,7 @@ test("timelines and clocks", async (t) => {
     }
   };
 
-  await place.follow({
+  await runner.follow({
     alert: "BackupTimelineConflict",
     cause: async () => {
       const settings = { storage: { encryption: false, prefix: "lost" }, password: undefined };
@@ -100,13 +100,13 @@ test("timelines and clocks", async (t) => {
   });
 
   let undos: Undo[] = [];
-  await place.follow({
+  await runner.follow({
     alert: "BackupClockAhead",
     cause: async () => {
       // Backups use the cluster's clock, so one member with a wrong clock is not enough.
       undos = await Promise.all(cluster.others().map((id) => stepClock(Number(cluster.process(id).pid), 3_600)));
       await until("a backup is dated in the future", 20_000, async () => {
-        const backup = await cluster.yes("node-1", "/api/v1/backups", { method: "POST", headers: place.admin });
+        const backup = await cluster.expectOk("node-1", "/api/v1/backups", { method: "POST", headers: runner.admin });
         return Date.parse(String(backup["to_time"])) > Date.now() + 3_000_000 || undefined;
       });
     },

@@ -8,10 +8,10 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { folderFor } from "../support/temporary.ts";
 import { readPage } from "./page.ts";
-import { Place } from "./place.ts";
+import { RunbookRunner } from "./place.ts";
 
 /** Runbooks that are not followed in their scenario, by reason. */
-const elsewhere: Readonly<Record<string, readonly string[]>> = {
+const notFollowed: Readonly<Record<string, readonly string[]>> = {
   "has to last for minutes or hours": [
     "TargetAbsent",
     "BackupChangesLate",
@@ -44,7 +44,7 @@ const elsewhere: Readonly<Record<string, readonly string[]>> = {
 };
 
 /** Runbooks of the inference workload, which inference.test.ts covers. */
-const ofInference = /^Inference/;
+const inferencePage = /^Inference/;
 
 /** Commands for things that this cluster lacks, and commands that other files run. */
 const notHere = [
@@ -68,7 +68,7 @@ const pages = (await readdir(join(import.meta.dirname, "..", "..", "docs", "runb
 test("every runbook is followed in its scenario, or listed with a reason", async () => {
   const files = (await readdir(import.meta.dirname)).filter((file) => file.endsWith(".test.ts"));
   const texts = await Promise.all(files.map((file) => readFile(join(import.meta.dirname, file), "utf8")));
-  const left = Object.values(elsewhere).flat();
+  const left = Object.values(notFollowed).flat();
   const followed = pages.filter((page) => texts.some((text) => text.includes(`"${page}"`)) && !left.includes(page));
   const rest = pages.filter((page) => !followed.includes(page));
   assert.deepEqual(rest.sort(), left.sort());
@@ -76,13 +76,13 @@ test("every runbook is followed in its scenario, or listed with a reason", async
 
 test("the commands and queries of every runbook", async (t) => {
   const backup = { enabled: true, storage: { path: folderFor(t), encryption: false } };
-  const place = await Place.start(t, { nodes: { backup }, spec: { backup } });
+  const runner = await RunbookRunner.start(t, { nodes: { backup }, spec: { backup } });
   const failures: string[] = [];
-  for (const page of pages.filter((name) => !ofInference.test(name) && name !== "HighSearchLatency")) {
+  for (const page of pages.filter((name) => !inferencePage.test(name) && name !== "HighSearchLatency")) {
     const { blocks } = await readPage(page);
     const here = blocks.filter(({ text }) => !notHere.some((words) => text.includes(words)));
     for (const block of here) {
-      await place.take(block, { alert: page }).catch((error: unknown) => failures.push(String(error)));
+      await runner.take(block, { alert: page }).catch((error: unknown) => failures.push(String(error)));
     }
   }
   assert.deepEqual(failures, []);

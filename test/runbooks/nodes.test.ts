@@ -7,25 +7,25 @@ import { issueCertificate } from "../../components/provider/security/authority.t
 import { stepClock, type Undo } from "../faults/clock-step.ts";
 import { mountDisk, unmountDisk } from "../support/disk.ts";
 import { until } from "../support/until.ts";
-import { Place } from "./place.ts";
+import { RunbookRunner } from "./place.ts";
 
 interface Claimed {
   tasks: { id: string; claim: { fencing_token: number } }[];
 }
 
 test("nodes, their settings and their tasks", async (t) => {
-  const place = await Place.start(t, {
+  const runner = await RunbookRunner.start(t, {
     nodes: { tasks: { max_queued: 10, retry: { max_attempts: 1 }, key_value: { max_watchers: 5 } } },
     spec: { observability: { alerts: { thresholds: { queue_wait: "2s", certificate_expiry: "1h" } } } },
   });
-  const { cluster } = place.observed;
+  const { cluster } = runner.observed;
   const post = (path: string, body: unknown = {}) =>
-    cluster.yes("node-1", path, { method: "POST", body, headers: place.admin });
+    cluster.expectOk("node-1", path, { method: "POST", body, headers: runner.admin });
   const submit = async (): Promise<string> =>
     String((await post("/api/v1/tasks", { type: "build", payload: {} }))["id"]);
   const claim = async () => {
-    const answer = await post("/api/v1/tasks/claim", { worker_id: "worker", limit: 10, wait_seconds: 1 });
-    return (answer as unknown as Claimed).tasks;
+    const result = await post("/api/v1/tasks/claim", { worker_id: "worker", limit: 10, wait_seconds: 1 });
+    return (result as unknown as Claimed).tasks;
   };
   const work = async (end: "complete" | "fail", body: object) => {
     const claimed = await claim();
@@ -34,19 +34,19 @@ test("nodes, their settings and their tasks", async (t) => {
     );
   };
 
-  await place.follow({
+  await runner.follow({
     alert: "MaintenanceForgotten",
     cause: () => post("/api/v1/maintenance/enable", { reason: "a test" }),
   });
-  await place.follow({ alert: "FaultToleranceOff", cause: () => post("/api/v1/config/fault-tolerance/disable") });
+  await runner.follow({ alert: "FaultToleranceOff", cause: () => post("/api/v1/config/fault-tolerance/disable") });
 
-  const { file } = cluster.place("node-2");
+  const { file } = cluster.setup("node-2");
   const before = await readFile(file, "utf8");
   const reload = async (text: string): Promise<void> => {
     await writeFile(file, text);
     cluster.process("node-2").kill("SIGHUP");
   };
-  await place.follow({
+  await runner.follow({
     alert: "ConfigReloadRefused",
     at: "node-2",
     cause: () => reload(before.replace("heartbeat_timeout: 1s", "heartbeat_timeout: soon")),
@@ -54,14 +54,14 @@ test("nodes, their settings and their tasks", async (t) => {
   });
 
   let id = "";
-  await place.follow({
+  await runner.follow({
     alert: "TasksNotClaimed",
     cause: async () => {
       id = await submit();
     },
     actions: { "Start the workers": () => work("complete", { result: 1 }) },
   });
-  await place.follow({
+  await runner.follow({
     alert: "TasksFailing",
     cause: async () => {
       for (let count = 0; count < 5; count += 1) {
@@ -77,7 +77,7 @@ test("nodes, their settings and their tasks", async (t) => {
     },
     actions: { "Repair the cause": () => work("complete", { result: 1 }) },
   });
-  await place.follow({
+  await runner.follow({
     alert: "QueueTimeHigh",
     cause: async () => {
       for (let count = 0; count < 4; count += 1) await submit();
@@ -85,7 +85,7 @@ test("nodes, their settings and their tasks", async (t) => {
       await work("complete", { result: 1 });
     },
   });
-  await place.follow({
+  await runner.follow({
     alert: "QueueFull",
     labels: { severity: "warning" },
     cause: async () => {
@@ -96,13 +96,13 @@ test("nodes, their settings and their tasks", async (t) => {
 
   // Keep references, because an unreferenced response is closed.
   const watches: { abort: AbortController; response: Response }[] = [];
-  await place.follow({
+  await runner.follow({
     alert: "WatchesNearLimit",
     cause: async () => {
       for (let count = 0; count < 5; count += 1) {
         const abort = new AbortController();
-        const headers = { ...place.admin, accept: "text/event-stream" };
-        const url = `${cluster.place("node-1").url}/api/v1/kv-watch?prefix=a`;
+        const headers = { ...runner.admin, accept: "text/event-stream" };
+        const url = `${cluster.setup("node-1").url}/api/v1/kv-watch?prefix=a`;
         watches.push({ abort, response: await fetch(url, { signal: abort.signal, headers }) });
       }
     },
@@ -113,7 +113,7 @@ test("nodes, their settings and their tasks", async (t) => {
     },
   });
 
-  await place.follow({
+  await runner.follow({
     alert: "LeaderFlapping",
     cause: async () => {
       for (const node of ["node-1", "node-2", "node-3", "node-1", "node-2"]) {
@@ -124,7 +124,7 @@ test("nodes, their settings and their tasks", async (t) => {
   });
 
   let undo: Undo = () => Promise.resolve();
-  await place.follow({
+  await runner.follow({
     alert: "ClockSkew",
     at: "node-3",
     cause: async () => {
@@ -135,26 +135,26 @@ test("nodes, their settings and their tasks", async (t) => {
 
   const folder = join(dirname(file), "node-2-tls");
   const certify = async (milliseconds: number): Promise<void> => {
-    const words = { name: "node-2", hosts: ["127.0.0.1", "localhost", "node-2"] };
+    const subject = { name: "node-2", hosts: ["127.0.0.1", "localhost", "node-2"] };
     const now = Date.now();
     const { certificate, key } = await issueCertificate(
-      place.observed.authority,
-      words,
+      runner.observed.authority,
+      subject,
       now - 1_000,
       now + milliseconds,
     );
     await writeFile(join(folder, "node.crt"), certificate);
     await writeFile(join(folder, "node.key"), key);
   };
-  await place.follow({
+  await runner.follow({
     alert: "CertificateExpiry",
     at: "node-2",
-    names: { "NODE:8443": `127.0.0.1:${cluster.place("node-2").ports.peer}` },
+    names: { "NODE:8443": `127.0.0.1:${cluster.setup("node-2").ports.peer}` },
     cause: () => certify(600_000),
     actions: { "Put the new certificate and key into the same files": () => certify(86_400_000) },
   });
 
-  await place.follow({
+  await runner.follow({
     alert: "NodeDown",
     labels: { instance: "node-3" },
     cause: () => cluster.stop("node-3"),
@@ -163,7 +163,7 @@ test("nodes, their settings and their tasks", async (t) => {
   });
   await cluster.ready();
 
-  await place.follow({
+  await runner.follow({
     alert: "NodeRestarting",
     labels: { instance: "node-3" },
     cause: async () => {
@@ -171,8 +171,8 @@ test("nodes, their settings and their tasks", async (t) => {
         await cluster.kill("node-3");
         cluster.launch("node-3");
         await until("Prometheus has seen it", 30_000, async () => {
-          const answer = await fetch(`${cluster.place("node-3").metricsUrl}/metrics`);
-          return answer.ok || undefined;
+          const result = await fetch(`${cluster.setup("node-3").metricsUrl}/metrics`);
+          return result.ok || undefined;
         });
         // One scrape per second.
         await delay(1_500);
@@ -181,7 +181,7 @@ test("nodes, their settings and their tasks", async (t) => {
   });
   await cluster.ready();
 
-  const { dataDirectory } = cluster.place("node-3");
+  const { dataDirectory } = cluster.setup("node-3");
   await cluster.stop("node-3");
   await rename(dataDirectory, `${dataDirectory}-before`);
   await mkdir(dataDirectory);
@@ -191,7 +191,7 @@ test("nodes, their settings and their tasks", async (t) => {
   cluster.launch("node-3");
   await cluster.ready();
   const stranger = join(dataDirectory, "stranger");
-  await place.follow({
+  await runner.follow({
     alert: "DiskSpace",
     labels: { instance: "node-3", severity: "critical" },
     at: "node-3",
@@ -202,12 +202,12 @@ test("nodes, their settings and their tasks", async (t) => {
     actions: { "Remove what is not the node's": () => rm(stranger) },
   });
 
-  await place.follow({
+  await runner.follow({
     alert: "LearnerStuck",
     cause: async () => {
-      await place.observed.join("node-1", place.admin);
+      await runner.observed.join("node-1", runner.admin);
       await until("it is a learner", 30_000, async () => {
-        const { members } = (await cluster.yes("node-1", "/api/v1/cluster/members")) as { members: unknown[] };
+        const { members } = (await cluster.expectOk("node-1", "/api/v1/cluster/members")) as { members: unknown[] };
         return members.length === 4 || undefined;
       });
       await cluster.kill("node-4");

@@ -31,7 +31,7 @@ export async function readPage(name: string): Promise<Page> {
 }
 
 /** Returns a phrase's offset in a page, ignoring line breaks, or -1 if it is absent. */
-export function placeOf(words: string, text: string): number {
-  const pattern = words.split(" ").map((word) => word.replaceAll(/[^\w]/g, String.raw`\$&`));
+export function findPhrase(phrase: string, text: string): number {
+  const pattern = phrase.split(" ").map((word) => word.replaceAll(/[^\w]/g, String.raw`\$&`));
   return new RegExp(pattern.join("\\s+")).exec(text)?.index ?? -1;
 }

@@ -1,7 +1,7 @@
 /** JSON requests over keep-alive connections. Uses node:http, which leaves the nodes more CPU than fetch does. */
 import { Agent, request } from "node:http";
 
-export interface Question {
+export interface JsonRequestOptions {
   method?: string;
   headers?: Readonly<Record<string, string>>;
   body?: unknown;
@@ -10,7 +10,7 @@ export interface Question {
   agent?: Agent;
 }
 
-export interface Answer {
+export interface JsonResponse {
   status: number;
   headers: Readonly<Record<string, string | string[] | undefined>>;
   body: unknown;
@@ -23,11 +23,11 @@ export class TimeoutError extends Error {
 }
 
 /** Sends a request and returns the response regardless of its status. Throws if there is no response. */
-export function askJson(url: string, question: Question = {}): Promise<Answer> {
-  const { method = "GET", timeout = 10_000, agent = sharedAgent } = question;
-  const text = question.body === undefined ? "" : JSON.stringify(question.body);
+export function requestJson(url: string, options: JsonRequestOptions = {}): Promise<JsonResponse> {
+  const { method = "GET", timeout = 10_000, agent = sharedAgent } = options;
+  const text = options.body === undefined ? "" : JSON.stringify(options.body);
   const headers = {
-    ...question.headers,
+    ...options.headers,
     ...(text === "" ? {} : { "content-type": "application/json", "content-length": String(Buffer.byteLength(text)) }),
   };
   return new Promise((resolve, reject) => {

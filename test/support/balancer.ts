@@ -6,7 +6,7 @@ import type { ClusterSpec } from "@quorumkit/schema";
 import { balancerConfig, getRoleWeight } from "../../components/services/load-balancer/load-balancer.ts";
 import type { BalancerLayout } from "../../components/services/load-balancer/topology.ts";
 import { nginxConfig } from "../../components/services/load-balancer/nginx-config.ts";
-import { type MemberPlace, nodeCommand } from "./running-cluster.ts";
+import { type MemberSetup, nodeCommand } from "./running-cluster.ts";
 import { startProgram, type RunningProgram } from "./prometheus.ts";
 import { ensureDebianPackages } from "./toolchain.ts";
 import { folderFor } from "./temporary.ts";
@@ -33,13 +33,13 @@ export interface RunningBalancer {
 export async function startBalancer(
   test: Pick<TestContext, "after">,
   spec: ClusterSpec,
-  members: readonly MemberPlace[],
+  members: readonly MemberSetup[],
   ports: BalancerPorts,
 ): Promise<RunningBalancer> {
   await ensureDebianPackages(["nginx"]);
   const directory = folderFor(test);
   const address = "127.0.0.1";
-  const place: Partial<BalancerLayout> = {
+  const placement: Partial<BalancerLayout> = {
     listenAddress: address,
     runDirectory: directory,
     temporaryDirectory: directory,
@@ -57,8 +57,8 @@ export async function startBalancer(
     weight: getRoleWeight(spec, "member"),
   }));
   const files = { balancer: join(directory, "balancer.yaml"), nginx: join(directory, "nginx.conf") };
-  await writeFile(files.nginx, nginxConfig(spec, nodes, place));
-  await writeFile(files.balancer, balancerConfig(spec, nodes, place, files.nginx));
+  await writeFile(files.nginx, nginxConfig(spec, nodes, placement));
+  await writeFile(files.balancer, balancerConfig(spec, nodes, placement, files.nginx));
   const program = await startProgram(test, {
     command: nodeCommand,
     args: ["balance", "--config", files.balancer],

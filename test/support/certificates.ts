@@ -13,19 +13,19 @@ export interface CertificateFiles {
 }
 
 /** Creates a CA that is valid from yesterday until tomorrow, because some tests set clocks back. */
-export function testAuthority(): Promise<KeyedCertificate> {
+export function createTestCa(): Promise<KeyedCertificate> {
   return createCa("quorumkit fault tests", Date.now() - day, Date.now() + day);
 }
 
 /** Issues a node's certificate and writes it to a folder. */
 export async function writeCertificate(
-  authority: KeyedCertificate,
+  ca: KeyedCertificate,
   folder: string,
   name: string,
   address: string,
 ): Promise<CertificateFiles> {
   const hosts = [address, name, "127.0.0.1", "localhost"];
-  const { certificate, key } = await issueCertificate(authority, { name, hosts }, Date.now() - day, Date.now() + day);
+  const { certificate, key } = await issueCertificate(ca, { name, hosts }, Date.now() - day, Date.now() + day);
   const files = {
     certificate: join(folder, "node.crt"),
     key: join(folder, "node.key"),
@@ -34,6 +34,6 @@ export async function writeCertificate(
   await mkdir(folder, { recursive: true });
   await writeFile(files.certificate, certificate);
   await writeFile(files.key, key, { mode: 0o600 });
-  await writeFile(files.authority, authority.certificate);
+  await writeFile(files.authority, ca.certificate);
   return files;
 }

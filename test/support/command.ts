@@ -10,14 +10,18 @@ export interface CommandOptions {
   timeout?: number;
 }
 
-export interface Ended {
+export interface CommandResult {
   code: number;
   stdout: string;
   stderr: string;
 }
 
 /** Runs a command and returns its result for any exit code. Throws if it cannot be started or is killed. */
-export async function attempt(command: string, args: readonly string[], options: CommandOptions = {}): Promise<Ended> {
+export async function tryRun(
+  command: string,
+  args: readonly string[],
+  options: CommandOptions = {},
+): Promise<CommandResult> {
   const { input = "", timeout = 300_000, ...rest } = options;
   const child = spawn(command, args, { ...rest, stdio: ["pipe", "pipe", "pipe"], timeout, killSignal: "SIGKILL" });
   const output = { stdout: "", stderr: "" };
@@ -40,7 +44,7 @@ export async function attempt(command: string, args: readonly string[], options:
 
 /** Runs a command that must succeed and returns its stdout. */
 export async function run(command: string, args: readonly string[], options: CommandOptions = {}): Promise<string> {
-  const { code, stdout, stderr } = await attempt(command, args, options);
+  const { code, stdout, stderr } = await tryRun(command, args, options);
   if (code !== 0) throw new Error(`${commandLine(command, args)} ended with ${code}\n${stdout}${stderr}`);
   return stdout;
 }

@@ -74,7 +74,7 @@ async function provideRoot(
     .slice(0, 16);
   const directory = join(cacheDirectory("roots"), `debian-${suite}-${name}-${key}`);
   if (existsSync(directory)) return directory;
-  const below = await prepare();
+  const baseRoots = await prepare();
   await ensureDebianPackages(["debootstrap"]);
   await withLock(
     `${directory}.lock`,
@@ -87,7 +87,7 @@ async function provideRoot(
       const args = ["--mount", "--propagation", "private", "sh", "-euc", script, "sh"];
       await publishDirectory(directory, async (temporary) => {
         await run("chmod", ["0755", temporary]);
-        await run("unshare", [...args, temporary, ...below], { timeout: 600_000 });
+        await run("unshare", [...args, temporary, ...baseRoots], { timeout: 600_000 });
       });
     },
   );

@@ -5,11 +5,11 @@ import { join } from "node:path";
 import type { TestContext } from "node:test";
 import { layer } from "@quorumkit/schema";
 import { parse } from "yaml";
-import { attempt } from "./command.ts";
-import { type Changes, makeProject, type Project } from "./pulumi-project.ts";
+import { tryRun } from "./command.ts";
+import { type Changes, createProject, type Project } from "./pulumi-project.ts";
 import { root } from "./toolchain.ts";
 import { until } from "./until.ts";
-import { type RunningBuckets, startBuckets } from "./versitygw.ts";
+import { type S3Server, startS3Server } from "./versitygw.ts";
 
 const page = await readFile(join(root, "docs", "restore.md"), "utf8");
 
@@ -23,11 +23,11 @@ function block(heading: string, language: string): string {
 
 export class DisasterRecovery {
   readonly project: Project;
-  readonly buckets: RunningBuckets;
+  readonly buckets: S3Server;
   readonly #t: TestContext;
   readonly #written = new Map<string, unknown>();
 
-  private constructor(t: TestContext, project: Project, buckets: RunningBuckets) {
+  private constructor(t: TestContext, project: Project, buckets: S3Server) {
     this.#t = t;
     this.project = project;
     this.buckets = buckets;
@@ -35,11 +35,11 @@ export class DisasterRecovery {
 
   /** @param host a local address that the nodes can reach */
   static async open(t: TestContext, host = "127.0.0.1"): Promise<DisasterRecovery> {
-    const project = await makeProject();
+    const project = await createProject();
     t.after(() => project.remove());
-    const buckets = await startBuckets({ host });
+    const buckets = await startS3Server({ host });
     t.after(() => buckets.stop());
-    await buckets.makeBucket("acme-backups");
+    await buckets.createBucket("acme-backups");
     return new DisasterRecovery(t, project, buckets);
   }
 
@@ -58,10 +58,10 @@ export class DisasterRecovery {
   }
 
   /** Runs the commands under a heading, which must succeed. @returns their output */
-  async follow(heading: string): Promise<string> {
+  async runSection(heading: string): Promise<string> {
     const { directory, environment } = this.project;
     const options = { cwd: directory, env: { ...process.env, ...environment }, timeout: 600_000 };
-    const { code, stdout, stderr } = await attempt("sh", ["-ec", block(heading, "sh")], options);
+    const { code, stdout, stderr } = await tryRun("sh", ["-ec", block(heading, "sh")], options);
     assert.equal(code, 0, stdout + stderr);
     return stdout + stderr;
   }
@@ -70,7 +70,7 @@ export class DisasterRecovery {
   async deploy(heading: string, changes: Changes): Promise<void> {
     await this.write("prod", heading, changes);
     await (await this.project.stack("prod")).up({ color: "never" });
-    await this.follow("Before you need it");
+    await this.runSection("Before you need it");
   }
 
   async address(stack = "prod"): Promise<string> {
@@ -84,7 +84,7 @@ export class DisasterRecovery {
       (await fulls()).find((name) => name.endsWith(".json")),
     );
     for (let index = 0; index < 100; index += 1) await this.put(address, `order-${index}`, { index, text: "é\n" });
-    await this.backedUp();
+    await this.waitForBackup();
   }
 
   async put(address: string, key: string, value: unknown): Promise<void> {
@@ -101,7 +101,7 @@ export class DisasterRecovery {
   #revision = 0;
 
   /** Waits until a backup has the last write. The name of a backup ends with its revision and a random suffix. */
-  async backedUp(): Promise<void> {
+  async waitForBackup(): Promise<void> {
     await until("the last write is backed up", 180_000, async () => {
       const names = await readdir(this.buckets.bucketFolder("acme-backups"), { recursive: true });
       return names.find((name) => Number(/-(\d+)-[0-9a-f]{4}\.json$/.exec(name)?.[1]) >= this.#revision);
@@ -117,13 +117,13 @@ export class DisasterRecovery {
 
   /** Follows the procedure for a total loss. */
   async recover(): Promise<void> {
-    const printed = await this.follow("Recover from a total loss");
+    const printed = await this.runSection("Recover from a total loss");
     const preview = /restores full-\S+ .*from s3:\/\/acme-backups\/orders: .* ago\)/.exec(printed)?.[0];
     assert.ok(preview !== undefined, printed);
     this.#t.diagnostic(preview);
     const password = (await readFile(join(this.project.directory, "backup-password.txt"), "utf8")).trim();
     assert.ok(
-      !printed.includes(password) && !(await this.project.recorded()).includes(password),
+      !printed.includes(password) && !(await this.project.readBackend()).includes(password),
       "the password leaked",
     );
   }

@@ -3,7 +3,7 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { readFile, rm, statfs } from "node:fs/promises";
 import { join } from "node:path";
-import { attempt, run } from "./command.ts";
+import { tryRun, run } from "./command.ts";
 import { ensureDebianPackages } from "./toolchain.ts";
 import { until } from "./until.ts";
 
@@ -18,7 +18,7 @@ export async function mountDisk(directory: string, size: string): Promise<void> 
 
 /** Unmounts a disk and discards its content. Does nothing if it is not mounted. */
 export async function unmountDisk(directory: string): Promise<void> {
-  await attempt("umount", ["--lazy", directory]);
+  await tryRun("umount", ["--lazy", directory]);
 }
 
 /** Fills a disk completely. @returns a function that frees the space again */
@@ -26,7 +26,7 @@ export async function fillDisk(directory: string): Promise<() => Promise<void>> 
   const filler = join(directory, "filler");
   const { bavail: blocks, bsize } = await statfs(directory);
   // dd is expected to fail when the disk is full.
-  await attempt("dd", ["if=/dev/zero", `of=${filler}`, `bs=${bsize}`, `count=${blocks + 1024}`, "status=none"]);
+  await tryRun("dd", ["if=/dev/zero", `of=${filler}`, `bs=${bsize}`, `count=${blocks + 1024}`, "status=none"]);
   const left = (await statfs(directory)).bavail;
   if (left > 16) throw new Error(`${directory} still has ${left} blocks after it was filled`);
   return () => rm(filler, { force: true });
@@ -56,13 +56,13 @@ export async function slowSyncs(pid: number, delay: number, file?: string): Prom
   const args = ["-f", "-p", String(pid), "-e", `trace=${calls}`, "-e", `inject=${inject}`, ...only, "-o", "/dev/null"];
   const tracer = spawn("strace", args, { stdio: ["ignore", "ignore", "pipe"] });
   const closed = once(tracer, "close");
-  let said = "";
+  let stderr = "";
   tracer.stderr.setEncoding("utf8").on("data", (text: string) => {
-    said += text;
+    stderr += text;
   });
   await until("strace is attached", 10_000, () => {
-    if (tracer.exitCode !== null) throw new Error(`strace: ${said}`);
-    return Promise.resolve(said.includes("attached") || undefined);
+    if (tracer.exitCode !== null) throw new Error(`strace: ${stderr}`);
+    return Promise.resolve(stderr.includes("attached") || undefined);
   });
   return async () => {
     // On SIGTERM, strace would wait for the delayed calls to finish.

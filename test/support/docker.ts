@@ -11,7 +11,7 @@ import { join } from "node:path";
 import { buildImage, type BuiltImage, inspectImage } from "../../toolchain/image/build.ts";
 import { makeContext } from "../../toolchain/image/context.ts";
 import { imageNames, type ImageTarget, imageTargets } from "../../toolchain/image/names.ts";
-import { attempt, run } from "./command.ts";
+import { tryRun, run } from "./command.ts";
 import { provideBaseRoot } from "./debian-root.ts";
 import { temporaryFolder } from "./temporary.ts";
 import { cacheDirectory, contentKey, ensureDebianPackages, publishDirectory } from "./toolchain.ts";
@@ -33,20 +33,20 @@ export interface Docker {
 }
 
 /** Names the daemon that the test files of a run share; see the end of this file. */
-const shared = "QUORUMKIT_TEST_DOCKER";
+const sharedDaemonVariable = "QUORUMKIT_TEST_DOCKER";
 
 /** Finds or starts a daemon. */
 export async function provideDocker(): Promise<Docker> {
-  const ours = process.env[shared];
+  const ours = process.env[sharedDaemonVariable];
   if (ours !== undefined) return client(ours, () => removeContainersNetworksAndVolumes(ours));
-  const usual = process.env["DOCKER_HOST"] ?? "unix:///var/run/docker.sock";
-  if (await answers(usual)) return client(usual, () => Promise.resolve());
+  const defaultHost = process.env["DOCKER_HOST"] ?? "unix:///var/run/docker.sock";
+  if (await isReachable(defaultHost)) return client(defaultHost, () => Promise.resolve());
   await ensureDebianPackages(["docker.io"]);
   return startDaemon();
 }
 
 /** Starts a daemon that no other test uses, so it can be restarted to simulate a host reboot. */
-export async function provideOwnDocker(): Promise<Docker & { restart: () => Promise<void> }> {
+export async function startDedicatedDocker(): Promise<Docker & { restart: () => Promise<void> }> {
   await ensureDebianPackages(["docker.io"]);
   return startDaemon();
 }
@@ -74,7 +74,7 @@ async function buildOnce({ host, docker }: Docker, target: ImageTarget, context:
   const day = target === "load-balancer" ? new Date().toISOString().slice(0, 10) : "";
   const content = contentKey([context], []);
   const settings = [content, await baseLayers(docker), day];
-  await imagesOnce(docker, { names: [name], kind: target, settings }, async () => {
+  await loadOrBuildImages(docker, { names: [name], kind: target, settings }, async () => {
     await buildImage({ target, context, host });
   });
   return inspectImage(name, host);
@@ -87,13 +87,13 @@ export function baseLayers(docker: Docker["docker"]): Promise<string> {
 
 /** Provides {@link baseImage}. If it cannot be pulled, a debootstrap root is imported instead. */
 export async function provideBaseImage({ host }: Docker): Promise<void> {
-  if (!(await hasOrPulls(host, baseImage))) await importBaseImage(host);
+  if (!(await ensureImage(host, baseImage))) await importBaseImage(host);
 }
 
 /** Pulls an image if the daemon lacks it, and returns whether it is available. */
-export async function hasOrPulls(host: string, image: string): Promise<boolean> {
-  if ((await attempt("docker", ["--host", host, "image", "inspect", image])).code === 0) return true;
-  return (await attempt("docker", ["--host", host, "pull", "--quiet", image])).code === 0;
+export async function ensureImage(host: string, image: string): Promise<boolean> {
+  if ((await tryRun("docker", ["--host", host, "image", "inspect", image])).code === 0) return true;
+  return (await tryRun("docker", ["--host", host, "pull", "--quiet", image])).code === 0;
 }
 
 async function importBaseImage(host: string): Promise<void> {
@@ -106,9 +106,9 @@ function client(host: string, stop: () => Promise<void>): Docker {
   return { host, docker: (...args) => run("docker", ["--host", host, ...args]), stop };
 }
 
-async function answers(host: string): Promise<boolean> {
+async function isReachable(host: string): Promise<boolean> {
   try {
-    return (await attempt("docker", ["--host", host, "version"], { timeout: 10_000 })).code === 0;
+    return (await tryRun("docker", ["--host", host, "version"], { timeout: 10_000 })).code === 0;
   } catch {
     return false;
   }
@@ -123,7 +123,7 @@ const addressPool = "10.213.0.0/16";
  */
 async function forwardBetweenContainers(): Promise<() => Promise<void>> {
   const rule = ["FORWARD", "--source", addressPool, "--destination", addressPool, "--jump", "ACCEPT"];
-  const policy = await attempt("iptables", ["--list-rules", "FORWARD"]).catch(() => undefined);
+  const policy = await tryRun("iptables", ["--list-rules", "FORWARD"]).catch(() => undefined);
   if (policy?.stdout.includes("-P FORWARD DROP") !== true) return () => Promise.resolve();
   await run("iptables", ["--insert", ...rule]);
   return async () => {
@@ -135,9 +135,9 @@ async function forwardBetweenContainers(): Promise<() => Promise<void>> {
  * A killed run leaves its network bridges behind, which would attract packets for the same addresses. Removes them unless
  * another run's daemon may need them.
  */
-async function removeLeftBridges(): Promise<void> {
-  if ((await attempt("pgrep", ["--full", `dockerd .*base=${addressPool}`])).code === 0) return;
-  const { stdout } = await attempt("ip", ["-json", "address", "show", "type", "bridge"]);
+async function removeLeftoverBridges(): Promise<void> {
+  if ((await tryRun("pgrep", ["--full", `dockerd .*base=${addressPool}`])).code === 0) return;
+  const { stdout } = await tryRun("ip", ["-json", "address", "show", "type", "bridge"]);
   const links = JSON.parse(stdout === "" ? "[]" : stdout) as { ifname?: string; addr_info?: { local: string }[] }[];
   const pool = addressPool.replace(/0\.0\/16$/, "");
   for (const { ifname = "", addr_info: addresses = [] } of links) {
@@ -146,7 +146,7 @@ async function removeLeftBridges(): Promise<void> {
 }
 
 async function startDaemon(): Promise<Docker & { restart: () => Promise<void> }> {
-  await removeLeftBridges();
+  await removeLeftoverBridges();
   const folder = temporaryFolder();
   const { path } = folder;
   const host = `unix://${path}/docker.sock`;
@@ -189,14 +189,14 @@ async function startDaemon(): Promise<Docker & { restart: () => Promise<void> }>
     await unmountBelow(path);
     folder[Symbol.dispose]();
   };
-  const answered = () =>
+  const waitUntilReachable = () =>
     until("dockerd answers", 60_000, async () => {
       const { exitCode } = running.daemon;
       if (exitCode !== null) throw new Error(`dockerd ended with ${exitCode}`);
-      return (await answers(host)) || undefined;
+      return (await isReachable(host)) || undefined;
     });
   try {
-    await answered();
+    await waitUntilReachable();
   } catch (error) {
     const text = readFileSync(logFile, "utf8").slice(-4000);
     await stop();
@@ -205,20 +205,20 @@ async function startDaemon(): Promise<Docker & { restart: () => Promise<void> }>
   const restart = async () => {
     await end();
     running = start();
-    await answered();
+    await waitUntilReachable();
   };
   return { ...client(host, stop), restart };
 }
 
 /** Leaves a clean daemon for the next test. A daemon that exits would also leave its networks' bridges behind. */
 async function removeContainersNetworksAndVolumes(host: string): Promise<void> {
-  const { stdout } = await attempt("docker", ["--host", host, "ps", "--all", "--quiet"]);
+  const { stdout } = await tryRun("docker", ["--host", host, "ps", "--all", "--quiet"]);
   const ids = stdout.split("\n").filter((id) => id !== "");
-  if (ids.length > 0) await attempt("docker", ["--host", host, "rm", "--force", "--volumes", ...ids]);
-  await attempt("docker", ["--host", host, "network", "prune", "--force"]);
-  const volumes = (await attempt("docker", ["--host", host, "volume", "ls", "--quiet"])).stdout.split("\n");
+  if (ids.length > 0) await tryRun("docker", ["--host", host, "rm", "--force", "--volumes", ...ids]);
+  await tryRun("docker", ["--host", host, "network", "prune", "--force"]);
+  const volumes = (await tryRun("docker", ["--host", host, "volume", "ls", "--quiet"])).stdout.split("\n");
   const names = volumes.filter((name) => name !== "");
-  if (names.length > 0) await attempt("docker", ["--host", host, "volume", "rm", "--force", ...names]);
+  if (names.length > 0) await tryRun("docker", ["--host", host, "volume", "rm", "--force", ...names]);
 }
 
 /** A killed daemon leaves its mounts behind, which prevents removing its folder. */
@@ -228,7 +228,7 @@ async function unmountBelow(directory: string): Promise<void> {
     .map((line) => line.split(" ")[1] ?? "")
     .filter((path) => path.startsWith(`${directory}/`))
     .reverse();
-  for (const path of mounts) await attempt("umount", ["--lazy", path]);
+  for (const path of mounts) await tryRun("umount", ["--lazy", path]);
 }
 
 /** Images that are built together. */
@@ -244,10 +244,10 @@ interface CachedImages {
  * Loads images from the file cache, or builds and caches them, since a test's daemon starts empty. A daemon that already has
  * them loads nothing.
  */
-export async function imagesOnce(
+export async function loadOrBuildImages(
   docker: (...args: string[]) => Promise<string>,
   { names, kind, settings }: CachedImages,
-  make: () => Promise<void>,
+  build: () => Promise<void>,
 ): Promise<void> {
   const key = createHash("sha256")
     .update(JSON.stringify([names, settings]))
@@ -255,8 +255,8 @@ export async function imagesOnce(
   const id = `${kind}-${key.slice(0, 16)}`;
   // Tests also give these names to other images. Only those loaded or built here have the marker tag.
   const marks = names.map((name, index) => ({ name, mark: `quorumkit-test/had:${id}-${index}` }));
-  const had = await docker("image", "ls", "--format", "{{.Repository}}:{{.Tag}}", "quorumkit-test/had");
-  if (marks.every(({ mark }) => had.split("\n").includes(mark))) {
+  const existing = await docker("image", "ls", "--format", "{{.Repository}}:{{.Tag}}", "quorumkit-test/had");
+  if (marks.every(({ mark }) => existing.split("\n").includes(mark))) {
     for (const { name, mark } of marks) await docker("tag", mark, name);
     return;
   }
@@ -264,17 +264,17 @@ export async function imagesOnce(
   if (existsSync(directory)) {
     await docker("load", "--quiet", "--input", join(directory, "images.tar"));
   } else {
-    await make();
+    await build();
     await publishDirectory(directory, async (temporary) => {
       await docker("save", "--output", join(temporary, "images.tar"), ...names);
     });
-    removeOlder(kind, 2);
+    pruneImageCache(kind, 2);
   }
   for (const { name, mark } of marks) await docker("tag", name, mark);
 }
 
 /** Keeps the newest entries, since another test may still be reading the previous one. */
-export function removeOlder(kind: string, kept: number): void {
+export function pruneImageCache(kind: string, kept: number): void {
   const folder = cacheDirectory("images");
   const directories = readdirSync(folder)
     .filter((name) => name.startsWith(`${kind}-`) && !name.endsWith(".lock"))
@@ -288,7 +288,7 @@ if (import.meta.main) {
   const [command = "", ...args] = process.argv.slice(2);
   const { host, stop } = await provideDocker();
   try {
-    const options = { stdio: "inherit", env: { ...process.env, [shared]: host } } as const;
+    const options = { stdio: "inherit", env: { ...process.env, [sharedDaemonVariable]: host } } as const;
     const [code] = (await once(spawn(command, args, options), "close")) as [number | null];
     process.exitCode = code ?? 1;
   } finally {

@@ -8,7 +8,7 @@ import { dirname, join } from "node:path";
 import { build } from "esbuild";
 import { readClusterSpec } from "@quorumkit/schema";
 import { providePackageFiles } from "./debian-root.ts";
-import { baseImage, baseLayers, type Docker, hasOrPulls, imagesOnce, provideBaseImage } from "./docker.ts";
+import { baseImage, baseLayers, type Docker, ensureImage, loadOrBuildImages, provideBaseImage } from "./docker.ts";
 import { temporaryFolder } from "./temporary.ts";
 import { provideOllama, root } from "./toolchain.ts";
 
@@ -25,7 +25,7 @@ export interface ProvidedImage {
   standIn: boolean;
 }
 
-interface Recipe {
+interface ImageRecipe {
   /** The base image; Debian by default. */
   from?: string;
   /** Debian packages that supply its files. */
@@ -44,7 +44,7 @@ const busybox = "busybox/bin/busybox";
 /** Most official images are based on busybox, and health checks use its wget. */
 const wget = "RUN ln -s busybox /usr/bin/wget";
 
-const recipes: Readonly<Record<ImageKind, Recipe>> = {
+const recipes: Readonly<Record<ImageKind, ImageRecipe>> = {
   prometheus: {
     packages: ["prometheus", "busybox"],
     files: {
@@ -153,24 +153,24 @@ export async function provideImages(
   kinds: readonly ImageKind[] = imageKinds,
 ): Promise<Partial<Record<ImageKind, ProvidedImage>>> {
   const names = observabilityImages();
-  const pulled = await Promise.all(kinds.map((kind) => hasOrPulls(docker.host, names[kind])));
+  const pulled = await Promise.all(kinds.map((kind) => ensureImage(docker.host, names[kind])));
   const missing = kinds.filter((_kind, index) => pulled[index] !== true);
   if (missing.length > 0) {
     await provideBaseImage(docker);
     const packages = await providePackageFiles(allPackages());
-    const madeFrom = missing.map((kind) => [names[kind], recipes[kind]]);
+    const inputs = missing.map((kind) => [names[kind], recipes[kind]]);
     const settings = [
-      JSON.stringify(madeFrom),
+      JSON.stringify(inputs),
       packages,
       await baseLayers(docker.docker),
       readFileSync(grafana, "utf8"),
       ...(missing.includes("ollama") ? [await provideOllama()] : []),
     ];
-    await imagesOnce(
+    await loadOrBuildImages(
       docker.docker,
       { names: missing.map((kind) => names[kind]), kind: "others", settings },
       async () => {
-        for (const kind of missing) await makeImage(docker, names[kind], recipes[kind], packages);
+        for (const kind of missing) await buildStandIn(docker, names[kind], recipes[kind], packages);
       },
     );
   }
@@ -187,14 +187,14 @@ function allPackages(): string[] {
   return [...new Set(imageKinds.flatMap((kind) => recipes[kind].packages))].sort();
 }
 
-async function makeImage({ docker }: Docker, name: string, recipe: Recipe, packages: string): Promise<void> {
+async function buildStandIn({ docker }: Docker, name: string, recipe: ImageRecipe, packages: string): Promise<void> {
   using folder = temporaryFolder();
-  const place = join(folder.path, "root");
+  const imageRoot = join(folder.path, "root");
   for (const [to, from] of Object.entries(recipe.files)) {
-    mkdirSync(dirname(join(place, to)), { recursive: true });
-    cpSync(join(packages, from), join(place, to), { recursive: true, verbatimSymlinks: true });
+    mkdirSync(dirname(join(imageRoot, to)), { recursive: true });
+    cpSync(join(packages, from), join(imageRoot, to), { recursive: true, verbatimSymlinks: true });
   }
-  await recipe.prepare?.(place);
+  await recipe.prepare?.(imageRoot);
   const dockerfile = [
     `FROM ${recipe.from ?? baseImage}`,
     "COPY root /",
@@ -206,14 +206,14 @@ async function makeImage({ docker }: Docker, name: string, recipe: Recipe, packa
   await docker("build", "--quiet", "--tag", name, folder.path);
 }
 
-async function prepareOllama(place: string): Promise<void> {
-  mkdirSync(join(place, "usr/bin"), { recursive: true });
-  cpSync(await provideOllama(), join(place, "usr/bin/ollama"));
+async function prepareOllama(imageRoot: string): Promise<void> {
+  mkdirSync(join(imageRoot, "usr/bin"), { recursive: true });
+  cpSync(await provideOllama(), join(imageRoot, "usr/bin/ollama"));
 }
 
-async function prepareGrafana(place: string): Promise<void> {
-  const program = join(place, "usr/share/grafana/stand-in.mjs");
-  for (const name of ["usr/share/grafana", "usr/local/bin"]) mkdirSync(join(place, name), { recursive: true });
+async function prepareGrafana(imageRoot: string): Promise<void> {
+  const program = join(imageRoot, "usr/share/grafana/stand-in.mjs");
+  for (const name of ["usr/share/grafana", "usr/local/bin"]) mkdirSync(join(imageRoot, name), { recursive: true });
   await build({
     entryPoints: [grafana],
     outfile: program,
@@ -224,7 +224,7 @@ async function prepareGrafana(place: string): Promise<void> {
     banner: { js: 'import { createRequire } from "node:module"; const require = createRequire(import.meta.url);' },
     logLevel: "warning",
   });
-  cpSync(join(root, "node_modules", "node", "bin", "node"), join(place, "usr/local/bin/node"));
+  cpSync(join(root, "node_modules", "node", "bin", "node"), join(imageRoot, "usr/local/bin/node"));
   const start = "#!/bin/sh\nexec node /usr/share/grafana/stand-in.mjs\n";
-  writeFileSync(join(place, "run.sh"), start, { mode: 0o755 });
+  writeFileSync(join(imageRoot, "run.sh"), start, { mode: 0o755 });
 }

@@ -4,7 +4,7 @@
  * An engine that rejects a program may exit while components are still registering outputs. Pulumi ignores the resulting
  * rejections, but the test runner would fail the file. Suppresses only those. Call it in a hook.
  */
-export function passOverEndedEngines(): void {
+export function ignoreEngineShutdownRejections(): void {
   const listeners = process.listeners("unhandledRejection");
   process.removeAllListeners("unhandledRejection");
   process.on("unhandledRejection", (reason, promise) => {

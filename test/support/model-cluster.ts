@@ -5,18 +5,18 @@ import { provideTinyModel } from "./ollama/tiny-model.ts";
 import { until } from "./until.ts";
 
 /** Options that speed up model discovery and replication for tests. */
-export const quickModels = {
+export const fastModelOptions = {
   fault_tolerance: { health_check_interval: "5s", redundancy: { update_interval: "1m" } },
 } as const;
 
-export interface ChatAnswer {
+export interface ChatResponse {
   content: string;
   /** `<node id>/<name>` of the model server that responded. */
   backend: string;
 }
 
 /** Sends a chat request. @throws AssertionError with the response if it is not valid */
-export async function chat(address: string, model: string): Promise<ChatAnswer> {
+export async function chat(address: string, model: string): Promise<ChatResponse> {
   const response = await fetch(`${address}/api/chat`, {
     method: "POST",
     headers: { "content-type": "application/json" },
@@ -38,7 +38,7 @@ export async function provideModel(t: TestContext, address: string, model: strin
 }
 
 /** Waits until `count` nodes have a copy of the model. @returns their ids, sorted */
-export function copiesOf(address: string, model: string, count: number): Promise<string[]> {
+export function waitForCopies(address: string, model: string, count: number): Promise<string[]> {
   return until(`${count} copies of ${model}`, 180_000, async () => {
     const response = await fetch(`${address}/api/v1/inference/models`);
     const { models } = (await response.json()) as { models: { name: string; copies: { node_id: string }[] }[] };
@@ -49,7 +49,7 @@ export function copiesOf(address: string, model: string, count: number): Promise
 }
 
 /** Waits until `count` model servers are healthy. */
-export function healthyBackends(address: string, count: number): Promise<string[]> {
+export function waitForHealthyBackends(address: string, count: number): Promise<string[]> {
   return until(`${count} healthy model servers`, 120_000, async () => {
     const response = await fetch(`${address}/api/v1/inference/backends`);
     const { backends } = (await response.json()) as { backends: { id: string; healthy: boolean }[] };
@@ -62,7 +62,7 @@ export function healthyBackends(address: string, count: number): Promise<string[
  * Kills the model server that responded last, and checks that all further requests succeed. The model must have a copy
  * elsewhere. @param kill kills the model server of the node with that id
  */
-export async function withoutOne(
+export async function assertSurvivesBackendLoss(
   t: TestContext,
   address: string,
   model: string,
@@ -70,9 +70,9 @@ export async function withoutOne(
 ): Promise<string> {
   const [lost = ""] = (await chat(address, model)).backend.split("/");
   await kill(lost);
-  const answers: ChatAnswer[] = [];
-  for (let count = 0; count < 12; count += 1) answers.push(await chat(address, model));
-  const others = [...new Set(answers.map(({ backend }) => backend))].sort();
-  t.diagnostic(`without the model server of ${lost}: ${answers.length} answers of ${others.join(", ")}`);
+  const responses: ChatResponse[] = [];
+  for (let count = 0; count < 12; count += 1) responses.push(await chat(address, model));
+  const others = [...new Set(responses.map(({ backend }) => backend))].sort();
+  t.diagnostic(`without the model server of ${lost}: ${responses.length} answers of ${others.join(", ")}`);
   return lost;
 }

@@ -1,7 +1,7 @@
 /** A test client for a node's API. */
 import assert from "node:assert/strict";
 
-export interface Ready {
+export interface Readiness {
   ready: boolean;
   node_id: string;
   reasons: string[];
@@ -9,7 +9,7 @@ export interface Ready {
 }
 
 export interface NodeClient {
-  ready: () => Promise<Ready>;
+  ready: () => Promise<Readiness>;
   put: (key: string, value: unknown) => Promise<void>;
   get: (key: string) => Promise<unknown>;
   /** Submits a task and returns its id. */
@@ -18,8 +18,8 @@ export interface NodeClient {
 }
 
 /** @param address for example `http://127.0.0.1:8080` @param token a credential that the node accepts */
-export function nodeClient(address: string, token: string): NodeClient {
-  const ask = async <Answer>(method: string, path: string, body?: unknown): Promise<Answer> => {
+export function createNodeClient(address: string, token: string): NodeClient {
+  const request = async <Body>(method: string, path: string, body?: unknown): Promise<Body> => {
     const response = await fetch(`${address}${path}`, {
       method,
       headers: {
@@ -30,15 +30,15 @@ export function nodeClient(address: string, token: string): NodeClient {
     });
     const text = await response.text();
     assert.ok(response.ok || path === "/api/v1/ready", `${method} ${path}: ${response.status} ${text}`);
-    return JSON.parse(text) as Answer;
+    return JSON.parse(text) as Body;
   };
   return {
-    ready: () => ask("GET", "/api/v1/ready"),
+    ready: () => request("GET", "/api/v1/ready"),
     put: async (key, value) => {
-      await ask("PUT", `/api/v1/kv/${key}`, value);
+      await request("PUT", `/api/v1/kv/${key}`, value);
     },
-    get: async (key) => (await ask<{ value: unknown }>("GET", `/api/v1/kv/${key}`)).value,
-    submit: async (payload) => (await ask<{ id: string }>("POST", "/api/v1/tasks", { type: "test", payload })).id,
-    task: (id) => ask("GET", `/api/v1/tasks/${id}`),
+    get: async (key) => (await request<{ value: unknown }>("GET", `/api/v1/kv/${key}`)).value,
+    submit: async (payload) => (await request<{ id: string }>("POST", "/api/v1/tasks", { type: "test", payload })).id,
+    task: (id) => request("GET", `/api/v1/tasks/${id}`),
   };
 }

@@ -11,10 +11,10 @@ import { alertmanagerConfig } from "../../components/services/alertmanager.ts";
 import { planNodeExporter } from "../../components/services/exporters.ts";
 import { clusterJobs, type ClusterTargets } from "../../components/services/prometheus/service.ts";
 import { prometheusConfig } from "../../components/services/prometheus/config.ts";
-import { testAuthority, writeCertificate } from "./certificates.ts";
+import { createTestCa, writeCertificate } from "./certificates.ts";
 import { startBalancer, type RunningBalancer } from "./balancer.ts";
 import { SteadyLoad } from "./steady-load.ts";
-import { type MemberPlace, RunningCluster } from "./running-cluster.ts";
+import { type MemberSetup, RunningCluster } from "./running-cluster.ts";
 import { freePorts } from "./ports.ts";
 import {
   startAlertmanager,
@@ -29,10 +29,10 @@ import { folderFor } from "./temporary.ts";
 const clusterName = "observed";
 
 /** In ms. Generous, because this also runs on busy hosts. */
-const readyLimit = 120_000;
+const readyTimeout = 120_000;
 
-type Authority = Awaited<ReturnType<typeof testAuthority>>;
-type Ending = Pick<TestContext, "after">;
+type Ca = Awaited<ReturnType<typeof createTestCa>>;
+type CleanupScope = Pick<TestContext, "after">;
 
 export interface ObservedOptions {
   /** Default: coordinator. */
@@ -55,7 +55,7 @@ export interface ObservedCluster {
   prometheus: RunningPrometheus;
   alertmanager: Awaited<ReturnType<typeof startAlertmanager>>;
   /** The CA of the peer certificates. */
-  authority: Authority;
+  authority: Ca;
   system: SystemName;
   clusterName: string;
   spec: ClusterSpec;
@@ -69,16 +69,19 @@ export interface ObservedCluster {
 }
 
 /** Starts everything and waits until every target has been scraped. */
-export async function startObservedCluster(test: Ending, options: ObservedOptions = {}): Promise<ObservedCluster> {
-  const { own, stop } = endingOf(test);
+export async function startObservedCluster(
+  test: CleanupScope,
+  options: ObservedOptions = {},
+): Promise<ObservedCluster> {
+  const { own, stop } = createCleanupScope(test);
   const { system = "coordinator" } = options;
   const directory = folderFor(own);
-  const authority = await testAuthority();
+  const authority = await createTestCa();
   const { cluster, processes } = await startNodes(own, authority, { ...options, system });
   const { members } = cluster.cluster;
   const [http = 0, https = 0, status = 0, metrics = 0, requests = 0] = await freePorts(5);
-  const shown = await writeCertificate(authority, directory, "load-balancer", "127.0.0.1");
-  const spec = specOf({
+  const balancerCertificate = await writeCertificate(authority, directory, "load-balancer", "127.0.0.1");
+  const spec = createSpec({
     system,
     ...options.spec,
     load_balancer: {
@@ -86,11 +89,11 @@ export async function startObservedCluster(test: Ending, options: ObservedOption
       https_port: https,
       // The load clients use HTTP; the certificate exists only to be monitored.
       redirect_http: false,
-      tls: { enabled: true, cert_file: shown.certificate, key_file: shown.key },
+      tls: { enabled: true, cert_file: balancerCertificate.certificate, key_file: balancerCertificate.key },
     },
   });
   const balancer = await startBalancer(own, spec, members, { status, metrics, requests });
-  const machine = await startNodeExporter(own, machineFlags(spec));
+  const nodeExporter = await startNodeExporter(own, nodeExporterFlags(spec));
   const nginx = await startNginxExporter(own, balancer.stubStatusUrl);
   const alertmanager = await startAlertmanager(own, alertmanagerConfig(spec).text);
   const targets: ClusterTargets = {
@@ -98,20 +101,20 @@ export async function startObservedCluster(test: Ending, options: ObservedOption
     around: {
       loadBalancer: balancer.metrics,
       nginx: nginx.address,
-      nodeExporter: machine.address,
+      nodeExporter: nodeExporter.address,
       alertmanager: alertmanager.address,
     },
   };
   const prometheus = await startPrometheus(
     own,
-    ({ address, directory: home }) => configOf(spec, targets, address, home),
+    ({ address, directory: home }) => buildPrometheusConfig(spec, targets, address, home),
     {
-      "rules/cluster.yaml": (options.rules ?? ownRules)(spec),
+      "rules/cluster.yaml": (options.rules ?? defaultRules)(spec),
     },
   );
   const urls = [...members, balancer].map(({ url }) => url);
   const load = options.load === false ? undefined : startLoad(own, urls);
-  await prometheus.untilUp();
+  await prometheus.waitForTargetsUp();
   return {
     ...{ cluster, balancer, prometheus, alertmanager, authority, system, clusterName, spec, stop },
     ...(load === undefined ? {} : { load }),
@@ -125,18 +128,18 @@ export async function startObservedCluster(test: Ending, options: ObservedOption
 }
 
 /** Runs cleanups once, in reverse order: on `stop`, or after the test. */
-function endingOf(test: Ending): { own: Ending; stop: () => Promise<void> } {
-  const ends: (() => unknown)[] = [];
+function createCleanupScope(test: CleanupScope): { own: CleanupScope; stop: () => Promise<void> } {
+  const cleanups: (() => unknown)[] = [];
   const end = async () => {
-    for (const work of ends.splice(0).reverse()) await work();
+    for (const work of cleanups.splice(0).reverse()) await work();
   };
   let ended: Promise<void> | undefined;
   const stop = () => (ended ??= end());
   test.after(stop);
-  return { own: { after: (work) => void ends.push(work as () => unknown) }, stop };
+  return { own: { after: (work) => void cleanups.push(work as () => unknown) }, stop };
 }
 
-function specOf(more: Readonly<Record<string, unknown>>): ClusterSpec {
+function createSpec(more: Readonly<Record<string, unknown>>): ClusterSpec {
   const wire = {
     ...{ name: clusterName, members: 3, monitoring: { scrape_interval: "1s" } },
     // Test certificates expire in a day.
@@ -150,71 +153,76 @@ function specOf(more: Readonly<Record<string, unknown>>): ClusterSpec {
 
 /** Starts three nodes with every source of metrics: certificates (for their expiry), libp2p, and short-lived claims. */
 async function startNodes(
-  test: Ending,
-  authority: Authority,
+  test: CleanupScope,
+  ca: Ca,
   { system, nodes: more = {}, node }: ObservedOptions,
 ): Promise<{ cluster: RunningCluster; processes: ReadonlyMap<string, ChildProcess> }> {
-  const cluster = await RunningCluster.make(test, 3, {
+  const cluster = await RunningCluster.create(test, 3, {
     ...more,
     cluster: { name: clusterName },
     ...(system === "coordinator" ? { tasks: { heartbeat_timeout: "1s", ...more["tasks"] } } : {}),
   });
   const processes = new Map<string, ChildProcess>();
-  for (const [position, place] of cluster.cluster.members.entries()) {
-    await place.write({
+  for (const [position, member] of cluster.cluster.members.entries()) {
+    await member.write({
       system,
       ...node?.(position),
-      p2p: { enabled: true, tls: await certificateOf(place, authority) },
+      p2p: { enabled: true, tls: await createTlsConfig(member, ca) },
     });
-    processes.set(place.id, cluster.launch(place.id).process);
+    processes.set(member.id, cluster.launch(member.id).process);
   }
-  await until("every node is ready", readyLimit, async () => {
-    const answers = await Promise.all(cluster.others().map((id) => cluster.ask(id, "/api/v1/ready")));
-    return answers.every(({ status }) => status === 200) || undefined;
+  await until("every node is ready", readyTimeout, async () => {
+    const responses = await Promise.all(cluster.others().map((id) => cluster.request(id, "/api/v1/ready")));
+    return responses.every(({ status }) => status === 200) || undefined;
   });
   return { cluster, processes };
 }
 
 async function joinCluster(
   cluster: RunningCluster,
-  authority: Authority,
+  ca: Ca,
   through: string,
   headers: Readonly<Record<string, string>>,
 ): Promise<void> {
-  const place = await cluster.cluster.addPlace();
-  const body = { node_id: place.id, address: `127.0.0.1:${place.ports.peer}` };
+  const member = await cluster.cluster.addSetup();
+  const body = { node_id: member.id, address: `127.0.0.1:${member.ports.peer}` };
   // etcd rejects membership changes until all members have been connected for a while.
-  await until(`${place.id} may join`, readyLimit, async () => {
-    const { status } = await cluster.ask(through, "/api/v1/cluster/add-node", { method: "POST", body, headers });
+  await until(`${member.id} may join`, readyTimeout, async () => {
+    const { status } = await cluster.request(through, "/api/v1/cluster/add-node", { method: "POST", body, headers });
     return status < 300 || undefined;
   });
-  const joining = { peers: [], join_address: cluster.place(through).url };
-  await place.write({ cluster: joining, p2p: { enabled: true, tls: await certificateOf(place, authority) } });
-  cluster.launch(place.id);
+  const joining = { peers: [], join_address: cluster.setup(through).url };
+  await member.write({ cluster: joining, p2p: { enabled: true, tls: await createTlsConfig(member, ca) } });
+  cluster.launch(member.id);
 }
 
 /** Writes a node's certificate and returns its TLS config. */
-async function certificateOf({ id, directory }: MemberPlace, authority: Authority): Promise<Record<string, unknown>> {
-  const files = await writeCertificate(authority, join(directory, `${id}-tls`), id, "127.0.0.1");
+async function createTlsConfig({ id, directory }: MemberSetup, ca: Ca): Promise<Record<string, unknown>> {
+  const files = await writeCertificate(ca, join(directory, `${id}-tls`), id, "127.0.0.1");
   return { enabled: true, cert_file: files.certificate, key_file: files.key, ca_file: files.authority };
 }
 
-function startLoad(test: Ending, urls: readonly string[]): SteadyLoad {
+function startLoad(test: CleanupScope, urls: readonly string[]): SteadyLoad {
   const load = new SteadyLoad(urls);
   test.after(() => load.stop());
   return load;
 }
 
 /** Returns the plan's flags without the container-specific ones. */
-function machineFlags(spec: ClusterSpec): string[] {
+function nodeExporterFlags(spec: ClusterSpec): string[] {
   return planNodeExporter(spec).command.filter((flag) => !/^--(?:path\.|web\.)/.test(flag));
 }
 
-function ownRules(spec: ClusterSpec): string {
+function defaultRules(spec: ClusterSpec): string {
   return rulesYaml(alertRules(alertInputOf(spec)));
 }
 
-function configOf(spec: ClusterSpec, { nodes, around }: ClusterTargets, address: string, directory: string): string {
+function buildPrometheusConfig(
+  spec: ClusterSpec,
+  { nodes, around }: ClusterTargets,
+  address: string,
+  directory: string,
+): string {
   return prometheusConfig({
     scrapeInterval: spec.monitoring.scrapeInterval,
     jobs: clusterJobs(spec, { nodes, around: { ...around, prometheus: address } }),

@@ -2,7 +2,7 @@
 import { cp, mkdir, mkdtemp, realpath, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { delimiter, dirname, join } from "node:path";
-import { attempt, run, type Ended } from "./command.ts";
+import { tryRun, run, type CommandResult } from "./command.ts";
 import { provideTools, root } from "./toolchain.ts";
 
 /** Builds the package and returns its tarball. */
@@ -25,7 +25,7 @@ export async function copyCheckout(to: string): Promise<void> {
 }
 
 /** Creates a repository with this checkout as its only commit. Returns an npm git URL pinned to that commit. */
-export async function makeRepository(folder: string): Promise<string> {
+export async function createRepository(folder: string): Promise<string> {
   await copyCheckout(folder);
   const git = (...args: string[]) =>
     run("git", ["-c", "user.name=test", "-c", "user.email=test@localhost", ...args], { cwd: folder });
@@ -36,21 +36,23 @@ export async function makeRepository(folder: string): Promise<string> {
 }
 
 /** A user's project in a fresh folder, with its own Pulumi home and backend. */
-export interface ForeignProject {
+export interface ConsumerProject {
   directory: string;
   env: NodeJS.ProcessEnv;
   /** Runs a command in the project, which must succeed. */
   run: (command: string, ...args: string[]) => Promise<string>;
   /** Runs Pulumi and returns the result for any exit code. */
-  pulumi: (...args: string[]) => Promise<Ended>;
+  pulumi: (...args: string[]) => Promise<CommandResult>;
   remove: () => Promise<void>;
 }
 
 /** Creates a project from files, or copies one. From this repository, its PATH has only Node.js and Pulumi. */
-export async function makeProject(source: Readonly<Record<string, string>> | string): Promise<ForeignProject> {
-  const place = await realpath(await mkdtemp(join(tmpdir(), "quorumkit-project-")));
-  const directory = join(place, "project");
-  await mkdir(join(place, "backend"));
+export async function createConsumerProject(
+  source: Readonly<Record<string, string>> | string,
+): Promise<ConsumerProject> {
+  const base = await realpath(await mkdtemp(join(tmpdir(), "quorumkit-project-")));
+  const directory = join(base, "project");
+  await mkdir(join(base, "backend"));
   if (typeof source === "string") await cp(source, directory, { recursive: true });
   else for (const [name, text] of Object.entries(source)) await write(join(directory, name), text);
   const { cli, pluginFolders } = await provideTools();
@@ -58,20 +60,20 @@ export async function makeProject(source: Readonly<Record<string, string>> | str
   const env = {
     ...process.env,
     PATH: [dirname(cli), ...pluginFolders, join(root, "node_modules", "node", "bin"), ...own].join(delimiter),
-    PULUMI_BACKEND_URL: `file://${place}/backend`,
+    PULUMI_BACKEND_URL: `file://${base}/backend`,
     PULUMI_CONFIG_PASSPHRASE: "test",
-    PULUMI_HOME: join(place, "home"),
+    PULUMI_HOME: join(base, "home"),
     PULUMI_SKIP_UPDATE_CHECK: "true",
     PULUMI_DISABLE_AUTOMATIC_PLUGIN_ACQUISITION: "true",
-    XDG_STATE_HOME: join(place, "state"),
+    XDG_STATE_HOME: join(base, "state"),
   };
   const options = { cwd: directory, env, timeout: 900_000 };
   return {
     directory,
     env,
     run: (command, ...args) => run(command, args, options),
-    pulumi: (...args) => attempt("pulumi", [...args, "--non-interactive", "--color", "never"], options),
-    remove: () => rm(place, { recursive: true, force: true }),
+    pulumi: (...args) => tryRun("pulumi", [...args, "--non-interactive", "--color", "never"], options),
+    remove: () => rm(base, { recursive: true, force: true }),
   };
 }
 

@@ -7,7 +7,7 @@ const first = 20_000;
 const last = 32_000;
 
 /** A port is never allocated twice, since its user may only start listening later. */
-const given = new Set<number>();
+const allocated = new Set<number>();
 
 /** Returns unused ports, reserved for this process until it exits. */
 export async function freePorts(count: number): Promise<number[]> {
@@ -23,23 +23,23 @@ export async function freePortBlock(width: number, step: number, count: number):
     const ports = Array.from({ length: count * width }, (_, index) => {
       return base + Math.floor(index / width) * step + (index % width);
     });
-    if (await takeAll(ports)) return base;
+    if (await reserveAll(ports)) return base;
   }
 }
 
-async function takeAll(ports: readonly number[]): Promise<boolean> {
-  for (const port of ports) if (!(await take(port))) return false;
+async function reserveAll(ports: readonly number[]): Promise<boolean> {
+  for (const port of ports) if (!(await reserve(port))) return false;
   return true;
 }
 
 /** Locks the port against other test files with an abstract Unix socket (unix(7), Linux only), which is released on exit. */
-async function take(port: number): Promise<boolean> {
-  if (given.has(port)) return false;
-  given.add(port);
+async function reserve(port: number): Promise<boolean> {
+  if (allocated.has(port)) return false;
+  allocated.add(port);
   if (process.platform === "linux") {
-    const mark = await listen(`\0quorumkit-test-port-${port}`);
-    if (mark === undefined) return false;
-    mark.unref();
+    const lock = await listen(`\0quorumkit-test-port-${port}`);
+    if (lock === undefined) return false;
+    lock.unref();
   }
   const server = await listen({ port, host: "127.0.0.1" });
   if (server === undefined) return false;
@@ -48,13 +48,13 @@ async function take(port: number): Promise<boolean> {
 }
 
 /** @returns undefined if the address is in use */
-function listen(where: string | { port: number; host: string }): Promise<Server | undefined> {
+function listen(address: string | { port: number; host: string }): Promise<Server | undefined> {
   return new Promise((resolve) => {
     const server = createServer();
     server.once("error", () => {
       resolve(undefined);
     });
-    server.listen(where, () => {
+    server.listen(address, () => {
       resolve(server);
     });
   });

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import type { StackPreview } from "../../cli/preview/report.ts";
-import { attempt } from "./command.ts";
+import { tryRun } from "./command.ts";
 import type { Project } from "./pulumi-project.ts";
 import { root } from "./toolchain.ts";
 
@@ -13,7 +13,7 @@ export async function runPreview<Report = StackPreview>(
 ): Promise<Report> {
   const command = [join(root, "cli/quorumkit.mjs"), "preview", ...args, "--format", "json"];
   const env = { ...process.env, ...environment };
-  const { stdout, stderr } = await attempt(process.execPath, command, { cwd: directory, env });
+  const { stdout, stderr } = await tryRun(process.execPath, command, { cwd: directory, env });
   const [first] = stdout === "" ? [] : (JSON.parse(stdout) as { stacks: Report[] }).stacks;
   assert.ok(first, stdout + stderr);
   return first;

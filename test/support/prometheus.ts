@@ -13,7 +13,7 @@ import { ensureDebianPackages } from "./toolchain.ts";
 import { until } from "./until.ts";
 
 /** In ms. */
-const startLimit = 60_000;
+const startTimeout = 60_000;
 
 /** The labels of a series, and its latest value. */
 export interface Sample {
@@ -29,7 +29,7 @@ export interface Series {
   values: { at: number; value: number }[];
 }
 
-export interface Target {
+export interface ScrapeTarget {
   labels: Readonly<Record<string, string>>;
   scrapeUrl: string;
   health: "up" | "down" | "unknown";
@@ -74,7 +74,7 @@ export interface RunningPrometheus extends RunningProgram {
   query: (expression: string, at?: Date) => Promise<Sample[]>;
   /** @param step in seconds */
   queryRange: (expression: string, start: Date, end: Date, step: number) => Promise<Series[]>;
-  targets: () => Promise<Target[]>;
+  targets: () => Promise<ScrapeTarget[]>;
   rules: () => Promise<LoadedRule[]>;
   alerts: () => Promise<ActiveAlert[]>;
   /** Type and help of each metric, by name, as targets declare them. */
@@ -82,13 +82,13 @@ export interface RunningPrometheus extends RunningProgram {
   /** Waits until a query's samples satisfy `wanted`; by default, until there is any sample. */
   until: (expression: string, wanted?: (samples: Sample[]) => boolean, limit?: number) => Promise<Sample[]>;
   /** Waits until every target has been scraped. */
-  untilUp: () => Promise<void>;
+  waitForTargetsUp: () => Promise<void>;
   /** Reloads config and rules. Throws with the reason if Prometheus keeps the old ones. */
   reload: () => Promise<void>;
 }
 
 /** The address and folder that a program will use. */
-export interface PrometheusPlace {
+export interface ProgramLocation {
   address: string;
   directory: string;
 }
@@ -99,22 +99,26 @@ export interface PrometheusPlace {
  */
 export async function startPrometheus(
   test: Pick<TestContext, "after">,
-  config: (place: PrometheusPlace) => string,
+  config: (location: ProgramLocation) => string,
   files: Readonly<Record<string, string>> = {},
   flags: readonly string[] = [],
 ): Promise<RunningPrometheus> {
-  const program = await startInFolder(test, "prometheus", (place) => ({
-    files: { ...files, "prometheus.yml": config(place) },
-    args: [`--config.file=${place.directory}/prometheus.yml`, `--storage.tsdb.path=${place.directory}/data`, ...flags],
+  const program = await startInFolder(test, "prometheus", (location) => ({
+    files: { ...files, "prometheus.yml": config(location) },
+    args: [
+      `--config.file=${location.directory}/prometheus.yml`,
+      `--storage.tsdb.path=${location.directory}/data`,
+      ...flags,
+    ],
   }));
-  return { ...program, ...queriesOf(program) };
+  return { ...program, ...createQueries(program) };
 }
 
 /** Starts an Alertmanager with the given alertmanager.yml. It is stopped after the test. */
 export function startAlertmanager(
   test: Pick<TestContext, "after">,
   config: string,
-): Promise<RunningProgram & PrometheusPlace> {
+): Promise<RunningProgram & ProgramLocation> {
   return startInFolder(test, "prometheus-alertmanager", ({ directory }) => ({
     files: { "alertmanager.yml": config },
     args: [
@@ -129,8 +133,8 @@ export function startAlertmanager(
 async function startInFolder(
   test: Pick<TestContext, "after">,
   command: string,
-  plan: (place: PrometheusPlace) => { files: Readonly<Record<string, string>>; args: readonly string[] },
-): Promise<RunningProgram & PrometheusPlace> {
+  plan: (location: ProgramLocation) => { files: Readonly<Record<string, string>>; args: readonly string[] },
+): Promise<RunningProgram & ProgramLocation> {
   await ensureDebianPackages([command]);
   const directory = await mkdtemp(join(tmpdir(), `quorumkit-${command}-`));
   let stop = () => Promise.resolve();
@@ -173,7 +177,7 @@ export async function startNginxExporter(
   return startProgram(test, { command: "prometheus-nginx-exporter", args, address, ready: "/metrics" });
 }
 
-export interface Program {
+export interface ProgramSpec {
   command: string;
   args: readonly string[];
   address: string;
@@ -182,7 +186,7 @@ export interface Program {
 }
 
 /** Starts a program and waits until it responds. It is stopped after the test. */
-export async function startProgram(test: Pick<TestContext, "after">, program: Program): Promise<RunningProgram> {
+export async function startProgram(test: Pick<TestContext, "after">, program: ProgramSpec): Promise<RunningProgram> {
   const { command, args, address, ready } = program;
   const child = spawn(command, args, { stdio: ["ignore", "pipe", "pipe"] });
   let log = "";
@@ -206,11 +210,11 @@ export async function startProgram(test: Pick<TestContext, "after">, program: Pr
   };
   test.after(stop);
   try {
-    await until(`${command} is ready`, startLimit, async () => {
+    await until(`${command} is ready`, startTimeout, async () => {
       if (end !== undefined) return true;
-      const answer = await fetch(`http://${address}${ready}`);
-      await answer.arrayBuffer();
-      return answer.ok || undefined;
+      const response = await fetch(`http://${address}${ready}`);
+      await response.arrayBuffer();
+      return response.ok || undefined;
     });
     // The program has exited, so any response came from a different process.
     if (end !== undefined) throw new Error(end);
@@ -233,28 +237,29 @@ async function writeFiles(directory: string, files: Readonly<Record<string, stri
 
 type Queries = Omit<RunningPrometheus, keyof RunningProgram | "directory">;
 
-function queriesOf({ address, signal, log }: RunningProgram): Queries {
-  const ask = async <Data>(path: string, values: Readonly<Record<string, string>> = {}): Promise<Data> => {
+function createQueries({ address, signal, log }: RunningProgram): Queries {
+  const callApi = async <Data>(path: string, values: Readonly<Record<string, string>> = {}): Promise<Data> => {
     const url = new URL(`http://${address}/api/v1/${path}`);
     for (const [name, value] of Object.entries(values)) url.searchParams.set(name, value);
-    const answer = (await (await fetch(url)).json()) as { status: string; data: Data; error?: string };
-    if (answer.status !== "success") throw new Error(`${path} ${JSON.stringify(values)}: ${answer.error ?? "failed"}`);
-    return answer.data;
+    const response = (await (await fetch(url)).json()) as { status: string; data: Data; error?: string };
+    if (response.status !== "success")
+      throw new Error(`${path} ${JSON.stringify(values)}: ${response.error ?? "failed"}`);
+    return response.data;
   };
   const query: Queries["query"] = async (expression, at) => {
     const time: Record<string, string> = at === undefined ? {} : { time: String(at.getTime() / 1_000) };
-    const { resultType, result } = await ask<Result>("query", { query: expression, ...time });
+    const { resultType, result } = await callApi<QueryResult>("query", { query: expression, ...time });
     if (resultType === "scalar") return [{ labels: {}, at: result[0], value: Number(result[1]) }];
     if (resultType !== "vector") throw new Error(`${expression} gives a ${resultType}`);
     return result.map(({ metric, value: [when, value] }) => ({ labels: metric, at: when, value: Number(value) }));
   };
   const targets: Queries["targets"] = async () =>
-    (await ask<{ activeTargets: Target[] }>("targets", { state: "active" })).activeTargets;
+    (await callApi<{ activeTargets: ScrapeTarget[] }>("targets", { state: "active" })).activeTargets;
   return {
     query,
     queryRange: async (expression, start, end, step) => {
       const [from, to] = [start, end].map((time) => String(time.getTime() / 1_000));
-      const { result } = await ask<{ result: { metric: Record<string, string>; values: [number, string][] }[] }>(
+      const { result } = await callApi<{ result: { metric: Record<string, string>; values: [number, string][] }[] }>(
         "query_range",
         { query: expression, start: from ?? "", end: to ?? "", step: String(step) },
       );
@@ -265,18 +270,18 @@ function queriesOf({ address, signal, log }: RunningProgram): Queries {
     },
     targets,
     rules: async () => {
-      const { groups } = await ask<{ groups: { name: string; rules: LoadedRule[] }[] }>("rules");
+      const { groups } = await callApi<{ groups: { name: string; rules: LoadedRule[] }[] }>("rules");
       return groups.flatMap(({ name: group, rules }) => rules.map((rule) => ({ ...rule, group })));
     },
-    alerts: async () => (await ask<{ alerts: ActiveAlert[] }>("alerts")).alerts,
-    metadata: () => ask("metadata"),
-    until: (expression, wanted = (samples) => samples.length > 0, limit = startLimit) =>
+    alerts: async () => (await callApi<{ alerts: ActiveAlert[] }>("alerts")).alerts,
+    metadata: () => callApi("metadata"),
+    until: (expression, wanted = (samples) => samples.length > 0, limit = startTimeout) =>
       until(`${expression} is as wanted`, limit, async () => {
         const samples = await query(expression);
         return wanted(samples) ? samples : undefined;
       }),
-    untilUp: async () => {
-      await until("every target is up", startLimit, async () => {
+    waitForTargetsUp: async () => {
+      await until("every target is up", startTimeout, async () => {
         const down = (await targets()).find(({ health }) => health !== "up");
         if (down !== undefined) throw new Error(`${down.scrapeUrl} is ${down.health}: ${down.lastError}`);
         return true;
@@ -285,7 +290,7 @@ function queriesOf({ address, signal, log }: RunningProgram): Queries {
     reload: async () => {
       const before = log().length;
       signal("SIGHUP");
-      const since = await until("Prometheus has read its files again", startLimit, () => {
+      const since = await until("Prometheus has read its files again", startTimeout, () => {
         const text = log().slice(before);
         return Promise.resolve(
           /Completed loading of configuration file|Error reloading config/.test(text) ? text : undefined,
@@ -297,7 +302,7 @@ function queriesOf({ address, signal, log }: RunningProgram): Queries {
 }
 
 /** The response to an instant query. */
-type Result =
+type QueryResult =
   | { resultType: "vector"; result: { metric: Record<string, string>; value: [number, string] }[] }
   | { resultType: "scalar"; result: [number, string] }
   | { resultType: "matrix" | "string"; result: unknown };

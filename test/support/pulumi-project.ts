@@ -33,7 +33,7 @@ export function pulumiEnvironment(directory: string): Record<string, string> {
 }
 
 /** Repository paths that are symlinked into each project. */
-const linked = [
+const linkedPaths = [
   "node_modules",
   "components",
   "schema",
@@ -60,7 +60,7 @@ export interface Project {
   /** Runs the CLI. `text` is its combined output. */
   pulumi: (...args: string[]) => Promise<{ code: number; text: string }>;
   /** Returns the content of all files in the state backend. */
-  recorded: () => Promise<string>;
+  readBackend: () => Promise<string>;
   /** Stops any remaining nodes and removes everything. */
   remove: () => Promise<void>;
 }
@@ -70,12 +70,12 @@ interface StackValues {
   overrides?: Record<string, unknown>;
 }
 
-export async function makeProject(): Promise<Project> {
+export async function createProject(): Promise<Project> {
   const directory = await realpath(await mkdtemp(join(tmpdir(), "quorumkit-engine-")));
   const stacks = join(directory, "stacks");
   await mkdir(stacks);
   await mkdir(join(directory, "backend"));
-  for (const name of linked) await symlink(join(root, name), join(directory, name));
+  for (const name of linkedPaths) await symlink(join(root, name), join(directory, name));
   await cp(join(root, "Pulumi.yaml"), join(directory, "Pulumi.yaml"));
   for (const name of await readdir(join(root, "stacks"))) {
     if (name.endsWith(".ts")) await symlink(join(root, "stacks", name), join(stacks, name));
@@ -112,7 +112,7 @@ export async function makeProject(): Promise<Project> {
     },
     pulumi: (...args) =>
       run([...args, "--non-interactive", "--color", "never"], directory, { ...process.env, ...envVars }),
-    recorded: async () => {
+    readBackend: async () => {
       const entries = await readdir(join(directory, "backend"), { recursive: true, withFileTypes: true });
       const files = entries.filter((entry) => entry.isFile()).map((entry) => join(entry.parentPath, entry.name));
       return (await Promise.all(files.map((file) => readFile(file, "utf8")))).join("\n");
@@ -204,7 +204,7 @@ const packages: Readonly<Record<string, string>> = {
 };
 
 /** Writes a TypeScript program to a folder and returns its stack. Its nodes keep their files in that folder too. */
-export async function consumerProgram(
+export async function createConsumerStack(
   folder: string,
   text: string,
   needs: readonly Need[] = ["kubernetes"],

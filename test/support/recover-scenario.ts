@@ -6,7 +6,7 @@ import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import type { TestContext } from "node:test";
 import type { Stack } from "@pulumi/pulumi/automation/index.js";
-import { attempt, type Ended } from "./command.ts";
+import { tryRun, type CommandResult } from "./command.ts";
 import { root } from "./toolchain.ts";
 import { readValue } from "./under-load.ts";
 import { timed, until } from "./until.ts";
@@ -31,8 +31,8 @@ export class RecoverScenario {
     return [cli, "recover", subcommand, "--stack", this.#stack.name, ...rest];
   }
 
-  recover(...args: string[]): Promise<Ended> {
-    return attempt(process.execPath, this.#commandLine(args), this.#options);
+  recover(...args: string[]): Promise<CommandResult> {
+    return tryRun(process.execPath, this.#commandLine(args), this.#options);
   }
 
   /** Kills the command as soon as it prints this text, so that it cannot clean up. */
@@ -50,14 +50,14 @@ export class RecoverScenario {
   }
 
   /** Runs the `quorumkit recover` commands of a page under docs/. @returns their output */
-  async follow(t: TestContext, page: string): Promise<string> {
+  async runPageCommands(t: TestContext, page: string): Promise<string> {
     const text = await readFile(join(root, "docs", page), "utf8");
     const commands = [...text.matchAll(/^ *npx quorumkit (recover .*)$/gm)].map(([, command = ""]) => command);
     assert.ok(commands.length > 0, `${page} has no commands`);
     let printed = "";
     for (const command of commands) {
       const script = `"$0" "$1" ${command.replace("--stack prod", `--stack ${this.#stack.name}`)}`;
-      const run = (): Promise<Ended> => attempt("sh", ["-c", script, process.execPath, cli], this.#options);
+      const run = (): Promise<CommandResult> => tryRun("sh", ["-c", script, process.execPath, cli], this.#options);
       const { code, stdout, stderr } = await timed(t, command, run);
       printed += `$ ${command}\n${stdout}${stderr}`;
       assert.equal(code, 0, printed);
@@ -97,10 +97,10 @@ export class RecoverScenario {
     assert.equal(update, /(?:ClusterMembers|MembersReady) .*updated/.test(stdout) ? 1 : 0, stdout);
   }
 
-  async assertRefusesHealthyCluster(): Promise<void> {
-    const refused = await this.recover("quorum", "--yes", "--force");
-    assert.equal(refused.code, 1, refused.stdout);
-    assert.match(refused.stderr, /The cluster has a quorum/);
+  async assertRejectsHealthyCluster(): Promise<void> {
+    const rejected = await this.recover("quorum", "--yes", "--force");
+    assert.equal(rejected.code, 1, rejected.stdout);
+    assert.match(rejected.stderr, /The cluster has a quorum/);
     const unknown = await this.recover("replace", "--member", "orders-9", "--yes");
     assert.equal(unknown.code, 1, unknown.stdout);
     assert.match(unknown.stderr, /has no member orders-9/);

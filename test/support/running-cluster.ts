@@ -9,7 +9,7 @@ import { join } from "node:path";
 import { createInterface } from "node:readline";
 import type { TestContext } from "node:test";
 import { stringify } from "yaml";
-import { type Answer, askJson, type Question } from "./ask.ts";
+import { type JsonResponse, requestJson, type JsonRequestOptions } from "./ask.ts";
 import { freePorts } from "./ports.ts";
 import { nodeCommand } from "./runtime.ts";
 import { until } from "./until.ts";
@@ -17,7 +17,7 @@ import { until } from "./until.ts";
 export { nodeCommand };
 
 /** A node's config file, data folder and ports. The node can be started from it repeatedly. */
-export interface NodePlace {
+export interface NodeSetup {
   directory: string;
   file: string;
   url: string;
@@ -30,11 +30,11 @@ export interface NodePlace {
 }
 
 /** Creates a node setup with free ports. */
-export async function makePlace(more: Readonly<Record<string, unknown>> = {}): Promise<NodePlace> {
+export async function createNodeSetup(more: Readonly<Record<string, unknown>> = {}): Promise<NodeSetup> {
   const directory = await mkdtemp(join(tmpdir(), "quorumkit-runtime-"));
   const [api = 0, metrics = 0] = await freePorts(2);
   const file = join(directory, "node.yaml");
-  const place: NodePlace = {
+  const setup: NodeSetup = {
     directory,
     file,
     url: `http://127.0.0.1:${api}`,
@@ -51,8 +51,8 @@ export async function makePlace(more: Readonly<Record<string, unknown>> = {}): P
     },
     remove: () => rm(directory, { recursive: true, force: true }),
   };
-  await place.write();
-  return place;
+  await setup.write();
+  return setup;
 }
 
 /** A running node process. */
@@ -72,34 +72,34 @@ export interface SpawnedNode {
 
 /** Starts a node and waits until it is ready. Rejects with its stderr if it exits first. */
 export async function spawnNode(
-  place: NodePlace,
+  setup: NodeSetup,
   environment: Readonly<Record<string, string>> = {},
 ): Promise<SpawnedNode> {
   const begin = performance.now();
-  const node = launch(place, environment);
+  const node = launch(setup, environment);
   const early = node.ended.then((code) => {
     throw new Error(`the node ended with ${code} before it was ready: ${node.errors()}`);
   });
   await Promise.race([node.logged("ready"), early]);
   early.catch(() => undefined);
-  const answer = await fetch(`${place.url}/api/v1/ready`);
-  const said = await answer.text();
-  if (answer.status !== 200) {
+  const response = await fetch(`${setup.url}/api/v1/ready`);
+  const text = await response.text();
+  if (response.status !== 200) {
     // The caller never gets this process, and it would keep the test from exiting.
     node.process.kill("SIGTERM");
     await node.ended;
-    throw new Error(`the node said that it is ready, and answers ${answer.status}: ${said}`);
+    throw new Error(`the node said that it is ready, and answers ${response.status}: ${text}`);
   }
   return { ...node, readyAfter: performance.now() - begin };
 }
 
 /** Starts a node without waiting for readiness. */
 export function launch(
-  place: NodePlace,
+  setup: NodeSetup,
   environment: Readonly<Record<string, string>> = {},
 ): Omit<SpawnedNode, "readyAfter"> {
-  const child = spawn(place.command ?? nodeCommand, ["start", "--config", place.file], {
-    cwd: place.directory,
+  const child = spawn(setup.command ?? nodeCommand, ["start", "--config", setup.file], {
+    cwd: setup.directory,
     env: { ...nodeEnvironment(), ...environment },
     stdio: ["ignore", "pipe", "pipe"],
   });
@@ -108,7 +108,7 @@ export function launch(
   let errors = "";
   createInterface(child.stdout).on("line", (line) => {
     records.push(JSON.parse(line) as Record<string, unknown>);
-    for (const look of waiting) look();
+    for (const check of waiting) check();
   });
   child.stderr.on("data", (chunk: Buffer) => {
     errors += chunk.toString();
@@ -123,14 +123,14 @@ export function launch(
     ended,
     logged: (message) =>
       new Promise((resolve, reject) => {
-        const look = (): void => {
+        const check = (): void => {
           const found = records.find(({ msg }) => msg === message);
           if (found === undefined) return;
-          waiting.delete(look);
+          waiting.delete(check);
           resolve(found);
         };
-        waiting.add(look);
-        look();
+        waiting.add(check);
+        check();
         void ended.then(() => {
           reject(new Error(`the node ended without logging ${JSON.stringify(message)}: ${errors}`));
         });
@@ -138,7 +138,7 @@ export function launch(
   };
 }
 
-export interface MemberPlace extends NodePlace {
+export interface MemberSetup extends NodeSetup {
   id: string;
   dataDirectory: string;
   ports: Readonly<Ports>;
@@ -148,10 +148,10 @@ export interface MemberPlace extends NodePlace {
 
 /** The setups of a cluster that has not been started. */
 export interface LocalCluster {
-  members: MemberPlace[];
+  members: MemberSetup[];
   joinToken: string;
   /** Adds a setup for a joining node. The others must learn of it through their config or add-node. */
-  addPlace: () => Promise<MemberPlace>;
+  addSetup: () => Promise<MemberSetup>;
   remove: () => Promise<void>;
 }
 
@@ -164,7 +164,7 @@ interface Ports {
 }
 
 /** Creates setups for `count` members. `more` is merged into each node's config, section by section. */
-export async function makeCluster(
+export async function createCluster(
   count: number,
   more: Readonly<Record<string, Readonly<Record<string, unknown>>>> = {},
 ): Promise<LocalCluster> {
@@ -173,17 +173,17 @@ export async function makeCluster(
   const tokenFile = join(directory, "join-token");
   await writeFile(tokenFile, joinToken, { mode: 0o600 });
   const ports: Ports[] = [];
-  const members: MemberPlace[] = [];
+  const members: MemberSetup[] = [];
   const peer = (position: number) => {
     const { api, p2p, client, peer: peerPort } = ports[position] as Ports;
     const id = `node-${position + 1}`;
     return { id, host: "127.0.0.1", port: api, peer_port: peerPort, client_port: client, p2p_port: p2p };
   };
-  const makePlace = (position: number): MemberPlace => {
+  const createNodeSetup = (position: number): MemberSetup => {
     const own = ports[position] as Ports;
     const home = join(directory, `node-${position + 1}`);
     const file = join(directory, `node-${position + 1}.yaml`);
-    const place: MemberPlace = {
+    const setup: MemberSetup = {
       id: `node-${position + 1}`,
       dataDirectory: home,
       ports: own,
@@ -194,7 +194,7 @@ export async function makeCluster(
       engineUrl: `http://127.0.0.1:${own.client}`,
       write: async (changes = {}) => {
         const config: Record<string, Record<string, unknown>> = {
-          node: { id: place.id },
+          node: { id: setup.id },
           cluster: {
             name: "test",
             join_token_file: tokenFile,
@@ -219,30 +219,30 @@ export async function makeCluster(
       },
       remove: () => rm(home, { recursive: true, force: true }),
     };
-    return place;
+    return setup;
   };
   const addPorts = async () => {
     const [api = 0, metrics = 0, p2p = 0, client = 0, peerPort = 0] = await freePorts(5);
     ports.push({ api, metrics, p2p, client, peer: peerPort });
   };
   for (let position = 0; position < count; position += 1) await addPorts();
-  for (let position = 0; position < count; position += 1) members.push(makePlace(position));
+  for (let position = 0; position < count; position += 1) members.push(createNodeSetup(position));
   for (const member of members) await member.write();
   return {
     members,
     joinToken,
-    addPlace: async () => {
+    addSetup: async () => {
       await addPorts();
-      const place = makePlace(ports.length - 1);
-      members.push(place);
-      return place;
+      const setup = createNodeSetup(ports.length - 1);
+      members.push(setup);
+      return setup;
     },
     remove: () => rm(directory, { recursive: true, force: true }),
   };
 }
 
 /** Starts all members at once, since they bootstrap the cluster together, and waits until all are ready. */
-export function startMembers(members: readonly NodePlace[]): Promise<SpawnedNode[]> {
+export function startMembers(members: readonly NodeSetup[]): Promise<SpawnedNode[]> {
   return Promise.all(members.map((member) => spawnNode(member)));
 }
 
@@ -252,10 +252,10 @@ export function nodeEnvironment(): Record<string, string> {
   return { PATH, HOME, ...(etcd === undefined ? {} : { QUORUMKIT_ETCD: etcd }) };
 }
 
-type Running = ReturnType<typeof launch>;
+type RunningNode = ReturnType<typeof launch>;
 
 /** How long nodes may take to reach a state, in ms. Allows for two busy cores. */
-const limit = 30_000;
+const timeout = 30_000;
 
 /** A node's readiness response. */
 interface Readiness {
@@ -282,31 +282,31 @@ interface Snapshot {
 
 export class RunningCluster {
   readonly cluster: LocalCluster;
-  readonly #nodes = new Map<string, Running>();
-  readonly #last: (() => Promise<void>)[] = [];
+  readonly #nodes = new Map<string, RunningNode>();
+  readonly #cleanups: (() => Promise<void>)[] = [];
 
   private constructor(cluster: LocalCluster) {
     this.cluster = cluster;
   }
 
   /** Creates the setups without starting any node. Nodes started later are killed after the test. */
-  static async make(
+  static async create(
     t: Pick<TestContext, "after">,
     count: number,
-    more?: Parameters<typeof makeCluster>[1],
+    more?: Parameters<typeof createCluster>[1],
   ): Promise<RunningCluster> {
-    const running = new RunningCluster(await makeCluster(count, more));
+    const running = new RunningCluster(await createCluster(count, more));
     t.after(async () => {
       await Promise.all([...running.#nodes.keys()].map((id) => running.kill(id)));
-      for (const work of running.#last) await work();
+      for (const work of running.#cleanups) await work();
       await running.cluster.remove();
     });
     return running;
   }
 
   /** Creates, starts and bootstraps a cluster. */
-  static async start(...options: Parameters<typeof RunningCluster.make>): Promise<RunningCluster> {
-    const running = await RunningCluster.make(...options);
+  static async start(...options: Parameters<typeof RunningCluster.create>): Promise<RunningCluster> {
+    const running = await RunningCluster.create(...options);
     for (const { id } of running.cluster.members) running.launch(id);
     await running.ready();
     return running;
@@ -314,13 +314,13 @@ export class RunningCluster {
 
   /** Registers work to run after all nodes have stopped and before their files are removed. */
   atEnd(work: () => Promise<void>): void {
-    this.#last.push(work);
+    this.#cleanups.push(work);
   }
 
-  place(id: string): MemberPlace {
-    const place = this.cluster.members.find((member) => member.id === id);
-    assert.ok(place !== undefined, `there is no ${id}`);
-    return place;
+  setup(id: string): MemberSetup {
+    const setup = this.cluster.members.find((member) => member.id === id);
+    assert.ok(setup !== undefined, `there is no ${id}`);
+    return setup;
   }
 
   /** Returns the ids of all members except these. */
@@ -329,9 +329,9 @@ export class RunningCluster {
   }
 
   /** Starts a node's process without waiting. */
-  launch(id: string, environment: Readonly<Record<string, string>> = {}): Running {
+  launch(id: string, environment: Readonly<Record<string, string>> = {}): RunningNode {
     assert.ok(!this.#nodes.has(id), `${id} runs already`);
-    const node = launch(this.place(id), environment);
+    const node = launch(this.setup(id), environment);
     this.#nodes.set(id, node);
     return node;
   }
@@ -345,8 +345,8 @@ export class RunningCluster {
   async readiness(id: string, wanted: (readiness: Readiness) => boolean = () => true): Promise<Readiness> {
     const node = this.#node(id);
     let last: Readiness | undefined;
-    const reached = until(id, limit, async () => {
-      const { status, body } = await this.ask(id, "/api/v1/ready");
+    const reached = until(id, timeout, async () => {
+      const { status, body } = await this.request(id, "/api/v1/ready");
       last = { ...(body as Omit<Readiness, "status">), status };
       return wanted(last) ? last : undefined;
     });
@@ -398,32 +398,32 @@ export class RunningCluster {
   }
 
   /** Sends a request and returns the response regardless of its status. */
-  ask(id: string, path: string, question: Question = {}): Promise<Answer> {
-    return askJson(`${this.place(id).url}${path}`, question);
+  request(id: string, path: string, options: JsonRequestOptions = {}): Promise<JsonResponse> {
+    return requestJson(`${this.setup(id).url}${path}`, options);
   }
 
   /** Sends a request that must succeed. */
-  async yes(id: string, path: string, question: Question = {}): Promise<Record<string, unknown>> {
-    const { status, body } = await this.ask(id, path, question);
-    assert.ok(status < 300, `${question.method ?? "GET"} ${id} ${path}: ${status} ${JSON.stringify(body)}`);
+  async expectOk(id: string, path: string, options: JsonRequestOptions = {}): Promise<Record<string, unknown>> {
+    const { status, body } = await this.request(id, path, options);
+    assert.ok(status < 300, `${options.method ?? "GET"} ${id} ${path}: ${status} ${JSON.stringify(body)}`);
     return body as Record<string, unknown>;
   }
 
   /** Sends a request that must be rejected. */
-  async refused(id: string, path: string, question: Question = {}): Promise<Problem> {
-    const { status, body } = await this.ask(id, path, question);
-    assert.ok(status >= 400, `${question.method ?? "GET"} ${id} ${path}: ${status} ${JSON.stringify(body)}`);
+  async expectError(id: string, path: string, options: JsonRequestOptions = {}): Promise<Problem> {
+    const { status, body } = await this.request(id, path, options);
+    assert.ok(status >= 400, `${options.method ?? "GET"} ${id} ${path}: ${status} ${JSON.stringify(body)}`);
     return body as Problem;
   }
 
   put(id: string, key: string, value: unknown): Promise<Record<string, unknown>> {
-    return this.yes(id, `/api/v1/kv/${key}`, { method: "PUT", body: value });
+    return this.expectOk(id, `/api/v1/kv/${key}`, { method: "PUT", body: value });
   }
 
   /** Waits until these nodes agree on a leader and returns it. */
   leader(ids: readonly string[] = this.others()): Promise<string> {
-    return until("all agree on a leader", limit, async () => {
-      const seen = await Promise.all(ids.map((id) => this.yes(id, "/api/v1/cluster/leader")));
+    return until("all agree on a leader", timeout, async () => {
+      const seen = await Promise.all(ids.map((id) => this.expectOk(id, "/api/v1/cluster/leader")));
       const leaders = new Set(seen.map(({ leader }) => leader));
       const [leader] = leaders;
       return leaders.size === 1 && typeof leader === "string" ? leader : undefined;
@@ -431,8 +431,8 @@ export class RunningCluster {
   }
 
   /** Waits until one node reports exactly these members, all as voters. */
-  async voters(through: string, wanted: readonly string[]): Promise<void> {
-    await until(`the voters are ${wanted.join(", ")}`, limit, async () => {
+  async waitForVoters(through: string, wanted: readonly string[]): Promise<void> {
+    await until(`the voters are ${wanted.join(", ")}`, timeout, async () => {
       const members = await this.#members(through);
       const names = members.filter(({ voter }) => voter).map(({ name }) => name);
       return members.length === wanted.length && names.join() === wanted.join() ? true : undefined;
@@ -444,14 +444,14 @@ export class RunningCluster {
     const [first = ""] = ids;
     const [members, probe, ready] = await Promise.all([
       this.#members(first),
-      this.yes(first, "/api/v1/kv/probe"),
-      Promise.all(ids.map(async (id) => (await this.ask(id, "/api/v1/ready")).status === 200)),
+      this.expectOk(first, "/api/v1/kv/probe"),
+      Promise.all(ids.map(async (id) => (await this.request(id, "/api/v1/ready")).status === 200)),
     ]);
     return { members, probe: { value: probe["value"], revision: probe["mod_revision"] }, ready };
   }
 
   async #members(through: string): Promise<Snapshot["members"]> {
-    const { members } = (await this.yes(through, "/api/v1/cluster/members")) as {
+    const { members } = (await this.expectOk(through, "/api/v1/cluster/members")) as {
       members: { member_id: string; node_id: string | null; voter: boolean }[];
     };
     return members

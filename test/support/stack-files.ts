@@ -8,7 +8,7 @@ import { readSharedSpec } from "../../components/plan/stack-file/shared-spec.ts"
 import { root } from "./toolchain.ts";
 
 /** Returns a stack's cluster merged over its shared spec, in file notation. Omits `regions` unless requested. */
-export function clusterOfStack(
+export function readStackCluster(
   stack: string,
   { regions = false }: { regions?: boolean } = {},
 ): Record<string, unknown> {

@@ -1,6 +1,6 @@
 /** A light, steady load on a cluster: tasks with every possible outcome, keys and watches. */
 import { setTimeout as delay } from "node:timers/promises";
-import { askJson, type Answer } from "./ask.ts";
+import { requestJson, type JsonResponse } from "./ask.ts";
 
 /** Between a client's rounds, in ms, to leave CPU for other work. */
 const pause = 60;
@@ -36,7 +36,7 @@ export class SteadyLoad {
     refused: [],
   };
   readonly #urls: readonly string[];
-  readonly #over = new AbortController();
+  readonly #stopped = new AbortController();
   readonly #clients: Promise<void>[];
   #turn = 0;
 
@@ -52,12 +52,12 @@ export class SteadyLoad {
   }
 
   async stop(): Promise<void> {
-    this.#over.abort();
+    this.#stopped.abort();
     await Promise.all(this.#clients);
   }
 
   async #repeat(work: (round: number) => Promise<void>): Promise<void> {
-    for (let round = 0; !this.#over.signal.aborted; round += 1) {
+    for (let round = 0; !this.#stopped.signal.aborted; round += 1) {
       await work(round).catch((error: unknown) => {
         this.counts.refused.push(String(error));
       });
@@ -66,18 +66,18 @@ export class SteadyLoad {
   }
 
   async #submit(round: number): Promise<void> {
-    const { status, body } = await this.#ask("/api/v1/tasks", "POST", { type: "work", payload: { round } });
+    const { status, body } = await this.#request("/api/v1/tasks", "POST", { type: "work", payload: { round } });
     if (status !== 201) return;
     this.counts.submitted += 1;
     if (round % 20 === 0) {
-      await this.#ask(`/api/v1/tasks/${(body as Task).id}/cancel`, "POST", { reason: "load" });
+      await this.#request(`/api/v1/tasks/${(body as Task).id}/cancel`, "POST", { reason: "load" });
     }
   }
 
   /** Of 100 tasks, two fail (one of those is retried manually), one is released and one is left to expire. */
   async #work(round: number): Promise<void> {
     const claim = { worker_id: "load", limit: 1, wait_seconds: 1 };
-    const { status, body } = await this.#ask("/api/v1/tasks/claim", "POST", claim);
+    const { status, body } = await this.#request("/api/v1/tasks/claim", "POST", claim);
     const [task] = status === 200 ? (body as { tasks: Task[] }).tasks : [];
     if (task === undefined) return;
     const path = `/api/v1/tasks/${task.id}`;
@@ -86,29 +86,29 @@ export class SteadyLoad {
     if (turn === 4) {
       this.counts.expired += 1;
     } else if (turn === 6) {
-      await this.#ask(`${path}/release`, "POST", token);
+      await this.#request(`${path}/release`, "POST", token);
     } else if (turn === 8 || turn === 58) {
-      await this.#ask(`${path}/fail`, "POST", { ...token, error: "no luck", retryable: false });
+      await this.#request(`${path}/fail`, "POST", { ...token, error: "no luck", retryable: false });
       this.counts.failed += 1;
-      if (turn === 58) await this.#ask(`${path}/retry`, "POST", {});
+      if (turn === 58) await this.#request(`${path}/retry`, "POST", {});
     } else {
-      if (turn % 10 === 0) await this.#ask(`${path}/heartbeat`, "POST", token);
-      await this.#ask(`${path}/complete`, "POST", { ...token, result: { round } });
+      if (turn % 10 === 0) await this.#request(`${path}/heartbeat`, "POST", token);
+      await this.#request(`${path}/complete`, "POST", { ...token, result: { round } });
       this.counts.completed += 1;
     }
   }
 
   async #keys(round: number): Promise<void> {
     const key = `/api/v1/kv/load/${round % 50}`;
-    if ((await this.#ask(key, "PUT", { round })).status < 300) this.counts.written += 1;
-    if ((await this.#ask(key, "GET")).status === 200) this.counts.read += 1;
-    await this.#ask(`${key}?consistency=stale`, "GET");
-    if (round % 20 === 0) await this.#ask("/api/v1/kv/load/none", "GET");
+    if ((await this.#request(key, "PUT", { round })).status < 300) this.counts.written += 1;
+    if ((await this.#request(key, "GET")).status === 200) this.counts.read += 1;
+    await this.#request(`${key}?consistency=stale`, "GET");
+    if (round % 20 === 0) await this.#request("/api/v1/kv/load/none", "GET");
   }
 
   /** Watches the keys through one node, and reconnects when the stream ends. */
   async #watch(url: string): Promise<void> {
-    const { signal } = this.#over;
+    const { signal } = this.#stopped;
     while (!signal.aborted) {
       try {
         const { body } = await fetch(`${url}/api/v1/kv-watch?prefix=load/`, { signal });
@@ -122,14 +122,14 @@ export class SteadyLoad {
   }
 
   /** Tries the nodes in turn until one responds. */
-  async #ask(path: string, method: string, body?: unknown): Promise<Answer> {
+  async #request(path: string, method: string, body?: unknown): Promise<JsonResponse> {
     let last: unknown;
     for (let attempt = 0; attempt < this.#urls.length; attempt += 1) {
       const url = this.#urls[this.#turn++ % this.#urls.length] ?? "";
       try {
-        const answer = await askJson(`${url}${path}`, { method, ...(body === undefined ? {} : { body }) });
-        if (answer.status < 500) return answer;
-        last = new Error(`${method} ${url}${path}: ${answer.status} ${JSON.stringify(answer.body)}`);
+        const response = await requestJson(`${url}${path}`, { method, ...(body === undefined ? {} : { body }) });
+        if (response.status < 500) return response;
+        last = new Error(`${method} ${url}${path}: ${response.status} ${JSON.stringify(response.body)}`);
       } catch (error) {
         last = error;
       }

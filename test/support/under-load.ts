@@ -11,26 +11,26 @@ export async function underLoad(
   t: TestContext,
   address: string,
   work: (client: SteadyClient) => Promise<unknown>,
-): Promise<Experience> {
+): Promise<ClientStats> {
   loads += 1;
   const client = new SteadyClient(`load-${process.pid}-${loads}`, () => [address]);
-  let experience: Experience;
+  let stats: ClientStats;
   try {
     await work(client);
   } finally {
-    experience = await client.stop();
+    stats = await client.stop();
   }
-  const { acknowledged, failed, retried, longest } = experience;
+  const { acknowledged, failed, retried, longest } = stats;
   t.diagnostic(`${acknowledged.size} writes, ${retried.length} retried, the longest ${Math.round(longest)} ms`);
-  for (const reason of new Set(retried.map(reasonOf))) t.diagnostic(`retried for: ${reason}`);
+  for (const reason of new Set(retried.map(extractReason))) t.diagnostic(`retried for: ${reason}`);
   assert.deepEqual(failed, []);
   assert.ok(acknowledged.size > 20, `${acknowledged.size} writes`);
   for (const [key, value] of acknowledged) assert.equal(await readValue(address, key), value, key);
-  return experience;
+  return stats;
 }
 
 /** Strips the request from a failure message. */
-function reasonOf(line: string): string {
+function extractReason(line: string): string {
   const reason = line.replace(/^\S+ \S+ at \S+: /, "");
   const [, status, code] = /^(\d{3}) .*"code":"([\w-]+)"/.exec(reason) ?? [];
   return status === undefined ? reason.slice(0, 200) : `${status} ${code ?? ""}`;
@@ -51,17 +51,17 @@ export async function postJson(url: string, body: unknown): Promise<Record<strin
 /** Reads a key's value, retrying while the node is unavailable. */
 export async function readValue(address: string, key: string): Promise<unknown> {
   const url = `${address}/api/v1/kv/${key}`;
-  const answer = await until(`a good answer to GET ${url}`, 10_000, async () => {
+  const result = await until(`a good answer to GET ${url}`, 10_000, async () => {
     const response = await fetch(url);
     const text = await response.text();
     if (response.status >= 500) throw new Error(`${response.status} ${text}`);
     return { status: response.status, text };
   });
-  assert.equal(answer.status, 200, `${url}: ${answer.text}`);
-  return (JSON.parse(answer.text) as { value: unknown }).value;
+  assert.equal(result.status, 200, `${url}: ${result.text}`);
+  return (JSON.parse(result.text) as { value: unknown }).value;
 }
 
-export interface Experience {
+export interface ClientStats {
   /** Acknowledged writes: key and value. */
   acknowledged: ReadonlyMap<string, number>;
   /** Requests that were retried, with the error. */
@@ -73,7 +73,7 @@ export interface Experience {
 }
 
 /** How long a request is retried before it counts as failed, in milliseconds. */
-const patience = 30_000;
+const retryTimeout = 30_000;
 
 /** Between requests, in milliseconds, to leave CPU for other work. */
 const pause = 25;
@@ -85,7 +85,7 @@ export class SteadyClient {
   readonly #acknowledged = new Map<string, number>();
   readonly #retried: string[] = [];
   readonly #failed: string[] = [];
-  readonly #over = new AbortController();
+  readonly #stopped = new AbortController();
   readonly #working: Promise<void>;
   #longest = 0;
   #turn = 0;
@@ -98,15 +98,15 @@ export class SteadyClient {
   }
 
   /** Waits until `more` additional writes are acknowledged. */
-  writes(more: number): Promise<true> {
+  waitForWrites(more: number): Promise<true> {
     const wanted = this.#acknowledged.size + more;
     const enough = () => Promise.resolve(this.#acknowledged.size >= wanted || undefined);
     return until(`${more} more writes are acknowledged`, 60_000, enough);
   }
 
   /** Stops the client and returns its results. */
-  async stop(): Promise<Experience> {
-    this.#over.abort();
+  async stop(): Promise<ClientStats> {
+    this.#stopped.abort();
     await this.#working;
     return {
       acknowledged: this.#acknowledged,
@@ -117,12 +117,12 @@ export class SteadyClient {
   }
 
   async #work(): Promise<void> {
-    for (let count = 0; !this.#over.signal.aborted; count += 1) {
+    for (let count = 0; !this.#stopped.signal.aborted; count += 1) {
       const key = `${this.#name}-${count}`;
-      const written = await this.#persist("PUT", key, count);
+      const written = await this.#requestWithRetry("PUT", key, count);
       if (written !== undefined) {
         this.#acknowledged.set(key, count);
-        const read = await this.#persist("GET", key);
+        const read = await this.#requestWithRetry("GET", key);
         if (read !== undefined && read["value"] !== count) {
           this.#failed.push(`GET ${key}: ${JSON.stringify(read)} after ${count} was acknowledged`);
         }
@@ -132,7 +132,7 @@ export class SteadyClient {
   }
 
   /** Tries the nodes in turn until one responds successfully. */
-  async #persist(method: string, key: string, value?: number): Promise<Record<string, unknown> | undefined> {
+  async #requestWithRetry(method: string, key: string, value?: number): Promise<Record<string, unknown> | undefined> {
     const begin = performance.now();
     for (;;) {
       const addresses = this.#addresses();
@@ -157,7 +157,7 @@ export class SteadyClient {
         problem = `${String(error)}${cause instanceof Error ? ` (${cause.message})` : ""}`;
       }
       const line = `${method} ${key} at ${address}: ${problem}`;
-      if (performance.now() - begin > patience) {
+      if (performance.now() - begin > retryTimeout) {
         this.#failed.push(line);
         return undefined;
       }

@@ -15,7 +15,7 @@ export interface Credentials {
   readonly secretAccessKey: string;
 }
 
-export interface RunningBuckets {
+export interface S3Server {
   /** `http://<host>:<port>`. */
   readonly url: string;
   /** Credentials with full access. */
@@ -23,16 +23,16 @@ export interface RunningBuckets {
   readonly pid: number;
   /** Returns the folder that holds a bucket's objects as files. */
   bucketFolder: (name: string) => string;
-  makeBucket: (name: string) => Promise<void>;
+  createBucket: (name: string) => Promise<void>;
   /** Adds a user with no access to other users' buckets. */
-  addStranger: (name: string) => Promise<Credentials>;
+  addUnprivilegedUser: (name: string) => Promise<Credentials>;
   /** Can be called twice. */
   stop: () => Promise<void>;
   /** Returns the tail of its log. */
   log: () => string;
 }
 
-export interface BucketsOptions {
+export interface S3ServerOptions {
   /** The folder of the buckets. Default: a temporary folder that is removed with the server. */
   directory?: string;
   /** The local address to listen on. Default: 127.0.0.1. */
@@ -46,16 +46,16 @@ const keptCharacters = 20_000;
 const owner: Credentials = { accessKeyId: "test-owner", secretAccessKey: "test-owner-secret" };
 
 /** Starts a server and waits until it responds. @throws Error with its output if it does not start */
-export async function startBuckets({
+export async function startS3Server({
   directory,
   host = "127.0.0.1",
   versioning = false,
-}: BucketsOptions = {}): Promise<RunningBuckets> {
+}: S3ServerOptions = {}): Promise<S3Server> {
   const program = await provideVersitygw();
   const own = await mkdtemp(join(tmpdir(), "quorumkit-buckets-"));
   const buckets = directory ?? join(own, "buckets");
-  const people = join(own, "people");
-  for (const path of [buckets, people]) await mkdir(path, { recursive: true });
+  const iamDirectory = join(own, "people");
+  for (const path of [buckets, iamDirectory]) await mkdir(path, { recursive: true });
   const [port = 0] = await freePorts(1);
   const address = `${host}:${port}`;
   const url = `http://${address}`;
@@ -67,9 +67,9 @@ export async function startBuckets({
   };
   // Metadata goes into sidecar files, because a tmpfs may not support extended attributes.
   const versions = versioning ? ["--versioning-dir", await folder(own, "versions")] : [];
-  const place = ["posix", "--sidecar", await folder(own, "metadata"), ...versions, buckets];
-  const options = ["--port", address, "--iam-dir", people, "--iam-cache-disable", "--health", "/health"];
-  const child = spawn(program, [...options, ...place], { env, stdio: ["ignore", "pipe", "pipe"] });
+  const backend = ["posix", "--sidecar", await folder(own, "metadata"), ...versions, buckets];
+  const options = ["--port", address, "--iam-dir", iamDirectory, "--iam-cache-disable", "--health", "/health"];
+  const child = spawn(program, [...options, ...backend], { env, stdio: ["ignore", "pipe", "pipe"] });
   const exited = once(child, "exit");
   let text = "";
   for (const stream of [child.stdout, child.stderr]) {
@@ -93,19 +93,19 @@ export async function startBuckets({
   }
   const admin = async (...args: string[]): Promise<void> => {
     const { accessKeyId, secretAccessKey } = owner;
-    const who = ["--access", accessKeyId, "--secret", secretAccessKey, "--endpoint-url", url];
-    await promisify(execFile)(program, ["admin", ...who, ...args], { env });
+    const auth = ["--access", accessKeyId, "--secret", secretAccessKey, "--endpoint-url", url];
+    await promisify(execFile)(program, ["admin", ...auth, ...args], { env });
   };
   return {
     url,
     owner,
     pid: child.pid ?? 0,
     bucketFolder: (name) => join(buckets, name),
-    makeBucket: (name) => admin("create-bucket", "--bucket", name, "--owner", owner.accessKeyId),
-    addStranger: async (name) => {
-      const stranger = { accessKeyId: name, secretAccessKey: `${name}-secret` };
-      await admin("create-user", "--access", name, "--secret", stranger.secretAccessKey, "--role", "user");
-      return stranger;
+    createBucket: (name) => admin("create-bucket", "--bucket", name, "--owner", owner.accessKeyId),
+    addUnprivilegedUser: async (name) => {
+      const user = { accessKeyId: name, secretAccessKey: `${name}-secret` };
+      await admin("create-user", "--access", name, "--secret", user.secretAccessKey, "--role", "user");
+      return user;
     },
     stop,
     log: () => text,

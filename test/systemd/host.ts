@@ -21,7 +21,7 @@ import {
 import { createConnection } from "node:net";
 import { networkInterfaces } from "node:os";
 import { join } from "node:path";
-import { attempt, run, type Ended } from "../support/command.ts";
+import { tryRun, run, type CommandResult } from "../support/command.ts";
 import { provideHostRoot } from "../support/debian-root.ts";
 import { freePorts } from "../support/ports.ts";
 import { temporaryFolder } from "../support/temporary.ts";
@@ -35,7 +35,7 @@ export interface SystemdHost {
   identityFile: string;
   knownHostsFile: string;
   /** Runs a shell command as root over SSH, and does not throw on a non-zero exit code. */
-  attempt: (command: string) => Promise<Ended>;
+  attempt: (command: string) => Promise<CommandResult>;
   /** Runs a command that must succeed, and returns its output. */
   run: (command: string) => Promise<string>;
   /** Opens a tunnel to a port that listens only on the host's loopback interface. */
@@ -63,14 +63,14 @@ export async function startSystemdHost(): Promise<SystemdHost> {
   await ensureDebianPackages(["openssh-client", "iproute2", "util-linux"]);
   const root = await provideHostRoot();
   const folder = temporaryFolder();
-  const machine = await boot(folder.path, root);
+  const booted = await boot(folder.path, root);
   const stop = async () => {
-    await halt(machine);
+    await halt(booted);
     folder[Symbol.dispose]();
   };
   try {
-    const address = await connect(machine.pid);
-    const host = await reach(folder.path, address);
+    const address = await connect(booted.pid);
+    const host = await connectSsh(folder.path, address);
     return { ...host, stop };
   } catch (error) {
     const console = readFileSync(join(folder.path, "console"), "utf8").slice(-4000);
@@ -79,14 +79,14 @@ export async function startSystemdHost(): Promise<SystemdHost> {
   }
 }
 
-interface Machine {
+interface BootedHost {
   unshare: ChildProcess;
   /** Its PID 1, as seen from the outer PID namespace. */
   pid: number;
   cgroup: string;
 }
 
-async function boot(folder: string, root: string): Promise<Machine> {
+async function boot(folder: string, root: string): Promise<BootedHost> {
   const cgroup = `quorumkit-test-${process.pid}`;
   const work = join(folder, "machine");
   await prepare(folder, work);
@@ -103,16 +103,16 @@ async function boot(folder: string, root: string): Promise<Machine> {
   unshare.once("close", () => console.end());
   const pid = await until("the machine's first process", 10_000, () => {
     if (unshare.exitCode !== null) throw new Error(`unshare ended with ${unshare.exitCode}`);
-    return Promise.resolve(firstProcess(unshare.pid ?? 0));
+    return Promise.resolve(findInitProcess(unshare.pid ?? 0));
   });
   return { unshare, pid, cgroup };
 }
 
 /** Finds the child in a different PID namespace. Earlier children are helpers of a script. */
-function firstProcess(parent: number): number | undefined {
+function findInitProcess(parent: number): number | undefined {
   const children = readFileSync(`/proc/${parent}/task/${parent}/children`, "utf8").trim().split(" ");
-  const space = (pid: string) => readlinkSync(`/proc/${pid}/ns/pid`);
-  const found = children.find((pid) => pid !== "" && space(pid) !== space("self"));
+  const pidNamespace = (pid: string) => readlinkSync(`/proc/${pid}/ns/pid`);
+  const found = children.find((pid) => pid !== "" && pidNamespace(pid) !== pidNamespace("self"));
   return found === undefined ? undefined : Number(found);
 }
 
@@ -155,7 +155,7 @@ function freeNetwork(): { near: string; far: string } {
   throw new Error("no free network in 198.18.0.0/16");
 }
 
-async function reach(folder: string, address: string): Promise<Omit<SystemdHost, "stop">> {
+async function connectSsh(folder: string, address: string): Promise<Omit<SystemdHost, "stop">> {
   const identityFile = join(folder, "identity");
   const knownHostsFile = join(folder, "known_hosts");
   const hostKey = readFileSync(join(folder, "machine", "upper", "etc", "ssh", "ssh_host_ed25519_key.pub"), "utf8");
@@ -172,7 +172,7 @@ async function reach(folder: string, address: string): Promise<Omit<SystemdHost,
     sshPort: 22,
     identityFile,
     knownHostsFile,
-    attempt: (command: string) => attempt("ssh", [...args, command]),
+    attempt: (command: string) => tryRun("ssh", [...args, command]),
     run: (command: string) => run("ssh", [...args, command]),
     forward: (port: number) => openTunnel(args, port),
   };
@@ -192,13 +192,13 @@ async function openTunnel(args: readonly string[], port: number): Promise<Tunnel
   const [near = 0] = await freePorts(1);
   const forward = ["-N", "-o", "ExitOnForwardFailure=yes", "-L", `127.0.0.1:${near}:127.0.0.1:${port}`];
   const ssh = spawn("ssh", [...forward, ...args], { stdio: "ignore" });
-  const ended = once(ssh, "close");
+  const exited = once(ssh, "close");
   await until(`ssh listens on port ${near}`, 10_000, () => accepts(near));
   return {
     address: `http://127.0.0.1:${near}`,
     close: async () => {
       ssh.kill();
-      await ended;
+      await exited;
     },
   };
 }
@@ -210,11 +210,11 @@ async function accepts(port: number): Promise<true> {
   return true;
 }
 
-async function halt({ unshare, pid, cgroup }: Machine): Promise<void> {
-  const ended = unshare.exitCode === null && unshare.signalCode === null ? once(unshare, "close") : undefined;
-  await attempt("kill", ["-s", haltSignal, String(pid)]);
+async function halt({ unshare, pid, cgroup }: BootedHost): Promise<void> {
+  const exited = unshare.exitCode === null && unshare.signalCode === null ? once(unshare, "close") : undefined;
+  await tryRun("kill", ["-s", haltSignal, String(pid)]);
   const timer = setTimeout(() => unshare.kill("SIGKILL"), 30_000);
-  await ended;
+  await exited;
   clearTimeout(timer);
   for (const hierarchy of [
     "/sys/fs/cgroup",

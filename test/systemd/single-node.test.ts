@@ -4,9 +4,9 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
 import type { Stack } from "@pulumi/pulumi/automation/index.js";
-import { makeProject, type Project } from "../support/pulumi-project.ts";
+import { createProject, type Project } from "../support/pulumi-project.ts";
 import { run } from "../support/command.ts";
-import { nodeClient, type NodeClient } from "../support/node-client.ts";
+import { createNodeClient, type NodeClient } from "../support/node-client.ts";
 import { until } from "../support/until.ts";
 import { startSystemdHost, type SystemdHost, type Tunnel } from "./host.ts";
 
@@ -97,13 +97,13 @@ async function processStatus(pid: number): Promise<Record<string, string>> {
 before(async () => {
   host = await startSystemdHost();
   resources.defer(() => host.stop());
-  project = await makeProject();
+  project = await createProject();
   resources.defer(() => project.remove());
   tunnel = await host.forward(8080);
   resources.defer(() => tunnel.close());
   stack = await project.stack(name);
   encryptedToken = await project.encrypt(name, token);
-  node = nodeClient(tunnel.address, token);
+  node = createNodeClient(tunnel.address, token);
 });
 
 after(() => resources.disposeAsync());
@@ -179,10 +179,10 @@ test("the kernel enforces these restrictions on the node", async () => {
   assert.equal(status["Seccomp"], "2", "system calls are filtered");
   // Inside the node's mount namespace, even root can write only to what the node needs.
   const inside = (command: string) => host.attempt(`nsenter --target ${pid} --mount -- sh -c '${command}'`);
-  for (const place of ["/usr", "/etc", "/opt/quorumkit", "/var", "/sys"]) {
-    const { code, stderr } = await inside(`touch ${place}/probe`);
-    assert.notEqual(code, 0, place);
-    assert.match(stderr, /Read-only file system/, place);
+  for (const directory of ["/usr", "/etc", "/opt/quorumkit", "/var", "/sys"]) {
+    const { code, stderr } = await inside(`touch ${directory}/probe`);
+    assert.notEqual(code, 0, directory);
+    assert.match(stderr, /Read-only file system/, directory);
   }
   assert.equal((await inside("ls -A /root /home")).stdout.replaceAll(/\/(root|home):|\s/g, ""), "");
   assert.equal((await inside("touch /var/lib/coordinator/probe && rm /var/lib/coordinator/probe")).code, 0);
@@ -320,10 +320,10 @@ test("a different host is rejected, because the node would start empty there", a
 });
 
 test("writes a log file in a host folder without changing the folder's permissions", async () => {
-  const rights = () => host.run("stat -c '%U %a' /var/log");
-  const before = await rights();
+  const permissions = () => host.run("stat -c '%U %a' /var/log");
+  const before = await permissions();
   await up({ monitoring: { log_file: "/var/log/orders.log" } });
-  assert.equal(await rights(), before);
+  assert.equal(await permissions(), before);
   assert.match(await host.run("cat /var/log/orders.log"), /ready/);
 });
 

@@ -11,7 +11,7 @@ import { clusterSpecSchema, readClusterSpec, schemaAt, type ClusterSpec } from "
 import fc from "fast-check";
 import { alertmanagerConfig, builtInReceivers } from "../../components/services/alertmanager.ts";
 import { arbitraryFor } from "../../schema/testing/arbitrary.ts";
-import { attempt, run } from "../support/command.ts";
+import { tryRun, run } from "../support/command.ts";
 import { startAlertmanager } from "../support/prometheus.ts";
 import { temporaryFolder } from "../support/temporary.ts";
 import { ensureDebianPackages } from "../support/toolchain.ts";
@@ -20,7 +20,7 @@ import { until } from "../support/until.ts";
 before(() => ensureDebianPackages(["prometheus-alertmanager"]));
 
 /** Builds a spec from an `alertmanager` section in file notation. Undefined if validation rejects it. */
-function specOf(alertmanager: unknown): ClusterSpec | undefined {
+function createSpec(alertmanager: unknown): ClusterSpec | undefined {
   return readClusterSpec({ name: "orders", system: "coordinator", members: 3, observability: { alertmanager } }).value;
 }
 
@@ -48,7 +48,7 @@ test("amtool accepts the config of any spec", async () => {
     .map(({ drawn, receivers, watchdog }) => {
       const rest = Object.entries(drawn).filter(([option]) => option !== "watchdog_url");
       const own = { receivers, ...(watchdog === undefined ? {} : { watchdog_url: watchdog }) };
-      return specOf({ ...Object.fromEntries(rest), ...own });
+      return createSpec({ ...Object.fromEntries(rest), ...own });
     })
     .filter((spec) => spec !== undefined);
   using folder = temporaryFolder();
@@ -57,13 +57,13 @@ test("amtool accepts the config of any spec", async () => {
     writeFileSync(file, alertmanagerConfig(spec).text);
     return file;
   });
-  const { code, stdout, stderr } = await attempt("amtool", ["check-config", ...files]);
+  const { code, stdout, stderr } = await tryRun("amtool", ["check-config", ...files]);
   assert.equal(code, 0, `${stdout}${stderr}`);
   assert.equal(stdout.match(/SUCCESS/g)?.length, files.length);
 });
 
 describe("amtool config routes test", () => {
-  const spec = specOf({
+  const spec = createSpec({
     receivers: [
       { name: "on-call", type: "pagerduty", key: "k".repeat(32), severities: ["critical"] },
       { name: "team", type: "slack", url: "https://hooks.slack.com/services/a", severities: ["critical", "warning"] },
@@ -104,7 +104,7 @@ test("slack-channel-braces: Alertmanager sends Slack the channel name verbatim",
   t.after(() => slack.close());
   await once(slack, "listening");
   const url = `http://127.0.0.1:${(slack.address() as AddressInfo).port}/`;
-  const spec = specOf({ group_wait: "0s", receivers: [{ name: "team", type: "slack", url, channel }] });
+  const spec = createSpec({ group_wait: "0s", receivers: [{ name: "team", type: "slack", url, channel }] });
   assert.ok(spec);
   const { address } = await startAlertmanager(t, alertmanagerConfig(spec).text);
   await fetch(`http://${address}/api/v2/alerts`, {

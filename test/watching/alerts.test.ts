@@ -77,16 +77,16 @@ test("alerts of a live cluster", async (t) => {
   await t.test("notifies when a node goes down, and again when it recovers", async (task) => {
     const leader = await cluster.leader();
     const [gone = ""] = cluster.others(leader);
-    const isIts = ({ labels }: Pick<PostedAlert, "labels">) =>
+    const isNodeDownAlert = ({ labels }: Pick<PostedAlert, "labels">) =>
       labels["alertname"] === "NodeDown" && labels["instance"] === gone;
     const heard = (status: PostedAlert["status"]) =>
       until(`the webhook hears that NodeDown is ${status}`, limit, () =>
-        Promise.resolve(webhook.alerts.find((alert) => alert.status === status && isIts(alert))),
+        Promise.resolve(webhook.alerts.find((alert) => alert.status === status && isNodeDownAlert(alert))),
       );
 
     const stopped = performance.now();
     await cluster.stop(gone);
-    await until("NodeDown fires in Prometheus", limit, async () => (await firing()).find(isIts));
+    await until("NodeDown fires in Prometheus", limit, async () => (await firing()).find(isNodeDownAlert));
     const fired = performance.now();
     const { labels, annotations } = await heard("firing");
     task.diagnostic(`fired after ${seconds(stopped, fired)}, was heard of after ${seconds(stopped)}`);
@@ -98,7 +98,11 @@ test("alerts of a live cluster", async (t) => {
 
     const started = performance.now();
     cluster.launch(gone);
-    await until("NodeDown is over in Prometheus", limit, async () => !(await firing()).some(isIts) || undefined);
+    await until(
+      "NodeDown is over in Prometheus",
+      limit,
+      async () => !(await firing()).some(isNodeDownAlert) || undefined,
+    );
     await heard("resolved");
     task.diagnostic(`was heard to be over ${seconds(started)} after the start`);
   });
@@ -109,10 +113,11 @@ test("alerts of a live cluster", async (t) => {
  * durations, because one minute of disk writes by concurrent builds does not predict a day.
  */
 function shorten(groups: readonly RuleGroup[]): RuleGroup[] {
-  const isSoon = (rule: RuleGroup["rules"][number]) => "for" in rule && !rule.expression.includes("predict_linear(");
+  const canShorten = (rule: RuleGroup["rules"][number]) =>
+    "for" in rule && !rule.expression.includes("predict_linear(");
   return groups.map(({ name, rules }) => ({
     name,
-    rules: rules.map((rule) => (isSoon(rule) ? { ...rule, for: shortened } : rule)),
+    rules: rules.map((rule) => (canShorten(rule) ? { ...rule, for: shortened } : rule)),
   }));
 }
 

@@ -9,7 +9,7 @@ export interface ExposedMetric {
 const samplePattern = /^([A-Za-z_:][A-Za-z0-9_:]*)(?:\{(.*)\})? \S+(?: \d+)?$/;
 
 /** Returns the metrics by name. Throws on a malformed line or a series without a type. */
-export function readExposition(text: string): Map<string, ExposedMetric> {
+export function parseExposition(text: string): Map<string, ExposedMetric> {
   const metrics = new Map<string, ExposedMetric>();
   for (const line of text.split("\n")) {
     const [, name = "", type = ""] = /^# TYPE (\S+) (\S+)$/.exec(line) ?? [];
@@ -18,12 +18,12 @@ export function readExposition(text: string): Map<string, ExposedMetric> {
     const [, series = "", pairs = ""] = samplePattern.exec(line) ?? [];
     const metric = metrics.get(series) ?? metrics.get(series.replace(/_(?:bucket|sum|count)$/, ""));
     if (metric === undefined) throw new Error(`no metric was declared for: ${line}`);
-    metric.labels.push(labelNames(pairs).filter((label) => !isAdded(metric.type, label)));
+    metric.labels.push(labelNames(pairs).filter((label) => !isImplicitLabel(metric.type, label)));
   }
   return metrics;
 }
 
-function isAdded(type: string, label: string): boolean {
+function isImplicitLabel(type: string, label: string): boolean {
   return (type === "histogram" && label === "le") || (type === "summary" && label === "quantile");
 }
 

@@ -3,10 +3,10 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { jobs, listMetrics, nodeJobs, nodeMetrics, systems, type RegisteredMetric } from "@quorumkit/schema";
 import { startObservedCluster, type ObservedCluster } from "../support/observed-cluster.ts";
-import { readExposition, type ExposedMetric } from "./exposition.ts";
+import { parseExposition, type ExposedMetric } from "./exposition.ts";
 
 /** Metrics that Prometheus generates for a target, and that no program exposes. */
-const madeByPrometheus = new Set(["up"]);
+const syntheticMetrics = new Set(["up"]);
 
 /**
  * Some metrics are absent rather than wrong until they have a value, as their help text explains. This cluster has no
@@ -27,21 +27,21 @@ test("metrics of a live cluster", async (t) => {
   await prometheus.until(`${metricPrefix}tasks_expired_total > 0`);
   const lagName = `${metricPrefix}${nodeMetrics.learnerLag.name}`;
   const lag = await learnerLag(observed, lagName);
-  await prometheus.untilUp();
-  const given = (await scrapeAll(observed)).set(lagName, lag);
+  await prometheus.waitForTargetsUp();
+  const exposed = (await scrapeAll(observed)).set(lagName, lag);
 
   await t.test("every metric is present, with its declared type and exactly its declared labels", () => {
     const wrong = listMetrics(system)
-      .filter(({ name }) => !madeByPrometheus.has(name))
-      .filter((metric) => !mayBeAbsent(metric) || (given.get(metric.name)?.labels.length ?? 0) > 0)
-      .flatMap((metric) => differences(metric, given.get(metric.name)));
+      .filter(({ name }) => !syntheticMetrics.has(name))
+      .filter((metric) => !mayBeAbsent(metric) || (exposed.get(metric.name)?.labels.length ?? 0) > 0)
+      .flatMap((metric) => differences(metric, exposed.get(metric.name)));
     assert.deepEqual(wrong, []);
   });
 
   await t.test("no other metric has the prefix of the system or the load balancer", () => {
     const declared = new Set(listMetrics(system).map(({ name }) => name));
     const prefixes = [metricPrefix, "load_balancer_"];
-    const others = [...given.keys()].filter(
+    const others = [...exposed.keys()].filter(
       (name) => prefixes.some((start) => name.startsWith(start)) && !declared.has(name),
     );
     assert.deepEqual(others, []);
@@ -64,9 +64,9 @@ test("metrics of a live cluster", async (t) => {
         if (names !== wanted) wrong.push(`${name} has ${names}, not ${wanted}`);
         if (cluster !== clusterName) wrong.push(`${name} is of cluster ${cluster}`);
         // Every program exposes process metrics.
-        const ofOther = !name.startsWith(metricPrefix) && (Object.values(jobs) as string[]).includes(job);
-        const ofNode = job === nodeJobs[system] && nodeIds.includes(instance);
-        if (from === "node" && !ofNode && !ofOther) wrong.push(`${name} is of ${job} ${instance}`);
+        const isOtherJob = !name.startsWith(metricPrefix) && (Object.values(jobs) as string[]).includes(job);
+        const isNodeJob = job === nodeJobs[system] && nodeIds.includes(instance);
+        if (from === "node" && !isNodeJob && !isOtherJob) wrong.push(`${name} is of ${job} ${instance}`);
         if (from === "load-balancer" && job !== jobs.loadBalancer) wrong.push(`${name} is of ${job}`);
       }
     }
@@ -98,15 +98,15 @@ test("metrics of a live cluster", async (t) => {
 
 /** Scrapes all targets, and merges the series of each metric. */
 async function scrapeAll({ prometheus }: ObservedCluster): Promise<Map<string, ExposedMetric>> {
-  const given = new Map<string, ExposedMetric>();
+  const exposed = new Map<string, ExposedMetric>();
   for (const { scrapeUrl } of await prometheus.targets()) {
-    for (const [name, metric] of readExposition(await (await fetch(scrapeUrl)).text())) {
-      const known = given.get(name) ?? { type: metric.type, labels: [] };
+    for (const [name, metric] of parseExposition(await (await fetch(scrapeUrl)).text())) {
+      const known = exposed.get(name) ?? { type: metric.type, labels: [] };
       assert.equal(metric.type, known.type, `${name} has another type at ${scrapeUrl}`);
-      given.set(name, { ...known, labels: [...known.labels, ...metric.labels] });
+      exposed.set(name, { ...known, labels: [...known.labels, ...metric.labels] });
     }
   }
-  return given;
+  return exposed;
 }
 
 function differences({ name, definition }: RegisteredMetric, found: ExposedMetric | undefined): string[] {
@@ -129,8 +129,8 @@ async function learnerLag({ cluster, prometheus, pause, join }: ObservedCluster,
   try {
     await join(follower);
     const [sample] = await prometheus.until(name);
-    const answer = await fetch(`${cluster.place(sample?.labels["instance"] ?? "").metricsUrl}/metrics`);
-    const metric = readExposition(await answer.text()).get(name);
+    const answer = await fetch(`${cluster.setup(sample?.labels["instance"] ?? "").metricsUrl}/metrics`);
+    const metric = parseExposition(await answer.text()).get(name);
     assert.ok(metric !== undefined);
     return metric;
   } finally {

@@ -11,14 +11,14 @@ import { planCluster } from "../../components/plan/plan.ts";
 import type { PlannedService } from "../../components/plan/service.ts";
 import { planPrometheus, targetsByName } from "../../components/services/prometheus/service.ts";
 import { prometheusConfig } from "../../components/services/prometheus/config.ts";
-import { attempt, run } from "../support/command.ts";
+import { tryRun, run } from "../support/command.ts";
 import { startProgram, startPrometheus } from "../support/prometheus.ts";
 import { freePorts } from "../support/ports.ts";
 import { ensureDebianPackages } from "../support/toolchain.ts";
 import { until } from "../support/until.ts";
 import { folderFor } from "../support/temporary.ts";
 
-const place = { publishAddress: "127.0.0.1", keepData: true };
+const placement = { publishAddress: "127.0.0.1", keepData: true };
 
 /** A rule that is valid in any Prometheus. */
 const rules = [
@@ -29,7 +29,7 @@ const rules = [
 ];
 const silent = { text: "route: {receiver: none}\nreceivers: [{name: none}]\n", secret: false };
 
-function specOf(wire: Record<string, unknown>): ClusterSpec {
+function createSpec(wire: Record<string, unknown>): ClusterSpec {
   const { value, errors } = readClusterSpec(wire);
   assert.deepEqual(errors, []);
   assert.ok(value);
@@ -97,7 +97,7 @@ async function startPlanned(
   const own = service.ports[0]?.port ?? 0;
   const [program = "", ...args] = service.healthCheck.command.map((part) => part.replace(`:${own}/`, `:${port}/`));
   if (program !== "") {
-    await until(`${service.name} is well`, 30_000, async () => (await attempt(program, args)).code === 0 || undefined);
+    await until(`${service.name} is well`, 30_000, async () => (await tryRun(program, args)).code === 0 || undefined);
   }
   return address;
 }
@@ -119,11 +119,11 @@ describe("promtool", () => {
     const file = join(directory, "prometheus.yml");
     await fc.assert(
       fc.asyncProperty(specs, async (spec) => {
-        const service = planPrometheus(spec, targetsByName(spec, planCluster(spec).nodes), [], place);
+        const service = planPrometheus(spec, targetsByName(spec, planCluster(spec).nodes), [], placement);
         const content = service.files[0]?.files[0]?.content;
         assert.ok(content !== undefined && "text" in content);
         await writeFile(file, content.text);
-        const { code, stdout, stderr } = await attempt("promtool", ["check", "config", file]);
+        const { code, stdout, stderr } = await tryRun("promtool", ["check", "config", file]);
         assert.equal(code, 0, `${stdout}${stderr}\n${content.text}`);
       }),
       { numRuns: 50 },
@@ -131,8 +131,8 @@ describe("promtool", () => {
   });
 
   test("finds a rule file at the configured path", async (t) => {
-    const spec = specOf({ name: "orders", system: "coordinator", members: 3 });
-    const service = planPrometheus(spec, targetsByName(spec, planCluster(spec).nodes), rules, place);
+    const spec = createSpec({ name: "orders", system: "coordinator", members: 3 });
+    const service = planPrometheus(spec, targetsByName(spec, planCluster(spec).nodes), rules, placement);
     const { directory } = await install(t, service, (flag) => flag);
     const file = join(directory, "prometheus.yml");
     const content = service.files[0]?.files[0]?.content;
@@ -143,17 +143,22 @@ describe("promtool", () => {
 });
 
 describe("as planned, the program starts and is healthy:", () => {
-  const spec = specOf({ name: "orders", system: "coordinator", members: 3, monitoring: { scrape_interval: "10m" } });
+  const spec = createSpec({
+    name: "orders",
+    system: "coordinator",
+    members: 3,
+    monitoring: { scrape_interval: "10m" },
+  });
 
   test("Prometheus", async (t) => {
-    const service = planPrometheus(spec, targetsByName(spec, planCluster(spec).nodes), rules, place);
+    const service = planPrometheus(spec, targetsByName(spec, planCluster(spec).nodes), rules, placement);
     await startPlanned(t, "prometheus", service, (flag, directory) =>
       flag.replace("=/etc/prometheus", `=${directory}`).replace("path=/prometheus", `path=${directory}/data`),
     );
   });
 
   test("Alertmanager", async (t) => {
-    await startPlanned(t, "prometheus-alertmanager", planAlertmanager(spec, silent, place), (flag, directory) =>
+    await startPlanned(t, "prometheus-alertmanager", planAlertmanager(spec, silent, placement), (flag, directory) =>
       flag.replace("=/etc/alertmanager", `=${directory}`).replace("path=/alertmanager", `path=${directory}/data`),
     );
   });
@@ -179,7 +184,7 @@ describe("as planned, the program starts and is healthy:", () => {
 
 test("a running Prometheus reloads rules on a signal, and keeps the old rules if the new rules are invalid", async (t) => {
   const file = "rules/test.yaml";
-  const ruleOf = (name: string) => `groups: [{name: test, rules: [{record: '${name}', expr: up}]}]\n`;
+  const ruleFile = (name: string) => `groups: [{name: test, rules: [{record: '${name}', expr: up}]}]\n`;
   const prometheus = await startPrometheus(
     t,
     ({ address, directory }) =>
@@ -188,14 +193,14 @@ test("a running Prometheus reloads rules on a signal, and keeps the old rules if
         jobs: [{ name: "prometheus", targets: [{ address }] }],
         ruleFiles: [`${directory}/rules/*.yaml`],
       }),
-    { [file]: ruleOf("test:before") },
+    { [file]: ruleFile("test:before") },
   );
   const names = async () => (await prometheus.rules()).map(({ name }) => name);
   assert.deepEqual(await names(), ["test:before"]);
-  await writeFile(join(prometheus.directory, file), ruleOf("test:after"));
+  await writeFile(join(prometheus.directory, file), ruleFile("test:after"));
   await prometheus.reload();
   assert.deepEqual(await names(), ["test:after"]);
-  await writeFile(join(prometheus.directory, file), ruleOf("not a name"));
+  await writeFile(join(prometheus.directory, file), ruleFile("not a name"));
   await assert.rejects(prometheus.reload(), /keeps its old config/);
   assert.deepEqual(await names(), ["test:after"]);
 });

@@ -7,7 +7,7 @@ import { systemNames } from "@quorumkit/schema";
 import type { AlertInput } from "@quorumkit/alerts";
 import { allAlertKeys, promtoolFiles } from "../../alerts/testing/promtool.ts";
 import { regionInput, sampleInput, createSample } from "../../alerts/testing/sample.ts";
-import { attempt } from "../support/command.ts";
+import { tryRun } from "../support/command.ts";
 import { temporaryFolder } from "../support/temporary.ts";
 import { ensureDebianPackages } from "../support/toolchain.ts";
 
@@ -32,7 +32,7 @@ describe("promtool test rules", () => {
         writeFileSync(`${path}.test.yaml`, write(`${path}.rules.yaml`));
         return `${path}.test.yaml`;
       });
-      const { code, stdout, stderr } = await attempt("promtool", ["test", "rules", ...tests]);
+      const { code, stdout, stderr } = await tryRun("promtool", ["test", "rules", ...tests]);
       assert.equal(code, 0, `${stdout}${stderr}`);
       assert.equal(stdout.match(/SUCCESS/g)?.length, files.length);
     });

@@ -10,7 +10,7 @@ import { stringify } from "yaml";
 import { sampleInput, createSample, type SeriesValues } from "../../alerts/testing/sample.ts";
 import { healthySeries, recordedNames, withoutOneNode } from "../../alerts/testing/scenario.ts";
 import { arbitraryFor } from "../../schema/testing/arbitrary.ts";
-import { attempt } from "../support/command.ts";
+import { tryRun } from "../support/command.ts";
 import { temporaryFolder } from "../support/temporary.ts";
 import { ensureDebianPackages } from "../support/toolchain.ts";
 
@@ -24,7 +24,7 @@ async function check(inputs: readonly AlertInput[]): Promise<void> {
     writeFileSync(file, rulesYaml(alertRules(input)));
     return file;
   });
-  const { code, stdout, stderr } = await attempt("promtool", ["check", "rules", ...files]);
+  const { code, stdout, stderr } = await tryRun("promtool", ["check", "rules", ...files]);
   assert.equal(code, 0, `${stdout}${stderr}`);
   assert.equal(stdout.match(/SUCCESS: \d+ rules found/g)?.length, files.length);
 }
@@ -32,13 +32,13 @@ async function check(inputs: readonly AlertInput[]): Promise<void> {
 describe("promtool check rules accepts the rules", () => {
   for (const system of systemNames) {
     test(`of ${system}, alone and with others, with and without supporting services`, async () => {
-      const whole = sampleInput(system);
+      const full = sampleInput(system);
       const parts = { loadBalancer: false, nginxExporter: false, nodeExporter: false, alertmanager: false };
       await check([
-        whole,
-        { ...whole, parts },
-        { ...whole, engine: "external" },
-        withoutCluster(whole),
+        full,
+        { ...full, parts },
+        { ...full, engine: "external" },
+        withoutCluster(full),
         sampleInput(system, { members: 1 }),
       ]);
     });
@@ -75,7 +75,7 @@ function withoutCluster(input: AlertInput): AlertInput {
  * @param expected the alerts that fire after the given minutes, with their counts
  * @param recorded the series that are recorded at that time
  */
-async function whatFires(
+async function assertFiring(
   input: AlertInput,
   series: SeriesValues,
   minutes: number,
@@ -114,7 +114,7 @@ async function whatFires(
       ],
     }),
   );
-  const { code, stdout, stderr } = await attempt("promtool", ["test", "rules", tests]);
+  const { code, stdout, stderr } = await tryRun("promtool", ["test", "rules", tests]);
   assert.equal(code, 0, `${stdout}${stderr}`);
 }
 
@@ -123,13 +123,13 @@ describe("all rules together", () => {
     test(`stay silent for a healthy ${system} cluster, and record every expected series`, async () => {
       const input = sampleInput(system);
       const sample = createSample(input);
-      await whatFires(input, healthySeries(sample, 75), 70, { "Watchdog/none": 1 }, recordedNames(sample));
+      await assertFiring(input, healthySeries(sample, 75), 70, { "Watchdog/none": 1 }, recordedNames(sample));
     });
   }
 
   test("report only the consequences of a lost node", async () => {
     const input = sampleInput("coordinator");
-    await whatFires(input, withoutOneNode(createSample(input), 60), 40, {
+    await assertFiring(input, withoutOneNode(createSample(input), 60), 40, {
       "ClusterSizeReduced/warning": 1,
       "NodeDown/critical": 1,
       "QuorumAtRisk/critical": 1,
@@ -146,6 +146,6 @@ describe("all rules together", () => {
         return [name, name.startsWith("up{") ? "1x30 0x30" : `${values.replace(/x\d+$/, "x30")} stale`];
       }),
     );
-    await whatFires(input, series, 40, { "NodeDown/critical": 3, "QuorumLost/critical": 1, "Watchdog/none": 1 });
+    await assertFiring(input, series, 40, { "NodeDown/critical": 3, "QuorumLost/critical": 1, "Watchdog/none": 1 });
   });
 });

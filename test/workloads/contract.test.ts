@@ -7,26 +7,26 @@ import { describe, test, type TestContext } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 import { hasReplicatedData, type WorkloadDefinition, workloads } from "@quorumkit/schema/internal/workloads.ts";
 import type { RegionStatus } from "../../node-runtime/regions/forms.ts";
-import { makeBackupFolder, restored, runProcess } from "../backups/restore-support.ts";
-import { askJson } from "../support/ask.ts";
-import { makePlace, type NodePlace, type SpawnedNode, spawnNode } from "../support/running-cluster.ts";
+import { createBackupFolder, expectRestore, runProcess } from "../backups/restore-support.ts";
+import { requestJson } from "../support/ask.ts";
+import { createNodeSetup, type NodeSetup, type SpawnedNode, spawnNode } from "../support/running-cluster.ts";
 import { until } from "../support/until.ts";
 import { type Client, type Item, items, type WorkloadFixture } from "./fixture.ts";
 
 const token = "the-admin-token-of-the-contract-tests";
 
 class TestNode {
-  readonly place: NodePlace;
+  readonly place: NodeSetup;
   #running: SpawnedNode | undefined;
 
-  private constructor(place: NodePlace) {
+  private constructor(place: NodeSetup) {
     this.place = place;
   }
 
   static async create(t: TestContext, workload?: WorkloadDefinition, fixture?: WorkloadFixture): Promise<TestNode> {
     const config = workload && { system: workload.system.name, [workload.name]: (await fixture?.setUp?.(t)) ?? {} };
     const common = { cluster: { name: "test" }, p2p: { enabled: false }, security: { admin_token: token } };
-    const node = new TestNode(await makePlace({ ...common, ...config }));
+    const node = new TestNode(await createNodeSetup({ ...common, ...config }));
     t.after(async () => {
       await node.stop("SIGTERM");
       await node.place.remove();
@@ -38,7 +38,7 @@ class TestNode {
   readonly client: Client = async (path, question) => {
     const request = { timeout: 60_000, headers: { authorization: `Bearer ${token}` }, ...question };
     for (let attempt = 1; ; attempt += 1) {
-      const response = await askJson(this.place.url + path, request);
+      const response = await requestJson(this.place.url + path, request);
       if ((response.body as { code?: unknown } | null)?.code !== "overloaded" || attempt === 20) return response;
       await delay(500);
     }
@@ -79,7 +79,7 @@ function defineContract(workload: WorkloadDefinition, fixture: WorkloadFixture):
   assert.ok(keyspace !== undefined, `${workload.name} does not declare the keyspace ${fixture.keyspace}`);
 
   test("a full and an incremental backup pass a drill and restore a wiped node", async (t) => {
-    const folder = await makeBackupFolder(t);
+    const folder = await createBackupFolder(t);
     const config = { backup: { ...folder.config["backup"], enabled: true, drill: { enabled: false } } };
     const node = await TestNode.create(t, workload, fixture);
     const { file, directory } = node.place;
@@ -106,7 +106,7 @@ function defineContract(workload: WorkloadDefinition, fixture: WorkloadFixture):
     await node.place.write(config);
     const drill = await runProcess("drill", "--config", file, "--no-report");
     assert.equal(drill.code, 0, drill.errors);
-    await restored("--config", file, "--backup-id", "latest");
+    await expectRestore("--config", file, "--backup-id", "latest");
     await node.start();
     assert.deepEqual(await readAll(fixture, node), keyspace.backup ? ["first", "second"] : []);
     await write(fixture, node, "third");

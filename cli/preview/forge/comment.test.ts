@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import { folderFor } from "../../../test/support/temporary.ts";
-import { accounts, type Job, startForge } from "../../../test/support/stand-ins/forge.ts";
+import { accounts, type JobOptions, startForge } from "../../../test/support/stand-ins/forge.ts";
 import { openForge } from "./index.ts";
 
 const names = ["github", "gitlab"] as const;
@@ -15,7 +15,7 @@ async function start(t: TestContext) {
   t.after(() => running[Symbol.asyncDispose]());
   const folder = folderFor(t);
   const clock = { time: 0, waits: [] as number[] };
-  const open = (name: (typeof names)[number], job?: Job, scope = "shop") =>
+  const open = (name: (typeof names)[number], job?: JobOptions, scope = "shop") =>
     openForge(name, scope, {
       env: running.job(name, folder, job),
       now: () => clock.time,
@@ -72,7 +72,7 @@ for (const name of names) {
     // The list is already stale when the older run receives it.
     forge.faults.push({
       call: /^GET .*(comments|notes)$/,
-      meanwhile: async () => {
+      beforeResponse: async () => {
         await newer.finish({ ...verdict, text: "newer" });
         clock.time += 10_000;
       },
@@ -90,7 +90,7 @@ for (const name of names) {
     forge.faults.push({ call: create, status: 502, saves: true });
     assert.equal((await job.begin()).written, true);
     // The comment is deleted between the list and the edit.
-    forge.faults.push({ call: edit, status: 404, meanwhile: () => void forge.comments.splice(0) });
+    forge.faults.push({ call: edit, status: 404, beforeResponse: () => void forge.comments.splice(0) });
     assert.equal((await job.finish(verdict)).written, true);
     assert.deepEqual(texts(), [verdict.text]);
     const busy = { status: 403, headers: { "retry-after": "5" } };
@@ -248,7 +248,7 @@ test("GitHub: a preview that fails between another one's read and write keeps th
   const { forge, open } = await start(t);
   forge.faults.push({
     call: /^GET .*statuses$/,
-    meanwhile: async () => {
+    beforeResponse: async () => {
       await open("github", {}, "orders").finish(red);
     },
   });

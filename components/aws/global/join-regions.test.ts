@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { after, test } from "node:test";
 import * as pulumi from "@pulumi/pulumi";
 import { readClusterArgs } from "@quorumkit/schema";
-import { valueOf } from "../../../test/engine/mocks.ts";
+import { resolveOutput } from "../../../test/engine/mocks.ts";
 import type { StackArgs } from "../../plan/stack-file/stack-file.ts";
 import { getRejection, run } from "../testing/pulumi-mocks.ts";
 import { checkAwsAccount } from "./account.ts";
@@ -101,7 +101,7 @@ test("derives buckets, replicas and records from the spec, without stack referen
     "machines.region of eu": "eu-west-1",
   });
   assertDependsOn("g-west", ["g-fixed"]);
-  assert.deepEqual(await valueOf(pulumi.output(result.backups["west"])), {
+  assert.deepEqual(await resolveOutput(pulumi.output(result.backups["west"])), {
     bucket: "orders-west",
     copy: "orders-west-copy",
     roleArn: "g-west-writer-role-arn",

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import * as pulumi from "@pulumi/pulumi";
-import { valueOf } from "../../../test/engine/mocks.ts";
+import { resolveOutput } from "../../../test/engine/mocks.ts";
 import { expectedTags, getRejection, run } from "../testing/pulumi-mocks.ts";
 import { RegionRecords, type RegionRecordsArgs } from "./region-records.ts";
 
@@ -41,7 +41,7 @@ test("standby: gives each record a health check that tests whether its region is
       healthCheckId: `r-${name}-check-id`,
     });
   }
-  assert.equal(await valueOf(result.address), "https://orders.example.com");
+  assert.equal(await resolveOutput(result.address), "https://orders.example.com");
 });
 
 test("the health check and the address keep the path of an endpoint", async () => {
@@ -49,7 +49,7 @@ test("the health check and the address keep the path of an endpoint", async () =
     regions: [{ ...west, endpoint: "https://west.example.com/orders/" }],
   });
   assert.equal(getResource("r-west-check").inputs["resourcePath"], "/orders/api/v1/regions/primary");
-  assert.equal(await valueOf(result.address), "https://orders.example.com/orders");
+  assert.equal(await resolveOutput(result.address), "https://orders.example.com/orders");
 });
 
 test("stretched: checks whether a region can serve reads, at the configured endpoint and interval", async () => {
@@ -70,7 +70,7 @@ test("stretched: checks whether a region can serve reads, at the configured endp
     failureThreshold: 1,
   });
   assert.equal(getResource("r-west-record").inputs["ttl"], 60);
-  assert.equal(await valueOf(result.address), "http://orders.example.com:8080");
+  assert.equal(await resolveOutput(result.address), "http://orders.example.com:8080");
 });
 
 test("protects a zone that it creates and enables accelerated recovery", async () => {
@@ -80,7 +80,7 @@ test("protects a zone that it creates and enables accelerated recovery", async (
     inputs: { name: "example.com", enableAcceleratedRecovery: true, tags: expectedTags },
   });
   assert.equal(getResource("r-west-record").inputs["zoneId"], "ZMADE");
-  assert.deepEqual(await valueOf(result.nameServers), ["ns.example.net"]);
+  assert.deepEqual(await resolveOutput(result.nameServers), ["ns.example.net"]);
 });
 
 test("reports invalid args with a fix", async () => {

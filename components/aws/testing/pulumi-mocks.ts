@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import * as pulumi from "@pulumi/pulumi";
 import type { RegisterResourceRequest } from "@pulumi/pulumi/proto/resource_pb.js";
-import { recordResources, type Registered } from "../../../test/engine/mocks.ts";
+import { recordResources, type RegisteredResource } from "../../../test/engine/mocks.ts";
 
 interface RecordedOptions {
   protect: boolean;
@@ -14,10 +14,10 @@ interface RecordedOptions {
 /** The resources that a program registered. */
 export interface ProgramRun<Result> {
   result: Result;
-  resources: Registered[];
+  resources: RegisteredResource[];
   /** `name type` of each resource, sorted. */
   list: string[];
-  getResource: (name: string) => Registered & RecordedOptions;
+  getResource: (name: string) => RegisteredResource & RecordedOptions;
   /** Returns the statements of a policy in a resource's inputs. */
   statements: (name: string, input?: string) => unknown[];
   /** Asserts that a resource is created after the others, and therefore deleted before them. */

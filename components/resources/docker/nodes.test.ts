@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { afterEach, beforeEach, describe, test } from "node:test";
 import * as pulumi from "@pulumi/pulumi";
 import { readClusterSpec } from "@quorumkit/schema";
-import { recordResources, valueOf, type Registered } from "../../../test/engine/mocks.ts";
+import { recordResources, resolveOutput, type RegisteredResource } from "../../../test/engine/mocks.ts";
 import { planCluster, type PlannedNode } from "../../plan/plan.ts";
 import type { PlannedService } from "../../plan/service.ts";
 import { createNodes, getServiceShape, type NodesChildren } from "./index.ts";
@@ -17,7 +17,7 @@ import {
   unwrapSecret,
 } from "./testing/fixtures.ts";
 
-let resources: Registered[];
+let resources: RegisteredResource[];
 
 afterEach(() => pulumi.runtime.disconnect());
 
@@ -77,7 +77,7 @@ describe("nodes", () => {
         };
       }),
     });
-    await Promise.all(made.nodes.map(({ ready }) => valueOf(ready.urn)));
+    await Promise.all(made.nodes.map(({ ready }) => resolveOutput(ready.urn)));
     return made;
   }
 

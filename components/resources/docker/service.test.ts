@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { afterEach, beforeEach, describe, test } from "node:test";
 import * as pulumi from "@pulumi/pulumi";
-import { recordResources, valueOf, type Registered } from "../../../test/engine/mocks.ts";
+import { recordResources, resolveOutput, type RegisteredResource } from "../../../test/engine/mocks.ts";
 import type { Override } from "../../plan/args/overrides.ts";
 import type { PlannedService, ServicePlan } from "../../plan/service.ts";
 import { createService, getServiceShape, type DockerChildName, type ServiceChildren } from "./index.ts";
@@ -16,7 +16,7 @@ import {
   unwrapSecret,
 } from "./testing/fixtures.ts";
 
-let resources: Registered[];
+let resources: RegisteredResource[];
 
 afterEach(() => pulumi.runtime.disconnect());
 
@@ -32,7 +32,7 @@ async function deployService(
   const job = createClusterContext(createPlan(planned), overrides);
   const provided = { "scrape-token": pulumi.secret("drawn") };
   const made = createService({ ...job, shape: getServiceShape(planned), service, provided, position: 1 });
-  await Promise.all([made.ready, made.container, ...made.files, ...made.volumes].map(({ urn }) => valueOf(urn)));
+  await Promise.all([made.ready, made.container, ...made.files, ...made.volumes].map(({ urn }) => resolveOutput(urn)));
   return made;
 }
 
@@ -65,7 +65,7 @@ describe("a host", () => {
 
   test("gets a cluster network with the requested subnet", async () => {
     const plan = pulumi.output<ServicePlan>({ cluster: "orders", services: [], subnet: "172.20.0.0/16" });
-    await valueOf(createClusterContext(plan).network.urn);
+    await resolveOutput(createClusterContext(plan).network.urn);
     const { labels, ...inputs } = getInputs(resources, "orders-network");
     assert.deepEqual(inputs, { name: "stack-orders", driver: "bridge", ipamConfigs: [{ subnet: "172.20.0.0/16" }] });
     assert.equal((labels as unknown[]).length, 2);

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { before, test } from "node:test";
 import * as pulumi from "@pulumi/pulumi";
-import { valueOf } from "../../../test/engine/mocks.ts";
+import { resolveOutput } from "../../../test/engine/mocks.ts";
 import { NodeProcess } from "./nodes.ts";
 import { RandomToken } from "./keys.ts";
 
@@ -21,8 +21,8 @@ before(() =>
 
 test("get reads a resource by id, with the known outputs", async () => {
   const token = RandomToken.get("known", "the-id", { token: "t0ken" });
-  assert.equal(await valueOf(token.id), "the-id");
-  assert.equal(await valueOf(token.token), "t0ken");
+  assert.equal(await resolveOutput(token.id), "the-id");
+  assert.equal(await resolveOutput(token.token), "t0ken");
   assert.equal(registered.get("known")?.id, "the-id");
   assert.equal(registered.get("known")?.type, "quorumkit:security:RandomToken");
 });

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import * as pulumi from "@pulumi/pulumi";
-import { valueOf } from "../../../test/engine/mocks.ts";
+import { resolveOutput } from "../../../test/engine/mocks.ts";
 import { ComposeCluster } from "./compose-cluster.ts";
 
 test("outputs are known with typical user mocks, which return the inputs", async () => {
@@ -9,7 +9,7 @@ test("outputs are known with typical user mocks, which return the inputs", async
   await pulumi.runtime.setMocks({ newResource, call: () => ({}) });
   const target = { kind: "compose" } as const;
   const cluster = new ComposeCluster("orders", { name: "orders", system: "coordinator", members: 3, target });
-  assert.equal(await valueOf(cluster.address), "http://127.0.0.1:80");
-  assert.equal(await valueOf(cluster.grafanaAddress), "http://127.0.0.1:3000");
+  assert.equal(await resolveOutput(cluster.address), "http://127.0.0.1:80");
+  assert.equal(await resolveOutput(cluster.grafanaAddress), "http://127.0.0.1:3000");
   await pulumi.runtime.disconnect();
 });

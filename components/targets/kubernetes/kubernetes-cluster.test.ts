@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { afterEach, beforeEach, describe, test } from "node:test";
 import * as kubernetes from "@pulumi/kubernetes";
 import * as pulumi from "@pulumi/pulumi";
-import { recordResources, valueOf, type Registered } from "../../../test/engine/mocks.ts";
+import { recordResources, resolveOutput, type RegisteredResource } from "../../../test/engine/mocks.ts";
 import { deriveCaKey, deriveSharedToken } from "../../plan/regions/keys.ts";
 import { KubernetesCluster, type KubernetesClusterArgs } from "./kubernetes-cluster.ts";
 import { planKubernetes, resolveObjects } from "./plan.ts";
@@ -10,7 +10,7 @@ import { planKubernetes, resolveObjects } from "./plan.ts";
 /** Pulumi's signature of a secret in serialized inputs. */
 const secretSignature = "4dabf18193072939515e22adb298388d";
 
-let resources: Registered[];
+let resources: RegisteredResource[];
 
 afterEach(() => pulumi.runtime.disconnect());
 
@@ -28,8 +28,8 @@ const args = {
 /** Creates a cluster and waits until all its resources are registered. */
 async function createCluster(more: Partial<KubernetesClusterArgs> = {}, opts?: pulumi.ComponentResourceOptions) {
   const cluster = new KubernetesCluster("orders", { ...args, ...more }, opts);
-  await valueOf(cluster.clusterId);
-  await valueOf(pulumi.all(Object.values(cluster.resources.objects).map(({ urn }) => urn)));
+  await resolveOutput(cluster.clusterId);
+  await resolveOutput(pulumi.all(Object.values(cluster.resources.objects).map(({ urn }) => urn)));
   return cluster;
 }
 
@@ -103,11 +103,11 @@ describe("created resources", () => {
 
   test("outputs the cluster's addresses", async () => {
     const cluster = await createCluster();
-    assert.equal(await valueOf(cluster.address), "https://192.0.2.1");
-    assert.equal(await valueOf(cluster.clusterAddress), "http://orders.orders.svc.cluster.local:8080");
-    assert.equal(await valueOf(cluster.namespace), "orders");
-    assert.deepEqual(await valueOf(cluster.nodeIds), ["orders-1", "orders-2", "orders-3"]);
-    assert.equal(await valueOf(cluster.grafanaPassword), "the-token");
+    assert.equal(await resolveOutput(cluster.address), "https://192.0.2.1");
+    assert.equal(await resolveOutput(cluster.clusterAddress), "http://orders.orders.svc.cluster.local:8080");
+    assert.equal(await resolveOutput(cluster.namespace), "orders");
+    assert.deepEqual(await resolveOutput(cluster.nodeIds), ["orders-1", "orders-2", "orders-3"]);
+    assert.equal(await resolveOutput(cluster.grafanaPassword), "the-token");
     assert.ok(cluster.resources.objects["nodes"] instanceof kubernetes.apps.v1.StatefulSet);
   });
 });
@@ -164,7 +164,7 @@ describe("as part of a larger program", () => {
     assert.ok(west !== undefined && east !== undefined);
     await createCluster({}, { provider: west });
     const other = new KubernetesCluster("eastern", { ...args, name: "eastern" }, { provider: east });
-    await valueOf(pulumi.all(Object.values(other.resources.objects).map(({ urn }) => urn)));
+    await resolveOutput(pulumi.all(Object.values(other.resources.objects).map(({ urn }) => urn)));
     // No additional provider is created.
     assert.equal(resources.filter(({ type }) => type === "pulumi:providers:kubernetes").length, 2);
     assert.equal((getInputs("eastern-nodes")["metadata"] as Record<string, unknown>)["namespace"], "eastern");
@@ -198,7 +198,7 @@ describe("as part of a larger program", () => {
     });
     const names = resources.map(({ name }) => name);
     assert.ok(!names.includes("orders-namespace") && !names.includes("orders-account"));
-    assert.equal(await valueOf(adopted.namespace), "team-a");
+    assert.equal(await resolveOutput(adopted.namespace), "team-a");
   });
 });
 
@@ -234,7 +234,7 @@ test("a region includes its witness, and values derived from the secret are secr
     backup: { enabled: true, storage: { type: "s3", bucket: "orders" } },
     regions: { mode: "standby", here: "west", secret: pulumi.secret(secret), list },
   });
-  await valueOf(pulumi.output(cluster.resources.witness?.ready.clusterId));
+  await resolveOutput(pulumi.output(cluster.resources.witness?.ready.clusterId));
   const source = { name: "orders", secret };
   const tokens = {
     "orders-token": "join-token",

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { homedir } from "node:os";
 import { afterEach, beforeEach, describe, test } from "node:test";
 import * as pulumi from "@pulumi/pulumi";
-import { recordResources, valueOf, type Registered } from "../../../test/engine/mocks.ts";
+import { recordResources, resolveOutput, type RegisteredResource } from "../../../test/engine/mocks.ts";
 import type { LocalClusterArgs } from "./spec.ts";
 import { LocalCluster } from "./local-cluster.ts";
 
@@ -11,7 +11,7 @@ const secretSignature = "4dabf18193072939515e22adb298388d";
 const adminToken = "t".repeat(40);
 const home = `${homedir()}/.local/state/quorumkit/project/stack/orders`;
 
-let resources: Registered[];
+let resources: RegisteredResource[];
 
 afterEach(() => pulumi.runtime.disconnect());
 
@@ -38,7 +38,7 @@ async function registered({ nodes, ...cluster }: LocalCluster): Promise<[string,
     ...processes,
     members,
   ];
-  await Promise.all([cluster, ...children].map((resource) => valueOf(resource.urn)));
+  await Promise.all([cluster, ...children].map((resource) => resolveOutput(resource.urn)));
   return resources.map(({ type, name }): [string, string] => [type, name]).toSorted();
 }
 
@@ -80,7 +80,7 @@ describe("three members", () => {
     ]);
     assert.deepEqual(getInputs("orders"), args);
     for (const child of [...cluster.nodes.processes, cluster.nodes.members]) {
-      assert.match(await valueOf(child.urn), /::quorumkit:local-cluster:LocalCluster\$/);
+      assert.match(await resolveOutput(child.urn), /::quorumkit:local-cluster:LocalCluster\$/);
     }
   });
 
@@ -151,7 +151,7 @@ describe("three members", () => {
     await registered(cluster);
     const { joinToken, ...inputs } = getInputs("orders-members");
     assert.ok(isSecret(joinToken));
-    const checksums = await valueOf(cluster.configChecksums);
+    const checksums = await resolveOutput(cluster.configChecksums);
     assert.equal(new Set(checksums).size, 3);
     assert.deepEqual(inputs, {
       cluster: "orders",
@@ -167,18 +167,18 @@ describe("three members", () => {
   test("have outputs for clients", async () => {
     const cluster = new LocalCluster("orders", { ...args, api: { port: 9000 } });
     const addresses = [9000, 9010, 9020].map((port) => `http://127.0.0.1:${port}`);
-    assert.deepEqual(await valueOf(cluster.addresses), addresses);
-    assert.equal(await valueOf(cluster.address), addresses[0]);
+    assert.deepEqual(await resolveOutput(cluster.addresses), addresses);
+    assert.equal(await resolveOutput(cluster.address), addresses[0]);
     assert.deepEqual(
-      await valueOf(cluster.statusPages),
+      await resolveOutput(cluster.statusPages),
       addresses.map((address) => `${address}/`),
     );
     assert.deepEqual(
-      await valueOf(cluster.metricsAddresses),
+      await resolveOutput(cluster.metricsAddresses),
       [9090, 9100, 9110].map((port) => `http://127.0.0.1:${port}/metrics`),
     );
-    assert.equal(await valueOf(cluster.tryIt), "curl -sS http://127.0.0.1:9000/api/health");
-    assert.deepEqual(await valueOf(cluster.nodeIds), ["orders-1", "orders-2", "orders-3"]);
+    assert.equal(await resolveOutput(cluster.tryIt), "curl -sS http://127.0.0.1:9000/api/health");
+    assert.deepEqual(await resolveOutput(cluster.nodeIds), ["orders-1", "orders-2", "orders-3"]);
     assert.equal(await pulumi.isSecret(cluster.addresses), false);
   });
 });
@@ -267,12 +267,12 @@ test("encrypts backups with a generated password and stores them in one shared f
     const { password_file, path } = getConfig(number)["backup"]?.["storage"] as Record<string, unknown>;
     assert.deepEqual([password_file, path], [`${home}/orders-${number}/backup-password`, `${home}/backups`]);
   }
-  assert.equal(await valueOf(cluster.backupPassword), "the-token");
+  assert.equal(await resolveOutput(cluster.backupPassword), "the-token");
   await restartRecording();
   const storage = { passwordFile: "/etc/orders/password", path: "/mnt/backups" };
   const own = new LocalCluster("orders", { ...args, backup: { enabled: true, storage } });
   await registered(own);
-  assert.equal(await valueOf(own.backupPassword), undefined);
+  assert.equal(await resolveOutput(own.backupPassword), undefined);
   const { password_file, path } = getConfig(2)["backup"]?.["storage"] as Record<string, unknown>;
   assert.deepEqual([password_file, path], [storage.passwordFile, storage.path]);
 });

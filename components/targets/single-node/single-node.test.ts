@@ -4,13 +4,13 @@ import { afterEach, beforeEach, describe, test } from "node:test";
 import * as pulumi from "@pulumi/pulumi";
 import type { SingleNodeArgs } from "./spec.ts";
 import { SingleNode } from "./single-node.ts";
-import { recordResources, valueOf, type Registered } from "../../../test/engine/mocks.ts";
+import { recordResources, resolveOutput, type RegisteredResource } from "../../../test/engine/mocks.ts";
 
 /** Pulumi's signature of a secret in serialized inputs. */
 const secretSignature = "4dabf18193072939515e22adb298388d";
 const token = "t".repeat(40);
 
-let resources: Registered[];
+let resources: RegisteredResource[];
 
 /** A resource whose outputs are unknown in a preview. */
 class UnknownResource extends pulumi.CustomResource {
@@ -34,7 +34,7 @@ const args: SingleNodeArgs = { name: "orders", system: "coordinator" };
 /** Waits until all children are registered. */
 async function registered(node: SingleNode): Promise<[string, string][]> {
   const children = Object.values(node.nodes) as pulumi.Resource[];
-  await Promise.all([node, ...children].map((resource) => valueOf(resource.urn)));
+  await Promise.all([node, ...children].map((resource) => resolveOutput(resource.urn)));
   return resources.map(({ type, name }) => [type, name]);
 }
 
@@ -77,7 +77,7 @@ describe("a process", () => {
     const node = new SingleNode("orders", { ...args, runtime: "/srv/runtime" });
     await registered(node);
     assert.equal(
-      await valueOf((node.nodes.process as pulumi.Resource).urn),
+      await resolveOutput((node.nodes.process as pulumi.Resource).urn),
       "urn:pulumi:stack::project::quorumkit:single-node:SingleNode$quorumkit:host:NodeProcess::orders-process",
     );
     assert.deepEqual(find("quorumkit:single-node:SingleNode"), { ...args, runtime: "/srv/runtime" });
@@ -85,12 +85,12 @@ describe("a process", () => {
 
   test("has outputs for clients", async () => {
     const node = new SingleNode("orders", { ...args, api: { port: 8090 } });
-    assert.equal(await valueOf(node.address), "http://127.0.0.1:8090");
-    assert.equal(await valueOf(node.metricsAddress), "http://127.0.0.1:9090/metrics");
-    assert.equal(await valueOf(node.statusPage), "http://127.0.0.1:8090/");
-    assert.equal(await valueOf(node.tryIt), "curl -sS http://127.0.0.1:8090/api/health");
-    assert.equal(await valueOf(node.nodeId), "orders-1");
-    assert.match(await valueOf(node.configChecksum), /^[0-9a-f]{64}$/);
+    assert.equal(await resolveOutput(node.address), "http://127.0.0.1:8090");
+    assert.equal(await resolveOutput(node.metricsAddress), "http://127.0.0.1:9090/metrics");
+    assert.equal(await resolveOutput(node.statusPage), "http://127.0.0.1:8090/");
+    assert.equal(await resolveOutput(node.tryIt), "curl -sS http://127.0.0.1:8090/api/health");
+    assert.equal(await resolveOutput(node.nodeId), "orders-1");
+    assert.match(await resolveOutput(node.configChecksum), /^[0-9a-f]{64}$/);
   });
 
   test("manages a model server if the spec places one beside it", async () => {
@@ -101,13 +101,13 @@ describe("a process", () => {
 
   test("has no status page or metrics if they are disabled", async () => {
     const node = new SingleNode("orders", { ...args, api: { statusPage: false }, monitoring: { enabled: false } });
-    assert.equal(await valueOf(node.statusPage), undefined);
-    assert.equal(await valueOf(node.metricsAddress), undefined);
+    assert.equal(await resolveOutput(node.statusPage), undefined);
+    assert.equal(await resolveOutput(node.metricsAddress), undefined);
   });
 
   test("keeps a data directory that the user chose", async () => {
     const node = new SingleNode("orders", { ...args, storage: { dataDir: "/srv/orders" } });
-    assert.equal(await valueOf(node.dataDirectory), "/srv/orders");
+    assert.equal(await resolveOutput(node.dataDirectory), "/srv/orders");
   });
 });
 
@@ -243,7 +243,7 @@ describe("a container", () => {
       ["quorumkit:single-node:SingleNode", "orders"],
     ]);
     for (const child of Object.values(node.nodes) as pulumi.Resource[]) {
-      assert.match(await valueOf(child.urn), /::quorumkit:single-node:SingleNode\$/);
+      assert.match(await resolveOutput(child.urn), /::quorumkit:single-node:SingleNode\$/);
     }
   });
 
@@ -296,7 +296,7 @@ describe("a container", () => {
     await registered(node);
     const { config } = find("quorumkit:host:NodeConfigFile") as { config: { api: { host: string } } };
     assert.equal(config.api.host, "0.0.0.0");
-    assert.equal(await valueOf(node.address), "http://127.0.0.1:8080");
+    assert.equal(await resolveOutput(node.address), "http://127.0.0.1:8080");
   });
 
   test("is replaced only if a restart is required", async () => {
@@ -356,8 +356,8 @@ describe("a systemd unit", () => {
       stopTimeout: "30s",
       keepData: true,
     });
-    assert.equal(await valueOf(node.address), "https://10.1.2.3:8443");
-    assert.equal(await valueOf(node.dataDirectory), "/var/lib/coordinator");
+    assert.equal(await resolveOutput(node.address), "https://10.1.2.3:8443");
+    assert.equal(await resolveOutput(node.dataDirectory), "/var/lib/coordinator");
   });
 });
 
@@ -377,7 +377,7 @@ for (const [runOn, resource, beside] of [
     const { password_file } = config["backup"]?.["storage"] as Record<string, unknown>;
     assert.equal(password_file, `${beside}/backup-password`);
     assert.equal(
-      await valueOf(node.backupPassword),
+      await resolveOutput(node.backupPassword),
       (files as { value: Record<string, unknown> }).value["backup-password"],
     );
   });

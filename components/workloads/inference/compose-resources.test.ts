@@ -2,12 +2,12 @@
 import assert from "node:assert/strict";
 import { afterEach, beforeEach, test } from "node:test";
 import * as pulumi from "@pulumi/pulumi";
-import { recordResources, valueOf, type Registered } from "../../../test/engine/mocks.ts";
+import { recordResources, resolveOutput, type RegisteredResource } from "../../../test/engine/mocks.ts";
 import { getInputs, getLabels } from "../../resources/docker/testing/fixtures.ts";
 import type { ComposeClusterArgs } from "../../targets/compose/spec.ts";
 import { ComposeCluster } from "../../targets/compose/compose-cluster.ts";
 
-let resources: Registered[];
+let resources: RegisteredResource[];
 
 afterEach(() => pulumi.runtime.disconnect());
 
@@ -32,7 +32,7 @@ async function createCluster(more: Partial<ComposeClusterArgs> = {}): Promise<Co
     ready,
     ...(modelServer === undefined ? [] : [modelServer.ready]),
   ]);
-  await Promise.all([members, ...last].map(({ urn }) => valueOf(urn)));
+  await Promise.all([members, ...last].map(({ urn }) => resolveOutput(urn)));
   return cluster;
 }
 
@@ -51,7 +51,7 @@ test("creates the children of a node and its model server", async () => {
   ]);
   const others = await recordResources();
   const coordinator = new ComposeCluster("orders", { ...args, name: "orders", system: "coordinator" });
-  await valueOf(coordinator.nodes.members.urn);
+  await resolveOutput(coordinator.nodes.members.urn);
   assert.ok(others.every(({ name }) => !name.includes("ollama") && !name.endsWith("-models")));
 });
 

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { test } from "node:test";
-import { testAuthority, writeCertificate } from "../../../test/support/certificates.ts";
-import { type MemberPlace, RunningCluster } from "../../../test/support/running-cluster.ts";
+import { createTestCa, writeCertificate } from "../../../test/support/certificates.ts";
+import { type MemberSetup, RunningCluster } from "../../../test/support/running-cluster.ts";
 import { until } from "../../cluster/testing/etcd-members.ts";
 
 interface Listed {
@@ -15,18 +15,18 @@ interface Task {
 }
 
 test("a non-voting gateway serves with three members, survives the loss of the leader, and leaves cleanly", async (t) => {
-  const running = await RunningCluster.make(t, 3);
+  const running = await RunningCluster.create(t, 3);
   const members = running.others();
   // As on Kubernetes, etcd requires a certificate from the cluster's CA.
-  const ca = await testAuthority();
-  const write = async ({ id, directory, write }: MemberPlace, node: Record<string, unknown>) => {
+  const ca = await createTestCa();
+  const write = async ({ id, directory, write }: MemberSetup, node: Record<string, unknown>) => {
     const folder = join(directory, "tls", id);
     const files = await writeCertificate(ca, folder, id, "127.0.0.1");
     const tls = { enabled: true, cert_file: files.certificate, key_file: files.key, ca_file: files.authority };
     await write({ p2p: { tls }, node: { id, ...node } });
   };
   for (const member of running.cluster.members) await write(member, {});
-  const place = await running.cluster.addPlace();
+  const place = await running.cluster.addSetup();
   const gateway = place.id;
   await write(place, { role: "gateway" });
 
@@ -36,45 +36,47 @@ test("a non-voting gateway serves with three members, survives the loss of the l
     reasons.join().includes("etcd does not answer yet"),
   );
   assert.equal(waiting.ready, false);
-  assert.equal((await running.ask(gateway, "/api/v1/startup")).status, 503);
+  assert.equal((await running.request(gateway, "/api/v1/startup")).status, 503);
   for (const id of members) running.launch(id);
   await running.ready();
-  assert.equal((await running.ask(gateway, "/api/v1/startup")).status, 200);
+  assert.equal((await running.request(gateway, "/api/v1/startup")).status, 200);
 
   // No node lists the gateway as a voter.
   for (const target of [gateway, "node-1"]) {
-    await running.voters(target, members);
+    await running.waitForVoters(target, members);
     await until(async () => {
-      const { nodes } = (await running.yes(target, "/api/v1/cluster/status")) as unknown as Listed;
+      const { nodes } = (await running.expectOk(target, "/api/v1/cluster/status")) as unknown as Listed;
       return nodes.some(({ id, role, status }) => id === gateway && role === "gateway" && status === "healthy");
     });
   }
 
   // A write through the gateway is readable through a member, and vice versa.
   const task = async (through: string, payload: unknown) =>
-    (await running.yes(through, "/api/v1/tasks", {
+    (await running.expectOk(through, "/api/v1/tasks", {
       method: "POST",
       body: { type: "test", payload },
     })) as unknown as Task;
   const submitted = await task(gateway, 1);
-  assert.equal((await running.yes("node-2", `/api/v1/tasks/${submitted.id}`))["status"], submitted.status);
+  assert.equal((await running.expectOk("node-2", `/api/v1/tasks/${submitted.id}`))["status"], submitted.status);
   const payload = '"payload":{"id": 9007199254740993, "__proto__": 1e400}';
   const sent = { method: "POST", headers: { "content-type": "application/json" }, body: `{"type":"odd",${payload}}` };
   const odd = (await (await fetch(`${place.url}/api/v1/tasks`, sent)).json()) as Task;
-  const read = await (await fetch(`${running.place("node-2").url}/api/v1/tasks/${odd.id}`)).text();
+  const read = await (await fetch(`${running.setup("node-2").url}/api/v1/tasks/${odd.id}`)).text();
   assert.ok(read.includes(payload), read);
   await running.put("node-3", "through-a-member", "a");
-  assert.equal((await running.yes(gateway, "/api/v1/kv/through-a-member"))["value"], "a");
+  assert.equal((await running.expectOk(gateway, "/api/v1/kv/through-a-member"))["value"], "a");
 
   // The leader's host fails, and the gateway continues with the other members.
   const leader = await running.leader();
   await running.kill(leader);
   const others = members.filter((id) => id !== leader);
   await until(async () => (await running.leader([gateway, ...others])) !== leader);
-  await until(async () => (await running.ask(gateway, "/api/v1/kv/after", { method: "PUT", body: 1 })).status === 200);
+  await until(
+    async () => (await running.request(gateway, "/api/v1/kv/after", { method: "PUT", body: 1 })).status === 200,
+  );
   await running.readiness(gateway, ({ ready }) => ready);
   const later = await task(gateway, 2);
-  assert.equal((await running.yes(others[0] ?? "", `/api/v1/tasks/${later.id}`))["status"], later.status);
+  assert.equal((await running.expectOk(others[0] ?? "", `/api/v1/tasks/${later.id}`))["status"], later.status);
 
   // Without a quorum the gateway rejects writes, and it recovers automatically with the quorum.
   const [second = ""] = others;
@@ -89,13 +91,13 @@ test("a non-voting gateway serves with three members, survives the loss of the l
   assert.equal(await running.stop(gateway), 0);
   const [target = ""] = members;
   await until(async () => {
-    const { nodes } = (await running.yes(target, "/api/v1/cluster/status")) as unknown as Listed;
+    const { nodes } = (await running.expectOk(target, "/api/v1/cluster/status")) as unknown as Listed;
     return !nodes.some(({ id }) => id === gateway);
   });
-  await running.voters(target, members);
+  await running.waitForVoters(target, members);
 });
 
 async function until503(running: RunningCluster, id: string) {
-  await until(async () => (await running.ask(id, "/api/v1/kv/none", { method: "PUT", body: 1 })).status === 503);
-  return running.refused(id, "/api/v1/kv/none", { method: "PUT", body: 1 });
+  await until(async () => (await running.request(id, "/api/v1/kv/none", { method: "PUT", body: 1 })).status === 503);
+  return running.expectError(id, "/api/v1/kv/none", { method: "PUT", body: 1 });
 }

@@ -7,7 +7,7 @@ interface Members {
 }
 
 async function memberIds(running: RunningCluster, through: string): Promise<Map<string, string>> {
-  const { members } = (await running.yes(through, "/api/v1/cluster/members")) as unknown as Members;
+  const { members } = (await running.expectOk(through, "/api/v1/cluster/members")) as unknown as Members;
   return new Map(members.map(({ node_id, member_id }) => [node_id, member_id]));
 }
 
@@ -20,15 +20,15 @@ test("a node that lost its volume rejoins as a new member with all data; if two 
 
   // The leader's host fails, so the others first elect a new leader.
   await running.kill(leader);
-  await running.place(leader).remove();
+  await running.setup(leader).remove();
   running.launch(leader);
   await running.ready([leader]);
-  await running.voters(other, running.others());
+  await running.waitForVoters(other, running.others());
   const after = await memberIds(running, other);
   assert.notEqual(after.get(leader), before.get(leader));
   assert.deepEqual([after.get(lost), after.get(other)], [before.get(lost), before.get(other)]);
-  assert.equal((await running.yes(leader, "/api/v1/kv/kept"))["value"], "before");
-  const { events } = (await running.yes(other, "/api/v1/cluster/events?type=member-data-lost")) as {
+  assert.equal((await running.expectOk(leader, "/api/v1/kv/kept"))["value"], "before");
+  const { events } = (await running.expectOk(other, "/api/v1/cluster/events?type=member-data-lost")) as {
     events: { node: string; member_id: string }[];
   };
   assert.deepEqual(
@@ -38,7 +38,7 @@ test("a node that lost its volume rejoins as a new member with all data; if two 
 
   // Two disks fail together. The remaining copy is not a quorum, so the membership must not change.
   await Promise.all([running.kill(lost), running.kill(other)]);
-  await Promise.all([running.place(lost).remove(), running.place(other).remove()]);
+  await Promise.all([running.setup(lost).remove(), running.setup(other).remove()]);
   running.launch(lost);
   running.launch(other);
   // The first attempts may time out, because only then does the survivor detect that it is alone.

@@ -20,8 +20,8 @@ test("a member that was removed while stopped stays out until it is admitted aga
   running.launch(gone, environment);
   await running.ready([gone]);
   await running.kill(gone);
-  await running.yes(other, "/api/v1/cluster/remove-node", { method: "POST", body: { node_id: gone } });
-  await running.voters(other, [leader, other].sort());
+  await running.expectOk(other, "/api/v1/cluster/remove-node", { method: "POST", body: { node_id: gone } });
+  await running.waitForVoters(other, [leader, other].sort());
   running.launch(gone, environment);
   const refused = await running.readiness(gone, ({ reasons }) => reasons.join().includes("was removed"));
   assert.equal(refused.ready, false);
@@ -30,8 +30,8 @@ test("a member that was removed while stopped stays out until it is admitted aga
   await admit();
   running.launch(gone, environment);
   await running.ready([gone]);
-  await running.voters(other, running.others());
-  assert.equal((await running.yes(gone, "/api/v1/kv/kept"))["value"], "before");
+  await running.waitForVoters(other, running.others());
+  assert.equal((await running.expectOk(gone, "/api/v1/kv/kept"))["value"], "before");
 });
 
 test("a member that was removed while stopped joins immediately if it is admitted before it starts", async (t) => {
@@ -39,10 +39,10 @@ test("a member that was removed while stopped joins immediately if it is admitte
   const leader = await running.leader();
   const [gone = "", other = ""] = running.others(leader);
   await running.kill(gone);
-  await running.yes(other, "/api/v1/cluster/remove-node", { method: "POST", body: { node_id: gone } });
+  await running.expectOk(other, "/api/v1/cluster/remove-node", { method: "POST", body: { node_id: gone } });
   const admissionFile = join(await temporaryDirectory(t), "admission.json");
   await writeFile(admissionFile, JSON.stringify({ admitted_at: new Date().toISOString() }));
   running.launch(gone, { QUORUMKIT_ADMISSION_FILE: admissionFile });
   await running.ready([gone]);
-  await running.voters(other, running.others());
+  await running.waitForVoters(other, running.others());
 });

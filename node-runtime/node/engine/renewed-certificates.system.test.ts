@@ -87,7 +87,7 @@ test("etcd and all its clients reload certificates that are renewed in place bef
   const now = Date.now();
   const ca = await createCa("renewals", now - 1_000, now + day);
   const directory = await mkdtemp(join(tmpdir(), "quorumkit-renewal-"));
-  const running = await RunningCluster.make(t, 3);
+  const running = await RunningCluster.create(t, 3);
   running.atEnd(() => rm(directory, { recursive: true, force: true }));
   const ends = Date.now() + firstValidity;
   const secrets = await startWithSecrets(running, directory, {
@@ -97,15 +97,15 @@ test("etcd and all its clients reload certificates that are renewed in place bef
   });
   const first = secrets.get("node-1");
   assert.ok(first !== undefined);
-  assert.equal(await getPresentedName(running.place("node-2").ports.client, first), "node-2-old");
+  assert.equal(await getPresentedName(running.setup("node-2").ports.client, first), "node-2-old");
 
   for (const [id, secret] of secrets) await secret.renew(`${id}-new`, Date.now() + day);
   for (const [id, secret] of secrets) {
-    const { client, peer } = running.place(id).ports;
+    const { client, peer } = running.setup(id).ports;
     // Nodes detect the change automatically, and etcd reads the files on each handshake.
     for (const port of [client, peer]) await until(async () => (await getPresentedName(port, secret)) === `${id}-new`);
     await until(async () => {
-      const text = await (await fetch(`${running.place(id).metricsUrl}/metrics`)).text();
+      const text = await (await fetch(`${running.setup(id).metricsUrl}/metrics`)).text();
       const end = /tls_certificate_expiry_timestamp_seconds\{use="p2p"\} (\d+)/.exec(text)?.[1];
       return Number(end) * 1000 > ends + 1_000;
     });
@@ -114,7 +114,7 @@ test("etcd and all its clients reload certificates that are renewed in place bef
   // From here on every handshake with an old certificate fails.
   await until(() => Date.now() > ends + 1_000, firstValidity + 20_000);
   for (const id of ["node-1", "node-2"]) {
-    const { members } = (await running.yes(id, "/api/v1/cluster/health")) as { members: { reachable: boolean }[] };
+    const { members } = (await running.expectOk(id, "/api/v1/cluster/health")) as { members: { reachable: boolean }[] };
     assert.deepEqual(
       members.map(({ reachable }) => reachable),
       [true, true, true],
@@ -126,7 +126,10 @@ test("etcd and all its clients reload certificates that are renewed in place bef
   await running.put("node-3", "after", 1);
   const leader = await running.leader();
   const [target = ""] = running.others(leader);
-  await running.yes(target, "/api/v1/cluster/transfer-leadership", { method: "POST", body: { target_node: target } });
+  await running.expectOk(target, "/api/v1/cluster/transfer-leadership", {
+    method: "POST",
+    body: { target_node: target },
+  });
   assert.equal(await running.leader(), target);
 });
 
@@ -135,7 +138,7 @@ test("replaces the CA on one node at a time while clients write", async (t) => {
   const [old, next] = await Promise.all(["old", "next"].map((name) => createCa(name, now - 1_000, now + day)));
   assert.ok(old !== undefined && next !== undefined);
   const directory = await mkdtemp(join(tmpdir(), "quorumkit-authority-"));
-  const running = await RunningCluster.make(t, 3);
+  const running = await RunningCluster.create(t, 3);
   running.atEnd(() => rm(directory, { recursive: true, force: true }));
   const secrets = await startWithSecrets(running, directory, {
     authority: old,
@@ -152,7 +155,7 @@ test("replaces the CA on one node at a time while clients write", async (t) => {
       const statuses: number[] = [];
       do {
         const id = ids[(written + statuses.length) % ids.length] ?? "";
-        statuses.push((await running.ask(id, `/api/v1/kv/key-${written}`, { method: "PUT", body: 1 })).status);
+        statuses.push((await running.request(id, `/api/v1/kv/key-${written}`, { method: "PUT", body: 1 })).status);
       } while (statuses.at(-1) !== 200 && statuses.length < 30);
       assert.equal(statuses.at(-1), 200, `write ${written}: ${statuses.join()}`);
       written += 1;
@@ -165,14 +168,14 @@ test("replaces the CA on one node at a time while clients write", async (t) => {
   }
   for (const id of running.others()) {
     await until(async () => {
-      const { body } = await running.ask(id, "/api/v1/ready");
+      const { body } = await running.request(id, "/api/v1/ready");
       return (body as { handing_over: string[] }).handing_over.length === 0;
     }, 60_000);
   }
-  for (const secret of secrets.values()) assert.ok(await getPresentedName(running.place("node-1").ports.peer, secret));
+  for (const secret of secrets.values()) assert.ok(await getPresentedName(running.setup("node-1").ports.peer, secret));
   const former = new MountedSecret(join(directory, "former"), old);
   await former.renew("former", now + day);
-  await assert.rejects(getPresentedName(running.place("node-1").ports.client, former));
+  await assert.rejects(getPresentedName(running.setup("node-1").ports.client, former));
   state.isWriting = false;
   await writing;
   t.diagnostic(`${written} writes meanwhile`);

@@ -1,5 +1,5 @@
 /** Formats the comparison as tables. */
-import { aimedRate, aims, failureRates, type InferenceReport, type TargetReport, withPictures } from "./inference.ts";
+import { aimedRate, aims, failureRates, type InferenceReport, type TargetReport, imageLoad } from "./inference.ts";
 import type { LoadResult, Quantiles } from "./load.ts";
 import { placementBackends } from "./placement.ts";
 
@@ -17,7 +17,7 @@ export function describeInference(report: InferenceReport): string {
     "chats without a stream, open loop, latency from the time that was meant (ms):",
     latencies(measured, "whole"),
     "",
-    `the same beside one chat a second with a picture of ${withPictures.megabytes} MB:`,
+    `the same beside one chat a second with a picture of ${imageLoad.megabytes} MB:`,
     latencies(measured, "besidePictures"),
     "",
     "streams of 20 tokens at 50 tokens/s, open loop (ms; a chunk's delay is from its write to its read):",

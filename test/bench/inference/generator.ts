@@ -3,21 +3,21 @@
  * sent on schedule even if earlier ones are pending, and latency is measured from the scheduled time, so a target that
  * stalls is charged for every request it delays.
  */
-import { Connection, type Ended } from "../connection.ts";
+import { Connection, type ExchangeResult } from "../connection.ts";
 import type { LoadRequest, LoadResult, Quantiles } from "./load.ts";
 
 const request = JSON.parse(process.argv[2] ?? "{}") as LoadRequest;
 const { ports, stream, seconds, warm, loop } = request;
 
 /** Per port. Further requests wait for a connection, and the wait counts as latency. */
-const mostConnections = 2_000;
+const maxConnections = 2_000;
 /** How long to wait for pending requests at the end, in ms. */
 const grace = 5_000;
 const conversations = 64;
 
 const result: LoadResult = {
   ...{ sent: 0, answered: 0, refused: {}, broken: 0, endedWithError: 0, cut: 0, unfinished: 0, perSecond: 0 },
-  ...{ latency: none(), firstToken: none(), chunk: none(), late: none() },
+  ...{ latency: emptyQuantiles(), firstToken: emptyQuantiles(), chunk: emptyQuantiles(), late: emptyQuantiles() },
 };
 const latencies: number[] = [];
 const firstTokens: number[] = [];
@@ -38,11 +38,11 @@ class Pool {
   use(work: (connection: Connection) => void): void {
     const idle = this.#idle.pop();
     if (idle !== undefined) work(idle);
-    else if (this.#all.size < mostConnections) work(this.#open());
+    else if (this.#all.size < maxConnections) work(this.#open());
     else this.#waiting.push(work);
   }
 
-  giveBack(connection: Connection): void {
+  release(connection: Connection): void {
     if (!this.#all.has(connection)) {
       const next = this.#waiting.shift();
       if (next !== undefined) next(this.#open());
@@ -70,17 +70,17 @@ class Pool {
 }
 
 const pools = ports.map((port) => new Pool(port));
-const messages = ports.map((port) => Array.from({ length: conversations }, (_, index) => message(port, index)));
+const messages = ports.map((port) => Array.from({ length: conversations }, (_, index) => buildRequest(port, index)));
 const begin = performance.now();
 const countFrom = begin + warm * 1_000;
 const end = countFrom + seconds * 1_000;
 let turn = 0;
-let open = 0;
+let inFlight = 0;
 let over = false;
-let answeredInTime = 0;
+let completedInTime = 0;
 let lastDone: (() => void) | undefined;
 
-function message(port: number, conversation: number): Buffer {
+function buildRequest(port: number, conversation: number): Buffer {
   const body = JSON.stringify({
     model: "mock",
     messages: [
@@ -95,19 +95,19 @@ function message(port: number, conversation: number): Buffer {
   );
 }
 
-/** @param meant the scheduled send time @param after called when the request has ended */
-function ask(meant: number, after?: () => void): void {
+/** @param scheduled the scheduled send time @param after called when the request has ended */
+function sendRequest(scheduled: number, after?: () => void): void {
   const position = turn % ports.length;
   const bytes = messages[position]?.[Math.floor(turn / ports.length) % conversations];
   const pool = pools[position];
   turn += 1;
   if (bytes === undefined || pool === undefined) return;
-  const counted = meant >= countFrom;
-  open += 1;
+  const counted = scheduled >= countFrom;
+  inFlight += 1;
   if (counted) result.sent += 1;
   pool.use((connection) => {
-    if (counted) lateness.push(performance.now() - meant);
-    const reader = stream ? new StreamReader(meant, counted) : undefined;
+    if (counted) lateness.push(performance.now() - scheduled);
+    const reader = stream ? new StreamReader(scheduled, counted) : undefined;
     connection.send(bytes, {
       ...(reader === undefined
         ? {}
@@ -118,17 +118,17 @@ function ask(meant: number, after?: () => void): void {
           }),
       ended: (ended) => {
         if (over) return;
-        pool.giveBack(connection);
-        open -= 1;
-        if (counted) count(ended, meant, reader);
+        pool.release(connection);
+        inFlight -= 1;
+        if (counted) count(ended, scheduled, reader);
         after?.();
-        if (open === 0) lastDone?.();
+        if (inFlight === 0) lastDone?.();
       },
     });
   });
 }
 
-function count({ status, how }: Ended, meant: number, reader: StreamReader | undefined): void {
+function count({ status, how }: ExchangeResult, scheduled: number, reader: StreamReader | undefined): void {
   const now = performance.now();
   if (how === "broken") result.broken += 1;
   else if (status !== 200) result.refused[status] = (result.refused[status] ?? 0) + 1;
@@ -136,8 +136,8 @@ function count({ status, how }: Ended, meant: number, reader: StreamReader | und
   else if (how === "cut" || reader?.done === false) result.cut += 1;
   else {
     result.answered += 1;
-    if (now <= end) answeredInTime += 1;
-    latencies.push(now - meant);
+    if (now <= end) completedInTime += 1;
+    latencies.push(now - scheduled);
   }
 }
 
@@ -145,13 +145,13 @@ function count({ status, how }: Ended, meant: number, reader: StreamReader | und
 class StreamReader {
   done = false;
   error = false;
-  readonly #meant: number;
+  readonly #scheduled: number;
   readonly #counted: boolean;
   #began = false;
   #rest = "";
 
-  constructor(meant: number, counted: boolean) {
-    this.#meant = meant;
+  constructor(scheduled: number, counted: boolean) {
+    this.#scheduled = scheduled;
     this.#counted = counted;
   }
 
@@ -163,7 +163,7 @@ class StreamReader {
     for (const found of text.matchAll(/ @(\d+)"/g)) {
       last = found.index + found[0].length;
       if (!this.#counted) continue;
-      if (!this.#began) firstTokens.push(performance.now() - this.#meant);
+      if (!this.#began) firstTokens.push(performance.now() - this.#scheduled);
       this.#began = true;
       chunkDelays.push((now - Number(found[1])) / 1e6);
     }
@@ -173,7 +173,7 @@ class StreamReader {
   }
 }
 
-function none(): Quantiles {
+function emptyQuantiles(): Quantiles {
   return { p50: 0, p99: 0, longest: 0 };
 }
 
@@ -191,14 +191,14 @@ if (loop.kind === "open") {
     const tick = (): void => {
       const now = performance.now();
       for (;;) {
-        const meant = begin + (next * 1_000) / rate;
-        if (meant >= end) {
+        const scheduled = begin + (next * 1_000) / rate;
+        if (scheduled >= end) {
           resolve();
           return;
         }
-        if (meant > now) break;
+        if (scheduled > now) break;
         next += 1;
-        ask(meant);
+        sendRequest(scheduled);
       }
       setTimeout(tick, 1);
     };
@@ -209,13 +209,13 @@ if (loop.kind === "open") {
     Array.from({ length: loop.clients }, async () => {
       while (performance.now() < end) {
         await new Promise<void>((resolve) => {
-          ask(performance.now(), resolve);
+          sendRequest(performance.now(), resolve);
         });
       }
     }),
   );
 }
-if (open > 0) {
+if (inFlight > 0) {
   await new Promise<void>((resolve) => {
     const timer = setTimeout(resolve, grace);
     lastDone = () => {
@@ -233,7 +233,7 @@ result.unfinished =
   result.endedWithError -
   result.cut -
   Object.values(result.refused).reduce((sum, number) => sum + number, 0);
-result.perSecond = Math.round(answeredInTime / seconds);
+result.perSecond = Math.round(completedInTime / seconds);
 result.latency = quantiles(latencies);
 result.firstToken = quantiles(firstTokens);
 result.chunk = quantiles(chunkDelays);

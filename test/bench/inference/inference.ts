@@ -9,7 +9,7 @@ import { promisify } from "node:util";
 import { startMockProcess, type MockProcess } from "../../support/mock-ollama/process.ts";
 import type { LoadRequest, LoadResult, Quantiles } from "./load.ts";
 import { measurePlacement } from "./placement.ts";
-import { cpuSeconds, familyRss, pinning, type Pinning } from "./processes.ts";
+import { cpuSeconds, readTreeRss, planPinning, type Pinning } from "./processes.ts";
 import { startTarget, targetNames, type Target, type TargetName } from "./targets.ts";
 
 /** Targets; the latencies apply at {@link aimedRate}. */
@@ -22,7 +22,7 @@ const streamRates = [10, 100] as const;
 export const failureRates = { whole: 50, streams: 20 } as const;
 
 /** Small chats per second, alongside one chat per second with an image of this size. */
-export const withPictures = { rate: 200, megabytes: 20 } as const;
+export const imageLoad = { rate: 200, megabytes: 20 } as const;
 
 /** The JIT compiler shares the proxy's core and is busy for about this long. */
 const warmSeconds = 30;
@@ -32,10 +32,10 @@ const clients = 64;
 const tokens = 20;
 const tokensPerSecond = 50;
 /** If fewer than this share of requests succeed, higher rates are skipped. */
-const keepsUp = 0.9;
+const minSuccessShare = 0.9;
 
 /** The result at one rate. `added` is the overhead over direct calls, or null for direct calls. */
-export interface AtRate {
+export interface RateResult {
   rate: number;
   result: LoadResult;
   added: { latency: Quantiles; firstToken: Quantiles; chunk: Quantiles } | null;
@@ -45,10 +45,10 @@ export interface TargetReport {
   name: TargetName;
   /** Why the target could not be measured, or null. */
   unavailable: string | null;
-  whole: AtRate[];
-  streams: AtRate[];
+  whole: RateResult[];
+  streams: RateResult[];
   /** Empty if the target cannot keep up even without images. */
-  besidePictures: AtRate[];
+  besidePictures: RateResult[];
   /** A closed loop; null for direct calls. */
   capacity: {
     perSecond: number;
@@ -74,7 +74,7 @@ export interface InferenceReport {
 
 const run = promisify(execFile);
 const generator = fileURLToPath(new URL("generator.ts", import.meta.url));
-const pictures = fileURLToPath(new URL("pictures.ts", import.meta.url));
+const imageGenerator = fileURLToPath(new URL("pictures.ts", import.meta.url));
 
 async function load(pins: Pinning, request: LoadRequest): Promise<LoadResult> {
   const [command, ...args] = [...pins.others, process.execPath, generator, JSON.stringify(request)];
@@ -89,7 +89,7 @@ export async function measureInference(
   seconds: number,
   only: readonly TargetName[] = targetNames,
 ): Promise<InferenceReport> {
-  const pins = pinning();
+  const pins = planPinning();
   const targets: TargetReport[] = [];
   let direct: TargetReport | undefined;
   for (const name of only) {
@@ -124,23 +124,23 @@ async function measureTarget(name: TargetName, conditions: Conditions): Promise<
   try {
     const target = await startTarget(name, [mock.port], { pins });
     try {
-      const start = await rssOf(target);
+      const start = await readTargetRss(target);
       await warmUp(pins, target, name === "quorumkit" ? warmSeconds : seconds);
-      report.whole = await atRates(rates, direct?.whole, conditions, { target, stream: false });
-      report.capacity = await middleOf(
-        () => capacityOf(pins, target, seconds),
+      report.whole = await measureAtRates(rates, direct?.whole, conditions, { target, stream: false });
+      report.capacity = await medianRound(
+        () => measureCapacity(pins, target, seconds),
         (capacity) => capacity?.perCoreSecond ?? 0,
       );
       await mock.set({ stamps: true, tokens, tokensPerSecond });
-      report.streams = await atRates(streamRates, direct?.streams, conditions, { target, stream: true });
-      report.rss = start === null ? null : { start, after: (await rssOf(target)) ?? 0, withP2p: null };
+      report.streams = await measureAtRates(streamRates, direct?.streams, conditions, { target, stream: true });
+      report.rss = start === null ? null : { start, after: (await readTargetRss(target)) ?? 0, withP2p: null };
       await mock.set({ stamps: false, tokens: 16, tokensPerSecond: 0 });
       if (report.whole.some(({ rate }) => rate === aimedRate))
-        report.besidePictures = await besidePictures(conditions, target);
+        report.besidePictures = await measureWithImages(conditions, target);
     } finally {
       await target.stop();
     }
-    report.failure = await failureOf(name, conditions);
+    report.failure = await measureFailover(name, conditions);
     if (name === "quorumkit" && report.rss !== null) report.rss.withP2p = await rssWithP2p(conditions, mock);
   } catch (error) {
     report.unavailable = error instanceof Error ? describeError(error) : String(error);
@@ -160,53 +160,53 @@ async function warmUp(pins: Pinning, { ports }: Target, seconds: number): Promis
   await load(pins, { ports, stream: false, seconds: Math.max(3, seconds), warm: 0, loop });
 }
 
-async function atRates(
+async function measureAtRates(
   wanted: readonly number[],
-  direct: readonly AtRate[] | undefined,
+  direct: readonly RateResult[] | undefined,
   { pins, seconds }: Conditions,
   { target, stream }: { target: Target; stream: boolean },
-): Promise<AtRate[]> {
-  const measured: AtRate[] = [];
+): Promise<RateResult[]> {
+  const measured: RateResult[] = [];
   for (const rate of wanted) {
     const round = () => load(pins, { ports: target.ports, stream, seconds, warm: 1, loop: { kind: "open", rate } });
-    const result = await (rate === aimedRate || rate === withPictures.rate
-      ? middleOf(round, ({ latency }) => latency.p99)
+    const result = await (rate === aimedRate || rate === imageLoad.rate
+      ? medianRound(round, ({ latency }) => latency.p99)
       : round());
-    const beside = direct?.find((other) => other.rate === rate)?.result;
-    measured.push({ rate, result, added: beside === undefined ? null : addedTo(beside, result) });
-    if (result.answered < keepsUp * result.sent || result.latency.p50 > 1_000 * seconds) break;
+    const baseline = direct?.find((other) => other.rate === rate)?.result;
+    measured.push({ rate, result, added: baseline === undefined ? null : computeOverhead(baseline, result) });
+    if (result.answered < minSuccessShare * result.sent || result.latency.p50 > 1_000 * seconds) break;
   }
   return measured;
 }
 
-async function middleOf<Result>(round: () => Promise<Result>, figure: (result: Result) => number): Promise<Result> {
+async function medianRound<Result>(round: () => Promise<Result>, metric: (result: Result) => number): Promise<Result> {
   const results: Result[] = [];
   while (results.length < rounds) results.push(await round());
-  return results.sort((left, right) => figure(left) - figure(right))[rounds >> 1] as Result;
+  return results.sort((left, right) => metric(left) - metric(right))[rounds >> 1] as Result;
 }
 
-async function besidePictures(conditions: Conditions, target: Target): Promise<AtRate[]> {
+async function measureWithImages(conditions: Conditions, target: Target): Promise<RateResult[]> {
   const { pins, seconds, direct } = conditions;
-  const words = [target.ports[0], rounds * (seconds + 2), withPictures.megabytes].map(String);
-  const [command = "", ...args] = [...pins.others, process.execPath, pictures, ...words];
-  const small = atRates([withPictures.rate], direct?.besidePictures, conditions, { target, stream: false });
+  const imageArgs = [target.ports[0], rounds * (seconds + 2), imageLoad.megabytes].map(String);
+  const [command = "", ...args] = [...pins.others, process.execPath, imageGenerator, ...imageArgs];
+  const small = measureAtRates([imageLoad.rate], direct?.besidePictures, conditions, { target, stream: false });
   return (await Promise.all([small, run(command, args)]))[0];
 }
 
-function addedTo(beside: LoadResult, result: LoadResult): NonNullable<AtRate["added"]> {
-  const less = (of: (load: LoadResult) => Quantiles): Quantiles => {
+function computeOverhead(baseline: LoadResult, result: LoadResult): NonNullable<RateResult["added"]> {
+  const subtract = (of: (load: LoadResult) => Quantiles): Quantiles => {
     const rest = (quantile: keyof Quantiles): number =>
-      Number((of(result)[quantile] - of(beside)[quantile]).toFixed(3));
+      Number((of(result)[quantile] - of(baseline)[quantile]).toFixed(3));
     return { p50: rest("p50"), p99: rest("p99"), longest: rest("longest") };
   };
   return {
-    latency: less(({ latency }) => latency),
-    firstToken: less(({ firstToken }) => firstToken),
-    chunk: less(({ chunk }) => chunk),
+    latency: subtract(({ latency }) => latency),
+    firstToken: subtract(({ firstToken }) => firstToken),
+    chunk: subtract(({ chunk }) => chunk),
   };
 }
 
-async function capacityOf(pins: Pinning, target: Target, seconds: number): Promise<TargetReport["capacity"]> {
+async function measureCapacity(pins: Pinning, target: Target, seconds: number): Promise<TargetReport["capacity"]> {
   const { pid, ports } = target;
   if (pid === undefined) return null;
   const before = await cpuSeconds(pid);
@@ -225,7 +225,7 @@ async function capacityOf(pins: Pinning, target: Target, seconds: number): Promi
   };
 }
 
-async function failureOf(name: TargetName, { pins, seconds }: Conditions): Promise<TargetReport["failure"]> {
+async function measureFailover(name: TargetName, { pins, seconds }: Conditions): Promise<TargetReport["failure"]> {
   const behaviour = { ...mockModel, stamps: true, tokens, tokensPerSecond, firstTokenMilliseconds: 20 };
   const mocks = await Promise.all([startMockProcess(behaviour, pins.others), startMockProcess(behaviour, pins.others)]);
   try {
@@ -254,12 +254,12 @@ async function rssWithP2p({ pins, seconds }: Conditions, mock: MockProcess): Pro
   const target = await startTarget("quorumkit", [mock.port], { pins, p2p: true });
   try {
     await warmUp(pins, target, seconds);
-    return await rssOf(target);
+    return await readTargetRss(target);
   } finally {
     await target.stop();
   }
 }
 
-async function rssOf({ pid }: Target): Promise<number | null> {
-  return pid === undefined ? null : familyRss(pid);
+async function readTargetRss({ pid }: Target): Promise<number | null> {
+  return pid === undefined ? null : readTreeRss(pid);
 }

@@ -9,10 +9,11 @@ const body = Buffer.from(JSON.stringify({ model: "mock", messages: [{ role: "use
 
 for (let second = 0; second < seconds; second += 1) {
   const next = delay(1_000);
-  const asked = request({ host: "127.0.0.1", port, method: "POST", path: "/v1/chat/completions" });
-  asked.setHeader("content-type", "application/json").end(body);
-  const [answer] = (await once(asked, "response")) as [IncomingMessage];
-  await answer.toArray();
-  if (answer.statusCode !== 200) throw new Error(`a chat with a picture was answered with ${answer.statusCode ?? 0}`);
+  const outgoing = request({ host: "127.0.0.1", port, method: "POST", path: "/v1/chat/completions" });
+  outgoing.setHeader("content-type", "application/json").end(body);
+  const [response] = (await once(outgoing, "response")) as [IncomingMessage];
+  await response.toArray();
+  if (response.statusCode !== 200)
+    throw new Error(`a chat with a picture was answered with ${response.statusCode ?? 0}`);
   await next;
 }

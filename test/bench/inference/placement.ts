@@ -11,10 +11,10 @@ export async function measurePlacement(): Promise<number> {
     undefined,
     ids.map((id) => ({ id, maxConcurrent: 1_000 })),
   );
-  const asked = request({ prefix: "p" });
+  const placementRequest = request({ prefix: "p" });
   const place = async (times: number): Promise<void> => {
     for (let each = 0; each < times; each += 1) {
-      (await scheduler.place(asked)).release({ kind: "answered", firstTokenMilliseconds: 10 });
+      (await scheduler.place(placementRequest)).release({ kind: "answered", firstTokenMilliseconds: 10 });
     }
   };
   await place(warmRounds);

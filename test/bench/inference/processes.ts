@@ -4,7 +4,7 @@ import { once } from "node:events";
 import { createWriteStream } from "node:fs";
 import { readFile } from "node:fs/promises";
 import { availableParallelism } from "node:os";
-import { childrenOf, rssOf } from "../measure.ts";
+import { getChildPids, readRssMegabytes } from "../measure.ts";
 
 /** Core assignment. Without taskset, or with one core, nothing is pinned. */
 export interface Pinning {
@@ -14,7 +14,7 @@ export interface Pinning {
   description: string;
 }
 
-export function pinning(): Pinning {
+export function planPinning(): Pinning {
   const cores = availableParallelism();
   if (cores < 2 || spawnSync("taskset", ["--version"]).status !== 0) {
     const description = `nothing is pinned (${cores} core${cores === 1 ? "" : "s"}, no taskset): the proxy, the model server and the load generator share the cores`;
@@ -63,14 +63,14 @@ export function startProgram(
 }
 
 /** Returns a process and all its descendants. */
-export async function familyOf(pid: number): Promise<number[]> {
-  const children = await childrenOf(pid).catch(() => []);
-  return [pid, ...(await Promise.all(children.map(familyOf))).flat()];
+export async function getProcessTree(pid: number): Promise<number[]> {
+  const children = await getChildPids(pid).catch(() => []);
+  return [pid, ...(await Promise.all(children.map(getProcessTree))).flat()];
 }
 
 /** Resident memory of a process and its children, in megabytes. */
-export async function familyRss(pid: number): Promise<number> {
-  const sizes = await Promise.all((await familyOf(pid)).map(rssOf));
+export async function readTreeRss(pid: number): Promise<number> {
+  const sizes = await Promise.all((await getProcessTree(pid)).map(readRssMegabytes));
   return sizes.reduce((sum, size) => sum + size, 0);
 }
 
@@ -79,7 +79,7 @@ const ticksPerSecond = 100;
 /** Returns the CPU time of a process and its children. */
 export async function cpuSeconds(pid: number): Promise<number> {
   const times = await Promise.all(
-    (await familyOf(pid)).map(async (member) => {
+    (await getProcessTree(pid)).map(async (member) => {
       const stat = await readFile(`/proc/${member}/stat`, "utf8").catch(() => "");
       // The program name may contain spaces.
       const fields = stat.slice(stat.lastIndexOf(")") + 2).split(" ");

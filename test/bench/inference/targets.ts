@@ -22,7 +22,7 @@ export interface Target {
   stop: () => Promise<void>;
 }
 
-interface Start {
+interface ProxyOptions {
   directory: string;
   port: number;
   upstreams: readonly number[];
@@ -30,14 +30,14 @@ interface Start {
   p2p: boolean;
 }
 
-interface Recipe {
-  command: (start: Start) => Promise<string[]>;
+interface ProxyLauncher {
+  command: (start: ProxyOptions) => Promise<string[]>;
   environment?: Readonly<Record<string, string>>;
   /** Path that responds with 200 once the proxy is ready. */
   ready: string;
 }
 
-const recipes: Readonly<Record<Exclude<TargetName, "direct">, Recipe>> = {
+const launchers: Readonly<Record<Exclude<TargetName, "direct">, ProxyLauncher>> = {
   nginx: {
     command: async ({ directory, port, upstreams }) => {
       await ensureDebianPackages(["nginx"]);
@@ -66,7 +66,7 @@ const recipes: Readonly<Record<Exclude<TargetName, "direct">, Recipe>> = {
 };
 
 /** In ms. LiteLLM is slow to load. */
-const startLimit = 180_000;
+const startTimeout = 180_000;
 
 /** Starts a target in front of model servers. */
 export async function startTarget(
@@ -77,19 +77,19 @@ export async function startTarget(
   if (name === "direct") {
     return { name, ports: [...upstreams], pid: undefined, stop: () => Promise.resolve() };
   }
-  const recipe = recipes[name];
+  const launcher = launchers[name];
   const directory = await mkdtemp(join(tmpdir(), `quorumkit-bench-${name}-`));
   const [port = 0] = await freePorts(1);
-  const command = await recipe.command({ directory, port, upstreams, p2p });
+  const command = await launcher.command({ directory, port, upstreams, p2p });
   const log = join(directory, "log");
-  const program = startProgram([...pins.proxy, ...command], { log, environment: recipe.environment ?? {} });
+  const program = startProgram([...pins.proxy, ...command], { log, environment: launcher.environment ?? {} });
   const stop = async (): Promise<void> => {
     await program.stop();
     await rm(directory, { recursive: true, force: true });
   };
   try {
-    const ready = until(`${name} answers (its log: ${log})`, startLimit, async () => {
-      return ((await answers(port, recipe.ready)) && (await chats(port))) || undefined;
+    const ready = until(`${name} answers (its log: ${log})`, startTimeout, async () => {
+      return ((await respondsOk(port, launcher.ready)) && (await servesChat(port))) || undefined;
     });
     const ended = program.ended.then((code) => {
       throw new Error(`${name} ended with ${code} before it answered; its log: ${log}`);
@@ -103,25 +103,25 @@ export async function startTarget(
   return { name, ports: [port], pid: program.process.pid, stop };
 }
 
-async function answers(port: number, path: string): Promise<boolean> {
-  const answer = await fetch(`http://127.0.0.1:${port}${path}`);
-  await answer.arrayBuffer();
-  return answer.ok;
+async function respondsOk(port: number, path: string): Promise<boolean> {
+  const response = await fetch(`http://127.0.0.1:${port}${path}`);
+  await response.arrayBuffer();
+  return response.ok;
 }
 
-async function chats(port: number): Promise<boolean> {
-  const answer = await fetch(`http://127.0.0.1:${port}/v1/chat/completions`, {
+async function servesChat(port: number): Promise<boolean> {
+  const response = await fetch(`http://127.0.0.1:${port}/v1/chat/completions`, {
     method: "POST",
     headers: { "content-type": "application/json" },
     body: JSON.stringify({ model: "mock", messages: [{ role: "user", content: "ready?" }] }),
   });
-  const text = await answer.text();
-  if (!answer.ok) throw new Error(`${answer.status} ${text.slice(0, 500)}`);
+  const text = await response.text();
+  if (!response.ok) throw new Error(`${response.status} ${text.slice(0, 500)}`);
   return true;
 }
 
 /** A typical setup for streaming: keep-alive, no buffering, and failed requests retried on another upstream. */
-function nginxConfig({ directory, port, upstreams }: Pick<Start, "directory" | "port" | "upstreams">): string {
+function nginxConfig({ directory, port, upstreams }: Pick<ProxyOptions, "directory" | "port" | "upstreams">): string {
   const temporary = ["client_body", "proxy", "fastcgi", "uwsgi", "scgi"]
     .map((kind) => `  ${kind}_temp_path ${directory}/${kind};`)
     .join("\n");
@@ -157,7 +157,7 @@ ${upstreams.map((upstream) => `    server 127.0.0.1:${upstream} max_fails=1 fail
 }
 
 function gatewayConfig(
-  start: Omit<Start, "directory"> & { directory: string; metrics: number; p2pPort: number },
+  start: Omit<ProxyOptions, "directory"> & { directory: string; metrics: number; p2pPort: number },
 ): Record<string, unknown> {
   return {
     system: "ollamamax",

@@ -10,7 +10,7 @@ export type Grouping = keyof typeof factors;
 export function ticks(minimum: number, maximum: number, count: number, grouping: Grouping): number[] {
   const rough = (maximum - minimum || 1) / count;
   const used = grouping === "clock" ? (rough > 30 ? "clock" : "decimal") : rough >= 1 ? grouping : "decimal";
-  const base = baseOf(rough, used);
+  const base = getBase(rough, used);
   const step = base * (factors[used].findLast((factor) => factor * base <= rough) ?? 1);
   const values: number[] = [];
   for (let index = Math.ceil(minimum / step - 1e-9); index * step <= maximum + step * 1e-9; index += 1) {
@@ -19,7 +19,7 @@ export function ticks(minimum: number, maximum: number, count: number, grouping:
   return values;
 }
 
-function baseOf(rough: number, grouping: Grouping): number {
+function getBase(rough: number, grouping: Grouping): number {
   if (grouping === "clock") return [86_400, 3_600].find((unit) => rough >= unit) ?? 60;
   const base = grouping === "binary" ? 2 : 10;
   return base ** Math.floor(Math.log(rough) / Math.log(base) + 1e-9);
@@ -33,6 +33,6 @@ export function timeTicks(start: number, end: number, count: number): number[] {
 }
 
 /** Formats a timestamp as a time of day. */
-export function clock(at: number): string {
+export function formatClock(at: number): string {
   return new Date(at * 1000).toISOString().slice(11, 19);
 }

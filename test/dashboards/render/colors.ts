@@ -14,7 +14,7 @@ const named: Readonly<Record<string, string>> = {
 const palette = ["#73bf69", "#fade2a", "#5794f2", "#ff9830", "#f2495c", "#b877d9", "#8ab8ff", "#ffa6b0", "#96d98d"];
 
 /** Resolves a Grafana color name. */
-export function colorNamed(name: string): string {
+export function resolveColor(name: string): string {
   return named[name] ?? name;
 }
 
@@ -23,7 +23,7 @@ export function seriesColor(position: number): string {
 }
 
 /** Returns a value's text and color according to its field's mappings and thresholds. */
-export function meaningOf(
+export function resolveDisplay(
   value: number,
   field: Pick<FieldConfig, "mappings" | "thresholds">,
 ): {
@@ -32,8 +32,8 @@ export function meaningOf(
 } {
   for (const mapping of field.mappings ?? []) {
     const found = (mapping.options as Record<string, { text?: string; color?: string } | undefined>)[String(value)];
-    if (found?.text !== undefined) return { text: found.text, color: colorNamed(found.color ?? "text") };
+    if (found?.text !== undefined) return { text: found.text, color: resolveColor(found.color ?? "text") };
   }
   const step = field.thresholds?.steps.findLast(({ value: from }) => from === null || value >= from);
-  return { color: colorNamed(step?.color ?? "text") };
+  return { color: resolveColor(step?.color ?? "text") };
 }

@@ -3,7 +3,7 @@ import type { Dashboard, Panel, RowPanel } from "@grafana/grafana-foundation-sdk
 import { listQueries, type ListedQuery } from "@quorumkit/dashboards";
 import type { RunningPrometheus, Series } from "../../support/prometheus.ts";
 
-export interface Shown {
+export interface TimeRange {
   start: Date;
   end: Date;
   /** Seconds between two points. */
@@ -11,54 +11,54 @@ export interface Shown {
 }
 
 /** A query's series, with their legend names. */
-export interface AnsweredQuery {
+export interface QueryResult {
   refId: string;
   series: (Series & { name: string })[];
 }
 
 /** A panel and its query results. */
-export interface AnsweredPanel {
+export interface PanelData {
   panel: Panel;
-  answers: AnsweredQuery[];
+  answers: QueryResult[];
 }
 
 /** A point in time that is marked in every time series panel. */
-export interface Marked {
+export interface Annotation {
   /** Seconds since the epoch. */
   at: number;
   color: string;
 }
 
 /** A dashboard with all of its data. */
-export interface AnsweredDashboard {
+export interface DashboardData {
   dashboard: Dashboard;
   rows: RowPanel[];
-  panels: AnsweredPanel[];
-  marks: Marked[];
-  shown: Shown;
+  panels: PanelData[];
+  marks: Annotation[];
+  shown: TimeRange;
   cluster: string;
 }
 
 /** Runs all queries of a dashboard. */
-export async function answer(
+export async function queryDashboard(
   dashboard: Dashboard,
   prometheus: Pick<RunningPrometheus, "query" | "queryRange">,
   cluster: string,
-  shown: Shown,
-): Promise<AnsweredDashboard> {
+  shown: TimeRange,
+): Promise<DashboardData> {
   const queries = listQueries(dashboard, { cluster, rateInterval: "20s" });
-  const ask = async ({ expression, instant }: ListedQuery): Promise<Series[]> => {
+  const runQuery = async ({ expression, instant }: ListedQuery): Promise<Series[]> => {
     if (!instant) return prometheus.queryRange(expression, shown.start, shown.end, shown.step);
     const samples = await prometheus.query(expression, shown.end);
     return samples.map(({ labels, at, value }) => ({ labels, values: [{ at, value }] }));
   };
   const all = dashboard.panels ?? [];
   const panels = await Promise.all(
-    all.filter(isPanel).map(async (panel): Promise<AnsweredPanel> => {
+    all.filter(isPanel).map(async (panel): Promise<PanelData> => {
       const own = queries.filter((query) => query.from === "panel" && query.panel === panel.id);
-      const answers = own.map(async (query, position): Promise<AnsweredQuery> => {
+      const answers = own.map(async (query, position): Promise<QueryResult> => {
         const legend = (panel.targets as unknown as { legendFormat?: string }[])[position]?.legendFormat ?? "";
-        const series = (await ask(query)).map((found) => ({ ...found, name: nameOf(legend, found.labels) }));
+        const series = (await runQuery(query)).map((found) => ({ ...found, name: formatLegend(legend, found.labels) }));
         return { refId: query.refId ?? "", series };
       });
       return { panel, answers: await Promise.all(answers) };
@@ -67,7 +67,7 @@ export async function answer(
   const marks = await Promise.all(
     queries
       .filter(({ from }) => from === "annotation")
-      .map(async (query) => marksOf(dashboard, query, await ask(query), shown)),
+      .map(async (query) => toAnnotations(dashboard, query, await runQuery(query), shown)),
   );
   return {
     dashboard,
@@ -83,17 +83,17 @@ function isPanel(panel: Panel | RowPanel): panel is Panel {
   return panel.type !== "row";
 }
 
-function nameOf(legend: string, labels: Readonly<Record<string, string>>): string {
+function formatLegend(legend: string, labels: Readonly<Record<string, string>>): string {
   return legend.replaceAll(/\{\{(\w+)\}\}/g, (_whole, label: string) => labels[label] ?? "");
 }
 
 /** Marks the times at which a value changes to 1, or the times that the values themselves specify. */
-function marksOf(
+function toAnnotations(
   { annotations }: Dashboard,
   { title }: ListedQuery,
   series: readonly Series[],
-  shown: Shown,
-): Marked[] {
+  shown: TimeRange,
+): Annotation[] {
   const annotation = annotations.list?.find(({ name }) => name === title);
   const color = annotation?.iconColor ?? "text";
   const valueIsTime = (annotation as { useValueForTime?: boolean } | undefined)?.useValueForTime === true;

@@ -7,16 +7,16 @@ import type { Dashboard } from "@quorumkit/dashboards";
 import { startBrowser } from "../../browser/browser.ts";
 import type { RunningPrometheus } from "../../support/prometheus.ts";
 import { ensureDebianPackages } from "../../support/toolchain.ts";
-import { answer, type Shown } from "./data.ts";
+import { queryDashboard, type TimeRange } from "./data.ts";
 import { page, pageWidth } from "./page.ts";
 
 const run = promisify(execFile);
 
-export interface Drawn {
+export interface DrawOptions {
   dashboards: readonly Dashboard[];
   prometheus: Pick<RunningPrometheus, "query" | "queryRange">;
   cluster: string;
-  shown: Shown;
+  shown: TimeRange;
 }
 
 /**
@@ -24,7 +24,7 @@ export interface Drawn {
  * @param done is called with each file and its size in bytes
  */
 export async function draw(
-  { dashboards, prometheus, cluster, shown }: Drawn,
+  { dashboards, prometheus, cluster, shown }: DrawOptions,
   folder: string,
   done: (file: string, bytes: number) => void,
 ): Promise<void> {
@@ -33,7 +33,7 @@ export async function draw(
   const browser = await startBrowser();
   try {
     for (const dashboard of dashboards) {
-      const html = page(await answer(dashboard, prometheus, cluster, shown));
+      const html = page(await queryDashboard(dashboard, prometheus, cluster, shown));
       const tab = await browser.newPage({ viewport: { width: pageWidth, height: 200 } });
       await tab.setContent(html);
       const name = (dashboard.uid ?? "").replace(/^quorumkit-[a-z]+-/, "");

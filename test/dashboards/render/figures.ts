@@ -2,8 +2,8 @@
 import { BigValueGraphMode, BigValueTextMode } from "@grafana/grafana-foundation-sdk/common";
 import { FieldColorModeId } from "@grafana/grafana-foundation-sdk/dashboard";
 import type { Options as StatOptions } from "@grafana/grafana-foundation-sdk/stat";
-import { colorNamed, meaningOf, seriesColor } from "./colors.ts";
-import type { AnsweredPanel } from "./data.ts";
+import { resolveColor, resolveDisplay, seriesColor } from "./colors.ts";
+import type { PanelData } from "./data.ts";
 import { format } from "./format.ts";
 import { escape } from "./text.ts";
 
@@ -12,7 +12,7 @@ interface Box {
   height: number;
 }
 
-interface Figure {
+interface StatValue {
   name: string;
   value: number;
   text: string;
@@ -21,10 +21,10 @@ interface Figure {
 }
 
 /** Renders a `stat` panel. */
-export function stat(answered: AnsweredPanel, box: Box): string {
-  const { graphMode, textMode } = answered.panel.options as StatOptions;
-  const figures = figuresOf(answered);
-  if (figures.length === 0) return nothing(answered);
+export function stat(data: PanelData, box: Box): string {
+  const { graphMode, textMode } = data.panel.options as StatOptions;
+  const figures = getStatValues(data);
+  if (figures.length === 0) return noData(data);
   const named = textMode === BigValueTextMode.Auto && figures.length > 1;
   const width = box.width / figures.length;
   const texts = figures.map(({ name, text }) => (textMode === BigValueTextMode.Name ? name : text));
@@ -40,13 +40,13 @@ export function stat(answered: AnsweredPanel, box: Box): string {
 }
 
 /** Renders a `gauge` panel. */
-export function gauge(answered: AnsweredPanel, { width, height }: Box): string {
-  const [figure] = figuresOf(answered);
-  if (figure === undefined) return nothing(answered);
-  const { min = 0, max = 1, thresholds } = answered.panel.fieldConfig?.defaults ?? {};
+export function gauge(data: PanelData, { width, height }: Box): string {
+  const [figure] = getStatValues(data);
+  if (figure === undefined) return noData(data);
+  const { min = 0, max = 1, thresholds } = data.panel.fieldConfig?.defaults ?? {};
   const radius = Math.min(width / 2 - 14, height - 34);
   const [cx, cy] = [width / 2, (height + radius) / 2 + 2];
-  const share = (value: number): number => Math.min(1, Math.max(0, (value - min) / (max - min)));
+  const fraction = (value: number): number => Math.min(1, Math.max(0, (value - min) / (max - min)));
   const arc = (from: number, to: number, r: number, color: string, thick: number): string => {
     const at = (part: number) =>
       `${(cx - r * Math.cos(Math.PI * part)).toFixed(1)} ${(cy - r * Math.sin(Math.PI * part)).toFixed(1)}`;
@@ -54,48 +54,48 @@ export function gauge(answered: AnsweredPanel, { width, height }: Box): string {
   };
   const steps = thresholds?.steps ?? [];
   const marks = steps.map(({ value, color }, index) =>
-    arc(share(value ?? min), share(steps[index + 1]?.value ?? max), radius + 7, colorNamed(color), 3),
+    arc(fraction(value ?? min), fraction(steps[index + 1]?.value ?? max), radius + 7, resolveColor(color), 3),
   );
   const thick = Math.max(10, radius * 0.28);
   const inner = radius - thick / 2 + 2;
   return (
     `<svg width="${width}" height="${height}">${arc(0, 1, inner, "#2c3037", thick)}` +
-    `${share(figure.value) > 0 ? arc(0, share(figure.value), inner, figure.color, thick) : ""}${marks.join("")}` +
+    `${fraction(figure.value) > 0 ? arc(0, fraction(figure.value), inner, figure.color, thick) : ""}${marks.join("")}` +
     `<text x="${cx}" y="${cy - 2}" text-anchor="middle" style="font-size:${Math.max(16, radius * 0.3).toFixed(0)}px;font-weight:600;fill:${figure.color}">${escape(figure.text)}</text></svg>`
   );
 }
 
 /** Renders a `bargauge` panel. */
-export function bars(answered: AnsweredPanel): string {
-  const field = answered.panel.fieldConfig?.defaults;
+export function bars(data: PanelData): string {
+  const field = data.panel.fieldConfig?.defaults;
   const byThreshold = field?.color?.mode === FieldColorModeId.Thresholds;
-  const figures = figuresOf(answered);
-  if (figures.length === 0) return nothing(answered);
+  const figures = getStatValues(data);
+  if (figures.length === 0) return noData(data);
   const low = field?.min ?? 0;
   const high = field?.max ?? (Math.max(...figures.map(({ value }) => value)) || 1);
   const rows = figures.map(({ name, value, text, color }, index) => {
-    const share = Math.min(1, Math.max(0, (value - low) / (high - low || 1)));
+    const fraction = Math.min(1, Math.max(0, (value - low) / (high - low || 1)));
     const shown = byThreshold ? color : seriesColor(index);
-    return `<div class="bar"><span>${escape(name)}</span><u><i style="width:${(share * 100).toFixed(1)}%;background:${shown}"></i></u><b style="color:${shown}">${escape(text)}</b></div>`;
+    return `<div class="bar"><span>${escape(name)}</span><u><i style="width:${(fraction * 100).toFixed(1)}%;background:${shown}"></i></u><b style="color:${shown}">${escape(text)}</b></div>`;
   });
   return `<div class="bars">${rows.join("")}</div>`;
 }
 
 /** Renders the placeholder for a panel without values. */
-export function nothing({ panel }: AnsweredPanel): string {
+export function noData({ panel }: PanelData): string {
   return `<div class="nothing">${escape(panel.fieldConfig?.defaults.noValue ?? "No data")}</div>`;
 }
 
-function figuresOf({ panel, answers }: AnsweredPanel): Figure[] {
+function getStatValues({ panel, answers }: PanelData): StatValue[] {
   const field = panel.fieldConfig?.defaults ?? {};
   const inOrder = answers.flatMap(({ series }) =>
     [...series].sort((a, b) => a.name.localeCompare(b.name, "en", { numeric: true })),
   );
-  return inOrder.flatMap(({ name, values }): Figure[] => {
+  return inOrder.flatMap(({ name, values }): StatValue[] => {
     const numbers = values.map(({ value }) => value).filter((value) => !Number.isNaN(value));
     const value = numbers.at(-1);
     if (value === undefined) return [];
-    const { text = format(value, field.unit ?? "none", field.decimals), color } = meaningOf(value, field);
+    const { text = format(value, field.unit ?? "none", field.decimals), color } = resolveDisplay(value, field);
     return [{ name, value, text, color, values: numbers }];
   });
 }

@@ -44,14 +44,14 @@ const scales: Readonly<Record<Unit, Scale>> = {
 export function format(value: number, unit: string, decimals?: number): string {
   if (Number.isNaN(value)) return "";
   if (!Number.isFinite(value)) return value > 0 ? "∞" : "-∞";
-  const { divisor, suffix } = stepOf(value, unit);
+  const { divisor, suffix } = getScaleStep(value, unit);
   const scaled = value / divisor;
-  const text = value === 0 ? "0" : trimmed(scaled, decimals ?? usualDecimals(scaled));
+  const text = value === 0 ? "0" : trimmed(scaled, decimals ?? defaultDecimals(scaled));
   return `${text}${value === 0 && unit === units.seconds ? " s" : suffix}`;
 }
 
 /** Returns the axis grouping for a unit. */
-export function groupingOf(unit: string): Grouping {
+export function getGrouping(unit: string): Grouping {
   if (unit === units.seconds) return "clock";
   return unit === units.bytes || unit === units.bytesPerSecond ? "binary" : "decimal";
 }
@@ -60,13 +60,13 @@ function isKnown(unit: string): boolean {
   return unit in scales;
 }
 
-function stepOf(value: number, unit: string): { divisor: number; suffix: string } {
+function getScaleStep(value: number, unit: string): { divisor: number; suffix: string } {
   const scale = isKnown(unit) ? scales[unit as Unit] : scales.none;
   const [, divisor = 1, suffix = ""] = scale.findLast(([from]) => Math.abs(value) >= from) ?? scale[0] ?? [];
   return { divisor, suffix };
 }
 
-function usualDecimals(value: number): number {
+function defaultDecimals(value: number): number {
   const size = Math.abs(value);
   if (size >= 100) return 0;
   return size >= 10 ? 1 : 2;

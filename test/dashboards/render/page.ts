@@ -1,7 +1,7 @@
 /** Renders a dashboard as an HTML page in Grafana's dark theme. */
 import type { GridPos } from "@grafana/grafana-foundation-sdk/dashboard";
-import { clock } from "./axis.ts";
-import type { AnsweredDashboard, AnsweredPanel } from "./data.ts";
+import { formatClock } from "./axis.ts";
+import type { DashboardData, PanelData } from "./data.ts";
 import { bars, gauge, stat } from "./figures.ts";
 import { states } from "./states.ts";
 import { table } from "./table.ts";
@@ -50,30 +50,30 @@ svg { display: block; } svg text { font-size: 11px; fill: #9fa3ab; } svg .grid {
 .nothing { height: calc(100% - ${titleHeight}px); display: flex; align-items: center; justify-content: center; color: #9fa3ab; font-size: 14px; }
 `;
 
-export function page(answered: AnsweredDashboard): string {
-  const { dashboard, rows, panels, shown, cluster } = answered;
+export function page(data: DashboardData): string {
+  const { dashboard, rows, panels, shown, cluster } = data;
   const grids = [...rows, ...panels.map(({ panel }) => panel)].map(
     ({ gridPos }) => gridPos ?? { x: 0, y: 0, w: 0, h: 0 },
   );
-  const height = Math.max(...grids.map(({ y, h }) => place({ x: 0, y: y + h, w: 1, h: 1 }).top)) + gap;
+  const height = Math.max(...grids.map(({ y, h }) => toPixels({ x: 0, y: y + h, w: 1, h: 1 }).top)) + gap;
   const headings = rows.map(({ title = "", gridPos }) =>
-    gridPos === undefined ? "" : `<h2 style="left:${gap}px;top:${place(gridPos).top}px">${escape(title)}</h2>`,
+    gridPos === undefined ? "" : `<h2 style="left:${gap}px;top:${toPixels(gridPos).top}px">${escape(title)}</h2>`,
   );
   const variables = [
     ["Data source", "Prometheus"],
     ["Cluster", cluster],
     ["Node", "All"],
   ].map(([name = "", value = ""]) => `<span><b>${name}</b>${escape(value)}</span>`);
-  const time = `${clock(shown.start.getTime() / 1000)} to ${clock(shown.end.getTime() / 1000)} UTC`;
+  const time = `${formatClock(shown.start.getTime() / 1000)} to ${formatClock(shown.end.getTime() / 1000)} UTC`;
   return `<!doctype html><html lang="en"><meta charset="utf-8"><style>${style}</style>
 <body style="height:${height}px"><header><h1>${escape(dashboard.title ?? "")}</h1>
 <div class="variables">${variables.join("")}<span class="time">${time}</span></div></header>
 ${headings.join("\n")}
-${panels.map((panel) => section(panel, answered)).join("\n")}</body></html>`;
+${panels.map((panel) => section(panel, data)).join("\n")}</body></html>`;
 }
 
-function section(panel: AnsweredPanel, { shown, marks }: AnsweredDashboard): string {
-  const { left, top, width, height } = place(panel.panel.gridPos ?? { x: 0, y: 0, w: 4, h: 4 });
+function section(panel: PanelData, { shown, marks }: DashboardData): string {
+  const { left, top, width, height } = toPixels(panel.panel.gridPos ?? { x: 0, y: 0, w: 4, h: 4 });
   const box = { width: width - 2 * padding - 2, height: height - titleHeight - padding - 2 };
   const draw = (): string => {
     switch (panel.panel.type) {
@@ -96,7 +96,7 @@ function section(panel: AnsweredPanel, { shown, marks }: AnsweredDashboard): str
   return `<section style="left:${left}px;top:${top}px;width:${width}px;height:${height}px"><h3>${escape(panel.panel.title ?? "")}</h3>${draw()}</section>`;
 }
 
-function place({ x, y, w, h }: GridPos): { left: number; top: number; width: number; height: number } {
+function toPixels({ x, y, w, h }: GridPos): { left: number; top: number; width: number; height: number } {
   const column = (pageWidth - gap) / 24;
   return {
     left: gap + Math.round(x * column),

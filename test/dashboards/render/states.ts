@@ -1,20 +1,20 @@
 /** State timelines: bands over time, colored by state. */
-import { clock, timeTicks } from "./axis.ts";
-import { meaningOf } from "./colors.ts";
-import type { AnsweredPanel, Shown } from "./data.ts";
-import { nothing } from "./figures.ts";
+import { formatClock, timeTicks } from "./axis.ts";
+import { resolveDisplay } from "./colors.ts";
+import type { PanelData, TimeRange } from "./data.ts";
+import { noData } from "./figures.ts";
 import { escape } from "./text.ts";
 
 const left = 76;
 const bottom = 22;
 
 /** Renders a `state-timeline` panel. */
-export function states(answered: AnsweredPanel, box: { width: number; height: number }, shown: Shown): string {
-  const field = answered.panel.fieldConfig?.defaults ?? {};
-  const series = answered.answers
-    .flatMap((answer) => answer.series)
+export function states(data: PanelData, box: { width: number; height: number }, shown: TimeRange): string {
+  const field = data.panel.fieldConfig?.defaults ?? {};
+  const series = data.answers
+    .flatMap((result) => result.series)
     .sort((a, b) => a.name.localeCompare(b.name, "en", { numeric: true }));
-  if (series.length === 0) return nothing(answered);
+  if (series.length === 0) return noData(data);
   const legendHeight = 20;
   const height = box.height - legendHeight;
   const [start, end] = [shown.start.getTime() / 1000, shown.end.getTime() / 1000];
@@ -24,7 +24,7 @@ export function states(answered: AnsweredPanel, box: { width: number; height: nu
   const bands = series.map(({ name, values }, row) => {
     const y = row * rowHeight + rowHeight * 0.1;
     const parts = runs(values, shown.step).map(({ from, to, value }) => {
-      const { text = String(value), color } = meaningOf(value, field);
+      const { text = String(value), color } = resolveDisplay(value, field);
       seen.set(text, color);
       const width = Math.max(1, x(to) - x(from));
       const label =
@@ -36,7 +36,7 @@ export function states(answered: AnsweredPanel, box: { width: number; height: nu
     return `<text x="${left - 8}" y="${(y + rowHeight * 0.4 + 4).toFixed(1)}" text-anchor="end">${escape(name)}</text>${parts.join("")}`;
   });
   const times = timeTicks(start, end, Math.floor(box.width / 90)).map(
-    (at) => `<text x="${x(at).toFixed(1)}" y="${height - 5}" text-anchor="middle">${clock(at)}</text>`,
+    (at) => `<text x="${x(at).toFixed(1)}" y="${height - 5}" text-anchor="middle">${formatClock(at)}</text>`,
   );
   const legend = [...seen].map(([text, color]) => `<span><i style="background:${color}"></i>${escape(text)}</span>`);
   return `<svg width="${box.width}" height="${height}">${[...bands, ...times].join("")}</svg><div class="states">${legend.join("")}</div>`;

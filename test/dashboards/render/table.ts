@@ -1,9 +1,9 @@
 /** One row per label set and one column per query, named and ordered by the panel's transformations. */
 import type { FieldConfig, Panel } from "@grafana/grafana-foundation-sdk/dashboard";
 import type { Options as TableOptions } from "@grafana/grafana-foundation-sdk/table";
-import { meaningOf } from "./colors.ts";
-import type { AnsweredPanel } from "./data.ts";
-import { nothing } from "./figures.ts";
+import { resolveDisplay } from "./colors.ts";
+import type { PanelData } from "./data.ts";
+import { noData } from "./figures.ts";
 import { format } from "./format.ts";
 import { escape } from "./text.ts";
 
@@ -16,20 +16,20 @@ interface Organize {
 type Line = Record<string, string | number>;
 
 /** Renders a `table` panel. */
-export function table(answered: AnsweredPanel, height: number): string {
-  const { panel, answers } = answered;
+export function table(data: PanelData, height: number): string {
+  const { panel, answers } = data;
   const organize = panel.transformations?.find(({ id }) => id === "organize")?.options as Organize;
   const lines = merge(answers);
-  if (lines.length === 0) return nothing(answered);
+  if (lines.length === 0) return noData(data);
   const columns = Object.entries(organize.indexByName)
     .sort(([, a], [, b]) => a - b)
     .map(([field]) => ({ field, title: organize.renameByName[field] ?? field }));
   const [sort] = (panel.options as TableOptions).sortBy ?? [];
   const sorted = columns.find(({ title }) => title === sort?.displayName)?.field;
   if (sorted !== undefined) lines.sort((a, b) => Number(b[sorted] ?? -1) - Number(a[sorted] ?? -1));
-  const room = Math.floor((height - 32) / 27);
-  const rows = lines.slice(0, room).map((line) => {
-    const cells = columns.map(({ field, title }) => cell(line[field], fieldOf(panel, title)));
+  const maxRows = Math.floor((height - 32) / 27);
+  const rows = lines.slice(0, maxRows).map((line) => {
+    const cells = columns.map(({ field, title }) => cell(line[field], getFieldConfig(panel, title)));
     return `<tr>${cells.join("")}</tr>`;
   });
   const numeric = new Set(columns.filter(({ field }) => field.startsWith("Value")).map(({ field }) => field));
@@ -39,7 +39,7 @@ export function table(answered: AnsweredPanel, height: number): string {
   return `<table class="data"><tr>${heads.join("")}</tr>${rows.join("")}</table>`;
 }
 
-function merge(answers: AnsweredPanel["answers"]): Line[] {
+function merge(answers: PanelData["answers"]): Line[] {
   const lines = new Map<string, Line>();
   for (const { refId, series } of answers) {
     const field = answers.length === 1 ? "Value" : `Value #${refId}`;
@@ -52,7 +52,7 @@ function merge(answers: AnsweredPanel["answers"]): Line[] {
   return [...lines.values()];
 }
 
-function fieldOf({ fieldConfig }: Panel, title: string): FieldConfig & { colored: boolean } {
+function getFieldConfig({ fieldConfig }: Panel, title: string): FieldConfig & { colored: boolean } {
   const properties = fieldConfig?.overrides.find(({ matcher }) => matcher.options === title)?.properties ?? [];
   const values = Object.fromEntries(properties.map(({ id, value }) => [id, value as unknown]));
   return { ...(values as FieldConfig), colored: "custom.cellOptions" in values };
@@ -60,6 +60,6 @@ function fieldOf({ fieldConfig }: Panel, title: string): FieldConfig & { colored
 
 function cell(value: string | number | undefined, field: FieldConfig & { colored: boolean }): string {
   if (typeof value !== "number") return `<td>${escape(value ?? "")}</td>`;
-  const { text = format(value, field.unit ?? "none", field.decimals), color } = meaningOf(value, field);
+  const { text = format(value, field.unit ?? "none", field.decimals), color } = resolveDisplay(value, field);
   return `<td class="number"${field.colored ? ` style="color:${color}"` : ""}>${escape(text)}</td>`;
 }

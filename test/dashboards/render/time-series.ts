@@ -1,10 +1,10 @@
 /** Lines and areas over time, with a legend below. */
 import { GraphThresholdsStyleMode, StackingMode } from "@grafana/grafana-foundation-sdk/common";
 import type { FieldConfig as GraphConfig } from "@grafana/grafana-foundation-sdk/timeseries";
-import { clock, ticks, timeTicks } from "./axis.ts";
-import { colorNamed, seriesColor } from "./colors.ts";
-import type { AnsweredPanel, Marked, Shown } from "./data.ts";
-import { format, groupingOf } from "./format.ts";
+import { formatClock, ticks, timeTicks } from "./axis.ts";
+import { resolveColor, seriesColor } from "./colors.ts";
+import type { PanelData, Annotation, TimeRange } from "./data.ts";
+import { format, getGrouping } from "./format.ts";
 import { escape } from "./text.ts";
 
 interface Line {
@@ -25,20 +25,20 @@ const margin = { left: 66, right: 12, top: 6, bottom: 20 };
 
 /** Renders a `timeseries` panel. */
 export function timeSeries(
-  { panel, answers }: AnsweredPanel,
+  { panel, answers }: PanelData,
   box: Box,
-  shown: Shown,
-  marks: readonly Marked[],
+  shown: TimeRange,
+  marks: readonly Annotation[],
 ): string {
   const { unit = "none", decimals } = panel.fieldConfig?.defaults ?? {};
-  const lines = linesOf(answers);
-  const legend = legendOf(lines, unit, decimals);
+  const lines = toLines(answers);
+  const legend = renderLegend(lines, unit, decimals);
   const count = Math.min(lines.length, legendLimit) + (lines.length > legendLimit ? 1 : 0);
   const chart = { width: box.width, height: box.height - (count + 1) * legendLine - 8 };
-  return `${chartOf(panel.fieldConfig?.defaults, lines, chart, shown, marks)}${legend}`;
+  return `${renderChart(panel.fieldConfig?.defaults, lines, chart, shown, marks)}${legend}`;
 }
 
-function linesOf(answers: AnsweredPanel["answers"]): Line[] {
+function toLines(answers: PanelData["answers"]): Line[] {
   return answers
     .flatMap(({ series }) => series)
     .filter(({ values }) => values.some(({ value }) => Number.isFinite(value)))
@@ -46,12 +46,12 @@ function linesOf(answers: AnsweredPanel["answers"]): Line[] {
     .map(({ name, values }, index) => ({ name, values, color: seriesColor(index) }));
 }
 
-function chartOf(
-  field: NonNullable<AnsweredPanel["panel"]["fieldConfig"]>["defaults"] | undefined,
+function renderChart(
+  field: NonNullable<PanelData["panel"]["fieldConfig"]>["defaults"] | undefined,
   lines: readonly Line[],
   { width, height }: Box,
-  shown: Shown,
-  marks: readonly Marked[],
+  shown: TimeRange,
+  marks: readonly Annotation[],
 ): string {
   const { unit = "none", min, max, thresholds } = field ?? {};
   const custom = (field?.custom ?? {}) as Partial<GraphConfig>;
@@ -64,7 +64,7 @@ function chartOf(
   const x = (at: number): number => margin.left + ((at - start) / (end - start)) * (width - margin.left - margin.right);
   const bottom = height - margin.bottom;
   const y = (value: number): number => bottom - ((value - low) / (high - low || 1)) * (bottom - margin.top);
-  const grid = ticks(low, high, Math.max(3, Math.floor(height / 42)), groupingOf(unit)).map(
+  const grid = ticks(low, high, Math.max(3, Math.floor(height / 42)), getGrouping(unit)).map(
     (value) =>
       `<line x1="${margin.left}" x2="${width - margin.right}" y1="${px(y(value))}" y2="${px(y(value))}" class="grid"/>` +
       `<text x="${margin.left - 7}" y="${px(y(value) + 4)}" text-anchor="end">${escape(format(value, unit, 3))}</text>`,
@@ -72,7 +72,7 @@ function chartOf(
   const times = timeTicks(start, end, Math.floor(width / 90)).map(
     (at) =>
       `<line x1="${px(x(at))}" x2="${px(x(at))}" y1="${margin.top}" y2="${px(bottom)}" class="grid"/>` +
-      `<text x="${px(x(at))}" y="${height - 5}" text-anchor="middle">${clock(at)}</text>`,
+      `<text x="${px(x(at))}" y="${height - 5}" text-anchor="middle">${formatClock(at)}</text>`,
   );
   const limits = (
     custom.thresholdsStyle?.mode === GraphThresholdsStyleMode.Dashed ? (thresholds?.steps ?? []) : []
@@ -80,13 +80,13 @@ function chartOf(
     value === null || value < low || value > high
       ? []
       : [
-          `<line x1="${margin.left}" x2="${width - margin.right}" y1="${px(y(value))}" y2="${px(y(value))}" stroke="${colorNamed(color)}" stroke-dasharray="8 6" stroke-width="1.2"/>`,
+          `<line x1="${margin.left}" x2="${width - margin.right}" y1="${px(y(value))}" y2="${px(y(value))}" stroke="${resolveColor(color)}" stroke-dasharray="8 6" stroke-width="1.2"/>`,
         ],
   );
   const marked = marks.map(
     ({ at, color }) =>
-      `<line x1="${px(x(at))}" x2="${px(x(at))}" y1="${margin.top}" y2="${px(bottom)}" stroke="${colorNamed(color)}" stroke-dasharray="3 3"/>` +
-      `<path d="M${px(x(at) - 4)} ${px(bottom + 6)}h8l-4-6z" fill="${colorNamed(color)}"/>`,
+      `<line x1="${px(x(at))}" x2="${px(x(at))}" y1="${margin.top}" y2="${px(bottom)}" stroke="${resolveColor(color)}" stroke-dasharray="3 3"/>` +
+      `<path d="M${px(x(at) - 4)} ${px(bottom + 6)}h8l-4-6z" fill="${resolveColor(color)}"/>`,
   );
   const fill = (custom.fillOpacity ?? 0) / 100;
   const paths = drawn.map((line, index) => {
@@ -96,7 +96,7 @@ function chartOf(
     return segments(points, shown.step)
       .map((segment) => {
         const path = segment.map(({ at, value }) => `${px(x(at))} ${px(y(value))}`).join("L");
-        const back = backOf(segment, under, ({ at, value }) => `${px(x(at))} ${px(y(value))}`, base, x);
+        const back = lowerEdge(segment, under, ({ at, value }) => `${px(x(at))} ${px(y(value))}`, base, x);
         return (
           `<path d="M${path}L${back}Z" fill="${line.color}" fill-opacity="${fill}"/>` +
           `<path d="M${path}" fill="none" stroke="${line.color}" stroke-width="${(custom.lineWidth ?? 1) * 0.8}" stroke-linejoin="round"/>`
@@ -123,7 +123,7 @@ function segments(points: Line["values"], step: number): Line["values"][] {
 }
 
 /** Returns the lower edge of an area from right to left: the line below it, or the baseline. */
-function backOf(
+function lowerEdge(
   segment: Line["values"],
   under: Line["values"] | undefined,
   at: (point: Line["values"][number]) => string,
@@ -148,7 +148,7 @@ function stack(lines: readonly Line[]): Line[] {
   }));
 }
 
-function legendOf(lines: readonly Line[], unit: string, decimals: number | undefined): string {
+function renderLegend(lines: readonly Line[], unit: string, decimals: number | undefined): string {
   const rows = lines.slice(0, legendLimit).map(({ name, color, values }) => {
     const numbers = values.map(({ value }) => value).filter(Number.isFinite);
     const mean = numbers.reduce((sum, value) => sum + value, 0) / numbers.length;

@@ -1,6 +1,6 @@
 /** The add-ons of every test cluster: DNS, metrics and a storage class. Their binaries are mounted from the host. */
 import { dirname } from "node:path";
-import type { Setting } from "./control-plane.ts";
+import type { ClusterContext } from "./control-plane.ts";
 import { podImage } from "./containerd.ts";
 
 const namespace = "kube-system";
@@ -9,7 +9,7 @@ const namespace = "kube-system";
 export const provisionerName = "quorumkit.test/shared-folder";
 
 /** Returns the add-on objects for `kubectl apply`. */
-export function addOnObjects(setting: Setting, workers: number): object[] {
+export function addOnObjects(setting: ClusterContext, workers: number): object[] {
   return [...storageObjects(), ...dnsObjects(setting, Math.min(2, workers)), ...metricsObjects(setting)];
 }
 
@@ -45,7 +45,7 @@ const corefile = `.:53 {
 }
 `;
 
-function dnsObjects({ addresses, programs }: Setting, replicas: number): object[] {
+function dnsObjects({ addresses, programs }: ClusterContext, replicas: number): object[] {
   const name = "coredns";
   const rules = [
     { apiGroups: [""], resources: ["endpoints", "services", "pods", "namespaces"], verbs: ["list", "watch"] },
@@ -73,7 +73,7 @@ function dnsObjects({ addresses, programs }: Setting, replicas: number): object[
   ];
 }
 
-function metricsObjects({ programs }: Setting): object[] {
+function metricsObjects({ programs }: ClusterContext): object[] {
   const name = "metrics-server";
   const rules = [
     { apiGroups: [""], resources: ["nodes/metrics"], verbs: ["get"] },

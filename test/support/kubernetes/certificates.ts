@@ -10,7 +10,7 @@ import type { Addresses } from "./network.ts";
 
 const algorithm = { name: "ECDSA", namedCurve: "P-256", hash: "SHA-256" } as const;
 
-interface Authority {
+interface Ca {
   certificate: x509.X509Certificate;
   keys: webcrypto.CryptoKeyPair;
 }
@@ -29,15 +29,15 @@ export interface Certificates {
 }
 
 /** Writes `<name>.crt` and `<name>.key` for the control plane and every worker, plus the CA and token signing keys. */
-export async function makeCertificates(
+export async function createCertificates(
   folder: string,
   addresses: Addresses,
   workers: readonly { name: string; address: string }[],
 ): Promise<Certificates> {
   mkdirSync(folder, { mode: 0o700, recursive: true });
-  const [authority, frontProxy] = await Promise.all([makeAuthority("kubernetes"), makeAuthority("front-proxy")]);
-  await writeAuthority(folder, "ca", authority);
-  await writeAuthority(folder, "front-proxy-ca", frontProxy);
+  const [ca, frontProxy] = await Promise.all([createCa("kubernetes"), createCa("front-proxy")]);
+  await writeCa(folder, "ca", ca);
+  await writeCa(folder, "front-proxy-ca", frontProxy);
   const subjects: Record<string, Subject> = {
     apiserver: { name: "kube-apiserver", hosts: apiHosts(addresses) },
     "apiserver-to-kubelet": { name: "kube-apiserver-kubelet-client", group: "system:masters" },
@@ -51,7 +51,7 @@ export async function makeCertificates(
     subjects[name] = { name: `system:node:${name}`, group: "system:nodes", hosts: [name, address] };
   }
   await Promise.all([
-    ...Object.entries(subjects).map(([name, subject]) => writeIssued(folder, name, authority, subject)),
+    ...Object.entries(subjects).map(([name, subject]) => writeIssued(folder, name, ca, subject)),
     writeIssued(folder, "front-proxy", frontProxy, { name: "front-proxy-client" }),
     writeTokenKeys(folder),
   ]);
@@ -59,16 +59,13 @@ export async function makeCertificates(
 }
 
 /** Returns a self-contained kubeconfig for a user with an issued certificate. */
-export function kubeconfigText(
-  server: string,
-  [authority, certificate, key]: readonly [string, string, string],
-): string {
+export function kubeconfigText(server: string, [ca, certificate, key]: readonly [string, string, string]): string {
   const encoded = (text: string) => Buffer.from(text).toString("base64");
   const name = "lab";
   const config = {
     apiVersion: "v1",
     kind: "Config",
-    clusters: [{ name, cluster: { server, "certificate-authority-data": encoded(authority) } }],
+    clusters: [{ name, cluster: { server, "certificate-authority-data": encoded(ca) } }],
     users: [{ name, user: { "client-certificate-data": encoded(certificate), "client-key-data": encoded(key) } }],
     contexts: [{ name, context: { cluster: name, user: name } }],
     "current-context": name,
@@ -86,8 +83,8 @@ function apiHosts(addresses: Addresses): string[] {
   return ["localhost", ...service, "127.0.0.1", addresses.apiService, addresses.controlPlane];
 }
 
-async function makeAuthority(name: string): Promise<Authority> {
-  const keys = await makeKeys();
+async function createCa(name: string): Promise<Ca> {
+  const keys = await generateKeys();
   const certificate = await x509.X509CertificateGenerator.createSelfSigned({
     ...validity(),
     name: [{ CN: [name] }],
@@ -102,8 +99,8 @@ async function makeAuthority(name: string): Promise<Authority> {
   return { certificate, keys };
 }
 
-async function writeIssued(folder: string, file: string, { certificate, keys }: Authority, subject: Subject) {
-  const own = await makeKeys();
+async function writeIssued(folder: string, file: string, { certificate, keys }: Ca, subject: Subject) {
+  const own = await generateKeys();
   const hosts = (subject.hosts ?? []).map((value) => ({ type: isIP(value) === 0 ? "dns" : "ip", value }) as const);
   const issued = await x509.X509CertificateGenerator.create({
     ...validity(),
@@ -122,13 +119,13 @@ async function writeIssued(folder: string, file: string, { certificate, keys }: 
   writePair(folder, file, issued.toString("pem"), await keyText(own.privateKey));
 }
 
-async function writeAuthority(folder: string, file: string, { certificate, keys }: Authority): Promise<void> {
+async function writeCa(folder: string, file: string, { certificate, keys }: Ca): Promise<void> {
   writePair(folder, file, certificate.toString("pem"), await keyText(keys.privateKey));
 }
 
 /** Writes the signing keys for service account tokens. */
 async function writeTokenKeys(folder: string): Promise<void> {
-  const key = await keyText((await makeKeys()).privateKey);
+  const key = await keyText((await generateKeys()).privateKey);
   const publicKey = createPublicKey(key).export({ type: "spki", format: "pem" });
   writeFileSync(join(folder, "tokens.key"), key, { mode: 0o600 });
   writeFileSync(join(folder, "tokens.pub"), publicKey);
@@ -147,7 +144,7 @@ function validity() {
   return { serialNumber: serial.toString("hex"), notBefore: new Date(now - day), notAfter: new Date(now + 30 * day) };
 }
 
-function makeKeys(): Promise<webcrypto.CryptoKeyPair> {
+function generateKeys(): Promise<webcrypto.CryptoKeyPair> {
   return webcrypto.subtle.generateKey(algorithm, true, ["sign", "verify"]);
 }
 

@@ -7,18 +7,18 @@ import { mkdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { KubeConfig } from "@kubernetes/client-node";
-import { attempt, run, type CommandOptions, type Ended } from "../command.ts";
+import { tryRun, run, type CommandOptions, type CommandResult } from "../command.ts";
 import { ensureDebianPackages } from "../toolchain.ts";
 import { until } from "../until.ts";
 import { addOnObjects } from "./add-ons.ts";
-import { type Addresses, addressesOf, connectHub, connectWorker, disconnect, linkPrefix, reserve } from "./network.ts";
-import { makeCertificates } from "./certificates.ts";
+import { type Addresses, getAddresses, connectHub, connectWorker, disconnect, linkPrefix, reserve } from "./network.ts";
+import { createCertificates } from "./certificates.ts";
 import { importImages, startContainerd } from "./containerd.ts";
-import { removeGroup, startFirewall, startKubelet, type WorkerPlace } from "./worker.ts";
-import { startControlPlane, type Setting } from "./control-plane.ts";
-import { copyStore, provideImageStore, startImages, type StartImage } from "./image-store.ts";
+import { removeCgroup, startFirewall, startKubelet, type WorkerSetup } from "./worker.ts";
+import { startControlPlane, type ClusterContext } from "./control-plane.ts";
+import { copyStore, provideImageStore, preloadedImages, type PreloadedImage } from "./image-store.ts";
 import { startLoadBalancers } from "./load-balancer.ts";
-import { Machine, tail } from "./machine.ts";
+import { SimulatedHost, tail } from "./machine.ts";
 import {
   provideCustomResources,
   provideKubernetes,
@@ -30,7 +30,7 @@ import { startProvisioner } from "./storage.ts";
 const debianPackages = ["containerd", "containernetworking-plugins", "iptables", "ipset", "conntrack", "iproute2"];
 
 /** How long nodes and add-ons may take to become ready, in ms. */
-const limit = 120_000;
+const timeout = 120_000;
 
 export interface KubernetesOptions {
   /** Workers, 1 to 9. Default: 3, in zones a, b and c. */
@@ -38,7 +38,7 @@ export interface KubernetesOptions {
   /** The index of its network, from 1. Default: the first free one. */
   index?: number;
   /** Images preloaded on all workers. Default: all that a quorumkit cluster may run. */
-  images?: readonly StartImage[];
+  images?: readonly PreloadedImage[];
   /** Third-party CRDs to install. Default: none. */
   customResources?: readonly CustomResources[];
   /**
@@ -60,34 +60,34 @@ export class Kubernetes {
   readonly kubeconfig: string;
   /** This host's address as seen from pods. */
   readonly hostAddress: string;
-  readonly controlPlane: Machine;
-  readonly workers: readonly WorkerPlace[];
-  readonly #setting: Setting;
+  readonly controlPlane: SimulatedHost;
+  readonly workers: readonly WorkerSetup[];
+  readonly #context: ClusterContext;
   readonly #stop: () => Promise<void>;
 
   constructor(
     index: number,
-    setting: Setting,
-    machines: { controlPlane: Machine; workers: readonly WorkerPlace[] },
+    context: ClusterContext,
+    machines: { controlPlane: SimulatedHost; workers: readonly WorkerSetup[] },
     stop: () => Promise<void>,
   ) {
     this.index = index;
-    this.kubeconfig = join(setting.folder, "kubeconfig-admin");
-    this.hostAddress = setting.addresses.host;
+    this.kubeconfig = join(context.folder, "kubeconfig-admin");
+    this.hostAddress = context.addresses.host;
     this.controlPlane = machines.controlPlane;
     this.workers = machines.workers;
-    this.#setting = setting;
+    this.#context = context;
     this.#stop = stop;
   }
 
   /** Runs kubectl as admin; it must succeed. @returns its stdout */
   kubectl(...args: readonly string[]): Promise<string> {
-    return run(this.#setting.programs.kubectl, ["--kubeconfig", this.kubeconfig, ...args]);
+    return run(this.#context.programs.kubectl, ["--kubeconfig", this.kubeconfig, ...args]);
   }
 
   /** Runs kubectl and returns the result for any exit code. */
-  tryKubectl(args: readonly string[], options?: CommandOptions): Promise<Ended> {
-    return attempt(this.#setting.programs.kubectl, ["--kubeconfig", this.kubeconfig, ...args], options);
+  tryKubectl(args: readonly string[], options?: CommandOptions): Promise<CommandResult> {
+    return tryRun(this.#context.programs.kubectl, ["--kubeconfig", this.kubeconfig, ...args], options);
   }
 
   /** Applies objects with server-side apply. */
@@ -99,11 +99,11 @@ export class Kubernetes {
   }
 
   /** Applies CRD files and waits until the CRDs are established. */
-  async define(files: readonly string[]): Promise<void> {
+  async applyCrds(files: readonly string[]): Promise<void> {
     if (files.length === 0) return;
     const all = files.flatMap((file) => ["--filename", file]);
     await this.kubectl("apply", "--server-side", "--force-conflicts", ...all);
-    await this.kubectl("wait", "--for=condition=Established", `--timeout=${limit / 1000}s`, ...all);
+    await this.kubectl("wait", "--for=condition=Established", `--timeout=${timeout / 1000}s`, ...all);
   }
 
   /** Imports `docker save` archives on all running workers. */
@@ -125,14 +125,14 @@ export class Kubernetes {
   /** Restarts a worker after a power loss. */
   async restorePower(name: string): Promise<void> {
     const worker = this.#worker(name);
-    await removeGroup(worker.group);
-    await startMachine(this, worker, this.#setting.addresses);
-    await runContainerd(worker, this.#setting.addresses);
-    startKubelet(worker, this.#setting);
-    startFirewall(worker, this.#setting);
+    await removeCgroup(worker.group);
+    await startWorkerHost(this, worker, this.#context.addresses);
+    await runContainerd(worker, this.#context.addresses);
+    startKubelet(worker, this.#context);
+    startFirewall(worker, this.#context);
   }
 
-  #worker(name: string): WorkerPlace {
+  #worker(name: string): WorkerSetup {
     const worker = this.workers.find(({ machine }) => machine.name === name);
     if (worker === undefined) throw new Error(`there is no worker ${name}`);
     return worker;
@@ -147,17 +147,17 @@ export class Kubernetes {
 /** Starts a cluster and waits until its nodes are ready and the add-ons are available. */
 export async function startKubernetes(options: KubernetesOptions = {}): Promise<Kubernetes> {
   if (process.getuid?.() !== 0) throw new Error("a test cluster of Kubernetes needs root: use sudo");
-  const { nodes = 3, images = startImages, customResources = [], checksPolicies = false, signal } = options;
+  const { nodes = 3, images = preloadedImages, customResources = [], checksPolicies = false, signal } = options;
   await ensureDebianPackages(debianPackages);
   const programs = await provideKubernetes();
   const definitions = await provideCustomResources(customResources);
   const { index, release } = await reserve(options.index);
-  const addresses = addressesOf(index);
+  const addresses = getAddresses(index);
   const folder = join(tmpdir(), `quorumkit-kubernetes-${index}`);
   const group = `/${linkPrefix}${index}`;
-  const machine = (name: string) => new Machine(name, join(folder, name));
+  const machine = (name: string) => new SimulatedHost(name, join(folder, name));
   const controlPlane = machine("control-plane");
-  const workers: WorkerPlace[] = Array.from({ length: nodes }, (_, at) => ({
+  const workers: WorkerSetup[] = Array.from({ length: nodes }, (_, at) => ({
     machine: machine(`worker-${at + 1}`),
     ordinal: at + 1,
     zone: "abc"[at % 3] ?? "a",
@@ -167,7 +167,7 @@ export async function startKubernetes(options: KubernetesOptions = {}): Promise<
   const controllers: Controller[] = [];
   const clear = async () => {
     await disconnect(addresses);
-    await removeGroup(group);
+    await removeCgroup(group);
     rmSync(folder, { recursive: true, force: true });
   };
   const stop = async () => {
@@ -180,11 +180,14 @@ export async function startKubernetes(options: KubernetesOptions = {}): Promise<
     // Remove leftovers of a killed test.
     await clear();
     mkdirSync(folder, { mode: 0o700 });
-    const places = workers.map(({ ordinal, machine: { name } }) => ({ name, address: addresses.worker(ordinal) }));
-    const certificates = await makeCertificates(join(folder, "certificates"), addresses, places);
-    const setting: Setting = { folder, addresses, certificates, programs, checksPolicies };
-    const kubernetes = new Kubernetes(index, setting, { controlPlane, workers }, stop);
-    const up = bringUp(kubernetes, setting, images, controllers).then(() => kubernetes.define(definitions));
+    const workerAddresses = workers.map(({ ordinal, machine: { name } }) => ({
+      name,
+      address: addresses.worker(ordinal),
+    }));
+    const certificates = await createCertificates(join(folder, "certificates"), addresses, workerAddresses);
+    const context: ClusterContext = { folder, addresses, certificates, programs, checksPolicies };
+    const kubernetes = new Kubernetes(index, context, { controlPlane, workers }, stop);
+    const up = bringUp(kubernetes, context, images, controllers).then(() => kubernetes.applyCrds(definitions));
     await (signal === undefined ? up : Promise.race([up, aborted(signal)]));
     return kubernetes;
   } catch (error) {
@@ -195,30 +198,34 @@ export async function startKubernetes(options: KubernetesOptions = {}): Promise<
 
 async function bringUp(
   kubernetes: Kubernetes,
-  setting: Setting,
-  images: readonly StartImage[],
+  context: ClusterContext,
+  images: readonly PreloadedImage[],
   controllers: Controller[],
 ): Promise<void> {
-  const { addresses, folder } = setting;
+  const { addresses, folder } = context;
   const { controlPlane, workers } = kubernetes;
   await controlPlane.start();
   await connectHub(controlPlane, addresses);
-  await Promise.all(workers.map((worker) => startMachine(kubernetes, worker, addresses)));
-  await Promise.all([startControlPlane(controlPlane, setting), prepareWorkers(workers, setting, images)]);
-  for (const worker of workers) startKubelet(worker, setting);
+  await Promise.all(workers.map((worker) => startWorkerHost(kubernetes, worker, addresses)));
+  await Promise.all([startControlPlane(controlPlane, context), prepareWorkers(workers, context, images)]);
+  for (const worker of workers) startKubelet(worker, context);
   const config = new KubeConfig();
   config.loadFromFile(kubernetes.kubeconfig);
   controllers.push(
     startProvisioner(config, join(folder, "volumes")),
     startLoadBalancers(config, { addresses, controlPlane, workers }),
   );
-  await kubernetes.apply(addOnObjects(setting, workers.length));
-  await nodesAreKnown(kubernetes);
-  for (const worker of workers) startFirewall(worker, setting);
-  await addOnsAnswer(kubernetes);
+  await kubernetes.apply(addOnObjects(context, workers.length));
+  await waitForNodes(kubernetes);
+  for (const worker of workers) startFirewall(worker, context);
+  await waitForAddOns(kubernetes);
 }
 
-async function startMachine({ controlPlane, workers }: Kubernetes, { machine, ordinal }: WorkerPlace, to: Addresses) {
+async function startWorkerHost(
+  { controlPlane, workers }: Kubernetes,
+  { machine, ordinal }: WorkerSetup,
+  to: Addresses,
+) {
   await machine.start();
   await connectWorker({ hub: controlPlane, worker: machine, ordinal, workers: workers.length }, to);
 }
@@ -229,9 +236,9 @@ async function aborted(signal: AbortSignal): Promise<never> {
 }
 
 async function prepareWorkers(
-  workers: readonly WorkerPlace[],
-  { addresses, programs }: Setting,
-  images: readonly StartImage[],
+  workers: readonly WorkerSetup[],
+  { addresses, programs }: ClusterContext,
+  images: readonly PreloadedImage[],
 ): Promise<void> {
   const store = await provideImageStore(images, programs.pod);
   await Promise.all(
@@ -242,25 +249,25 @@ async function prepareWorkers(
   );
 }
 
-function containerdData({ machine }: WorkerPlace): string {
+function containerdData({ machine }: WorkerSetup): string {
   return join(machine.folder, "containerd");
 }
 
-function runContainerd(worker: WorkerPlace, addresses: Addresses): Promise<void> {
-  return startContainerd(worker.machine, { data: containerdData(worker), pods: addresses.podsOf(worker.ordinal) });
+function runContainerd(worker: WorkerSetup, addresses: Addresses): Promise<void> {
+  return startContainerd(worker.machine, { data: containerdData(worker), pods: addresses.podCidr(worker.ordinal) });
 }
 
-async function nodesAreKnown(kubernetes: Kubernetes): Promise<void> {
+async function waitForNodes(kubernetes: Kubernetes): Promise<void> {
   const count = kubernetes.workers.length;
-  await until(`${count} nodes are known`, limit, async () => {
+  await until(`${count} nodes are known`, timeout, async () => {
     const names = await kubernetes.kubectl("get", "nodes", "--output", "name");
     return names.split("\n").filter(Boolean).length === count || undefined;
   });
 }
 
-async function addOnsAnswer(kubernetes: Kubernetes): Promise<void> {
+async function waitForAddOns(kubernetes: Kubernetes): Promise<void> {
   const wait = (condition: string, ...what: string[]) =>
-    kubernetes.kubectl("wait", `--for=condition=${condition}`, `--timeout=${limit / 1000}s`, ...what);
+    kubernetes.kubectl("wait", `--for=condition=${condition}`, `--timeout=${timeout / 1000}s`, ...what);
   try {
     await Promise.all([
       wait("Ready", "nodes", "--all"),

@@ -4,7 +4,7 @@ import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
 import { run } from "../command.ts";
 import { until } from "../until.ts";
-import { type Machine, tail } from "./machine.ts";
+import { type SimulatedHost, tail } from "./machine.ts";
 
 /** The image of toolchain/testing/go/pod: the sandbox (pause) image of every pod, which tests can also run directly. */
 export const podImage = "docker.io/quorumkit-test/pod:1";
@@ -37,7 +37,7 @@ export async function writeProgramImage(folder: string, name: string, program: s
 }
 
 /** In ms. */
-const limit = 60_000;
+const startTimeout = 60_000;
 
 /** The path on its own host. */
 export const containerdSocket = "/run/containerd/containerd.sock";
@@ -50,7 +50,7 @@ interface ContainerdOptions {
 }
 
 /** Starts containerd and waits until it responds. */
-export async function startContainerd(machine: Machine, { data, pods }: ContainerdOptions): Promise<void> {
+export async function startContainerd(machine: SimulatedHost, { data, pods }: ContainerdOptions): Promise<void> {
   const config = join(machine.folder, "containerd.toml");
   const networks = join(machine.folder, "networks");
   mkdirSync(networks, { recursive: true });
@@ -58,9 +58,9 @@ export async function startContainerd(machine: Machine, { data, pods }: Containe
   if (pods !== undefined) writeFileSync(join(networks, "10-pods.conflist"), JSON.stringify(podNetwork(pods)));
   const program = machine.launch("containerd", ["containerd", "--config", config]);
   try {
-    await until("containerd answers", limit, async () => {
+    await until("containerd answers", startTimeout, async () => {
       if (program.hasEnded()) return false;
-      return (await machine.attempt(["ctr", "--address", containerdSocket, "version"])).code === 0 || undefined;
+      return (await machine.tryRun(["ctr", "--address", containerdSocket, "version"])).code === 0 || undefined;
     });
   } catch (error) {
     throw new Error(`containerd says:\n${tail(program.log)}`, { cause: error });
@@ -69,12 +69,12 @@ export async function startContainerd(machine: Machine, { data, pods }: Containe
 }
 
 /** Imports a `docker save` archive. */
-export async function importImages(machine: Machine, file: string): Promise<void> {
+export async function importImages(machine: SimulatedHost, file: string): Promise<void> {
   await machine.run(["ctr", "--address", containerdSocket, "--namespace", "k8s.io", "images", "import", file]);
 }
 
 /** Adds a tag to an image, to simulate a new release. */
-export async function tagImage(machine: Machine, image: string, name: string): Promise<void> {
+export async function tagImage(machine: SimulatedHost, image: string, name: string): Promise<void> {
   const qualified = [image, name].map((each) => (/^[^/]+\.[^/]+\//.test(each) ? each : `docker.io/${each}`));
   await machine.run(["ctr", "--address", containerdSocket, "--namespace", "k8s.io", "images", "tag", ...qualified]);
 }

@@ -4,14 +4,14 @@ import { join } from "node:path";
 import { until } from "../until.ts";
 import type { Addresses } from "./network.ts";
 import { kubeconfigText, type Certificates } from "./certificates.ts";
-import { tail, type Machine, type Program } from "./machine.ts";
+import { tail, type SimulatedHost, type HostProgram } from "./machine.ts";
 import type { KubernetesPrograms } from "../../../toolchain/testing/kubernetes.mjs";
 
 /** In ms. Allows for a busy host. */
-const limit = 120_000;
+const startTimeout = 120_000;
 
 /** Everything needed to start a cluster's components. */
-export interface Setting {
+export interface ClusterContext {
   folder: string;
   addresses: Addresses;
   certificates: Certificates;
@@ -21,7 +21,7 @@ export interface Setting {
 }
 
 /** Writes the kubeconfig of a user that has a certificate. */
-export function writeKubeconfig({ folder, addresses, certificates }: Setting, user: string): string {
+export function writeKubeconfig({ folder, addresses, certificates }: ClusterContext, user: string): string {
   const read = (name: string) => readFileSync(certificates.file(name), "utf8");
   const file = join(folder, `kubeconfig-${user}`);
   const server = `https://${addresses.controlPlane}:6443`;
@@ -31,24 +31,24 @@ export function writeKubeconfig({ folder, addresses, certificates }: Setting, us
 }
 
 /** Starts etcd and the API server, waits until it is ready, then starts the controller manager and the scheduler. */
-export async function startControlPlane(machine: Machine, setting: Setting): Promise<void> {
-  const { programs } = setting;
+export async function startControlPlane(machine: SimulatedHost, context: ClusterContext): Promise<void> {
+  const { programs } = context;
   const data = join(machine.folder, "etcd");
   mkdirSync(data, { recursive: true, mode: 0o700 });
   machine.launch("etcd", [programs.etcd, ...etcdFlags(data)]);
-  const api = machine.launch("kube-apiserver", [programs.kubeApiserver, ...apiFlags(setting)]);
-  await answers(machine, setting, api);
-  machine.launch("kube-controller-manager", [programs.kubeControllerManager, ...controllerFlags(setting)]);
-  const scheduler = [`--kubeconfig=${writeKubeconfig(setting, "scheduler")}`, "--leader-elect=false"];
+  const api = machine.launch("kube-apiserver", [programs.kubeApiserver, ...apiFlags(context)]);
+  await waitForApiServer(machine, context, api);
+  machine.launch("kube-controller-manager", [programs.kubeControllerManager, ...controllerFlags(context)]);
+  const scheduler = [`--kubeconfig=${writeKubeconfig(context, "scheduler")}`, "--leader-elect=false"];
   machine.launch("kube-scheduler", [programs.kubeScheduler, ...scheduler, "--bind-address=127.0.0.1"]);
 }
 
-async function answers(machine: Machine, setting: Setting, api: Program): Promise<void> {
-  const ask = ["get", "--raw", "/readyz", "--kubeconfig", writeKubeconfig(setting, "admin")];
+async function waitForApiServer(machine: SimulatedHost, context: ClusterContext, api: HostProgram): Promise<void> {
+  const readyArgs = ["get", "--raw", "/readyz", "--kubeconfig", writeKubeconfig(context, "admin")];
   try {
-    await until("the API server is ready", limit, async () => {
+    await until("the API server is ready", startTimeout, async () => {
       if (api.hasEnded()) return false;
-      return (await machine.attempt([setting.programs.kubectl, ...ask])).code === 0 || undefined;
+      return (await machine.tryRun([context.programs.kubectl, ...readyArgs])).code === 0 || undefined;
     });
   } catch (error) {
     throw new Error(`the API server says:\n${tail(api.log)}`, { cause: error });
@@ -61,7 +61,7 @@ function etcdFlags(data: string): string[] {
   return [`--data-dir=${data}`, "--unsafe-no-fsync", "--log-level=warn"];
 }
 
-function apiFlags({ addresses, certificates: { file } }: Setting): string[] {
+function apiFlags({ addresses, certificates: { file } }: ClusterContext): string[] {
   return [
     "--etcd-servers=http://127.0.0.1:2379",
     "--secure-port=6443",
@@ -92,9 +92,9 @@ function apiFlags({ addresses, certificates: { file } }: Setting): string[] {
   ];
 }
 
-function controllerFlags(setting: Setting): string[] {
-  const { file } = setting.certificates;
-  const kubeconfig = writeKubeconfig(setting, "controller-manager");
+function controllerFlags(context: ClusterContext): string[] {
+  const { file } = context.certificates;
+  const kubeconfig = writeKubeconfig(context, "controller-manager");
   return [
     `--kubeconfig=${kubeconfig}`,
     `--authentication-kubeconfig=${kubeconfig}`,
@@ -106,7 +106,7 @@ function controllerFlags(setting: Setting): string[] {
     `--service-account-private-key-file=${file("tokens.key")}`,
     `--cluster-signing-cert-file=${file("ca.crt")}`,
     `--cluster-signing-key-file=${file("ca.key")}`,
-    ...(setting.checksPolicies ? [] : ["--controllers=*,-validatingadmissionpolicy-status-controller"]),
+    ...(context.checksPolicies ? [] : ["--controllers=*,-validatingadmissionpolicy-status-controller"]),
     // A third of the default, to speed up tests.
     "--horizontal-pod-autoscaler-sync-period=5s",
   ];

@@ -9,22 +9,22 @@ import { join } from "node:path";
 import { makeContext } from "../../../toolchain/image/context.ts";
 import { imageNames, imageTargets, type ImageTarget } from "../../../toolchain/image/names.ts";
 import { run } from "../command.ts";
-import { buildImages, provideDocker, removeOlder } from "../docker.ts";
+import { buildImages, provideDocker, pruneImageCache } from "../docker.ts";
 import { imageKinds, observabilityImages, provideImages, type ImageKind } from "../images.ts";
 import { temporaryFolder } from "../temporary.ts";
 import { cacheDirectory, contentKey, publishDirectory, withLock } from "../toolchain.ts";
 import { importImages, podImage, startContainerd, writeProgramImage } from "./containerd.ts";
-import { Machine } from "./machine.ts";
+import { SimulatedHost } from "./machine.ts";
 
 /** An image that can be preloaded, in addition to the test pod image. */
-export type StartImage = ImageTarget | ImageKind;
+export type PreloadedImage = ImageTarget | ImageKind;
 
-export const startImages: readonly StartImage[] = [...imageTargets, ...imageKinds];
+export const preloadedImages: readonly PreloadedImage[] = [...imageTargets, ...imageKinds];
 
 const name = "containerd";
 
 /** Returns the folder of a containerd store with these images and {@link podImage}. Do not modify it. */
-export async function provideImageStore(images: readonly StartImage[], podProgram: string): Promise<string> {
+export async function provideImageStore(images: readonly PreloadedImage[], podProgram: string): Promise<string> {
   const directory = join(cacheDirectory("images"), `${name}-${await storeKey(images, podProgram)}`);
   await withLock(
     `${directory}.lock`,
@@ -33,9 +33,9 @@ export async function provideImageStore(images: readonly StartImage[], podProgra
     },
     async () => {
       if (existsSync(directory)) return;
-      await publishDirectory(directory, (temporary) => makeStore(temporary, images, podProgram));
+      await publishDirectory(directory, (temporary) => buildStore(temporary, images, podProgram));
       // Keep several: tests use different sets, and another test may be copying one.
-      removeOlder(name, 3);
+      pruneImageCache(name, 3);
     },
   );
   utimesSync(directory, new Date(), new Date());
@@ -52,7 +52,7 @@ find . -name '*.db' -exec cp --preserve=all {} {}.own \\; -exec mv {}.own {} \\;
 }
 
 /** Hashes everything that affects the images, except the current versions of Debian packages. */
-async function storeKey(images: readonly StartImage[], podProgram: string): Promise<string> {
+async function storeKey(images: readonly PreloadedImage[], podProgram: string): Promise<string> {
   using folder = temporaryFolder();
   const hash = createHash("sha256").update(JSON.stringify([...images].sort()));
   if (images.some(isTarget)) {
@@ -68,9 +68,9 @@ async function storeKey(images: readonly StartImage[], podProgram: string): Prom
   return hash.update(readFileSync(podProgram)).digest("hex").slice(0, 16);
 }
 
-async function makeStore(folder: string, images: readonly StartImage[], podProgram: string): Promise<void> {
+async function buildStore(folder: string, images: readonly PreloadedImage[], podProgram: string): Promise<void> {
   const scratch = temporaryFolder();
-  const machine = new Machine("images", scratch.path);
+  const machine = new SimulatedHost("images", scratch.path);
   try {
     const files = [await writeProgramImage(join(scratch.path, "pod"), podImage, podProgram)];
     if (images.length > 0) files.push(await saveImages(join(scratch.path, "images.tar"), images));
@@ -83,7 +83,7 @@ async function makeStore(folder: string, images: readonly StartImage[], podProgr
   }
 }
 
-async function saveImages(file: string, images: readonly StartImage[]): Promise<string> {
+async function saveImages(file: string, images: readonly PreloadedImage[]): Promise<string> {
   const docker = await provideDocker();
   try {
     const targets = images.filter(isTarget);
@@ -99,6 +99,6 @@ async function saveImages(file: string, images: readonly StartImage[]): Promise<
   }
 }
 
-function isTarget(image: StartImage): image is ImageTarget {
+function isTarget(image: PreloadedImage): image is ImageTarget {
   return imageTargets.some((target) => target === image);
 }

@@ -7,7 +7,7 @@ import { createInterface } from "node:readline";
 import type { Listener } from "./load-balancer.ts";
 
 /** In ms. */
-const patience = 1_000;
+const connectTimeout = 1_000;
 let turn = 0;
 const servers = new Map<string, { server: Server; targets: readonly string[] }>();
 
@@ -27,7 +27,7 @@ function listen(listeners: readonly Listener[]): void {
     // A half-closed connection stays open in the other direction.
     const server = createServer({ allowHalfOpen: true, noDelay: true }, (client) => {
       client.on("error", () => client.destroy());
-      lead(client, turned(servers.get(name)?.targets ?? []));
+      forward(client, rotateTargets(servers.get(name)?.targets ?? []));
     });
     server.on("error", (error) => {
       console.error(`${name}: ${error.message}`);
@@ -39,22 +39,22 @@ function listen(listeners: readonly Listener[]): void {
 }
 
 /** Returns the targets in the order in which to try them. */
-function turned(targets: readonly string[]): string[] {
+function rotateTargets(targets: readonly string[]): string[] {
   turn += 1;
   const first = targets.length === 0 ? 0 : turn % targets.length;
   return [...targets.slice(first), ...targets.slice(0, first)];
 }
 
-function lead(client: Socket, [target, ...others]: string[]): void {
+function forward(client: Socket, [target, ...others]: string[]): void {
   if (target === undefined || client.destroyed) {
     client.resetAndDestroy();
     return;
   }
   const [host = "", port = ""] = target.split(":");
-  const server = connect({ host, port: Number(port), allowHalfOpen: true, noDelay: true, timeout: patience });
+  const server = connect({ host, port: Number(port), allowHalfOpen: true, noDelay: true, timeout: connectTimeout });
   const next = () => {
     server.destroy();
-    lead(client, others);
+    forward(client, others);
   };
   server.once("timeout", next);
   server.once("error", next);

@@ -13,9 +13,9 @@ import {
 } from "@kubernetes/client-node";
 import { join } from "node:path";
 import type { Addresses } from "./network.ts";
-import type { Machine } from "./machine.ts";
-import { follow } from "./watch.ts";
-import type { WorkerPlace } from "./worker.ts";
+import type { SimulatedHost } from "./machine.ts";
+import { watchObjects } from "./watch.ts";
+import type { WorkerSetup } from "./worker.ts";
 
 /** A listening address and its targets. */
 export interface Listener {
@@ -27,8 +27,8 @@ export interface Listener {
 
 interface Cluster {
   addresses: Addresses;
-  controlPlane: Machine;
-  workers: readonly WorkerPlace[];
+  controlPlane: SimulatedHost;
+  workers: readonly WorkerSetup[];
 }
 
 const merge = setHeaderOptions("Content-Type", PatchStrategy.MergePatch);
@@ -39,8 +39,13 @@ export function startLoadBalancers(config: KubeConfig, cluster: Cluster): { stop
   const balancers = new LoadBalancers(config.makeApiClient(CoreV1Api), cluster);
   const core = config.makeApiClient(CoreV1Api);
   const discovery = config.makeApiClient(DiscoveryV1Api);
-  const services = follow(config, "/api/v1/services", () => core.listServiceForAllNamespaces(), balancers.services);
-  const slices = follow(
+  const services = watchObjects(
+    config,
+    "/api/v1/services",
+    () => core.listServiceForAllNamespaces(),
+    balancers.services,
+  );
+  const slices = watchObjects(
     config,
     "/apis/discovery.k8s.io/v1/endpointslices",
     () => discovery.listEndpointSliceForAllNamespaces(),
@@ -63,20 +68,20 @@ class LoadBalancers {
   constructor(api: CoreV1Api, cluster: Cluster) {
     this.#api = api;
     this.#cluster = cluster;
-    const { write } = cluster.controlPlane.converse("load-balancer", [process.execPath, program]);
+    const { write } = cluster.controlPlane.launchWithStdin("load-balancer", [process.execPath, program]);
     this.#listen = write;
   }
 
   readonly services = {
     changed: async (service: V1Service) => {
-      const key = keyOf(service);
+      const key = namespacedName(service);
       if (service.spec?.type !== "LoadBalancer" || service.metadata?.deletionTimestamp !== undefined) {
-        if (this.#services.delete(key)) this.#tell();
+        if (this.#services.delete(key)) this.#publishListeners();
         return;
       }
       const address = this.#services.get(key)?.address ?? this.#freeAddress(service.spec.loadBalancerIP);
       this.#services.set(key, { service, address });
-      this.#tell();
+      this.#publishListeners();
       if (service.status?.loadBalancer?.ingress?.[0]?.ip === address) return;
       const body = { status: { loadBalancer: { ingress: [{ ip: address }] } } };
       const name = service.metadata?.name ?? "";
@@ -84,36 +89,36 @@ class LoadBalancers {
       await this.#api.patchNamespacedServiceStatus({ name, namespace, body }, merge);
     },
     deleted: (service: V1Service) => {
-      if (this.#services.delete(keyOf(service))) this.#tell();
+      if (this.#services.delete(namespacedName(service))) this.#publishListeners();
       return Promise.resolve();
     },
   };
 
   readonly slices = {
     changed: (slice: V1EndpointSlice) => {
-      this.#slices.set(keyOf(slice), slice);
-      this.#tell();
+      this.#slices.set(namespacedName(slice), slice);
+      this.#publishListeners();
       return Promise.resolve();
     },
     deleted: (slice: V1EndpointSlice) => {
-      this.#slices.delete(keyOf(slice));
-      this.#tell();
+      this.#slices.delete(namespacedName(slice));
+      this.#publishListeners();
       return Promise.resolve();
     },
   };
 
-  #told = "";
+  #lastPublished = "";
 
-  #tell(): void {
+  #publishListeners(): void {
     const listeners = [...this.#services.values()].flatMap(({ service, address }) => this.#listeners(service, address));
     const line = JSON.stringify(listeners);
-    if (line !== this.#told) this.#listen(line);
-    this.#told = line;
+    if (line !== this.#lastPublished) this.#listen(line);
+    this.#lastPublished = line;
   }
 
   #listeners(service: V1Service, address: string): Listener[] {
     const ports = service.spec?.ports ?? [];
-    const eligible = service.spec?.externalTrafficPolicy === "Local" ? this.#machinesWithPods(service) : undefined;
+    const eligible = service.spec?.externalTrafficPolicy === "Local" ? this.#nodesWithReadyPods(service) : undefined;
     const targets = this.#cluster.workers
       .filter(({ machine }) => eligible?.has(machine.name) ?? true)
       .map(({ ordinal }) => this.#cluster.addresses.worker(ordinal));
@@ -122,17 +127,17 @@ class LoadBalancers {
       .map(({ port, nodePort }) => ({ address, port, targets: targets.map((target) => `${target}:${nodePort ?? 0}`) }));
   }
 
-  #machinesWithPods({ metadata }: V1Service): Set<string> {
+  #nodesWithReadyPods({ metadata }: V1Service): Set<string> {
     const slices = [...this.#slices.values()].filter(
       (slice) =>
         slice.metadata?.namespace === metadata?.namespace &&
         slice.metadata?.labels?.["kubernetes.io/service-name"] === metadata?.name,
     );
-    const machines = new Set<string>();
+    const nodes = new Set<string>();
     for (const { conditions, nodeName } of slices.flatMap((slice) => slice.endpoints ?? [])) {
-      if (conditions?.ready === true && nodeName !== undefined) machines.add(nodeName);
+      if (conditions?.ready === true && nodeName !== undefined) nodes.add(nodeName);
     }
-    return machines;
+    return nodes;
   }
 
   #freeAddress(wanted: string | undefined): string {
@@ -147,6 +152,6 @@ class LoadBalancers {
   }
 }
 
-function keyOf({ metadata }: V1Service | V1EndpointSlice): string {
+function namespacedName({ metadata }: V1Service | V1EndpointSlice): string {
   return `${metadata?.namespace ?? ""}/${metadata?.name ?? ""}`;
 }

@@ -8,7 +8,7 @@ import { once } from "node:events";
 import { closeSync, mkdirSync, openSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Readable, Writable } from "node:stream";
-import { attempt, run, type CommandOptions, type Ended } from "../command.ts";
+import { tryRun, run, type CommandOptions, type CommandResult } from "../command.ts";
 
 /** Host-wide sysctls that a kubelet would change. It gets copies instead. */
 const kernelSettings = ["vm/overcommit_memory", "vm/panic_on_oom", "kernel/panic", "kernel/panic_on_oops"];
@@ -36,7 +36,7 @@ sysctl -qw net.ipv4.ip_forward=1
 echo booted
 while read -r _; do :; done`;
 
-export interface Program {
+export interface HostProgram {
   name: string;
   /** Path of its log file. */
   log: string;
@@ -45,12 +45,12 @@ export interface Program {
   hasEnded: () => boolean;
 }
 
-export class Machine {
+export class SimulatedHost {
   readonly name: string;
   /** Its folder on the real host. */
   readonly folder: string;
-  #first: ChildProcessByStdio<Writable, Readable, null> | undefined;
-  #programs: Program[] = [];
+  #init: ChildProcessByStdio<Writable, Readable, null> | undefined;
+  #programs: HostProgram[] = [];
   #pid = 0;
 
   constructor(name: string, folder: string) {
@@ -69,47 +69,47 @@ export class Machine {
   }
 
   /** The programs that are still running. */
-  get programs(): readonly Program[] {
+  get programs(): readonly HostProgram[] {
     return this.#programs.filter((program) => !program.hasEnded());
   }
 
   /** Boots the host, with loopback as its only network. */
   async start(): Promise<void> {
     mkdirSync(join(this.folder, "log"), { recursive: true });
-    const own = ["--mount", "--net", "--uts", "--ipc", "--pid", "--fork", "--kill-child", "--mount-proc"];
+    const namespaces = ["--mount", "--net", "--uts", "--ipc", "--pid", "--fork", "--kill-child", "--mount-proc"];
     const settings = [...kernelSettings, ...keySettings];
     const script = ["bash", "-c", boot, "machine", this.name, this.folder, ...settings];
     const log = openLog(join(this.folder, "boot.log"));
-    const first = spawn("unshare", [...own, "--propagation", "private", ...script], {
+    const init = spawn("unshare", [...namespaces, "--propagation", "private", ...script], {
       stdio: ["pipe", "pipe", log],
     }) as ChildProcessByStdio<Writable, Readable, null>;
     closeSync(log);
-    this.#first = first;
-    const said = await Promise.race([once(first.stdout, "data"), once(first, "close")]);
-    if (String(said[0]).trim() !== "booted") {
+    this.#init = init;
+    const output = await Promise.race([once(init.stdout, "data"), once(init, "close")]);
+    if (String(output[0]).trim() !== "booted") {
       throw new Error(`the machine ${this.name} does not start: ${tail(join(this.folder, "boot.log"))}`);
     }
-    this.#pid = Number(readFileSync(`/proc/${first.pid ?? 0}/task/${first.pid ?? 0}/children`, "utf8").trim());
+    this.#pid = Number(readFileSync(`/proc/${init.pid ?? 0}/task/${init.pid ?? 0}/children`, "utf8").trim());
   }
 
   /** Simulates a power loss. Files are kept. */
   async stop(): Promise<void> {
-    const first = this.#first;
-    if (first === undefined) return;
-    const gone = first.exitCode === null && first.signalCode === null ? once(first, "close") : undefined;
+    const init = this.#init;
+    if (init === undefined) return;
+    const closed = init.exitCode === null && init.signalCode === null ? once(init, "close") : undefined;
     // The kernel lets the init process exit only after all others have.
-    if (gone !== undefined && this.isOn) process.kill(this.#pid, "SIGKILL");
-    first.stdin.destroy();
-    await gone;
-    this.#first = undefined;
+    if (closed !== undefined && this.isOn) process.kill(this.#pid, "SIGKILL");
+    init.stdin.destroy();
+    await closed;
+    this.#init = undefined;
     this.#pid = 0;
     await Promise.all(this.#programs.map(({ ended }) => ended));
     this.#programs = [];
   }
 
   /** Runs a command on the host and returns the result for any exit code. */
-  attempt(command: readonly string[], options?: CommandOptions): Promise<Ended> {
-    return attempt("nsenter", this.#enter(command), options);
+  tryRun(command: readonly string[], options?: CommandOptions): Promise<CommandResult> {
+    return tryRun("nsenter", this.#enter(command), options);
   }
 
   /** Runs a command on the host that must succeed, and returns its stdout. */
@@ -118,16 +118,16 @@ export class Machine {
   }
 
   /** Starts a program that runs until it exits or is stopped, or until the host stops. */
-  launch(name: string, command: readonly string[], environment: Readonly<Record<string, string>> = {}): Program {
-    return this.converse(name, command, environment);
+  launch(name: string, command: readonly string[], environment: Readonly<Record<string, string>> = {}): HostProgram {
+    return this.launchWithStdin(name, command, environment);
   }
 
   /** Starts a program and allows writing lines to its stdin. */
-  converse(
+  launchWithStdin(
     name: string,
     command: readonly string[],
     environment: Readonly<Record<string, string>> = {},
-  ): Program & { write: (line: string) => void } {
+  ): HostProgram & { write: (line: string) => void } {
     const log = join(this.folder, `${name}.log`);
     const output = openLog(log);
     const child = spawn("nsenter", this.#enter(command), {
@@ -137,18 +137,18 @@ export class Machine {
     closeSync(output);
     // Ignore writes to a program that has exited.
     child.stdin.on("error", () => undefined);
-    let isOver = false;
+    let exited = false;
     const ended = new Promise<number | string>((resolve) => {
       child.once("error", (error) => {
-        isOver = true;
+        exited = true;
         resolve(error.message);
       });
       child.once("exit", (code, signal) => {
-        isOver = true;
+        exited = true;
         resolve(code ?? String(signal));
       });
     });
-    const program = { name, log, ended, hasEnded: () => isOver };
+    const program = { name, log, ended, hasEnded: () => exited };
     this.#programs.push(program);
     return { ...program, write: (line) => child.stdin.write(`${line}\n`) };
   }

@@ -8,11 +8,11 @@ import { once } from "node:events";
 import { rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { attempt, run } from "../command.ts";
-import type { Machine } from "./machine.ts";
+import { tryRun, run } from "../command.ts";
+import type { SimulatedHost } from "./machine.ts";
 
 /** How many clusters may run at once on the real host. */
-const mostClusters = 8;
+const maxClusters = 8;
 
 /** Networks and addresses of one cluster. */
 export interface Addresses {
@@ -31,28 +31,28 @@ export interface Addresses {
   /** Returns a worker's address. Ordinals start at 1. */
   worker: (ordinal: number) => string;
   /** Returns a worker's pod CIDR. Ordinals start at 1. */
-  podsOf: (ordinal: number) => string;
+  podCidr: (ordinal: number) => string;
   /** Returns an address for a Service of type LoadBalancer; `number` is 1 to 254. */
   loadBalancer: (number: number) => string;
 }
 
 /** @param index from 1 to {@link maxClusters} */
-export function addressesOf(index: number): Addresses {
+export function getAddresses(index: number): Addresses {
   const second = 100 + 4 * index;
-  const machines = `10.${second}.0`;
+  const hosts = `10.${second}.0`;
   const services = `10.${second + 2}`;
   const loadBalancers = `10.${second + 3}.0`;
   return {
     link: `${linkPrefix}${index}`,
-    host: `${machines}.1`,
-    controlPlane: `${machines}.2`,
+    host: `${hosts}.1`,
+    controlPlane: `${hosts}.2`,
     pods: `10.${second + 1}.0.0/16`,
     services: `${services}.0.0/16`,
     apiService: `${services}.0.1`,
     dnsService: `${services}.0.10`,
     loadBalancers: `${loadBalancers}.0/24`,
-    worker: (ordinal) => `${machines}.${10 + ordinal}`,
-    podsOf: (ordinal) => `10.${second + 1}.${ordinal}.0/24`,
+    worker: (ordinal) => `${hosts}.${10 + ordinal}`,
+    podCidr: (ordinal) => `10.${second + 1}.${ordinal}.0/24`,
     loadBalancer: (number) => `${loadBalancers}.${number}`,
   };
 }
@@ -71,12 +71,12 @@ const hold = `[ "$(stat --dereference --format=%i /proc/self/fd/3)" = "$(stat --
 
 /** Reserves the given index, or the first free one. */
 export async function reserve(index?: number): Promise<Reservation> {
-  const candidates = index === undefined ? Array.from({ length: mostClusters }, (_, at) => at + 1) : [index];
+  const candidates = index === undefined ? Array.from({ length: maxClusters }, (_, at) => at + 1) : [index];
   for (const candidate of candidates) {
     const reservation = await tryToReserve(candidate);
     if (reservation !== undefined) return reservation;
   }
-  const which = index === undefined ? `all ${mostClusters} networks` : `network ${index}`;
+  const which = index === undefined ? `all ${maxClusters} networks` : `network ${index}`;
   throw new Error(`${which} of test clusters are in use: other tests of Kubernetes are running on this machine`);
 }
 
@@ -86,8 +86,8 @@ async function tryToReserve(index: number): Promise<Reservation | undefined> {
     stdio: ["pipe", "pipe", "inherit"],
   });
   const ended = once(holder, "close");
-  const said = await Promise.race([once(holder.stdout, "data"), ended]);
-  if (String(said[0]).trim() !== "held") return undefined;
+  const output = await Promise.race([once(holder.stdout, "data"), ended]);
+  if (String(output[0]).trim() !== "held") return undefined;
   return {
     index,
     release: async () => {
@@ -101,7 +101,7 @@ async function tryToReserve(index: number): Promise<Reservation | undefined> {
 const bridge = "machines";
 
 /** Connects the control plane's host, which has the bridge, to the network. */
-export async function connectHub(hub: Machine, addresses: Addresses): Promise<void> {
+export async function connectHub(hub: SimulatedHost, addresses: Addresses): Promise<void> {
   const { link } = addresses;
   await run("ip", ["link", "add", link, "type", "veth", "peer", "name", "outside", "netns", String(hub.pid)]);
   await run("ip", ["address", "add", `${addresses.host}/24`, "dev", link]);
@@ -120,21 +120,21 @@ export async function connectHub(hub: Machine, addresses: Addresses): Promise<vo
 
 /** Removes the real host's link. The kernel would do so only some time after the host at the other end has stopped. */
 export async function disconnect({ link }: Addresses): Promise<void> {
-  await attempt("ip", ["link", "delete", link]);
+  await tryRun("ip", ["link", "delete", link]);
 }
 
 /** Connects a worker with routes to all pods, and gives the hub a route to the worker's pods. */
 export async function connectWorker(
-  { hub, worker, ordinal, workers }: { hub: Machine; worker: Machine; ordinal: number; workers: number },
+  { hub, worker, ordinal, workers }: { hub: SimulatedHost; worker: SimulatedHost; ordinal: number; workers: number },
   addresses: Addresses,
 ): Promise<void> {
   const port = `worker${ordinal}`;
   // Do not enter the hub's pid namespace, in which the worker has no pid.
   const inHub = ["--target", String(hub.pid), "--net", "--", "ip", "link"];
-  await attempt("nsenter", [...inHub, "delete", port]);
+  await tryRun("nsenter", [...inHub, "delete", port]);
   const peer = ["peer", "name", "eth0", "netns", String(worker.pid)];
   await run("nsenter", [...inHub, "add", port, "type", "veth", ...peer]);
-  const route = (to: number) => `ip route replace ${addresses.podsOf(to)} via ${addresses.worker(to)}`;
+  const route = (to: number) => `ip route replace ${addresses.podCidr(to)} via ${addresses.worker(to)}`;
   await hub.run(["sh", "-euc", `ip link set ${port} master ${bridge} up\n${route(ordinal)}`]);
   const others = Array.from({ length: workers }, (_, at) => at + 1).filter((other) => other !== ordinal);
   const setUp = [
@@ -144,7 +144,7 @@ export async function connectWorker(
     `ip route add ${addresses.services} dev eth0`,
     ...others.map(route),
     // Pods see each other's addresses; other destinations see the worker's address.
-    `iptables -t nat -A POSTROUTING -s ${addresses.podsOf(ordinal)} ! -d ${addresses.pods} -j MASQUERADE`,
+    `iptables -t nat -A POSTROUTING -s ${addresses.podCidr(ordinal)} ! -d ${addresses.pods} -j MASQUERADE`,
   ];
   await worker.run(["sh", "-euc", setUp.join("\n")]);
 }

@@ -13,21 +13,21 @@ import {
   type V1PersistentVolumeClaim,
 } from "@kubernetes/client-node";
 import { provisionerName } from "./add-ons.ts";
-import { follow } from "./watch.ts";
+import { watchObjects } from "./watch.ts";
 
-const chosen = "volume.kubernetes.io/storage-provisioner";
+const provisionerAnnotation = "volume.kubernetes.io/storage-provisioner";
 const merge = setHeaderOptions("Content-Type", PatchStrategy.MergePatch);
 
 /** Reconciles claims until it is stopped. @param folder holds the volumes */
 export function startProvisioner(config: KubeConfig, folder: string): { stop: () => Promise<void> } {
   const api = config.makeApiClient(CoreV1Api);
-  const claims = follow(
+  const claims = watchObjects(
     config,
     "/api/v1/persistentvolumeclaims",
     () => api.listPersistentVolumeClaimForAllNamespaces(),
-    { changed: (claim) => serve(api, claim, folder) },
+    { changed: (claim) => reconcileClaim(api, claim, folder) },
   );
-  const volumes = follow(config, "/api/v1/persistentvolumes", () => api.listPersistentVolume(), {
+  const volumes = watchObjects(config, "/api/v1/persistentvolumes", () => api.listPersistentVolume(), {
     changed: (volume) => removeReleased(api, volume, folder),
   });
   return {
@@ -37,14 +37,15 @@ export function startProvisioner(config: KubeConfig, folder: string): { stop: ()
   };
 }
 
-async function serve(api: CoreV1Api, claim: V1PersistentVolumeClaim, folder: string): Promise<void> {
+async function reconcileClaim(api: CoreV1Api, claim: V1PersistentVolumeClaim, folder: string): Promise<void> {
   const { metadata, spec, status } = claim;
-  if (metadata?.annotations?.[chosen] !== provisionerName || metadata.deletionTimestamp !== undefined) return;
-  if (spec?.volumeName === undefined) await make(api, claim, folder);
-  else await grow(api, spec.volumeName, claim, status?.capacity?.["storage"]);
+  if (metadata?.annotations?.[provisionerAnnotation] !== provisionerName || metadata.deletionTimestamp !== undefined)
+    return;
+  if (spec?.volumeName === undefined) await provisionVolume(api, claim, folder);
+  else await expandVolume(api, spec.volumeName, claim, status?.capacity?.["storage"]);
 }
 
-async function make(api: CoreV1Api, { metadata, spec }: V1PersistentVolumeClaim, folder: string) {
+async function provisionVolume(api: CoreV1Api, { metadata, spec }: V1PersistentVolumeClaim, folder: string) {
   const name = `pvc-${metadata?.uid ?? ""}`;
   const path = join(folder, name);
   mkdirSync(path, { recursive: true, mode: 0o755 });
@@ -70,15 +71,20 @@ async function make(api: CoreV1Api, { metadata, spec }: V1PersistentVolumeClaim,
       volumeMode: "Filesystem",
     },
   };
-  await unless(409, api.createPersistentVolume({ body: volume as unknown as V1PersistentVolume }));
+  await ignoreStatus(409, api.createPersistentVolume({ body: volume as unknown as V1PersistentVolume }));
 }
 
 /** Expands a volume immediately if its claim requests more. */
-async function grow(api: CoreV1Api, volume: string, claim: V1PersistentVolumeClaim, has: string | undefined) {
+async function expandVolume(
+  api: CoreV1Api,
+  volume: string,
+  claim: V1PersistentVolumeClaim,
+  current: string | undefined,
+) {
   const wanted = claim.spec?.resources?.requests?.["storage"];
   const name = claim.metadata?.name ?? "";
   const namespace = claim.metadata?.namespace ?? "";
-  if (wanted === undefined || has === undefined || wanted === has) return;
+  if (wanted === undefined || current === undefined || wanted === current) return;
   const capacity = { storage: wanted };
   await api.patchPersistentVolume({ name: volume, body: { spec: { capacity } } }, merge);
   await api.patchNamespacedPersistentVolumeClaimStatus({ name, namespace, body: { status: { capacity } } }, merge);
@@ -88,11 +94,11 @@ async function removeReleased(api: CoreV1Api, { metadata, spec, status }: V1Pers
   const name = metadata?.name ?? "";
   const isOurs = metadata?.annotations?.["pv.kubernetes.io/provisioned-by"] === provisionerName;
   if (!isOurs || status?.phase !== "Released" || spec?.persistentVolumeReclaimPolicy !== "Delete") return;
-  await unless(404, api.deletePersistentVolume({ name }));
+  await ignoreStatus(404, api.deletePersistentVolume({ name }));
   rmSync(join(folder, name), { recursive: true, force: true });
 }
 
-async function unless(code: number, request: Promise<unknown>): Promise<void> {
+async function ignoreStatus(code: number, request: Promise<unknown>): Promise<void> {
   try {
     await request;
   } catch (error) {

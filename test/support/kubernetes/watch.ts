@@ -8,7 +8,7 @@ import {
 import { setTimeout as delay } from "node:timers/promises";
 
 /** Watches all objects of a kind and calls the handlers sequentially for each change. */
-export function follow<Kind extends KubernetesObject>(
+export function watchObjects<Kind extends KubernetesObject>(
   config: KubeConfig,
   path: string,
   list: () => Promise<KubernetesListObject<Kind>>,
@@ -17,18 +17,18 @@ export function follow<Kind extends KubernetesObject>(
   const informer = makeInformer(config, path, list);
   let isStopped = false;
   let work = Promise.resolve();
-  const then = (take: ((object: Kind) => Promise<void>) | undefined) => (object: Kind) => {
+  const enqueue = (handler: ((object: Kind) => Promise<void>) | undefined) => (object: Kind) => {
     work = work.then(async () => {
       try {
-        if (!isStopped) await take?.(object);
+        if (!isStopped) await handler?.(object);
       } catch (error) {
         console.error(`${path}: ${object.metadata?.name ?? ""}: ${String(error)}`);
       }
     });
   };
-  informer.on("add", then(changed));
-  informer.on("update", then(changed));
-  informer.on("delete", then(deleted));
+  informer.on("add", enqueue(changed));
+  informer.on("update", enqueue(changed));
+  informer.on("delete", enqueue(deleted));
   const start = async () => {
     while (!isStopped) {
       try {

@@ -3,11 +3,11 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, rmdirSync, writeFileS
 import { join } from "node:path";
 import { until } from "../until.ts";
 import { containerdSocket } from "./containerd.ts";
-import { type Setting, writeKubeconfig } from "./control-plane.ts";
-import type { Machine } from "./machine.ts";
+import { type ClusterContext, writeKubeconfig } from "./control-plane.ts";
+import type { SimulatedHost } from "./machine.ts";
 
-export interface WorkerPlace {
-  machine: Machine;
+export interface WorkerSetup {
+  machine: SimulatedHost;
   /** From 1. */
   ordinal: number;
   zone: string;
@@ -16,27 +16,27 @@ export interface WorkerPlace {
 }
 
 /** Starts the kubelet and kube-proxy. The API server must already be up. */
-export function startKubelet(place: WorkerPlace, setting: Setting): void {
-  const { machine, group } = place;
-  const { programs, addresses } = setting;
-  makeGroup(group);
+export function startKubelet(worker: WorkerSetup, context: ClusterContext): void {
+  const { machine, group } = worker;
+  const { programs, addresses } = context;
+  createCgroup(group);
   mkdirSync(join(machine.folder, "static-pods"), { recursive: true });
   // External names are resolved through the real host, which refuses the connection, so lookups fail fast.
   writeFileSync(join(machine.folder, "resolv.conf"), `nameserver ${addresses.host}\n`);
   const config = join(machine.folder, "kubelet.json");
-  writeFileSync(config, JSON.stringify(kubeletConfig(place, setting), undefined, 2));
+  writeFileSync(config, JSON.stringify(kubeletConfig(worker, context), undefined, 2));
   machine.launch("kubelet", [
     programs.kubelet,
     `--config=${config}`,
-    `--kubeconfig=${writeKubeconfig(setting, machine.name)}`,
+    `--kubeconfig=${writeKubeconfig(context, machine.name)}`,
     `--root-dir=${join(machine.folder, "kubelet")}`,
     `--hostname-override=${machine.name}`,
-    `--node-ip=${addresses.worker(place.ordinal)}`,
-    `--node-labels=topology.kubernetes.io/zone=${place.zone},topology.kubernetes.io/region=lab`,
+    `--node-ip=${addresses.worker(worker.ordinal)}`,
+    `--node-labels=topology.kubernetes.io/zone=${worker.zone},topology.kubernetes.io/region=lab`,
   ]);
   machine.launch("kube-proxy", [
     programs.kubeProxy,
-    `--kubeconfig=${writeKubeconfig(setting, "proxy")}`,
+    `--kubeconfig=${writeKubeconfig(context, "proxy")}`,
     "--proxy-mode=iptables",
     `--hostname-override=${machine.name}`,
     `--cluster-cidr=${addresses.pods}`,
@@ -46,19 +46,19 @@ export function startKubelet(place: WorkerPlace, setting: Setting): void {
 }
 
 /** Starts the firewall. The node must already be registered. */
-export function startFirewall({ machine }: WorkerPlace, setting: Setting): void {
+export function startFirewall({ machine }: WorkerSetup, context: ClusterContext): void {
   const roles = ["--run-firewall=true", "--run-router=false", "--run-service-proxy=false", "--run-loadbalancer=false"];
   const command = [
-    setting.programs.kubeRouter,
-    `--kubeconfig=${writeKubeconfig(setting, "firewall")}`,
+    context.programs.kubeRouter,
+    `--kubeconfig=${writeKubeconfig(context, "firewall")}`,
     ...roles,
-    `--service-cluster-ip-range=${setting.addresses.services}`,
+    `--service-cluster-ip-range=${context.addresses.services}`,
     `--hostname-override=${machine.name}`,
   ];
   machine.launch("kube-router", command, { NODE_NAME: machine.name });
 }
 
-function kubeletConfig({ machine, group }: WorkerPlace, { addresses, certificates: { file } }: Setting): object {
+function kubeletConfig({ machine, group }: WorkerSetup, { addresses, certificates: { file } }: ClusterContext): object {
   return {
     apiVersion: "kubelet.config.k8s.io/v1beta1",
     kind: "KubeletConfiguration",
@@ -84,13 +84,13 @@ function kubeletConfig({ machine, group }: WorkerPlace, { addresses, certificate
   };
 }
 
-const mounted = "/sys/fs/cgroup";
-const perController = !existsSync(join(mounted, "cgroup.controllers"));
+const cgroupMount = "/sys/fs/cgroup";
+const perController = !existsSync(join(cgroupMount, "cgroup.controllers"));
 
 /** Creates a cgroup that can serve as a kubelet's root. `path` has the form `/name/of/it`. */
-function makeGroup(path: string): void {
+function createCgroup(path: string): void {
   if (!perController) {
-    let parent = mounted;
+    let parent = cgroupMount;
     for (const name of path.split("/").filter(Boolean)) {
       const controllers = readFileSync(join(parent, "cgroup.controllers"), "utf8").trim().split(" ");
       writeFileSync(join(parent, "cgroup.subtree_control"), controllers.map((each) => `+${each}`).join(" "));
@@ -114,7 +114,7 @@ function makeGroup(path: string): void {
 }
 
 /** Removes a cgroup and its descendants once their processes have exited. */
-export async function removeGroup(path: string): Promise<void> {
+export async function removeCgroup(path: string): Promise<void> {
   for (const hierarchy of hierarchies()) {
     await until(`${join(hierarchy, path)} is gone`, 10_000, () => {
       removeBelow(join(hierarchy, path));
@@ -133,7 +133,9 @@ function removeBelow(group: string): void {
 
 /** cgroup v1 has one hierarchy per controller; v2 has a single one. */
 function hierarchies(): string[] {
-  if (!perController) return [mounted];
-  const folders = readdirSync(mounted, { withFileTypes: true }).filter((entry) => entry.isDirectory());
-  return folders.map(({ name }) => join(mounted, name)).filter((folder) => existsSync(join(folder, "cgroup.procs")));
+  if (!perController) return [cgroupMount];
+  const folders = readdirSync(cgroupMount, { withFileTypes: true }).filter((entry) => entry.isDirectory());
+  return folders
+    .map(({ name }) => join(cgroupMount, name))
+    .filter((folder) => existsSync(join(folder, "cgroup.procs")));
 }

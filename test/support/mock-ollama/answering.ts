@@ -1,20 +1,20 @@
 /** Writes one model response, at the configured pace and with the chosen fault. */
 import type { ServerResponse } from "node:http";
-import { errorBody, prepareAnswer, tokenChunk, type PreparedAnswer, type Shape } from "./answers.ts";
-import { secretMessage, type Behaviour, type Fault } from "./behaviour.ts";
+import { errorBody, prepareResponse, tokenChunk, type PreparedResponse, type ResponseFormat } from "./answers.ts";
+import { secretMessage, type MockBehaviour, type Fault } from "./behaviour.ts";
 import type { Recorder } from "./record.ts";
 
 /** The request parameters that the mock uses. */
-export interface Wish {
+export interface GenerationRequest {
   path: string;
-  shape: Shape;
+  shape: ResponseFormat;
   model: string;
   stream: boolean;
   tokens: number;
   includeUsage: boolean;
 }
 
-const contentTypes: Readonly<Record<Shape, string>> = {
+const contentTypes: Readonly<Record<ResponseFormat, string>> = {
   generate: "application/x-ndjson",
   chat: "application/x-ndjson",
   "openai-chat": "text/event-stream",
@@ -24,50 +24,53 @@ const contentTypes: Readonly<Record<Shape, string>> = {
 const json = "application/json; charset=utf-8";
 
 /** Caches prepared responses, so that a fast mock only copies bytes. */
-class AnswerCache {
-  readonly #answers = new Map<string, PreparedAnswer & { all: Buffer }>();
+class ResponseCache {
+  readonly #responses = new Map<string, PreparedResponse & { all: Buffer }>();
 
-  get({ shape, model, tokens, includeUsage }: Wish, promptTokens: number): PreparedAnswer & { all: Buffer } {
+  get(
+    { shape, model, tokens, includeUsage }: GenerationRequest,
+    promptTokens: number,
+  ): PreparedResponse & { all: Buffer } {
     const key = `${shape} ${model} ${tokens} ${promptTokens} ${includeUsage}`;
-    let found = this.#answers.get(key);
+    let found = this.#responses.get(key);
     if (found === undefined) {
-      const made = prepareAnswer({ shape, model, tokens, promptTokens, includeUsage });
-      found = { ...made, all: Buffer.concat([...made.chunks, made.end]) };
-      if (this.#answers.size >= 1_000) this.#answers.clear();
-      this.#answers.set(key, found);
+      const prepared = prepareResponse({ shape, model, tokens, promptTokens, includeUsage });
+      found = { ...prepared, all: Buffer.concat([...prepared.chunks, prepared.end]) };
+      if (this.#responses.size >= 1_000) this.#responses.clear();
+      this.#responses.set(key, found);
     }
     return found;
   }
 }
 
-const cache = new AnswerCache();
+const cache = new ResponseCache();
 
-export class Answering {
+export class ResponseWriter {
   readonly #response: ServerResponse;
-  readonly #wish: Wish;
-  readonly #behaviour: Behaviour;
+  readonly #request: GenerationRequest;
+  readonly #behaviour: MockBehaviour;
   readonly #fault: Fault | undefined;
   readonly #recorder: Recorder;
-  readonly #answer: ReturnType<AnswerCache["get"]>;
+  readonly #prepared: ReturnType<ResponseCache["get"]>;
   #written = 0;
   #timer: NodeJS.Timeout | undefined;
   #ended = false;
   #hanging = false;
   #released = false;
   /** When the first token was written, from performance.now(). */
-  #began = 0;
+  #startedAt = 0;
 
   constructor(
     response: ServerResponse,
-    wish: Wish,
-    { behaviour, fault, recorder }: { behaviour: Behaviour; fault: Fault | undefined; recorder: Recorder },
+    request: GenerationRequest,
+    { behaviour, fault, recorder }: { behaviour: MockBehaviour; fault: Fault | undefined; recorder: Recorder },
   ) {
     this.#response = response;
-    this.#wish = wish;
+    this.#request = request;
     this.#behaviour = behaviour;
     this.#fault = fault;
     this.#recorder = recorder;
-    this.#answer = cache.get(wish, behaviour.promptTokens);
+    this.#prepared = cache.get(request, behaviour.promptTokens);
   }
 
   /** @param onEnd called once, regardless of the outcome */
@@ -100,27 +103,27 @@ export class Answering {
   }
 
   #begin(): void {
-    this.#began = performance.now() - this.#written * this.#interval;
-    if (this.#happens(0)) return;
-    if (this.#wish.stream) this.#stream();
+    this.#startedAt = performance.now() - this.#written * this.#interval;
+    if (this.#injectFault(0)) return;
+    if (this.#request.stream) this.#stream();
     else if (this.#written === 0) this.#wait();
-    else this.#whole();
+    else this.#writeBody();
   }
 
   /** A non-streaming response takes as long as streaming its tokens would. */
   #wait(): void {
-    this.#written = this.#wish.tokens;
-    const rest = this.#interval * Math.max(0, this.#wish.tokens - 1);
-    if (rest === 0) this.#whole();
+    this.#written = this.#request.tokens;
+    const rest = this.#interval * Math.max(0, this.#request.tokens - 1);
+    if (rest === 0) this.#writeBody();
     else {
       this.#timer = setTimeout(() => {
-        this.#whole();
+        this.#writeBody();
       }, rest);
     }
   }
 
-  #whole(): void {
-    const { whole } = this.#answer;
+  #writeBody(): void {
+    const { whole } = this.#prepared;
     const response = this.#response;
     response.writeHead(200, { "content-type": json, "content-length": whole.length });
     if (this.#fault?.kind === "drop") {
@@ -132,9 +135,9 @@ export class Answering {
   }
 
   #stream(): void {
-    const { chunks, end, all } = this.#answer;
+    const { chunks, end, all } = this.#prepared;
     const response = this.#response;
-    if (!response.headersSent) response.writeHead(200, { "content-type": contentTypes[this.#wish.shape] });
+    if (!response.headersSent) response.writeHead(200, { "content-type": contentTypes[this.#request.shape] });
     if (this.#interval === 0 && this.#fault === undefined && !this.#behaviour.stamps) {
       response.end(all);
       return;
@@ -142,17 +145,17 @@ export class Answering {
     const due =
       this.#interval === 0
         ? chunks.length
-        : Math.min(chunks.length, Math.floor((performance.now() - this.#began) / this.#interval + 0.001) + 1);
+        : Math.min(chunks.length, Math.floor((performance.now() - this.#startedAt) / this.#interval + 0.001) + 1);
     while (this.#written < due) {
       response.write(this.#chunk(this.#written));
       this.#written += 1;
-      if (this.#happens(this.#written)) return;
+      if (this.#injectFault(this.#written)) return;
     }
     if (this.#written >= chunks.length) {
       response.end(end);
       return;
     }
-    const next = Math.max(0, this.#began + this.#written * this.#interval - performance.now());
+    const next = Math.max(0, this.#startedAt + this.#written * this.#interval - performance.now());
     this.#timer = setTimeout(() => {
       this.#stream();
     }, next);
@@ -160,18 +163,18 @@ export class Answering {
 
   #chunk(index: number): Buffer | string {
     const { stamps } = this.#behaviour;
-    if (stamps) return tokenChunk(this.#wish, ` @${process.hrtime.bigint()}`);
-    return this.#answer.chunks[index] ?? "";
+    if (stamps) return tokenChunk(this.#request, ` @${process.hrtime.bigint()}`);
+    return this.#prepared.chunks[index] ?? "";
   }
 
   /** Injects the fault if it is due after this many tokens. If it returns true, the caller must stop. */
-  #happens(tokens: number): boolean {
+  #injectFault(tokens: number): boolean {
     const fault = this.#fault;
     if (fault === undefined || this.#released) return false;
     const { kind, afterTokens = 0 } = fault;
     // A non-streaming response is written in one step, so such a drop happens there.
-    if (afterTokens > 0 && !this.#wish.stream && kind === "drop") return false;
-    if (tokens !== (this.#wish.stream ? afterTokens : 0)) return false;
+    if (afterTokens > 0 && !this.#request.stream && kind === "drop") return false;
+    if (tokens !== (this.#request.stream ? afterTokens : 0)) return false;
     if (kind === "hang") {
       this.#hanging = true;
       this.#recorder.hung();
@@ -189,15 +192,15 @@ export class Answering {
 
   #fail({ status = 500, message = secretMessage }: Fault): void {
     this.#end("errors");
-    const body = errorBody(this.#wish.path, status, message);
+    const body = errorBody(this.#request.path, status, message);
     this.#response.writeHead(status, { "content-type": json, "content-length": Buffer.byteLength(body) });
     this.#response.end(body);
   }
 
-  #end(how: Parameters<Recorder["ended"]>[0]): void {
+  #end(outcome: Parameters<Recorder["ended"]>[0]): void {
     if (this.#ended) return;
     this.#ended = true;
-    this.#recorder.ended(how);
+    this.#recorder.ended(outcome);
   }
 
   get #interval(): number {

@@ -1,13 +1,13 @@
 /** The bytes that Ollama 0.9.6 writes (api/types.go, openai/openai.go, server/routes.go). Pure. */
 import { createHash } from "node:crypto";
-import type { Behaviour, MockModel } from "./behaviour.ts";
+import type { MockBehaviour, MockModel } from "./behaviour.ts";
 
 /** The APIs that return model output. */
-export type Shape = "generate" | "chat" | "openai-chat" | "openai-completion";
+export type ResponseFormat = "generate" | "chat" | "openai-chat" | "openai-completion";
 
 /** The parameters that determine the bytes of a response. */
-export interface AnswerParts {
-  shape: Shape;
+export interface ResponseParams {
+  shape: ResponseFormat;
   model: string;
   tokens: number;
   promptTokens: number;
@@ -15,7 +15,7 @@ export interface AnswerParts {
   includeUsage: boolean;
 }
 
-export interface PreparedAnswer {
+export interface PreparedResponse {
   /** One stream chunk per token. The text of token n is ` t<n>`. */
   chunks: readonly Buffer[];
   /** The bytes after the last token. */
@@ -29,21 +29,21 @@ const createdAt = "2026-01-01T00:00:00Z";
 const created = Math.floor(Date.parse(createdAt) / 1000);
 
 /** Durations are in nanoseconds, as in Ollama. */
-function counts(parts: AnswerParts): Record<string, number> {
+function counts(params: ResponseParams): Record<string, number> {
   return {
-    total_duration: 1_000_000 * (parts.tokens + 2),
+    total_duration: 1_000_000 * (params.tokens + 2),
     load_duration: 1_000_000,
-    prompt_eval_count: parts.promptTokens,
+    prompt_eval_count: params.promptTokens,
     prompt_eval_duration: 1_000_000,
-    eval_count: parts.tokens,
-    eval_duration: 1_000_000 * parts.tokens,
+    eval_count: params.tokens,
+    eval_duration: 1_000_000 * params.tokens,
   };
 }
 
 const tokenText = (index: number): string => ` t${index}`;
 
 /** Returns a stream chunk with one token. */
-export function tokenChunk({ shape, model }: Pick<AnswerParts, "shape" | "model">, text: string): string {
+export function tokenChunk({ shape, model }: Pick<ResponseParams, "shape" | "model">, text: string): string {
   switch (shape) {
     case "generate":
       return line({ model, created_at: createdAt, response: text, done: false });
@@ -56,75 +56,75 @@ export function tokenChunk({ shape, model }: Pick<AnswerParts, "shape" | "model"
   }
 }
 
-export function prepareAnswer(parts: AnswerParts): PreparedAnswer {
-  const { shape, model, tokens } = parts;
+export function prepareResponse(params: ResponseParams): PreparedResponse {
+  const { shape, model, tokens } = params;
   const texts = Array.from({ length: tokens }, (_, index) => tokenText(index));
   return {
     chunks: texts.map((text) => Buffer.from(tokenChunk({ shape, model }, text))),
-    end: Buffer.from(endOf(parts)),
-    whole: Buffer.from(wholeOf(parts, texts.join(""))),
+    end: Buffer.from(streamEnd(params)),
+    whole: Buffer.from(nonStreamingBody(params, texts.join(""))),
   };
 }
 
-function endOf(parts: AnswerParts): string {
-  const { shape, model, includeUsage } = parts;
+function streamEnd(params: ResponseParams): string {
+  const { shape, model, includeUsage } = params;
   switch (shape) {
     case "generate":
-      return line(generated(parts, ""));
+      return line(generateResult(params, ""));
     case "chat":
-      return line(chatted(parts, ""));
+      return line(chatResult(params, ""));
     case "openai-chat": {
       const last = chatChunk(model, "", "stop");
-      const used = includeUsage ? event({ ...last, choices: [], usage: usage(parts) }) : "";
+      const used = includeUsage ? event({ ...last, choices: [], usage: usage(params) }) : "";
       return `${event(last)}${used}data: [DONE]\n\n`;
     }
     case "openai-completion": {
       const last = completionChunk(model, "", "stop");
-      const used = includeUsage ? event({ ...last, choices: [], usage: usage(parts) }) : "";
+      const used = includeUsage ? event({ ...last, choices: [], usage: usage(params) }) : "";
       return `${event(last)}${used}data: [DONE]\n\n`;
     }
   }
 }
 
-function wholeOf(parts: AnswerParts, text: string): string {
-  const { shape, model } = parts;
+function nonStreamingBody(params: ResponseParams, text: string): string {
+  const { shape, model } = params;
   const stop = { finish_reason: "stop" };
   switch (shape) {
     case "generate":
-      return JSON.stringify(generated(parts, text));
+      return JSON.stringify(generateResult(params, text));
     case "chat":
-      return JSON.stringify(chatted(parts, text));
+      return JSON.stringify(chatResult(params, text));
     case "openai-chat":
       return line({
         ...openaiHead("chatcmpl-1", "chat.completion", model),
         choices: [{ index: 0, message: { role: "assistant", content: text }, ...stop }],
-        usage: usage(parts),
+        usage: usage(params),
       });
     case "openai-completion":
       return line({
         ...openaiHead("cmpl-1", "text_completion", model),
         choices: [{ text, index: 0, ...stop }],
-        usage: usage(parts),
+        usage: usage(params),
       });
   }
 }
 
-function generated(parts: AnswerParts, response: string): Record<string, unknown> {
+function generateResult(params: ResponseParams, response: string): Record<string, unknown> {
   const context = [1, 2, 3];
   return {
-    model: parts.model,
+    model: params.model,
     created_at: createdAt,
     response,
     done: true,
     done_reason: "stop",
     context,
-    ...counts(parts),
+    ...counts(params),
   };
 }
 
-function chatted(parts: AnswerParts, content: string): Record<string, unknown> {
+function chatResult(params: ResponseParams, content: string): Record<string, unknown> {
   const message = { role: "assistant", content };
-  return { model: parts.model, created_at: createdAt, message, done_reason: "stop", done: true, ...counts(parts) };
+  return { model: params.model, created_at: createdAt, message, done_reason: "stop", done: true, ...counts(params) };
 }
 
 function openaiHead(id: string, object: string, model: string): Record<string, unknown> {
@@ -143,7 +143,7 @@ function completionChunk(model: string, text: string, reason: string | null): Re
   return { id, object, ...rest, choices: [{ text, index: 0, finish_reason: reason }] };
 }
 
-function usage({ tokens, promptTokens }: AnswerParts): Record<string, number> {
+function usage({ tokens, promptTokens }: ResponseParams): Record<string, number> {
   return { prompt_tokens: promptTokens, completion_tokens: tokens, total_tokens: promptTokens + tokens };
 }
 
@@ -171,22 +171,22 @@ const details = {
   quantization_level: "F32",
 };
 
-function described({ name, digest, size = 1_000_000 }: MockModel): Record<string, unknown> {
+function describeModel({ name, digest, size = 1_000_000 }: MockModel): Record<string, unknown> {
   return { name, model: name, size, digest: digest ?? createHash("sha256").update(name).digest("hex"), details };
 }
 
 /** `GET /api/tags`. */
-export function tags({ models }: Behaviour): Record<string, unknown> {
-  return { models: models.map((model) => ({ ...described(model), modified_at: createdAt })) };
+export function tags({ models }: MockBehaviour): Record<string, unknown> {
+  return { models: models.map((model) => ({ ...describeModel(model), modified_at: createdAt })) };
 }
 
 /** `GET /api/ps`. */
-export function processes({ models, loaded }: Behaviour): Record<string, unknown> {
+export function processes({ models, loaded }: MockBehaviour): Record<string, unknown> {
   return {
     models: models
       .filter(({ name }) => loaded.includes(name))
       .map((model) => ({
-        ...described(model),
+        ...describeModel(model),
         expires_at: "2100-01-01T00:00:00Z",
         size_vram: model.size ?? 1_000_000,
       })),
@@ -207,13 +207,13 @@ export function show(): Record<string, unknown> {
 }
 
 /** `GET /v1/models`. */
-export function openaiModels({ models }: Behaviour): Record<string, unknown> {
+export function openaiModels({ models }: MockBehaviour): Record<string, unknown> {
   const data = models.map(({ name }) => ({ id: name, object: "model", created, owned_by: "library" }));
   return { object: "list", data };
 }
 
 /** Returns a deterministic vector for a string. */
-export function vectorOf(text: string): number[] {
+export function computeVector(text: string): number[] {
   const bytes = createHash("sha256").update(text).digest();
   return Array.from({ length: 8 }, (_, index) => Number(((bytes[index] ?? 0) / 255).toFixed(6)));
 }

@@ -28,7 +28,7 @@ export interface Fault {
   everything?: boolean;
 }
 
-export interface Behaviour {
+export interface MockBehaviour {
   version: string;
   models: readonly MockModel[];
   /** Names of the models in memory. */
@@ -49,7 +49,7 @@ export interface Behaviour {
   keep: number;
 }
 
-export const defaultBehaviour: Behaviour = {
+export const defaultBehaviour: MockBehaviour = {
   version: "0.9.6",
   models: [{ name: "tiny:latest" }],
   loaded: [],
@@ -69,22 +69,22 @@ export const secretMessage = "llama runner at /root/.ollama/models has failed";
 /** Chooses the fault of each request. */
 export class FaultChooser {
   readonly #faults: readonly Fault[];
-  readonly #left: number[];
+  readonly #remaining: number[];
   readonly #random: Random;
 
-  constructor({ faults, seed }: Pick<Behaviour, "faults" | "seed">) {
+  constructor({ faults, seed }: Pick<MockBehaviour, "faults" | "seed">) {
     this.#faults = faults;
-    this.#left = faults.map(({ next }) => next ?? Number.POSITIVE_INFINITY);
+    this.#remaining = faults.map(({ next }) => next ?? Number.POSITIVE_INFINITY);
     this.#random = new Random(seed);
   }
 
   /** @param generates whether it is an inference request */
   choose(generates: boolean): Fault | undefined {
     for (const [index, fault] of this.#faults.entries()) {
-      const left = this.#left[index] ?? 0;
-      if (left <= 0 || !(generates || fault.everything === true)) continue;
+      const remaining = this.#remaining[index] ?? 0;
+      if (remaining <= 0 || !(generates || fault.everything === true)) continue;
       if (fault.share !== undefined && this.#random.number() >= fault.share) continue;
-      this.#left[index] = left - 1;
+      this.#remaining[index] = remaining - 1;
       return fault;
     }
     return undefined;

@@ -7,7 +7,7 @@ import { once } from "node:events";
 import { createServer, type ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";
 import { parseArgs } from "node:util";
-import type { Behaviour } from "./behaviour.ts";
+import type { MockBehaviour } from "./behaviour.ts";
 import { MockOllama } from "./server.ts";
 
 const { values } = parseArgs({
@@ -18,11 +18,11 @@ const { values } = parseArgs({
   },
 });
 
-const mock = await MockOllama.start(JSON.parse(values.behaviour) as Partial<Behaviour>, Number(values.port));
+const mock = await MockOllama.start(JSON.parse(values.behaviour) as Partial<MockBehaviour>, Number(values.port));
 
 const actions: Readonly<Record<string, (body: string) => unknown>> = {
   "POST /set": (body) => {
-    mock.set(JSON.parse(body) as Partial<Behaviour>);
+    mock.set(JSON.parse(body) as Partial<MockBehaviour>);
     return mock.behaviour;
   },
   "POST /refuse": async () => {
@@ -41,12 +41,10 @@ const actions: Readonly<Record<string, (body: string) => unknown>> = {
   "GET /received": () => mock.recorder.received,
 };
 
-async function control(question: string, body: string, response: ServerResponse): Promise<void> {
-  const action = actions[question];
+async function control(route: string, body: string, response: ServerResponse): Promise<void> {
+  const action = actions[route];
   if (action === undefined) {
-    response
-      .writeHead(404)
-      .end(JSON.stringify({ error: `${question}: not one of ${Object.keys(actions).join(", ")}` }));
+    response.writeHead(404).end(JSON.stringify({ error: `${route}: not one of ${Object.keys(actions).join(", ")}` }));
     return;
   }
   try {
@@ -56,7 +54,7 @@ async function control(question: string, body: string, response: ServerResponse)
   }
 }
 
-const plane = createServer((request, response) => {
+const controlServer = createServer((request, response) => {
   let body = "";
   request.setEncoding("utf8").on("data", (text: string) => {
     body += text;
@@ -65,7 +63,7 @@ const plane = createServer((request, response) => {
     void control(`${request.method ?? ""} ${request.url ?? ""}`, body, response);
   });
 });
-plane.listen(Number(values["control-port"]), "127.0.0.1");
-await once(plane, "listening");
-const controlUrl = `http://127.0.0.1:${(plane.address() as AddressInfo).port}`;
+controlServer.listen(Number(values["control-port"]), "127.0.0.1");
+await once(controlServer, "listening");
+const controlUrl = `http://127.0.0.1:${(controlServer.address() as AddressInfo).port}`;
 process.stdout.write(`${JSON.stringify({ url: mock.url, controlUrl })}\n`);

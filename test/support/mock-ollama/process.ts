@@ -3,14 +3,14 @@ import { spawn, type ChildProcess } from "node:child_process";
 import { once } from "node:events";
 import { createInterface } from "node:readline";
 import { fileURLToPath } from "node:url";
-import type { Behaviour } from "./behaviour.ts";
+import type { MockBehaviour } from "./behaviour.ts";
 import type { Counts } from "./record.ts";
 
 export interface MockProcess {
   process: ChildProcess;
   url: string;
   port: number;
-  set: (changes: Partial<Behaviour>) => Promise<void>;
+  set: (changes: Partial<MockBehaviour>) => Promise<void>;
   refuse: () => Promise<void>;
   accept: () => Promise<void>;
   release: () => Promise<void>;
@@ -21,30 +21,30 @@ export interface MockProcess {
 
 /** @param prefix a wrapper command, for example `["taskset", "-c", "0"]` */
 export async function startMockProcess(
-  behaviour: Partial<Behaviour> = {},
+  behaviour: Partial<MockBehaviour> = {},
   prefix: readonly string[] = [],
 ): Promise<MockProcess> {
   const main = fileURLToPath(new URL("main.ts", import.meta.url));
   const [command, ...args] = [...prefix, process.execPath, main, "--behaviour", JSON.stringify(behaviour)];
   const child = spawn(command, args, { stdio: ["ignore", "pipe", "inherit"] });
   const ended = once(child, "close");
-  const early = ended.then(([code]) => {
+  const earlyExit = ended.then(([code]) => {
     throw new Error(`the mock model server ended with ${String(code)} before it listened`);
   });
-  early.catch(() => undefined);
-  const [line] = (await Promise.race([once(createInterface(child.stdout), "line"), early])) as [string];
+  earlyExit.catch(() => undefined);
+  const [line] = (await Promise.race([once(createInterface(child.stdout), "line"), earlyExit])) as [string];
   const { url, controlUrl } = JSON.parse(line) as { url: string; controlUrl: string };
-  const ask = async (method: string, path: string, body?: unknown): Promise<unknown> => {
-    const answer = await fetch(`${controlUrl}${path}`, {
+  const call = async (method: string, path: string, body?: unknown): Promise<unknown> => {
+    const response = await fetch(`${controlUrl}${path}`, {
       method,
       ...(body === undefined ? {} : { body: JSON.stringify(body) }),
     });
-    const text = await answer.text();
-    if (!answer.ok) throw new Error(`${method} ${path}: ${text}`);
+    const text = await response.text();
+    if (!response.ok) throw new Error(`${method} ${path}: ${text}`);
     return JSON.parse(text);
   };
   const post = async (path: string, body?: unknown): Promise<void> => {
-    await ask("POST", path, body);
+    await call("POST", path, body);
   };
   return {
     process: child,
@@ -54,7 +54,7 @@ export async function startMockProcess(
     refuse: () => post("/refuse"),
     accept: () => post("/accept"),
     release: () => post("/release"),
-    counts: async () => (await ask("GET", "/counts")) as Counts,
+    counts: async () => (await call("GET", "/counts")) as Counts,
     kill: async (signal = "SIGKILL") => {
       child.kill(signal);
       await ended;

@@ -1,7 +1,7 @@
 /** Records the requests that a mock model server received, and their outcomes. */
 import type { IncomingHttpHeaders } from "node:http";
 
-export interface Received {
+export interface ReceivedRequest {
   method: string;
   /** Includes the query. */
   path: string;
@@ -29,7 +29,7 @@ export interface Counts {
   mostActive: number;
 }
 
-function noCounts(): Counts {
+function emptyCounts(): Counts {
   return {
     ...{ requests: 0, paths: {}, generating: 0, answered: 0, errors: 0, hung: 0, dropped: 0, cancelled: 0 },
     ...{ active: 0, mostActive: 0 },
@@ -37,38 +37,38 @@ function noCounts(): Counts {
 }
 
 export class Recorder {
-  readonly counts = noCounts();
-  readonly received: Received[] = [];
+  readonly counts = emptyCounts();
+  readonly received: ReceivedRequest[] = [];
   readonly #waiting = new Set<() => void>();
 
   /** @param keep number of recent requests to keep */
-  came(request: Received, keep: number): void {
+  recordRequest(request: ReceivedRequest, keep: number): void {
     const { counts, received } = this;
     const [path = ""] = request.path.split("?");
     counts.requests += 1;
     counts.paths[path] = (counts.paths[path] ?? 0) + 1;
     if (keep > 0) received.push(request);
     if (received.length > keep) received.splice(0, received.length - keep);
-    this.#tell();
+    this.#notify();
   }
 
   began(): void {
     this.counts.generating += 1;
     this.counts.active += 1;
     this.counts.mostActive = Math.max(this.counts.mostActive, this.counts.active);
-    this.#tell();
+    this.#notify();
   }
 
   /** Records a hang. The request stays active until it ends. */
   hung(): void {
     this.counts.hung += 1;
-    this.#tell();
+    this.#notify();
   }
 
-  ended(how: "answered" | "errors" | "dropped" | "cancelled"): void {
+  ended(outcome: "answered" | "errors" | "dropped" | "cancelled"): void {
     this.counts.active -= 1;
-    this.counts[how] += 1;
-    this.#tell();
+    this.counts[outcome] += 1;
+    this.#notify();
   }
 
   /** Returns the JSON bodies of the recorded requests, oldest first. */
@@ -79,24 +79,24 @@ export class Recorder {
   }
 
   /** Waits until the counts satisfy the condition. The timeout is in ms. */
-  async reached(what: string, wanted: (counts: Counts) => boolean, limit = 20_000): Promise<void> {
-    if (wanted(this.counts)) return;
+  async waitFor(what: string, condition: (counts: Counts) => boolean, timeout = 20_000): Promise<void> {
+    if (condition(this.counts)) return;
     await new Promise<void>((resolve, reject) => {
-      const look = (): void => {
-        if (!wanted(this.counts)) return;
-        this.#waiting.delete(look);
+      const check = (): void => {
+        if (!condition(this.counts)) return;
+        this.#waiting.delete(check);
         clearTimeout(timer);
         resolve();
       };
       const timer = setTimeout(() => {
-        this.#waiting.delete(look);
-        reject(new Error(`not within ${limit / 1000} s: ${what}; ${JSON.stringify(this.counts)}`));
-      }, limit);
-      this.#waiting.add(look);
+        this.#waiting.delete(check);
+        reject(new Error(`not within ${timeout / 1000} s: ${what}; ${JSON.stringify(this.counts)}`));
+      }, timeout);
+      this.#waiting.add(check);
     });
   }
 
-  #tell(): void {
-    for (const look of this.#waiting) look();
+  #notify(): void {
+    for (const check of this.#waiting) check();
   }
 }

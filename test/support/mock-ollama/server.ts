@@ -2,14 +2,14 @@
 import { once } from "node:events";
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";
-import { Answering, type Wish } from "./answering.ts";
-import { errorBody, openaiModels, processes, show, tags, vectorOf, type Shape } from "./answers.ts";
-import { defaultBehaviour, FaultChooser, secretMessage, type Behaviour, type MockModel } from "./behaviour.ts";
+import { ResponseWriter, type GenerationRequest } from "./answering.ts";
+import { errorBody, openaiModels, processes, show, tags, computeVector, type ResponseFormat } from "./answers.ts";
+import { defaultBehaviour, FaultChooser, secretMessage, type MockBehaviour, type MockModel } from "./behaviour.ts";
 import { Recorder } from "./record.ts";
 
 type Body = Readonly<Record<string, unknown>>;
 
-const shapes: Readonly<Record<string, Shape>> = {
+const formatsByPath: Readonly<Record<string, ResponseFormat>> = {
   "/api/generate": "generate",
   "/api/chat": "chat",
   "/v1/chat/completions": "openai-chat",
@@ -21,12 +21,12 @@ const embeddingPaths: ReadonlySet<string> = new Set(["/api/embed", "/api/embeddi
 export class MockOllama {
   readonly recorder = new Recorder();
   readonly #server: Server;
-  readonly #answering = new Set<Answering>();
+  readonly #writers = new Set<ResponseWriter>();
   #port = 0;
-  #behaviour: Behaviour;
+  #behaviour: MockBehaviour;
   #chooser: FaultChooser;
 
-  private constructor(behaviour: Behaviour) {
+  private constructor(behaviour: MockBehaviour) {
     this.#behaviour = behaviour;
     this.#chooser = new FaultChooser(behaviour);
     this.#server = createServer((request, response) => {
@@ -38,7 +38,7 @@ export class MockOllama {
   }
 
   /** Starts a mock on 127.0.0.1. @param port 0 picks a free port */
-  static async start(behaviour: Partial<Behaviour> = {}, port = 0): Promise<MockOllama> {
+  static async start(behaviour: Partial<MockBehaviour> = {}, port = 0): Promise<MockOllama> {
     const mock = new MockOllama({ ...defaultBehaviour, ...behaviour });
     mock.#port = port;
     await mock.accept();
@@ -53,12 +53,12 @@ export class MockOllama {
     return `http://127.0.0.1:${this.#port}`;
   }
 
-  get behaviour(): Behaviour {
+  get behaviour(): MockBehaviour {
     return this.#behaviour;
   }
 
   /** Changes the behaviour for future requests. Passing faults or a seed resets the fault sequence. */
-  set(changes: Partial<Behaviour>): void {
+  set(changes: Partial<MockBehaviour>): void {
     this.#behaviour = { ...this.#behaviour, ...changes };
     if (changes.faults !== undefined || changes.seed !== undefined) this.#chooser = new FaultChooser(this.#behaviour);
   }
@@ -66,7 +66,7 @@ export class MockOllama {
   /** Resumes hanging responses and removes all hang faults. */
   release(): void {
     this.set({ faults: this.#behaviour.faults.filter(({ kind }) => kind !== "hang") });
-    for (const answering of this.#answering) answering.release();
+    for (const writer of this.#writers) writer.release();
   }
 
   /** Simulates a dead process: closes all connections and refuses new ones. */
@@ -98,23 +98,23 @@ export class MockOllama {
     });
     request.on("error", () => undefined);
     request.on("end", () => {
-      this.#answer(request, chunks, response);
+      this.#handle(request, chunks, response);
     });
   }
 
-  #answer({ method = "GET", url = "/", headers }: IncomingMessage, chunks: Buffer[], response: ServerResponse): void {
+  #handle({ method = "GET", url = "/", headers }: IncomingMessage, chunks: Buffer[], response: ServerResponse): void {
     const text = Buffer.concat(chunks).toString();
     const parsed = parse(text);
-    this.recorder.came({ method, path: url, headers, body: parsed ?? text }, this.#behaviour.keep);
+    this.recorder.recordRequest({ method, path: url, headers, body: parsed ?? text }, this.#behaviour.keep);
     const [path = "/"] = url.split("?");
-    const shape = shapes[path];
+    const shape = formatsByPath[path];
     const generates = shape !== undefined || embeddingPaths.has(path);
     const fault = this.#chooser.choose(generates);
     if (!generates) {
       if (fault?.kind === "hang") return;
       if (fault?.kind === "drop") response.destroy();
       else if (fault !== undefined) fail(response, path, fault.status ?? 500, fault.message ?? secretMessage);
-      else this.#tell(method, path, parsed ?? {}, response);
+      else this.#handleManagement(method, path, parsed ?? {}, response);
       return;
     }
     if (parsed === undefined) {
@@ -131,27 +131,27 @@ export class MockOllama {
       this.#embed(path, parsed, fault, response);
       return;
     }
-    const answering = new Answering(response, this.#wishOf(path, shape, parsed), {
+    const writer = new ResponseWriter(response, this.#parseRequest(path, shape, parsed), {
       behaviour: this.#behaviour,
       fault,
       recorder: this.recorder,
     });
-    this.#answering.add(answering);
-    answering.start(() => this.#answering.delete(answering));
+    this.#writers.add(writer);
+    writer.start(() => this.#writers.delete(writer));
   }
 
-  #wishOf(path: string, shape: Shape, body: Body): Wish {
+  #parseRequest(path: string, shape: ResponseFormat, body: Body): GenerationRequest {
     const openai = path.startsWith("/v1/");
-    const options = objectOf(body["options"]);
-    const asked = openai ? body["max_tokens"] : options["num_predict"];
+    const options = asObject(body["options"]);
+    const maxTokens = openai ? body["max_tokens"] : options["num_predict"];
     const { tokens } = this.#behaviour;
     return {
       path,
       shape,
       model: String(body["model"]),
       stream: openai ? body["stream"] === true : body["stream"] !== false,
-      tokens: typeof asked === "number" && asked >= 0 ? Math.min(asked, tokens) : tokens,
-      includeUsage: objectOf(body["stream_options"])["include_usage"] === true,
+      tokens: typeof maxTokens === "number" && maxTokens >= 0 ? Math.min(maxTokens, tokens) : tokens,
+      includeUsage: asObject(body["stream_options"])["include_usage"] === true,
     };
   }
 
@@ -161,8 +161,8 @@ export class MockOllama {
     const { firstTokenMilliseconds: delay, promptTokens } = this.#behaviour;
     recorder.began();
     let ended = false;
-    const end = (how: Parameters<Recorder["ended"]>[0]): void => {
-      if (!ended) recorder.ended(how);
+    const end = (outcome: Parameters<Recorder["ended"]>[0]): void => {
+      if (!ended) recorder.ended(outcome);
       ended = true;
     };
     response.once("close", () => {
@@ -191,29 +191,29 @@ export class MockOllama {
   }
 
   /** Handles requests that do not run a model. */
-  #tell(method: string, path: string, body: Body, response: ServerResponse): void {
+  #handleManagement(method: string, path: string, body: Body, response: ServerResponse): void {
     const behaviour = this.#behaviour;
-    const found = (answer: Record<string, unknown>): void => {
-      send(response, 200, JSON.stringify(answer));
+    const sendOk = (result: Record<string, unknown>): void => {
+      send(response, 200, JSON.stringify(result));
     };
     switch (`${method} ${path}`) {
       case "GET /":
         response.end("Ollama is running");
         return;
       case "GET /api/version":
-        found({ version: behaviour.version });
+        sendOk({ version: behaviour.version });
         return;
       case "GET /api/tags":
-        found(tags(behaviour));
+        sendOk(tags(behaviour));
         return;
       case "GET /api/ps":
-        found(processes(behaviour));
+        sendOk(processes(behaviour));
         return;
       case "GET /v1/models":
-        found(openaiModels(behaviour));
+        sendOk(openaiModels(behaviour));
         return;
       case "POST /api/show":
-        if (this.#has(body["model"])) found(show());
+        if (this.#has(body["model"])) sendOk(show());
         else fail(response, path, 404, `model '${String(body["model"])}' not found`);
         return;
       case "POST /api/pull":
@@ -249,8 +249,8 @@ export class MockOllama {
 
 function embeddings(path: string, body: Body, promptTokens: number): Record<string, unknown> {
   const { model } = body;
-  if (path === "/api/embeddings") return { embedding: vectorOf(String(body["prompt"])) };
-  const vectors = [body["input"]].flat().map((text) => vectorOf(String(text)));
+  if (path === "/api/embeddings") return { embedding: computeVector(String(body["prompt"])) };
+  const vectors = [body["input"]].flat().map((text) => computeVector(String(text)));
   if (path === "/api/embed") {
     const times = { total_duration: 2_000_000, load_duration: 1_000_000 };
     return { model, embeddings: vectors, ...times, prompt_eval_count: promptTokens };
@@ -265,7 +265,7 @@ function withTag(name: unknown): string {
   return text.includes(":") ? text : `${text}:latest`;
 }
 
-function objectOf(value: unknown): Body {
+function asObject(value: unknown): Body {
   return typeof value === "object" && value !== null ? (value as Body) : {};
 }
 

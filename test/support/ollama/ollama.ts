@@ -35,7 +35,7 @@ export interface RunningOllama {
 
 const stopMilliseconds = 10_000;
 const startMilliseconds = 60_000;
-const keptLines = 200;
+const maxLogLines = 200;
 
 /** Starts Ollama and waits until it listens. @throws Error with its output if it does not */
 export async function startOllama(options: OllamaOptions = {}): Promise<RunningOllama> {
@@ -65,7 +65,7 @@ export async function startOllama(options: OllamaOptions = {}): Promise<RunningO
   createInterface({ input: child.stderr }).on("line", (line) => {
     lines.push(line);
     if (line.includes("starting llama server")) loads += 1;
-    if (lines.length > keptLines) lines.shift();
+    if (lines.length > maxLogLines) lines.shift();
     const port = /Listening on 127\.0\.0\.1:(\d+)/.exec(line)?.[1];
     if (port !== undefined) listening.resolve(Number(port));
   });

@@ -9,7 +9,7 @@ const layers = 2;
 const context = 512;
 
 /** Token types of the llama tokenizer. */
-const kinds = { normal: 1, unknown: 2, control: 3, byte: 6 } as const;
+const tokenTypes = { normal: 1, unknown: 2, control: 3, byte: 6 } as const;
 const words = ["▁the", "▁a", "▁node", "▁is", "▁up", "▁leader", "e", "t", "a", "o", "n", "▁"];
 
 /** The chat template. */
@@ -42,7 +42,7 @@ export function tinyModelFile(seed = 7, padding = 0): Buffer {
   };
   return encodeGguf(
     {
-      ...facts(tokens),
+      ...metadata(tokens),
       ...(padding === 0 ? {} : { "general.description": { type: "string", value: "x".repeat(padding) } }),
     },
     [
@@ -92,15 +92,15 @@ interface Token {
 function vocabulary(): Token[] {
   const bytes = Array.from({ length: 256 }, (_, byte) => `<0x${byte.toString(16).toUpperCase().padStart(2, "0")}>`);
   return [
-    { text: "<unk>", kind: kinds.unknown, score: 0 },
-    { text: "<s>", kind: kinds.control, score: 0 },
-    { text: "</s>", kind: kinds.control, score: 0 },
-    ...bytes.map((text) => ({ text, kind: kinds.byte, score: 0 })),
-    ...words.map((text, position) => ({ text, kind: kinds.normal, score: -position })),
+    { text: "<unk>", kind: tokenTypes.unknown, score: 0 },
+    { text: "<s>", kind: tokenTypes.control, score: 0 },
+    { text: "</s>", kind: tokenTypes.control, score: 0 },
+    ...bytes.map((text) => ({ text, kind: tokenTypes.byte, score: 0 })),
+    ...words.map((text, position) => ({ text, kind: tokenTypes.normal, score: -position })),
   ];
 }
 
-function facts(tokens: readonly Token[]): Record<string, GgufValue> {
+function metadata(tokens: readonly Token[]): Record<string, GgufValue> {
   const count = (value: number): GgufValue => ({ type: "uint32", value });
   return {
     "general.architecture": { type: "string", value: "llama" },
@@ -151,8 +151,8 @@ const version = 3;
 const alignment = 32;
 const types = { uint32: 4, int32: 5, float32: 6, string: 8, array: 9 } as const;
 
-function encodeGguf(facts: Readonly<Record<string, GgufValue>>, tensors: readonly GgufTensor[]): Buffer {
-  const entries = Object.entries(facts);
+function encodeGguf(metadata: Readonly<Record<string, GgufValue>>, tensors: readonly GgufTensor[]): Buffer {
+  const entries = Object.entries(metadata);
   const head = [Buffer.from("GGUF"), uint32(version), uint64(tensors.length), uint64(entries.length)];
   for (const [key, value] of entries) head.push(text(key), ...encodeValue(value));
   let offset = 0;

@@ -13,7 +13,7 @@ import { join } from "node:path";
 import { text as read } from "node:stream/consumers";
 
 /** A comment, or an issue if it has a title. */
-export interface Item {
+export interface ForgeItem {
   id: number;
   author: string;
   text: string;
@@ -22,7 +22,7 @@ export interface Item {
 }
 
 /** A fault for the next matching call, such as `POST /repos/acme/shop/issues/7/comments`. */
-export interface Fault {
+export interface ForgeFault {
   call: RegExp;
   /** Without a status, the response is the normal one. */
   status?: number;
@@ -30,11 +30,11 @@ export interface Fault {
   /** The call takes effect regardless of the response. */
   saves?: boolean;
   /** Runs before the response is sent. */
-  meanwhile?: () => Promise<void> | void;
+  beforeResponse?: () => Promise<void> | void;
 }
 
 /** How a CI job differs from the default pull request job. */
-export interface Job {
+export interface JobOptions {
   run?: number;
   attempt?: number;
   head?: string;
@@ -62,7 +62,7 @@ interface Reply {
 }
 interface Route {
   call: RegExp;
-  work: (request: { id: number; commit: string; body: Body; author: string }) => Reply;
+  handle: (request: { id: number; commit: string; body: Body; author: string }) => Reply;
 }
 
 const repository = "/repos/acme/shop";
@@ -70,8 +70,8 @@ const project = "/projects/42";
 const missing: Reply = { status: 404, body: { message: "Not Found" } };
 
 export class StandInForge {
-  readonly comments: Item[] = [];
-  readonly issues: Item[] = [];
+  readonly comments: ForgeItem[] = [];
+  readonly issues: ForgeItem[] = [];
   /** Oldest first. */
   readonly statuses: { name: string; commit: string; state: string; description: string; url: string }[] = [];
   /** Quick actions that GitLab has run. */
@@ -79,19 +79,24 @@ export class StandInForge {
   /** All calls other than reads. */
   readonly writes: string[] = [];
   /** Matched in order. */
-  readonly faults: Fault[] = [];
+  readonly faults: ForgeFault[] = [];
   readonly #routes = [
-    ...this.#shelf(this.comments, `${repository}/issues/7/comments`, `${repository}/issues/comments`, showOnGithub),
-    ...this.#shelf(this.issues, `${repository}/issues`, `${repository}/issues`, showOnGithub),
-    ...this.#shelf(
+    ...this.#itemRoutes(
+      this.comments,
+      `${repository}/issues/7/comments`,
+      `${repository}/issues/comments`,
+      toGithubJson,
+    ),
+    ...this.#itemRoutes(this.issues, `${repository}/issues`, `${repository}/issues`, toGithubJson),
+    ...this.#itemRoutes(
       this.comments,
       `${project}/merge_requests/7/notes`,
       `${project}/merge_requests/7/notes`,
-      showOnGitlab,
+      toGitlabJson,
     ),
-    ...this.#shelf(this.issues, `${project}/issues`, `${project}/issues`, showOnGitlab),
+    ...this.#itemRoutes(this.issues, `${project}/issues`, `${project}/issues`, toGitlabJson),
     route("POST /graphql", ({ author }) => ({ status: 200, body: { data: { viewer: { login: author } } } })),
-    route("GET /user", ({ author }) => ({ status: 200, body: { id: numberOf(author) } })),
+    route("GET /user", ({ author }) => ({ status: 200, body: { id: getUserId(author) } })),
     route(`POST ${repository}/statuses/\\w+`, ({ commit, body }) => this.#setStatus(commit, body, 140)),
     route(`GET ${repository}/commits/\\w+/statuses`, ({ commit }) => ({
       status: 200,
@@ -114,7 +119,7 @@ export class StandInForge {
   }
 
   /** Handles an API call. */
-  answer(call: string, body: Body, token: string): Reply {
+  respond(call: string, body: Body, token: string): Reply {
     const author = Object.entries<string>(accounts).find(([each]) => each === token)?.[1];
     if (author === undefined) return { status: 401, body: { message: `Bad credentials: ${token}` } };
     if (author === "reader" && isWrite(call)) {
@@ -122,24 +127,24 @@ export class StandInForge {
     }
     const found = this.#routes.find((each) => each.call.test(call));
     const commit = /\b[\da-f]{40}\b/.exec(call)?.[0] ?? "";
-    return found?.work({ id: Number(/\d+$/.exec(call)?.[0]), commit, body, author }) ?? missing;
+    return found?.handle({ id: Number(/\d+$/.exec(call)?.[0]), commit, body, author }) ?? missing;
   }
 
   /** Returns the routes for comments or for issues, which work alike. */
-  #shelf(items: Item[], all: string, one: string, show: (item: Item) => object): Route[] {
+  #itemRoutes(items: ForgeItem[], all: string, one: string, toJson: (item: ForgeItem) => object): Route[] {
     const [limit, tooLong] = all.startsWith(project) ? [1_000_000, 400] : [65_536, 422];
-    const save = (status: number, item: Item, body: Body): Reply => {
+    const save = (status: number, item: ForgeItem, body: Body): Reply => {
       const text = body["body"] ?? body["description"] ?? item.text;
       if (text.length > limit) return { status: tooLong, body: { message: `is too long (maximum is ${limit})` } };
-      item.text = all.startsWith(project) ? this.#carryOut(text) : text;
+      item.text = all.startsWith(project) ? this.#runQuickActions(text) : text;
       if (body["title"] !== undefined) item.title = body["title"];
       if (body["state"] === "closed" || body["state_event"] === "close") item.closed = true;
       if (!items.includes(item)) items.push(item);
-      return { status, body: show(item) };
+      return { status, body: toJson(item) };
     };
-    const find = (id: number): Item | undefined => items.find((item) => item.id === id);
+    const find = (id: number): ForgeItem | undefined => items.find((item) => item.id === id);
     return [
-      route(`GET ${all}`, () => ({ status: 200, body: items.filter(({ closed }) => closed !== true).map(show) })),
+      route(`GET ${all}`, () => ({ status: 200, body: items.filter(({ closed }) => closed !== true).map(toJson) })),
       route(`POST ${all}`, ({ body, author }) => save(201, { id: ++this.#lastId, author, text: "" }, body)),
       route(`(?:PATCH|PUT) ${one}/\\d+`, ({ id, body }) => {
         const item = find(id);
@@ -162,7 +167,7 @@ export class StandInForge {
   }
 
   /** Like GitLab, treats the next line of three backticks as the end of any code block. */
-  #carryOut(text: string): string {
+  #runQuickActions(text: string): string {
     return text.replace(/^```[^]+?\n```$|^\/[a-z_]+(?: .*)?$/gm, (found) => {
       if (found.startsWith("`")) return found;
       this.carriedOut.push(found);
@@ -171,26 +176,26 @@ export class StandInForge {
   }
 }
 
-function route(call: string, work: Route["work"]): Route {
-  return { call: new RegExp(`^${call}$`), work };
+function route(call: string, handle: Route["handle"]): Route {
+  return { call: new RegExp(`^${call}$`), handle };
 }
 
 function isWrite(call: string): boolean {
   return !/^GET |graphql$/.test(call);
 }
 
-function numberOf(author: string): number {
+function getUserId(author: string): number {
   return Object.values<string>(accounts).indexOf(author);
 }
 
 /** An issue's id differs from its number. */
-function showOnGithub({ id, author, text, title }: Item): object {
+function toGithubJson({ id, author, text, title }: ForgeItem): object {
   const item = { id, body: text, html_url: `https://github.test/${id}`, user: { login: author } };
   return title === undefined ? item : { ...item, id: id + 1_000_000, number: id, title };
 }
 
-function showOnGitlab({ id, author, text, title }: Item): object {
-  const item = { id, author: { id: numberOf(author) } };
+function toGitlabJson({ id, author, text, title }: ForgeItem): object {
+  const item = { id, author: { id: getUserId(author) } };
   if (title === undefined) return { ...item, body: text };
   return { ...item, id: id + 1_000_000, iid: id, title, description: text, web_url: `https://gitlab.test/${id}` };
 }
@@ -198,7 +203,7 @@ function showOnGitlab({ id, author, text, title }: Item): object {
 export interface RunningForge extends AsyncDisposable {
   forge: StandInForge;
   /** Returns a job's environment. Its files are written to `folder`. */
-  job: (name: "github" | "gitlab", folder: string, job?: Job) => NodeJS.ProcessEnv;
+  job: (name: "github" | "gitlab", folder: string, job?: JobOptions) => NodeJS.ProcessEnv;
 }
 
 export async function startForge(): Promise<RunningForge> {
@@ -213,10 +218,10 @@ export async function startForge(): Promise<RunningForge> {
       const fault = forge.faults.find((each) => each.call.test(call));
       if (fault !== undefined) forge.faults.splice(forge.faults.indexOf(fault), 1);
       const works = fault?.status === undefined || fault.saves === true;
-      const answer = works ? forge.answer(call, JSON.parse(sent) as Body, token) : missing;
-      await fault?.meanwhile?.();
-      const status = fault?.status ?? answer.status;
-      const { body, more } = pageOf(answer.body, searchParams);
+      const reply = works ? forge.respond(call, JSON.parse(sent) as Body, token) : missing;
+      await fault?.beforeResponse?.();
+      const status = fault?.status ?? reply.status;
+      const { body, more } = paginate(reply.body, searchParams);
       response.writeHead(status, {
         "content-type": "application/json",
         ...(more ? { link: '<https://elsewhere.test/>; rel="next"' } : {}),
@@ -239,17 +244,17 @@ export async function startForge(): Promise<RunningForge> {
   };
 }
 
-function pageOf(body: unknown, asked: URLSearchParams): { body: unknown; more: boolean } {
+function paginate(body: unknown, query: URLSearchParams): { body: unknown; more: boolean } {
   if (!Array.isArray(body)) return { body, more: false };
-  const size = Math.min(100, Number(asked.get("per_page") ?? 20));
-  const start = size * (Number(asked.get("page") ?? 1) - 1);
+  const size = Math.min(100, Number(query.get("per_page") ?? 20));
+  const start = size * (Number(query.get("page") ?? 1) - 1);
   return { body: body.slice(start, start + size), more: body.length > start + size };
 }
 
 /** The latest commits of the branch and of its base. */
 const commits = { head: "a".repeat(40), base: "b".repeat(40) };
 
-function githubJob(url: string, folder: string, { token = "github-token", head = commits.head, ...job }: Job) {
+function githubJob(url: string, folder: string, { token = "github-token", head = commits.head, ...job }: JobOptions) {
   const event = join(folder, `event-${job.run ?? 1}.json`);
   const source = { sha: head, repo: { full_name: job.fork === true ? "stranger/shop" : "acme/shop" } };
   const pull_request = { number: 7, head: source, base: { sha: commits.base } };
@@ -272,7 +277,7 @@ function githubJob(url: string, folder: string, { token = "github-token", head =
   };
 }
 
-function gitlabJob(url: string, { token = "gitlab-token", head = commits.head, ...job }: Job) {
+function gitlabJob(url: string, { token = "gitlab-token", head = commits.head, ...job }: JobOptions) {
   const mergeRequest = {
     CI_MERGE_REQUEST_IID: "7",
     CI_MERGE_REQUEST_SOURCE_BRANCH_SHA: head,

@@ -25,22 +25,22 @@ type Document = Record<string, unknown>;
 function read(): Provisioned {
   const problems: string[] = [];
   const datasources = readConfigs("datasources", problems).flatMap(({ file, document }) =>
-    listOf(document["datasources"]).map((source) => {
+    toList(document["datasources"]).map((source) => {
       const [name, uid, type, url] = ["name", "uid", "type", "url"].map((key) => text(source[key]));
       if (!name || !type || !url) problems.push(`${file}: a data source needs a name, a type and a url`);
       return { name: name ?? "", uid: uid ?? "", type: type ?? "", url: url ?? "" };
     }),
   );
   const dashboards = readConfigs("dashboards", problems).flatMap(({ file, document }) =>
-    listOf(document["providers"]).flatMap((provider) => {
+    toList(document["providers"]).flatMap((provider) => {
       const { path } = (provider["options"] ?? {}) as { path?: unknown };
       return readDashboards(file, text(path), problems);
     }),
   );
   if (datasources.length === 0) problems.push(`${provisioning}/datasources: there is no data source`);
   if (dashboards.length === 0) problems.push(`${provisioning}/dashboards: there is no dashboard`);
-  problems.push(...repeated("data source", datasources), ...repeated("dashboard", dashboards));
-  for (const { file, uid } of dashboards.flatMap(usedSources)) {
+  problems.push(...findDuplicates("data source", datasources), ...findDuplicates("dashboard", dashboards));
+  for (const { file, uid } of dashboards.flatMap(findUsedSources)) {
     if (!datasources.some((source) => source.uid === uid)) problems.push(`${file}: there is no data source ${uid}`);
   }
   checkWritable(problems);
@@ -84,14 +84,14 @@ function readDashboards(provider: string, path: string | undefined, problems: st
 }
 
 /** Returns the data sources that panels reference, except variables (`$source`) and built-in ones, which need no provisioning. */
-function usedSources({ file, document }: Dashboard): { file: string; uid: string }[] {
+function findUsedSources({ file, document }: Dashboard): { file: string; uid: string }[] {
   return [...JSON.stringify(document).matchAll(/"datasource":\{[^{}]*"uid":"([^"]+)"/g)]
     .map(([, uid = ""]) => uid)
     .filter((uid) => !uid.startsWith("$") && !/^(grafana|-- .* --|-100)$/.test(uid))
     .map((uid) => ({ file, uid }));
 }
 
-function repeated(what: string, things: readonly { uid: string }[]): string[] {
+function findDuplicates(what: string, things: readonly { uid: string }[]): string[] {
   const uids = things.map(({ uid }) => uid).filter((uid) => uid !== "");
   return uids.filter((uid, index) => uids.indexOf(uid) !== index).map((uid) => `there are two ${what}s ${uid}`);
 }
@@ -121,7 +121,7 @@ function attempt<Result>(file: string, problems: string[], work: () => Result): 
   }
 }
 
-function listOf(value: unknown): Document[] {
+function toList(value: unknown): Document[] {
   return Array.isArray(value) ? (value as Document[]) : [];
 }
 
@@ -131,11 +131,11 @@ function text(value: unknown): string | undefined {
 
 const server = createServer(({ url }, response) => {
   const { problems, ...found } = read();
-  const answers: Record<string, [status: number, body: unknown]> = {
+  const responses: Record<string, [status: number, body: unknown]> = {
     "/api/health": [problems.length === 0 ? 200 : 503, { database: "ok", version: "12.0.2", standIn: true, problems }],
     "/api/provisioned": [200, { ...found, problems }],
   };
-  const [status, body] = answers[url ?? ""] ?? [404, { message: "this stand-in for Grafana has no such page" }];
+  const [status, body] = responses[url ?? ""] ?? [404, { message: "this stand-in for Grafana has no such page" }];
   response.writeHead(status, { "content-type": "application/json" }).end(JSON.stringify(body));
 });
 server.listen(port);

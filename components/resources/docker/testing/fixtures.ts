@@ -1,7 +1,7 @@
 /** Fixtures for the tests of the Docker resources. */
 import assert from "node:assert/strict";
 import * as pulumi from "@pulumi/pulumi";
-import type { Registered } from "../../../../test/engine/mocks.ts";
+import type { RegisteredResource } from "../../../../test/engine/mocks.ts";
 import type { Override } from "../../../plan/args/overrides.ts";
 import type { PlannedService, ServicePlan } from "../../../plan/service.ts";
 import { createHost, createNetwork, type ClusterContext, type DockerChildName } from "../index.ts";
@@ -71,7 +71,7 @@ export function createClusterContext(
   return { ...parent, host, network, cluster: "orders", startTimeout: "90s" };
 }
 
-export function getInputs(resources: readonly Registered[], name: string): Record<string, unknown> {
+export function getInputs(resources: readonly RegisteredResource[], name: string): Record<string, unknown> {
   const found = resources.filter((resource) => resource.name === name);
   assert.equal(found.length, 1, name);
   return found[0]?.inputs ?? {};
@@ -83,7 +83,7 @@ export function unwrapSecret(value: unknown): unknown {
   return value.value;
 }
 
-export function getLabels(resources: readonly Registered[], name: string): Record<string, string> {
+export function getLabels(resources: readonly RegisteredResource[], name: string): Record<string, string> {
   const list = getInputs(resources, name)["labels"] as { label: string; value: string }[];
   return Object.fromEntries(list.map(({ label, value }) => [label, value]));
 }
