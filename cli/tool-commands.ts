@@ -81,8 +81,8 @@ export function addToolCommands(program: Command, { directory, print, warn }: Cl
     .option("--no-cache", "build every step again; without it unchanged steps are taken over")
     .action(({ target, cache }: { target?: ImageTarget; cache: boolean }) =>
       printResult(async () => {
-        const { makeImages } = await import("@quorumkit/toolchain/image/images.ts");
-        return makeImages({ targets: target === undefined ? imageTargets : [target], fresh: !cache });
+        const { buildImages } = await import("@quorumkit/toolchain/image/images.ts");
+        return buildImages({ targets: target === undefined ? imageTargets : [target], fresh: !cache });
       }),
     );
 }
@@ -122,12 +122,12 @@ async function ensureProvider(warn: CliContext["warn"]): Promise<void> {
 
 /** Builds missing images, because the stack's containers use images that are not published. */
 async function ensureImages(project: string, stack: string): Promise<void> {
-  const { checkStackFile, needsNamedIn, stackText } = await script("project.mjs");
+  const { checkStackFile, detectNeeds, readStackSource } = await script("project.mjs");
   checkStackFile(stack, project);
-  const text = stackText(stack, project);
-  if (!needsNamedIn(text).includes("docker")) return;
-  const { makeMissingImages } = await import("@quorumkit/toolchain/image/images.ts");
-  await makeMissingImages(text);
+  const text = readStackSource(stack, project);
+  if (!detectNeeds(text).includes("docker")) return;
+  const { buildMissingImages } = await import("@quorumkit/toolchain/image/images.ts");
+  await buildMissingImages(text);
 }
 
 async function script<Name extends keyof Scripts>(name: Name): Promise<Scripts[Name]> {
@@ -140,7 +140,7 @@ async function withErrorHints<Result>(work: () => Promise<Result>): Promise<Resu
   try {
     return await work();
   } catch (error) {
-    const { explain } = await import("@quorumkit/toolchain/installer/scripts.ts");
-    throw explain(error);
+    const { withRemedies } = await import("@quorumkit/toolchain/installer/scripts.ts");
+    throw withRemedies(error);
   }
 }

@@ -92,7 +92,7 @@ async function* examinePrograms(
   env: NodeJS.ProcessEnv,
 ): AsyncGenerator<Finding> {
   const { etcdTool, dockerPlugin, kubernetesPlugin } = await loadScript("tools.mjs");
-  const { locateEtcd, locatePlugin, programsOnPath } = await loadScript("locate.mjs");
+  const { locateEtcd, locatePlugin, findOnPath } = await loadScript("locate.mjs");
   const tools = `npx quorumkit tools${option}`;
   if (needs.etcd) {
     const { minorVersion } = etcdTool;
@@ -109,17 +109,17 @@ async function* examinePrograms(
     yield checkProgram(name, locatePlugin(tool.name, tool.version, env), [], tools);
   }
   if (needs.ssh !== undefined) {
-    yield checkProgram("ssh", programsOnPath("ssh", env)[0], [], `install it; the node is on ${needs.ssh}`);
+    yield checkProgram("ssh", findOnPath("ssh", env)[0], [], `install it; the node is on ${needs.ssh}`);
   }
 }
 
 async function examineEngine(declared: Engine, tools: string, env: NodeJS.ProcessEnv): Promise<Finding> {
-  const { locateEngine, programsOnPath } = await loadScript("locate.mjs");
+  const { locateEngine, findOnPath } = await loadScript("locate.mjs");
   const { name, binary, installHint } = declared;
   const tool = engineTools.find((each) => each.name === binary);
   if (tool !== undefined)
     return examineProgram(tool.title, tools, (onRejected) => locateEngine(tool, { env, onRejected }));
-  return checkProgram(name, env[engineVariable(declared)] || programsOnPath(binary, env)[0], [], installHint);
+  return checkProgram(name, env[engineVariable(declared)] || findOnPath(binary, env)[0], [], installHint);
 }
 
 /** Checks a program that nodes start. */

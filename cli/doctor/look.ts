@@ -45,13 +45,14 @@ export function findPackage(name: string, directory: string): string | undefined
 
 /** `secretsProvider` is the stack's secrets provider, if it names one. */
 export async function findLogin(env: NodeJS.ProcessEnv, secretsProvider: string | undefined): Promise<PulumiLogin> {
-  const { chosenBackend, isService, passphraseFile } = await loadScript("backend.mjs");
-  const backend = chosenBackend(env);
+  const { getConfiguredBackend, isServiceBackend, passphraseFile } = await loadScript("backend.mjs");
+  const backend = getConfiguredBackend(env);
   const given = ["PULUMI_CONFIG_PASSPHRASE", "PULUMI_CONFIG_PASSPHRASE_FILE"].find((name) => env[name] !== undefined);
   const kept = passphraseFile(env);
   return {
     backend,
-    keepsKeys: (backend !== undefined && isService(backend)) || !["passphrase", undefined].includes(secretsProvider),
+    keepsKeys:
+      (backend !== undefined && isServiceBackend(backend)) || !["passphrase", undefined].includes(secretsProvider),
     passphrase: given ?? (existsSync(kept) ? kept : undefined),
   };
 }

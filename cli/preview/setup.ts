@@ -89,7 +89,7 @@ export async function preparePreview(
   project: Project,
   options: Pick<PreviewContext, "look" | "policyArgs">,
 ): Promise<{ lookout: PreviewContext; files: StackFile[]; skipped: string[]; deployed: string[] }> {
-  const [{ provideTools }, { toolEnvironment }, { needsNamedIn }, { chosenBackend, passphraseFile }] =
+  const [{ ensureTools }, { toolEnvironment }, { detectNeeds }, { getConfiguredBackend, passphraseFile }] =
     await Promise.all([
       loadScript("provide.mjs"),
       loadScript("environment.mjs"),
@@ -97,7 +97,7 @@ export async function preparePreview(
       loadScript("backend.mjs"),
     ]);
   const open = async (needs: readonly Need[]): Promise<Pulumi> => {
-    const tools = await provideTools({ needs });
+    const tools = await ensureTools({ needs });
     const env = quietEnvironment(toolEnvironment(tools, process.env, project.directory));
     return {
       cli: tools.cli,
@@ -108,9 +108,9 @@ export async function preparePreview(
   const known = await listBackendStacks(await open([]));
   const existing = files.filter(({ stack }) => known?.has(stack) !== false || meant.includes(stack));
   // Plugins are slow to download, so install only those that these stacks need.
-  const needs = existing.flatMap(({ text }) => needsNamedIn(text));
+  const needs = existing.flatMap(({ text }) => detectNeeds(text));
   const pulumi = await open([...new Set(needs)].filter((need) => need === "docker" || need === "kubernetes"));
-  const lookout = { pulumi, project: project.name ?? "", backend: chosenBackend(pulumi.env), ...options };
+  const lookout = { pulumi, project: project.name ?? "", backend: getConfiguredBackend(pulumi.env), ...options };
   // A backend that has none of the project's stacks is probably the wrong one, which must not pass as "nothing changes".
   const previewed = existing.length === 0 ? files : existing;
   return {

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { readFile } from "node:fs/promises";
 import { test } from "node:test";
 import { startTestNode } from "../node/testing/in-process-node.ts";
-import { describedSystems, openApiFile, openApiText } from "../../toolchain/release/codegen/write-openapi.ts";
+import { describedSystems, openApiFile, generateOpenApi } from "../../toolchain/release/codegen/write-openapi.ts";
 
 interface Operation {
   summary?: string;
@@ -16,7 +16,7 @@ interface OpenApi {
 
 for (const system of describedSystems) {
   test(`the ${system} document in docs/ matches what its nodes serve`, async () => {
-    const generated: unknown = JSON.parse(await openApiText(system));
+    const generated: unknown = JSON.parse(await generateOpenApi(system));
     const checkedIn: unknown = JSON.parse(await readFile(openApiFile(system), "utf8"));
     assert.deepEqual(checkedIn, generated, "run: node toolchain/release/codegen/write-openapi.ts");
   });
@@ -25,7 +25,7 @@ for (const system of describedSystems) {
 test("every operation has a summary and describes its responses", async () => {
   const operations = [];
   for (const system of describedSystems) {
-    const { paths } = JSON.parse(await openApiText(system)) as OpenApi;
+    const { paths } = JSON.parse(await generateOpenApi(system)) as OpenApi;
     for (const [path, methods] of Object.entries(paths)) {
       for (const [method, operation] of Object.entries(methods))
         operations.push({ name: `${method} ${path}`, operation });
@@ -47,7 +47,7 @@ for (const auth of [true, false]) {
     const node = await startTestNode(t, {
       security: { admin_token, auth: { enabled: auth, providers: [{ type: "api_key" }] } },
     });
-    const { paths } = JSON.parse(await openApiText("coordinator")) as OpenApi;
+    const { paths } = JSON.parse(await generateOpenApi("coordinator")) as OpenApi;
     for (const [path, methods] of Object.entries(paths)) {
       for (const [method, { security }] of Object.entries(methods)) {
         assert.ok(security !== undefined, `${method} ${path} doesn't say what it takes`);
@@ -62,7 +62,7 @@ for (const auth of [true, false]) {
 }
 
 test("an operation lists the permission that its route requires", async () => {
-  const { paths } = JSON.parse(await openApiText("ollamamax")) as OpenApi;
+  const { paths } = JSON.parse(await generateOpenApi("ollamamax")) as OpenApi;
   assert.deepEqual(paths["/api/generate"]?.["post"]?.security, [
     { bearer: ["data:inference"] },
     { apiKey: ["data:inference"] },

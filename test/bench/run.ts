@@ -13,7 +13,7 @@ import { availableParallelism, cpus, tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { parseArgs } from "node:util";
 import { bundleRuntime } from "../../toolchain/release/bundle.ts";
-import { provideEtcd } from "../support/toolchain.ts";
+import { ensureEtcd } from "../support/toolchain.ts";
 import { describeSoak, soak } from "../inference/soak.ts";
 import { describeCluster, measureCluster } from "./cluster.ts";
 import { describeFaultTolerance, measureFaultTolerance } from "./fault-tolerance.ts";
@@ -51,13 +51,13 @@ if (values.only === undefined || values.only === "lone-node") {
   if (!values.json) process.stdout.write(`${describeSingleNode(single)}\n\n`);
 }
 if (values.only === undefined || values.only === "cluster") {
-  process.env["QUORUMKIT_ETCD"] ??= await provideEtcd();
+  process.env["QUORUMKIT_ETCD"] ??= await ensureEtcd();
   const cluster = await measureCluster(seconds, Number(values.kills), program);
   report["cluster"] = cluster;
   if (!values.json) process.stdout.write(`${describeCluster(cluster)}\n`);
 }
 if (values.only === undefined || values.only === "growth") {
-  process.env["QUORUMKIT_ETCD"] ??= await provideEtcd();
+  process.env["QUORUMKIT_ETCD"] ??= await ensureEtcd();
   const growth = await measureGrowth(program);
   report["growth"] = growth;
   if (growth.problems.length > 0) process.exitCode = 1;
@@ -76,7 +76,7 @@ if (values.only === undefined || values.only === "inference") {
   if (!values.json) process.stdout.write(`${describeInference(comparison)}\n`);
 }
 if (values.only === undefined || values.only === "fault-tolerance") {
-  process.env["QUORUMKIT_ETCD"] ??= await provideEtcd();
+  process.env["QUORUMKIT_ETCD"] ??= await ensureEtcd();
   const comparison = await measureFaultTolerance(seconds);
   report["fault_tolerance"] = comparison;
   if (!values.json) process.stdout.write(`${describeFaultTolerance(comparison)}\n`);

@@ -7,7 +7,7 @@ import { buildImages, provideDocker, type Docker } from "../support/docker.ts";
 import { provideImages } from "../support/images.ts";
 import { packKit } from "../support/packed-kit.ts";
 import { freePortBlock, freePorts } from "../support/ports.ts";
-import { provideTools } from "../support/toolchain.ts";
+import { ensureTools } from "../support/toolchain.ts";
 
 let docker: Docker;
 
@@ -27,7 +27,7 @@ test("containers: the cluster responds through its load balancer, and Prometheus
     `observability: { prometheus: { port: ${prometheus} }, alertmanager: { port: ${alertmanager} }, grafana: { port: ${grafana} } }`,
   ];
   await using example = await copyExample("containers", await packKit(), places.join(", "));
-  const { pluginFolders } = await provideTools({ needs: ["docker"] });
+  const { pluginFolders } = await ensureTools({ needs: ["docker"] });
   example.project.env["PATH"] = [...pluginFolders, example.project.env["PATH"]].join(delimiter);
   const outputs = await example.up();
   const status = await fetch(`${String(outputs["address"])}/api/v1/cluster/status`);

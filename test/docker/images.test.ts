@@ -4,7 +4,7 @@ import { cpSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { after, before, test } from "node:test";
 import { buildImage, copyFromImage, type BuiltImage } from "../../toolchain/image/build.ts";
-import { makeContext } from "../../toolchain/image/context.ts";
+import { createBuildContext } from "../../toolchain/image/context.ts";
 import type { Bom } from "../../toolchain/image/sbom/cyclonedx.ts";
 import { listSchemaProblems } from "../../toolchain/testing/cyclonedx-schema.ts";
 import { tryRun } from "../support/command.ts";
@@ -38,7 +38,7 @@ before(async () => {
   docker = await provideDocker();
   resources.defer(() => docker.stop());
   const context = join(folder.path, "first");
-  await Promise.all([makeContext(context), provideBaseImage(docker)]);
+  await Promise.all([createBuildContext(context), provideBaseImage(docker)]);
   node = await buildImage({ target: "node", context, host: docker.host, fresh: true });
   [loadBalancer] = (await buildImages(docker, ["load-balancer"])) as [BuiltImage];
 });
@@ -182,7 +182,7 @@ test("the load balancer's SBOM lists nginx but not etcd", async () => {
 
 test("rebuilding the same checkout without a cache produces the same layers", async () => {
   const context = join(folder.path, "second");
-  await makeContext(context);
+  await createBuildContext(context);
   const again = await buildImage({ target: "node", context, host: docker.host, fresh: true });
   assert.deepEqual(again.layers, node.layers);
 });

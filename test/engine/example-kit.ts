@@ -3,7 +3,7 @@ import { readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { createConsumerProject, type ConsumerProject } from "../support/packed-kit.ts";
 import { freePortBlock } from "../support/ports.ts";
-import { provideEtcd, root } from "../support/toolchain.ts";
+import { ensureEtcd, root } from "../support/toolchain.ts";
 
 /** A copy of an example. Disposing of it destroys its stack. */
 export interface Example extends AsyncDisposable {
@@ -15,7 +15,7 @@ export interface Example extends AsyncDisposable {
 /** Copies an example and installs the package. `more` is added to the cluster's args, since its default ports may be in use. */
 export async function copyExample(name: string, tarball: string, more: string): Promise<Example> {
   const project = await createConsumerProject(join(root, "examples", name));
-  project.env["QUORUMKIT_ETCD"] = await provideEtcd();
+  project.env["QUORUMKIT_ETCD"] = await ensureEtcd();
   for (const file of ["index.ts", "main.ts", "team-queue.ts"].map((program) => join(project.directory, program))) {
     const text = await readFile(file, "utf8").catch(() => "");
     if (text !== "") await writeFile(file, text.replace(/system: "coordinator",/, `$& ${more},`));

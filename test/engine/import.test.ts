@@ -4,7 +4,7 @@ import { appendFile, mkdir, readFile, writeFile } from "node:fs/promises";
 import { delimiter, join } from "node:path";
 import { after, before, test } from "node:test";
 import { findNodes } from "../../components/provider/process/process-table.ts";
-import { provideBuilt } from "../../toolchain/installer/provide-tool.mjs";
+import { ensureBuilt } from "../../toolchain/installer/provide-tool.mjs";
 import { importCodeTool } from "../../toolchain/testing/tools.mjs";
 import { freePorts } from "../support/ports.ts";
 import { createProject, type Project, pulumiEnvironment } from "../support/pulumi-project.ts";
@@ -43,7 +43,7 @@ after(() => project.remove());
 
 test("import exits with 0, and the generated program has no changes", async () => {
   const [node] = await findNodes(configFile);
-  const writer = await provideBuilt(importCodeTool, []);
+  const writer = await ensureBuilt(importCodeTool, []);
   const { code, stdout, stderr } = await tryRun(
     "pulumi",
     ["import", "quorumkit:host:NodeProcess", "node", configFile, "--out", "index.ts", "--yes", "--non-interactive"],

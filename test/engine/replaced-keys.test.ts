@@ -7,7 +7,7 @@ import { connect } from "node:tls";
 import type { Stack } from "@pulumi/pulumi/automation/index.js";
 import { createSignedSender } from "../../components/provider/cluster/node-api.ts";
 import { findNodes } from "../../components/provider/process/process-table.ts";
-import { keysAmong } from "../../toolchain/installer/stack.mjs";
+import { findCredentialUrns } from "../../toolchain/installer/stack.mjs";
 import { freePortBlock } from "../support/ports.ts";
 import { createProject, type Project } from "../support/pulumi-project.ts";
 import { SteadyClient } from "../support/under-load.ts";
@@ -56,7 +56,7 @@ async function pids(): Promise<number[]> {
 
 /** Replaces child resources under client load, and checks that no acknowledged write is lost. */
 async function replace(t: TestContext, ...suffixes: string[]): Promise<void> {
-  const urns = keysAmong(await stack.exportStack()).filter((urn) =>
+  const urns = findCredentialUrns(await stack.exportStack()).filter((urn) =>
     suffixes.some((ending) => urn.endsWith(`::cluster${ending}`)),
   );
   assert.equal(urns.length, suffixes.length);

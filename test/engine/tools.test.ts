@@ -7,14 +7,14 @@ import { after, before, test } from "node:test";
 import { createProject, type Project, pulumiEnvironment } from "../support/pulumi-project.ts";
 import { run } from "../support/command.ts";
 import { freePorts } from "../support/ports.ts";
-import { provideEtcd, root } from "../support/toolchain.ts";
+import { ensureEtcd, root } from "../support/toolchain.ts";
 
 const name = "bare";
 let etcd: string;
 let project: Project;
 
 before(async () => {
-  etcd = await provideEtcd();
+  etcd = await ensureEtcd();
   // Simulates a host with no etcd configured.
   delete process.env["QUORUMKIT_ETCD"];
   project = await createProject();

@@ -1,6 +1,6 @@
 /** Runs the linearizability checker (toolchain/testing/go/linearizability) on a history. */
 import { tryRun } from "../support/command.ts";
-import { provideChecker } from "../support/toolchain.ts";
+import { ensureChecker } from "../support/toolchain.ts";
 
 /** The meaning of the checker's exit code. */
 export type Verdict = "linearizable" | "violated" | "undecided";
@@ -38,7 +38,7 @@ export async function checkHistory(
 ): Promise<{ verdict: Verdict; report: CheckerReport }> {
   const { seconds = 60, pages } = options;
   const args = ["-timeout", `${seconds}s`, ...(pages === undefined ? [] : ["-pages", pages]), file];
-  const { code, stdout, stderr } = await tryRun(await provideChecker(), args, { timeout: (seconds + 60) * 1000 });
+  const { code, stdout, stderr } = await tryRun(await ensureChecker(), args, { timeout: (seconds + 60) * 1000 });
   const verdict = verdicts[code];
   if (verdict === undefined) throw new Error(stderr.trim());
   return { verdict, report: JSON.parse(stdout) as CheckerReport };

@@ -5,7 +5,7 @@ import { mkdir, open, readdir, readFile, rm, writeFile } from "node:fs/promises"
 import { join } from "node:path";
 import { stringify } from "yaml";
 import { nodeCommand } from "../support/runtime.ts";
-import { provideEtcd } from "../support/toolchain.ts";
+import { ensureEtcd } from "../support/toolchain.ts";
 import { until } from "../support/until.ts";
 import { requestJson } from "../support/ask.ts";
 import { createTestCa, writeCertificate } from "../support/certificates.ts";
@@ -66,7 +66,7 @@ export class Cluster {
 
   /** Creates a cluster in a folder and waits until it is ready. */
   static async start(directory: string, options: ClusterOptions): Promise<Cluster> {
-    const etcd = await provideEtcd();
+    const etcd = await ensureEtcd();
     const network = await Network.create(options.members + (options.gateways ?? 0));
     const cluster = new Cluster(directory, options, network, etcd);
     try {

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { after, before, test, type TestContext } from "node:test";
-import { provideCertManager } from "../../toolchain/testing/kubernetes.mjs";
+import { ensureCertManager } from "../../toolchain/testing/kubernetes.mjs";
 import { startKubernetes, type Kubernetes } from "../support/kubernetes/cluster.ts";
 import type { Changes } from "../support/pulumi-project.ts";
 import { underLoad } from "../support/under-load.ts";
@@ -44,7 +44,7 @@ const own: Changes = { target: { kubernetes: { create_namespace: false, certific
 before(async () => {
   kubernetes = await startKubernetes({ nodes: 1, customResources: ["cert-manager"] });
   resources.defer(() => kubernetes.stop());
-  const manager = spawn(await provideCertManager(), [kubernetes.kubeconfig], { stdio: "ignore" });
+  const manager = spawn(await ensureCertManager(), [kubernetes.kubeconfig], { stdio: "ignore" });
   const ended = once(manager, "exit");
   resources.defer(async () => {
     manager.kill();

@@ -6,7 +6,7 @@ import type { AddressInfo } from "node:net";
 import { after, before, test } from "node:test";
 import { startKubernetes, type Kubernetes } from "../support/kubernetes/cluster.ts";
 import { podImage } from "../support/kubernetes/containerd.ts";
-import { customResources } from "../../toolchain/testing/kubernetes.mjs";
+import { crdProjects } from "../../toolchain/testing/kubernetes.mjs";
 import { until } from "../support/until.ts";
 
 /** Timeout for cluster operations, in ms. */
@@ -19,7 +19,7 @@ let kubernetes: Kubernetes;
 
 before(async () => {
   const started = Date.now();
-  kubernetes = await startKubernetes({ nodes: 3, images: [], customResources });
+  kubernetes = await startKubernetes({ nodes: 3, images: [], customResources: crdProjects });
   resources.defer(() => kubernetes.stop());
   console.log(`three machines are up after ${((Date.now() - started) / 1000).toFixed(1)} s`);
   const labels = { "pod-security.kubernetes.io/enforce": "restricted" };

@@ -5,7 +5,7 @@ import { getNamespace } from "../../components/plan/kubernetes-names.ts";
 import type { KubernetesObject } from "../../components/targets/kubernetes/object.ts";
 import { tryRun } from "../support/command.ts";
 import { startKubernetes, type Kubernetes } from "../support/kubernetes/cluster.ts";
-import { customResources, provideKubeconform } from "../../toolchain/testing/kubernetes.mjs";
+import { crdProjects, ensureKubeconform } from "../../toolchain/testing/kubernetes.mjs";
 import { temporaryFolder } from "../support/temporary.ts";
 import { until } from "../support/until.ts";
 import { schemaLocation, writeSchemas } from "./api-schemas.ts";
@@ -27,7 +27,7 @@ const resources = new AsyncDisposableStack();
 let kubernetes: Kubernetes;
 
 before(async () => {
-  kubernetes = await startKubernetes({ nodes: 1, images: [], customResources, checksPolicies: true });
+  kubernetes = await startKubernetes({ nodes: 1, images: [], customResources: crdProjects, checksPolicies: true });
   resources.defer(() => kubernetes.stop());
   await apply([...kept]);
   const adopted = planned.filter(({ manifests }) => !manifests.some(({ kind }) => kind === "Namespace"));
@@ -104,7 +104,7 @@ test("admission policy expressions pass type checking", async () => {
 test("kubeconform accepts every object with that server's schemas, and recognizes every kind", async () => {
   using folder = temporaryFolder();
   await writeSchemas(kubernetes, folder.path, new Set(all.map(({ apiVersion }) => apiVersion)));
-  const program = await provideKubeconform();
+  const program = await ensureKubeconform();
   const conform = (manifests: readonly KubernetesObject[]) =>
     tryRun(program, ["-strict", "-summary", "-schema-location", `${folder.path}/${schemaLocation}`, "-"], {
       input: documents(manifests),

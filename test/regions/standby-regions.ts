@@ -12,7 +12,7 @@ import { type Host, Network, listHostPids } from "../faults/network.ts";
 import { requestJson } from "../support/ask.ts";
 import { createTestCa, writeCertificate } from "../support/certificates.ts";
 import { nodeCommand, runtimeDirectory } from "../support/runtime.ts";
-import { provideEtcd, root } from "../support/toolchain.ts";
+import { ensureEtcd, root } from "../support/toolchain.ts";
 import { until } from "../support/until.ts";
 
 const adminToken = "the-admin-token-that-these-regions-share";
@@ -54,7 +54,7 @@ export class StandbyRegions {
   }
 
   static async start(directory: string, disasterRecovery: object): Promise<StandbyRegions> {
-    const regions = new StandbyRegions(directory, await Network.create(regionNames.length), await provideEtcd());
+    const regions = new StandbyRegions(directory, await Network.create(regionNames.length), await ensureEtcd());
     await regions.#writeConfigs(disasterRecovery);
     for (const name of regionNames) await regions.launch(name);
     return regions;

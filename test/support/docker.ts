@@ -9,7 +9,7 @@ import { once } from "node:events";
 import { createWriteStream, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { buildImage, type BuiltImage, inspectImage } from "../../toolchain/image/build.ts";
-import { makeContext } from "../../toolchain/image/context.ts";
+import { createBuildContext } from "../../toolchain/image/context.ts";
 import { imageNames, type ImageTarget, imageTargets } from "../../toolchain/image/names.ts";
 import { tryRun, run } from "./command.ts";
 import { provideBaseRoot } from "./debian-root.ts";
@@ -62,7 +62,7 @@ export async function buildImages(
 ): Promise<BuiltImage[]> {
   using folder = temporaryFolder();
   const context = join(folder.path, "image");
-  await Promise.all([makeContext(context), provideBaseImage(docker)]);
+  await Promise.all([createBuildContext(context), provideBaseImage(docker)]);
   const images: BuiltImage[] = [];
   for (const target of targets) images.push(await buildOnce(docker, target, context));
   return images;

@@ -3,7 +3,7 @@ import { cp, mkdir, mkdtemp, realpath, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { delimiter, dirname, join } from "node:path";
 import { tryRun, run, type CommandResult } from "./command.ts";
-import { provideTools, root } from "./toolchain.ts";
+import { ensureTools, root } from "./toolchain.ts";
 
 /** Builds the package and returns its tarball. */
 export async function packKit(): Promise<string> {
@@ -55,7 +55,7 @@ export async function createConsumerProject(
   await mkdir(join(base, "backend"));
   if (typeof source === "string") await cp(source, directory, { recursive: true });
   else for (const [name, text] of Object.entries(source)) await write(join(directory, name), text);
-  const { cli, pluginFolders } = await provideTools();
+  const { cli, pluginFolders } = await ensureTools();
   const own = (process.env["PATH"] ?? "").split(delimiter).filter((folder) => !folder.includes("node_modules"));
   const env = {
     ...process.env,

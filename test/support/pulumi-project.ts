@@ -13,7 +13,7 @@ import {
 } from "../../components/provider/process/process-table.ts";
 import type { Need } from "../../toolchain/installer/provide.mjs";
 import { runtimeDirectory } from "./runtime.ts";
-import { provideTools, root } from "./toolchain.ts";
+import { ensureTools, root } from "./toolchain.ts";
 
 /** Spec sections in file notation. */
 export type Changes = Readonly<Record<string, unknown>>;
@@ -219,7 +219,7 @@ export async function createConsumerStack(
   await writeFile(join(folder, "Pulumi.yaml"), `name: shop\nmain: index.ts\n${runtime}\n`);
   await writeFile(join(folder, "package.json"), '{ "type": "module" }\n');
   await writeFile(join(folder, "index.ts"), text);
-  const { cli, pluginFolders } = await provideTools({ needs });
+  const { cli, pluginFolders } = await ensureTools({ needs });
   const environment = pulumiEnvironment(folder);
   const path = [environment["PATH"] ?? "", ...pluginFolders].join(delimiter);
   const envVars = { ...environment, PATH: path, QUORUMKIT_PULUMI: cli, XDG_STATE_HOME: join(folder, "state") };

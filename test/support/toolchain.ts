@@ -1,17 +1,17 @@
 /** The parts of toolchain/ that tests use: tools that are found, downloaded or built once, and their cache. */
 import { dirname, join } from "node:path";
 import { toolsDirectory } from "../../toolchain/installer/cache.mjs";
-import { provideEngine } from "../../toolchain/installer/provide.mjs";
+import { ensureEngine } from "../../toolchain/installer/provide.mjs";
 import { ollamaTool } from "../../toolchain/installer/workloads/inference/engine.mjs";
 
 export { contentKey, publishDirectory, withLock } from "../../toolchain/installer/cache.mjs";
 export { ensureDebianPackages } from "../../toolchain/installer/debian.mjs";
 export { root } from "../../toolchain/installer/environment.mjs";
-export { provideEtcd, provideTools } from "../../toolchain/installer/provide.mjs";
-export { provideActionlint, provideChecker, provideVersitygw } from "../../toolchain/testing/needs.mjs";
+export { ensureEtcd, ensureTools } from "../../toolchain/installer/provide.mjs";
+export { ensureActionlint, ensureChecker, ensureVersitygw } from "../../toolchain/testing/needs.mjs";
 
 export function provideOllama(): Promise<string> {
-  return provideEngine(ollamaTool);
+  return ensureEngine(ollamaTool);
 }
 
 /** Returns the cache folder for one kind of test artifact, next to the cached tools. */

@@ -7,7 +7,7 @@ import { join } from "node:path";
 import process from "node:process";
 import { promisify } from "node:util";
 import { freePorts } from "./ports.ts";
-import { provideVersitygw } from "./toolchain.ts";
+import { ensureVersitygw } from "./toolchain.ts";
 import { until } from "./until.ts";
 
 export interface Credentials {
@@ -51,7 +51,7 @@ export async function startS3Server({
   host = "127.0.0.1",
   versioning = false,
 }: S3ServerOptions = {}): Promise<S3Server> {
-  const program = await provideVersitygw();
+  const program = await ensureVersitygw();
   const own = await mkdtemp(join(tmpdir(), "quorumkit-buckets-"));
   const buckets = directory ?? join(own, "buckets");
   const iamDirectory = join(own, "people");

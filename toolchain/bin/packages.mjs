@@ -45,12 +45,12 @@ export async function ensurePackages() {
 /** @returns {boolean} */
 function packagesAreInstalled() {
   if (!existsSync(join(root, "node_modules", ".bin", "node"))) return false;
-  if (!existsSync(hashFile)) return npmRecordAgrees();
+  if (!existsSync(hashFile)) return npmRecordMatchesLock();
   return readFileSync(hashFile, "utf8").trim() === lockHash();
 }
 
 /** Whether npm's own record of node_modules matches the lock file, as it does after a manual `npm install`. */
-function npmRecordAgrees() {
+function npmRecordMatchesLock() {
   const record = join(root, "node_modules", ".package-lock.json");
   if (!existsSync(record)) return false;
   const [installed, packages] = [record, lockFile].map((file) => JSON.parse(readFileSync(file, "utf8")).packages);

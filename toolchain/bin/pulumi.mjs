@@ -5,11 +5,11 @@ import { prepareBackend } from "../installer/backend.mjs";
 import { root, toolEnvironment } from "../installer/environment.mjs";
 import { runMain } from "../installer/problem.mjs";
 import { capture, runInForeground } from "../installer/process.mjs";
-import { findProject, stackNeeds } from "../installer/project.mjs";
-import { provideTools } from "../installer/provide.mjs";
+import { findProject, getStackNeeds } from "../installer/project.mjs";
+import { ensureTools } from "../installer/provide.mjs";
 
 /** Commands that need no backend, or that select one. */
-const withoutBackend = new Set([
+const backendlessCommands = new Set([
   "login",
   "logout",
   "version",
@@ -20,10 +20,10 @@ const withoutBackend = new Set([
   "completion",
 ]);
 /** Commands that run the program, and therefore the provider plugins. */
-const runsProviders = new Set(["up", "update", "preview", "destroy", "refresh", "import", "watch"]);
+const providerCommands = new Set(["up", "update", "preview", "destroy", "refresh", "import", "watch"]);
 
 /** @param {string[]} args @returns {string | undefined} */
-function namedStack(args) {
+function parseStackFlag(args) {
   for (const [index, arg] of args.entries()) {
     if (arg === "--stack" || arg === "-s") return args[index + 1];
     if (arg.startsWith("--stack=")) return arg.slice("--stack=".length);
@@ -32,7 +32,7 @@ function namedStack(args) {
 }
 
 /** @param {string} cli @param {NodeJS.ProcessEnv} env */
-async function selectedStack(cli, env) {
+async function getSelectedStack(cli, env) {
   const result = await capture(cli, ["stack", "--show-name", "--non-interactive"], { env });
   return result.code === 0 ? result.stdout.trim() : undefined;
 }
@@ -43,16 +43,16 @@ await runMain(async () => {
 
   const command = args.find((arg) => !arg.startsWith("-"));
   const project = findProject(process.cwd()) ?? root;
-  let tools = await provideTools();
+  let tools = await ensureTools();
   let backend = {};
-  if (command && !withoutBackend.has(command) && !args.includes("--help") && !args.includes("-h")) {
+  if (command && !backendlessCommands.has(command) && !args.includes("--help") && !args.includes("-h")) {
     backend = await prepareBackend(tools.cli, (message) => console.error(message));
-    if (runsProviders.has(command)) {
+    if (providerCommands.has(command)) {
       const stack =
-        namedStack(args) ??
-        (await selectedStack(tools.cli, { ...toolEnvironment(tools, process.env, project), ...backend }));
-      const needs = stackNeeds(stack, project);
-      if (needs.length > 0) tools = await provideTools({ needs });
+        parseStackFlag(args) ??
+        (await getSelectedStack(tools.cli, { ...toolEnvironment(tools, process.env, project), ...backend }));
+      const needs = getStackNeeds(stack, project);
+      if (needs.length > 0) tools = await ensureTools({ needs });
     }
   }
   return runInForeground(tools.cli, args, { env: { ...toolEnvironment(tools, process.env, project), ...backend } });

@@ -73,7 +73,7 @@ test("npm test and npm run test:system: reject an unknown name and list the vali
 });
 
 /** Simulates a host without Pulumi, Go or network. @param {import("node:test").TestContext} context */
-function bareMachine(context) {
+function createBareHost(context) {
   const folder = temporaryFolder(context, {
     "offline.mjs":
       'globalThis.fetch = async () => { throw new TypeError("fetch failed", { cause: new Error("no route to host") }); };',
@@ -90,7 +90,7 @@ function bareMachine(context) {
 }
 
 test("reports both causes and both remedies if the download fails and Go is missing", async (context) => {
-  const result = await run("pulumi.mjs", ["version"], bareMachine(context).env);
+  const result = await run("pulumi.mjs", ["version"], createBareHost(context).env);
   assert.equal(result.code, 1);
   assert.match(result.stderr, /Getting pulumi 3\.259\.0 failed/);
   assert.match(result.stderr, /download: https:\/\/get\.pulumi\.com\/\S+: fetch failed: no route to host/);
@@ -101,7 +101,7 @@ test("reports both causes and both remedies if the download fails and Go is miss
 });
 
 test("the wrapper forwards arguments, the exit code and signals", async (context) => {
-  const { env } = bareMachine(context);
+  const { env } = createBareHost(context);
   const cli = join(temporaryFolder(context, { pulumi: '#!/bin/sh\necho "$# $2"\nexit 7\n' }), "pulumi");
   const result = await run("pulumi.mjs", ["stack", "two words"], { ...env, QUORUMKIT_PULUMI: cli });
   assert.deepEqual([result.code, result.stdout], [7, "2 two words\n"]);

@@ -8,7 +8,7 @@ import { ensurePackages } from "./packages.mjs";
 import { Problem } from "../installer/problem.mjs";
 import { capture } from "../installer/process.mjs";
 import { startProgress } from "../installer/terminal.mjs";
-import { listParts, partOf, partsFor } from "../testing/parts.mjs";
+import { listParts, findPart, findAffectedParts } from "../testing/parts.mjs";
 import { printTotals, runPhase } from "../testing/run-phase.mjs";
 
 const help = `npm run test:system [-- PART…|FILE…]: runs the long tests, on real engines: all parts one after the other,
@@ -30,7 +30,7 @@ async function git(...args) {
 }
 
 /** Lists the files changed since the merge base with main. On main itself, it compares with origin/main. */
-async function changedFiles() {
+async function listChangedFiles() {
   const branches = await git(
     "for-each-ref",
     "--format=%(refname:short)",
@@ -43,7 +43,7 @@ async function changedFiles() {
 }
 
 /** @param {Phase[]} parts @param {string[]} names of parts and files @returns {Phase[]} */
-function choose(parts, names) {
+function selectParts(parts, names) {
   const files = names.filter((name) => existsSync(name) && name.endsWith(".ts"));
   const unknown = names.filter((name) => !files.includes(name) && !parts.some((part) => part.name === name));
   if (unknown.length > 0) {
@@ -53,21 +53,21 @@ function choose(parts, names) {
   }
   return parts.flatMap((part) => {
     if (names.includes(part.name)) return [part];
-    const own = files.filter((file) => partOf(file) === part.name);
+    const own = files.filter((file) => findPart(file) === part.name);
     return own.length > 0 ? [{ ...part, files: own }] : [];
   });
 }
 
 const options = /** @type {const} */ ({ list: { type: "boolean" }, changed: { type: "boolean" } });
 
-await runCommand({ name: "npm run test:system", help, options, positionals: true }, async (values, wanted) => {
+await runCommand({ name: "npm run test:system", help, options, positionals: true }, async (values, requested) => {
   const all = listParts(root);
   if (values.list) {
     for (const { name } of all) console.log(name);
     return 0;
   }
-  const named = [...wanted, ...(values.changed ? partsFor(await changedFiles()) : [])];
-  const parts = named.length > 0 || values.changed ? choose(all, named) : all;
+  const named = [...requested, ...(values.changed ? findAffectedParts(await listChangedFiles()) : [])];
+  const parts = named.length > 0 || values.changed ? selectParts(all, named) : all;
   if (parts.length === 0) console.log("no part is for what has changed");
   await ensurePackages();
   const env = { TEST_SEED: process.env.TEST_SEED ?? String(randomInt(2 ** 31)) };

@@ -6,7 +6,7 @@ import { ensurePackages } from "./packages.mjs";
 import { Problem } from "../installer/problem.mjs";
 import { startProgress } from "../installer/terminal.mjs";
 import { printTotals, runPhase } from "../testing/run-phase.mjs";
-import { runTwice } from "../testing/run-phase.mjs";
+import { runWithRetry } from "../testing/run-phase.mjs";
 import { listSteps } from "../testing/parts.mjs";
 
 const help = `npm test [-- STEP…]: installs what is missing, then checks types, format, lint and unused code (knip), runs the unit
@@ -22,27 +22,27 @@ The long tests, on real engines: npm run test:system -- --help`;
 /** Property tests generate the same few cases in each run, so that an old bug does not block an unrelated change. */
 const { TEST_SEED = "1", TEST_CASES = "10" } = process.env;
 
-await runCommand({ name: "npm test", help, positionals: true }, async (_values, wanted) => {
+await runCommand({ name: "npm test", help, positionals: true }, async (_values, requested) => {
   const { beside, smoke } = listSteps(root);
   const names = [...beside.flat(), smoke].map(({ name }) => name);
-  const unknown = wanted.filter((name) => !names.includes(name));
+  const unknown = requested.filter((name) => !names.includes(name));
   if (unknown.length > 0) {
     throw new Problem("Choosing the steps", `there is no step ${unknown.join(", ")}`, [
       `choose from: ${names.join(", ")}`,
       "the long tests are parts of: npm run test:system",
     ]);
   }
-  const isWanted = (/** @type {Phase} */ { name }) => wanted.length === 0 || wanted.includes(name);
+  const isRequested = (/** @type {Phase} */ { name }) => requested.length === 0 || requested.includes(name);
   await ensurePackages();
   const progress = startProgress("running", process.stdout);
   /** @type {{ phase: Phase, outcome: Outcome }[]} */
   const results = [];
   const run = async (/** @type {Phase} */ phase) => {
     const once = () => runPhase(phase, { progress, env: { TEST_SEED, TEST_CASES } });
-    results.push({ phase, outcome: await (phase === smoke ? runTwice(once) : once()) });
+    results.push({ phase, outcome: await (phase === smoke ? runWithRetry(once) : once()) });
   };
   const runAll = async (/** @type {Phase[]} */ phases) => {
-    for (const phase of phases.filter(isWanted)) await run(phase);
+    for (const phase of phases.filter(isRequested)) await run(phase);
   };
   await Promise.all(beside.map(runAll));
   await runAll([smoke]);

@@ -37,7 +37,7 @@ export async function buildImage(request: BuildRequest): Promise<BuiltImage> {
   const name = request.name ?? imageNames()[target];
   const parameters = {
     IMAGE: name.replace(/:[^/]*$/, ""),
-    VERSION: versionOfRuntime(context),
+    VERSION: readRuntimeVersion(context),
     SOURCE_DATE_EPOCH: sourceDate(),
   };
   const { code, stderr, stdout } = await docker(
@@ -45,15 +45,15 @@ export async function buildImage(request: BuildRequest): Promise<BuiltImage> {
       "build",
       ...["--target", target, "--tag", name],
       ...(fresh ? ["--no-cache"] : []),
-      ...(await networkOf(host)),
+      ...(await getNetworkFlags(host)),
       ...Object.entries(parameters).flatMap(([key, value]) => ["--build-arg", `${key}=${value}`]),
-      ...proxies().flatMap((key) => ["--build-arg", key]),
+      ...listProxyVariables().flatMap((key) => ["--build-arg", key]),
       context,
     ],
     host,
     onProgress,
   );
-  if (code !== 0) throw failure(name, `${stdout}\n${stderr}`);
+  if (code !== 0) throw toBuildProblem(name, `${stdout}\n${stderr}`);
   return inspectImage(name, host);
 }
 
@@ -74,16 +74,16 @@ export async function inspectImage(name: string, host?: string): Promise<BuiltIm
 
 /** Copies a file out of an image. */
 export async function copyFromImage(name: string, path: string, to: string, host?: string): Promise<void> {
-  const { stdout: container } = await must(["create", "--network", "none", name], host);
+  const { stdout: container } = await dockerOrThrow(["create", "--network", "none", name], host);
   try {
-    await must(["cp", `${container.trim()}:${path}`, to], host);
+    await dockerOrThrow(["cp", `${container.trim()}:${path}`, to], host);
   } finally {
-    await must(["rm", container.trim()], host);
+    await dockerOrThrow(["rm", container.trim()], host);
   }
 }
 
 /** Throws a Problem with remedies if the engine is unreachable. */
-export async function checkEngine(host?: string): Promise<void> {
+export async function checkDockerEngine(host?: string): Promise<void> {
   const { code, stderr } = await docker(["version", "--format", "{{.Server.Version}}"], host);
   if (code === 0) return;
   const missing = code === 127;
@@ -95,7 +95,7 @@ export async function checkEngine(host?: string): Promise<void> {
   ]);
 }
 
-async function must(args: readonly string[], host?: string): Promise<{ stdout: string }> {
+async function dockerOrThrow(args: readonly string[], host?: string): Promise<{ stdout: string }> {
   const { code, stdout, stderr } = await docker(args, host);
   if (code !== 0) throw new Error(`docker ${args.join(" ")} ended with ${code}: ${stderr.trim()}`);
   return { stdout };
@@ -112,24 +112,24 @@ function docker(args: readonly string[], host?: string, onProgress?: (detail: st
 }
 
 /** Builds use the host network if the engine has no bridge network. */
-async function networkOf(host?: string): Promise<string[]> {
+async function getNetworkFlags(host?: string): Promise<string[]> {
   const { code } = await docker(["network", "inspect", "bridge"], host);
   return code === 0 ? [] : ["--network", "host"];
 }
 
 /** Lists the proxy variables that are set. Docker passes them to build steps but keeps them out of the image. */
-function proxies(): string[] {
+function listProxyVariables(): string[] {
   return ["HTTP_PROXY", "HTTPS_PROXY", "NO_PROXY"]
     .flatMap((name) => [name, name.toLowerCase()])
     .filter((name) => process.env[name] !== undefined);
 }
 
-function versionOfRuntime(context: string): string {
+function readRuntimeVersion(context: string): string {
   const text = readFileSync(join(context, "runtime", "package.json"), "utf8");
   return (JSON.parse(text) as { version: string }).version;
 }
 
-function failure(name: string, output: string): Error {
+function toBuildProblem(name: string, output: string): Error {
   const lines = output
     .trim()
     .split("\n")

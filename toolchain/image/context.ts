@@ -14,12 +14,12 @@ import {
 import { dirname, join } from "node:path";
 import process from "node:process";
 import { pathToFileURL } from "node:url";
-import { Problem, provideEtcd, provideNode, toolchainDirectory } from "../installer/scripts.ts";
+import { Problem, ensureEtcd, ensureNode, toolchainDirectory } from "../installer/scripts.ts";
 import type { Inventory } from "./sbom/cyclonedx.ts";
-import { joinInventories } from "./sbom/document.ts";
+import { mergeInventories } from "./sbom/document.ts";
 import { describeGoProgram, describeNode } from "./sbom/programs.ts";
 
-export interface Parts {
+export interface ImageParts {
   /** The runtime bundle and the packages in it. */
   bundle: Inventory;
   /** The version of the Node.js that runs the bundle. */
@@ -27,7 +27,7 @@ export interface Parts {
 }
 
 /** The published package's folder of files that only a checkout can generate. */
-const packaged = join(toolchainDirectory, "image");
+const packagedPartsDirectory = join(toolchainDirectory, "image");
 
 const etcdPrograms = {
   etcd: "keeps the data of a cluster and agrees on it",
@@ -36,7 +36,7 @@ const etcdPrograms = {
 } as const;
 
 /** Creates the build context in a folder, which is emptied first. */
-export async function makeContext(folder: string, parts: string = packaged): Promise<void> {
+export async function createBuildContext(folder: string, parts: string = packagedPartsDirectory): Promise<void> {
   if (process.platform !== "linux") {
     throw new Problem("Making the images", `their programs are those of this machine, which is ${process.platform}`, [
       "build them on Linux, or in a container or virtual machine with it",
@@ -44,35 +44,35 @@ export async function makeContext(folder: string, parts: string = packaged): Pro
   }
   rmSync(folder, { recursive: true, force: true });
   mkdirSync(join(folder, "bin"), { recursive: true });
-  const { bundle, node: version } = await provideParts(folder, parts);
-  const node = await provideNode(version);
-  place(node, join(folder, "bin", "node"));
-  const common = [bundle, describeNode(node, versionsOf(node))];
+  const { bundle, node: version } = await ensureImageParts(folder, parts);
+  const node = await ensureNode(version);
+  linkOrCopy(node, join(folder, "bin", "node"));
+  const common = [bundle, describeNode(node, readNodeVersions(node))];
   writeInventory(join(folder, "load-balancer.json"), common);
 
   const etcd = (await findEtcdPrograms()).map((program) => {
-    place(program.file, join(folder, "bin", program.name));
+    linkOrCopy(program.file, join(folder, "bin", program.name));
     return describeGoProgram(program.name, program.file, program.version, program.description);
   });
   writeInventory(join(folder, "node.json"), [...common, ...etcd]);
 }
 
 /** Copies the prebuilt parts in the published package, or builds them in a checkout. */
-async function provideParts(folder: string, directory: string): Promise<Parts> {
+async function ensureImageParts(folder: string, directory: string): Promise<ImageParts> {
   const description = join(directory, "parts.json");
   if (!existsSync(description)) {
     // The path is computed so that the package, which has no release/, does not bundle it.
     const module = pathToFileURL(join(toolchainDirectory, "release", "image-parts.ts")).href;
-    const { makeParts } = (await import(module)) as { makeParts: (folder: string) => Promise<Parts> };
-    return makeParts(folder);
+    const { buildImageParts } = (await import(module)) as { buildImageParts: (folder: string) => Promise<ImageParts> };
+    return buildImageParts(folder);
   }
   cpSync(join(directory, "context"), folder, { recursive: true });
   cpSync(join(directory, "..", "..", "runtime"), join(folder, "runtime"), { recursive: true });
-  return JSON.parse(readFileSync(description, "utf8")) as Parts;
+  return JSON.parse(readFileSync(description, "utf8")) as ImageParts;
 }
 
 async function findEtcdPrograms(): Promise<{ name: string; file: string; version: string; description: string }[]> {
-  const etcd = await provideEtcd();
+  const etcd = await ensureEtcd();
   const version = /^etcd Version: (\S+)$/m.exec(execFileSync(etcd, ["--version"], { encoding: "utf8" }))?.[1] ?? "";
   return Object.entries(etcdPrograms).map(([name, description]) => {
     const file = join(dirname(etcd), name);
@@ -85,7 +85,7 @@ async function findEtcdPrograms(): Promise<{ name: string; file: string; version
 }
 
 /** Uses a hard link if possible, because Node.js alone is 127 MB. */
-function place(from: string, to: string): void {
+function linkOrCopy(from: string, to: string): void {
   try {
     linkSync(from, to);
   } catch {
@@ -93,11 +93,11 @@ function place(from: string, to: string): void {
   }
 }
 
-function versionsOf(node: string): Record<string, string> {
+function readNodeVersions(node: string): Record<string, string> {
   const text = execFileSync(node, ["-p", "JSON.stringify(process.versions)"], { encoding: "utf8" });
   return JSON.parse(text) as Record<string, string>;
 }
 
 function writeInventory(file: string, inventories: readonly Inventory[]): void {
-  writeFileSync(file, `${JSON.stringify(joinInventories(inventories), null, 2)}\n`);
+  writeFileSync(file, `${JSON.stringify(mergeInventories(inventories), null, 2)}\n`);
 }

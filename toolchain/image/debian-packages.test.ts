@@ -28,17 +28,17 @@ test("lists the paths of a package and finds the owner of a path", () => {
   );
   writeFileSync(join(database, "info", "dash.list"), "/.\n/usr\n/nowhere/bin/dash\n");
   writeFileSync(join(database, "info", "libc6:amd64.list"), "/.\n/nowhere/libc.so.6\n");
-  const { packages, pathsOf, ownerOf } = readDatabase(database);
+  const { packages, listPaths, findOwner } = readDatabase(database);
   assert.deepEqual([...packages.keys()], ["dash", "libc6"]);
-  assert.deepEqual(pathsOf("dash"), ["/usr", "/nowhere/bin/dash"]);
-  assert.equal(ownerOf("/nowhere/libc.so.6"), "libc6");
-  assert.equal(ownerOf("/nowhere/else"), undefined);
+  assert.deepEqual(listPaths("dash"), ["/usr", "/nowhere/bin/dash"]);
+  assert.equal(findOwner("/nowhere/libc.so.6"), "libc6");
+  assert.equal(findOwner("/nowhere/else"), undefined);
 });
 
 test("reads one status file per package in an image without a package manager", () => {
-  const place = join(folder, statusFolder);
-  mkdirSync(place, { recursive: true });
-  for (const name of ["zlib1g", "dash"]) writeFileSync(join(place, name), stanza(name));
+  const statusDirectory = join(folder, statusFolder);
+  mkdirSync(statusDirectory, { recursive: true });
+  for (const name of ["zlib1g", "dash"]) writeFileSync(join(statusDirectory, name), stanza(name));
   assert.deepEqual(
     readStatusFolder(folder).map(({ name, version }) => `${name} ${version}`),
     ["dash 1.0-1", "zlib1g 1.0-1"],

@@ -51,14 +51,14 @@ export const statusFolder = "var/lib/dpkg/status.d";
 export interface DebianDatabase {
   packages: ReadonlyMap<string, DebianPackage>;
   /** Lists a package's files and folders, with symlinks in their parent folders resolved. */
-  pathsOf: (name: string) => string[];
-  ownerOf: (path: string) => string | undefined;
+  listPaths: (name: string) => string[];
+  findOwner: (path: string) => string | undefined;
 }
 
 /** Reads the database of the running system. */
 export function readDatabase(folder = "/var/lib/dpkg"): DebianDatabase {
   const packages = new Map(
-    parsePackages(readFileSync(join(folder, "status"), "utf8")).map((one) => [one.name, one] as const),
+    parsePackages(readFileSync(join(folder, "status"), "utf8")).map((entry) => [entry.name, entry] as const),
   );
   const paths = new Map<string, string[]>();
   const owners = new Map<string, string>();
@@ -66,14 +66,15 @@ export function readDatabase(folder = "/var/lib/dpkg"): DebianDatabase {
     const list = [`${name}.list`, `${name}:${architecture}.list`]
       .map((file) => join(folder, "info", file))
       .find(existsSync);
-    const found = list === undefined ? [] : readFileSync(list, "utf8").split("\n").filter(isBelowRoot).map(realPlace);
+    const found =
+      list === undefined ? [] : readFileSync(list, "utf8").split("\n").filter(isBelowRoot).map(resolveParentLinks);
     paths.set(name, found);
     for (const path of found) owners.set(path, name);
   }
   return {
     packages,
-    pathsOf: (name) => paths.get(name) ?? [],
-    ownerOf: (path) => owners.get(realPlace(path)),
+    listPaths: (name) => paths.get(name) ?? [],
+    findOwner: (path) => owners.get(resolveParentLinks(path)),
   };
 }
 
@@ -82,7 +83,7 @@ function isBelowRoot(path: string): boolean {
 }
 
 /** Resolves the database's /bin/sh to /usr/bin/sh. A path whose folder does not exist is returned unchanged. */
-export function realPlace(path: string): string {
+export function resolveParentLinks(path: string): string {
   const folder = dirname(path);
   return existsSync(folder) ? join(realpathSync(folder), basename(path)) : path;
 }

@@ -4,8 +4,8 @@ import { tmpdir } from "node:os";
 import { join, relative } from "node:path";
 import process from "node:process";
 import { withProgress } from "../installer/scripts.ts";
-import { buildImage, checkEngine, copyFromImage, hasImage, type BuiltImage } from "./build.ts";
-import { makeContext } from "./context.ts";
+import { buildImage, checkDockerEngine, copyFromImage, hasImage, type BuiltImage } from "./build.ts";
+import { createBuildContext } from "./context.ts";
 import { imageNames, imageTargets, type ImageTarget } from "./names.ts";
 
 export interface ImagesRequest {
@@ -19,35 +19,37 @@ export interface ImagesRequest {
 }
 
 /** Builds the images and returns a summary to print. */
-export async function makeImages({ targets = imageTargets, host, fresh = false, output }: ImagesRequest) {
-  await checkEngine(host);
+export async function buildImages({ targets = imageTargets, host, fresh = false, output }: ImagesRequest) {
+  await checkDockerEngine(host);
   const folder = output ?? mkdtempSync(join(tmpdir(), "quorumkit-images-"));
   try {
     const context = join(folder, "image");
-    await withProgress("getting ready what the images are made of", () => makeContext(context));
-    const texts: string[] = [];
+    await withProgress("getting ready what the images are made of", () => createBuildContext(context));
+    const summaries: string[] = [];
     for (const target of targets) {
       const image: BuiltImage = await withProgress(`building ${imageNames()[target]}`, (onProgress) =>
         buildImage({ target, context, host, fresh, onProgress }),
       );
       const sbom = `/usr/share/sbom/quorumkit-${target}.cdx.json`;
-      texts.push(describe(image, output === undefined ? `${sbom} in the image` : await copySbom(image, sbom, output)));
+      summaries.push(
+        formatImage(image, output === undefined ? `${sbom} in the image` : await copySbom(image, sbom, output)),
+      );
     }
-    return texts.join("\n");
+    return summaries.join("\n");
   } finally {
     if (output === undefined) rmSync(folder, { recursive: true, force: true });
   }
 }
 
 /** Builds the images that a stack's containers need and that their engine lacks. @param text the stack file, or the program */
-export async function makeMissingImages(text: string): Promise<void> {
+export async function buildMissingImages(text: string): Promise<void> {
   // A stack that names images supplies its own.
   if (/\bimage["']?\s*:/.test(text)) return;
   const host = /\bdocker_?host["']?\s*:\s*["']?([^\s"',}]+)/i.exec(text)?.[1] ?? "unix:///var/run/docker.sock";
-  const wanted = /\bcompose\b|ComposeCluster/.test(text) ? imageTargets : (["node"] as const);
-  const found = await Promise.all(wanted.map((target) => hasImage(imageNames()[target], host)));
-  const targets = wanted.filter((_target, index) => found[index] === false);
-  if (targets.length > 0) await makeImages({ targets, host });
+  const required = /\bcompose\b|ComposeCluster/.test(text) ? imageTargets : (["node"] as const);
+  const found = await Promise.all(required.map((target) => hasImage(imageNames()[target], host)));
+  const targets = required.filter((_target, index) => found[index] === false);
+  if (targets.length > 0) await buildImages({ targets, host });
 }
 
 async function copySbom({ name }: BuiltImage, sbom: string, output: string): Promise<string> {
@@ -56,7 +58,7 @@ async function copySbom({ name }: BuiltImage, sbom: string, output: string): Pro
   return relative(process.cwd(), join(output, sbom.slice(sbom.lastIndexOf("/") + 1)));
 }
 
-function describe({ name, id, size, layers }: BuiltImage, sbom: string): string {
+function formatImage({ name, id, size, layers }: BuiltImage, sbom: string): string {
   return [
     `${name}  ${(size / 1e6).toFixed(0)} MB`,
     `  image   ${id}`,

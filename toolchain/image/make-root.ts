@@ -22,10 +22,10 @@ import {
 } from "node:fs";
 import { dirname, join, resolve } from "node:path";
 import { parseArgs } from "node:util";
-import { readDatabase, realPlace, statusFolder, type DebianDatabase } from "./debian-packages.ts";
+import { readDatabase, resolveParentLinks, statusFolder, type DebianDatabase } from "./debian-packages.ts";
 
 /** Documentation, and files that only a full system uses. Copyright notices are kept. */
-const leftOut = [
+const excludedPaths = [
   /^\/usr\/share\/(man|info|locale|lintian|gdb|gcc|bug|doc-base|bash-completion|menu)(\/|$)/,
   /^\/usr\/share\/doc\/[^/]+\/(?!copyright$)/,
   /^\/usr\/lib\/[^/]+\/gconv(\/|$)/,
@@ -33,9 +33,9 @@ const leftOut = [
   /^\/etc\/(init\.d|logrotate\.d|cron\.[a-z]+|update-motd\.d|ufw|pam\.d)(\/|$)/,
 ];
 
-const setIdentity = 0o6000;
+const setuidSetgidBits = 0o6000;
 
-class Root {
+class RootFileSystem {
   readonly #into: string;
   readonly #database: DebianDatabase;
   readonly #packages = new Set<string>();
@@ -52,16 +52,16 @@ class Root {
     if (this.#packages.has(name)) return;
     if (!this.#database.packages.has(name)) throw new Error(`${name} is not installed here`);
     this.#packages.add(name);
-    for (const path of this.#database.pathsOf(name)) this.#copy(path);
+    for (const path of this.#database.listPaths(name)) this.#copy(path);
   }
 
   /** Adds a program without the rest of its package. If no package owns it, adds only its libraries. */
   addProgram(path: string): void {
-    const owner = this.#database.ownerOf(path);
+    const owner = this.#database.findOwner(path);
     if (owner === undefined) this.#addLibraries(path);
     else {
       this.#packages.add(owner);
-      this.#copy(realPlace(path));
+      this.#copy(resolveParentLinks(path));
       this.#copy(`/usr/share/doc/${owner}/copyright`);
     }
   }
@@ -78,19 +78,19 @@ class Root {
   }
 
   #copy(path: string): void {
-    if (this.#copied.has(path) || leftOut.some((pattern) => pattern.test(path)) || !existsHere(path)) return;
+    if (this.#copied.has(path) || excludedPaths.some((pattern) => pattern.test(path)) || !pathExists(path)) return;
     this.#copied.add(path);
     if (dirname(path) !== "/") this.#copy(dirname(path));
     const target = join(this.#into, path);
-    const state = lstatSync(path);
-    if (state.isDirectory()) mkdirSync(target, { recursive: true });
-    else if (state.isSymbolicLink()) symlinkSync(readlinkSync(path), target);
-    else if (state.isFile()) copyFileSync(path, target);
+    const stats = lstatSync(path);
+    if (stats.isDirectory()) mkdirSync(target, { recursive: true });
+    else if (stats.isSymbolicLink()) symlinkSync(readlinkSync(path), target);
+    else if (stats.isFile()) copyFileSync(path, target);
     else return;
-    lchownSync(target, state.uid, state.gid);
-    if (!state.isSymbolicLink()) chmodSync(target, state.mode & 0o7777 & ~setIdentity);
-    if (state.isSymbolicLink()) this.#addTarget(resolve(dirname(path), readlinkSync(path)));
-    else if (state.isFile()) this.#addLibraries(path);
+    lchownSync(target, stats.uid, stats.gid);
+    if (!stats.isSymbolicLink()) chmodSync(target, stats.mode & 0o7777 & ~setuidSetgidBits);
+    if (stats.isSymbolicLink()) this.#addLinkTarget(resolve(dirname(path), readlinkSync(path)));
+    else if (stats.isFile()) this.#addLibraries(path);
   }
 
   #addFolderLink(name: string): void {
@@ -102,23 +102,23 @@ class Root {
   }
 
   /** Adds the package that owns a symlink's target. */
-  #addTarget(target: string): void {
+  #addLinkTarget(target: string): void {
     if (!existsSync(target)) return;
-    const owner = this.#database.ownerOf(realpathSync(target));
+    const owner = this.#database.findOwner(realpathSync(target));
     if (owner !== undefined) this.addPackage(owner);
   }
 
   #addLibraries(path: string): void {
     if (!isElf(path)) return;
-    for (const library of librariesOf(path)) {
-      const owner = this.#database.ownerOf(library) ?? this.#database.ownerOf(realpathSync(library));
+    for (const library of listSharedLibraries(path)) {
+      const owner = this.#database.findOwner(library) ?? this.#database.findOwner(realpathSync(library));
       if (owner === undefined) throw new Error(`${path} needs ${library}, which no package has`);
       this.addPackage(owner);
     }
   }
 }
 
-function existsHere(path: string): boolean {
+function pathExists(path: string): boolean {
   return lstatSync(path, { throwIfNoEntry: false }) !== undefined;
 }
 
@@ -131,7 +131,7 @@ function isElf(path: string): boolean {
 }
 
 /** Lists the libraries that the dynamic linker would load. */
-function librariesOf(path: string): string[] {
+function listSharedLibraries(path: string): string[] {
   let text: string;
   try {
     text = execFileSync("ldd", [path], { encoding: "utf8", stdio: ["ignore", "pipe", "pipe"] });
@@ -152,7 +152,7 @@ const { values } = parseArgs({
   },
 });
 if (values.into === undefined) throw new Error("--into says where to");
-const root = new Root(values.into, readDatabase());
+const root = new RootFileSystem(values.into, readDatabase());
 for (const name of values.package) root.addPackage(name);
 for (const path of values.program) root.addProgram(path);
 console.log(root.writeStatus().join(" "));

@@ -7,8 +7,8 @@ import { toolchainDirectory } from "../installer/scripts.ts";
 
 /** Returns SOURCE_DATE_EPOCH, else the last commit's time (stored in the package too), else 0. In seconds. */
 export function sourceDate(): string {
-  const chosen = process.env["SOURCE_DATE_EPOCH"];
-  if (chosen !== undefined && /^\d+$/.test(chosen)) return chosen;
+  const configured = process.env["SOURCE_DATE_EPOCH"];
+  if (configured !== undefined && /^\d+$/.test(configured)) return configured;
   const packaged = join(toolchainDirectory, "image", "source-date");
   if (existsSync(packaged)) return readFileSync(packaged, "utf8").trim();
   try {

@@ -7,13 +7,13 @@ import { pulumiHome } from "./locate.mjs";
 import { Problem } from "./problem.mjs";
 import { capture } from "./process.mjs";
 
-const service = "https://api.pulumi.com";
+const pulumiCloudUrl = "https://api.pulumi.com";
 
 /**
  * Returns the URL of the state backend set by the environment or by `pulumi login`, if any.
  * @param {NodeJS.ProcessEnv} env @returns {string | undefined}
  */
-export function chosenBackend(env = process.env) {
+export function getConfiguredBackend(env = process.env) {
   if (env.PULUMI_BACKEND_URL) return env.PULUMI_BACKEND_URL;
   const file = join(pulumiHome(env), "credentials.json");
   let current;
@@ -22,11 +22,11 @@ export function chosenBackend(env = process.env) {
   } catch {
     throw new Problem("Reading Pulumi's login", `${file} isn't valid JSON`, ["log in again: pulumi login --local"]);
   }
-  return current || (env.PULUMI_ACCESS_TOKEN ? service : undefined);
+  return current || (env.PULUMI_ACCESS_TOKEN ? pulumiCloudUrl : undefined);
 }
 
 /** @param {string} url @returns {boolean} whether it is a Pulumi service, which manages the encryption keys */
-export function isService(url) {
+export function isServiceBackend(url) {
   return /^https?:/.test(url);
 }
 
@@ -59,11 +59,11 @@ export function ensurePassphrase(file) {
 /**
  * Ensures a backend and, if secrets are encrypted locally, a passphrase. The defaults are a local file backend and a
  * generated passphrase.
- * @param {string} cli @param {(message: string) => void} say @param {NodeJS.ProcessEnv} env
+ * @param {string} cli @param {(message: string) => void} log @param {NodeJS.ProcessEnv} env
  * @returns {Promise<NodeJS.ProcessEnv>} the variables to add for Pulumi
  */
-export async function prepareBackend(cli, say, env = process.env) {
-  let backend = chosenBackend(env);
+export async function prepareBackend(cli, log, env = process.env) {
+  let backend = getConfiguredBackend(env);
   if (!backend) {
     const result = await capture(cli, ["login", "--local"], {
       env: { ...env, PULUMI_SKIP_UPDATE_CHECK: "true" },
@@ -74,14 +74,15 @@ export async function prepareBackend(cli, say, env = process.env) {
         "choose a backend yourself: pulumi login <url>",
       ]);
     }
-    say(
+    log(
       `logged in to a local Pulumi backend: the state is in ${join(userInfo().homedir, ".pulumi")} (choose another: pulumi login <url>)`,
     );
     backend = "file://~";
   }
-  if (isService(backend) || env.PULUMI_CONFIG_PASSPHRASE !== undefined || env.PULUMI_CONFIG_PASSPHRASE_FILE) return {};
+  if (isServiceBackend(backend) || env.PULUMI_CONFIG_PASSPHRASE !== undefined || env.PULUMI_CONFIG_PASSPHRASE_FILE)
+    return {};
   const file = passphraseFile(env);
   if (ensurePassphrase(file))
-    say(`made a passphrase for the secrets of your stacks: ${file} (keep it: the state can't be read without it)`);
+    log(`made a passphrase for the secrets of your stacks: ${file} (keep it: the state can't be read without it)`);
   return { PULUMI_CONFIG_PASSPHRASE_FILE: file };
 }

@@ -2,24 +2,30 @@ import assert from "node:assert/strict";
 import { readdirSync, readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { chosenBackend, ensurePassphrase, isService, passphraseFile, prepareBackend } from "./backend.mjs";
+import {
+  getConfiguredBackend,
+  ensurePassphrase,
+  isServiceBackend,
+  passphraseFile,
+  prepareBackend,
+} from "./backend.mjs";
 import { Problem } from "./problem.mjs";
 import { temporaryFolder, writeFile } from "../testing/temporary.mjs";
 
 test("reads the backend from the environment or an earlier login", (context) => {
   const home = temporaryFolder(context);
-  assert.equal(chosenBackend({ PULUMI_HOME: home }), undefined);
-  assert.equal(chosenBackend({ PULUMI_HOME: home, PULUMI_ACCESS_TOKEN: "token" }), "https://api.pulumi.com");
+  assert.equal(getConfiguredBackend({ PULUMI_HOME: home }), undefined);
+  assert.equal(getConfiguredBackend({ PULUMI_HOME: home, PULUMI_ACCESS_TOKEN: "token" }), "https://api.pulumi.com");
   writeFile(join(home, "credentials.json"), JSON.stringify({ current: "s3://bucket" }));
-  assert.equal(chosenBackend({ PULUMI_HOME: home }), "s3://bucket");
-  assert.equal(chosenBackend({ PULUMI_HOME: home, PULUMI_BACKEND_URL: "file:///state" }), "file:///state");
+  assert.equal(getConfiguredBackend({ PULUMI_HOME: home }), "s3://bucket");
+  assert.equal(getConfiguredBackend({ PULUMI_HOME: home, PULUMI_BACKEND_URL: "file:///state" }), "file:///state");
   writeFile(join(home, "credentials.json"), "{");
-  assert.throws(() => chosenBackend({ PULUMI_HOME: home }), Problem);
+  assert.throws(() => getConfiguredBackend({ PULUMI_HOME: home }), Problem);
 });
 
 test("only a Pulumi service manages the encryption keys", () => {
-  assert.ok(isService("https://api.pulumi.com"));
-  for (const url of ["file://~", "s3://bucket", "gs://bucket", "azblob://container"]) assert.ok(!isService(url));
+  assert.ok(isServiceBackend("https://api.pulumi.com"));
+  for (const url of ["file://~", "s3://bucket", "gs://bucket", "azblob://container"]) assert.ok(!isServiceBackend(url));
 });
 
 test("the passphrase is random, readable only by its owner, and generated once", async (context) => {
@@ -58,14 +64,14 @@ test("defaults to a local backend and a passphrase file, and logs both", async (
 test("neither logs in nor generates a passphrase if the user has configured them", async (context) => {
   const { cli, calls } = recordingCli(context);
   const env = { PATH: process.env.PATH, PULUMI_HOME: "/nowhere", XDG_CONFIG_HOME: temporaryFolder(context) };
-  const say = () => assert.fail("there is nothing to say");
+  const log = () => assert.fail("there is nothing to say");
   const choices = [
     { PULUMI_BACKEND_URL: "https://api.pulumi.com" },
     { PULUMI_ACCESS_TOKEN: "token" },
     { PULUMI_BACKEND_URL: "file:///state", PULUMI_CONFIG_PASSPHRASE: "" },
     { PULUMI_BACKEND_URL: "file:///state", PULUMI_CONFIG_PASSPHRASE_FILE: "/mine" },
   ];
-  for (const choice of choices) assert.deepEqual(await prepareBackend(cli, say, { ...env, ...choice }), {});
+  for (const choice of choices) assert.deepEqual(await prepareBackend(cli, log, { ...env, ...choice }), {});
   assert.equal(calls(), "");
   assert.deepEqual(readdirSync(env.XDG_CONFIG_HOME), []);
 });

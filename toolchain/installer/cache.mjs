@@ -16,8 +16,8 @@ import { dirname, join, relative } from "node:path";
 import process from "node:process";
 import { setTimeout as sleep } from "node:timers/promises";
 
-const staleAfter = 30_000;
-const refreshEvery = 5_000;
+const lockStaleAfterMs = 30_000;
+const lockRefreshMs = 5_000;
 
 /** @param {NodeJS.ProcessEnv} env @returns {string} the cache folder for downloaded and built tools */
 export function toolsDirectory(env = process.env) {
@@ -25,9 +25,9 @@ export function toolsDirectory(env = process.env) {
 }
 
 /** @param {string} folder @returns {string[]} all files under it, in a deterministic order */
-function filesUnder(folder) {
+function listFiles(folder) {
   return readdirSync(folder, { withFileTypes: true })
-    .flatMap((entry) => (entry.isDirectory() ? filesUnder(join(folder, entry.name)) : [join(folder, entry.name)]))
+    .flatMap((entry) => (entry.isDirectory() ? listFiles(join(folder, entry.name)) : [join(folder, entry.name)]))
     .sort();
 }
 
@@ -39,7 +39,7 @@ function filesUnder(folder) {
 export function contentKey(folders, settings) {
   const hash = createHash("sha256");
   for (const folder of folders) {
-    for (const file of filesUnder(folder)) {
+    for (const file of listFiles(folder)) {
       hash
         .update(`${relative(folder, file).replaceAll("\\", "/")}\0`)
         .update(readFileSync(file))
@@ -73,7 +73,7 @@ export async function publishDirectory(directory, fill) {
 function readLock(file) {
   try {
     const { pid, host } = JSON.parse(readFileSync(file, "utf8"));
-    if (Date.now() - statSync(file).mtimeMs > staleAfter) return { pid, stale: true };
+    if (Date.now() - statSync(file).mtimeMs > lockStaleAfterMs) return { pid, stale: true };
     if (host !== hostname()) return { pid, stale: false };
     try {
       process.kill(pid, 0);
@@ -84,7 +84,7 @@ function readLock(file) {
   } catch (error) {
     if (/** @type {NodeJS.ErrnoException} */ (error).code === "ENOENT") return undefined;
     // The file is incomplete: its owner is still writing it, or died while doing so.
-    return { pid: 0, stale: existsSync(file) && Date.now() - statSync(file).mtimeMs > staleAfter };
+    return { pid: 0, stale: existsSync(file) && Date.now() - statSync(file).mtimeMs > lockStaleAfterMs };
   }
 }
 
@@ -98,7 +98,7 @@ function readLock(file) {
 export async function withLock(file, onWait, work) {
   mkdirSync(dirname(file), { recursive: true });
   const token = JSON.stringify({ pid: process.pid, host: hostname(), id: randomUUID() });
-  let told = false;
+  let notified = false;
   for (;;) {
     try {
       writeFileSync(file, token, { flag: "wx" });
@@ -109,14 +109,14 @@ export async function withLock(file, onWait, work) {
     const owner = readLock(file);
     if (owner?.stale) rmSync(file, { force: true });
     else if (owner) {
-      if (!told) onWait(owner.pid);
-      told = true;
+      if (!notified) onWait(owner.pid);
+      notified = true;
       await sleep(250);
     }
   }
   const timer = setInterval(() => {
     if (existsSync(file)) utimesSync(file, new Date(), new Date());
-  }, refreshEvery);
+  }, lockRefreshMs);
   try {
     return await work();
   } finally {

@@ -8,7 +8,7 @@ import { startProgress } from "./terminal.mjs";
 const policyFile = "/usr/sbin/policy-rc.d";
 
 /** @param {string[]} packages @returns {Promise<string[]>} those that aren't installed */
-async function missingPackages(packages) {
+async function findMissingPackages(packages) {
   const result = await capture("dpkg-query", ["-W", "-f", "${Package} ${db:Status-Status}\n", ...packages]);
   const installed = new Set(
     result.stdout
@@ -29,13 +29,13 @@ async function apt(args) {
 
 /** @param {string[]} packages */
 async function install(packages) {
-  const ownPolicy = !existsSync(policyFile);
-  if (ownPolicy) writeFileSync(policyFile, "#!/bin/sh\nexit 101\n", { mode: 0o755 });
+  const createsPolicy = !existsSync(policyFile);
+  if (createsPolicy) writeFileSync(policyFile, "#!/bin/sh\nexit 101\n", { mode: 0o755 });
   try {
     await apt(["update"]);
     await apt(["install", "--yes", "--no-install-recommends", ...packages]);
   } finally {
-    if (ownPolicy) rmSync(policyFile, { force: true });
+    if (createsPolicy) rmSync(policyFile, { force: true });
   }
 }
 
@@ -44,7 +44,7 @@ async function install(packages) {
  * @param {string[]} packages
  */
 export async function ensureDebianPackages(packages) {
-  const missing = await missingPackages(packages);
+  const missing = await findMissingPackages(packages);
   if (missing.length === 0) return;
   const step = `Installing ${missing.join(", ")}`;
   const command = `apt-get update && apt-get install --no-install-recommends ${missing.join(" ")}`;

@@ -50,7 +50,7 @@ export function assessDeletion(resources, exists = existsSync) {
       ...all
         .filter((data) => isMissing(data) && data.backups === undefined)
         .map(({ location }) => `${location} is not on this host. If a different host has it, its node is not stopped.`),
-      ...removed.filter(isOwned).flatMap(uncertainty),
+      ...removed.filter(isOwned).flatMap(describeUncertainty),
     ],
     unmanaged: retained.filter((each) => workloadTypes.test(each.type) || !isOwned(each)).map(describeResource),
   };
@@ -88,7 +88,7 @@ function withOptions(data, resource) {
 }
 
 /** @param {StateResource} resource @returns {string[]} */
-function uncertainty(resource) {
+function describeUncertainty(resource) {
   const name = describeResource(resource);
   if (resource.deletedWith)
     return [`${name} is deleted with ${parseUrn(resource.deletedWith).name}, not by its provider.`];

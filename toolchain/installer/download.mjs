@@ -6,32 +6,32 @@ import { pipeline } from "node:stream/promises";
 import { capture } from "./process.mjs";
 
 /** The timeout for the response, and then for each further chunk. */
-const silenceLimit = 20_000;
+const idleTimeoutMs = 20_000;
 
 /** @param {unknown} error @returns {string} the message, with the cause behind fetch's "fetch failed" */
-function reasonOf(error) {
+function describeFetchError(error) {
   if (!(error instanceof Error)) return String(error);
   const cause = error.cause instanceof Error ? error.cause.message || /** @type {any} */ (error.cause).code : "";
   return cause ? `${error.message}: ${cause}` : error.message;
 }
 
 /**
- * @param {string} url @param {(response: Response, heard: () => void) => Promise<void>} read
+ * @param {string} url @param {(response: Response, resetTimeout: () => void) => Promise<void>} read
  */
 async function get(url, read) {
   const controller = new AbortController();
-  const silent = () => controller.abort(new Error(`no answer for ${silenceLimit / 1000} s`));
-  let timer = setTimeout(silent, silenceLimit);
-  const heard = () => {
+  const onTimeout = () => controller.abort(new Error(`no answer for ${idleTimeoutMs / 1000} s`));
+  let timer = setTimeout(onTimeout, idleTimeoutMs);
+  const resetTimeout = () => {
     clearTimeout(timer);
-    timer = setTimeout(silent, silenceLimit);
+    timer = setTimeout(onTimeout, idleTimeoutMs);
   };
   try {
     const response = await fetch(url, { signal: controller.signal });
     if (!response.ok) throw new Error(`the server answered ${response.status} ${response.statusText}`);
-    await read(response, heard);
+    await read(response, resetTimeout);
   } catch (error) {
-    const reason = reasonOf(controller.signal.aborted ? controller.signal.reason : error);
+    const reason = describeFetchError(controller.signal.aborted ? controller.signal.reason : error);
     throw new Error(`${url}: ${reason}`, { cause: error });
   } finally {
     clearTimeout(timer);
@@ -42,7 +42,7 @@ async function get(url, read) {
  * Finds a file's SHA-256 in a checksums file, which has `<hex> <name>` lines or a single bare checksum.
  * @param {string} text @param {string} name @returns {string | undefined}
  */
-export function checksumOf(text, name) {
+export function findChecksum(text, name) {
   if (/^[0-9a-f]{64}$/i.test(text.trim())) return text.trim().toLowerCase();
   for (const line of text.split("\n")) {
     const [checksum, file] = line.trim().split(/\s+\*?(?:\.\/)?/);
@@ -61,18 +61,18 @@ export async function downloadRelease(release, folder, onProgress) {
   await get(release.checksumsUrl, async (response) => {
     checksums = await response.text();
   });
-  const expected = checksumOf(checksums, release.archive);
+  const expected = findChecksum(checksums, release.archive);
   if (!expected) throw new Error(`${release.checksumsUrl}: it has no SHA-256 of ${release.archive}`);
 
   const file = join(folder, release.archive);
   const hash = createHash("sha256");
-  await get(release.url, async (response, heard) => {
+  await get(release.url, async (response, resetTimeout) => {
     if (!response.body) throw new Error("the answer is empty");
     const total = Number(response.headers.get("content-length"));
     let received = 0;
     const meter = new Transform({
       transform(chunk, _encoding, done) {
-        heard();
+        resetTimeout();
         hash.update(chunk);
         received += chunk.length;
         const size = `${(received / 1e6).toFixed(0)} MB`;

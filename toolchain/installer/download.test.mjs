@@ -5,7 +5,7 @@ import { readdirSync, readFileSync, statSync } from "node:fs";
 import { createServer } from "node:http";
 import { join } from "node:path";
 import { test } from "node:test";
-import { checksumOf, downloadRelease } from "./download.mjs";
+import { findChecksum, downloadRelease } from "./download.mjs";
 import { temporaryFolder } from "../testing/temporary.mjs";
 import { etcdRelease, pulumiRelease } from "./releases.mjs";
 import { ollamaTool } from "./workloads/inference/engine.mjs";
@@ -95,17 +95,17 @@ test("rejects a missing release or checksum, and reports the URL", async (contex
 
 test("checksum files are read by exact file name", () => {
   const sum = "a".repeat(64);
-  assert.equal(checksumOf(`${sum}  ${archive}\n`, archive), sum);
-  assert.equal(checksumOf(`${sum} *${archive}\r\n`, archive), sum);
-  assert.equal(checksumOf(`${sum}  not-${archive}\n`, archive), undefined);
-  assert.equal(checksumOf(`123  ${archive}\n`, archive), undefined);
+  assert.equal(findChecksum(`${sum}  ${archive}\n`, archive), sum);
+  assert.equal(findChecksum(`${sum} *${archive}\r\n`, archive), sum);
+  assert.equal(findChecksum(`${sum}  not-${archive}\n`, archive), undefined);
+  assert.equal(findChecksum(`123  ${archive}\n`, archive), undefined);
 });
 
 test("accepts a checksum file with a single bare checksum", () => {
   const sum = "b".repeat(64);
-  assert.equal(checksumOf(sum, "kubelet"), sum);
-  assert.equal(checksumOf(`${sum}\n`, "kubelet"), sum);
-  assert.equal(checksumOf(`${sum}\n${sum}\n`, "kubelet"), undefined);
+  assert.equal(findChecksum(sum, "kubelet"), sum);
+  assert.equal(findChecksum(`${sum}\n`, "kubelet"), sum);
+  assert.equal(findChecksum(`${sum}\n${sum}\n`, "kubelet"), undefined);
 });
 
 test("release URLs point to the official downloads", () => {

@@ -12,9 +12,9 @@ export function pinnedNode() {
 }
 
 /** @param {string} directory @returns {string[]} the node_modules/.bin folders of it and its ancestors */
-function packagePrograms(directory) {
+function findBinFolders(directory) {
   const folder = join(directory, "node_modules", ".bin");
-  const above = dirname(directory) === directory ? [] : packagePrograms(dirname(directory));
+  const above = dirname(directory) === directory ? [] : findBinFolders(dirname(directory));
   return existsSync(folder) ? [folder, ...above] : above;
 }
 
@@ -24,14 +24,14 @@ function packagePrograms(directory) {
  * @returns {string}
  */
 export function pinnedPath(env, folders = [], project = root) {
-  return [...packagePrograms(project), ...folders, env.PATH ?? ""].join(delimiter);
+  return [...findBinFolders(project), ...folders, env.PATH ?? ""].join(delimiter);
 }
 
 /**
  * Returns the environment for Pulumi and its callers. The project's Node.js is first on PATH, so that it runs the program.
  * QUORUMKIT_PULUMI lets the wrapper in node_modules/.bin run the CLI without searching again. Further variables name the
  * executables that nodes start.
- * @param {import("./provide.mjs").ProvidedTools} tools @param {NodeJS.ProcessEnv} env
+ * @param {import("./provide.mjs").InstalledTools} tools @param {NodeJS.ProcessEnv} env
  * @param {string} project its directory @returns {NodeJS.ProcessEnv}
  */
 export function toolEnvironment(tools, env = process.env, project = root) {

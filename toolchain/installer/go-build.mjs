@@ -26,10 +26,10 @@ export function sourceFolder(build) {
 export function buildFlags(build) {
   // Debug information is not linked (-s -w), so it is not generated either. This saves 5% of the build time.
   const ldflags = ["-s", "-w", build.ldflags].filter(Boolean).join(" ");
-  const noDebugging = "-dwarf=false";
+  const noDwarf = "-dwarf=false";
   return [
-    ...["-trimpath", `-gcflags=all=${noDebugging}`],
-    ...(build.unoptimized ?? []).map((packages) => `-gcflags=${packages}=-N -l ${noDebugging}`),
+    ...["-trimpath", `-gcflags=all=${noDwarf}`],
+    ...(build.unoptimized ?? []).map((packages) => `-gcflags=${packages}=-N -l ${noDwarf}`),
     ...["-ldflags", ldflags],
   ];
 }
@@ -51,14 +51,14 @@ export async function findGo(env = process.env) {
  * Downloads a module if needed, verifies it against the go.sum in `cwd`, and returns its read-only folder.
  * @param {string} module required by the go.mod in `cwd` @param {string} cwd @returns {Promise<string>}
  */
-export async function moduleFolder(module, cwd) {
+export async function downloadModule(module, cwd) {
   const result = await capture("go", ["mod", "download", "-json", module], {
     cwd,
     env: { ...process.env, ...goSettings },
   });
-  const answer = /** @type {{ Dir?: string, Error?: string }} */ (result.stdout ? JSON.parse(result.stdout) : {});
-  if (result.code === 0 && answer.Dir) return answer.Dir;
-  throw new Error(`fetching the Go module ${module}: ${answer.Error ?? errorLines(result.stderr)}`);
+  const output = /** @type {{ Dir?: string, Error?: string }} */ (result.stdout ? JSON.parse(result.stdout) : {});
+  if (result.code === 0 && output.Dir) return output.Dir;
+  throw new Error(`fetching the Go module ${module}: ${output.Error ?? errorLines(result.stderr)}`);
 }
 
 /** @param {string} text @returns {string} Go's last output lines, without progress messages */
@@ -78,7 +78,7 @@ export async function goBuild(build, folder, onProgress) {
   cpSync(sourceFolder(build), cwd, { recursive: true });
   for (const { module, path } of build.fromModules ?? []) {
     const copy = join(cwd, basename(path));
-    cpSync(join(await moduleFolder(module, cwd), path), copy);
+    cpSync(join(await downloadModule(module, cwd), path), copy);
     // Module files are read-only, and these copies must be removable.
     chmodSync(copy, 0o644);
   }
@@ -96,8 +96,8 @@ export async function goBuild(build, folder, onProgress) {
 
   const total = stale.stdout.split("\n").filter(Boolean).length;
   let compiled = 0;
-  const tell = () => onProgress(compiled < total - 1 ? `${compiled} of ${total} packages` : "linking");
-  tell();
+  const reportProgress = () => onProgress(compiled < total - 1 ? `${compiled} of ${total} packages` : "linking");
+  reportProgress();
   const output = join(folder, executableName(build.binary));
   const result = await capture("go", ["build", "-v", ...buildFlags(build), "-o", output, build.package], {
     cwd,
@@ -105,7 +105,7 @@ export async function goBuild(build, folder, onProgress) {
     onLine: (line, stream) => {
       if (stream !== "stderr" || !/^[\w./-]+$/.test(line)) return;
       compiled++;
-      tell();
+      reportProgress();
     },
   });
   if (result.code !== 0) throw new Error(`go build ended with ${result.code}: ${errorLines(result.stderr)}`);

@@ -38,7 +38,7 @@ export function pulumiHome(env = process.env) {
  * including ours.
  * @param {string} name @param {NodeJS.ProcessEnv} env @returns {string[]}
  */
-export function programsOnPath(name, env = process.env) {
+export function findOnPath(name, env = process.env) {
   const found = (env.PATH ?? "")
     .split(delimiter)
     .filter((folder) => folder !== "" && !folder.includes(join("node_modules", ".bin")))
@@ -55,7 +55,7 @@ export function programsOnPath(name, env = process.env) {
 export async function locatePulumi({ env = process.env, minimumVersion, onRejected }) {
   // Pulumi's installer, unlike Pulumi, uses HOME.
   const installed = [pulumiHome(env), join(env.HOME || homedir(), ".pulumi")];
-  const candidates = programsOnPath("pulumi", env).map((path) => ({ path, where: "on PATH" }));
+  const candidates = findOnPath("pulumi", env).map((path) => ({ path, where: "on PATH" }));
   for (const home of new Set(installed)) {
     const path = join(home, "bin", executableName("pulumi"));
     if (isExecutable(path) && !candidates.some((candidate) => candidate.path === path)) {
@@ -81,10 +81,10 @@ export async function locatePulumi({ env = process.env, minimumVersion, onReject
  */
 export function hasLanguageHost(cli, env = process.env) {
   const name = "pulumi-language-nodejs";
-  const beside = [dirname(cli), dirname(realpathSync(cli))].some((folder) =>
+  const isSibling = [dirname(cli), dirname(realpathSync(cli))].some((folder) =>
     isExecutable(join(folder, executableName(name))),
   );
-  return beside || programsOnPath(name, env).length > 0;
+  return isSibling || findOnPath(name, env).length > 0;
 }
 
 /**
@@ -93,7 +93,7 @@ export function hasLanguageHost(cli, env = process.env) {
  * @param {NodeJS.ProcessEnv} env @returns {string | undefined} the executable
  */
 export function locatePlugin(name, version, env = process.env) {
-  const [onPath] = programsOnPath(name, env);
+  const [onPath] = findOnPath(name, env);
   const plugins = join(pulumiHome(env), "plugins");
   if (onPath || !existsSync(plugins)) return onPath;
   const prefix = `${name.replace("pulumi-resource-", "resource-")}-v`;
@@ -117,19 +117,19 @@ export async function locateEtcd({
   before,
   onRejected,
 }) {
-  const named = env.QUORUMKIT_ETCD;
-  if (named) {
-    const reason = await rejectEtcd(named, minorVersion, env);
-    if (!reason) return resolve(named);
-    throw new Problem("Finding etcd", `QUORUMKIT_ETCD is ${named}, but ${reason}`, [
+  const override = env.QUORUMKIT_ETCD;
+  if (override) {
+    const reason = await checkEtcdVersion(override, minorVersion, env);
+    if (!reason) return resolve(override);
+    throw new Problem("Finding etcd", `QUORUMKIT_ETCD is ${override}, but ${reason}`, [
       `set it to the path of an etcd ${minorVersion}`,
       "unset it: etcd is then looked for, downloaded or built",
     ]);
   }
   // A cached etcd needs no fallback: it is found again, or replaced by a newer one.
-  const kept = before && isExecutable(before) && !before.startsWith(toolsDirectory(env)) ? [before] : [];
-  for (const path of [...programsOnPath("etcd", env), ...kept]) {
-    const reason = (await rejectEtcd(path, minorVersion, env)) ?? missingBeside(path, tools);
+  const fallback = before && isExecutable(before) && !before.startsWith(toolsDirectory(env)) ? [before] : [];
+  for (const path of [...findOnPath("etcd", env), ...fallback]) {
+    const reason = (await checkEtcdVersion(path, minorVersion, env)) ?? checkSiblings(path, tools);
     if (!reason) return path;
     onRejected?.(`${path} is not used: ${reason}`);
   }
@@ -137,7 +137,7 @@ export async function locateEtcd({
 }
 
 /** @param {string} path @param {string} minorVersion @param {NodeJS.ProcessEnv} env @returns {Promise<string | undefined>} */
-async function rejectEtcd(path, minorVersion, env) {
+async function checkEtcdVersion(path, minorVersion, env) {
   const result = await capture(path, ["--version"], { env, timeout: 20_000 });
   if (result.code !== 0) return `it doesn't run: ${result.stderr.trim().split("\n")[0]}`;
   const version = parseVersion(result.stdout)?.join(".") ?? "of no version";
@@ -152,9 +152,9 @@ async function rejectEtcd(path, minorVersion, env) {
  * @returns {Promise<string | undefined>} the executable
  */
 export function locateEngine({ name, variable, minimumVersion, versionCommand }, { env = process.env, onRejected }) {
-  const candidates = programsOnPath(name, env);
-  const { args, env: more } = versionCommand;
-  return locateByVersion({ variable, candidates, args, env: { ...env, ...more }, minimumVersion, onRejected });
+  const candidates = findOnPath(name, env);
+  const { args, env: extraEnv } = versionCommand;
+  return locateByVersion({ variable, candidates, args, env: { ...env, ...extraEnv }, minimumVersion, onRejected });
 }
 
 /**
@@ -162,23 +162,23 @@ export function locateEngine({ name, variable, minimumVersion, versionCommand },
  *   onRejected?: (message: string) => void }} options
  */
 export async function locateByVersion({ variable, candidates, args, env, minimumVersion, onRejected }) {
-  const reject = async (/** @type {string} */ path) => {
+  const checkVersion = async (/** @type {string} */ path) => {
     const result = await capture(path, args, { env, timeout: 20_000 });
     if (result.code !== 0) return `it doesn't run: ${result.stderr.trim().split("\n")[0]}`;
     if (isAtLeast(result.stdout, minimumVersion)) return undefined;
     return `it is ${parseVersion(result.stdout)?.join(".") ?? "of no version"}, older than ${minimumVersion}`;
   };
-  const named = env[variable];
-  if (named) {
-    const reason = await reject(named);
-    if (!reason) return resolve(named);
-    throw new Problem(`Finding the program of ${variable}`, `${variable} is ${named}, but ${reason}`, [
+  const override = env[variable];
+  if (override) {
+    const reason = await checkVersion(override);
+    if (!reason) return resolve(override);
+    throw new Problem(`Finding the program of ${variable}`, `${variable} is ${override}, but ${reason}`, [
       `set it to the path of version ${minimumVersion} or later`,
       "unset it: the program is then looked for, or built",
     ]);
   }
   for (const path of candidates) {
-    const reason = await reject(path);
+    const reason = await checkVersion(path);
     if (!reason) return path;
     onRejected?.(`${path} is not used: ${reason}`);
   }
@@ -186,7 +186,7 @@ export async function locateByVersion({ variable, candidates, args, env, minimum
 }
 
 /** @param {string} path @param {string[]} names @returns {string | undefined} */
-export function missingBeside(path, names) {
+export function checkSiblings(path, names) {
   const missing = names.filter((name) => !isExecutable(join(dirname(realpathSync(path)), executableName(name))));
   return missing.length > 0 ? `it has no ${missing.join(" and no ")} beside it` : undefined;
 }

@@ -3,8 +3,8 @@ import { symlinkSync } from "node:fs";
 import { delimiter, join } from "node:path";
 import { test } from "node:test";
 import { fileURLToPath } from "node:url";
-import { hasLanguageHost, locateEngine, locateEtcd, locatePlugin, locatePulumi, programsOnPath } from "./locate.mjs";
-import { locateCompose, locateDockerCli, locateKubernetes, namedKubernetesFolder } from "../testing/locate.mjs";
+import { hasLanguageHost, locateEngine, locateEtcd, locatePlugin, locatePulumi, findOnPath } from "./locate.mjs";
+import { locateCompose, locateDockerCli, locateKubernetes, getKubernetesOverride } from "../testing/locate.mjs";
 import { ollamaTool } from "./workloads/inference/engine.mjs";
 import { temporaryFolder, writeFile } from "../testing/temporary.mjs";
 
@@ -51,7 +51,7 @@ test("the wrapper never finds itself", async (context) => {
   const folder = temporaryFolder(context, { "node_modules/.bin/pulumi": cli("v3.259.0"), "linked/keep": "" });
   symlinkSync(fileURLToPath(new URL("../bin/pulumi.mjs", import.meta.url)), join(folder, "linked", "pulumi"));
   const env = environment(folder, "node_modules/.bin", "linked");
-  assert.deepEqual(programsOnPath("pulumi", { PATH: env.PATH.replace(/:\/usr\/bin.*/, "") }), []);
+  assert.deepEqual(findOnPath("pulumi", { PATH: env.PATH.replace(/:\/usr\/bin.*/, "") }), []);
 });
 
 test("the language host is found beside the CLI, through a link, or on PATH", (context) => {
@@ -190,11 +190,11 @@ test("finds the first API server on PATH with the right version and the other pr
 test("uses QUORUMKIT_KUBERNETES for the programs that it has, and rejects a missing folder", (context) => {
   const folder = temporaryFolder(context, { "bin/kubelet": "#!/bin/sh\n", "bin/kubectl": "#!/bin/sh\n" });
   const env = { QUORUMKIT_KUBERNETES: join(folder, "bin") };
-  assert.equal(namedKubernetesFolder(["kubelet", "kubectl"], env), join(folder, "bin"));
-  assert.equal(namedKubernetesFolder(["kubelet", "coredns"], env), undefined);
-  assert.equal(namedKubernetesFolder(["kubelet"], {}), undefined);
+  assert.equal(getKubernetesOverride(["kubelet", "kubectl"], env), join(folder, "bin"));
+  assert.equal(getKubernetesOverride(["kubelet", "coredns"], env), undefined);
+  assert.equal(getKubernetesOverride(["kubelet"], {}), undefined);
   assert.throws(
-    () => namedKubernetesFolder(["kubelet"], { QUORUMKIT_KUBERNETES: join(folder, "none") }),
+    () => getKubernetesOverride(["kubelet"], { QUORUMKIT_KUBERNETES: join(folder, "none") }),
     /QUORUMKIT_KUBERNETES is \S+none, which isn't there/,
   );
 });

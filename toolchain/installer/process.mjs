@@ -59,12 +59,12 @@ export function runInForeground(command, args, options = {}) {
   // A terminal sends Ctrl-C to the child directly. Forwarding it would deliver it twice, and on a second SIGINT Pulumi exits
   // without cleaning up.
   const onTerminal = process.stdin.isTTY || process.stdout.isTTY || process.stderr.isTTY;
-  const pass = (/** @type {NodeJS.Signals} */ signal) => {
+  const forwardSignal = (/** @type {NodeJS.Signals} */ signal) => {
     if (signal !== "SIGINT" || !onTerminal) child.kill(signal);
   };
   const signals = /** @type {const} */ (["SIGINT", "SIGTERM", "SIGHUP"]);
   // Registered before the spawn, so that a signal can never kill this process and orphan the child.
-  for (const signal of signals) process.on(signal, pass);
+  for (const signal of signals) process.on(signal, forwardSignal);
   const child = spawn(command, args, {
     cwd: options.cwd,
     env: options.env ?? process.env,
@@ -73,7 +73,7 @@ export function runInForeground(command, args, options = {}) {
   return new Promise((resolve, reject) => {
     child.on("error", reject);
     child.on("close", (code, signal) => {
-      for (const name of signals) process.off(name, pass);
+      for (const name of signals) process.off(name, forwardSignal);
       resolve(code ?? 128 + (signal ? constants.signals[signal] : 0));
     });
   });

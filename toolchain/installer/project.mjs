@@ -9,22 +9,22 @@ import { engineTools } from "./workloads/index.mjs";
 const projectFiles = ["Pulumi.yaml", "Pulumi.yml", "Pulumi.json"];
 
 /** @param {string} directory @returns {string | undefined} */
-function projectFile(directory) {
+function findProjectFile(directory) {
   return projectFiles.map((name) => join(directory, name)).find((file) => existsSync(file));
 }
 
 /** @param {string} from @returns {string | undefined} the directory of the nearest enclosing project */
 export function findProject(from) {
   const directory = resolve(from);
-  if (projectFile(directory)) return directory;
+  if (findProjectFile(directory)) return directory;
   return dirname(directory) === directory ? undefined : findProject(dirname(directory));
 }
 
 /** @param {string} stack @param {string} project its directory @returns {string} the stack's file */
 export function stackFile(stack, project) {
-  const file = projectFile(project) ?? join(project, "Pulumi.yaml");
-  const named = /^\s*"?stackConfigDir"?:\s*(["']?)(.+?)\1\s*,?\s*(#.*)?$/m.exec(readFileSync(file, "utf8"))?.[2];
-  return resolve(project, named ?? "", `Pulumi.${stack.split("/").at(-1)}${extname(file)}`);
+  const file = findProjectFile(project) ?? join(project, "Pulumi.yaml");
+  const configDir = /^\s*"?stackConfigDir"?:\s*(["']?)(.+?)\1\s*,?\s*(#.*)?$/m.exec(readFileSync(file, "utf8"))?.[2];
+  return resolve(project, configDir ?? "", `Pulumi.${stack.split("/").at(-1)}${extname(file)}`);
 }
 
 /**
@@ -51,16 +51,16 @@ export function checkStackFile(stack, project) {
  * etcd for a local cluster. A false positive only costs time, and Pulumi downloads a missed plugin itself.
  * @param {string} text @returns {Need[]}
  */
-export function needsNamedIn(text) {
-  const names = (/** @type {string} */ values, /** @type {string} */ classes) =>
+export function detectNeeds(text) {
+  const mentions = (/** @type {string} */ values, /** @type {string} */ classes) =>
     new RegExp(`:\\s*["']?(${values})["']?\\s*([,}].*|#.*)?$|\\b(${classes})\\b`, "m").test(text);
   return [
-    ...(names("container|compose|docker", "ComposeCluster") ? ["docker"] : []),
-    ...(names("kubernetes", "KubernetesCluster") ? ["kubernetes"] : []),
-    ...(names("local-cluster|etcd", "LocalCluster") ? ["etcd"] : []),
+    ...(mentions("container|compose|docker", "ComposeCluster") ? ["docker"] : []),
+    ...(mentions("kubernetes", "KubernetesCluster") ? ["kubernetes"] : []),
+    ...(mentions("local-cluster|etcd", "LocalCluster") ? ["etcd"] : []),
     // On container targets an engine comes with its image.
-    ...(names("local-cluster|single-node|process", "LocalCluster|SingleNode") ? engineTools : [])
-      .filter(({ requestedBy }) => names(requestedBy.value, requestedBy.identifier))
+    ...(mentions("local-cluster|single-node|process", "LocalCluster|SingleNode") ? engineTools : [])
+      .filter(({ requestedBy }) => mentions(requestedBy.value, requestedBy.identifier))
       .map(({ name }) => name),
   ];
 }
@@ -69,29 +69,29 @@ export function needsNamedIn(text) {
  * Returns the source that defines a stack's clusters: the stack file and its referenced spec, or else the program.
  * @param {string} stack @param {string} project its directory @returns {string}
  */
-export function stackText(stack, project) {
+export function readStackSource(stack, project) {
   const file = stackFile(stack, project);
   const text = existsSync(file) ? readFileSync(file, "utf8") : "";
   const [, name] = /^\s*["']?quorumkit:spec["']?:\s*["']?([^"'#\r\n]*[^"'#\s])/m.exec(text) ?? [];
   const shared = name === undefined ? undefined : resolve(dirname(file), name);
   if (shared !== undefined && statSync(shared, { throwIfNoEntry: false })?.isFile())
     return `${text}\n${readFileSync(shared, "utf8")}`;
-  return /^\s*["']?quorumkit:cluster\b/m.test(text) ? text : programText(project);
+  return /^\s*["']?quorumkit:cluster\b/m.test(text) ? text : readProgramSources(project);
 }
 
 /** @param {string | undefined} stack @param {string} project its directory @returns {Need[]} */
-export function stackNeeds(stack, project) {
-  return stack ? needsNamedIn(stackText(stack, project)) : [];
+export function getStackNeeds(stack, project) {
+  return stack ? detectNeeds(readStackSource(stack, project)) : [];
 }
 
 /** @param {string} directory @returns {string} all sources under it, excluding node_modules */
-function programText(directory) {
+function readProgramSources(directory) {
   return readdirSync(directory, { withFileTypes: true })
     .map((entry) => {
       const path = join(directory, entry.name);
       const isSource = entry.isFile() && [".ts", ".mts", ".js", ".mjs"].includes(extname(entry.name));
       try {
-        if (entry.isDirectory()) return /^(\.|node_modules$)/.test(entry.name) ? "" : programText(path);
+        if (entry.isDirectory()) return /^(\.|node_modules$)/.test(entry.name) ? "" : readProgramSources(path);
         return isSource || projectFiles.includes(entry.name) ? readFileSync(path, "utf8") : "";
       } catch {
         // Unreadable, for example a database directory that a different user owns.

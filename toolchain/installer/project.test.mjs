@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { join } from "node:path";
 import { test } from "node:test";
 import { root } from "./environment.mjs";
-import { checkStackFile, findProject, needsNamedIn, stackFile, stackNeeds } from "./project.mjs";
+import { checkStackFile, findProject, detectNeeds, stackFile, getStackNeeds } from "./project.mjs";
 import { temporaryFolder } from "../testing/temporary.mjs";
 
 test("finds the enclosing project, and honours its stackConfigDir", (context) => {
@@ -43,9 +43,9 @@ test("detects needs from the program if it defines its clusters in code", (conte
     "src/index.ts": "new LocalCluster('orders', { members: 3 });",
     "node_modules/kit/index.js": "class KubernetesCluster {}",
   });
-  assert.deepEqual(stackNeeds("dev", folder), ["etcd"]);
-  assert.deepEqual(needsNamedIn('new SingleNode("a", { target: { kind: "container" } })'), ["docker"]);
-  assert.deepEqual(needsNamedIn("new ComposeCluster(name, args); new KubernetesCluster(name, args)"), [
+  assert.deepEqual(getStackNeeds("dev", folder), ["etcd"]);
+  assert.deepEqual(detectNeeds('new SingleNode("a", { target: { kind: "container" } })'), ["docker"]);
+  assert.deepEqual(detectNeeds("new ComposeCluster(name, args); new KubernetesCluster(name, args)"), [
     "docker",
     "kubernetes",
   ]);
@@ -58,20 +58,20 @@ test("finds a stack's file by its short or fully qualified name", () => {
 
 test("a stack that runs containers needs the docker plugin", () => {
   for (const value of ["container", '"compose"', "container # comment"]) {
-    assert.deepEqual(needsNamedIn(`config:\n  quorumkit:runner: ${value}\n`), ["docker"]);
+    assert.deepEqual(detectNeeds(`config:\n  quorumkit:runner: ${value}\n`), ["docker"]);
   }
-  assert.deepEqual(needsNamedIn("config:\n  quorumkit:runner: process\n  a: containers\n# container\n"), []);
+  assert.deepEqual(detectNeeds("config:\n  quorumkit:runner: process\n  a: containers\n# container\n"), []);
 });
 
 test("a stack on Kubernetes needs the kubernetes plugin", () => {
-  assert.deepEqual(needsNamedIn("    target:\n      kind: kubernetes\n      kubernetes: { context: x }\n"), [
+  assert.deepEqual(detectNeeds("    target:\n      kind: kubernetes\n      kubernetes: { context: x }\n"), [
     "kubernetes",
   ]);
 });
 
 test("a local cluster or a stack that names etcd needs etcd; a single node does not", () => {
-  assert.deepEqual(needsNamedIn("    target:\n      kind: local-cluster\n"), ["etcd"]);
-  assert.deepEqual(needsNamedIn("    consensus: { x: 1 }\n    consensus:\n      engine: etcd\n"), ["etcd"]);
-  assert.deepEqual(needsNamedIn("    target: { kind: local-cluster }\n"), ["etcd"]);
-  for (const stack of ["dev", "coordinator-production"]) assert.deepEqual(stackNeeds(stack, root), [], stack);
+  assert.deepEqual(detectNeeds("    target:\n      kind: local-cluster\n"), ["etcd"]);
+  assert.deepEqual(detectNeeds("    consensus: { x: 1 }\n    consensus:\n      engine: etcd\n"), ["etcd"]);
+  assert.deepEqual(detectNeeds("    target: { kind: local-cluster }\n"), ["etcd"]);
+  for (const stack of ["dev", "coordinator-production"]) assert.deepEqual(getStackNeeds(stack, root), [], stack);
 });

@@ -5,47 +5,49 @@ import process from "node:process";
 import { contentKey, publishDirectory, toolsDirectory, withLock } from "./cache.mjs";
 import { downloadRelease } from "./download.mjs";
 import { buildFlags, findGo, goBuild, sourceFolder } from "./go-build.mjs";
-import { programsOnPath } from "./locate.mjs";
+import { findOnPath } from "./locate.mjs";
 import { Problem } from "./problem.mjs";
 import { capture } from "./process.mjs";
-import { note, withProgress } from "./terminal.mjs";
+import { logNote, withProgress } from "./terminal.mjs";
 import { minimumGoVersion } from "./tools.mjs";
 
 /**
  * @typedef {import("./tools.mjs").Tool} Tool
  * @typedef {import("./releases.mjs").Release} Release
- * @typedef {{ folder?: string, reason?: string }} Outcome the folder of the executables, or the reason for the failure
+ * @typedef {{ folder?: string, reason?: string }} InstallResult the folder of the executables, or the reason for the failure
  */
 
 /**
  * Gets a tool from the fastest source: the cache, its official release, conda-forge, or a Go build.
  * @param {Tool} tool @param {Release | Release[] | undefined | null} release null if no release can be verified
- * @param {string[]} [earlier] why previous attempts failed
+ * @param {string[]} [failures] why previous attempts failed
  * @returns {Promise<string>} the folder of its executables
  */
-export async function provideTool(tool, release, earlier = []) {
-  const left = [release && releaseDirectory(tool, release), condaFolder(tool)].find((path) => path && existsSync(path));
-  const ready = left || (await findBuilt(tool));
+export async function ensureTool(tool, release, failures = []) {
+  const cached = [release && releaseDirectory(tool, release), condaFolder(tool)].find(
+    (path) => path && existsSync(path),
+  );
+  const ready = cached || (await findCachedBuild(tool));
   if (ready) return ready;
-  const downloaded = release === null ? {} : await provideDownloaded(tool, release);
-  const { folder, reason } = downloaded.folder ? downloaded : await provideFromConda(tool);
-  if (!folder) return provideBuilt(tool, [...earlier, downloaded.reason ?? "", reason ?? ""].filter(Boolean));
-  earlier.forEach(note);
+  const downloaded = release === null ? {} : await ensureDownloaded(tool, release);
+  const { folder, reason } = downloaded.folder ? downloaded : await ensureFromConda(tool);
+  if (!folder) return ensureBuilt(tool, [...failures, downloaded.reason ?? "", reason ?? ""].filter(Boolean));
+  failures.forEach(logNote);
   return folder;
 }
 
 /**
  * Downloads a tool's official release, unless it or a build is cached.
  * @param {Tool} tool @param {Release | Release[] | undefined} release an array if each executable is published separately
- * @returns {Promise<Outcome>}
+ * @returns {Promise<InstallResult>}
  */
-export async function provideDownloaded(tool, release) {
+export async function ensureDownloaded(tool, release) {
   if (!release) return { reason: `download: no ${tool.name} is published for ${process.platform} on ${process.arch}` };
   const folder = releaseDirectory(tool, release);
   if (existsSync(folder)) return { folder };
-  if (await findBuilt(tool)) return { reason: "built earlier" };
-  const what = `${tool.name} ${tool.version}`;
-  return attempt("download", `downloading ${what}`, `downloaded ${what}`, folder, (update) =>
+  if (await findCachedBuild(tool)) return { reason: "built earlier" };
+  const label = `${tool.name} ${tool.version}`;
+  return tryInstall("download", `downloading ${label}`, `downloaded ${label}`, folder, (update) =>
     publishDirectory(folder, async (temporary) => {
       for (const part of [release].flat()) await downloadRelease(part, temporary, update);
     }),
@@ -62,16 +64,16 @@ function releaseDirectory(tool, release) {
 
 /**
  * Installs a tool's conda-forge packages once, if micromamba is available.
- * @param {Tool} tool @param {NodeJS.ProcessEnv} env @returns {Promise<Outcome>}
+ * @param {Tool} tool @param {NodeJS.ProcessEnv} env @returns {Promise<InstallResult>}
  */
-export async function provideFromConda(tool, env = process.env) {
+export async function ensureFromConda(tool, env = process.env) {
   const folder = condaFolder(tool, env);
   if (!folder) return {};
   if (existsSync(folder)) return { folder };
-  const [micromamba] = programsOnPath("micromamba", env);
+  const [micromamba] = findOnPath("micromamba", env);
   if (!micromamba) return { reason: "conda-forge: there is no micromamba on PATH" };
-  const what = `${tool.name} from conda-forge`;
-  return attempt("conda-forge", `installing ${what}`, `installed ${what}`, folder, () =>
+  const label = `${tool.name} from conda-forge`;
+  return tryInstall("conda-forge", `installing ${label}`, `installed ${label}`, folder, () =>
     publishDirectory(dirname(dirname(folder)), async (temporary) => {
       const from = ["--override-channels", "--channel", "conda-forge"];
       const args = ["create", "--yes", "--prefix", join(temporary, "prefix"), ...from, ...(tool.condaPackages ?? [])];
@@ -88,38 +90,38 @@ function condaFolder({ name, condaPackages }, env = process.env) {
 }
 
 /**
- * @param {string} way @param {string} title @param {string} done @param {string} folder
- * @param {(update: (detail: string) => void) => Promise<void>} fill @returns {Promise<Outcome>}
+ * @param {string} source @param {string} title @param {string} done @param {string} folder
+ * @param {(update: (detail: string) => void) => Promise<void>} fill @returns {Promise<InstallResult>}
  */
-async function attempt(way, title, done, folder, fill) {
+async function tryInstall(source, title, done, folder, fill) {
   try {
     await withProgress(title, fill, done);
     return { folder };
   } catch (error) {
-    return { reason: `${way}: ${/** @type {Error} */ (error).message}` };
+    return { reason: `${source}: ${/** @type {Error} */ (error).message}` };
   }
 }
 
 /**
  * Builds the tool from its pinned Go modules, unless a build is cached.
- * @param {Tool} tool @param {string[]} earlier why previous attempts failed
+ * @param {Tool} tool @param {string[]} failures why previous attempts failed
  * @returns {Promise<string>} its folder
  */
-export async function provideBuilt(tool, earlier) {
-  const built = await findBuilt(tool);
+export async function ensureBuilt(tool, failures) {
+  const built = await findCachedBuild(tool);
   if (built) return built;
   const go = await findGo();
   if (!go.version) {
-    throw new Problem(`Getting ${tool.name} ${tool.version}`, [...earlier, `build: ${go.missing}`].join("\n"), [
+    throw new Problem(`Getting ${tool.name} ${tool.version}`, [...failures, `build: ${go.missing}`].join("\n"), [
       `install it yourself: ${tool.install}`,
       `install Go ${minimumGoVersion} or later (https://go.dev/dl, or your package manager), then run this again: it will be built`,
     ]);
   }
-  const directory = builtDirectory(tool, go.version);
-  earlier.forEach(note);
+  const directory = buildDirectory(tool, go.version);
+  failures.forEach(logNote);
   await withLock(
     `${directory}.lock`,
-    (pid) => note(`waiting for another run (process ${pid}), which is building ${tool.name}`),
+    (pid) => logNote(`waiting for another run (process ${pid}), which is building ${tool.name}`),
     async () => {
       if (!existsSync(directory)) await build(tool, directory);
     },
@@ -131,9 +133,9 @@ export async function provideBuilt(tool, earlier) {
  * Finds a cached build by the installed Go version, or by any version if Go is not installed.
  * @param {Tool} tool @returns {Promise<string | undefined>} its folder
  */
-export async function findBuilt(tool) {
+export async function findCachedBuild(tool) {
   const go = await findGo();
-  const directory = builtDirectory(tool, go.version ?? "");
+  const directory = buildDirectory(tool, go.version ?? "");
   if (go.version) return existsSync(directory) ? directory : undefined;
   if (!existsSync(dirname(directory))) return undefined;
   const name = readdirSync(dirname(directory)).find(
@@ -143,7 +145,7 @@ export async function findBuilt(tool) {
 }
 
 /** Returns a build's cache folder, keyed by all build inputs. @param {Tool} tool @param {string} goVersion */
-function builtDirectory(tool, goVersion) {
+function buildDirectory(tool, goVersion) {
   const builds = tool.builds.flatMap((build) => [
     build.binary,
     build.package,

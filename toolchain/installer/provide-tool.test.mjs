@@ -4,8 +4,8 @@ import { dirname, join } from "node:path";
 import process from "node:process";
 import { test } from "node:test";
 import { toolsDirectory } from "./cache.mjs";
-import { provideFromConda } from "./provide-tool.mjs";
-import { provideTool } from "./provide-tool.mjs";
+import { ensureFromConda } from "./provide-tool.mjs";
+import { ensureTool } from "./provide-tool.mjs";
 import { temporaryFolder } from "../testing/temporary.mjs";
 import { dockerCliTool, versitygwTool } from "../testing/tools.mjs";
 
@@ -23,16 +23,16 @@ function withMicromamba(context, script) {
 
 test("installs a conda-forge tool only once", async (context) => {
   const { env, calls } = withMicromamba(context, 'mkdir -p "$4/bin"; echo docker > "$4/bin/docker"');
-  const { folder = "" } = await provideFromConda(dockerCliTool, env);
+  const { folder = "" } = await ensureFromConda(dockerCliTool, env);
   assert.equal(readFileSync(join(folder, "docker"), "utf8"), "docker\n");
-  assert.deepEqual(await provideFromConda(dockerCliTool, env), { folder });
+  assert.deepEqual(await ensureFromConda(dockerCliTool, env), { folder });
   assert.equal(calls().length, 1);
   assert.match(calls()[0] ?? "", /^create --yes --prefix \S+ --override-channels --channel conda-forge docker-cli=28$/);
 });
 
 test("reuses an installed tool before trying a download", async (context) => {
   const { env } = withMicromamba(context, 'mkdir -p "$4/bin"');
-  const { folder } = await provideFromConda(dockerCliTool, env);
+  const { folder } = await ensureFromConda(dockerCliTool, env);
   const before = process.env["XDG_CACHE_HOME"];
   process.env["XDG_CACHE_HOME"] = env.XDG_CACHE_HOME;
   context.after(() => {
@@ -48,15 +48,15 @@ test("reuses an installed tool before trying a download", async (context) => {
       return "";
     },
   };
-  assert.equal(await provideTool(dockerCliTool, release), folder);
+  assert.equal(await ensureTool(dockerCliTool, release), folder);
   assert.ok(!isAsked);
 });
 
 test("a failed installation returns a reason and leaves no files behind", async (context) => {
   const { env } = withMicromamba(context, "echo 'no such package' >&2; exit 1");
-  assert.deepEqual(await provideFromConda(dockerCliTool, env), { reason: "conda-forge: no such package" });
+  assert.deepEqual(await ensureFromConda(dockerCliTool, env), { reason: "conda-forge: no such package" });
   const none = { ...env, PATH: dirname(process.execPath) };
-  assert.match((await provideFromConda(dockerCliTool, none)).reason ?? "", /no micromamba on PATH/);
+  assert.match((await ensureFromConda(dockerCliTool, none)).reason ?? "", /no micromamba on PATH/);
   assert.deepEqual(readdirSync(toolsDirectory(env)), []);
-  assert.deepEqual(await provideFromConda(versitygwTool, env), {});
+  assert.deepEqual(await ensureFromConda(versitygwTool, env), {});
 });

@@ -13,14 +13,14 @@ import {
   locateEtcd,
   locatePlugin,
   locatePulumi,
-  programsOnPath,
+  findOnPath,
   pulumiHome,
 } from "./locate.mjs";
 import { Problem } from "./problem.mjs";
 import { capture } from "./process.mjs";
-import { findBuilt, provideBuilt, provideDownloaded, provideTool } from "./provide-tool.mjs";
+import { findCachedBuild, ensureBuilt, ensureDownloaded, ensureTool } from "./provide-tool.mjs";
 import { etcdRelease, pulumiRelease } from "./releases.mjs";
-import { note, startProgress, withProgress } from "./terminal.mjs";
+import { logNote, startProgress, withProgress } from "./terminal.mjs";
 import { dockerPlugin, etcdTool, kubernetesPlugin, pulumiTool } from "./tools.mjs";
 import { engineTools } from "./workloads/index.mjs";
 
@@ -28,7 +28,7 @@ import { engineTools } from "./workloads/index.mjs";
  * @typedef {import("./tools.mjs").EngineTool} EngineTool
  * @typedef {string} Need what a stack needs in addition to Pulumi: `docker`, `kubernetes`, `etcd` or the name of an engine
  * @typedef {{ name: string, variable: string, path: string }} Program an executable that nodes start
- * @typedef {{ cli: string, version: string, source: string, pluginFolders: string[], programs?: Program[] }} ProvidedTools
+ * @typedef {{ cli: string, version: string, source: string, pluginFolders: string[], programs?: Program[] }} InstalledTools
  *   `source` says where the CLI is from; `pluginFolders` must be on PATH
  */
 
@@ -36,54 +36,54 @@ const plugins = { docker: dockerPlugin, kubernetes: kubernetesPlugin };
 
 /**
  * Ensures the Pulumi CLI, its language host and the requested tools.
- * @param {{ needs?: readonly Need[] }} [options] @returns {Promise<ProvidedTools>}
+ * @param {{ needs?: readonly Need[] }} [options] @returns {Promise<InstalledTools>}
  */
-export async function provideTools({ needs = [] } = {}) {
+export async function ensureTools({ needs = [] } = {}) {
   /** @type {string[]} */
   const rejected = [];
-  const tools = await provideCli(rejected);
-  rejected.forEach(note);
+  const tools = await ensureCli(rejected);
+  rejected.forEach(logNote);
   for (const name of /** @type {const} */ (["docker", "kubernetes"])) {
-    if (needs.includes(name)) tools.pluginFolders.push(...(await providePlugin(tools.cli, name)));
+    if (needs.includes(name)) tools.pluginFolders.push(...(await ensurePlugin(tools.cli, name)));
   }
-  return { ...tools, programs: await providePrograms(needs) };
+  return { ...tools, programs: await ensurePrograms(needs) };
 }
 
 /** Ensures the requested executables that nodes start. @param {readonly Need[]} needs @returns {Promise<Program[]>} */
-export async function providePrograms(needs) {
+export async function ensurePrograms(needs) {
   const programs = needs.includes("etcd")
-    ? [{ name: "etcd", variable: "QUORUMKIT_ETCD", path: await provideEtcd() }]
+    ? [{ name: "etcd", variable: "QUORUMKIT_ETCD", path: await ensureEtcd() }]
     : [];
   for (const tool of engineTools.filter(({ name }) => needs.includes(name))) {
-    programs.push({ name: tool.name, variable: tool.variable, path: await provideEngine(tool) });
+    programs.push({ name: tool.name, variable: tool.variable, path: await ensureEngine(tool) });
   }
   return programs;
 }
 
-/** @param {string[]} rejected collects the reasons for skipping candidates @returns {Promise<ProvidedTools>} */
-async function provideCli(rejected) {
+/** @param {string[]} rejected collects the reasons for skipping candidates @returns {Promise<InstalledTools>} */
+async function ensureCli(rejected) {
   const { minimumVersion, version } = pulumiTool;
   const found = await locatePulumi({ minimumVersion, onRejected: (message) => rejected.push(message) });
   if (found) {
     const source = `Pulumi ${found.version} ${found.where}: ${found.path}`;
-    const pluginFolders = hasLanguageHost(found.path) ? [] : [await provideBuilt(pulumiTool, [])];
+    const pluginFolders = hasLanguageHost(found.path) ? [] : [await ensureBuilt(pulumiTool, [])];
     return { cli: found.path, version: found.version, source, pluginFolders };
   }
-  const downloaded = await provideDownloaded(pulumiTool, pulumiRelease(version, process.platform, process.arch));
-  const folder = downloaded.folder ?? (await provideBuilt(pulumiTool, [...rejected, downloaded.reason ?? ""]));
+  const downloaded = await ensureDownloaded(pulumiTool, pulumiRelease(version, process.platform, process.arch));
+  const folder = downloaded.folder ?? (await ensureBuilt(pulumiTool, [...rejected, downloaded.reason ?? ""]));
   const cli = join(folder, executableName("pulumi"));
-  const how = downloaded.folder ? "downloaded" : "built from its Go module";
-  return { cli, version, source: `Pulumi ${version}, ${how}: ${cli}`, pluginFolders: [] };
+  const origin = downloaded.folder ? "downloaded" : "built from its Go module";
+  return { cli, version, source: `Pulumi ${version}, ${origin}: ${cli}`, pluginFolders: [] };
 }
 
 /**
  * @param {string} cli @param {keyof typeof plugins} name
  * @returns {Promise<string[]>} folders that must be on PATH for this CLI to find the plugin
  */
-async function providePlugin(cli, name) {
+async function ensurePlugin(cli, name) {
   const plugin = plugins[name];
   if (locatePlugin(plugin.name, plugin.version)) return [];
-  const built = await findBuilt(plugin);
+  const built = await findCachedBuild(plugin);
   if (built) return [built];
   const progress = startProgress(`downloading ${plugin.name} ${plugin.version}`);
   const { code, stderr } = await runPluginInstall(cli, [name, plugin.version]);
@@ -92,7 +92,7 @@ async function providePlugin(cli, name) {
     return [];
   }
   progress.clear();
-  return [await provideBuilt(plugin, [`download: ${stderr.trim().split("\n").at(-1)}`])];
+  return [await ensureBuilt(plugin, [`download: ${stderr.trim().split("\n").at(-1)}`])];
 }
 
 /**
@@ -101,7 +101,7 @@ async function providePlugin(cli, name) {
  */
 export async function installPlugin(cli, name) {
   const plugin = plugins[name];
-  const [folder] = await providePlugin(cli, name);
+  const [folder] = await ensurePlugin(cli, name);
   if (folder) {
     const file = join(folder, executableName(plugin.name));
     const { code, stderr } = await runPluginInstall(cli, [name, plugin.version, "--file", file]);
@@ -120,44 +120,44 @@ function runPluginInstall(cli, args) {
 
 /**
  * Ensures etcd 3.6. etcdctl and etcdutl are in the same folder, unless QUORUMKIT_ETCD names a standalone etcd.
- * @param {{ tools?: string[], before?: string | undefined }} [wanted] the tools required next to it, and a fallback etcd if
+ * @param {{ tools?: string[], before?: string | undefined }} [options] the tools required next to it, and a fallback etcd if
  * PATH has none
  * @returns {Promise<string>} the executable
  */
-export async function provideEtcd(wanted = {}) {
+export async function ensureEtcd(options = {}) {
   /** @type {string[]} */
   const rejected = [];
   const { minorVersion, version } = etcdTool;
-  const found = await locateEtcd({ ...wanted, minorVersion, onRejected: (message) => rejected.push(message) });
+  const found = await locateEtcd({ ...options, minorVersion, onRejected: (message) => rejected.push(message) });
   if (found) return found;
   const release = etcdRelease(version, process.platform, process.arch);
-  return join(await provideTool(etcdTool, release, rejected), executableName("etcd"));
+  return join(await ensureTool(etcdTool, release, rejected), executableName("etcd"));
 }
 
 /** Finds, builds or downloads an engine. @param {EngineTool} tool @returns {Promise<string>} the executable */
-export async function provideEngine(tool) {
+export async function ensureEngine(tool) {
   /** @type {string[]} */
   const rejected = [];
   const found = await locateEngine(tool, { onRejected: (message) => rejected.push(message) });
   if (found) return found;
   const inFolder = (/** @type {string} */ folder) => join(folder, executableName(tool.name));
-  const built = await findBuilt(tool);
+  const built = await findCachedBuild(tool);
   if (built) return inFolder(built);
   if (!tool.preferBuild || !(await findGo()).version) {
-    return inFolder(await provideTool(tool, tool.release(tool.version, process.platform, process.arch), rejected));
+    return inFolder(await ensureTool(tool, tool.release(tool.version, process.platform, process.arch), rejected));
   }
   const compilers = tool.builds.some(({ cgo }) => cgo) ? ["gcc", "g++"] : [];
-  const missing = compilers.filter((name) => programsOnPath(name).length === 0);
+  const missing = compilers.filter((name) => findOnPath(name).length === 0);
   if (missing.length > 0) await ensureDebianPackages(missing);
-  return inFolder(await provideBuilt(tool, rejected));
+  return inFolder(await ensureBuilt(tool, rejected));
 }
 
 /**
  * Ensures a Linux Node.js of this version for images: from the installed npm package `node`, else from the npm registry.
  * @param {string} version @returns {Promise<string>} the executable
  */
-export async function provideNode(version) {
-  const found = findPackage(version, dirname(fileURLToPath(import.meta.url)));
+export async function ensureNode(version) {
+  const found = findNodePackage(version, dirname(fileURLToPath(import.meta.url)));
   if (found) return found;
   const name = `node-linux-${process.arch}`;
   const directory = join(toolsDirectory(), `${name}-${version}`);
@@ -182,9 +182,9 @@ export async function provideNode(version) {
 }
 
 /** @param {string} version @param {string} from @returns {string | undefined} the executable of the npm package `node` */
-function findPackage(version, from) {
+function findNodePackage(version, from) {
   const manifest = join(from, "node_modules", "node", "package.json");
   const program = join(dirname(manifest), "bin", "node");
   if (existsSync(program) && JSON.parse(readFileSync(manifest, "utf8")).version === version) return program;
-  return dirname(from) === from ? undefined : findPackage(version, dirname(from));
+  return dirname(from) === from ? undefined : findNodePackage(version, dirname(from));
 }

@@ -1,13 +1,13 @@
 /** The download URLs of the tools' official releases. */
 
 /**
- * @typedef {(version: string, platform: string, architecture: string) => Release | undefined} Finder takes the platform and
+ * @typedef {(version: string, platform: string, architecture: string) => Release | undefined} ReleaseResolver takes the platform and
  * architecture names of `process`; returns undefined if no release is published
  * @typedef {{ archive: string, url: string, checksumsUrl: string, program?: string }} Release if `program` is set, the
  * download is a bare executable, which is saved under that name
  */
 
-/** @type {Finder} */
+/** @type {ReleaseResolver} */
 export const pulumiRelease = (version, platform, architecture) => {
   const systems = { linux: "linux", darwin: "darwin", win32: "windows" };
   const system = systems[/** @type {keyof typeof systems} */ (platform)];
@@ -17,7 +17,7 @@ export const pulumiRelease = (version, platform, architecture) => {
   return { archive, url: `${base}/${archive}`, checksumsUrl: `${base}/pulumi-${version}-checksums.txt` };
 };
 
-/** @type {Finder} */
+/** @type {ReleaseResolver} */
 export const etcdRelease = (version, platform, architecture) => {
   const published = {
     "linux-x64": "linux-amd64",
@@ -34,7 +34,7 @@ export const etcdRelease = (version, platform, architecture) => {
 };
 
 /** @param {string} platform @param {string} architecture @returns {"amd64" | "arm64" | undefined} */
-export function linuxProcessor(platform, architecture) {
-  const processors = /** @type {const} */ ({ x64: "amd64", arm64: "arm64" });
-  return platform === "linux" ? processors[/** @type {keyof typeof processors} */ (architecture)] : undefined;
+export function toLinuxGoArch(platform, architecture) {
+  const architectures = /** @type {const} */ ({ x64: "amd64", arm64: "arm64" });
+  return platform === "linux" ? architectures[/** @type {keyof typeof architectures} */ (architecture)] : undefined;
 }

@@ -26,7 +26,7 @@ export interface Scripts {
 export const toolchainDirectory = findToolchain(import.meta.dirname);
 
 export const { contentKey } = await load("cache.mjs");
-export const { provideEngine, provideEtcd, provideNode } = await load("provide.mjs");
+export const { ensureEngine, ensureEtcd, ensureNode } = await load("provide.mjs");
 export const { engineTools } = await load("workloads/index.mjs");
 export const { Problem, runMain } = await load("problem.mjs");
 export const { capture } = await load("process.mjs");
@@ -37,7 +37,7 @@ export async function load<Name extends keyof Scripts>(name: Name): Promise<Scri
 }
 
 /** Converts a Problem to an error whose message includes the remedies. Returns other errors unchanged. */
-export function explain(error: unknown): unknown {
+export function withRemedies(error: unknown): unknown {
   return error instanceof Problem ? new Error(error.describe(), { cause: error }) : error;
 }
 

@@ -3,24 +3,24 @@ import { existsSync } from "node:fs";
 import { dirname } from "node:path";
 import process from "node:process";
 import { isDeepStrictEqual } from "node:util";
-import { chosenBackend, isService, passphraseFile, prepareBackend } from "./backend.mjs";
+import { getConfiguredBackend, isServiceBackend, passphraseFile, prepareBackend } from "./backend.mjs";
 import { confirm } from "./confirm.mjs";
 import { describeImpact, describeStop, describeStopped, section } from "./deletion-report.mjs";
 import { assessDeletion, describeResource, isDestructive, isManaged, parseUrn } from "./deletion.mjs";
 import { toolEnvironment } from "./environment.mjs";
-import { programsOnPath } from "./locate.mjs";
+import { findOnPath } from "./locate.mjs";
 import { Problem } from "./problem.mjs";
 import { capture, runInForeground } from "./process.mjs";
-import { checkStackFile, stackNeeds } from "./project.mjs";
-import { installPlugin, providePrograms, provideTools } from "./provide.mjs";
-import { formatDuration, note, style } from "./terminal.mjs";
+import { checkStackFile, getStackNeeds } from "./project.mjs";
+import { installPlugin, ensurePrograms, ensureTools } from "./provide.mjs";
+import { formatDuration, logNote, style } from "./terminal.mjs";
 
 /**
- * @typedef {{ project: string, stack: string }} Chosen `project` is a directory
- * @typedef {Chosen & { yes?: boolean }} Confirmable `yes` skips the question before something is deleted
+ * @typedef {{ project: string, stack: string }} StackRef `project` is a directory
+ * @typedef {StackRef & { yes?: boolean }} ConfirmableRequest `yes` skips the question before something is deleted
  * @typedef {import("./deletion.mjs").StateResource} StateResource
  * @typedef {{ resources: StateResource[], pending: StateResource[] }} State `pending` are those of interrupted operations
- * @typedef {{ cli: string, env: NodeJS.ProcessEnv, project: string }} Pulumi `project` is the directory that it runs in
+ * @typedef {{ cli: string, env: NodeJS.ProcessEnv, project: string }} PulumiContext `project` is the directory that it runs in
  */
 
 /** No refresh is needed: the provider checks the processes on every run, so a plain `up` restarts a dead node. */
@@ -28,14 +28,14 @@ const flags = ["--yes", "--skip-preview"];
 
 /**
  * Runs `pulumi up`.
- * @param {Confirmable & { stop: string, json?: boolean }} request `stop` is the command that destroys the stack
+ * @param {ConfirmableRequest & { stop: string, json?: boolean }} request `stop` is the command that destroys the stack
  * @returns {Promise<string>} the outputs as JSON, or a summary to print
  */
 export async function startStack({ project, stack, stop, json = false, yes = false }) {
   checkStackFile(stack, project);
   const pulumi = await openStack(stack, project);
   const select = await selectStack(pulumi, stack, ["--create"]);
-  if (select.code !== 0) throw stackProblem(`Creating the stack "${stack}"`, select.stderr);
+  if (select.code !== 0) throw toStackProblem(`Creating the stack "${stack}"`, select.stderr);
   await confirmUpdate(pulumi, stack, await readState(pulumi, stack), yes);
   await update(pulumi, stack, "put right what it names, then run this again: what is up already stays up", json);
   const outputs = await readOutputs(pulumi, stack);
@@ -46,7 +46,7 @@ export async function startStack({ project, stack, stop, json = false, yes = fal
 
 /**
  * Runs `pulumi destroy`, and reports what happened to the data.
- * @param {Confirmable & { start: string }} request `start` is the command that deploys the stack again
+ * @param {ConfirmableRequest & { start: string }} request `start` is the command that deploys the stack again
  * @returns {Promise<string>} the report to print
  */
 export async function stopStack({ project, stack, start, yes = false }) {
@@ -91,7 +91,7 @@ export async function stopStack({ project, stack, start, yes = false }) {
  * Asks before `pulumi up` deletes data, or resources that quorumkit does not own. The preview takes seconds, so it runs
  * only if the state has any of these.
  *
- * @param {Pulumi} pulumi @param {string} stack @param {State} state @param {boolean} yes
+ * @param {PulumiContext} pulumi @param {string} stack @param {State} state @param {boolean} yes
  */
 async function confirmUpdate(pulumi, stack, state, yes) {
   if (!isDestructive(assessDeletion(state.resources))) return;
@@ -104,7 +104,7 @@ async function confirmUpdate(pulumi, stack, state, yes) {
   if (isDestructive(impact)) await confirmOrAbort(pulumi, stack, state, describeImpact(impact, "planned"), yes);
 }
 
-/** @param {Pulumi} pulumi @param {string} stack @param {State} state @param {string[]} lines @param {boolean} yes */
+/** @param {PulumiContext} pulumi @param {string} stack @param {State} state @param {string[]} lines @param {boolean} yes */
 async function confirmOrAbort(pulumi, stack, state, lines, yes) {
   const step = `Changing stack "${stack}"`;
   if (!(await confirm(lines, yes))) throw new Problem(step, "It was not confirmed. Nothing was changed.", []);
@@ -115,16 +115,16 @@ async function confirmOrAbort(pulumi, stack, state, lines, yes) {
 }
 
 /** Name suffixes of the credentials generated for nodes. Access to one node exposes all of them. */
-const nodeKeys = ["-certificates", "-token", "-admin-token", "-backup-password"];
+const credentialSuffixes = ["-certificates", "-token", "-admin-token", "-backup-password"];
 
 /**
  * Rotates the credentials that the nodes of a stack share, while they keep serving.
- * @param {Confirmable} request @returns {Promise<string>} the report to print
+ * @param {ConfirmableRequest} request @returns {Promise<string>} the report to print
  */
 export async function replaceKeys({ project, stack, yes = false }) {
   const pulumi = await openStack(stack, project);
   const state = await readState(pulumi, stack);
-  const urns = keysAmong({ deployment: state });
+  const urns = findCredentialUrns({ deployment: state });
   if (urns.length === 0) {
     throw new Problem(`Replacing the keys of stack "${stack}"`, "it has no cluster of quorumkit", [
       "name another one by --stack",
@@ -165,34 +165,34 @@ What the stack file itself holds (API keys, passwords, keys of a bucket) is chan
  * @param {{ deployment?: { resources?: { urn: string, delete?: boolean }[] } }} state as `pulumi stack export` prints it
  * @returns {string[]} URNs
  */
-export function keysAmong({ deployment }) {
+export function findCredentialUrns({ deployment }) {
   const kinds = ["quorumkit:security:ClusterCertificates::", "quorumkit:security:RandomToken::"];
   return (deployment?.resources ?? [])
     .filter((resource) => resource.delete !== true && kinds.some((kind) => resource.urn.includes(kind)))
     .map(({ urn }) => urn)
-    .filter((urn) => nodeKeys.some((ending) => urn.endsWith(ending)));
+    .filter((urn) => credentialSuffixes.some((suffix) => urn.endsWith(suffix)));
 }
 
 /**
  * Installs Pulumi and the plugins, etcd and engine that the stack needs, so that any Pulumi CLI can deploy it.
- * @param {Chosen} request @returns {Promise<string>} the path of each tool, and the remaining manual steps
+ * @param {StackRef} request @returns {Promise<string>} the path of each tool, and the remaining manual steps
  */
 export async function installTools({ project, stack }) {
   checkStackFile(stack, project);
-  const needs = stackNeeds(stack, project);
-  const { cli, version, pluginFolders } = await provideTools();
+  const needs = getStackNeeds(stack, project);
+  const { cli, version, pluginFolders } = await ensureTools();
   const lines = [[`Pulumi ${version.replace(/^v/, "")}`, cli]];
   for (const need of needs) {
     if (need === "docker" || need === "kubernetes") lines.push([`plugin ${need}`, await installPlugin(cli, need)]);
   }
-  for (const { name, path } of await providePrograms(needs)) lines.push([name, path]);
-  const missing = [...(programsOnPath("pulumi").includes(cli) ? [] : [dirname(cli)]), ...pluginFolders];
+  for (const { name, path } of await ensurePrograms(needs)) lines.push([name, path]);
+  const missing = [...(findOnPath("pulumi").includes(cli) ? [] : [dirname(cli)]), ...pluginFolders];
   const exports = [
     ...(missing.length === 0 ? [] : [`PATH="${missing.join(":")}:$PATH"`]),
-    ...variableOfPassphrase(process.env),
+    ...getPassphraseExports(process.env),
   ];
   return [
-    ...lines.map(([name = "", place]) => `${name.padEnd(19)}${place}`),
+    ...lines.map(([name = "", location]) => `${name.padEnd(19)}${location}`),
     ...(exports.length === 0 ? [] : ["", "For `pulumi` in your shell:", ...exports.map((text) => `  export ${text}`)]),
   ].join("\n");
 }
@@ -201,47 +201,47 @@ export async function installTools({ project, stack }) {
  * Returns the variable for the passphrase file of an earlier `start`, which Pulumi cannot find without it.
  * @param {NodeJS.ProcessEnv} env @returns {string[]}
  */
-export function variableOfPassphrase(env) {
+export function getPassphraseExports(env) {
   const file = passphraseFile(env);
-  const given = env.PULUMI_CONFIG_PASSPHRASE !== undefined || env.PULUMI_CONFIG_PASSPHRASE_FILE;
-  if (given || !existsSync(file) || isService(chosenBackend(env) ?? "")) return [];
+  const isConfigured = env.PULUMI_CONFIG_PASSPHRASE !== undefined || env.PULUMI_CONFIG_PASSPHRASE_FILE;
+  if (isConfigured || !existsSync(file) || isServiceBackend(getConfiguredBackend(env) ?? "")) return [];
   return [`PULUMI_CONFIG_PASSPHRASE_FILE="${file}"`];
 }
 
-/** Prepares the tools and the backend. @param {string} stack @param {string} project @returns {Promise<Pulumi>} */
+/** Prepares the tools and the backend. @param {string} stack @param {string} project @returns {Promise<PulumiContext>} */
 async function openStack(stack, project) {
-  const tools = await provideTools({ needs: stackNeeds(stack, project) });
-  note(tools.source);
-  const backend = await prepareBackend(tools.cli, note);
+  const tools = await ensureTools({ needs: getStackNeeds(stack, project) });
+  logNote(tools.source);
+  const backend = await prepareBackend(tools.cli, logNote);
   return { cli: tools.cli, env: { ...toolEnvironment(tools, process.env, project), ...backend }, project };
 }
 
-/** @param {Pulumi} pulumi @param {string} stack @param {string[]} [options] */
+/** @param {PulumiContext} pulumi @param {string} stack @param {string[]} [options] */
 function selectStack({ cli, env, project }, stack, options = []) {
   return capture(cli, ["stack", "select", stack, ...options, "--non-interactive"], { cwd: project, env });
 }
 
-/** @param {Pulumi} pulumi @param {string} stack @param {string} remedy @param {boolean} json @param {string[]} [further] */
-async function update(pulumi, stack, remedy, json, further = []) {
-  const code = await runPulumi(pulumi, "up", stack, json, further);
+/** @param {PulumiContext} pulumi @param {string} stack @param {string} remedy @param {boolean} json @param {string[]} [extraArgs] */
+async function update(pulumi, stack, remedy, json, extraArgs = []) {
+  const code = await runPulumi(pulumi, "up", stack, json, extraArgs);
   if (code === 0) return;
   const reason = `it ended with ${code}; its own output above says why`;
   throw new Problem(`\`pulumi up\` of stack "${stack}"`, reason, [remedy]);
 }
 
 /**
- * @param {Pulumi} pulumi @param {"up" | "destroy"} command @param {string} stack @param {boolean} [json]
- * @param {string[]} [further] @returns {Promise<number>} the exit code
+ * @param {PulumiContext} pulumi @param {"up" | "destroy"} command @param {string} stack @param {boolean} [json]
+ * @param {string[]} [extraArgs] @returns {Promise<number>} the exit code
  */
-function runPulumi({ cli, env, project }, command, stack, json = false, further = []) {
+function runPulumi({ cli, env, project }, command, stack, json = false, extraArgs = []) {
   const options = /** @type {const} */ ({ cwd: project, env, stdout: json ? 2 : "inherit" });
-  return runInForeground(cli, [command, "--stack", stack, ...flags, ...further], options);
+  return runInForeground(cli, [command, "--stack", stack, ...flags, ...extraArgs], options);
 }
 
 /**
  * With secrets, because one secret value encrypts the whole property that says whether data is kept.
  *
- * @param {Pulumi} pulumi @param {string} stack @returns {Promise<State>}
+ * @param {PulumiContext} pulumi @param {string} stack @returns {Promise<State>}
  */
 async function readState({ cli, env, project }, stack) {
   const result = await capture(cli, ["stack", "export", "--show-secrets", "--stack", stack], { cwd: project, env });
@@ -252,12 +252,12 @@ async function readState({ cli, env, project }, stack) {
 }
 
 /**
- * @param {Pulumi} pulumi @param {string} stack @param {State} state
+ * @param {PulumiContext} pulumi @param {string} stack @param {State} state
  * @returns {Promise<StateResource[] | undefined>} what `pulumi up` would delete or replace; undefined if the preview fails
  */
 async function previewDeletions({ cli, env, project }, stack, { resources }) {
   const args = ["preview", "--json", "--show-replacement-steps", "--non-interactive", "--stack", stack];
-  note("checking whether the update deletes data");
+  logNote("checking whether the update deletes data");
   const result = await capture(cli, args, { cwd: project, env });
   if (result.code !== 0) return undefined;
   /** @type {{ steps?: { op: string, oldState: StateResource }[] }} */
@@ -268,7 +268,7 @@ async function previewDeletions({ cli, env, project }, stack, { resources }) {
     .map(({ oldState }) => resources.find(({ urn, id }) => urn === oldState.urn && id === oldState.id) ?? oldState);
 }
 
-/** Omits secret values. @param {Pulumi} pulumi @param {string} stack @returns {Promise<Record<string, unknown>>} */
+/** Omits secret values. @param {PulumiContext} pulumi @param {string} stack @returns {Promise<Record<string, unknown>>} */
 async function readOutputs({ cli, env, project }, stack) {
   const result = await capture(cli, ["stack", "output", "--json", "--stack", stack], { cwd: project, env });
   if (result.code !== 0) throw new Problem(`Reading the outputs of stack "${stack}"`, result.stderr.trim(), []);
@@ -276,7 +276,7 @@ async function readOutputs({ cli, env, project }, stack) {
 }
 
 /** @param {string} step @param {string} stderr */
-function stackProblem(step, stderr) {
+function toStackProblem(step, stderr) {
   const remedies = /incorrect passphrase/.test(stderr)
     ? [
         "the stack file's `encryptionsalt` belongs to another passphrase: set PULUMI_CONFIG_PASSPHRASE(_FILE) to that one",

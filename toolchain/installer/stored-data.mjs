@@ -51,27 +51,33 @@ export function storedData({ type, inputs, outputs }) {
       return [{ ...namespaced("the PersistentVolumeClaims of StatefulSet", read), onDelete }];
     }
     default:
-      return statelessKinds.includes(kindOf(type)) ? [] : undefined;
+      return statelessKinds.includes(typeToKind(type)) ? [] : undefined;
   }
 }
 
 /** @param {string} provider @param {string} kinds separated by spaces @returns {string[]} */
-export const kindsOf = (provider, kinds) => kinds.split(" ").map((kind) => `${provider}:${kind}`);
+export const qualifyKinds = (provider, kinds) => kinds.split(" ").map((kind) => `${provider}:${kind}`);
 
 /** @param {string} type `docker:index/container:Container` @returns {string} `docker:Container` */
-export function kindOf(type) {
+export function typeToKind(type) {
   const [provider = "", , kind = type] = type.split(":");
   return `${provider}:${kind}`;
 }
 
 /** Checks, credentials and config: the kinds that neither store data nor serve requests. Previews rate them as harmless. */
 export const auxiliaryKinds = [
-  ...kindsOf("quorumkit", "BootstrapCheck ClusterCertificates ClusterMembers ClusterPlace ClusterPreflight DockerHost"),
-  ...kindsOf("quorumkit", "FixedOptions LeaderLast MembersReady NodeReady RandomToken"),
-  ...kindsOf("quorumkit", "ServiceAddress ServiceFiles ServiceReady"),
-  ...kindsOf("kubernetes", "Certificate ConfigMap CronJob HorizontalPodAutoscaler NetworkPolicy PodDisruptionBudget"),
-  ...kindsOf("kubernetes", "PodMonitor PrometheusRule Secret ServiceAccount ServiceMonitor VerticalPodAutoscaler"),
-  ...kindsOf("kubernetes", "ValidatingAdmissionPolicy ValidatingAdmissionPolicyBinding"),
+  ...qualifyKinds(
+    "quorumkit",
+    "BootstrapCheck ClusterCertificates ClusterMembers ClusterPlace ClusterPreflight DockerHost",
+  ),
+  ...qualifyKinds("quorumkit", "FixedOptions LeaderLast MembersReady NodeReady RandomToken"),
+  ...qualifyKinds("quorumkit", "ServiceAddress ServiceFiles ServiceReady"),
+  ...qualifyKinds(
+    "kubernetes",
+    "Certificate ConfigMap CronJob HorizontalPodAutoscaler NetworkPolicy PodDisruptionBudget",
+  ),
+  ...qualifyKinds("kubernetes", "PodMonitor PrometheusRule Secret ServiceAccount ServiceMonitor VerticalPodAutoscaler"),
+  ...qualifyKinds("kubernetes", "ValidatingAdmissionPolicy ValidatingAdmissionPolicyBinding"),
   "docker:RemoteImage",
 ];
 
@@ -79,9 +85,9 @@ export const auxiliaryKinds = [
 const statelessKinds = [
   ...auxiliaryKinds,
   "quorumkit:DriftRepair",
-  ...kindsOf("docker", "Container Network"),
-  ...kindsOf("kubernetes", "Deployment HTTPRoute Ingress Service"),
-  ...kindsOf("aws", "HealthCheck Record"),
+  ...qualifyKinds("docker", "Container Network"),
+  ...qualifyKinds("kubernetes", "Deployment HTTPRoute Ingress Service"),
+  ...qualifyKinds("aws", "HealthCheck Record"),
 ];
 
 /** A process or a systemd unit. @param {Reader} read @param {Property} [host] @returns {StoredData[]} */

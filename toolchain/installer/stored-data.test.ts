@@ -18,7 +18,7 @@ function asExported(inputs: object): Record<string, unknown> {
   return JSON.parse(JSON.stringify(inputs), replace) as Record<string, unknown>;
 }
 
-async function dataOf(create: () => unknown): Promise<string[]> {
+async function listStoredData(create: () => unknown): Promise<string[]> {
   const resources = await recordResources();
   create();
   await pulumi.runtime.disconnect();
@@ -51,7 +51,7 @@ for (const [keepData, outcome] of [
     const singleNode = { runOn: "systemd", systemd: { host: "db.example.com" }, keepData } as const;
     const args = { ...orders, storage: { dataDir: "/srv/orders" }, target: { singleNode } };
     assert.deepEqual(
-      await dataOf(() => new SingleNode("orders", args)),
+      await listStoredData(() => new SingleNode("orders", args)),
       [`${outcome}: /srv/orders on db.example.com`, "kept: /srv/orders-backups on db.example.com (backups)"].sort(),
     );
   });
@@ -62,7 +62,7 @@ for (const [keepData, outcome] of [
     const args = { ...bare, members: 3, backup, target, discovered: { operator: false, certManager: false } };
     // The namespace is kept by retainOnDelete, which is not an input.
     assert.deepEqual(
-      await dataOf(() => new KubernetesCluster("orders", args)),
+      await listStoredData(() => new KubernetesCluster("orders", args)),
       [
         "deleted: Kubernetes namespace orders, with everything in it",
         `${outcome}: the PersistentVolumeClaims of StatefulSet orders/orders`,
@@ -74,7 +74,7 @@ for (const [keepData, outcome] of [
 
 test("members of a local cluster have a directory each, and share the backups", async () => {
   const target = { kind: "local-cluster", localCluster: { keepData: false } } as const;
-  const data = await dataOf(() => new LocalCluster("orders", { ...orders, members: 3, target }));
+  const data = await listStoredData(() => new LocalCluster("orders", { ...orders, members: 3, target }));
   assert.deepEqual(
     data.map((line) => line.replace(/\/.*\/orders\//, "")),
     [1, 2, 3].map((index) => `deleted: orders-${index}/data`).concat("kept: backups (backups)"),
@@ -86,9 +86,12 @@ test("backups of containers are in a volume, unless the spec names a directory o
     new ComposeCluster("orders", { ...bare, members: 1, backup, target: { kind: "compose" } });
   const container = () => new SingleNode("orders", { ...orders, target: { singleNode: { runOn: "container" } } });
   const volume = (name: string) => `deleted: Docker volume stack-${name}`;
-  assert.deepEqual(await dataOf(container), [volume("orders-1-backups"), volume("orders-1-data")]);
-  assert.deepEqual(await dataOf(compose({ enabled: true })), [volume("orders-1-data"), volume("orders-backups")]);
-  assert.deepEqual(await dataOf(compose({ enabled: true, storage: { path: "/mnt/backups" } })), [
+  assert.deepEqual(await listStoredData(container), [volume("orders-1-backups"), volume("orders-1-data")]);
+  assert.deepEqual(await listStoredData(compose({ enabled: true })), [
+    volume("orders-1-data"),
+    volume("orders-backups"),
+  ]);
+  assert.deepEqual(await listStoredData(compose({ enabled: true, storage: { path: "/mnt/backups" } })), [
     volume("orders-1-data"),
     "kept: /mnt/backups (backups)",
   ]);

@@ -1,7 +1,7 @@
 import process from "node:process";
 
 const codes = { red: 31, green: 32, yellow: 33, cyan: 36, dim: 2, bold: 1 };
-const plainInterval = 10_000;
+const defaultIntervalMs = 10_000;
 
 /** @typedef {{ isTTY?: boolean, columns?: number, interval?: number, write: (text: string) => unknown }} Output */
 
@@ -14,7 +14,7 @@ export function sendProgressTo(stream) {
 }
 
 /** Prints a dimmed note to the progress stream. @param {string} message */
-export function note(message) {
+export function logNote(message) {
   output.write(`${style("dim", message, output)}\n`);
 }
 
@@ -45,7 +45,7 @@ export function startProgress(title, stream = output) {
   const draw = () => {
     const text = `${title}${detail && ` ${detail}`} (${formatDuration(Date.now() - started)})`;
     if (stream.isTTY) stream.write(`\r\x1b[2K${text.slice(0, (stream.columns ?? 80) - 1)}`);
-    else if (Date.now() - lastLine >= (stream.interval ?? plainInterval)) {
+    else if (Date.now() - lastLine >= (stream.interval ?? defaultIntervalMs)) {
       lastLine = Date.now();
       stream.write(`${text}\n`);
     }
@@ -63,7 +63,7 @@ export function startProgress(title, stream = output) {
       detail = text;
     },
     /** Prints other output above the progress line. @param {() => void} print */
-    say(print) {
+    printAbove(print) {
       if (stream.isTTY) stream.write("\r\x1b[2K");
       print();
       draw();

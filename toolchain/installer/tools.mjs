@@ -99,7 +99,7 @@ export const etcdTool = {
  * @property {string} minimumVersion
  * @property {{ args: string[], env?: Record<string, string> }} versionCommand
  * @property {{ value: string, identifier: string }} requestedBy what a stack file or program contains if nodes run it
- * @property {import("./releases.mjs").Finder} release
+ * @property {import("./releases.mjs").ReleaseResolver} release
  * @property {boolean} [preferBuild] build it if Go is installed, instead of downloading the release
  * @typedef {Tool & EngineDetails} EngineTool `name` is that of the executable
  */

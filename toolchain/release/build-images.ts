@@ -2,12 +2,12 @@
 import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { runMain } from "../installer/scripts.ts";
-import { makeImages } from "../image/images.ts";
+import { buildImages } from "../image/images.ts";
 import { imageTargets } from "../image/names.ts";
 
 await runMain(async () => {
   const { values } = parseArgs({ options: { target: { type: "string" }, "no-cache": { type: "boolean" } } });
-  const text = await makeImages({
+  const text = await buildImages({
     targets: imageTargets.filter((name) => values.target === undefined || name === values.target),
     fresh: values["no-cache"] === true,
     output: join(import.meta.dirname, "..", "..", "dist"),

@@ -27,7 +27,7 @@ after(() => {
 });
 
 /** Starts the bundled node without access to any node_modules, and returns its address once it is ready. */
-async function startNode(id: string, more: Record<string, unknown> = {}) {
+async function startNode(id: string, overrides: Record<string, unknown> = {}) {
   const [port, metricsPort] = await freePorts(2);
   const config = {
     system: "coordinator",
@@ -37,7 +37,7 @@ async function startNode(id: string, more: Record<string, unknown> = {}) {
     monitoring: { metrics_port: metricsPort },
     storage: { data_dir: join(folder, id) },
     security: { admin_token: token },
-    ...more,
+    ...overrides,
   };
   const file = join(folder, `${id}.yaml`);
   writeFileSync(file, JSON.stringify(config));
@@ -68,13 +68,13 @@ test("the bundled node serves its API, store and pages, and shuts down on reques
   const { node, ended, url } = await startNode("lone");
   try {
     const headers = { authorization: `Bearer ${token}`, "content-type": "application/json" };
-    const ask = (path: string, init: RequestInit = {}) => fetch(`${url}${path}`, { ...init, headers });
-    const written = await ask("/api/v1/kv/greeting", { method: "PUT", body: JSON.stringify({ text: "hello" }) });
+    const request = (path: string, init: RequestInit = {}) => fetch(`${url}${path}`, { ...init, headers });
+    const written = await request("/api/v1/kv/greeting", { method: "PUT", body: JSON.stringify({ text: "hello" }) });
     assert.equal(written.status, 200, await written.text());
-    const read = (await (await ask("/api/v1/kv/greeting")).json()) as { value: unknown };
+    const read = (await (await request("/api/v1/kv/greeting")).json()) as { value: unknown };
     assert.deepEqual(read.value, { text: "hello" });
-    assert.equal((await ask("/")).headers.get("content-type"), "text/html; charset=utf-8");
-    assert.match(await (await ask("/api/v1/openapi.json")).text(), /"openapi": ?"3/);
+    assert.equal((await request("/")).headers.get("content-type"), "text/html; charset=utf-8");
+    assert.match(await (await request("/api/v1/openapi.json")).text(), /"openapi": ?"3/);
   } finally {
     node.kill("SIGTERM");
   }
@@ -145,13 +145,13 @@ test("every file that a module locates through import.meta exists in the bundle"
 
 test("the code is ASCII, which halves its memory use, and library licences are next to it", () => {
   const files = readdirSync(bundle.directory, { recursive: true, encoding: "utf8" });
-  const textOf = (name: string) => readFileSync(join(bundle.directory, name), "utf8");
+  const readBundleFile = (name: string) => readFileSync(join(bundle.directory, name), "utf8");
   const programs = files.filter((name) => /\.m?js$/.test(name) && !name.startsWith("status-page"));
   assert.deepEqual(
-    programs.filter((name) => /\P{ASCII}/u.test(textOf(name))),
+    programs.filter((name) => /\P{ASCII}/u.test(readBundleFile(name))),
     [],
   );
-  assert.ok(files.some((name) => name.endsWith(".LEGAL.txt") && textOf(name).includes("MIT")));
+  assert.ok(files.some((name) => name.endsWith(".LEGAL.txt") && readBundleFile(name).includes("MIT")));
 });
 
 test("store errors keep their class names", () => {

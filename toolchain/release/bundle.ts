@@ -7,9 +7,9 @@ import { chmodSync, cpSync, readdirSync, readFileSync, rmSync, statSync, writeFi
 import { dirname, extname, join, relative, sep } from "node:path";
 import process from "node:process";
 import { build, type Plugin } from "esbuild";
-import { leanImports, leanText } from "./lean-imports.ts";
+import { leanImports, readWithLeanImports } from "./lean-imports.ts";
 import { copyNativeAddons, findNativeAddons, relocateNativeAddons } from "./native-addons.ts";
-import { keepPlaces, placesPreamble } from "./places-in-bundle.ts";
+import { preserveImportMeta, bundlePreamble } from "./places-in-bundle.ts";
 
 const root = join(import.meta.dirname, "..", "..");
 const source = join(root, "node-runtime");
@@ -40,7 +40,7 @@ export interface RuntimeBundle {
 export async function bundleRuntime(directory: string = defaultOutput): Promise<RuntimeBundle> {
   rmSync(directory, { recursive: true, force: true });
   const addons = findNativeAddons(source);
-  const plugins = [keepPlaces(source, leanText), leanImports, relocateNativeAddons(addons)];
+  const plugins = [preserveImportMeta(source, readWithLeanImports), leanImports, relocateNativeAddons(addons)];
   const inputs = new Set<string>();
   for (const [top, files] of Map.groupBy(Object.entries(entries), ([, to]) => dirname(to))) {
     for (const input of await bundleFolder(top, files, directory, plugins)) inputs.add(input);
@@ -51,7 +51,7 @@ export async function bundleRuntime(directory: string = defaultOutput): Promise<
   writeTypes(join(directory, "index.d.mts"));
   const entry = join(directory, entries["bin/quorumkit-node.ts"]);
   chmodSync(entry, 0o755);
-  return { directory, entry, bytes: sizeOf(directory), inputs: [...inputs].sort() };
+  return { directory, entry, bytes: directorySize(directory), inputs: [...inputs].sort() };
 }
 
 /** Bundles the entry points of one output folder. Returns the modules that survive tree shaking. */
@@ -61,7 +61,7 @@ async function bundleFolder(
   directory: string,
   plugins: Plugin[],
 ): Promise<string[]> {
-  const top = relative(join(directory, folder), directory).replaceAll(sep, "/");
+  const pathToRoot = relative(join(directory, folder), directory).replaceAll(sep, "/");
   const extension = extname(files[0]?.[1] ?? "");
   const { metafile } = await build({
     // Module paths in the bundle are relative to this, so the output does not depend on the checkout's location.
@@ -73,7 +73,7 @@ async function bundleFolder(
     bundle: true,
     // Code that only some nodes import (an engine, the S3 client) stays out of the memory of the others. Chunks are written
     // next to the entry point, so that their relative paths have the same base.
-    splitting: top === "",
+    splitting: pathToRoot === "",
     chunkNames: "part-[name]-[hash]",
     platform: "node",
     target: "node24",
@@ -85,7 +85,7 @@ async function bundleFolder(
     lineLimit: 200,
     legalComments: "external",
     plugins,
-    banner: { js: placesPreamble(top) },
+    banner: { js: bundlePreamble(pathToRoot) },
   });
   return Object.values(metafile.outputs).flatMap(({ inputs }) =>
     Object.keys(inputs).filter((input) => (inputs[input]?.bytesInOutput ?? 0) > 0 && isFile(input)),
@@ -129,7 +129,7 @@ function writeTypes(file: string): void {
   writeFileSync(file, text.replace("@quorumkit/schema", "quorumkit/schema"));
 }
 
-function sizeOf(directory: string): number {
+function directorySize(directory: string): number {
   return readdirSync(directory, { recursive: true, encoding: "utf8" })
     .map((name) => statSync(join(directory, name)))
     .reduce((sum, file) => sum + (file.isFile() ? file.size : 0), 0);

@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import { bundleRuntime } from "./bundle.ts";
-import { makeContext } from "../image/context.ts";
+import { createBuildContext } from "../image/context.ts";
 import { writeImageParts } from "./image-parts.ts";
 import { contentKey } from "../installer/scripts.ts";
 
@@ -21,7 +21,7 @@ test("the package and the repository produce the same build context", async () =
   const { inputs } = await bundleRuntime(join(kit, "runtime"));
   writeImageParts(parts, inputs);
   const [packaged, checkout] = [join(folder, "packaged"), join(folder, "checkout")];
-  await makeContext(packaged, parts);
-  await makeContext(checkout);
+  await createBuildContext(packaged, parts);
+  await createBuildContext(checkout);
   assert.equal(contentKey([packaged], []), contentKey([checkout], []));
 });

@@ -3,11 +3,11 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { folderFor } from "../../test/support/temporary.ts";
-import { makeParts } from "./image-parts.ts";
+import { buildImageParts } from "./image-parts.ts";
 
 test("builds the image parts, which list exactly the bundled packages", async (t) => {
   const folder = folderFor(t);
-  const names = (await makeParts(folder)).bundle.components.map(({ name }) => name);
+  const names = (await buildImageParts(folder)).bundle.components.map(({ name }) => name);
   for (const name of ["@quorumkit/schema", "fastify", "libp2p"]) assert.ok(names.includes(name), name);
   for (const name of ["@fastify/ajv-compiler", "ajv", "esbuild"]) assert.ok(!names.includes(name), name);
   const directories = readFileSync(join(folder, "data-directories"), "utf8").split("\n");

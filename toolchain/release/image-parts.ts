@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { valueAt } from "@quorumkit/schema";
 import { volumePath, workloads } from "@quorumkit/schema/internal/workloads.ts";
 import { bundleRuntime } from "./bundle.ts";
-import type { Parts } from "../image/context.ts";
+import type { ImageParts } from "../image/context.ts";
 import { describeBundle } from "../image/sbom/programs.ts";
 import { sourceDate } from "../image/source-date.ts";
 
@@ -23,21 +23,21 @@ const scripts = [
 ] as const;
 
 /** Writes the runtime bundle, the Dockerfile and its scripts to a folder. */
-export async function makeParts(folder: string): Promise<Parts> {
+export async function buildImageParts(folder: string): Promise<ImageParts> {
   const { inputs } = await bundleRuntime(join(folder, "runtime"));
-  copyBuild(folder);
+  copyBuildFiles(folder);
   return describeParts(inputs);
 }
 
 /** Fills `toolchain/image` of the package, whose `runtime` folder is the bundle. @param inputs as returned by `bundleRuntime` */
 export function writeImageParts(directory: string, inputs: readonly string[]): void {
   rmSync(directory, { recursive: true, force: true });
-  copyBuild(join(directory, "context"));
+  copyBuildFiles(join(directory, "context"));
   writeFileSync(join(directory, "parts.json"), `${JSON.stringify(describeParts(inputs))}\n`);
   writeFileSync(join(directory, "source-date"), `${sourceDate()}\n`);
 }
 
-function copyBuild(folder: string): void {
+function copyBuildFiles(folder: string): void {
   for (const name of scripts) cpSync(join(root, "toolchain", "image", name), join(folder, "scripts", name));
   writeFileSync(join(folder, "scripts", "package.json"), '{ "type": "module" }\n');
   cpSync(join(root, "node-runtime", "Dockerfile"), join(folder, "Dockerfile"));
@@ -53,7 +53,7 @@ function listDataDirectories(): string[] {
   });
 }
 
-function describeParts(inputs: readonly string[]): Parts {
+function describeParts(inputs: readonly string[]): ImageParts {
   const manifest = readFileSync(join(root, "node_modules", "node", "package.json"), "utf8");
   return { bundle: describeBundle(root, inputs), node: (JSON.parse(manifest) as { version: string }).version };
 }

@@ -7,9 +7,9 @@ import type { Plugin } from "esbuild";
 const schema = join(import.meta.dirname, "..", "..", "schema");
 
 /** Matches `import { a, type B } from "module"`, and the same with `export`. */
-const namesFrom = /^(?:import|export) \{([^}]*)\} from "([^"]+)";/gm;
+const namedImportPattern = /^(?:import|export) \{([^}]*)\} from "([^"]+)";/gm;
 
-function namesIn(list: string): string[] {
+function parseValueNames(list: string): string[] {
   return list
     .split(",")
     .map((name) => name.trim())
@@ -17,9 +17,9 @@ function namesIn(list: string): string[] {
 }
 
 /** Maps each export of the schema to the file that defines it. */
-const homes = new Map(
-  [...readFileSync(join(schema, "index.ts"), "utf8").matchAll(namesFrom)].flatMap(([, list = "", file = ""]) =>
-    namesIn(list).map((name) => [name, join(schema, file)] as const),
+const schemaExportFiles = new Map(
+  [...readFileSync(join(schema, "index.ts"), "utf8").matchAll(namedImportPattern)].flatMap(([, list = "", file = ""]) =>
+    parseValueNames(list).map((name) => [name, join(schema, file)] as const),
   ),
 );
 
@@ -27,23 +27,26 @@ const homes = new Map(
  * Returns a module's source with narrower imports. The schema's index would load the options of all targets and the
  * importers of other formats, which only commands need. zod's `z` would load the messages of all locales.
  */
-export function leanText(path: string): string {
+export function readWithLeanImports(path: string): string {
   return readFileSync(path, "utf8")
     .replace('import { z } from "zod";', 'import * as z from "zod";')
-    .replaceAll(namesFrom, (whole, list: string, place: string) => {
-      if (place !== "@quorumkit/schema") return whole;
-      const keyword = whole.slice(0, whole.indexOf(" "));
-      return namesIn(list)
-        .map((name) => `${keyword} { ${name} } from ${JSON.stringify(homes.get(name.split(" ")[0] ?? "") ?? place)};`)
+    .replaceAll(namedImportPattern, (statement, list: string, specifier: string) => {
+      if (specifier !== "@quorumkit/schema") return statement;
+      const keyword = statement.slice(0, statement.indexOf(" "));
+      return parseValueNames(list)
+        .map(
+          (name) =>
+            `${keyword} { ${name} } from ${JSON.stringify(schemaExportFiles.get(name.split(" ")[0] ?? "") ?? specifier)};`,
+        )
         .join(" ");
     });
 }
 
-/** Must come after plugins that load modules themselves. Those use {@link leanText}. */
+/** Must come after plugins that load modules themselves. Those use {@link readWithLeanImports}. */
 export const leanImports: Plugin = {
   name: "lean-imports",
   setup(builder) {
-    builder.onLoad({ filter: /\.ts$/ }, ({ path }) => ({ contents: leanText(path), loader: "ts" }));
+    builder.onLoad({ filter: /\.ts$/ }, ({ path }) => ({ contents: readWithLeanImports(path), loader: "ts" }));
     // Fastify loads its default schema compilers only if it is given none. They are a fifth of the bundle's size.
     builder.onResolve({ filter: /^@fastify\/(ajv|fast-json-stringify)-compiler$/ }, ({ path }) => ({
       path,

@@ -9,13 +9,13 @@ import type { Plugin } from "esbuild";
 /**
  * Returns the banner of each bundle file: the bundle's root URL, and the globals that CommonJS packages expect. Names start
  * with `bundle` because all bundled modules share this scope.
- * @param top the path from the file's folder to the bundle's root
+ * @param pathToRoot the path from the file's folder to the bundle's root
  */
-export function placesPreamble(top: string): string {
+export function bundlePreamble(pathToRoot: string): string {
   return [
     'import { createRequire as bundleCreateRequire } from "node:module";',
     'import { fileURLToPath as bundlePathOf } from "node:url";',
-    `const bundleRoot = new URL("${top === "" ? "." : top}/", import.meta.url).href;`,
+    `const bundleRoot = new URL("${pathToRoot === "" ? "." : pathToRoot}/", import.meta.url).href;`,
     "const require = bundleCreateRequire(import.meta.url);",
     "const __filename = import.meta.filename;",
     "const __dirname = import.meta.dirname;",
@@ -23,17 +23,17 @@ export function placesPreamble(top: string): string {
 }
 
 /** Replaces `import.meta` paths in the modules under `source` with their original locations. */
-export function keepPlaces(source: string, read = (path: string) => readFileSync(path, "utf8")): Plugin {
+export function preserveImportMeta(source: string, read = (path: string) => readFileSync(path, "utf8")): Plugin {
   return {
     name: "keep-places",
     setup(builder) {
       builder.onLoad({ filter: /\.ts$/ }, ({ path }) => {
-        const place = relative(source, path).replaceAll(sep, "/");
-        if (place.startsWith("..") || place.includes("node_modules/")) return undefined;
-        const urlOf = (name: string) => `new URL(${JSON.stringify(name)}, bundleRoot)`;
+        const modulePath = relative(source, path).replaceAll(sep, "/");
+        if (modulePath.startsWith("..") || modulePath.includes("node_modules/")) return undefined;
+        const urlExpression = (name: string) => `new URL(${JSON.stringify(name)}, bundleRoot)`;
         const contents = read(path)
-          .replaceAll("import.meta.url", `${urlOf(place.replace(/\.ts$/, ".js"))}.href`)
-          .replaceAll("import.meta.dirname", `bundlePathOf(${urlOf(dirname(place))})`);
+          .replaceAll("import.meta.url", `${urlExpression(modulePath.replace(/\.ts$/, ".js"))}.href`)
+          .replaceAll("import.meta.dirname", `bundlePathOf(${urlExpression(dirname(modulePath))})`);
         return { contents, loader: "ts" };
       });
     },

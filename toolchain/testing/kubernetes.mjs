@@ -3,13 +3,13 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 
 import { join } from "node:path";
 import process from "node:process";
 import { contentKey, publishDirectory, toolsDirectory } from "../installer/cache.mjs";
-import { findGo, moduleFolder } from "../installer/go-build.mjs";
-import { locateKubernetes, namedKubernetesFolder } from "./locate.mjs";
+import { findGo, downloadModule } from "../installer/go-build.mjs";
+import { locateKubernetes, getKubernetesOverride } from "./locate.mjs";
 import { Problem } from "../installer/problem.mjs";
-import { provideTool } from "../installer/provide-tool.mjs";
-import { provideEtcd } from "../installer/provide.mjs";
+import { ensureTool } from "../installer/provide-tool.mjs";
+import { ensureEtcd } from "../installer/provide.mjs";
 import { corednsRelease, kubeconformRelease, kubernetesReleases, kubeRouterRelease } from "./releases.mjs";
-import { note, withProgress } from "../installer/terminal.mjs";
+import { logNote, withProgress } from "../installer/terminal.mjs";
 import { minimumGoVersion } from "../installer/tools.mjs";
 import {
   certManagerTool,
@@ -24,12 +24,12 @@ import {
 
 /**
  * @typedef {import("../installer/releases.mjs").Release} Release
- * @typedef {Awaited<ReturnType<typeof provideKubernetes>>} KubernetesPrograms
- * @typedef {"prometheus-operator" | "cert-manager" | "gateway-api" | "vertical-pod-autoscaler"} CustomResources
+ * @typedef {Awaited<ReturnType<typeof ensureKubernetes>>} KubernetesPrograms
+ * @typedef {"prometheus-operator" | "cert-manager" | "gateway-api" | "vertical-pod-autoscaler"} CrdProject
  */
 
 /** Returns the paths of the executables. Linux only. */
-export async function provideKubernetes() {
+export async function ensureKubernetes() {
   const { platform, arch } = process;
   if (platform !== "linux") {
     throw new Problem("Getting Kubernetes", `its machines are parts of a Linux system, and this one is ${platform}`, [
@@ -37,12 +37,12 @@ export async function provideKubernetes() {
     ]);
   }
   // Sequential, because each build uses all CPUs.
-  const etcd = await provideEtcd();
-  const pod = await provide(podTool);
-  const router = await provide(kubeRouterTool, kubeRouterRelease(kubeRouterTool.version, platform, arch));
-  const dns = await provide(corednsTool, corednsRelease(corednsTool.version, platform, arch));
-  const metrics = await provide(metricsServerTool);
-  const kubernetes = await provideControlPlane();
+  const etcd = await ensureEtcd();
+  const pod = await ensureClusterTool(podTool);
+  const router = await ensureClusterTool(kubeRouterTool, kubeRouterRelease(kubeRouterTool.version, platform, arch));
+  const dns = await ensureClusterTool(corednsTool, corednsRelease(corednsTool.version, platform, arch));
+  const metrics = await ensureClusterTool(metricsServerTool);
+  const kubernetes = await ensureControlPlane();
   return {
     etcd,
     kubeApiserver: join(kubernetes, "kube-apiserver"),
@@ -60,38 +60,38 @@ export async function provideKubernetes() {
 }
 
 /** @returns {Promise<string>} the controllers of cert-manager */
-export async function provideCertManager() {
-  return join(await provide(certManagerTool), "cert-manager");
+export async function ensureCertManager() {
+  return join(await ensureClusterTool(certManagerTool), "cert-manager");
 }
 
 /** @returns {Promise<string>} kubeconform, which validates manifests without a cluster */
-export async function provideKubeconform() {
+export async function ensureKubeconform() {
   const release = kubeconformRelease(kubeconformTool.version, process.platform, process.arch);
-  return join(await provide(kubeconformTool, release), "kubeconform");
+  return join(await ensureClusterTool(kubeconformTool, release), "kubeconform");
 }
 
 /** @returns {Promise<string>} the folder of the core Kubernetes executables */
-async function provideControlPlane() {
+async function ensureControlPlane() {
   const programs = kubernetesTool.builds.map(({ binary }) => binary);
-  const named = namedKubernetesFolder(programs);
-  if (named) return named;
+  const override = getKubernetesOverride(programs);
+  if (override) return override;
   const { minorVersion } = kubernetesTool;
-  const found = await locateKubernetes({ minorVersion, programs, onRejected: note });
-  return found ?? provide(kubernetesTool, kubernetesReleases(kubernetesTool, process.platform, process.arch));
+  const found = await locateKubernetes({ minorVersion, programs, onRejected: logNote });
+  return found ?? ensureClusterTool(kubernetesTool, kubernetesReleases(kubernetesTool, process.platform, process.arch));
 }
 
 /**
  * @param {import("../installer/tools.mjs").Tool} tool @param {Release | Release[] | null} [release]
  * @returns {Promise<string>} its folder
  */
-async function provide(tool, release = null) {
-  return namedKubernetesFolder(tool.builds.map(({ binary }) => binary)) ?? provideTool(tool, release);
+async function ensureClusterTool(tool, release = null) {
+  return getKubernetesOverride(tool.builds.map(({ binary }) => binary)) ?? ensureTool(tool, release);
 }
 
 /** The Go module that pins the versions of the CRD sources, unless `list` names a different one. */
 const moduleList = "custom-resources";
 
-/** @type {Record<CustomResources, { module: string, list?: string, folder: string, files: RegExp }>} */
+/** @type {Record<CrdProject, { module: string, list?: string, folder: string, files: RegExp }>} */
 const sources = {
   "prometheus-operator": {
     module: "github.com/prometheus-operator/prometheus-operator",
@@ -113,33 +113,33 @@ const sources = {
 };
 
 /** All projects whose CRDs a test cluster can install. */
-export const customResources = /** @type {CustomResources[]} */ (Object.keys(sources));
+export const crdProjects = /** @type {CrdProject[]} */ (Object.keys(sources));
 
 /**
  * Downloads the upstream CRD files once, and returns their paths.
- * @param {readonly CustomResources[]} wanted @returns {Promise<string[]>}
+ * @param {readonly CrdProject[]} projects @returns {Promise<string[]>}
  */
-export async function provideCustomResources(wanted) {
-  const folders = await Promise.all(wanted.map(provideDefinitions));
+export async function ensureCrds(projects) {
+  const folders = await Promise.all(projects.map(ensureProjectCrds));
   return folders.flatMap((folder) => readdirSync(folder).map((name) => join(folder, name)));
 }
 
-/** @param {CustomResources} name @returns {Promise<string>} */
-async function provideDefinitions(name) {
+/** @param {CrdProject} name @returns {Promise<string>} */
+async function ensureProjectCrds(name) {
   const { module, list = moduleList, folder, files } = sources[name];
   const pinned = goModule(list);
   const settings = [module, folder, files.source, withoutTemplate.toString()];
   const directory = join(toolsDirectory(), `definitions-${name}-${contentKey([pinned], settings)}`);
   if (existsSync(directory)) return directory;
-  const what = `the definitions of ${name}`;
+  const label = `the definitions of ${name}`;
   const go = await findGo();
   if (!go.version) {
-    throw new Problem(`Getting ${what}`, String(go.missing), [
+    throw new Problem(`Getting ${label}`, String(go.missing), [
       `install Go ${minimumGoVersion} or later (https://go.dev/dl, or your package manager): it fetches them`,
     ]);
   }
-  const fetchThem = async () => {
-    const from = join(await moduleFolder(module, pinned), folder);
+  const fetchCrds = async () => {
+    const from = join(await downloadModule(module, pinned), folder);
     await publishDirectory(directory, async (temporary) => {
       mkdirSync(temporary, { recursive: true });
       for (const file of readdirSync(from).filter((entry) => files.test(entry))) {
@@ -148,10 +148,10 @@ async function provideDefinitions(name) {
     });
   };
   try {
-    await withProgress(`fetching ${what}`, fetchThem, `fetched ${what}`);
+    await withProgress(`fetching ${label}`, fetchCrds, `fetched ${label}`);
     return directory;
   } catch (error) {
-    throw new Problem(`Getting ${what}`, /** @type {Error} */ (error).message, [
+    throw new Problem(`Getting ${label}`, /** @type {Error} */ (error).message, [
       "check the network and GOPROXY, then run this again",
     ]);
   }

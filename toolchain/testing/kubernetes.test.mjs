@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { customResources, withoutTemplate } from "./kubernetes.mjs";
+import { crdProjects, withoutTemplate } from "./kubernetes.mjs";
 
 test("replaces Helm template expressions in a CRD, and changes nothing else", () => {
   const text = "# START {{- if x }}\nlabels:\n  app: '{{ template \"name\" . }}'\n  kept: '{a}'\n";
@@ -8,7 +8,7 @@ test("replaces Helm template expressions in a CRD, and changes nothing else", ()
 });
 
 test("offers the CRDs that the components check for", () => {
-  assert.deepEqual([...customResources].sort(), [
+  assert.deepEqual([...crdProjects].sort(), [
     "cert-manager",
     "gateway-api",
     "prometheus-operator",

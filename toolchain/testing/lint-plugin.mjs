@@ -23,7 +23,7 @@ const workspaces = readManifest(".").workspaces;
 const manifests = new Map([".", ...workspaces].map((folder) => [folder, readManifest(folder)]));
 
 /** @param {string} path relative to the root @returns {string} its workspace, or "." for the root package */
-const workspaceOf = (path) => workspaces.find((folder) => path.startsWith(`${folder}/`)) ?? ".";
+const findWorkspace = (path) => workspaces.find((folder) => path.startsWith(`${folder}/`)) ?? ".";
 
 /**
  * Creates a rule that checks each import and re-export.
@@ -56,7 +56,7 @@ function importRule(check) {
 
 const rules = {
   "no-upward-import": importRule(({ file, target }) => {
-    const workspace = workspaceOf(file);
+    const workspace = findWorkspace(file);
     const names = layers[workspace] ?? [];
     const [from, to] = [file, target].map((path) =>
       names.findIndex((name) => path?.startsWith(`${workspace}/${name}/`)),
@@ -70,21 +70,21 @@ const rules = {
   ),
 
   "no-relative-packages": importRule(({ file, target }) => {
-    if (target === undefined || workspaceOf(target) === workspaceOf(file)) return undefined;
-    return `Import ${manifests.get(workspaceOf(target)).name} by its package name.`;
+    if (target === undefined || findWorkspace(target) === findWorkspace(file)) return undefined;
+    return `Import ${manifests.get(findWorkspace(target)).name} by its package name.`;
   }),
 
   "no-undeclared-dependency": importRule(({ file, specifier, target }) => {
     if (target !== undefined || isBuiltin(specifier)) return undefined;
     const name = specifier.split("/", specifier.startsWith("@") ? 2 : 1).join("/");
-    const { dependencies, peerDependencies, devDependencies } = manifests.get(workspaceOf(file));
+    const { dependencies, peerDependencies, devDependencies } = manifests.get(findWorkspace(file));
     // The release build does not ship, so it may use development dependencies.
     const declared = {
       ...dependencies,
       ...peerDependencies,
       ...(file.startsWith("toolchain/release/") && devDependencies),
     };
-    return name in declared ? undefined : `Add ${name} to the dependencies in ${workspaceOf(file)}/package.json.`;
+    return name in declared ? undefined : `Add ${name} to the dependencies in ${findWorkspace(file)}/package.json.`;
   }),
 };
 

@@ -3,7 +3,7 @@ import { existsSync, realpathSync } from "node:fs";
 import { homedir } from "node:os";
 import { dirname, join, resolve } from "node:path";
 import process from "node:process";
-import { executableName, isExecutable, locateByVersion, missingBeside, programsOnPath } from "../installer/locate.mjs";
+import { executableName, isExecutable, locateByVersion, checkSiblings, findOnPath } from "../installer/locate.mjs";
 import { Problem } from "../installer/problem.mjs";
 import { capture } from "../installer/process.mjs";
 import { parseVersion } from "../installer/versions.mjs";
@@ -15,11 +15,11 @@ import { parseVersion } from "../installer/versions.mjs";
  * @returns {Promise<string | undefined>}
  */
 export async function locateKubernetes({ env = process.env, minorVersion, programs, onRejected }) {
-  for (const path of programsOnPath("kube-apiserver", env)) {
+  for (const path of findOnPath("kube-apiserver", env)) {
     const result = await capture(path, ["--version"], { env, timeout: 20_000 });
     const version = parseVersion(result.stdout)?.join(".") ?? "of no version";
     const wrong = version.startsWith(`${minorVersion}.`) ? undefined : `it is ${version}, not ${minorVersion}`;
-    const reason = wrong ?? missingBeside(path, programs);
+    const reason = wrong ?? checkSiblings(path, programs);
     if (!reason) return dirname(realpathSync(path));
     onRejected?.(`${path} is not used: ${reason}`);
   }
@@ -31,7 +31,7 @@ export async function locateKubernetes({ env = process.env, minorVersion, progra
  * searches elsewhere if any is missing.
  * @param {string[]} programs @param {NodeJS.ProcessEnv} env @returns {string | undefined}
  */
-export function namedKubernetesFolder(programs, env = process.env) {
+export function getKubernetesOverride(programs, env = process.env) {
   const named = env.QUORUMKIT_KUBERNETES;
   if (!named) return undefined;
   if (!existsSync(named)) {
@@ -57,7 +57,7 @@ function dockerPluginFolders(env) {
  */
 export function locateCompose({ env = process.env, minimumVersion, onRejected }) {
   const plugins = dockerPluginFolders(env).map((folder) => join(folder, executableName("docker-compose")));
-  const candidates = [...plugins.filter(isExecutable), ...programsOnPath("docker-compose", env)];
+  const candidates = [...plugins.filter(isExecutable), ...findOnPath("docker-compose", env)];
   const args = ["version", "--short"];
   return locateByVersion({ variable: "QUORUMKIT_DOCKER_COMPOSE", candidates, args, env, minimumVersion, onRejected });
 }
@@ -68,7 +68,7 @@ export function locateCompose({ env = process.env, minimumVersion, onRejected })
  * @returns {Promise<string | undefined>} the executable
  */
 export function locateDockerCli({ env = process.env, minimumVersion, onRejected }) {
-  const candidates = programsOnPath("docker", env);
+  const candidates = findOnPath("docker", env);
   const args = ["--version"];
   return locateByVersion({ variable: "QUORUMKIT_DOCKER_CLI", candidates, args, env, minimumVersion, onRejected });
 }

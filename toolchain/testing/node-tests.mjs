@@ -4,17 +4,17 @@ import { fileURLToPath } from "node:url";
 import { capture } from "../installer/process.mjs";
 
 /** The number of slowest tests to report. */
-const told = 3;
+const slowestCount = 3;
 
 const reporter = fileURLToPath(new URL("reporter.mjs", import.meta.url));
 const seed = new URL("seed.mjs", import.meta.url).href;
 
 /**
  * @typedef {{ title: string, text: string, isFinal?: boolean }} Failure `isFinal` forbids a retry
- * @typedef {{ passed: number, failed: number, skipped: number, failures: Failure[], notes?: string[], slowest?: Timed[] }}
+ * @typedef {{ passed: number, failed: number, skipped: number, failures: Failure[], notes?: string[], slowest?: TestDuration[] }}
  * Outcome
  * `notes` are the tests' `t.diagnostic` messages
- * @typedef {{ title: string, milliseconds: number }} Timed
+ * @typedef {{ title: string, milliseconds: number }} TestDuration
  */
 
 /** Runs a command in a new network namespace with only a loopback interface. Empty unless the user is root. */
@@ -47,7 +47,7 @@ export async function runNodeTests(options) {
   const { node, root, files, concurrency, timeoutSeconds, env, ownNetwork, wrapper, onProgress, onFailure } = options;
   /** @type {string[]} */
   const notes = [];
-  /** @type {Timed[]} */
+  /** @type {TestDuration[]} */
   let slowest = [];
   /** @type {Outcome} */
   const outcome = { passed: 0, failed: 0, skipped: 0, failures: [], notes };
@@ -65,7 +65,7 @@ export async function runNodeTests(options) {
     if (result.kind === "note") notes.push(result.text);
     if (typeof result.milliseconds === "number") {
       slowest.push({ title, milliseconds: result.milliseconds });
-      slowest = slowest.sort((a, b) => b.milliseconds - a.milliseconds).slice(0, told);
+      slowest = slowest.sort((a, b) => b.milliseconds - a.milliseconds).slice(0, slowestCount);
     }
     if (result.kind === "passed") outcome.passed++;
     const file = resolve(root, result.file ?? "");
@@ -90,13 +90,13 @@ export async function runNodeTests(options) {
     ...files,
   ];
   // Each test file is a process, which would otherwise spend most of its time recompiling the same modules.
-  const compiled = join(root, "node_modules", ".cache", "node-compile-cache");
-  const runnerEnv = { NODE_COMPILE_CACHE: compiled, ...env };
+  const compileCache = join(root, "node_modules", ".cache", "node-compile-cache");
+  const runnerEnv = { NODE_COMPILE_CACHE: compileCache, ...env };
   // Set if a test calls this function. A runner that inherits it behaves as a test file.
   delete runnerEnv.NODE_TEST_CONTEXT;
   const prefix = [...(ownNetwork ? ownNetworkPrefix : []), ...(wrapper ? [node, join(root, wrapper)] : [])];
-  const [program = node, ...its] = [...prefix, node, ...args];
-  const run = await capture(program, its, {
+  const [program = node, ...programArgs] = [...prefix, node, ...args];
+  const run = await capture(program, programArgs, {
     cwd: root,
     env: runnerEnv,
     onLine: (line, stream) => {

@@ -7,13 +7,13 @@ import { join, relative } from "node:path";
 const skippedFolders = new Set(["node_modules", "dist"]);
 
 /** @param {string} folder @returns {string[]} the test files under it, in a fixed order */
-function testFiles(folder) {
+function findTestFiles(folder) {
   if (!existsSync(folder)) return [];
   const entries = readdirSync(folder, { withFileTypes: true }).sort((a, b) => (a.name < b.name ? -1 : 1));
   return entries.flatMap((entry) => {
     const path = join(folder, entry.name);
     if (entry.isDirectory()) {
-      return entry.name.startsWith(".") || skippedFolders.has(entry.name) ? [] : testFiles(path);
+      return entry.name.startsWith(".") || skippedFolders.has(entry.name) ? [] : findTestFiles(path);
     }
     return /\.test\.(ts|mjs)$/.test(entry.name) ? [path] : [];
   });
@@ -29,7 +29,7 @@ function isSystemTest(file) {
  * @param {string} root @returns {{ unit: string[], system: string[] }} relative to it, with forward slashes
  */
 export function listTestFiles(root) {
-  const files = testFiles(root).map((file) => relative(root, file).replaceAll("\\", "/"));
+  const files = findTestFiles(root).map((file) => relative(root, file).replaceAll("\\", "/"));
   return { unit: files.filter((file) => !isSystemTest(file)), system: files.filter(isSystemTest) };
 }
 
@@ -130,15 +130,15 @@ export const parts = {
 };
 
 /** @param {string} name @param {string} file @returns {number} the length of the part's longest matching folder, or 0 */
-function closeness(name, file) {
+function matchLength(name, file) {
   const folders = [`test/${name}`, ...(parts[name]?.folders ?? [])];
   return Math.max(0, ...folders.filter((folder) => `${file}/`.startsWith(`${folder}/`)).map(({ length }) => length));
 }
 
 /** @param {string} file @returns {string | undefined} the part that a system test belongs to */
-export function partOf(file) {
-  const names = Object.keys(parts).filter((name) => closeness(name, file) > 0);
-  return names.sort((a, b) => closeness(b, file) - closeness(a, file))[0];
+export function findPart(file) {
+  const names = Object.keys(parts).filter((name) => matchLength(name, file) > 0);
+  return names.sort((a, b) => matchLength(b, file) - matchLength(a, file))[0];
 }
 
 /**
@@ -147,19 +147,19 @@ export function partOf(file) {
  */
 export function listParts(root) {
   const { unit, system } = listTestFiles(root);
-  const drawn = unit.filter((file) => readFileSync(join(root, file), "utf8").includes("fast-check"));
+  const propertyTests = unit.filter((file) => readFileSync(join(root, file), "utf8").includes("fast-check"));
   const engines = Object.entries(parts).map(([name, { needs, debian, ownNetwork, wrapper }]) => {
-    const files = system.filter((file) => partOf(file) === name);
+    const files = system.filter((file) => findPart(file) === name);
     // One file at a time, because these tests start nodes, browsers and daemons, and wait for them.
     return { name, files, concurrency: 1, timeoutSeconds: 3600, needs, debian, ownNetwork, wrapper };
   });
-  const properties = { name: "properties", files: drawn, concurrency: 2, timeoutSeconds: 300 };
+  const properties = { name: "properties", files: propertyTests, concurrency: 2, timeoutSeconds: 300 };
   return [properties, ...engines].filter(({ files }) => files.length > 0);
 }
 
 /** @param {readonly string[]} changed files, relative to the root @returns {string[]} the parts that they must pass */
-export function partsFor(changed) {
-  return Object.keys(parts).filter((name) => changed.some((file) => closeness(name, file) > 0));
+export function findAffectedParts(changed) {
+  return Object.keys(parts).filter((name) => changed.some((file) => matchLength(name, file) > 0));
 }
 
 /**

@@ -3,7 +3,7 @@ import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { root } from "../installer/environment.mjs";
-import { listParts, listSteps, listTestFiles, partOf, parts, partsFor } from "./parts.mjs";
+import { listParts, listSteps, listTestFiles, findPart, parts, findAffectedParts } from "./parts.mjs";
 import { temporaryFolder } from "./temporary.mjs";
 
 test("tests under test/ and *.system.test files are system tests", (context) => {
@@ -26,7 +26,7 @@ test("tests under test/ and *.system.test files are system tests", (context) => 
 test("every test file is run, either by `npm test` or by one part", () => {
   const { unit, system } = listTestFiles(root);
   assert.deepEqual(
-    system.filter((file) => partOf(file) === undefined),
+    system.filter((file) => findPart(file) === undefined),
     [],
   );
   const engines = listParts(root).filter(({ name }) => name !== "properties");
@@ -45,15 +45,15 @@ test("every folder that a part lists exists", () => {
 });
 
 test("a test next to the code belongs to the part with the longest matching folder", () => {
-  assert.equal(partOf("node-runtime/cluster/events/events.system.test.ts"), "cluster");
-  assert.equal(partOf("node-runtime/store/etcd/resync.system.test.ts"), "store");
-  assert.equal(partOf("test/nowhere/a.test.ts"), undefined);
+  assert.equal(findPart("node-runtime/cluster/events/events.system.test.ts"), "cluster");
+  assert.equal(findPart("node-runtime/store/etcd/resync.system.test.ts"), "store");
+  assert.equal(findPart("test/nowhere/a.test.ts"), undefined);
 });
 
 test("a change selects all parts that list its folder", () => {
-  assert.deepEqual(partsFor(["docs/backups.md", "README.md"]), []);
-  assert.deepEqual(partsFor(["node-runtime/status-page/main.js"]), ["cluster", "browser"]);
-  assert.deepEqual(partsFor(["components/targets/kubernetes/place.ts", "alerts/index.ts"]), [
+  assert.deepEqual(findAffectedParts(["docs/backups.md", "README.md"]), []);
+  assert.deepEqual(findAffectedParts(["node-runtime/status-page/main.js"]), ["cluster", "browser"]);
+  assert.deepEqual(findAffectedParts(["components/targets/kubernetes/place.ts", "alerts/index.ts"]), [
     "engine",
     "watching",
     "kubernetes",

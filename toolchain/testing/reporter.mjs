@@ -2,7 +2,7 @@
 import { inspect } from "node:util";
 
 /** Unwraps the test's own error from node:test's wrapper (see test/support/violation.ts). @param {any} error */
-function describe(error) {
+function describeFailure(error) {
   const cause = error?.cause ?? error;
   const text = cause instanceof Error ? inspect(cause, { depth: 4 }) : String(cause?.message ?? cause);
   return { error: text, isFinal: cause?.name === "Violation" };
@@ -25,7 +25,7 @@ export default async function* report(source) {
     } else if (type === "test:pass") {
       if (data.details?.type !== "suite") yield `${JSON.stringify({ kind: "passed", ...result })}\n`;
     } else if (data.details?.error?.failureType !== "subtestsFailed") {
-      yield `${JSON.stringify({ kind: "failed", ...result, ...describe(data.details?.error) })}\n`;
+      yield `${JSON.stringify({ kind: "failed", ...result, ...describeFailure(data.details?.error) })}\n`;
     }
   }
 }

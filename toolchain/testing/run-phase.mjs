@@ -6,7 +6,7 @@ import { pinnedNode, root } from "../installer/environment.mjs";
 import { Problem } from "../installer/problem.mjs";
 import { capture } from "../installer/process.mjs";
 import { formatDuration, style } from "../installer/terminal.mjs";
-import { provideNeeds } from "./needs.mjs";
+import { ensureNeeds } from "./needs.mjs";
 import { runNodeTests } from "./node-tests.mjs";
 
 /**
@@ -36,11 +36,11 @@ async function run(phase, env, onProgress, onFailure) {
   const [script = "", ...args] = phase.command;
   const result = await capture(pinnedNode(), [join(root, "node_modules", script), ...args], { cwd: root, env });
   if (result.code === 0) return { passed: 1, failed: 0, skipped: 0, failures: [] };
-  return failAsOne(phase, `${result.stdout}${result.stderr}`.trim(), onFailure);
+  return failPhase(phase, `${result.stdout}${result.stderr}`.trim(), onFailure);
 }
 
 /** @param {Phase} phase @param {string} text @param {(failure: Failure) => void} onFailure @returns {Outcome} */
-function failAsOne({ name }, text, onFailure) {
+function failPhase({ name }, text, onFailure) {
   const failure = { title: name, text };
   onFailure(failure);
   return { passed: 0, failed: 1, skipped: 0, failures: [failure] };
@@ -55,19 +55,19 @@ function failAsOne({ name }, text, onFailure) {
  */
 export async function runPhase(phase, { progress, env, withNotes = false }) {
   const started = Date.now();
-  const onFailure = (/** @type {Failure} */ failure) => progress.say(() => printFailure(phase.name, failure));
+  const onFailure = (/** @type {Failure} */ failure) => progress.printAbove(() => printFailure(phase.name, failure));
   /** @type {Outcome} */
   let outcome;
   progress.update(phase.name);
   try {
     await ensureDebianPackages(phase.debian ?? []);
-    const whole = { ...(await provideNeeds(phase.needs ?? [])), ...env };
-    outcome = await run(phase, whole, (text) => progress.update(`${phase.name} ${text}`), onFailure);
+    const testEnv = { ...(await ensureNeeds(phase.needs ?? [])), ...env };
+    outcome = await run(phase, testEnv, (text) => progress.update(`${phase.name} ${text}`), onFailure);
   } catch (error) {
     const text = error instanceof Problem ? error.describe() : String(error instanceof Error ? error.stack : error);
-    outcome = failAsOne(phase, text, onFailure);
+    outcome = failPhase(phase, text, onFailure);
   }
-  progress.say(() => printOutcome(phase, outcome, Date.now() - started, withNotes));
+  progress.printAbove(() => printOutcome(phase, outcome, Date.now() - started, withNotes));
   return outcome;
 }
 
@@ -77,8 +77,9 @@ function printOutcome(phase, outcome, milliseconds, withNotes) {
   const skipped = outcome.skipped ? `, ${outcome.skipped} skipped` : "";
   const counts = `${outcome.passed} passed, ${outcome.failed} failed${skipped}`;
   console.log(`${mark} ${phase.name.padEnd(10)} ${counts} (${formatDuration(milliseconds)})`);
-  for (const { title, milliseconds: taken } of outcome.slowest ?? []) {
-    if (taken >= slowMilliseconds) console.log(style("dim", `  ${formatDuration(taken)}: ${title}`, process.stdout));
+  for (const { title, milliseconds: duration } of outcome.slowest ?? []) {
+    if (duration >= slowMilliseconds)
+      console.log(style("dim", `  ${formatDuration(duration)}: ${title}`, process.stdout));
   }
   for (const text of withNotes ? (outcome.notes ?? []) : []) console.log(style("dim", `  ${text}`, process.stdout));
 }
@@ -105,7 +106,7 @@ export function printTotals(results) {
  * such as a lost acknowledged write, is never retried.
  * @param {() => Promise<Outcome>} run @returns {Promise<Outcome>}
  */
-export async function runTwice(run) {
+export async function runWithRetry(run) {
   const first = await run();
   if (first.failed === 0 || first.failures.some(({ isFinal }) => isFinal)) return first;
   const second = await run();

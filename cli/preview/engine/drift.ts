@@ -1,7 +1,7 @@
 /** Finds deviations from the declaration, and which side is current. Pure. */
 import { canonicalJson, isMap } from "@quorumkit/schema";
 import type { EngineEvent } from "@pulumi/pulumi/automation/index.js";
-import { kindOf } from "@quorumkit/toolchain/installer/stored-data.mjs";
+import { typeToKind } from "@quorumkit/toolchain/installer/stored-data.mjs";
 import { formatList } from "../clusters.ts";
 import type { Difference } from "../report.ts";
 import { onChangeProperty } from "@quorumkit/components/internal/provider/node/on-change.ts";
@@ -20,7 +20,7 @@ export function findDifferences(events: readonly EngineEvent[], stack: string, a
     .filter((step) => isCustomResource(step) && step.becomes !== "same" && !isDerivedChange(step))
     .map((step): Difference => {
       const notes = [...new Set(infos.filter(({ urn }) => urn === step.urn).map(({ text }) => text))];
-      const identity = { resource: step.name, kind: kindOf(step.type) };
+      const identity = { resource: step.name, kind: typeToKind(step.type) };
       if (drifted.has(step.urn)) {
         return {
           ...identity,

@@ -4,8 +4,8 @@ import { engines } from "@quorumkit/schema/internal/workloads.ts";
 import { assessDeletion, isOwned, workloadTypes } from "@quorumkit/toolchain/installer/deletion.mjs";
 import {
   auxiliaryKinds,
-  kindOf,
-  kindsOf,
+  typeToKind,
+  qualifyKinds,
   readProperty,
   storedData,
 } from "@quorumkit/toolchain/installer/stored-data.mjs";
@@ -82,7 +82,9 @@ function getEffect(step: Step): Effect | undefined {
   if (becomes === "replace" && retained && holdsData) {
     return ["unknown", "These resources are replaced with empty ones, and their data stays behind"];
   }
-  const rule = rules.find(({ kinds, names }) => kinds.includes(kindOf(step.type)) && names?.test(step.name) !== false);
+  const rule = rules.find(
+    ({ kinds, names }) => kinds.includes(typeToKind(step.type)) && names?.test(step.name) !== false,
+  );
   if (rule === undefined) return unpredictable;
   return isRemoval(step) ? rule.removal : rule.update?.(step.changes.map(({ path }) => path));
 }
@@ -113,11 +115,11 @@ const rules: readonly Rule[] = [
   // Reverting a manual change can do whatever that change did.
   { kinds: ["quorumkit:DriftRepair"], update: harmlessIfOnly(/^(?:objects|connection)\b/) },
   {
-    kinds: ["docker:Container", ...kindsOf("kubernetes", "StatefulSet Service")],
+    kinds: ["docker:Container", ...qualifyKinds("kubernetes", "StatefulSet Service")],
     names: /-(?:prometheus|alertmanager|grafana|node-exporter|nginx-exporter)(?:-service)?$/,
   },
   {
-    kinds: ["docker:Volume", ...kindsOf("kubernetes", "Namespace PersistentVolumeClaim")],
+    kinds: ["docker:Volume", ...qualifyKinds("kubernetes", "Namespace PersistentVolumeClaim")],
     update: harmlessIfOnly(/^(?:metadata\.(?:labels|annotations)|spec\.resources)\b/),
   },
   { kinds: ["docker:Container", "kubernetes:Deployment"], names: /-load-balancer$/, removal: outage },
@@ -139,7 +141,7 @@ const rules: readonly Rule[] = [
   { kinds: ["kubernetes:StatefulSet"], names: /-nodes$/, update: () => unpredictable, removal: outage },
   // An annotation can make a cloud provider recreate its load balancer with a different address.
   {
-    kinds: kindsOf("kubernetes", "Service Ingress"),
+    kinds: qualifyKinds("kubernetes", "Service Ingress"),
     names: /-(?:public|ingress|voter-\d+)$/,
     update: harmlessIfOnly(/^metadata\.(?:labels\b|annotations\["pulumi\.com\/)/),
     removal: outage,

@@ -6,7 +6,7 @@ import { isMap } from "@quorumkit/schema";
 import { hasEncrypted, isEncrypted, parseStackText } from "@quorumkit/components/internal/plan/stack-file/config.ts";
 import { secretSignature, signatureKey, collectStrings } from "@quorumkit/components/internal/provider/core/values.ts";
 import { parseUrn, type StateResource } from "@quorumkit/toolchain/installer/deletion.mjs";
-import { kindOf } from "@quorumkit/toolchain/installer/stored-data.mjs";
+import { typeToKind } from "@quorumkit/toolchain/installer/stored-data.mjs";
 import { queryPulumi, type Pulumi } from "./pulumi.ts";
 
 export interface RecordedState {
@@ -57,7 +57,7 @@ function describePendingOperations(deployment: Readonly<Record<string, unknown>>
   const operations = Array.isArray(pending) ? pending.filter(isMap) : [];
   return operations.map(({ type, resource }) => {
     const { type: token, name } = parseUrn(isMap(resource) ? String(resource["urn"]) : "");
-    return `An update ended in the middle of ${String(type)} ${kindOf(token)} ${name}: look at it, then run \`pulumi up\`.`;
+    return `An update ended in the middle of ${String(type)} ${typeToKind(token)} ${name}: look at it, then run \`pulumi up\`.`;
   });
 }
 

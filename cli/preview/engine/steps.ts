@@ -1,7 +1,7 @@
 /** Converts engine events to steps: the planned action for each resource. */
 import type { EngineEvent } from "@pulumi/pulumi/automation/index.js";
 import { parseUrn, type StateResource } from "@quorumkit/toolchain/installer/deletion.mjs";
-import { kindOf } from "@quorumkit/toolchain/installer/stored-data.mjs";
+import { typeToKind } from "@quorumkit/toolchain/installer/stored-data.mjs";
 import type { ResourceCount } from "../report.ts";
 
 type Metadata = NonNullable<EngineEvent["resourcePreEvent"]>["metadata"];
@@ -130,7 +130,7 @@ export function isRemoval({ becomes }: Pick<Step, "becomes">): boolean {
 
 /** `docker:Container shop-grafana`. */
 export function describeStep({ type, name }: Pick<Step, "type" | "name">): string {
-  return `${kindOf(type)} ${name}`;
+  return `${typeToKind(type)} ${name}`;
 }
 
 /** Counts changed resources by kind. */
@@ -138,7 +138,7 @@ export function countResources(steps: readonly Step[]): ResourceCount[] {
   const counts = new Map<string, ResourceCount>();
   for (const { type, becomes } of steps.filter(isCustomResource)) {
     if (becomes === "same" || becomes === "other") continue;
-    const kind = kindOf(type);
+    const kind = typeToKind(type);
     const count = counts.get(kind) ?? { kind, create: 0, update: 0, replace: 0, delete: 0 };
     count[becomes === "import" ? "create" : becomes]++;
     counts.set(kind, count);

@@ -15,7 +15,7 @@ type Scripts = typeof import("@quorumkit/toolchain/installer/scripts.ts");
 
 /** Replaceable in tests. */
 interface Providers {
-  etcd: Scripts["provideEtcd"];
+  etcd: Scripts["ensureEtcd"];
   /** Undefined if the toolchain cannot provide it. The node then searches the PATH. */
   engine: (binary: string) => Promise<string> | undefined;
 }
@@ -36,8 +36,13 @@ export function providePrograms(
   const result = queue.then(async () => {
     context.signal.throwIfAborted();
     if (configs.length === 0) return {};
-    const { engineTools, explain, provideEngine, provideEtcd, sendProgressTo } =
-      await import("@quorumkit/toolchain/installer/scripts.ts");
+    const {
+      engineTools,
+      withRemedies,
+      ensureEngine: provideEngine,
+      ensureEtcd: provideEtcd,
+      sendProgressTo,
+    } = await import("@quorumkit/toolchain/installer/scripts.ts");
     const resolved: Providers = providers ?? {
       etcd: provideEtcd,
       engine: (binary) => {
@@ -50,7 +55,7 @@ export function providePrograms(
     try {
       for (const config of configs) Object.assign(found, await provide(config, resolved, env));
     } catch (error) {
-      throw explain(error);
+      throw withRemedies(error);
     }
     return found;
   });

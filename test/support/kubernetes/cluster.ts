@@ -19,11 +19,7 @@ import { startControlPlane, type ClusterContext } from "./control-plane.ts";
 import { copyStore, provideImageStore, preloadedImages, type PreloadedImage } from "./image-store.ts";
 import { startLoadBalancers } from "./load-balancer.ts";
 import { SimulatedHost, tail } from "./machine.ts";
-import {
-  provideCustomResources,
-  provideKubernetes,
-  type CustomResources,
-} from "../../../toolchain/testing/kubernetes.mjs";
+import { ensureCrds, ensureKubernetes, type CrdProject } from "../../../toolchain/testing/kubernetes.mjs";
 import { startProvisioner } from "./storage.ts";
 
 /** Dependencies other than Kubernetes. */
@@ -40,7 +36,7 @@ export interface KubernetesOptions {
   /** Images preloaded on all workers. Default: all that a quorumkit cluster may run. */
   images?: readonly PreloadedImage[];
   /** Third-party CRDs to install. Default: none. */
-  customResources?: readonly CustomResources[];
+  customResources?: readonly CrdProject[];
   /**
    * Whether admission policy expressions are type-checked, with the result in their status. This takes a minute of CPU time
    * for some quorumkit clusters. Default: false.
@@ -149,8 +145,8 @@ export async function startKubernetes(options: KubernetesOptions = {}): Promise<
   if (process.getuid?.() !== 0) throw new Error("a test cluster of Kubernetes needs root: use sudo");
   const { nodes = 3, images = preloadedImages, customResources = [], checksPolicies = false, signal } = options;
   await ensureDebianPackages(debianPackages);
-  const programs = await provideKubernetes();
-  const definitions = await provideCustomResources(customResources);
+  const programs = await ensureKubernetes();
+  const definitions = await ensureCrds(customResources);
   const { index, release } = await reserve(options.index);
   const addresses = getAddresses(index);
   const folder = join(tmpdir(), `quorumkit-kubernetes-${index}`);

@@ -6,7 +6,7 @@
 import { createHash } from "node:crypto";
 import { existsSync, readFileSync, utimesSync } from "node:fs";
 import { join } from "node:path";
-import { makeContext } from "../../../toolchain/image/context.ts";
+import { createBuildContext } from "../../../toolchain/image/context.ts";
 import { imageNames, imageTargets, type ImageTarget } from "../../../toolchain/image/names.ts";
 import { run } from "../command.ts";
 import { buildImages, provideDocker, pruneImageCache } from "../docker.ts";
@@ -57,7 +57,7 @@ async function storeKey(images: readonly PreloadedImage[], podProgram: string): 
   const hash = createHash("sha256").update(JSON.stringify([...images].sort()));
   if (images.some(isTarget)) {
     const context = join(folder.path, "image");
-    await makeContext(context);
+    await createBuildContext(context);
     hash.update(contentKey([context], []));
   }
   if (images.some((image) => !isTarget(image))) {

@@ -61,7 +61,7 @@ export function packageUrl(
 }
 
 /** Parses the license field of a package.json or lock file: an SPDX id, an SPDX expression or free text. */
-export function licensesOf(text: string | undefined): { licenses: License[] } | Record<string, never> {
+export function parseLicenses(text: string | undefined): { licenses: License[] } | Record<string, never> {
   if (text === undefined || text === "") return {};
   if (/\s(OR|AND|WITH)\s/.test(text)) return { licenses: [{ expression: text }] };
   return { licenses: [{ license: /^[A-Za-z0-9.+-]+$/.test(text) ? { id: text } : { name: text } }] };

@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { parsePackages } from "../debian-packages.ts";
 import { listSchemaProblems } from "../../testing/cyclonedx-schema.ts";
-import { licensesOf, packageUrl, type Bom, type Inventory } from "./cyclonedx.ts";
-import { describeDebian, joinInventories, writeBom } from "./document.ts";
+import { parseLicenses, packageUrl, type Bom, type Inventory } from "./cyclonedx.ts";
+import { describeDebian, mergeInventories, formatBom } from "./document.ts";
 
 const status = `Package: libc6
 Status: install ok installed
@@ -28,22 +28,22 @@ const release = 'PRETTY_NAME="Debian GNU/Linux 12 (bookworm)"\nID=debian\nVERSIO
 
 const program: Inventory = {
   components: [
-    { type: "application", "bom-ref": "program", name: "program", version: "1.0.0", ...licensesOf("Apache-2.0") },
+    { type: "application", "bom-ref": "program", name: "program", version: "1.0.0", ...parseLicenses("Apache-2.0") },
     {
       type: "library",
       "bom-ref": "library",
       name: "library",
       version: "2.0.0",
-      ...licensesOf("MIT OR Apache-2.0"),
+      ...parseLicenses("MIT OR Apache-2.0"),
       purl: packageUrl("npm", "@scope/library", "2.0.0"),
     },
-    { type: "library", "bom-ref": "other", name: "other", version: "3", ...licensesOf("see the file LICENSE") },
+    { type: "library", "bom-ref": "other", name: "other", version: "3", ...parseLicenses("see the file LICENSE") },
   ],
   dependencies: [{ ref: "program", dependsOn: ["library", "other"] }],
 };
 
 function document(inventories = [program, describeDebian(release, parsePackages(status))]): string {
-  return writeBom({ image: { name: "quorumkit/node", version: "0.1.0" }, time: new Date(0), inventories });
+  return formatBom({ image: { name: "quorumkit/node", version: "0.1.0" }, time: new Date(0), inventories });
 }
 
 test("the SBOM is valid CycloneDX", () => {
@@ -81,6 +81,6 @@ test("lists the installed Debian packages, each with its source package", () => 
 });
 
 test("lists a component once if several inventories have it", () => {
-  assert.equal(joinInventories([program, program]).components.length, 3);
-  assert.equal(joinInventories([program, program]).dependencies.length, 1);
+  assert.equal(mergeInventories([program, program]).components.length, 3);
+  assert.equal(mergeInventories([program, program]).dependencies.length, 1);
 });

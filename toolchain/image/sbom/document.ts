@@ -10,8 +10,8 @@ interface BomRequest {
 }
 
 /** Returns the document as JSON, in a fixed order. */
-export function writeBom({ image, time, inventories }: BomRequest): string {
-  const { components, dependencies } = joinInventories(inventories);
+export function formatBom({ image, time, inventories }: BomRequest): string {
+  const { components, dependencies } = mergeInventories(inventories);
   const subject: Component = {
     type: "container",
     "bom-ref": `${image.name}:${image.version}`,
@@ -19,12 +19,12 @@ export function writeBom({ image, time, inventories }: BomRequest): string {
     version: image.version,
   };
   const needed = new Set(dependencies.flatMap(({ dependsOn }) => dependsOn));
-  const own = components.map((component) => component["bom-ref"]).filter((ref) => !needed.has(ref));
+  const topLevel = components.map((component) => component["bom-ref"]).filter((ref) => !needed.has(ref));
   const bom: Bom = {
     $schema: `http://cyclonedx.org/schema/bom-${specVersion}.schema.json`,
     bomFormat: "CycloneDX",
     specVersion,
-    serialNumber: `urn:uuid:${uuidOf(JSON.stringify([subject, components, dependencies]))}`,
+    serialNumber: `urn:uuid:${hashToUuid(JSON.stringify([subject, components, dependencies]))}`,
     version: 1,
     metadata: {
       timestamp: time.toISOString(),
@@ -37,13 +37,13 @@ export function writeBom({ image, time, inventories }: BomRequest): string {
       component: subject,
     },
     components,
-    dependencies: [{ ref: subject["bom-ref"], dependsOn: own.sort() }, ...dependencies],
+    dependencies: [{ ref: subject["bom-ref"], dependsOn: topLevel.sort() }, ...dependencies],
   };
   return `${JSON.stringify(bom, null, 2)}\n`;
 }
 
 /** Merges inventories in a fixed order, and removes duplicate components. */
-export function joinInventories(inventories: readonly Inventory[]): Inventory {
+export function mergeInventories(inventories: readonly Inventory[]): Inventory {
   const components = new Map<string, Component>();
   for (const component of inventories.flatMap((inventory) => inventory.components)) {
     components.set(component["bom-ref"], component);
@@ -51,7 +51,7 @@ export function joinInventories(inventories: readonly Inventory[]): Inventory {
   const dependencies = inventories.flatMap((inventory) => inventory.dependencies);
   return {
     components: sortedBy([...components.values()], (component) => component["bom-ref"]),
-    dependencies: sortedBy([...new Map(dependencies.map((one) => [one.ref, one])).values()], ({ ref }) => ref),
+    dependencies: sortedBy([...new Map(dependencies.map((entry) => [entry.ref, entry])).values()], ({ ref }) => ref),
   };
 }
 
@@ -66,12 +66,13 @@ export function describeDebian(release: string, packages: readonly DebianPackage
     version,
     description: value("PRETTY_NAME"),
   };
-  const libraries = packages.map((one): Component => {
-    const { name, architecture, source } = one;
-    const upstream = source.name === name && source.version === one.version ? {} : { upstream: upstreamOf(one) };
+  const libraries = packages.map((entry): Component => {
+    const { name, architecture, source } = entry;
+    const upstream =
+      source.name === name && source.version === entry.version ? {} : { upstream: formatUpstream(entry) };
     const qualifiers = { arch: architecture, distro: `${id}-${version}`, ...upstream };
-    const purl = packageUrl("deb", `${id}/${name}`, one.version, qualifiers);
-    return { type: "library", "bom-ref": purl, name, version: one.version, purl };
+    const purl = packageUrl("deb", `${id}/${name}`, entry.version, qualifiers);
+    return { type: "library", "bom-ref": purl, name, version: entry.version, purl };
   });
   return {
     components: [system, ...libraries],
@@ -79,7 +80,7 @@ export function describeDebian(release: string, packages: readonly DebianPackage
   };
 }
 
-function upstreamOf({ version, source }: DebianPackage): string {
+function formatUpstream({ version, source }: DebianPackage): string {
   return source.version === version ? source.name : `${source.name}@${source.version}`;
 }
 
@@ -88,7 +89,7 @@ function sortedBy<Item>(items: readonly Item[], key: (item: Item) => string): It
 }
 
 /** Derives a version 8 UUID (RFC 9562) from a hash of the text. */
-function uuidOf(text: string): string {
+function hashToUuid(text: string): string {
   const hex = createHash("sha256").update(text).digest("hex");
   const variant = ((parseInt(hex.charAt(16), 16) & 0x3) | 0x8).toString(16);
   return [

@@ -22,24 +22,24 @@ const magic = Buffer.from("\xff Go buildinf:", "latin1");
 const alignment = 16;
 const headerSize = 32;
 /** Set if both strings follow the header, as they do since Go 1.18. */
-const inlineTexts = 2;
+const inlineStringsFlag = 2;
 /** The length of the markers around the module list. */
-const sentinel = 16;
+const sentinelSize = 16;
 
 /** Reads the build information of an executable. @throws Error if it has none, or was built before Go 1.18 */
 export function readGoBuildInfo(program: Buffer): GoBuildInfo {
   for (let at = program.indexOf(magic); at !== -1; at = program.indexOf(magic, at + 1)) {
     // An executable that reads build information itself also has the magic bytes among its constants.
-    if (at % alignment !== 0 || ((program[at + magic.length + 1] ?? 0) & inlineTexts) === 0) continue;
-    const [goVersion, next] = readText(program, at + headerSize);
-    const [modules] = readText(program, next);
-    if (/^go\d/.test(goVersion)) return { goVersion, ...parseModules(modules.slice(sentinel, -sentinel)) };
+    if (at % alignment !== 0 || ((program[at + magic.length + 1] ?? 0) & inlineStringsFlag) === 0) continue;
+    const [goVersion, next] = readString(program, at + headerSize);
+    const [modules] = readString(program, next);
+    if (/^go\d/.test(goVersion)) return { goVersion, ...parseModules(modules.slice(sentinelSize, -sentinelSize)) };
   }
   throw new Error("the program has no build information of Go 1.18 or later");
 }
 
 /** Reads a string with a varint length prefix. Latin-1 preserves bytes that are not text. */
-function readText(program: Buffer, start: number): [text: string, next: number] {
+function readString(program: Buffer, start: number): [text: string, next: number] {
   let length = 0;
   let at = start;
   for (let shift = 0; ; shift += 7) {

@@ -2,7 +2,7 @@
 import { createHash } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { licensesOf, packageUrl, type Component, type Inventory } from "./cyclonedx.ts";
+import { parseLicenses, packageUrl, type Component, type Inventory } from "./cyclonedx.ts";
 import { readGoBuildInfo } from "./go-build-info.ts";
 
 interface Manifest {
@@ -42,7 +42,7 @@ function workspaceComponent(root: string, folder: string, type: "application" | 
   ) as Manifest;
   const purl = packageUrl("npm", name, version);
   const text = description === undefined ? {} : { description };
-  return { type, "bom-ref": purl, name, version, ...text, ...licensesOf(license), purl };
+  return { type, "bom-ref": purl, name, version, ...text, ...parseLicenses(license), purl };
 }
 
 function npmComponent(lock: LockFile, folder: string): Component {
@@ -60,7 +60,7 @@ function npmComponent(lock: LockFile, folder: string): Component {
     ...(hash === undefined
       ? {}
       : { hashes: [{ alg: "SHA-512", content: Buffer.from(hash, "base64").toString("hex") }] }),
-    ...licensesOf(license),
+    ...parseLicenses(license),
     purl,
   };
 }
@@ -94,7 +94,7 @@ export function describeNode(file: string, versions: Readonly<Record<string, str
 export function describeGoProgram(name: string, file: string, version: string, description: string): Inventory {
   const content = readFileSync(file);
   const { goVersion, modules } = readGoBuildInfo(content);
-  const libraries = modules.map((one) => goComponent(one.name, one.version));
+  const libraries = modules.map((goModule) => goComponent(goModule.name, goModule.version));
   const std = goComponent("std", goVersion.replace(/^go/, ""));
   const purl = packageUrl("generic", name, version);
   const program: Component = {

@@ -9,7 +9,7 @@ import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { readStatusFolder } from "../debian-packages.ts";
 import type { Inventory } from "./cyclonedx.ts";
-import { describeDebian, writeBom } from "./document.ts";
+import { describeDebian, formatBom } from "./document.ts";
 
 const { values } = parseArgs({
   options: {
@@ -22,7 +22,7 @@ const { values } = parseArgs({
 });
 const known = JSON.parse(readFileSync(values.known, "utf8")) as Inventory;
 const release = readFileSync(join(values.system, "usr/lib/os-release"), "utf8");
-const bom = writeBom({
+const bom = formatBom({
   image: { name: values.image, version: values.version },
   time: new Date(Number(process.env["SOURCE_DATE_EPOCH"]) * 1000),
   inventories: [known, describeDebian(release, readStatusFolder(values.system))],

@@ -5,23 +5,24 @@ import fc from "fast-check";
 import protobuf from "protobufjs";
 import * as methods from "../../../node-runtime/store/etcd/generated/methods.ts";
 import { type Method, Reader, Writer } from "../../../node-runtime/store/etcd/grpc/wire.ts";
-import { etcdFiles, protocolFile } from "./etcd-messages.ts";
+import { generateEtcdFiles, protocolFile } from "./etcd-messages.ts";
 
 test("the code generated from etcd.proto is up to date", () => {
-  for (const [path, text] of etcdFiles()) assert.equal(readFileSync(path, "utf8"), text, "run `npm run generate`");
+  for (const [path, text] of generateEtcdFiles())
+    assert.equal(readFileSync(path, "utf8"), text, "run `npm run generate`");
 });
 
 const { root } = protobuf.parse(readFileSync(protocolFile, "utf8"), { keepCase: true });
 root.resolveAll();
-const asOurs = { longs: String, enums: String, defaults: true, arrays: true };
+const conversionOptions = { longs: String, enums: String, defaults: true, arrays: true };
 
 /** Lengths on both sides of each boundary at which the varint grows by a byte. */
 const bytes = fc
   .tuple(fc.constantFrom(0, 1, 100, 127, 128, 16_383, 16_384), fc.nat(255))
   .map(([length, value]) => Buffer.alloc(length, value));
 
-function valuesOf({ type, resolvedType }: protobuf.Field, depth: number): fc.Arbitrary<unknown> {
-  if (resolvedType instanceof protobuf.Type) return messagesOf(resolvedType, depth + 1);
+function arbitraryValue({ type, resolvedType }: protobuf.Field, depth: number): fc.Arbitrary<unknown> {
+  if (resolvedType instanceof protobuf.Type) return arbitraryMessage(resolvedType, depth + 1);
   if (resolvedType !== null) return fc.constantFrom(...Object.keys(resolvedType.values));
   const least = type === "int64" ? -(2n ** 63n) : 0n;
   const scalars: Record<string, fc.Arbitrary<unknown>> = {
@@ -35,10 +36,10 @@ function valuesOf({ type, resolvedType }: protobuf.Field, depth: number): fc.Arb
 }
 
 /** Sets every field, and one field of each `oneof`. */
-function messagesOf({ fieldsArray, oneofsArray }: protobuf.Type, depth = 0): fc.Arbitrary<object> {
+function arbitraryMessage({ fieldsArray, oneofsArray }: protobuf.Type, depth = 0): fc.Arbitrary<object> {
   const part = (field: protobuf.Field): fc.Arbitrary<object> => {
     if (field.repeated && depth > 3) return fc.constant({ [field.name]: [] });
-    const values = valuesOf(field, depth);
+    const values = arbitraryValue(field, depth);
     return (field.repeated ? fc.array(values, { maxLength: 2 }) : values).map((value) => ({ [field.name]: value }));
   };
   const choices = oneofsArray.map(({ fieldsArray: members }) => fc.oneof(...members.map(part)));
@@ -49,14 +50,14 @@ function messagesOf({ fieldsArray, oneofsArray }: protobuf.Type, depth = 0): fc.
 
 for (const { name, path, write, read } of Object.values(methods) as Method<object, object>[]) {
   test(`${name}: encodes requests and decodes responses like protobufjs`, () => {
-    const { resolvedRequestType: asked, resolvedResponseType: answered } =
+    const { resolvedRequestType: requestType, resolvedResponseType: responseType } =
       root.lookupService(path.split("/")[1] ?? "").methods[name] ?? {};
-    assert.ok(asked && answered);
-    const property = fc.property(messagesOf(asked), messagesOf(answered), (request, response) => {
+    assert.ok(requestType && responseType);
+    const property = fc.property(arbitraryMessage(requestType), arbitraryMessage(responseType), (request, response) => {
       const writer = new Writer(0);
       write(writer, request);
-      assert.deepEqual(asked.toObject(asked.decode(writer.written), asOurs), request);
-      const wire = Buffer.from(answered.encode(answered.fromObject(response)).finish());
+      assert.deepEqual(requestType.toObject(requestType.decode(writer.written), conversionOptions), request);
+      const wire = Buffer.from(responseType.encode(responseType.fromObject(response)).finish());
       assert.deepEqual(read(new Reader(wire), wire.length), response);
     });
     fc.assert(property, { seed: 1, numRuns: 30 });

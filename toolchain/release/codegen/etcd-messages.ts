@@ -10,7 +10,7 @@ const folder = join(import.meta.dirname, "..", "..", "..", "node-runtime", "stor
 export const protocolFile = join(folder, "etcd.proto");
 
 /** Returns the generated sources by path. */
-export function etcdFiles(): Map<string, string> {
+export function generateEtcdFiles(): Map<string, string> {
   const { root } = protobuf.parse(readFileSync(protocolFile, "utf8"), { keepCase: true, alternateCommentMode: true });
   const services = (root.resolveAll().lookup("etcdserverpb") as protobuf.Namespace).nestedArray;
   const methods = services.flatMap((service) => (service instanceof protobuf.Service ? service.methodsArray : []));
@@ -28,37 +28,37 @@ export function etcdFiles(): Map<string, string> {
   }
   const head = "// Made from ../etcd.proto by `npm run generate`.\n";
   const imports = `import { type Method, noBytes, Reader, type Writer } from "../grpc/wire.ts";\nimport type * as types from "./messages.ts";\n`;
-  const code = [...messages].map(([type, isRequest]) => (isRequest ? writerOf(type) : readerOf(type)));
-  const defaults = new Set([...messages].flatMap(([type, isRequest]) => (isRequest ? [] : defaultsOf(type))));
+  const code = [...messages].map(([type, isRequest]) => (isRequest ? emitWriter(type) : emitReader(type)));
+  const defaults = new Set([...messages].flatMap(([type, isRequest]) => (isRequest ? [] : emitEmptyMessages(type))));
   return new Map([
-    [join(folder, "generated", "messages.ts"), [head, ...[...messages].map(interfaceOf)].join("\n")],
+    [join(folder, "generated", "messages.ts"), [head, ...[...messages].map(emitInterface)].join("\n")],
     [
       join(folder, "generated", "methods.ts"),
-      [head + imports, ...code, ...defaults, ...methods.map(methodOf)].join("\n"),
+      [head + imports, ...code, ...defaults, ...methods.map(emitMethod)].join("\n"),
     ],
   ]);
 }
 
-function interfaceOf([type, isRequest]: [protobuf.Type, boolean]): string {
+function emitInterface([type, isRequest]: [protobuf.Type, boolean]): string {
   const fields = type.fieldsArray.map((field) => {
     const comment = field.comment === null ? "" : `  /** ${field.comment} */\n`;
-    const mayMiss = isRequest || field.partOf !== null;
-    return `${comment}  ${field.name}${mayMiss ? "?" : ""}: ${typeOf(field, isRequest)};\n`;
+    const isOptional = isRequest || field.partOf !== null;
+    return `${comment}  ${field.name}${isOptional ? "?" : ""}: ${emitType(field, isRequest)};\n`;
   });
   return `export interface ${type.name} {\n${fields.join("")}}\n`;
 }
 
 /** The only message field that may be absent from a response. */
-const nullable = "prev_kv";
+const nullableField = "prev_kv";
 
-function typeOf({ name, type, resolvedType, repeated }: protobuf.Field, isRequest: boolean): string {
+function emitType({ name, type, resolvedType, repeated }: protobuf.Field, isRequest: boolean): string {
   const scalars: Readonly<Record<string, string>> = { bool: "boolean", uint32: "number", string: "string" };
-  let one = resolvedType?.name ?? scalars[type];
-  if (resolvedType instanceof protobuf.Enum) one = Object.keys(resolvedType.values).map(quoted).join(" | ");
-  else if (type === "bytes") one = isRequest ? "Uint8Array | string" : "Buffer";
-  one ??= isRequest ? "string | number" : "string";
-  if (name === nullable && !isRequest) one += " | null";
-  return repeated ? `${isRequest ? "readonly " : ""}${one}[]` : one;
+  let itemType = resolvedType?.name ?? scalars[type];
+  if (resolvedType instanceof protobuf.Enum) itemType = Object.keys(resolvedType.values).map(quoted).join(" | ");
+  else if (type === "bytes") itemType = isRequest ? "Uint8Array | string" : "Buffer";
+  itemType ??= isRequest ? "string | number" : "string";
+  if (name === nullableField && !isRequest) itemType += " | null";
+  return repeated ? `${isRequest ? "readonly " : ""}${itemType}[]` : itemType;
 }
 
 function quoted(text: string): string {
@@ -66,16 +66,16 @@ function quoted(text: string): string {
 }
 
 /** @throws Error if grpc/wire.ts does not support the field's type */
-function tagOf({ id, name, type, resolvedType, repeated }: protobuf.Field): number {
+function computeTag({ id, name, type, resolvedType, repeated }: protobuf.Field): number {
   if (resolvedType instanceof protobuf.Type || type === "bytes" || type === "string") return id * 8 + 2;
   if (!repeated && (resolvedType !== null || /^(bool|uint32|u?int64)$/.test(type))) return id * 8;
   throw new Error(`${name}: a field of the type ${repeated ? "repeated " : ""}${type} can't be encoded`);
 }
 
-function writerOf({ name, fieldsArray: fields }: protobuf.Type): string {
+function emitWriter({ name, fieldsArray: fields }: protobuf.Type): string {
   const lines = fields.map((field) => {
     const { resolvedType: inner, type } = field;
-    const [tag, member] = [tagOf(field), `message.${field.name}`];
+    const [tag, member] = [computeTag(field), `message.${field.name}`];
     const write = (value: string): string => {
       if (inner instanceof protobuf.Type) return `writer.message(${tag}, ${value}, write${inner.name})`;
       if (inner !== null) return `writer.integer(${tag}, ${JSON.stringify(inner.values)}[${value}])`;
@@ -89,11 +89,11 @@ function writerOf({ name, fieldsArray: fields }: protobuf.Type): string {
   return `function write${name}(${parameters}): void {\n${lines.join("")}}\n`;
 }
 
-function readerOf({ name, fieldsArray: fields }: protobuf.Type): string {
-  const start = fields.filter(({ partOf }) => partOf === null).map((field) => `${field.name}: ${defaultOf(field)}`);
+function emitReader({ name, fieldsArray: fields }: protobuf.Type): string {
+  const start = fields.filter(({ partOf }) => partOf === null).map((field) => `${field.name}: ${emitDefault(field)}`);
   const cases = fields.map((field) => {
-    const [member, value] = [`message.${field.name}`, valueOf(field)];
-    return `      case ${tagOf(field)}: ${field.repeated ? `${member}.push(${value})` : `${member} = ${value}`}; break;\n`;
+    const [member, value] = [`message.${field.name}`, emitReadValue(field)];
+    return `      case ${computeTag(field)}: ${field.repeated ? `${member}.push(${value})` : `${member} = ${value}`}; break;\n`;
   });
   return `function read${name}(reader: Reader, end: number): types.${name} {
   const message: types.${name} = { ${start.join(", ")} };
@@ -108,11 +108,11 @@ ${cases.join("")}      default: reader.skip(tag);
 `;
 }
 
-function valueOf({ type, resolvedType: inner }: protobuf.Field): string {
+function emitReadValue({ type, resolvedType: inner }: protobuf.Field): string {
   if (inner instanceof protobuf.Type) return `read${inner.name}(reader, reader.end())`;
   // An unknown enum value from a newer etcd is read as the first value, like an absent one.
   if (inner !== null)
-    return `(${JSON.stringify(inner.valuesById)} as const)[reader.number() as 0] ?? ${firstOf(inner)}`;
+    return `(${JSON.stringify(inner.valuesById)} as const)[reader.number() as 0] ?? ${firstEnumName(inner)}`;
   const scalars: Readonly<Record<string, string>> = {
     bool: "reader.number() !== 0",
     uint32: "reader.number()",
@@ -122,28 +122,28 @@ function valueOf({ type, resolvedType: inner }: protobuf.Field): string {
   return scalars[type] ?? `reader.decimal(${String(type === "int64")})`;
 }
 
-function firstOf({ valuesById }: protobuf.Enum): string {
+function firstEnumName({ valuesById }: protobuf.Enum): string {
   return quoted(valuesById[0] ?? "");
 }
 
-function defaultOf({ name, type, resolvedType: inner, repeated }: protobuf.Field): string {
+function emitDefault({ name, type, resolvedType: inner, repeated }: protobuf.Field): string {
   if (repeated) return "[]";
-  if (inner instanceof protobuf.Type) return name === nullable ? "null" : `no${inner.name}`;
-  if (inner !== null) return firstOf(inner);
+  if (inner instanceof protobuf.Type) return name === nullableField ? "null" : `no${inner.name}`;
+  if (inner !== null) return firstEnumName(inner);
   const scalars: Readonly<Record<string, string>> = { bool: "false", uint32: "0", bytes: "noBytes", string: '""' };
   return scalars[type] ?? '"0"';
 }
 
 /** Emits the empty messages that are the defaults of a response's fields. */
-function defaultsOf({ fieldsArray: fields }: protobuf.Type): string[] {
+function emitEmptyMessages({ fieldsArray: fields }: protobuf.Type): string[] {
   return fields.flatMap(({ name, resolvedType: inner, repeated, partOf }) =>
-    inner instanceof protobuf.Type && !repeated && partOf === null && name !== nullable
+    inner instanceof protobuf.Type && !repeated && partOf === null && name !== nullableField
       ? [`const no${inner.name} = read${inner.name}(new Reader(noBytes), 0);\n`]
       : [],
   );
 }
 
-function methodOf({ name, parent, requestType, responseType }: protobuf.Method): string {
+function emitMethod({ name, parent, requestType, responseType }: protobuf.Method): string {
   const path = `/etcdserverpb.${parent?.name ?? ""}/${name}`;
   return `export const ${name.replace(/^./, (first) => first.toLowerCase())}: Method<types.${requestType}, types.${responseType}> = {
   name: ${quoted(name)}, path: ${quoted(path)}, write: write${requestType}, read: read${responseType},
@@ -152,7 +152,7 @@ function methodOf({ name, parent, requestType, responseType }: protobuf.Method):
 }
 
 if (import.meta.main) {
-  for (const [path, text] of etcdFiles()) {
+  for (const [path, text] of generateEtcdFiles()) {
     mkdirSync(dirname(path), { recursive: true });
     writeFileSync(path, text);
   }

@@ -4,9 +4,9 @@ import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import { schemaFile } from "../../../components/provider/core/server.ts";
 import { handlers } from "../../../components/provider/registry.ts";
-import { providerSchema } from "./provider-schema.ts";
+import { generateProviderSchema } from "./provider-schema.ts";
 
-const text = providerSchema();
+const text = generateProviderSchema();
 const { resources } = JSON.parse(text) as { resources: Record<string, { inputProperties: Record<string, unknown> }> };
 
 test("the checked-in schema is up to date", () => {

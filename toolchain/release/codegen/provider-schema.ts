@@ -61,7 +61,7 @@ class SchemaReader {
     const classes = this.#statements.filter((statement) => ts.isClassDeclaration(statement));
     return Object.fromEntries(
       classes.flatMap((declaration) => {
-        const token = tokenOf(declaration);
+        const token = getTypeToken(declaration);
         return token === undefined ? [] : [[token, this.#resource(declaration, token)]];
       }),
     );
@@ -76,7 +76,7 @@ class SchemaReader {
     const all = this.#properties(outputs, name);
     for (const properties of [args.properties, all.properties]) markProperties(properties, token);
     return {
-      ...documentation(declaration),
+      ...readDescription(declaration),
       type: "object",
       // The state also includes the inputs.
       properties: { ...all.properties, ...args.properties },
@@ -100,17 +100,17 @@ class SchemaReader {
     if (!ts.isInterfaceDeclaration(node) && !ts.isTypeLiteralNode(node)) {
       throw new Error(`${name}: ${node.getText()} is no object`);
     }
-    return { ...documentation(node), ...this.#properties(node.members.filter(ts.isPropertySignature), name) };
+    return { ...readDescription(node), ...this.#properties(node.members.filter(ts.isPropertySignature), name) };
   }
 
   #properties(members: readonly (ts.PropertySignature | ts.PropertyDeclaration)[], owner: string): ObjectSpec {
-    const nameOf = ({ name }: (typeof members)[number]) => name.getText();
+    const getName = ({ name }: (typeof members)[number]) => name.getText();
     const entries = members.map((member): [string, PropertySpec] => {
-      const name = nameOf(member);
+      const name = getName(member);
       const type = this.#type(member.type, `${owner}${name.charAt(0).toUpperCase()}${name.slice(1)}`);
-      return [name, { ...type, ...documentation(member) }];
+      return [name, { ...type, ...readDescription(member) }];
     });
-    const required = members.filter(({ questionToken }) => questionToken === undefined).map(nameOf);
+    const required = members.filter(({ questionToken }) => questionToken === undefined).map(getName);
     return { type: "object", properties: Object.fromEntries(entries), required };
   }
 
@@ -124,7 +124,7 @@ class SchemaReader {
       case ts.SyntaxKind.BooleanKeyword:
         return { type: "boolean" };
     }
-    if (node === undefined) return anything;
+    if (node === undefined) return anyType;
     if (ts.isParenthesizedTypeNode(node)) return this.#type(node.type, name);
     if (ts.isArrayTypeNode(node)) return { type: "array", items: this.#type(node.elementType, name) };
     if (ts.isLiteralTypeNode(node) && ts.isStringLiteral(node.literal)) return { type: "string" };
@@ -132,12 +132,12 @@ class SchemaReader {
       const types = node.types
         .filter(({ kind }) => kind !== ts.SyntaxKind.UndefinedKeyword)
         .map((type) => this.#type(type, name));
-      const [first = anything] = types;
-      return types.every(({ type }) => type === first.type && type !== undefined) ? first : anything;
+      const [first = anyType] = types;
+      return types.every(({ type }) => type === first.type && type !== undefined) ? first : anyType;
     }
     if (ts.isTypeReferenceNode(node)) return this.#reference(node, name);
     if (ts.isTypeLiteralNode(node) || ts.isIntersectionTypeNode(node)) return this.#named(node, name);
-    return anything;
+    return anyType;
   }
 
   #reference(node: ts.TypeReferenceNode, name: string): TypeSpec {
@@ -158,16 +158,16 @@ class SchemaReader {
   }
 }
 
-const anything: TypeSpec = { $ref: "pulumi.json#/Any" };
+const anyType: TypeSpec = { $ref: "pulumi.json#/Any" };
 
-function tokenOf({ members }: ts.ClassDeclaration): string | undefined {
+function getTypeToken({ members }: ts.ClassDeclaration): string | undefined {
   const property = members.find((member) => member.name?.getText() === "__pulumiType");
   return property !== undefined && ts.isPropertyDeclaration(property) && property.initializer !== undefined
     ? (JSON.parse(property.initializer.getText()) as string)
     : undefined;
 }
 
-function documentation(node: ts.Node): { description?: string } {
+function readDescription(node: ts.Node): { description?: string } {
   const [comment] = ts.getJSDocCommentsAndTags(node).filter(ts.isJSDoc);
   const text = ts.getTextOfJSDocComment(comment?.comment);
   return text === undefined ? {} : { description: text.replaceAll(/\s+/g, " ") };
@@ -182,12 +182,12 @@ function markProperties(properties: Record<string, PropertySpec>, token: string)
   }
 }
 
-function byName<Value>(values: Readonly<Record<string, Value>>): Record<string, Value> {
+function sortByKey<Value>(values: Readonly<Record<string, Value>>): Record<string, Value> {
   return Object.fromEntries(Object.entries(values).sort(([a], [b]) => (a < b ? -1 : 1)));
 }
 
 /** Returns the schema as JSON. */
-export function providerSchema(): string {
+export function generateProviderSchema(): string {
   const reader = new SchemaReader(
     globSync(["resources/host/*.ts", "plan/service.ts"], { cwd: components }).map((file) => join(components, file)),
   );
@@ -200,10 +200,10 @@ export function providerSchema(): string {
     meta: { moduleFormat: "^()" },
     language: { nodejs: { packageName: "@quorumkit/components" } },
     // Sorted, so that moving a class to a different file does not change the output.
-    resources: byName(resources),
-    types: byName(reader.types),
+    resources: sortByKey(resources),
+    types: sortByKey(reader.types),
   };
   return `${JSON.stringify(schema, null, 2)}\n`;
 }
 
-if (import.meta.main) writeFileSync(schemaFile, providerSchema());
+if (import.meta.main) writeFileSync(schemaFile, generateProviderSchema());

@@ -20,7 +20,7 @@ export function openApiFile(system: SystemName): string {
 }
 
 /** Returns the document as it is checked in. Opens no store and listens on no port. */
-export async function openApiText(system: SystemName): Promise<string> {
+export async function generateOpenApi(system: SystemName): Promise<string> {
   const { value: config } = readNodeConfig({ system, node: { id: "node-1" } });
   if (config === undefined) throw new Error("the smallest config is not valid");
   const loaded = {
@@ -41,5 +41,5 @@ export async function openApiText(system: SystemName): Promise<string> {
 }
 
 if (import.meta.main) {
-  for (const system of describedSystems) await writeFile(openApiFile(system), await openApiText(system));
+  for (const system of describedSystems) await writeFile(openApiFile(system), await generateOpenApi(system));
 }

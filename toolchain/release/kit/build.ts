@@ -9,7 +9,7 @@ import process from "node:process";
 import { bundleRuntime } from "../bundle.ts";
 import { writeImageParts } from "../image-parts.ts";
 import { buildLibraries } from "./library.ts";
-import { publishedManifest, writeFormerNames, writeJson } from "./manifest.ts";
+import { publishedManifest, writeLegacyPackages, writeJson } from "./manifest.ts";
 import { copyToKit, kit, root } from "./places.ts";
 import { buildPrograms } from "./programs.ts";
 
@@ -20,21 +20,23 @@ async function buildKit(): Promise<void> {
   // The package's programs load the installer scripts unbundled.
   copyToKit(["toolchain/installer/*.mjs", "toolchain/installer/{go,workloads}/**/*.*"]);
   writeImageParts(join(kit, "toolchain", "image"), inputs);
-  writeFormerNames();
+  writeLegacyPackages();
 }
 
 /** Packs the kit with a manifest without repository-only fields. Returns the tarball's path. */
 function pack(): string {
   const output = dirname(kit);
-  const place = join(output, "package");
-  rmSync(place, { recursive: true, force: true });
+  const stagingDirectory = join(output, "package");
+  rmSync(stagingDirectory, { recursive: true, force: true });
   const manifest = publishedManifest();
   const files = (manifest["files"] as string[]).filter((name) => !name.startsWith("!"));
   for (const name of [...files, "README.md", "LICENSE"])
-    cpSync(join(root, name), join(place, name), { recursive: true });
-  writeJson(join(place, "package.json"), manifest);
-  const packed = execFileSync("npm", ["pack", "--json", "--pack-destination", output, place], { encoding: "utf8" });
-  rmSync(place, { recursive: true });
+    cpSync(join(root, name), join(stagingDirectory, name), { recursive: true });
+  writeJson(join(stagingDirectory, "package.json"), manifest);
+  const packed = execFileSync("npm", ["pack", "--json", "--pack-destination", output, stagingDirectory], {
+    encoding: "utf8",
+  });
+  rmSync(stagingDirectory, { recursive: true });
   const [{ filename }] = JSON.parse(packed) as [{ filename: string }];
   return join(output, filename);
 }

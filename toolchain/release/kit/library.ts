@@ -8,25 +8,25 @@ import { join, posix, sep } from "node:path";
 import { build, type Plugin } from "esbuild";
 import { publishedManifest } from "./manifest.ts";
 import { copyToKit, entries, kit, kubernetesClient, libraries, root } from "./places.ts";
-import { finishTypes, placeOfTypes } from "./types.ts";
+import { finalizeTypes, resolveTypesSpecifier } from "./types.ts";
 
 /** Writes the JavaScript and declaration files of all libraries. */
 export async function buildLibraries(): Promise<void> {
   compile();
   for (const file of globSync("**/*.{js,d.ts}", { cwd: kit })) {
     const path = join(kit, file);
-    writeFileSync(path, withPlaces(file.split(sep).join("/"), readFileSync(path, "utf8")));
+    writeFileSync(path, rewriteSpecifiers(file.split(sep).join("/"), readFileSync(path, "utf8")));
   }
-  finishTypes(entries.map((name) => `${name}/index.d.ts`));
+  finalizeTypes(entries.map((name) => `${name}/index.d.ts`));
   writeFileSync(join(kit, "package.json"), '{ "type": "commonjs" }\n');
   // Editors use it to complete and validate stack files.
   copyToKit(["schema/generated/stack.schema.json"]);
   await bundleKubernetesClient();
-  requireDependencies();
+  checkDependencies();
 }
 
 /** Throws if a library imports a module that is not a dependency of the package. */
-function requireDependencies(): void {
+function checkDependencies(): void {
   const { dependencies, peerDependencies } = publishedManifest() as Record<string, object>;
   const known = ["node:", ...Object.keys({ ...dependencies, ...peerDependencies })];
   for (const file of globSync(
@@ -72,22 +72,22 @@ function compile(): void {
 }
 
 /** Rewrites module specifiers to their paths in the package. */
-function withPlaces(file: string, text: string): string {
+function rewriteSpecifiers(file: string, text: string): string {
   return text
     .replaceAll(/(["'])([^"'\s]+)\1/g, (all, quote: string, name: string) => {
-      const place = placeOf(file, name);
-      return place === name ? all : `${quote}${place}${quote}`;
+      const specifier = resolveSpecifier(file, name);
+      return specifier === name ? all : `${quote}${specifier}${quote}`;
     })
     .replaceAll("import.meta.dirname", "__dirname");
 }
 
-function placeOf(file: string, module: string): string {
+function resolveSpecifier(file: string, module: string): string {
   const to = (target: string) => posix.relative(posix.dirname(file), target).replace(/^(?!\.)/, "./");
   if (/^\.\.?\/.*\.ts$/.test(module)) return module.replace(/\.ts$/, ".js");
   if (module === kubernetesClient.name) return to(kubernetesClient.file);
   const [, library, path = "index"] = /^@quorumkit\/([a-z-]+)(?:\/internal\/(.+)\.ts)?$/.exec(module) ?? [];
   if (library !== undefined && library in libraries) return to(`${library}/${path}.js`);
-  return file.endsWith(".d.ts") ? placeOfTypes(file, module) : module;
+  return file.endsWith(".d.ts") ? resolveTypesSpecifier(file, module) : module;
 }
 
 /** The Kubernetes client is 15 MB, so only the small part that the kit uses is bundled. */
@@ -107,12 +107,12 @@ async function bundleKubernetesClient(): Promise<void> {
     target: "node18",
     logLevel: "warning",
     legalComments: "eof",
-    plugins: [leaveOutRequests],
+    plugins: [stubApiClients],
   });
 }
 
 /** The kit sends its own requests (requests.ts). Without the generated API classes, the client loads four times as fast. */
-const leaveOutRequests: Plugin = {
+const stubApiClients: Plugin = {
   name: "leave-out-requests",
   setup(builder) {
     const namespace = "left-out";

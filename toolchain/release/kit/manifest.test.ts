@@ -23,11 +23,11 @@ function read(folder: string): Manifest {
 const manifest = publishedManifest() as unknown as Manifest;
 
 test("the package depends on what its libraries import, at the tested versions", () => {
-  const asked: Ranges = { ...manifest.dependencies, ...manifest.peerDependencies };
+  const declared: Ranges = { ...manifest.dependencies, ...manifest.peerDependencies };
   for (const name of Object.keys(libraries)) {
     const { dependencies, peerDependencies } = read(name);
     const ranges: Ranges = { ...dependencies, ...peerDependencies };
-    for (const [module, range] of Object.entries(asked)) {
+    for (const [module, range] of Object.entries(declared)) {
       if (module in ranges) assert.equal(range, ranges[module], `${name}: ${module}`);
     }
   }

@@ -4,18 +4,18 @@ import { dirname, join } from "node:path";
 import { kit, libraries, root } from "./places.ts";
 
 /** npm warns about scripts in an installed package. */
-const ownFields = ["private", "workspaces", "scripts", "devDependencies", "allowScripts"];
+const repositoryOnlyFields = ["private", "workspaces", "scripts", "devDependencies", "allowScripts"];
 
 export function publishedManifest(): Record<string, unknown> {
   const manifest = JSON.parse(readFileSync(join(root, "package.json"), "utf8")) as Record<string, unknown>;
-  const published = Object.entries(manifest).filter(([field]) => !ownFields.includes(field));
+  const published = Object.entries(manifest).filter(([field]) => !repositoryOnlyFields.includes(field));
   const needed = Object.entries(manifest["dependencies"] as Record<string, string>);
-  const isFormerName = ([name]: [string, string]) => name.startsWith("@quorumkit/");
+  const isLegacyPackage = ([name]: [string, string]) => name.startsWith("@quorumkit/");
   return {
     ...Object.fromEntries(published),
-    dependencies: Object.fromEntries(needed.filter((dependency) => !isFormerName(dependency))),
+    dependencies: Object.fromEntries(needed.filter((dependency) => !isLegacyPackage(dependency))),
     // pnpm 10 cannot resolve folders inside a package, and installs nothing if such a dependency is required.
-    optionalDependencies: Object.fromEntries(needed.filter(isFormerName)),
+    optionalDependencies: Object.fromEntries(needed.filter(isLegacyPackage)),
   };
 }
 
@@ -23,7 +23,7 @@ export function publishedManifest(): Record<string, unknown> {
  * Writes packages with the former names that re-export `quorumkit`. They import it by name, because some package managers
  * copy them.
  */
-export function writeFormerNames(): void {
+export function writeLegacyPackages(): void {
   const { version, license } = publishedManifest();
   for (const [name, subpath] of Object.entries(libraries)) {
     const folder = join(kit, "names", name);

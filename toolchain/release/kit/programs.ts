@@ -2,7 +2,7 @@
 import { chmodSync } from "node:fs";
 import { join, posix } from "node:path";
 import { build, type Plugin } from "esbuild";
-import { keepPlaces, placesPreamble } from "../places-in-bundle.ts";
+import { preserveImportMeta, bundlePreamble } from "../places-in-bundle.ts";
 import { copyToKit, kit, kubernetesClient, root } from "./places.ts";
 
 /** Maps each entry point to the files that are copied unchanged with it. */
@@ -37,13 +37,13 @@ async function bundleProgram(source: string): Promise<void> {
     keepNames: true,
     logLevel: "warning",
     legalComments: "eof",
-    plugins: [keepPlaces(root), leaveOut(directory)],
-    banner: { js: placesPreamble(posix.relative(directory, ".")) },
+    plugins: [preserveImportMeta(root), markExternals(directory)],
+    banner: { js: bundlePreamble(posix.relative(directory, ".")) },
   });
 }
 
 /** Keeps the project's Pulumi SDK and the Kubernetes client external, and rejects imports of provider SDKs. */
-function leaveOut(directory: string): Plugin {
+function markExternals(directory: string): Plugin {
   return {
     name: "leave-out",
     setup(builder) {

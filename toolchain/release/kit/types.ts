@@ -9,7 +9,7 @@ import { kit, root } from "./places.ts";
 const grafana = "@grafana/grafana-foundation-sdk";
 
 /** The source of each module's declarations, and their path in the package. */
-const taken: Readonly<Record<string, { from: string; to: string }>> = {
+const vendoredTypes: Readonly<Record<string, { from: string; to: string }>> = {
   [`${grafana}/dashboard`]: { from: `${grafana}/dist/dashboard/index.d.ts`, to: "types/grafana/dashboard/index.d.ts" },
   [`${grafana}/cog`]: { from: `${grafana}/dist/cog/index.d.ts`, to: "types/grafana/cog/index.d.ts" },
   zod: { from: "zod/index.d.cts", to: "types/zod/index.d.cts" },
@@ -17,41 +17,42 @@ const taken: Readonly<Record<string, { from: string; to: string }>> = {
 };
 
 /** The messages of sixty locales, whose files do not compile with older settings. */
-const leftOut = /^export \* as locales .*\n/gm;
+const localesExport = /^export \* as locales .*\n/gm;
 
 const imports = /(from |import\()(["'])([^"']+)\2/g;
 
 /** Copies the vendored declarations into the package, and removes declaration files that no import reaches. */
-export function finishTypes(entries: readonly string[]): void {
-  for (const { from, to } of Object.values(taken)) takeTypes(join(root, "node_modules", from), join(kit, to));
+export function finalizeTypes(entries: readonly string[]): void {
+  for (const { from, to } of Object.values(vendoredTypes)) vendorTypes(join(root, "node_modules", from), join(kit, to));
   const used = new Set<string>();
-  for (const entry of entries) follow(join(kit, entry), used);
+  for (const entry of entries) markReachable(join(kit, entry), used);
   for (const file of globSync("**/*.d.{ts,cts}", { cwd: kit })) if (!used.has(join(kit, file))) rmSync(join(kit, file));
 }
 
 /** Returns the specifier that a declaration file must use for `module`. */
-export function placeOfTypes(file: string, module: string): string {
-  const place = taken[module]?.to;
-  if (place === undefined) return module;
-  return posix.relative(posix.dirname(file), place).replace(/\.d\.(c?)ts$/, ".$1js");
+export function resolveTypesSpecifier(file: string, module: string): string {
+  const vendoredPath = vendoredTypes[module]?.to;
+  if (vendoredPath === undefined) return module;
+  return posix.relative(posix.dirname(file), vendoredPath).replace(/\.d\.(c?)ts$/, ".$1js");
 }
 
-function takeTypes(from: string, to: string): void {
+function vendorTypes(from: string, to: string): void {
   if (existsSync(to)) return;
-  const text = readFileSync(from, "utf8").replace(leftOut, "");
+  const text = readFileSync(from, "utf8").replace(localesExport, "");
   mkdirSync(dirname(to), { recursive: true });
   writeFileSync(to, text);
-  for (const target of targetsOf(from, text)) takeTypes(target, join(dirname(to), relative(dirname(from), target)));
+  for (const target of listRelativeImports(from, text))
+    vendorTypes(target, join(dirname(to), relative(dirname(from), target)));
 }
 
-function follow(file: string, used: Set<string>): void {
+function markReachable(file: string, used: Set<string>): void {
   if (used.has(file)) return;
   used.add(file);
-  for (const target of targetsOf(file, readFileSync(file, "utf8"))) follow(target, used);
+  for (const target of listRelativeImports(file, readFileSync(file, "utf8"))) markReachable(target, used);
 }
 
 /** Lists the declaration files that a file imports by relative path. */
-function targetsOf(file: string, text: string): string[] {
+function listRelativeImports(file: string, text: string): string[] {
   const names = [...text.matchAll(imports)].map(([, , , name = ""]) => name).filter((name) => name.startsWith("."));
   return names.map((name) => {
     const target = join(dirname(file), name.replace(/\.(c?)js$/, ".d.$1ts"));

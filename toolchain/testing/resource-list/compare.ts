@@ -1,5 +1,5 @@
 /** Checks that components still have their recorded resources. Pure. */
-import type { Found } from "./look.ts";
+import type { ResourceIdentity } from "./look.ts";
 
 /** Resource identities by variant. */
 export type ResourceList = Readonly<Record<string, readonly string[]>>;
@@ -17,24 +17,24 @@ interface Comparison {
 /** Compares recorded and current resources. `component` is the name that every component was given. */
 export function compare(
   recorded: ResourceList,
-  found: Readonly<Record<string, readonly Found[]>>,
+  found: Readonly<Record<string, readonly ResourceIdentity[]>>,
   component: string,
 ): Comparison {
-  const isThere = (title: string, old: string) =>
+  const isPresent = (title: string, old: string) =>
     (found[title] ?? []).some(({ identity, before }) => identity === old || before.includes(old));
-  const freshIn = (title: string) =>
+  const addedIn = (title: string) =>
     (found[title] ?? []).map(({ identity }) => identity).filter((each) => !recorded[title]?.includes(each));
   const gone = Object.entries(recorded).flatMap(([title, known]) => {
-    const missing = known.filter((old) => !isThere(title, old));
+    const missing = known.filter((old) => !isPresent(title, old));
     // An alias on the parent also covers its children.
-    const parents = missing.map((old) => partsOf(old).types);
+    const parents = missing.map((old) => parseIdentity(old).types);
     return missing
-      .filter((old) => !parents.includes(partsOf(old).parents))
-      .map((old) => describe(title, old, successorOf(old, freshIn(title)), component));
+      .filter((old) => !parents.includes(parseIdentity(old).parents))
+      .map((old) => describeRemoval(title, old, findSuccessor(old, addedIn(title)), component));
   });
   const list = Object.keys(found).map((title) => {
-    const known = (recorded[title] ?? []).filter((old) => isThere(title, old));
-    return [title, [...known, ...freshIn(title)]] as const;
+    const known = (recorded[title] ?? []).filter((old) => isPresent(title, old));
+    return [title, [...known, ...addedIn(title)]] as const;
   });
   return { list: Object.fromEntries(list), gone };
 }
@@ -46,7 +46,7 @@ export function formatList(list: ResourceList): string {
     `# missing would be deleted there and made anew. New ones are added by the test, or by: ${writeCommand}`,
   ];
   const parts = Object.entries(list).map(([title, all]) => {
-    const lines = all.map((identity) => `  ${partsOf(identity).name} ${partsOf(identity).types}`);
+    const lines = all.map((identity) => `  ${parseIdentity(identity).name} ${parseIdentity(identity).types}`);
     return [title, ...lines.sort()].join("\n");
   });
   return `${[head.join("\n"), ...parts].join("\n\n")}\n`;
@@ -64,11 +64,11 @@ export function parseList(text: string): ResourceList {
   return list;
 }
 
-function describe(title: string, old: string, successor: string | undefined, component: string): string {
-  const { name, type, parents } = partsOf(old);
-  const next = successor === undefined ? undefined : partsOf(successor);
+function describeRemoval(title: string, old: string, successor: string | undefined, component: string): string {
+  const { name, type, parents } = parseIdentity(old);
+  const next = successor === undefined ? undefined : parseIdentity(successor);
   const alias = [
-    ...(next === undefined || next.name !== name ? [`name: ${templateOf(name, component)}`] : []),
+    ...(next === undefined || next.name !== name ? [`name: ${formatNameTemplate(name, component)}`] : []),
     ...(next !== undefined && next.type !== type ? [`type: "${type}"`] : []),
     ...(next !== undefined && next.parents !== parents
       ? [`parent: ${parents === "" ? "pulumi.rootStackResource" : `the ${parents}`}`]
@@ -82,20 +82,20 @@ function describe(title: string, old: string, successor: string | undefined, com
 }
 
 /** Finds the likely replacement: a new resource with the same name, or else with the same type. */
-function successorOf(old: string, fresh: readonly string[]): string | undefined {
-  const { name, type } = partsOf(old);
+function findSuccessor(old: string, added: readonly string[]): string | undefined {
+  const { name, type } = parseIdentity(old);
   return (
-    fresh.find((identity) => partsOf(identity).name === name) ??
-    fresh.find((identity) => partsOf(identity).type === type)
+    added.find((identity) => parseIdentity(identity).name === name) ??
+    added.find((identity) => parseIdentity(identity).type === type)
   );
 }
 
 /** Formats the name as source code. Resource names start with the component's name. */
-function templateOf(name: string, component: string): string {
+function formatNameTemplate(name: string, component: string): string {
   return name.startsWith(component) ? `\`\${name}${name.slice(component.length)}\`` : `"${name}"`;
 }
 
-function partsOf(identity: string): { name: string; type: string; types: string; parents: string } {
+function parseIdentity(identity: string): { name: string; type: string; types: string; parents: string } {
   const [types = "", name = ""] = identity.split("::");
   const all = types.split("$");
   return { name, types, type: all.at(-1) ?? "", parents: all.slice(0, -1).join("$") };

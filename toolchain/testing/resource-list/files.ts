@@ -2,7 +2,7 @@
 import { readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { formatList, parseList, type ResourceList } from "./compare.ts";
-import { lookAt, type Found } from "./look.ts";
+import { collectIdentities, type ResourceIdentity } from "./look.ts";
 import { variants } from "./variants.ts";
 
 const file = join(import.meta.dirname, "resources.txt");
@@ -15,9 +15,9 @@ export async function writeList(list: ResourceList): Promise<void> {
   await writeFile(file, formatList(list));
 }
 
-export async function lookAtAll(): Promise<Record<string, Found[]>> {
-  const found: Record<string, Found[]> = {};
+export async function collectAllVariants(): Promise<Record<string, ResourceIdentity[]>> {
+  const found: Record<string, ResourceIdentity[]> = {};
   // Sequential, because Pulumi's mocks are global to the process.
-  for (const [title, make] of Object.entries(variants)) found[title] = await lookAt(make);
+  for (const [title, create] of Object.entries(variants)) found[title] = await collectIdentities(create);
   return found;
 }

@@ -2,13 +2,13 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import * as pulumi from "@pulumi/pulumi";
 import { compare, formatList, parseList, writeCommand } from "./compare.ts";
-import { lookAt } from "./look.ts";
-import { lookAtAll, readList, writeList } from "./files.ts";
+import { collectIdentities } from "./look.ts";
+import { collectAllVariants, readList, writeList } from "./files.ts";
 import { componentName } from "./variants.ts";
 
 test("no component loses a resource that is in users' states", async () => {
   const recorded = await readList();
-  const { list, gone } = compare(recorded, await lookAtAll(), componentName);
+  const { list, gone } = compare(recorded, await collectAllVariants(), componentName);
   assert.deepEqual(gone, [], gone.join("\n"));
   if (formatList(list) === formatList(recorded)) return;
   // A commit that adds a resource must include the updated list.
@@ -33,8 +33,8 @@ class Component extends pulumi.ComponentResource {
 
 const recorded = { "A component": ["test:A::orders", "test:A$test:Node::orders-node"] };
 
-async function check(make: () => pulumi.Resource) {
-  return compare(recorded, { "A component": await lookAt(make) }, "orders");
+async function check(create: () => pulumi.Resource) {
+  return compare(recorded, { "A component": await collectIdentities(create) }, "orders");
 }
 
 test("accepts unchanged resources", async () => {
@@ -44,8 +44,9 @@ test("accepts unchanged resources", async () => {
 });
 
 test("rejects a changed name, type or parent, and suggests the missing alias", async () => {
-  const another = async (type: string, child: [string, string]) => (await check(() => new Component(type, child))).gone;
-  const [renamed, ...more] = await another("test:A", ["test:Node", "orders-member"]);
+  const listRemovals = async (type: string, child: [string, string]) =>
+    (await check(() => new Component(type, child))).gone;
+  const [renamed, ...more] = await listRemovals("test:A", ["test:Node", "orders-member"]);
   assert.deepEqual(more, []);
   assert.equal(
     renamed,
@@ -54,10 +55,10 @@ test("rejects a changed name, type or parent, and suggests the missing alias", a
       `If it has to go, say so in the notes of the release, and write the list anew: ${writeCommand}`,
   );
   assert.match(
-    (await another("test:A", ["test:Other", "orders-node"]))[0] ?? "",
+    (await listRemovals("test:A", ["test:Other", "orders-node"]))[0] ?? "",
     /aliases: \[\{ type: "test:Node" \}\]/,
   );
-  const [component, ...children] = await another("test:B", ["test:Node", "orders-node"]);
+  const [component, ...children] = await listRemovals("test:B", ["test:Node", "orders-node"]);
   assert.match(component ?? "", /aliases: \[\{ type: "test:A" \}\]/);
   assert.deepEqual(children, []);
 });

@@ -11,7 +11,7 @@ export const componentName = "orders";
 
 const args = { name: "orders", system: "coordinator" } satisfies ClusterArgs;
 const off = { enabled: false };
-const nothingAround = {
+const withoutAddons = {
   loadBalancer: off,
   observability: { prometheus: off, alertmanager: off, grafana: off, nodeExporter: off, nginxExporter: off },
 };
@@ -21,15 +21,16 @@ const ownCertificates = {
 const modelServers = { system: "ollamamax", modelServers: { placement: "beside" } } as const;
 const s3 = { backup: { enabled: true, storage: { type: "s3", bucket: "backups" } } } as const;
 
-const singleNode = (singleNode: NonNullable<ClusterArgs["target"]>["singleNode"] & object, more: object = {}) =>
-  new SingleNode(componentName, { ...args, ...more, target: { singleNode } });
-const local = (more: object) =>
-  new LocalCluster(componentName, { ...args, ...more, target: { kind: "local-cluster" } });
-const compose = (more: object) => new ComposeCluster(componentName, { ...args, ...more, target: { kind: "compose" } });
-const onKubernetes = (more: object, kubernetes: object = {}, found = false) =>
+const singleNode = (singleNode: NonNullable<ClusterArgs["target"]>["singleNode"] & object, overrides: object = {}) =>
+  new SingleNode(componentName, { ...args, ...overrides, target: { singleNode } });
+const local = (overrides: object) =>
+  new LocalCluster(componentName, { ...args, ...overrides, target: { kind: "local-cluster" } });
+const compose = (overrides: object) =>
+  new ComposeCluster(componentName, { ...args, ...overrides, target: { kind: "compose" } });
+const onKubernetes = (overrides: object, kubernetes: object = {}, found = false) =>
   new KubernetesCluster(componentName, {
     ...args,
-    ...more,
+    ...overrides,
     target: { kind: "kubernetes", kubernetes },
     discovered: { operator: found, certManager: found },
   });
@@ -42,13 +43,13 @@ export const variants: Readonly<Record<string, () => pulumi.ComponentResource>> 
   "LocalCluster, 1 member": () => local({ members: 1 }),
   "LocalCluster, 3 members": () => local({ members: 3, ...modelServers, backup: { enabled: true } }),
   "LocalCluster, 3 members with certificates of their own": () => local({ members: 3, ...ownCertificates }),
-  "ComposeCluster, 1 member with nothing around it": () => compose({ members: 1, ...nothingAround }),
+  "ComposeCluster, 1 member with nothing around it": () => compose({ members: 1, ...withoutAddons }),
   "ComposeCluster, everything": () => compose({ members: 3, ...modelServers, backup: { enabled: true } }),
   "ComposeCluster, 3 members with certificates of their own": () =>
-    compose({ members: 3, ...nothingAround, ...ownCertificates }),
-  "KubernetesCluster, 1 member with nothing around it": () => onKubernetes({ members: 1, ...nothingAround }),
+    compose({ members: 3, ...withoutAddons, ...ownCertificates }),
+  "KubernetesCluster, 1 member with nothing around it": () => onKubernetes({ members: 1, ...withoutAddons }),
   "KubernetesCluster, 1 member with backups": () =>
-    onKubernetes({ members: 1, ...nothingAround, backup: { enabled: true } }),
+    onKubernetes({ members: 1, ...withoutAddons, backup: { enabled: true } }),
   "KubernetesCluster, everything of its own": () =>
     onKubernetes(
       {

@@ -1,4 +1,4 @@
-import { linuxProcessor } from "../../releases.mjs";
+import { toLinuxGoArch } from "../../releases.mjs";
 
 /**
  * Ollama. A build from source runs on the CPU only; GPUs need an installation of the official release.
@@ -26,8 +26,8 @@ export const ollamaTool = {
   // The release is over a gigabyte, mostly GPU libraries, which are not kept.
   preferBuild: true,
   release: (version, platform, architecture) => {
-    const processor = linuxProcessor(platform, architecture);
-    const archive = platform === "darwin" ? "ollama-darwin.tgz" : processor && `ollama-linux-${processor}.tgz`;
+    const goArch = toLinuxGoArch(platform, architecture);
+    const archive = platform === "darwin" ? "ollama-darwin.tgz" : goArch && `ollama-linux-${goArch}.tgz`;
     if (archive === undefined) return undefined;
     const base = `https://github.com/ollama/ollama/releases/download/v${version}`;
     return { archive, url: `${base}/${archive}`, checksumsUrl: `${base}/sha256sum.txt` };
