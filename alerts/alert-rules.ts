@@ -16,7 +16,7 @@ import { requestAlerts } from "./rules/requests.ts";
 import { resourceAlerts } from "./rules/resources.ts";
 import { settingAlerts } from "./rules/settings.ts";
 import { storeAlerts } from "./rules/store.ts";
-import { monitoringAlerts } from "./rules/watching.ts";
+import { monitoringAlerts } from "./rules/monitoring.ts";
 import { mergeWorkloads, workloadAlerts } from "./workloads/index.ts";
 
 /** Base URL of the runbooks; `<AlertName>.md` is appended. */

@@ -16,7 +16,7 @@ import { settingCases } from "./cases/settings.ts";
 import { storeCases } from "./cases/store.ts";
 import { taskCases } from "../workloads/tasks/testing/cases.ts";
 import { vectorCases } from "../workloads/vectors/testing/cases.ts";
-import { monitoringCases } from "./cases/watching.ts";
+import { monitoringCases } from "./cases/monitoring.ts";
 import type { Sample } from "./sample.ts";
 
 const groups: { readonly [Group in AlertGroup]: CasesOf<Group> } = {
