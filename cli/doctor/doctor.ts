@@ -7,7 +7,7 @@ import { describePlan, openStack, readStack } from "../stack.ts";
 import { findProject, listStacks } from "@quorumkit/components/internal/plan/stack-file/project.ts";
 import { count, type CliContext } from "../options.ts";
 import { examine, type ExaminedStack } from "./examine.ts";
-import type { Finding } from "./judge.ts";
+import type { Finding } from "./checks.ts";
 
 export interface DoctorOptions {
   stack?: string;

@@ -17,7 +17,7 @@ import {
   checkNodeVersion,
   checkPorts,
   checkProgram,
-} from "./judge.ts";
+} from "./checks.ts";
 import {
   queryDocker,
   findCertificates,
@@ -29,8 +29,8 @@ import {
   probePorts,
   withInstalledTools,
   type DockerEngine,
-} from "./look.ts";
-import { getRequirements, type HostRequirements } from "./needs.ts";
+} from "./probes.ts";
+import { getRequirements, type HostRequirements } from "./requirements.ts";
 
 export interface ExaminedStack {
   /** The project directory. */

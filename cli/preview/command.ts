@@ -5,16 +5,16 @@ import type { Project } from "@quorumkit/components/internal/plan/stack-file/pro
 import type { CliContext } from "../options.ts";
 import { readStackAtCommit, type StackFile } from "./changed.ts";
 import { type Forge, openForge, writeSummary } from "./forge/index.ts";
-import { describeWithoutFile, type PreviewResult, previewStackFile } from "./look.ts";
+import { describeWithoutFile, type PreviewResult, previewStackFile } from "./preview-stack.ts";
 import { formatList } from "./clusters.ts";
 import { type Baseline, compareFiles } from "./plans.ts";
 import { sortByVerdict, type Preview, type StackPreview, type Verdict, verdicts, worstVerdict } from "./report.ts";
 import { type SelectedStacks, selectStacks, preparePreview, openProject, getScope, type Selection } from "./setup.ts";
-import { mapConcurrent } from "./side-by-side.ts";
+import { mapConcurrent } from "./map-concurrent.ts";
 import { abortedPreview, previewMarkdown } from "./text/markdown.ts";
 import { previewText } from "./text/plain.ts";
 import { maskPreview } from "./text/secrets.ts";
-import { headline } from "./text/words.ts";
+import { headline } from "./text/phrases.ts";
 
 export interface PreviewOptions extends Selection {
   policyPack?: readonly string[];

@@ -3,14 +3,14 @@ import { setTimeout as wait } from "node:timers/promises";
 import type { CliContext } from "../options.ts";
 import type { PreviewOptions } from "./command.ts";
 import { type Forge, openForge } from "./forge/index.ts";
-import { detectDrift } from "./look.ts";
+import { detectDrift } from "./preview-stack.ts";
 import type { Drift, StackDrift } from "./report.ts";
 import { selectStacks, preparePreview, openProject, getScope } from "./setup.ts";
-import { mapConcurrent } from "./side-by-side.ts";
+import { mapConcurrent } from "./map-concurrent.ts";
 import { driftMarkdown } from "./text/markdown.ts";
 import { driftText } from "./text/plain.ts";
 import { maskDrift } from "./text/secrets.ts";
-import { driftHeadline } from "./text/words.ts";
+import { driftHeadline } from "./text/phrases.ts";
 
 const statusOrder: readonly StackDrift["answer"][] = ["differs", "unseen", "same"];
 

@@ -22,7 +22,7 @@ import {
 import type { StackFileProblem } from "@quorumkit/components/internal/plan/stack-file/shared-spec.ts";
 import { readStack, type StackSource, type TargetPlan } from "../stack.ts";
 import { type ClusterEvaluation, evaluateClusters, formatList, type NodeChange, type NodeOption } from "./clusters.ts";
-import { compareNamed } from "./engine/watched.ts";
+import { compareNamed } from "./engine/monitoring-changes.ts";
 import { minimalPreview, unknownFindings, type Finding, type StackPreview, summarize } from "./report.ts";
 import { describeChange } from "./values.ts";
 

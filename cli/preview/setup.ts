@@ -7,7 +7,7 @@ import type { Need } from "@quorumkit/toolchain/installer/provide.mjs";
 import { loadScript } from "../toolchain.ts";
 import { findDeletedReferences, type Git, openGit, type StackFile, findAffectedStacks } from "./changed.ts";
 import { queryPulumi, type Pulumi, quietEnvironment } from "./engine/pulumi.ts";
-import { describeDeleted, type PreviewContext, readStackFiles } from "./look.ts";
+import { describeDeleted, type PreviewContext, readStackFiles } from "./preview-stack.ts";
 import type { StackPreview } from "./report.ts";
 
 /** Finds the project that contains a directory. */

@@ -5,8 +5,8 @@ import { typeToKind } from "@quorumkit/toolchain/installer/stored-data.mjs";
 import { formatList } from "../clusters.ts";
 import type { Difference } from "../report.ts";
 import { onChangeProperty } from "@quorumkit/components/internal/provider/node/on-change.ts";
-import { getChangedOptions } from "./clusters-of.ts";
-import { collectNotes } from "./judge.ts";
+import { getChangedOptions } from "./cluster-changes.ts";
+import { collectNotes } from "./planned-changes.ts";
 import { isCustomResource, type Step, toSteps } from "./steps.ts";
 
 /** Whether the last update came from an ancestor of the current commit, or from a different commit. */

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { evaluateEvents } from "./judge.ts";
+import { evaluateEvents } from "./planned-changes.ts";
 import { step } from "./testing/events.ts";
 
 test("a rule covers the deletion of every resource in the kit's clusters", () => {

@@ -4,7 +4,7 @@ import { ForgeApiError } from "./api.ts";
 import type { Forge, Platform, State, ForgeContext, WriteResult } from "./forge.ts";
 import { openGithub } from "./github.ts";
 import { openGitlab } from "./gitlab.ts";
-import { upsertEntry, superseded } from "./keep.ts";
+import { upsertEntry, superseded } from "./upsert.ts";
 import { publishStatus } from "./statuses.ts";
 
 export type { Forge, ForgeContext } from "./forge.ts";

@@ -25,7 +25,7 @@ import {
   listNames,
   formatVerdict,
   sourceOfTruthLabels,
-} from "./words.ts";
+} from "./phrases.ts";
 
 /** Maximum displayed lengths of names, values, sentences and Pulumi output. */
 const maxLengths = { name: 60, value: 80, sentence: 1000, block: 4000 };

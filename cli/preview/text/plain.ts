@@ -19,7 +19,7 @@ import {
   type TextFormatter,
   formatVerdict,
   sourceOfTruthLabels,
-} from "./words.ts";
+} from "./phrases.ts";
 
 type Colour = Parameters<Style>[0];
 

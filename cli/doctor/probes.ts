@@ -12,8 +12,8 @@ import { tryToBind } from "@quorumkit/components/internal/provider/core/ports.ts
 import { type ExistingContainer, stackLabel } from "@quorumkit/components/internal/provider/docker/engine.ts";
 import { findListener } from "@quorumkit/components/internal/provider/docker/port-problem.ts";
 import { loadScript } from "../toolchain.ts";
-import type { Capacity, Certificate, PulumiLogin, ProbedPort } from "./judge.ts";
-import type { RequiredPort } from "./needs.ts";
+import type { Capacity, Certificate, PulumiLogin, ProbedPort } from "./checks.ts";
+import type { RequiredPort } from "./requirements.ts";
 
 /** Appends the tools installed by `quorumkit tools` or `start` to the environment's PATH. */
 export async function withInstalledTools(env: NodeJS.ProcessEnv): Promise<NodeJS.ProcessEnv> {

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { readStack } from "../stack.ts";
-import { getRequirements } from "./needs.ts";
+import { getRequirements } from "./requirements.ts";
 
 async function needs(options: string, system = "coordinator") {
   const { plan } = await readStack(

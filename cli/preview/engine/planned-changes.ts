@@ -7,10 +7,10 @@ import { unknownValue } from "@quorumkit/components/internal/provider/core/value
 import { parseUrn, type StateResource } from "@quorumkit/toolchain/installer/deletion.mjs";
 import { evaluateClusters, formatList } from "../clusters.ts";
 import { unknownFindings, type Finding, type OptionChange, type StackPreview, summarize } from "../report.ts";
-import { findClusters, containerType } from "./clusters-of.ts";
+import { findClusters, containerType } from "./cluster-changes.ts";
 import { evaluateEffects } from "./effects.ts";
 import { countResources, describeStep, isKitResource, isCustomResource, type Step, toSteps } from "./steps.ts";
-import { findMonitoringChanges } from "./watched.ts";
+import { findMonitoringChanges } from "./monitoring-changes.ts";
 
 /** The result for a stack whose event log is complete. */
 export type PlannedChanges = Omit<StackPreview, "stack" | "basis">;

@@ -7,7 +7,7 @@ import { describePlan, readStack, type TargetPlan, loadStackSource } from "../st
 import type { Git, StackFile } from "./changed.ts";
 import { type LastUpdate, findDifferences } from "./engine/drift.ts";
 import { explainFailure, ranWithoutKubernetes } from "./engine/explain.ts";
-import { evaluateEvents } from "./engine/judge.ts";
+import { evaluateEvents } from "./engine/planned-changes.ts";
 import { queryPulumi, type EngineRun, previewStack, type Pulumi } from "./engine/pulumi.ts";
 import { findLocks, readState } from "./engine/state.ts";
 import { type Baseline, compareFiles, describeErrors } from "./plans.ts";

@@ -1,6 +1,6 @@
 /** Evaluates what the probes found on a host. Pure: all gathered data is passed in. */
 import { count } from "../options.ts";
-import type { RequiredPort } from "./needs.ts";
+import type { RequiredPort } from "./requirements.ts";
 
 /** The result of one check. */
 export interface Finding {

@@ -4,7 +4,7 @@ import type { EngineEvent } from "@pulumi/pulumi/automation/index.js";
 import { rejectionNotePrefix } from "../../../components/provider/core/handler.ts";
 import { unknownValue } from "../../../components/provider/core/values.ts";
 import type { Verdict } from "../report.ts";
-import { evaluateEvents } from "./judge.ts";
+import { evaluateEvents } from "./planned-changes.ts";
 import { diagnostic, secret, step, buildUrn } from "./testing/events.ts";
 
 const cluster = "quorumkit:local-cluster:LocalCluster";

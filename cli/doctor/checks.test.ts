@@ -9,7 +9,7 @@ import {
   checkNodeVersion,
   checkPorts,
   checkProgram,
-} from "./judge.ts";
+} from "./checks.ts";
 
 const gibibyte = 1024 ** 3;
 

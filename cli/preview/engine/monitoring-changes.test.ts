@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { stringify } from "yaml";
-import { findMonitoringChanges } from "./watched.ts";
+import { findMonitoringChanges } from "./monitoring-changes.ts";
 
 const rules = (...names: string[]) => ({ groups: [{ rules: names.map((alert) => ({ alert, expr: "up == 0" })) }] });
 const nothing = { added: [], changed: [], removed: [] };
