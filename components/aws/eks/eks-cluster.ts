@@ -7,7 +7,7 @@ import { createInstanceCheck } from "../../resources/host/resource-class.ts";
 import { requireComponentArgs } from "../args.ts";
 import { createChild, afterCreated } from "../children.ts";
 import { tags } from "../tags.ts";
-import { createClusterResources } from "./inside.ts";
+import { createClusterResources } from "./cluster-resources.ts";
 import { createNetwork } from "./network.ts";
 import { createRole } from "./roles.ts";
 import { childNames, type EksClusterArgs, model } from "./spec.ts";
