@@ -6,7 +6,7 @@ import * as pulumi from "@pulumi/pulumi";
 import { clusterSpecSchema, findDetails, schemaAt, typeOf } from "@quorumkit/schema";
 import { findOutputs } from "../plan/args/problems.ts";
 import { mapLeaves } from "../plan/args/leaves.ts";
-import { containsFragment, toFragments } from "../plan/args/traces.ts";
+import { containsFragment, toFragments } from "../plan/args/secret-fragments.ts";
 import type { AccessOutputs } from "./access.ts";
 
 /** A cluster. Its outputs and its children's inputs are secret if they contain a fragment of such a secret. */

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { containsFragment, toFragments } from "./traces.ts";
+import { containsFragment, toFragments } from "./secret-fragments.ts";
 
 test("detects a string regardless of quoting, escaping or case", () => {
   const contains = (secret: string, value: unknown) => containsFragment(value, toFragments(secret));
