@@ -5,7 +5,7 @@ import * as pulumi from "@pulumi/pulumi";
 import { type ClusterSpec, layer, listChanges, nodeConfigSchema, readClusterArgs } from "@quorumkit/schema";
 import { recordResources } from "../test/engine/mocks.ts";
 import { ComposeCluster, KubernetesCluster, LocalCluster, planCluster, SingleNode } from "./index.ts";
-import { rejectMigrations } from "./provider/node/decide.ts";
+import { rejectMigrations } from "./provider/node/reconcile-plan.ts";
 import { stateDirectory } from "./resources/state-directory.ts";
 import { planKubernetes } from "./targets/kubernetes/plan.ts";
 

@@ -10,7 +10,7 @@ import { fileNames } from "@quorumkit/components/internal/plan/clustered.ts";
 import { runDocker } from "@quorumkit/components/internal/provider/container/docker.ts";
 import { tryToBind } from "@quorumkit/components/internal/provider/core/ports.ts";
 import { type ExistingContainer, stackLabel } from "@quorumkit/components/internal/provider/docker/engine.ts";
-import { findListener } from "@quorumkit/components/internal/provider/docker/port-problem.ts";
+import { findListener } from "@quorumkit/components/internal/provider/docker/port-check.ts";
 import { loadScript } from "../toolchain.ts";
 import type { Capacity, Certificate, PulumiLogin, ProbedPort } from "./checks.ts";
 import type { RequiredPort } from "./requirements.ts";

@@ -11,7 +11,7 @@ import {
 } from "@quorumkit/schema";
 import { formatPath } from "@quorumkit/schema/internal/kit/naming.ts";
 import type { PlannedNode } from "@quorumkit/components/internal/plan/plan.ts";
-import { describeChangeEffect, rejectMigrations } from "@quorumkit/components/internal/provider/node/decide.ts";
+import { describeChangeEffect, rejectMigrations } from "@quorumkit/components/internal/provider/node/reconcile-plan.ts";
 import {
   clusterKey,
   isEncrypted,

@@ -2,7 +2,7 @@
  * Entry point of the `quorumkit` provider plugin: nodes as local processes, containers or systemd units, and their shared
  * resources.
  */
-import { toStateOnlyHandlers, stateOnlyVariable } from "./core/by-state.ts";
+import { toStateOnlyHandlers, stateOnlyVariable } from "./core/state-only.ts";
 import { serve } from "./core/server.ts";
 import { handlers } from "./registry.ts";
 

@@ -1,6 +1,6 @@
 /** Creates certificates for a load balancer, and checks which it serves. */
 import { connect } from "node:tls";
-import { issueCertificate, createCa } from "../../components/provider/security/authority.ts";
+import { issueCertificate, createCa } from "../../components/provider/security/ca.ts";
 
 const day = 86_400_000;
 

@@ -4,7 +4,7 @@ import { createServer } from "node:http";
 import { once } from "node:events";
 import { type AddressInfo } from "node:net";
 import { test } from "node:test";
-import { issueCertificate } from "../../components/provider/security/authority.ts";
+import { issueCertificate } from "../../components/provider/security/ca.ts";
 import type { RunningProgram } from "../support/prometheus.ts";
 import { RunbookRunner } from "./place.ts";
 

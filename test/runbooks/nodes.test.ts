@@ -3,7 +3,7 @@ import { cp, mkdir, readFile, rename, rm, statfs, writeFile } from "node:fs/prom
 import { dirname, join } from "node:path";
 import { test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
-import { issueCertificate } from "../../components/provider/security/authority.ts";
+import { issueCertificate } from "../../components/provider/security/ca.ts";
 import { stepClock, type Undo } from "../faults/clock-step.ts";
 import { mountDisk, unmountDisk } from "../support/disk.ts";
 import { until } from "../support/until.ts";

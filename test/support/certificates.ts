@@ -1,7 +1,7 @@
 /** Certificates for a test cluster: its own CA, and one certificate per node. */
 import { mkdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { issueCertificate, createCa, type KeyedCertificate } from "../../components/provider/security/authority.ts";
+import { issueCertificate, createCa, type KeyedCertificate } from "../../components/provider/security/ca.ts";
 
 const day = 86_400_000;
 

@@ -4,7 +4,7 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { EngineEvent } from "@pulumi/pulumi/automation/index.js";
-import { stateOnlyVariable } from "@quorumkit/components/internal/provider/core/by-state.ts";
+import { stateOnlyVariable } from "@quorumkit/components/internal/provider/core/state-only.ts";
 import { capture } from "@quorumkit/toolchain/installer/scripts.ts";
 import { parseJson } from "@quorumkit/schema/internal/kit/json.ts";
 

@@ -20,8 +20,8 @@ import {
   getRecordedToken,
   createSignedSender,
 } from "./node-api.ts";
-import { rejectClusterRename } from "./other-name.ts";
-import { describeRolloutAction, describeRollout, planRollout, prepareRollout, type RolloutRequest } from "./rolling.ts";
+import { rejectClusterRename } from "./cluster-rename.ts";
+import { describeRolloutAction, describeRollout, planRollout, prepareRollout, type RolloutRequest } from "./rollout.ts";
 
 /** The node API with leadership transfer. Tests replace it. */
 export interface LeaderApi extends NodeApi {

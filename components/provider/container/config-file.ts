@@ -6,7 +6,7 @@ import { configChecksum, listChanges, nodeConfigSchema, strongestApply, type Cha
 import { z } from "zod";
 import { backupPasswordFile } from "../../plan/backups.ts";
 import { configDirectory } from "../../resources/containers.ts";
-import { migrationHint } from "../cluster/other-name.ts";
+import { migrationHint } from "../cluster/cluster-rename.ts";
 import type { CheckFailure, Context, DiffResult, Handler, PreviewHandler, Properties } from "../core/handler.ts";
 import { readIfExists } from "../core/files.ts";
 import { absolutePathInput, accountInput, createHandlerBase } from "../core/inputs.ts";
@@ -23,7 +23,7 @@ import {
   getRecordedFileNames,
   writeFiles,
 } from "../node/config-file.ts";
-import { describeChange } from "../node/decide.ts";
+import { describeChange } from "../node/reconcile-plan.ts";
 import { completeOnChange, listOnChange, withOnChange } from "../node/on-change.ts";
 import { fetchReadiness, reloadAndWait } from "../node/ready.ts";
 import { copiesInput, removeCopies, findChangedFiles, hadPreviousCopy, writeCopies } from "./copies.ts";

@@ -11,7 +11,7 @@ import { temporaryFolder } from "../../../test/support/temporary.ts";
 import type { Context, Properties } from "../core/handler.ts";
 import { dockerHost } from "./docker-host.ts";
 import { parseContainers, type Engine, type ExistingContainer } from "./engine.ts";
-import { listeningSockets } from "./port-problem.ts";
+import { listeningSockets } from "./port-check.ts";
 
 interface FakeEngine {
   trouble: string | undefined;

@@ -11,7 +11,7 @@ import { checkInputs, pickPreviousInputs, createHandlerBase } from "../core/inpu
 import { type Engine, type ExistingContainer, stackLabel } from "./engine.ts";
 import { getComponentUrn, describeMovedComponent, findCreatorComponent } from "./moved-component.ts";
 import { rejectMigrations } from "./migrations.ts";
-import { portsConflict, findPortProblem, type RequestedPort } from "./port-problem.ts";
+import { portsConflict, findPortProblem, type RequestedPort } from "./port-check.ts";
 import { findOutdatedPlugin, findEndpointMismatch, isSameEndpoint, defaultEndpoint } from "./provider-endpoint.ts";
 
 /** The suffix of a preview line about an image that will only be pulled during the update. */

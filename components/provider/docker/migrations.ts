@@ -4,7 +4,7 @@
  */
 import { BlockList, isIPv6 } from "node:net";
 import { dockerName } from "../../plan/docker-host.ts";
-import { migrationHint } from "../cluster/other-name.ts";
+import { migrationHint } from "../cluster/cluster-rename.ts";
 import type { CheckFailure } from "../core/handler.ts";
 import type { Engine, ExistingContainer } from "./engine.ts";
 import { isSameEndpoint } from "./provider-endpoint.ts";

@@ -14,10 +14,10 @@ import {
   requireSafeRollout,
   type RolloutRequest,
   warnIfRepair,
-} from "../cluster/rolling.ts";
+} from "../cluster/rollout.ts";
 import { type ClusterNode, type ConnectNodes, type NodeApi, getRecordedToken } from "../cluster/node-api.ts";
 import { planMemberRemovals, prepareRemovals, removeMembers } from "../cluster/remove-members.ts";
-import { migrationHint, rejectClusterRename } from "../cluster/other-name.ts";
+import { migrationHint, rejectClusterRename } from "../cluster/cluster-rename.ts";
 import {
   type CheckFailure,
   type Context,
@@ -31,14 +31,14 @@ import { unknownValue } from "../core/values.ts";
 import { completeOnChange, listOnChange, withOnChange } from "../node/on-change.ts";
 import { checkInputs, durationInput, createHandlerBase } from "../core/inputs.ts";
 import { poll } from "../core/requests.ts";
-import { rejectMigrations } from "../node/decide.ts";
+import { rejectMigrations } from "../node/reconcile-plan.ts";
 import { configInputs, getRecordedConfig } from "../node/inputs.ts";
-import { remoteMembersInput, findQuorumBlocker } from "./across-regions.ts";
+import { remoteMembersInput, findQuorumBlocker } from "./cross-region.ts";
 import { connectionInput, type ConnectKubernetes, type KubernetesClient } from "./connection.ts";
 import { memberInput, type Member, type WithNodes } from "./members.ts";
 import { type Pod, readPod, readStatefulSet } from "./objects.ts";
 import { deleteOldFiles } from "./old-files.ts";
-import { orderLeaderLast } from "./replace.ts";
+import { orderLeaderLast } from "./replacement-order.ts";
 
 const inputSchema = z.object({
   connection: connectionInput,

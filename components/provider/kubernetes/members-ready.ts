@@ -9,14 +9,14 @@ import { z } from "zod";
 import type { NodeApi } from "../cluster/node-api.ts";
 import type { Context, DiffResult, Handler, Properties } from "../core/handler.ts";
 import { checkInputs, durationInput, createHandlerBase } from "../core/inputs.ts";
-import { remoteMembersInput } from "./across-regions.ts";
+import { remoteMembersInput } from "./cross-region.ts";
 import { connectionInput, type ConnectKubernetes, type KubernetesClient } from "./connection.ts";
 import { memberInput, type WithNodes } from "./members.ts";
 import { corePath } from "./objects.ts";
 import { deleteOldFiles } from "./old-files.ts";
 import { KubernetesError } from "./requests.ts";
 import { describeVolumes, expandVolumes, volumeInput, checkVolumes } from "./volumes.ts";
-import { ForeignClusterError, MembersMonitor, type MembersReport, type MonitorTimings } from "./watch.ts";
+import { ForeignClusterError, MembersMonitor, type MembersReport, type MonitorTimings } from "./members-monitor.ts";
 
 const inputSchema = z.object({
   connection: connectionInput,

@@ -4,7 +4,7 @@ import { z } from "zod";
 import { joinSecrets } from "../../plan/secrets.ts";
 import type { CheckFailure, Properties } from "../core/handler.ts";
 import { checkInputs } from "../core/inputs.ts";
-import { rejectMigrations } from "./decide.ts";
+import { rejectMigrations } from "./reconcile-plan.ts";
 
 const wireMap = z.record(z.string(), z.unknown());
 

@@ -1,7 +1,7 @@
 /** Exposes the effect of changed options as a resource property, so that it appears in every preview format. */
 import { type Change, listChanges, nodeConfigSchema, strongestApply } from "@quorumkit/schema";
 import type { Context, Handler, Properties, PropertyChange } from "../core/handler.ts";
-import { describeChangeEffect } from "./decide.ts";
+import { describeChangeEffect } from "./reconcile-plan.ts";
 import { getNodeConfig, hasConfig, getRecordedConfig } from "./inputs.ts";
 
 /** The property exists only in the update that changes something, and is removed in the next. */

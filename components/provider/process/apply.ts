@@ -4,7 +4,7 @@ import { parseDuration, type NodeConfig } from "@quorumkit/schema";
 import { apiAddress } from "../../plan/endpoints.ts";
 import { writeFileAtomically } from "../core/files.ts";
 import { formatConfigFile, writeFiles } from "../node/config-file.ts";
-import type { ReconcileStep } from "../node/decide.ts";
+import type { ReconcileStep } from "../node/reconcile-plan.ts";
 import { fetchReadiness, reloadAndWait } from "../node/ready.ts";
 import { getProcessFiles, type NodeProcessInputs } from "./inputs.ts";
 import { type ProcessIdentity, type ProcessObservation, signalProcess } from "./process-table.ts";

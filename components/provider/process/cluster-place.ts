@@ -7,7 +7,7 @@ import { dirname, join } from "node:path";
 import { mapAt, readLocated } from "@quorumkit/schema";
 import { z } from "zod";
 import { formatNodeId } from "../../plan/plan.ts";
-import { rejectClusterRename } from "../cluster/other-name.ts";
+import { rejectClusterRename } from "../cluster/cluster-rename.ts";
 import type { CheckFailure, Handler, Properties } from "../core/handler.ts";
 import { Claims } from "../core/ownership.ts";
 import { readIfExists, writeFileAtomically } from "../core/files.ts";

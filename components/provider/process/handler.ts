@@ -11,7 +11,7 @@ import { createHandlerBase } from "../core/inputs.ts";
 import { findPortProblems } from "../core/ports.ts";
 import { checkNode, getNodeConfig, getRecordedConfig } from "../node/inputs.ts";
 import { toConfigParts, getRecordedFileNames, writeFiles } from "../node/config-file.ts";
-import { planReconcile, describeReconcilePlan, getOutdatedOutput } from "../node/decide.ts";
+import { planReconcile, describeReconcilePlan, getOutdatedOutput } from "../node/reconcile-plan.ts";
 import { completeNodeInputs, listOnChange, withRuntimeDiff } from "../node/on-change.ts";
 import { applySteps } from "./apply.ts";
 import {

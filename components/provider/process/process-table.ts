@@ -8,7 +8,7 @@ import type { NodeConfig } from "@quorumkit/schema";
 import { apiAddress } from "../../plan/endpoints.ts";
 import { readIfExists } from "../core/files.ts";
 import { compareFiles, parseConfig } from "../node/config-file.ts";
-import type { ObservedNode } from "../node/decide.ts";
+import type { ObservedNode } from "../node/reconcile-plan.ts";
 import { fetchReadiness, type ReadyResponse } from "../node/ready.ts";
 
 /** Identifies a process even if its pid is reused. */

@@ -8,7 +8,7 @@ import { deriveCaKey } from "../../plan/regions/keys.ts";
 import { unknownValue } from "../core/values.ts";
 import type { Context, Properties } from "../core/handler.ts";
 import { clusterCertificates } from "./cluster-certificates.ts";
-import type { KeyedCertificate } from "./authority.ts";
+import type { KeyedCertificate } from "./ca.ts";
 
 const day = 86_400_000;
 const start = Date.now();

@@ -6,7 +6,7 @@ import { unknownValue } from "../core/values.ts";
 import type { DiffResult, Handler, Properties, PropertyChange } from "../core/handler.ts";
 import { durationInput, createHandlerBase, readInputs } from "../core/inputs.ts";
 import { generationInput, isNextGeneration } from "./random-token.ts";
-import type { KeyedCertificate } from "./authority.ts";
+import type { KeyedCertificate } from "./ca.ts";
 
 const day = 86_400_000;
 
@@ -200,7 +200,7 @@ function without<Value>(map: Readonly<Record<string, Value>>, keys: readonly str
 
 /** Loaded lazily: the library takes 0.1 s to load, which runs that issue nothing should not pay. */
 function loadCaModule() {
-  return import("./authority.ts");
+  return import("./ca.ts");
 }
 
 /** Returns a certificate's expiry in milliseconds since the epoch. */

@@ -8,7 +8,7 @@ import { poll } from "../core/requests.ts";
 import { checkNode, getNodeConfig, hasConfig, getRecordedConfig, rejectUnsafeAdoption } from "../node/inputs.ts";
 import { formatConfigFile, parseConfig, toConfigParts } from "../node/config-file.ts";
 import { completeNodeInputs, listOnChange, withRuntimeDiff } from "../node/on-change.ts";
-import { planReconcile, describeReconcilePlan, type ObservedNode, getOutdatedOutput } from "../node/decide.ts";
+import { planReconcile, describeReconcilePlan, type ObservedNode, getOutdatedOutput } from "../node/reconcile-plan.ts";
 import { type ReadyResponse, reloadAndWait } from "../node/ready.ts";
 import { locateRuntime } from "../process/programs.ts";
 import { createBundle, type Bundle } from "./bundle.ts";

@@ -4,7 +4,7 @@ import { createServer, type AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { TestContext } from "node:test";
-import { issueCertificate, createCa, type KeyedCertificate } from "../../../components/provider/security/authority.ts";
+import { issueCertificate, createCa, type KeyedCertificate } from "../../../components/provider/security/ca.ts";
 import { testConfig, recordingLog } from "../../node/testing/in-process-node.ts";
 import { startManagedEtcd, type ManagedEtcdOptions } from "../managed-etcd.ts";
 import { planEtcd, type EtcdPlan, type EtcdStart } from "../plan.ts";

@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import { connect } from "node:tls";
-import { issueCertificate, createCa, type KeyedCertificate } from "../../../components/provider/security/authority.ts";
+import { issueCertificate, createCa, type KeyedCertificate } from "../../../components/provider/security/ca.ts";
 import { RunningCluster } from "../../../test/support/running-cluster.ts";
 import { until } from "../../cluster/testing/etcd-members.ts";
 

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { locateRuntime } from "../process/programs.ts";
 import { nodeProcess } from "../process/handler.ts";
 import { nodeProcessInputs } from "../process/inputs.ts";
-import { toStateOnlyHandlers } from "./by-state.ts";
+import { toStateOnlyHandlers } from "./state-only.ts";
 import type { Context, Properties } from "./handler.ts";
 
 const context: Context = {

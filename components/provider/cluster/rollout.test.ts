@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
 import { quorumSize } from "../../plan/clustered.ts";
-import { describeRollout, chooseRolloutAction, type RolloutMember } from "./rolling.ts";
+import { describeRollout, chooseRolloutAction, type RolloutMember } from "./rollout.ts";
 
 /** One member per letter: `r` restarts, `-` does not; `R` and `_` are the unready forms; `x` is leaving. */
 function members(text: string): RolloutMember[] {

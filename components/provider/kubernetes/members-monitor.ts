@@ -11,7 +11,7 @@ import {
   type MemberStatus,
 } from "../cluster/formation.ts";
 import type { ClusterNode, NodeApi } from "../cluster/node-api.ts";
-import { describeWaiting, type RemoteMembers, findQuorumBlocker, isWaitingForMembers } from "./across-regions.ts";
+import { describeWaiting, type RemoteMembers, findQuorumBlocker, isWaitingForMembers } from "./cross-region.ts";
 import type { KubernetesClient } from "./connection.ts";
 import {
   corePath,
@@ -33,8 +33,8 @@ import {
   diagnosePod,
   type PodProblem,
   type DesiredPod,
-} from "./pod-trouble.ts";
-import { selectPodsToReplace } from "./replace.ts";
+} from "./pod-diagnosis.ts";
+import { selectPodsToReplace } from "./replacement-order.ts";
 
 interface MonitorOptions {
   kubernetes: KubernetesClient;

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { readPod, type Pod } from "./objects.ts";
-import { extractErrorLines, countRestarts, diagnosePod } from "./pod-trouble.ts";
+import { extractErrorLines, countRestarts, diagnosePod } from "./pod-diagnosis.ts";
 import { FakeKubernetes, podObject, type PodOptions } from "./testing/fake-kubernetes.ts";
 
 const desired = { revision: "r1", rolls: "a" };

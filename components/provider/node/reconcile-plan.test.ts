@@ -1,7 +1,13 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { configChecksum, type NodeConfig, readNodeConfig } from "@quorumkit/schema";
-import { planReconcile, describeChange, describeReconcilePlan, type ObservedNode, rejectMigrations } from "./decide.ts";
+import {
+  planReconcile,
+  describeChange,
+  describeReconcilePlan,
+  type ObservedNode,
+  rejectMigrations,
+} from "./reconcile-plan.ts";
 
 function createConfig(wire: Record<string, unknown> = {}): NodeConfig {
   const { value, errors } = readNodeConfig({ system: "coordinator", node: { id: "a" }, ...wire });

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
 import { quorumSize } from "../../plan/clustered.ts";
-import { type MemberPod, selectPodsToReplace } from "./replace.ts";
+import { type MemberPod, selectPodsToReplace } from "./replacement-order.ts";
 
 /**
  * One pod per letter, as outdated or up to date: `o` and `-` are ready, `O` and `_` are failing, `a` and `.` are starting,
