@@ -10,7 +10,7 @@ import { confinement, dockerSettings } from "../containers.ts";
 import type { ServiceFiles } from "../host/docker.ts";
 import { getCopiedFiles, hostDirectory, hostMounts } from "./files.ts";
 import { getDockerName, getImageId } from "./host.ts";
-import type { ClusterContext, DockerChildName } from "./job.ts";
+import type { ClusterContext, DockerChildName } from "./context.ts";
 
 /** Returns the hardening args for every container of the kit. See {@link confinement}. */
 export function hardening(user: PlannedService["user"], temporary: PlannedService["temporary"]) {

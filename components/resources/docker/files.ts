@@ -8,7 +8,7 @@ import { override } from "../children.ts";
 import { getCopiesDirectory } from "../containers.ts";
 import { ServiceFiles, type ServiceFilesArgs } from "../host/docker.ts";
 import { getDockerName, isCopied } from "./host.ts";
-import type { ClusterContext, ProvidedContents, ServiceShape } from "./job.ts";
+import type { ClusterContext, ProvidedContents, ServiceShape } from "./context.ts";
 
 /** Returns the host directory that is mounted into a service at `path`. */
 export function hostDirectory({ place }: Pick<ClusterContext, "place">, service: string, path: string) {

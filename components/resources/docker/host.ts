@@ -6,7 +6,7 @@ import type { PlannedService, ServicePlan } from "../../plan/service.ts";
 import { override, type Parent } from "../children.ts";
 import type { PlacementOutputs } from "../host/cluster.ts";
 import { DockerHost, type DockerHostArgs } from "../host/docker.ts";
-import type { DockerChildName, Host } from "./job.ts";
+import type { DockerChildName, Host } from "./context.ts";
 
 /** Files that the spec refers to are copied. All other host paths are mounted at a different path. */
 export function isCopied({ host, path }: PlannedService["hostPaths"][number]): boolean {

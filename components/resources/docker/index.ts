@@ -17,6 +17,6 @@ export {
   type ProvidedContents,
   type ServiceShape,
   getServiceShape,
-} from "./job.ts";
+} from "./context.ts";
 export { createNodes, type NodeArgs, type NodesChildren } from "./nodes.ts";
 export { createService, type ServiceChildren } from "./service.ts";

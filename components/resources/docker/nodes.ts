@@ -21,7 +21,7 @@ import {
   getReplaceTriggers,
 } from "./files.ts";
 import { getDockerName } from "./host.ts";
-import type { ClusterContext, ProvidedContents, ServiceShape } from "./job.ts";
+import type { ClusterContext, ProvidedContents, ServiceShape } from "./context.ts";
 import { createService, type ServiceChildren } from "./service.ts";
 
 /** One node. Its service is named after its id. */

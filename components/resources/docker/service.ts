@@ -7,7 +7,7 @@ import type { PlannedService } from "../../plan/service.ts";
 import { containerArgs, containerChecksum, mountedDirectories, ownedKeys } from "./container.ts";
 import { createFiles, createVolumes, getReplaceTriggers } from "./files.ts";
 import { getDockerName } from "./host.ts";
-import type { ClusterContext, ProvidedContents, ServiceShape } from "./job.ts";
+import type { ClusterContext, ProvidedContents, ServiceShape } from "./context.ts";
 
 export interface ServiceContext extends ClusterContext {
   shape: ServiceShape;

@@ -18,7 +18,7 @@ import { sidecarProblems } from "../../plan/sidecar-problems.ts";
 import type { PlannedNode } from "../../plan/plan.ts";
 import type { PlannedService } from "../../plan/service.ts";
 import { dataDirectory } from "../../resources/containers.ts";
-import { dockerChildNames } from "../../resources/docker/job.ts";
+import { dockerChildNames } from "../../resources/docker/context.ts";
 import { publishedPort } from "./node-service.ts";
 import { pagesAddress, planServices, type Services } from "./services.ts";
 
