@@ -17,7 +17,7 @@ import { getServiceListeners, describeExposure } from "@quorumkit/components/int
 import { adminToken, balancerSubject, clientNames } from "@quorumkit/components/internal/plan/credentials.ts";
 import { joinSecrets } from "@quorumkit/components/internal/plan/secrets.ts";
 import { balancerName, type ServicePlan } from "@quorumkit/components/internal/plan/service.ts";
-import { webUiUsers, formatWebUiUsers } from "@quorumkit/components/internal/services/load-balancer/pages.ts";
+import { webUiUsers, formatWebUiUsers } from "@quorumkit/components/internal/services/load-balancer/web-uis.ts";
 import { ensureMaterials, ensureNameKey, type RequiredMaterials } from "./materials.ts";
 import { type OutputDirectory, claimDirectory, writeDirectory } from "./output-directory.ts";
 import { openPlainStack } from "./stack.ts";

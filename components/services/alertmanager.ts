@@ -4,7 +4,7 @@ import { type ClusterSpec, parseDuration, writeYaml } from "@quorumkit/schema";
 import { escapeGoTemplate } from "../plan/go-template.ts";
 import type { PlannedService } from "../plan/service.ts";
 import { metricsPorts, publishedAt, type WatcherPlace } from "./prometheus/service.ts";
-import { externalUrlFlags, httpHealthCheck, type Published, publishedUrl, monitoringService } from "./watcher.ts";
+import { externalUrlFlags, httpHealthCheck, type Published, publishedUrl, monitoringService } from "./monitoring.ts";
 
 interface AlertmanagerSpec {
   observability: Pick<ClusterSpec["observability"], "alertmanager">;

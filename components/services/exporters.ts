@@ -2,7 +2,7 @@
 import type { ClusterSpec } from "@quorumkit/schema";
 import type { PlannedService } from "../plan/service.ts";
 import { metricsPorts } from "./prometheus/service.ts";
-import { httpHealthCheck, monitoringService } from "./watcher.ts";
+import { httpHealthCheck, monitoringService } from "./monitoring.ts";
 
 type ExporterSpec = Pick<ClusterSpec, "observability">;
 

@@ -4,7 +4,7 @@ import { type Dashboard, dashboardsFor, datasourceUid } from "@quorumkit/dashboa
 import { type ClusterSpec, usesP2p, writeYaml } from "@quorumkit/schema";
 import { computeServiceChecksum, type PlannedService, type ServiceFile } from "../plan/service.ts";
 import { publishedAt, type WatcherPlace } from "./prometheus/service.ts";
-import { httpHealthCheck, type Published, publishedUrl } from "./watcher.ts";
+import { httpHealthCheck, type Published, publishedUrl } from "./monitoring.ts";
 
 /**
  * Grafana reads the password from its config only when it creates its database, so this script resets it. The command reads

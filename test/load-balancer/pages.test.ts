@@ -4,7 +4,7 @@ import { get } from "node:https";
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { test } from "node:test";
-import { webUiUsers, formatWebUiUsers } from "../../components/services/load-balancer/pages.ts";
+import { webUiUsers, formatWebUiUsers } from "../../components/services/load-balancer/web-uis.ts";
 import { writeTestCertificate } from "../../node-runtime/tls/testing/certificates.ts";
 import { freePorts } from "../support/ports.ts";
 import { until } from "../support/until.ts";

@@ -1,6 +1,6 @@
 /** Rate and connection limits per client address and per credential (which is never logged), and the search cache. */
 import type { ClusterSpec } from "@quorumkit/schema";
-import { block, bytes, quotePath, seconds } from "./text.ts";
+import { block, bytes, quotePath, seconds } from "./syntax.ts";
 
 type Spec = Pick<ClusterSpec, "loadBalancer">;
 

@@ -4,7 +4,7 @@ import { getRouteClasses } from "@quorumkit/schema/internal/workloads.ts";
 import { balancerName, type PlannedService, type ServicePort, type ServiceReload } from "../../plan/service.ts";
 import { configDirectory, nodeAccount } from "../../resources/containers.ts";
 import { nginxConfig, workers } from "./nginx-config.ts";
-import { type WebUi, webUiPorts, webUiUsers } from "./pages.ts";
+import { type WebUi, webUiPorts, webUiUsers } from "./web-uis.ts";
 import { type BalancedNode, type BalancerLayout, resolveLayout } from "./topology.ts";
 
 type Spec = Pick<ClusterSpec, "loadBalancer">;

@@ -16,7 +16,7 @@ import {
   withoutBasicAuth,
 } from "./proxying.ts";
 import { isStandby } from "./regions.ts";
-import { block, bytes, milliseconds, quotePath } from "./text.ts";
+import { block, bytes, milliseconds, quotePath } from "./syntax.ts";
 
 const streamIdleTimeout = "1h";
 

@@ -2,13 +2,13 @@
 import type { ClusterSpec } from "@quorumkit/schema";
 import { cacheZone, credentialMaps, limitZones } from "./limits.ts";
 import { type BalancedNode, type BalancerLayout, resolveLayout } from "./topology.ts";
-import { webUiMaps, webUiServers, webUiUsers } from "./pages.ts";
+import { webUiMaps, webUiServers, webUiUsers } from "./web-uis.ts";
 import { errorPages, problemMaps } from "./problems.ts";
 import { proxyDefaults } from "./proxying.ts";
 import { keepAliveLimit } from "./regions.ts";
 import { routeMaps } from "./routes.ts";
 import { servers } from "./servers.ts";
-import { block, bytes, milliseconds, quotePath } from "./text.ts";
+import { block, bytes, milliseconds, quotePath } from "./syntax.ts";
 
 // There are two logs: the access log, and one for the balancer's metrics. Neither contains credentials or query strings.
 

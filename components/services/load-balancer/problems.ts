@@ -1,7 +1,7 @@
 /** Returns errors that nginx itself generates as problem documents (RFC 9457), like those of the nodes. */
 import type { ClusterSpec, SystemName } from "@quorumkit/schema";
 import { getRouteClasses, getWorkload } from "@quorumkit/schema/internal/workloads.ts";
-import { block } from "./text.ts";
+import { block } from "./syntax.ts";
 
 interface Problem {
   status: number;

@@ -2,7 +2,7 @@
 import { parseDuration, type ClusterSpec } from "@quorumkit/schema";
 import { credentialVariables } from "./limits.ts";
 import type { BalancedNode, BalancerLayout } from "./topology.ts";
-import { milliseconds, quotePath } from "./text.ts";
+import { milliseconds, quotePath } from "./syntax.ts";
 
 type Spec = Pick<ClusterSpec, "loadBalancer" | "security">;
 

@@ -2,7 +2,7 @@
 import { type ClusterSpec, systems } from "@quorumkit/schema";
 import { getRouteTable, globalRouteTables, type RouteTable } from "@quorumkit/schema/internal/workloads.ts";
 import { isStandby, regionRoutes } from "./regions.ts";
-import { block } from "./text.ts";
+import { block } from "./syntax.ts";
 
 /** Paths that are admin-only for every method. */
 const adminPaths = ["/admin", "/api/debug", "/api/maintenance", "/api/v1/maintenance"];

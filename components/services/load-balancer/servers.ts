@@ -5,7 +5,7 @@ import type { BalancedNode, BalancerLayout } from "./topology.ts";
 import { healthLocation, locations } from "./locations.ts";
 import { problemLocations } from "./problems.ts";
 import { responseHeaders, proxyPass } from "./proxying.ts";
-import { block, quotePath } from "./text.ts";
+import { block, quotePath } from "./syntax.ts";
 
 /** TLS 1.2 ciphers with forward secrecy and authenticated encryption. All TLS 1.3 ciphers have both. */
 const modernCiphers = [

@@ -1,5 +1,5 @@
 /** The upstream nodes of a load balancer, and its own addresses and directories. Pure. */
-import type { WebUi } from "./pages.ts";
+import type { WebUi } from "./web-uis.ts";
 
 /** An upstream node. */
 export interface BalancedNode {

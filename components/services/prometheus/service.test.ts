@@ -7,7 +7,7 @@ import { planNginxExporter, planNodeExporter } from "../exporters.ts";
 import { planCluster } from "../../plan/plan.ts";
 import type { PlannedService } from "../../plan/service.ts";
 import { clusterJobs, planPrometheus, prometheusService, targetsByName } from "./service.ts";
-import { getEnabledServices } from "../watcher.ts";
+import { getEnabledServices } from "../monitoring.ts";
 
 const placement = { publishAddress: "127.0.0.1", keepData: true };
 

@@ -11,7 +11,7 @@ import {
   type Published,
   publishedUrl,
   monitoringService,
-} from "../watcher.ts";
+} from "../monitoring.ts";
 import { prometheusConfig, type PrometheusConfig, prometheusDuration, type ScrapeJob } from "./config.ts";
 
 /** Metrics ports of the supporting services on the cluster's network. */

@@ -26,7 +26,7 @@ import type { PlannedNode } from "../../plan/plan.ts";
 import { balancerName, type PlannedService } from "../../plan/service.ts";
 import { findSidecarService, isEngineKind } from "../../plan/sidecar.ts";
 import { type ChildName, type ComposePlan, publishedAddress } from "./spec.ts";
-import { webUiUsers, formatWebUiUsers } from "../../services/load-balancer/pages.ts";
+import { webUiUsers, formatWebUiUsers } from "../../services/load-balancer/web-uis.ts";
 import type { OrderedShape } from "./compose-cluster.ts";
 
 /** The resources of a cluster on a Docker host. */

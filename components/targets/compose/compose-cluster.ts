@@ -16,8 +16,8 @@ import { generatedGrafanaPassword, afterReady } from "../../resources/children.t
 import { type ServiceShape, getServiceShape } from "../../resources/docker/index.ts";
 import { createInstanceCheck } from "../../resources/host/resource-class.ts";
 import { createPlacement, planArgs, requireOverrides } from "../../resources/planning.ts";
-import type { WebUi } from "../../services/load-balancer/pages.ts";
-import { publishedUrl } from "../../services/watcher.ts";
+import type { WebUi } from "../../services/load-balancer/web-uis.ts";
+import { publishedUrl } from "../../services/monitoring.ts";
 import { type Children, createChildren } from "./children.ts";
 import { planServices } from "./services.ts";
 import { childNames, type ComposeClusterArgs, planCompose, publishedAddress } from "./spec.ts";

@@ -11,12 +11,12 @@ import {
 import { planNginxExporter, planNodeExporter } from "../../services/exporters.ts";
 import { grafanaPassword, grafanaPort, planGrafana } from "../../services/grafana.ts";
 import { planLoadBalancer, getRoleWeight } from "../../services/load-balancer/load-balancer.ts";
-import type { WebUi } from "../../services/load-balancer/pages.ts";
+import type { WebUi } from "../../services/load-balancer/web-uis.ts";
 import { clientNames } from "../../plan/credentials.ts";
 import { apiEndpoint, bracketIpv6 } from "../../plan/endpoints.ts";
 import { planCluster, type Plan } from "../../plan/plan.ts";
 import type { PlannedService, ServicePlan } from "../../plan/service.ts";
-import { getEnabledServices } from "../../services/watcher.ts";
+import { getEnabledServices } from "../../services/monitoring.ts";
 import { composePlacement, planNodeService } from "./node-service.ts";
 import { planSidecarService } from "./sidecar.ts";
 

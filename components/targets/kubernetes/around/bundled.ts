@@ -14,7 +14,7 @@ import {
   prometheusService,
   targetsByName,
 } from "../../../services/prometheus/service.ts";
-import { getEnabledServices } from "../../../services/watcher.ts";
+import { getEnabledServices } from "../../../services/monitoring.ts";
 import type { Layout, PlannedObject } from "../object.ts";
 import { planObject } from "../common.ts";
 import { planWorkload } from "./workload.ts";

@@ -1,7 +1,7 @@
 /** The allowed network flows of a cluster on Kubernetes. Everything else is denied. Pure. */
 import { isIP } from "node:net";
 import { metricsPorts } from "../../../services/prometheus/service.ts";
-import { getEnabledServices } from "../../../services/watcher.ts";
+import { getEnabledServices } from "../../../services/monitoring.ts";
 import { grafanaPort } from "../../../services/grafana.ts";
 import { apiEndpoint } from "../../../plan/endpoints.ts";
 import type { Layout } from "../object.ts";

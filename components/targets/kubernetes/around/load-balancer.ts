@@ -6,7 +6,7 @@ import { planLoadBalancer, getRoleWeight } from "../../../services/load-balancer
 import { apiEndpoint } from "../../../plan/endpoints.ts";
 import type { PlannedService } from "../../../plan/service.ts";
 import { metricsPorts } from "../../../services/prometheus/service.ts";
-import { getEnabledServices } from "../../../services/watcher.ts";
+import { getEnabledServices } from "../../../services/monitoring.ts";
 import type { Layout, PlannedObject } from "../object.ts";
 import { objectName, selectorLabels } from "../../../plan/kubernetes-names.ts";
 import { nodeFqdn } from "../place.ts";

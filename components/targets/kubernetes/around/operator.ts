@@ -1,7 +1,7 @@
 /** Monitors and rules for the Prometheus operator. Pure. */
 import { alertInputOf, alertRules, recordingRules, wireGroups } from "@quorumkit/alerts";
 import { jobs, nodeJobs } from "@quorumkit/schema";
-import { getEnabledServices } from "../../../services/watcher.ts";
+import { getEnabledServices } from "../../../services/monitoring.ts";
 import { prometheusDuration } from "../../../services/prometheus/config.ts";
 import type { Layout, PlannedObject } from "../object.ts";
 import { getNamespace, selectorLabels } from "../../../plan/kubernetes-names.ts";

@@ -5,7 +5,7 @@ import { apiEndpoint, listEndpoints } from "../../../plan/endpoints.ts";
 import { commonLabels, getNamespace, type PodComponent } from "../../../plan/kubernetes-names.ts";
 import { matchesSelector } from "../../../plan/label-selector.ts";
 import type { PlannedNode } from "../../../plan/plan.ts";
-import { getEnabledServices } from "../../../services/watcher.ts";
+import { getEnabledServices } from "../../../services/monitoring.ts";
 import type { Layout, PlannedObject } from "../object.ts";
 import { componentByRole } from "../common.ts";
 import { balancerPorts } from "./load-balancer.ts";

@@ -1,6 +1,6 @@
 /** Validates the add-on settings of a spec. Pure. */
 import { clusterSpecSchema, listPaths, show, type ClusterSpec, type Problem } from "@quorumkit/schema";
-import { getEnabledServices } from "../../../services/watcher.ts";
+import { getEnabledServices } from "../../../services/monitoring.ts";
 import type { Layout } from "../object.ts";
 import { objectName } from "../../../plan/kubernetes-names.ts";
 import { ingressProblems } from "./public-service.ts";

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { PlannedService } from "../../../plan/service.ts";
-import { monitoringService } from "../../../services/watcher.ts";
+import { monitoringService } from "../../../services/monitoring.ts";
 import { createLayout, getObjectFields, onKubernetes, getPodSpec } from "./testing/layouts.ts";
 import { filesAnnotation, planWorkload, type WorkloadOptions } from "./workload.ts";
 

@@ -7,7 +7,7 @@ import type { ClusterSpec } from "@quorumkit/schema";
 import type { ServicePort } from "../../plan/service.ts";
 import { problemLocations } from "./problems.ts";
 import { tlsLines } from "./servers.ts";
-import { block, quotePath } from "./text.ts";
+import { block, quotePath } from "./syntax.ts";
 
 /** A proxied web UI. */
 export interface WebUi {
