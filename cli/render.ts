@@ -6,8 +6,8 @@ import { describeExposure } from "@quorumkit/components/internal/plan/access.ts"
 import {
   collectOutputFiles,
   type OutputFile,
-} from "@quorumkit/components/internal/targets/compose/file/written-files.ts";
-import { getPublicListeners } from "@quorumkit/components/internal/targets/kubernetes/around/index.ts";
+} from "@quorumkit/components/internal/targets/compose/file/output-files.ts";
+import { getPublicListeners } from "@quorumkit/components/internal/targets/kubernetes/addons/index.ts";
 import { discoverKubernetes } from "@quorumkit/components/internal/targets/kubernetes/discover.ts";
 import { certificateSubjects, getConnection } from "@quorumkit/components/internal/targets/kubernetes/preflight.ts";
 import type { PlannedObject } from "@quorumkit/components/internal/targets/kubernetes/object.ts";

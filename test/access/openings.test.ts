@@ -9,7 +9,7 @@ import {
   getServiceListeners,
 } from "../../components/plan/access.ts";
 import { planCompose } from "../../components/targets/compose/spec.ts";
-import { getPublicListeners } from "../../components/targets/kubernetes/around/index.ts";
+import { getPublicListeners } from "../../components/targets/kubernetes/addons/index.ts";
 import { planKubernetes } from "../../components/targets/kubernetes/plan.ts";
 import { planLocalCluster } from "../../components/targets/local-cluster/spec.ts";
 import { getSingleNodeListeners, planSingleNode } from "../../components/targets/single-node/spec.ts";

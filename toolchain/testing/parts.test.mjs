@@ -53,7 +53,7 @@ test("a test next to the code belongs to the part with the longest matching fold
 test("a change selects all parts that list its folder", () => {
   assert.deepEqual(findAffectedParts(["docs/backups.md", "README.md"]), []);
   assert.deepEqual(findAffectedParts(["node-runtime/status-page/main.js"]), ["cluster", "browser"]);
-  assert.deepEqual(findAffectedParts(["components/targets/kubernetes/place.ts", "alerts/index.ts"]), [
+  assert.deepEqual(findAffectedParts(["components/targets/kubernetes/placement.ts", "alerts/index.ts"]), [
     "engine",
     "watching",
     "kubernetes",

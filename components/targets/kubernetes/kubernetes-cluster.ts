@@ -2,7 +2,7 @@
 import * as kubernetes from "@pulumi/kubernetes";
 import * as pulumi from "@pulumi/pulumi";
 import { generatedGrafanaPassword, afterReady } from "../../resources/children.ts";
-import { getPublicListeners } from "./around/index.ts";
+import { getPublicListeners } from "./addons/index.ts";
 import { accessOutputs } from "../../resources/access.ts";
 import { ClusterComponent } from "../../resources/cluster-component.ts";
 import { tellLosses } from "../../resources/losses.ts";

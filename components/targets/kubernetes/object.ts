@@ -2,7 +2,7 @@
 import type { ClusterSpec } from "@quorumkit/schema";
 import type { Plan } from "../../plan/plan.ts";
 import type { RegionPart } from "../../plan/regions/parts.ts";
-import type { CertificateSource } from "./place.ts";
+import type { CertificateSource } from "./placement.ts";
 
 export interface KubernetesObject {
   apiVersion: string;

@@ -15,7 +15,7 @@ import { planCluster } from "../../plan/plan.ts";
 import { getCurrentRegion } from "../../plan/regions/hosts.ts";
 import { type RegionPart, getRegionParts } from "../../plan/regions/parts.ts";
 import { regionProblems } from "../../plan/regions/problems.ts";
-import { addonProblems, planAddons, policyProblems } from "./around/index.ts";
+import { addonProblems, planAddons, policyProblems } from "./addons/index.ts";
 import {
   deferred,
   type DeferredName,
@@ -27,7 +27,7 @@ import {
 import { objectName, rolloutAnnotation } from "../../plan/kubernetes-names.ts";
 import { nodeProblems, planAdmission, planNodes } from "./nodes/index.ts";
 import { certificateSubjects } from "./preflight.ts";
-import { kubernetesPlacement, type CertificateSource } from "./place.ts";
+import { kubernetesPlacement, type CertificateSource } from "./placement.ts";
 
 /** The capabilities of a Kubernetes cluster that resolve `auto` options. */
 export interface Discovered {

@@ -19,7 +19,7 @@ import type {
   RequiredObject,
 } from "../../resources/host/kubernetes.ts";
 import { deferredName, type KubernetesObject } from "./object.ts";
-import { getNodeDnsNames, getVoterDnsNames } from "./place.ts";
+import { getNodeDnsNames, getVoterDnsNames } from "./placement.ts";
 import type { KubernetesPlan } from "./plan.ts";
 
 /** The in-cluster host name of the clients' Service. */

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { layer } from "@quorumkit/schema";
-import { findDeniedSide, type Policy } from "./around/policy-problems.ts";
+import { findDeniedSide, type Policy } from "./addons/policy-problems.ts";
 import { getObject, getObjectSpec } from "./nodes/testing/layouts.ts";
 import { type KubernetesPlan, planKubernetes } from "./plan.ts";
 import { certificateSubjects, getRemoteMembers } from "./preflight.ts";

@@ -11,7 +11,7 @@ import {
   swarmStack,
   updateCommands,
 } from "../../targets/compose/file/index.ts";
-import type { OutputFiles } from "../../targets/compose/file/written-files.ts";
+import type { OutputFiles } from "../../targets/compose/file/output-files.ts";
 
 interface Parsed {
   services: Record<

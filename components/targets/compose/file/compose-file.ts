@@ -26,7 +26,7 @@ import {
   type OutputFiles,
   renderYaml,
   type YamlValue,
-} from "./written-files.ts";
+} from "./output-files.ts";
 
 export const composeFileName = "compose.yaml";
 

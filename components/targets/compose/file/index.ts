@@ -9,4 +9,4 @@ export {
   swarmStack,
   unpublishedPorts,
 } from "./swarm-stack.ts";
-export type { Materials, OutputFile, OutputFiles } from "./written-files.ts";
+export type { Materials, OutputFile, OutputFiles } from "./output-files.ts";

@@ -2,7 +2,7 @@
 import { coresOf, formatDuration, parseDuration, parseSize } from "@quorumkit/schema";
 import type { PlannedService } from "../../../plan/service.ts";
 import { confinement, dockerSettings } from "../../../resources/containers.ts";
-import type { YamlValue } from "./written-files.ts";
+import type { YamlValue } from "./output-files.ts";
 
 /** Name of the network in the file. */
 export const network = "cluster";

@@ -29,7 +29,7 @@ import {
   type OutputFiles,
   renderYaml,
   type YamlValue,
-} from "./written-files.ts";
+} from "./output-files.ts";
 
 export const stackFileName = "stack.yaml";
 

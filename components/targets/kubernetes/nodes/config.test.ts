@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { parse } from "yaml";
 import { planNodes } from "./index.ts";
-import { splitConfigs } from "../place.ts";
+import { splitConfigs } from "../placement.ts";
 import { toLayout, getObject, createSpec } from "./testing/layouts.ts";
 
 const token = "T6b1uJ0aVq8Zc3XeLm5RfW7s";

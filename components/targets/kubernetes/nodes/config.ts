@@ -6,7 +6,7 @@ import { fileNames, isClustered, issuesNodeCertificates } from "../../../plan/cl
 import { deferred, type Layout, type PlannedObject } from "../object.ts";
 import { objectName } from "../../../plan/kubernetes-names.ts";
 import type { WireMap } from "../../../plan/secrets.ts";
-import { certificateFiles, splitConfigs, type ConfigFiles } from "../place.ts";
+import { certificateFiles, splitConfigs, type ConfigFiles } from "../placement.ts";
 import { planObject, getNodesByRole, type ObjectOptions } from "../common.ts";
 import { hostsFiles } from "./voters.ts";
 

@@ -5,7 +5,7 @@ import { isClustered } from "../../../plan/clustered.ts";
 import { apiEndpoint } from "../../../plan/endpoints.ts";
 import type { PlannedNode } from "../../../plan/plan.ts";
 import { planVolumes } from "../../../plan/sidecar.ts";
-import { directories } from "../place.ts";
+import { directories } from "../placement.ts";
 import { containerSecurity, portName, toQuantity, toSeconds } from "../common.ts";
 import { admissionFile, configFile } from "./config.ts";
 import { backupsVolume, dataVolume, hasBackupsVolume, type MountedVolume, toVolumeMounts } from "./volumes.ts";

@@ -7,7 +7,7 @@ import { formatNodeId } from "../../../plan/plan.ts";
 import { findSidecar } from "../../../plan/sidecar.ts";
 import { planObject, getNodesByRole, toQuantity } from "../common.ts";
 import type { Layout, PlannedObject } from "../object.ts";
-import { getNodeDnsNames } from "../place.ts";
+import { getNodeDnsNames } from "../placement.ts";
 import { mountedNames } from "./config.ts";
 import { containerName } from "./container.ts";
 

@@ -7,7 +7,7 @@ import { backsUpToFolder } from "../../../plan/backups.ts";
 import { isWithin } from "../../../plan/paths.ts";
 import { restoreDirectory } from "../../../plan/restore.ts";
 import { objectName } from "../../../plan/kubernetes-names.ts";
-import { directories, kubernetesPlacement, splitConfigs } from "../place.ts";
+import { directories, kubernetesPlacement, splitConfigs } from "../placement.ts";
 import { hotText } from "./config.ts";
 import { hasBackupsVolume } from "./volumes.ts";
 

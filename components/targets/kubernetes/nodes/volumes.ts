@@ -5,7 +5,7 @@ import { backsUpToFolder } from "../../../plan/backups.ts";
 import { fileNames, isClustered, issuesNodeCertificates } from "../../../plan/clustered.ts";
 import { fileMode } from "../common.ts";
 import type { Layout } from "../object.ts";
-import { directories } from "../place.ts";
+import { directories } from "../placement.ts";
 import { configFile, mountedNames, generatesJoinToken } from "./config.ts";
 
 /** Name of the data volume, which is a claim for members. */

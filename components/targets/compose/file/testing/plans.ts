@@ -2,7 +2,7 @@
 import fc from "fast-check";
 import type { PlannedService, ServicePlan } from "../../../../plan/service.ts";
 import type { NodeRequests } from "../swarm-stack.ts";
-import type { Materials } from "../written-files.ts";
+import type { Materials } from "../output-files.ts";
 
 /** Strings that must not appear in a world-readable file. */
 export const secretTexts = ["the-join-token", "the-key", "the-pa$$word 'of' grafana", "the-routing-key"] as const;

@@ -4,7 +4,7 @@ import { readClusterSpec, type ClusterSpec } from "@quorumkit/schema";
 import { getMaxGateways } from "../../../../plan/clustered.ts";
 import { planCluster } from "../../../../plan/plan.ts";
 import type { KubernetesObject, Layout, PlannedObject } from "../../object.ts";
-import { kubernetesPlacement, type CertificateSource } from "../../place.ts";
+import { kubernetesPlacement, type CertificateSource } from "../../placement.ts";
 
 /** Returns the spec of a three-member cluster named orders, with additional snake_case options. */
 export function createSpec(more: Readonly<Record<string, unknown>> = {}, kubernetes: object = {}): ClusterSpec {

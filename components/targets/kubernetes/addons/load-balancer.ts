@@ -9,7 +9,7 @@ import { metricsPorts } from "../../../services/prometheus/service.ts";
 import { getEnabledServices } from "../../../services/monitoring.ts";
 import type { Layout, PlannedObject } from "../object.ts";
 import { objectName, selectorLabels } from "../../../plan/kubernetes-names.ts";
-import { nodeFqdn } from "../place.ts";
+import { nodeFqdn } from "../placement.ts";
 import { planObject } from "../common.ts";
 import { planWorkload } from "./workload.ts";
 

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { configChecksum, readClusterSpec, readNodeConfig, type ClusterSpec } from "@quorumkit/schema";
 import { planCluster } from "../../plan/plan.ts";
 import { joinSecrets } from "../../plan/secrets.ts";
-import { kubernetesPlacement, splitConfigs } from "./place.ts";
+import { kubernetesPlacement, splitConfigs } from "./placement.ts";
 
 function parseSpec(more: Record<string, unknown> = {}): ClusterSpec {
   const smallest = { name: "orders", system: "coordinator", members: 3, target: { kind: "kubernetes" } };

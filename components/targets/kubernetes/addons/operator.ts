@@ -5,7 +5,7 @@ import { getEnabledServices } from "../../../services/monitoring.ts";
 import { prometheusDuration } from "../../../services/prometheus/config.ts";
 import type { Layout, PlannedObject } from "../object.ts";
 import { getNamespace, selectorLabels } from "../../../plan/kubernetes-names.ts";
-import { nodeFqdn } from "../place.ts";
+import { nodeFqdn } from "../placement.ts";
 import { getMetricsCa } from "../../../services/prometheus/service.ts";
 import { planObject, nodeComponents } from "../common.ts";
 import { getMonitoredSpec } from "./bundled.ts";
