@@ -1,14 +1,14 @@
 /** The dashboards of a system. */
 import type { Dashboard } from "@grafana/grafana-foundation-sdk/dashboard";
 import { metricsOf, systems, type SystemName } from "@quorumkit/schema";
-import { backupsDashboard } from "./boards/backups.ts";
-import { clusterDashboard } from "./boards/cluster.ts";
-import { consensusDashboard } from "./boards/consensus.ts";
-import { faultToleranceDashboard } from "./boards/fault-tolerance.ts";
-import { loadBalancerDashboard } from "./boards/load-balancer.ts";
-import { nodeDashboard } from "./boards/node.ts";
-import { sloDashboard } from "./boards/objectives.ts";
-import { regionsDashboard } from "./boards/regions.ts";
+import { backupsDashboard } from "./definitions/backups.ts";
+import { clusterDashboard } from "./definitions/cluster.ts";
+import { consensusDashboard } from "./definitions/consensus.ts";
+import { faultToleranceDashboard } from "./definitions/fault-tolerance.ts";
+import { loadBalancerDashboard } from "./definitions/load-balancer.ts";
+import { nodeDashboard } from "./definitions/node.ts";
+import { sloDashboard } from "./definitions/slo.ts";
+import { regionsDashboard } from "./definitions/regions.ts";
 import type { AlertSettings, DashboardContext } from "./definition.ts";
 import { buildDashboard } from "./kit/dashboard.ts";
 import { createSelectors } from "./kit/query.ts";

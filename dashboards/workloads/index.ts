@@ -1,8 +1,8 @@
 /** The registry of the workloads that have dashboards. */
 import type { WorkloadName } from "@quorumkit/schema/internal/workloads.ts";
 import type { DashboardDefinition, DashboardContext } from "../definition.ts";
-import { inferenceDashboard } from "./inference/board.ts";
-import { tasksDashboard } from "./tasks/board.ts";
+import { inferenceDashboard } from "./inference/dashboard.ts";
+import { tasksDashboard } from "./tasks/dashboard.ts";
 
 export const workloadDashboards: Readonly<
   Partial<Record<WorkloadName, readonly ((context: DashboardContext) => DashboardDefinition)[]>>

@@ -8,7 +8,7 @@ import {
 } from "../definition.ts";
 import { increase, maximum, mean, orZero, quantile, rate, sum } from "../kit/query.ts";
 import { badAbove, badBelow, badFrom, neutral, toSeconds } from "../kit/thresholds.ts";
-import { hostRow } from "./machine.ts";
+import { hostRow } from "./host.ts";
 
 export function nodeDashboard(context: DashboardContext): DashboardDefinition {
   return {

@@ -2,7 +2,7 @@
 import { units, type DashboardDefinition, type DashboardContext, type Row } from "../definition.ts";
 import { increase, maximum, minimum, orZero, quantile, sum } from "../kit/query.ts";
 import { badAbove, badBelow, badFrom, neutral, yesOrNo } from "../kit/thresholds.ts";
-import { predictionRow } from "./foresight.ts";
+import { predictionRow } from "./prediction.ts";
 
 const notHealed = "nothing had to be healed";
 
