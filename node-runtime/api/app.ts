@@ -32,7 +32,7 @@ import { configRoutes } from "./config.ts";
 import { consensusRoutes } from "./consensus.ts";
 import { debugRoutes } from "./debug.ts";
 import type { AppDeps } from "./deps.ts";
-import { registerRequestHooks } from "./entrance.ts";
+import { registerRequestHooks } from "./request-hooks.ts";
 import { eventRoutes } from "./events.ts";
 import { faultToleranceRoutes } from "./fault-tolerance.ts";
 import { healthRoutes } from "./health.ts";

@@ -6,7 +6,7 @@ import type { ZodTypeProvider } from "fastify-type-provider-zod";
 import { z } from "zod";
 import { problemResponses } from "../http/problem.ts";
 import { type AppDeps, getCluster } from "./deps.ts";
-import { runAllChecks, evaluateLiveness, worstStatus } from "./judgement.ts";
+import { runAllChecks, evaluateLiveness, worstStatus } from "./health-evaluation.ts";
 import { healthResponse } from "./probes.ts";
 import { getWorkloadActivity, timestamp, uptimeSeconds } from "./shared.ts";
 

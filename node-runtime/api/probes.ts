@@ -3,7 +3,7 @@ import type { FastifyInstance } from "fastify";
 import type { ZodTypeProvider } from "fastify-type-provider-zod";
 import { z } from "zod";
 import { type AppDeps, getCluster } from "./deps.ts";
-import { evaluateReadiness, evaluateLiveness } from "./judgement.ts";
+import { evaluateReadiness, evaluateLiveness } from "./health-evaluation.ts";
 import { timestamp, uptimeSeconds } from "./shared.ts";
 
 const startupResponse = z.object({ started: z.boolean(), phase: z.string(), reasons: z.array(z.string()) });

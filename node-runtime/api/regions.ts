@@ -23,7 +23,7 @@ import { runFailoverDrill, failOver, type ProgressReporter, switchOver } from ".
 import { clearUnreplicated, listUnreplicated } from "../regions/set-aside.ts";
 import { readState } from "../regions/state.ts";
 import { type AppDeps, getCluster } from "./deps.ts";
-import { evaluateReadiness } from "./judgement.ts";
+import { evaluateReadiness } from "./health-evaluation.ts";
 
 const tags = ["regions"];
 const errorResponses = problemResponses(401, 403, 409, 503);

@@ -6,7 +6,7 @@ import { formatEtcdId } from "../cluster/membership/members.ts";
 import type { NodeEntry } from "../cluster/presence/node-table.ts";
 import { problemResponses } from "../http/problem.ts";
 import { type AppDeps, getCluster } from "./deps.ts";
-import { evaluateReadiness } from "./judgement.ts";
+import { evaluateReadiness } from "./health-evaluation.ts";
 import { getWorkloadActivity, consensusRole, nodeStatus, timestamp, uptimeSeconds } from "./shared.ts";
 
 const statusResponse = z.object({

@@ -1,7 +1,7 @@
 /** Gauges that are read from the node on each scrape. */
 import { statfs } from "node:fs/promises";
 import { engineOfNode, nodeMetrics } from "@quorumkit/schema";
-import { evaluateReadiness } from "../api/judgement.ts";
+import { evaluateReadiness } from "../api/health-evaluation.ts";
 import type { ClusterStats } from "../cluster/cluster.ts";
 import { computeSingleNodeStats, registerClusterGauges } from "../cluster/figures.ts";
 import { type DefinitionOf, type TypedGauge, type LabelOf, type Metrics, oncePerScrape } from "../metrics/metrics.ts";

@@ -1,6 +1,6 @@
 /** Detects that a node needs a restart. Kubernetes probes liveness, but other supervisors only react to an exit. */
 import { setTimeout as delay } from "node:timers/promises";
-import type { evaluateLiveness } from "../api/judgement.ts";
+import type { evaluateLiveness } from "../api/health-evaluation.ts";
 
 const intervalMilliseconds = 10_000;
 /** One minute, like the liveness probe on Kubernetes. */

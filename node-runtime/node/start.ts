@@ -1,7 +1,7 @@
 /** Starts a node: runs the phases in order, each with a timeout, and stops them in reverse. */
 import type { NodeConfig } from "@quorumkit/schema";
 import type { Logger } from "pino";
-import { evaluateLiveness } from "../api/judgement.ts";
+import { evaluateLiveness } from "../api/health-evaluation.ts";
 import type { LiveConfig } from "../config/live-config.ts";
 import { type LoadedConfig, loadCredentialFiles } from "../config/load.ts";
 import { assemble, type StartOptions } from "./assemble.ts";

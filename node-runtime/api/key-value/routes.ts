@@ -19,7 +19,7 @@ import {
   readKey,
   writeKey,
   writeResultJson,
-} from "./space.ts";
+} from "./keyspace.ts";
 
 export const wholeNumber = (description: string) =>
   z

@@ -14,7 +14,7 @@ import { requestIdHeader } from "../../http/request.ts";
 import type { WatchBatch } from "../../store/store.ts";
 import { type AppDeps, getClientStore } from "../deps.ts";
 import { wholeNumber } from "./routes.ts";
-import { eventJson, keyspacePrefix } from "./space.ts";
+import { eventJson, keyspacePrefix } from "./keyspace.ts";
 
 /** Interval of the heartbeat comment that shows proxies and clients that an idle watch is alive. */
 const heartbeatMilliseconds = 15_000;

@@ -2,7 +2,7 @@
 import { join } from "node:path";
 import { parseSize } from "@quorumkit/schema";
 import type { Logger } from "pino";
-import { keyspacePrefix } from "../../api/key-value/space.ts";
+import { keyspacePrefix } from "../../api/key-value/keyspace.ts";
 import type { LiveConfig } from "../../config/live-config.ts";
 import { EventLog } from "../../cluster/events/event-log.ts";
 import { assertNoOtherEngineData } from "../../cluster/formation/records.ts";

@@ -11,7 +11,7 @@ import { PeerSigner } from "../../../cluster/peer-auth/signer.ts";
 import { Guard } from "../../../http/access/guard.ts";
 import { Quotas } from "../../../http/access/quotas.ts";
 import type { AppDeps } from "../../../api/deps.ts";
-import { registerRequestHooks } from "../../../api/entrance.ts";
+import { registerRequestHooks } from "../../../api/request-hooks.ts";
 import { trackRoutes, registerErrorHandlers } from "../../../http/error-handlers.ts";
 import { getRequestId, createRequestLogger } from "../../../http/request.ts";
 import { Metrics } from "../../../metrics/metrics.ts";
