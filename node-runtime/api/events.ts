@@ -2,7 +2,7 @@
 import type { FastifyInstance } from "fastify";
 import type { ZodTypeProvider } from "fastify-type-provider-zod";
 import { z } from "zod";
-import { readBackupStatus } from "../backup/latest.ts";
+import { readBackupStatus } from "../backup/status.ts";
 import { clusterEvent, eventTypes } from "../cluster/events/event.ts";
 import { problemResponses } from "../http/problem.ts";
 import { conditionNames } from "../fault-tolerance/reconciler/diagnosis/conditions.ts";

@@ -5,7 +5,7 @@ import { temporaryDirectory } from "../node/testing/in-process-node.ts";
 import { openEmbeddedStore } from "../store/embedded/embedded-store.ts";
 import type { Store } from "../store/store.ts";
 import { registerBackupGauges } from "./gauges.ts";
-import { backupStatusKey, emptyBackupStatus, type BackupStatus } from "./latest.ts";
+import { backupStatusKey, emptyBackupStatus, type BackupStatus } from "./status.ts";
 
 const failures = ["full", "delta", "retention", "drill", "checkpoint"].map(
   (operation) => `test_backup_failures_total{operation="${operation}"} 0`,

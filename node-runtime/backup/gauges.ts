@@ -2,8 +2,8 @@
 import { nodeMetrics } from "@quorumkit/schema";
 import { type DefinitionOf, type TypedGauge, type LabelOf, type Metrics, oncePerScrape } from "../metrics/metrics.ts";
 import type { Store } from "../store/store.ts";
-import { readBackupStatus, type BackupStatus } from "./latest.ts";
-import { backupOperations, type BackupOperation } from "./making/failures.ts";
+import { readBackupStatus, type BackupStatus } from "./status.ts";
+import { backupOperations, type BackupOperation } from "./writer/failures.ts";
 import type { BackupKind } from "./types.ts";
 
 interface BackupGaugeSources {

@@ -5,13 +5,13 @@ import type { PeerClient } from "../cluster/peer-auth/peer-client.ts";
 import { getNextRunTime } from "../common/schedule.ts";
 import type { LiveConfig } from "../config/live-config.ts";
 import type { Store } from "../store/store.ts";
-import { Checkpoints } from "./making/checkpoints.ts";
-import { type DrillResult, type BackupStatus, readBackupStatus, recordDrill } from "./latest.ts";
+import { Checkpoints } from "./writer/checkpoints.ts";
+import { type DrillResult, type BackupStatus, readBackupStatus, recordDrill } from "./status.ts";
 import type { RepositorySettings } from "./repository/location.ts";
 import type { LocationSurvey } from "./repository/survey.ts";
-import { type BackupOperation, FailureTracker } from "./making/failures.ts";
-import { BackupScheduler } from "./making/keeper.ts";
-import type { RunningBackup } from "./making/session.ts";
+import { type BackupOperation, FailureTracker } from "./writer/failures.ts";
+import { BackupScheduler } from "./writer/scheduler.ts";
+import type { RunningBackup } from "./writer/session.ts";
 import { backupSettings } from "./settings.ts";
 import type { BackupListing, BackupRecord, BackupRepository, StateSource } from "./types.ts";
 

@@ -1,6 +1,6 @@
 /** `check-bootstrap`: reports what a node with this config would do if it started without data. Used by previews. */
 import type { NodeConfig } from "@quorumkit/schema";
-import { timelineConflict } from "../backup/making/admission.ts";
+import { timelineConflict } from "../backup/writer/admission.ts";
 import { storageDefaults } from "../backup/repository/location.ts";
 import { surveyLocation } from "../backup/repository/survey.ts";
 import { planBootstrap } from "../backup/restore/bootstrap.ts";

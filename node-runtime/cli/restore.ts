@@ -2,7 +2,7 @@
 import { type NodeConfig, shellQuote } from "@quorumkit/schema";
 import { type DrillReport, runDrill } from "../backup/restore/drill.ts";
 import { BackupError } from "../backup/errors.ts";
-import type { DrillResult } from "../backup/latest.ts";
+import type { DrillResult } from "../backup/status.ts";
 import { readIdentity } from "../backup/repository/password.ts";
 import { requireState } from "../backup/restore/guard.ts";
 import { restoreData, type RestoreReport } from "../backup/restore/restore-data.ts";

@@ -6,7 +6,7 @@ import type { Logger } from "pino";
 import { type AppDeps, getCluster } from "../api/deps.ts";
 import { NodeState } from "../api/node-state.ts";
 import { registerBackupGauges } from "../backup/gauges.ts";
-import type { DrillResult } from "../backup/latest.ts";
+import type { DrillResult } from "../backup/status.ts";
 import { BackupService } from "../backup/service.ts";
 import type { PeerCircuitBreakers } from "../cluster/breakers.ts";
 import { type Cluster, ClusterHandle } from "../cluster/cluster.ts";

@@ -1,6 +1,6 @@
 /** The node's startup phases. The API listens before the store opens, so that probes get a response immediately. */
 import { engineOfNode, isLoopback, parseDuration } from "@quorumkit/schema";
-import { getDataPaths, findData } from "../backup/restore/data-places.ts";
+import { getDataPaths, findData } from "../backup/restore/data-paths.ts";
 import { markIfEmpty } from "../backup/restore/empty-store.ts";
 import { createHostAllowlist } from "../common/own-names.ts";
 import type { StartPhase } from "../common/phases.ts";

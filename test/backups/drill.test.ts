@@ -8,7 +8,7 @@ import { test, type TestContext } from "node:test";
 import pino from "pino";
 import { encodedChanges } from "../../node-runtime/backup/repository/testing/fixtures.ts";
 import { availableMemory, requireMemory } from "../../node-runtime/backup/restore/drill.ts";
-import { drillResult } from "../../node-runtime/backup/latest.ts";
+import { drillResult } from "../../node-runtime/backup/status.ts";
 import { runScheduledDrill } from "../../node-runtime/backup/restore/scheduled-drill.ts";
 import { throwawayConfig } from "../../node-runtime/backup/restore/throwaway-node.ts";
 import { testConfig } from "../../node-runtime/node/testing/in-process-node.ts";

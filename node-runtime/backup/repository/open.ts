@@ -12,7 +12,7 @@ import { TimeoutObjectStore } from "../../storage/timeout-store.ts";
 import type { ObjectStore } from "../../storage/object-store.ts";
 import { backupStoreOwner, type RepositorySettings } from "./location.ts";
 import { ObjectStoreRepository } from "./repository.ts";
-import { isSameDisk, DiskReserve } from "./room.ts";
+import { isSameDisk, DiskReserve } from "./disk-reserve.ts";
 import { removeSpooled } from "./spool.ts";
 
 /**

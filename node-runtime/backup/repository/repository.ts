@@ -18,9 +18,9 @@ import type {
 import { verifyStored, readAll, singleChunk, writeContent } from "./content.ts";
 import { datasetFolder, DatasetWriter, removeUnusedFiles, restoreDatasets } from "./datasets.ts";
 import { encodeEntry, toBlocks } from "./lines.ts";
-import { readCoverage, readOwner, writeCoverage, writeOwner } from "./notes.ts";
+import { readCoverage, readOwner, writeCoverage, writeOwner } from "./markers.ts";
 import type { DatasetDirectories, RepositoryContext } from "./location.ts";
-import { readChanges, readRestorePoint } from "./point.ts";
+import { readChanges, readRestorePoint } from "./point-reader.ts";
 import { RecordReader } from "./record-reader.ts";
 import { encodeRecord, maxRecordBytes, newRecordId, objectNames } from "./record.ts";
 import { findRestorePoint } from "./restore-point.ts";

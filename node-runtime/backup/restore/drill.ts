@@ -8,14 +8,14 @@ import { type Dataset, getWorkload } from "@quorumkit/schema/internal/workloads.
 import { tryReadText } from "../../common/files.ts";
 import { getCgroupLimitFiles, parseCgroupLimit } from "../../metrics/memory.ts";
 import { BackupError } from "../errors.ts";
-import type { DrillResult } from "../latest.ts";
+import type { DrillResult } from "../status.ts";
 import { lastBackup } from "../repository/chain.ts";
 import { summarizeState } from "../repository/state-digest.ts";
 import { isInFuture } from "../repository/timelines.ts";
 import { recoveryDirectory } from "../settings.ts";
 import type { BackupRepository, RestorePoint } from "../types.ts";
 import { buildState, type BuiltState } from "./build.ts";
-import { type Engine, formatMebibytes, requireFreeSpace, estimateSpace } from "./data-places.ts";
+import { type Engine, formatMebibytes, requireFreeSpace, estimateSpace } from "./data-paths.ts";
 import { planDatasets } from "./datasets.ts";
 import { freePorts } from "./private-etcd.ts";
 import { compareSamples, embeddedStateAt, etcdStateAt, KeySampler } from "./read-back.ts";

@@ -8,9 +8,9 @@ import type { NodeConfig } from "@quorumkit/schema";
 import { writeJsonDurably } from "../../cluster/durable-file.ts";
 import { isEventKey } from "../../cluster/keys.ts";
 import type { Store } from "../../store/store.ts";
-import { readBackupStatus } from "../latest.ts";
-import { isExcluded } from "../making/changes.ts";
-import { getDataPaths, exists } from "./data-places.ts";
+import { readBackupStatus } from "../status.ts";
+import { isExcluded } from "../writer/changes.ts";
+import { getDataPaths, exists } from "./data-paths.ts";
 import { planSwitch, switchData, createWorkPaths } from "./switch.ts";
 import { syncDirectories } from "../../common/files.ts";
 

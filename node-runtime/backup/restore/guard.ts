@@ -15,7 +15,7 @@ import { readPidFile } from "../../process/process-identity.ts";
 import { getPidFile } from "../../etcd/leftover.ts";
 import { lockDirectory, type DirectoryLock } from "../../store/embedded/lock.ts";
 import { BackupError } from "../errors.ts";
-import { type DataPaths, exists, findData, nearestExisting } from "./data-places.ts";
+import { type DataPaths, exists, findData, nearestExisting } from "./data-paths.ts";
 
 const peerTimeoutMilliseconds = 2_000;
 

@@ -14,7 +14,7 @@ import type {
   StateOwner,
 } from "../types.ts";
 import { buildState, type BuiltState, toRestoreError } from "./build.ts";
-import { type DataPaths, getDataPaths, findLeftovers, requireFreeSpace, estimateSpace } from "./data-places.ts";
+import { type DataPaths, getDataPaths, findLeftovers, requireFreeSpace, estimateSpace } from "./data-paths.ts";
 import { addDatasetMoves, discardStaged, planDatasets, stagingDirectory } from "./datasets.ts";
 import {
   lockData,

@@ -4,7 +4,7 @@ import type { Logger } from "pino";
 import { z } from "zod";
 import { parseJson } from "../../common/calls.ts";
 import { failureReason } from "../../common/failure-reason.ts";
-import { drillResult, type DrillResult } from "../latest.ts";
+import { drillResult, type DrillResult } from "../status.ts";
 import { nodeCommand } from "./throwaway-node.ts";
 
 /** Grace period after SIGTERM, in which the drill stops its node and removes its directory. */

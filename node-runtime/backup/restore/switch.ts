@@ -19,7 +19,7 @@ import {
   stateNames,
   walName,
   workPrefix,
-} from "./data-places.ts";
+} from "./data-paths.ts";
 import { ignoreMissing, syncDirectories } from "../../common/files.ts";
 
 const journalSchema = z.object({

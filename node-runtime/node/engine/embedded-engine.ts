@@ -6,7 +6,7 @@ import { keyspacePrefix } from "../../api/key-value/keyspace.ts";
 import type { LiveConfig } from "../../config/live-config.ts";
 import { EventLog } from "../../cluster/events/event-log.ts";
 import { assertNoOtherEngineData } from "../../cluster/formation/records.ts";
-import { embeddedSource } from "../../backup/making/embedded-source.ts";
+import { embeddedSource } from "../../backup/writer/embedded-source.ts";
 import { openEmbeddedStore } from "../../store/embedded/embedded-store.ts";
 import type { Store } from "../../store/store.ts";
 import { claimData } from "../../cluster/claim.ts";

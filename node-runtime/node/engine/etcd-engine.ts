@@ -2,7 +2,7 @@
 import { readFile } from "node:fs/promises";
 import { type NodeConfig, parseDuration, parseSize } from "@quorumkit/schema";
 import type { Logger } from "pino";
-import { etcdSource } from "../../backup/making/etcd-source.ts";
+import { etcdSource } from "../../backup/writer/etcd-source.ts";
 import { DisruptionBudget } from "../../cluster/disruption-budget.ts";
 import { claimCluster } from "../../cluster/claim.ts";
 import { createClockQuery } from "../../cluster/clock.ts";

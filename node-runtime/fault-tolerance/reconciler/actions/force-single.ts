@@ -5,7 +5,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { parseDuration, type NodeConfig, writeYaml } from "@quorumkit/schema";
 import { parse } from "yaml";
 import { bootstrapFromSnapshot } from "../../../backup/restore/build-etcd.ts";
-import { getDataPaths, findLeftovers } from "../../../backup/restore/data-places.ts";
+import { getDataPaths, findLeftovers } from "../../../backup/restore/data-paths.ts";
 import { recordRestore } from "../../../backup/restore/build.ts";
 import { freePorts, writeSnapshot } from "../../../backup/restore/private-etcd.ts";
 import { lockData } from "../../../backup/restore/guard.ts";

@@ -2,7 +2,7 @@
 import { basename, join } from "node:path";
 import type { NodeConfig } from "@quorumkit/schema";
 import { BackupError } from "../../../backup/errors.ts";
-import { type DataPaths, getDataPaths, findLeftovers } from "../../../backup/restore/data-places.ts";
+import { type DataPaths, getDataPaths, findLeftovers } from "../../../backup/restore/data-paths.ts";
 import { requireStopped } from "../../../backup/restore/guard.ts";
 import { finishSwitch, planSwitch, scheduleSwitch, createWorkPaths } from "../../../backup/restore/switch.ts";
 import { ForeignDataError } from "../../../cluster/claim.ts";

@@ -3,7 +3,7 @@ import type { NodeConfig } from "@quorumkit/schema";
 import type { Logger } from "pino";
 import { Loop } from "../../common/loop.ts";
 import { BackupError, type BackupErrorCode, TimelineConflictError } from "../errors.ts";
-import { readCurrentStatus, recordConflict } from "../latest.ts";
+import { readCurrentStatus, recordConflict } from "../status.ts";
 import type { RepositorySettings } from "../repository/location.ts";
 import type { LocationSurvey } from "../repository/survey.ts";
 import type { BackupRepository } from "../types.ts";

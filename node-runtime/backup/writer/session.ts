@@ -5,18 +5,18 @@ import type { Logger } from "pino";
 import type { ClusterEvent } from "../../cluster/events/event.ts";
 import { isDue } from "../../common/schedule.ts";
 import type { Store } from "../../store/store.ts";
-import { readCurrentStatus, StatusWriter } from "../latest.ts";
+import { readCurrentStatus, StatusWriter } from "../status.ts";
 import { chainEnd } from "../repository/chain.ts";
 import { expiredBackups, retentionPolicy, uncountedUntil } from "../repository/retention.ts";
 import { isFull } from "../repository/timelines.ts";
 import { BackupError } from "../errors.ts";
 import type { BackupKind, BackupListing, BackupRecord, BackupRepository, BackupWriter, StateSource } from "../types.ts";
 import { type Admission, admit, getLineage } from "./admission.ts";
-import { DrillScheduler, type DrillSchedulerOptions } from "./drills.ts";
+import { DrillScheduler, type DrillSchedulerOptions } from "./drill-scheduler.ts";
 import { ScheduleBackoff, withRetries, getRetryPolicy } from "./failures.ts";
 import { countKinds, backupCreatedEvent, createFullBackup, unlessFuture } from "./full-backup.ts";
 import { Ownership } from "./ownership.ts";
-import { type ChainEnd, DeltaRecorder } from "./recorder.ts";
+import { type ChainEnd, DeltaRecorder } from "./delta-recorder.ts";
 
 export interface SessionOptions extends DrillSchedulerOptions {
   config: () => NodeConfig;

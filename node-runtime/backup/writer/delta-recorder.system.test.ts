@@ -17,7 +17,7 @@ import { isExcluded } from "./changes.ts";
 import { embeddedSource } from "./embedded-source.ts";
 import { etcdSource } from "./etcd-source.ts";
 import { createFullBackup } from "./full-backup.ts";
-import { DeltaRecorder } from "./recorder.ts";
+import { DeltaRecorder } from "./delta-recorder.ts";
 
 /** Random numbers from a seed (mulberry32). */
 function createRandom(seed: number): (below: number) => number {

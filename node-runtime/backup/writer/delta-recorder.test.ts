@@ -7,7 +7,7 @@ import { decodeChange } from "../repository/lines.ts";
 import { BackupError } from "../errors.ts";
 import type { BackupRecord, DeltaContent, ChangeBatch, StateChange, StoredCoverage } from "../types.ts";
 import { toChangeBatch, deltaRecord, type TestChange, testWriter } from "../repository/testing/fixtures.ts";
-import { DeltaRecorder, type Coverage } from "./recorder.ts";
+import { DeltaRecorder, type Coverage } from "./delta-recorder.ts";
 
 const start = Date.parse("2026-03-01T00:00:00Z");
 

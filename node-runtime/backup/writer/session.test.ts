@@ -8,7 +8,7 @@ import { openEmbeddedStore } from "../../store/embedded/embedded-store.ts";
 import { until } from "../../../test/support/until.ts";
 import { BackupError } from "../errors.ts";
 import { branchTimeline } from "../identity.ts";
-import { type DrillResult, readBackupStatus, recordDrill, updateBackupStatus } from "../latest.ts";
+import { type DrillResult, readBackupStatus, recordDrill, updateBackupStatus } from "../status.ts";
 import { openRepository } from "../repository/open.ts";
 import { folderSettings, createImage, testWriter } from "../repository/testing/fixtures.ts";
 import type { BackupRepository } from "../types.ts";

@@ -2,7 +2,7 @@
 import type { Store } from "../../store/store.ts";
 import { TimelineConflictError } from "../errors.ts";
 import { branchTimeline, type ClusterTimeline, ensureTimeline } from "../identity.ts";
-import { readCurrentStatus, type BackupStatus } from "../latest.ts";
+import { readCurrentStatus, type BackupStatus } from "../status.ts";
 import { legacyTimeline, parseRecordId } from "../repository/record.ts";
 import { describeHistory, hasOwner, groupByTimeline, isLegacy, nextGeneration } from "../repository/timelines.ts";
 import type { BackupListing, BackupAuthor, BackupRecord, BackupRepository, BackupWriter } from "../types.ts";

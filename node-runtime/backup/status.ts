@@ -4,7 +4,7 @@ import { z } from "zod";
 import type { ClusterEvent } from "../cluster/events/event.ts";
 import { parseJson } from "../common/calls.ts";
 import type { Entry, Store } from "../store/store.ts";
-import type { Coverage } from "./making/recorder.ts";
+import type { Coverage } from "./writer/delta-recorder.ts";
 import { isInFuture } from "./repository/timelines.ts";
 import type { BackupKind, BackupRecord } from "./types.ts";
 

@@ -1,6 +1,6 @@
 /** Runs restore drills on their schedule, one at a time. */
 import { isDue } from "../../common/schedule.ts";
-import type { DrillResult } from "../latest.ts";
+import type { DrillResult } from "../status.ts";
 import type { BackupAuthor } from "../types.ts";
 import { ScheduleBackoff, type FailureTracker } from "./failures.ts";
 import { unlessFuture } from "./full-backup.ts";
