@@ -16,7 +16,7 @@ import { type BalancerMeter, listenForRequests, createBalancerMeter } from "./re
 import { readBalancerConfig, type BalancerConfig } from "./config.ts";
 import { addIpv6Listeners, Nginx, NginxRefusedError, type NginxFiles } from "./nginx.ts";
 import type { NodeTls } from "./node-check.ts";
-import { NodeMonitor } from "./node-watch.ts";
+import { NodeMonitor } from "./node-monitor.ts";
 import { renderUpstreams } from "./upstreams.ts";
 
 const maxNginxConfigBytes = 1024 * 1024;

@@ -7,7 +7,7 @@ import { parseJson } from "../common/calls.ts";
 import { withTimeout } from "../common/phases.ts";
 import { describeError } from "../config/file.ts";
 import type { BalancedNode } from "./config.ts";
-import type { CheckResult } from "./decide.ts";
+import type { CheckResult } from "./routing.ts";
 
 type Lookup = (host: string) => Promise<{ address: string }>;
 

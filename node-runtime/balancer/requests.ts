@@ -4,7 +4,7 @@ import { once } from "node:events";
 import { loadBalancerMetrics as registry } from "@quorumkit/schema";
 import type { RouteClass } from "@quorumkit/schema/internal/workloads.ts";
 import type { Metrics } from "../metrics/metrics.ts";
-import type { Routing, CheckResult } from "./decide.ts";
+import type { Routing, CheckResult } from "./routing.ts";
 
 /** A record in the `requests` log format of components/services/load-balancer/nginx-config.ts. */
 interface CompletedRequest {

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
-import type { ReadyNode } from "./decide.ts";
+import type { ReadyNode } from "./routing.ts";
 import { renderUpstreams } from "./upstreams.ts";
 
 const settings = {

@@ -1,7 +1,7 @@
 /** Renders nginx's upstream groups. Pure and deterministic. */
 import { parseDuration } from "@quorumkit/schema";
 import type { BalancerConfig } from "./config.ts";
-import type { Routing, ReadyNode } from "./decide.ts";
+import type { Routing, ReadyNode } from "./routing.ts";
 
 type Settings = Pick<BalancerConfig, "upstreams" | "healthCheck">;
 type Strategy = BalancerConfig["upstreams"]["strategy"];

@@ -10,7 +10,7 @@ import {
   type CheckResult,
   applyCheck,
   initialNodeState,
-} from "./decide.ts";
+} from "./routing.ts";
 import { NodeChecker, type NodeTls } from "./node-check.ts";
 
 interface NodeMonitorOptions {

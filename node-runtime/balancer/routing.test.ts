@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
 import type { BalancedNode } from "./config.ts";
-import { computeRouting, type NodeState, type CheckResult, applyCheck, initialNodeState } from "./decide.ts";
+import { computeRouting, type NodeState, type CheckResult, applyCheck, initialNodeState } from "./routing.ts";
 
 const nodes: BalancedNode[] = ["a", "b", "c"].map((id) => ({
   id,
