@@ -16,7 +16,7 @@ import {
 import { CommandError, exitCode, type Output } from "../command/output.ts";
 import type { CommonOptions } from "./recovery/context.ts";
 import type { ForceSingleOptions, RestartOptions } from "./recovery/emergency.ts";
-import type { RecoverOptions } from "./recovery/look.ts";
+import type { RecoverOptions } from "./recovery/recover.ts";
 import type { ReplaceOptions } from "./recovery/replace.ts";
 import type { DrillCommand, RestoreDataCommand } from "./restore.ts";
 
@@ -222,7 +222,7 @@ export function addRecoveryCommands(program: Command, output: Output): void {
     .action(
       async ({ config, ...options }: Partial<Pick<RecoverOptions, "config">> & Omit<RecoverOptions, "config">) => {
         if (config === undefined) throw new CommandError("recover: --config <file> is missing", exitCode.usage);
-        const { recoverCommand } = await import("./recovery/look.ts");
+        const { recoverCommand } = await import("./recovery/recover.ts");
         await recoverCommand({ config, ...options }, output);
       },
     );
