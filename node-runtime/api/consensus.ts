@@ -2,9 +2,9 @@
 import type { FastifyInstance } from "fastify";
 import type { ZodTypeProvider } from "fastify-type-provider-zod";
 import { z } from "zod";
-import { computeRaftLag } from "../cluster/figures.ts";
+import { computeRaftLag } from "../cluster/stats.ts";
 import { type Member, getMemberName, formatEtcdId } from "../cluster/membership/members.ts";
-import type { MemberReport, MemberStatusPoll } from "../cluster/membership/roll-call.ts";
+import type { MemberReport, MemberStatusPoll } from "../cluster/membership/member-status-poll.ts";
 import { problemResponses } from "../http/problem.ts";
 import { type AppDeps, getCluster } from "./deps.ts";
 import { consensusRole, quorumResponse } from "./shared.ts";

@@ -1,7 +1,7 @@
 /** Evaluates the node's health in one place, so that probes, status and metrics always agree. */
 import { backupConflict } from "@quorumkit/schema";
 import { readBackupStatus } from "../backup/status.ts";
-import { clockCheck } from "../cluster/clock.ts";
+import { clockCheck } from "../cluster/clock-skew.ts";
 import type { ClusterHandle } from "../cluster/cluster.ts";
 import { type LiveConfig, getRedactedReloadError } from "../config/live-config.ts";
 import type { WorkloadSlot } from "./deps.ts";

@@ -2,7 +2,7 @@
 import swagger from "@fastify/swagger";
 import type { FastifyInstance, RouteOptions } from "fastify";
 import { jsonSchemaTransform, jsonSchemaTransformObject } from "fastify-type-provider-zod";
-import type { PeerAuthenticator } from "../cluster/peer-auth/peer-gate.ts";
+import type { PeerAuthenticator } from "../cluster/peer-auth/peer-authenticator.ts";
 import { getRouteAccess } from "../http/access/guard.ts";
 import { getRequiredPermission } from "../http/access/permissions.ts";
 import type { AppDeps } from "./deps.ts";

@@ -8,7 +8,7 @@ import { z } from "zod";
 import type { IntegrityReport } from "../cluster/integrity.ts";
 import { getMemberName } from "../cluster/membership/members.ts";
 import { computeQuorumShortfall } from "../cluster/membership/quorum.ts";
-import type { MemberStatusPoll } from "../cluster/membership/roll-call.ts";
+import type { MemberStatusPoll } from "../cluster/membership/member-status-poll.ts";
 import { ApiProblem, problemResponses } from "../http/problem.ts";
 import type { Checksum } from "../store/store.ts";
 import { type AppDeps, getCluster } from "./deps.ts";

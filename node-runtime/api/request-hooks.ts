@@ -1,7 +1,7 @@
 /** Hooks that run first for each request: they set the request ID header, record metrics, and admit or reject it. */
 import { parseDuration } from "@quorumkit/schema";
 import type { FastifyInstance, FastifyReply, FastifyRequest, RouteOptions } from "fastify";
-import { allowSignedRequests, isSigned } from "../cluster/peer-auth/peer-gate.ts";
+import { allowSignedRequests, isSigned } from "../cluster/peer-auth/peer-authenticator.ts";
 import { getRouteAccess, type Guard } from "../http/access/guard.ts";
 import { getPrincipalLimits } from "../http/access/holder-limits.ts";
 import type { Principal } from "../http/access/keyring.ts";

@@ -4,7 +4,7 @@ import type { NodeConfig } from "@quorumkit/schema";
 import { getWorkload } from "@quorumkit/schema/internal/workloads.ts";
 import { z } from "zod";
 import { writeJsonDurably } from "../cluster/durable-file.ts";
-import { getCredentialPath, readStoredCredential } from "../cluster/hand-over/shared-secret.ts";
+import { getCredentialPath, readStoredCredential } from "../cluster/credential-rotation/shared-secret.ts";
 import { readBackupPassword } from "./repository/password.ts";
 import { storageDefaults, type RepositorySettings } from "./repository/location.ts";
 

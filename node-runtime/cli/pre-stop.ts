@@ -4,7 +4,7 @@ import { engineOfNode, leastStopSeconds, type NodeConfig, parseDuration, stopPha
 import { z } from "zod";
 import { quorumSize } from "../cluster/membership/quorum.ts";
 import { checkConfig } from "../config/load.ts";
-import { getErrorDetail, NodeApiClient, type NodeApiRequest } from "../cluster/ask.ts";
+import { getErrorDetail, NodeApiClient, type NodeApiRequest } from "../cluster/node-api-client.ts";
 import { requestLocalNode, type NodeResponse } from "../command/node-client.ts";
 import { compareNatural, CommandError, exitCode, type Output } from "../command/output.ts";
 

@@ -9,7 +9,7 @@ import { restoreData, type RestoreReport } from "../backup/restore/restore-data.
 import { openSource } from "../backup/restore/source.ts";
 import type { BackupRepository, RestoreRequest } from "../backup/types.ts";
 import { loadConfig } from "../config/load.ts";
-import { getErrorDetail } from "../cluster/ask.ts";
+import { getErrorDetail } from "../cluster/node-api-client.ts";
 import { isConflict, listBackups, type SourceFlags } from "./backups.ts";
 import { requestNode } from "../command/node-client.ts";
 import { programName } from "./options.ts";

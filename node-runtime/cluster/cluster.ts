@@ -4,7 +4,7 @@ import type { ClusterEvent, NumberedEvent } from "./events/event.ts";
 import type { EventQuery } from "./events/event-log.ts";
 import type { IntegrityReport } from "./integrity.ts";
 import type { MembershipChanges } from "./membership/membership.ts";
-import type { MemberStatusPoll } from "./membership/roll-call.ts";
+import type { MemberStatusPoll } from "./membership/member-status-poll.ts";
 import type { NodeEntry } from "./presence/node-table.ts";
 
 /** This node's Raft role and position. Served from memory. */

@@ -9,7 +9,7 @@ import { openEmbeddedStore } from "../store/embedded/embedded-store.ts";
 import type { Store } from "../store/store.ts";
 import { type BudgetStore, DisruptionBudget, disruptionKey, evaluateQuorumSafety } from "./disruption-budget.ts";
 import { computeQuorum, votersAfter } from "./membership/quorum.ts";
-import type { MemberReport, MemberStatusPoll } from "./membership/roll-call.ts";
+import type { MemberReport, MemberStatusPoll } from "./membership/member-status-poll.ts";
 
 let store: Store;
 let directory: string;

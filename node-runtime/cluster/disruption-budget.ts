@@ -7,7 +7,7 @@ import { z } from "zod";
 import { LeaseNotFoundError } from "../store/errors.ts";
 import type { Entry, Store } from "../store/store.ts";
 import { getMemberName } from "./membership/members.ts";
-import type { MemberStatusPoll } from "./membership/roll-call.ts";
+import type { MemberStatusPoll } from "./membership/member-status-poll.ts";
 
 export const disruptionKey = "fault-tolerance/disruption";
 

@@ -2,12 +2,12 @@
 import type { Cluster, ClusterStats, RaftStatus } from "./cluster.ts";
 import type { ClusterEvent, NumberedEvent } from "./events/event.ts";
 import type { EventQuery } from "./events/event-log.ts";
-import { computeClusterStats } from "./figures.ts";
+import { computeClusterStats } from "./stats.ts";
 import { createNoLeaderError, formatEtcdId } from "./membership/members.ts";
-import type { MemberStatusPoll } from "./membership/roll-call.ts";
+import type { MemberStatusPoll } from "./membership/member-status-poll.ts";
 import { buildNodeTable, type NodeEntry } from "./presence/node-table.ts";
 import { quorumCheck } from "./membership/quorum.ts";
-import { createClusterComponents, type ClusterComponents, type EtcdClusterOptions } from "./parts.ts";
+import { createClusterComponents, type ClusterComponents, type EtcdClusterOptions } from "./cluster-components.ts";
 
 /** Timeout for the leadership transfer during shutdown. */
 const leadershipTransferTimeoutMilliseconds = 5_000;

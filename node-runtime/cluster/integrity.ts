@@ -6,7 +6,7 @@ import type { EventRecorder, EventLog } from "./events/event-log.ts";
 import { type EtcdAdmin, noMemberId } from "./membership/etcd-admin.ts";
 import type { MemberClients } from "./membership/member-clients.ts";
 import { getMemberName } from "./membership/members.ts";
-import type { MemberReport, MemberStatusPoller } from "./membership/roll-call.ts";
+import type { MemberReport, MemberStatusPoller } from "./membership/member-status-poll.ts";
 
 interface IntegrityMember extends MemberHash {
   readonly state: MemberIntegrity;

@@ -2,7 +2,7 @@
 import type { NodeConfig } from "@quorumkit/schema";
 import type { z } from "zod";
 import { checkConfig } from "../config/load.ts";
-import { getErrorDetail, NodeApiClient, type NodeApiRequest } from "../cluster/ask.ts";
+import { getErrorDetail, NodeApiClient, type NodeApiRequest } from "../cluster/node-api-client.ts";
 import { CommandError, exitCode, type Output, formatProblems } from "./output.ts";
 
 export interface NodeResponse {

@@ -4,7 +4,7 @@
  */
 import type { Logger } from "pino";
 import type { Cluster } from "../cluster/cluster.ts";
-import type { EtcdMaintenance } from "../cluster/engine-care.ts";
+import type { EtcdMaintenance } from "../cluster/etcd-maintenance.ts";
 import type { EtcdCluster } from "../cluster/etcd-cluster.ts";
 import type { ClusterEvent } from "../cluster/events/event.ts";
 import type { EventLoopMonitor } from "../common/event-loop.ts";

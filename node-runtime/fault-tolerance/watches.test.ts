@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { MemberStatusPoll } from "../cluster/membership/roll-call.ts";
+import type { MemberStatusPoll } from "../cluster/membership/member-status-poll.ts";
 import { countCopies, wantedCopies } from "./watches.ts";
 
 function call(...voters: readonly boolean[]): Pick<MemberStatusPoll, "reports"> {

@@ -1,6 +1,6 @@
 /** Periodic checks that only report: copies of the state, desired gateways, and performance. */
 import type { Logger } from "pino";
-import type { MemberStatusPoll } from "../cluster/membership/roll-call.ts";
+import type { MemberStatusPoll } from "../cluster/membership/member-status-poll.ts";
 import type { HealingResult } from "./reconciler/types.ts";
 import { PerformanceTracker } from "./performance.ts";
 import type { FaultToleranceSettings } from "./settings.ts";

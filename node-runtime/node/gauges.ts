@@ -3,7 +3,7 @@ import { statfs } from "node:fs/promises";
 import { engineOfNode, nodeMetrics } from "@quorumkit/schema";
 import { evaluateReadiness } from "../api/health-evaluation.ts";
 import type { ClusterStats } from "../cluster/cluster.ts";
-import { computeSingleNodeStats, registerClusterGauges } from "../cluster/figures.ts";
+import { computeSingleNodeStats, registerClusterGauges } from "../cluster/stats.ts";
 import { type DefinitionOf, type TypedGauge, type LabelOf, type Metrics, oncePerScrape } from "../metrics/metrics.ts";
 import { registerMemoryGauges } from "../metrics/memory.ts";
 import type { StoreStatus } from "../store/store.ts";

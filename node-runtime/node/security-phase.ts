@@ -1,7 +1,7 @@
 /** The phase that opens the certificates and the audit log before anything listens. */
 import { engineOfNode, type NodeConfig } from "@quorumkit/schema";
 import { readLocalData } from "../cluster/formation/records.ts";
-import { PeerCertificates } from "../cluster/hand-over/peer-certificates.ts";
+import { PeerCertificates } from "../cluster/credential-rotation/peer-certificates.ts";
 import { otherMembers } from "../etcd/plan.ts";
 import type { CertificatePaths } from "../tls/material.ts";
 import type { NodeComponents } from "./assemble.ts";

@@ -3,7 +3,7 @@ import type { TestContext } from "node:test";
 import { parseDuration } from "@quorumkit/schema";
 import fastify from "fastify";
 import { serializerCompiler, validatorCompiler } from "fastify-type-provider-zod";
-import { allowSignedRequests, PeerAuthenticator } from "../../node-runtime/cluster/peer-auth/peer-gate.ts";
+import { allowSignedRequests, PeerAuthenticator } from "../../node-runtime/cluster/peer-auth/peer-authenticator.ts";
 import { PeerSigner } from "../../node-runtime/cluster/peer-auth/signer.ts";
 import { Metrics } from "../../node-runtime/metrics/metrics.ts";
 import { recordingLog, temporaryDirectory, testConfig } from "../../node-runtime/node/testing/in-process-node.ts";

@@ -5,7 +5,7 @@
 import assert from "node:assert/strict";
 import { monitorEventLoopDelay } from "node:perf_hooks";
 import { parseSize } from "@quorumkit/schema";
-import type { MemberStatusPoll } from "../../node-runtime/cluster/membership/roll-call.ts";
+import type { MemberStatusPoll } from "../../node-runtime/cluster/membership/member-status-poll.ts";
 import { loadConfig } from "../../node-runtime/config/load.ts";
 import { SignalReader, type TimedSample } from "../../node-runtime/fault-tolerance/detection/signals.ts";
 import { assemble } from "../../node-runtime/node/assemble.ts";

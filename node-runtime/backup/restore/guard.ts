@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { DatabaseSync } from "node:sqlite";
 import type { NodeConfig } from "@quorumkit/schema";
 import { z } from "zod";
-import { queryPeers } from "../../cluster/formation/ask-peers.ts";
+import { queryPeers } from "../../cluster/formation/peer-queries.ts";
 import { isManagedMember, getFormationView } from "../../cluster/formation/view.ts";
 import { PeerClient } from "../../cluster/peer-auth/peer-client.ts";
 import { readPeerTls } from "../../cluster/peer-auth/peer-tls.ts";

@@ -3,7 +3,7 @@ import { mkdir, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { engineOfNode, nearest, type NodeConfig } from "@quorumkit/schema";
 import { type Dataset, getWorkload } from "@quorumkit/schema/internal/workloads.ts";
-import { ForeignDataError } from "../../cluster/claim.ts";
+import { ForeignDataError } from "../../cluster/data-ownership.ts";
 import { BackupError } from "../errors.ts";
 import type {
   BackupListing,

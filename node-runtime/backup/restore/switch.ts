@@ -8,7 +8,7 @@ import { mkdir, readFile, rename, rm, stat } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import type { NodeConfig } from "@quorumkit/schema";
 import { z } from "zod";
-import { ForeignDataError } from "../../cluster/claim.ts";
+import { ForeignDataError } from "../../cluster/data-ownership.ts";
 import { writeJsonDurably } from "../../cluster/durable-file.ts";
 import {
   type DataPaths,

@@ -1,6 +1,6 @@
 /** Converts a watch of the store into the state changes that backups contain. */
 import { keyspaces } from "@quorumkit/schema/internal/workloads.ts";
-import { identityKey } from "../../cluster/claim.ts";
+import { identityKey } from "../../cluster/data-ownership.ts";
 import { admittedPrefix, leadershipIntentKey, nodesPrefix, rejoinsPrefix, rosterKey } from "../../cluster/keys.ts";
 import type { WatchBatch, WatchEvent } from "../../store/store.ts";
 import { getEventKey, getEventRevision } from "../../store/watcher.ts";

@@ -8,7 +8,7 @@ import type { NodeConfig } from "@quorumkit/schema";
 import { checkConfig } from "../../config/load.ts";
 import { diagnose, type DiagnosisHistory, emptyHistory } from "../../fault-tolerance/reconciler/diagnosis/diagnosis.ts";
 import { respondingNodes, findNodeWithLeader } from "../../fault-tolerance/reconciler/state/cluster-facts.ts";
-import { NodeApiClient } from "../../cluster/ask.ts";
+import { NodeApiClient } from "../../cluster/node-api-client.ts";
 import { CommandError, exitCode, type Output } from "../../command/output.ts";
 import { type Observation, Observer } from "./observe.ts";
 import { Screen } from "./screen.ts";

@@ -3,7 +3,7 @@ import type { NodeConfig } from "@quorumkit/schema";
 import { z } from "zod";
 import type { Finding } from "../../fault-tolerance/reconciler/diagnosis/diagnosis.ts";
 import { respondingNodes, type ClusterFacts } from "../../fault-tolerance/reconciler/state/cluster-facts.ts";
-import type { NodeApiClient } from "../../cluster/ask.ts";
+import type { NodeApiClient } from "../../cluster/node-api-client.ts";
 import { fetchParsed, gatherCluster } from "../../fault-tolerance/reconciler/state/gather.ts";
 import type { Symptom } from "../../fault-tolerance/reconciler/diagnosis/conditions.ts";
 

@@ -6,7 +6,7 @@ import { ConstantBackoff, handleWhenResult, retry } from "cockatiel";
 import { checkConfig } from "../../config/load.ts";
 import type { LocalNode } from "../../fault-tolerance/reconciler/actions/local-node.ts";
 import type { ClusterFacts } from "../../fault-tolerance/reconciler/state/cluster-facts.ts";
-import { NodeApiClient } from "../../cluster/ask.ts";
+import { NodeApiClient } from "../../cluster/node-api-client.ts";
 import { gatherCluster } from "../../fault-tolerance/reconciler/state/gather.ts";
 import { CommandError, exitCode, type Output } from "../../command/output.ts";
 

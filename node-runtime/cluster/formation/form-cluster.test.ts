@@ -6,7 +6,7 @@ import type { EtcdStart } from "../../etcd/plan.ts";
 import { ApiProblem } from "../../http/problem.ts";
 import type { Member, MemberList } from "../membership/members.ts";
 import { EtcdError } from "../../etcd/errors.ts";
-import { ForeignDataError } from "../claim.ts";
+import { ForeignDataError } from "../data-ownership.ts";
 import { confirmMember, formCluster, markRemoved } from "./form-cluster.ts";
 import { Formation } from "./formation.ts";
 import type { MembershipPort } from "./routes.ts";

@@ -5,7 +5,7 @@ import { type NodeConfig, restoreFailure } from "@quorumkit/schema";
 import { EtcdError } from "../../etcd/errors.ts";
 import type { EtcdStart } from "../../etcd/plan.ts";
 import type { PeerClient } from "../peer-auth/peer-client.ts";
-import { queryPeers, requestJoin, findRestoredReplacement } from "./ask-peers.ts";
+import { queryPeers, requestJoin, findRestoredReplacement } from "./peer-queries.ts";
 import {
   type FormationRecord,
   type LocalData,
@@ -18,7 +18,7 @@ import {
   writeMember,
 } from "./records.ts";
 import { decideStart, type PeerResponse } from "./decide.ts";
-import { ForeignDataError } from "../claim.ts";
+import { ForeignDataError } from "../data-ownership.ts";
 import type { Formation } from "./formation.ts";
 import { admissionVariable, readAdmission, readmit } from "./readmission.ts";
 import { isManagedMember, ownPeerUrl, getFormationView, type FormationView } from "./view.ts";

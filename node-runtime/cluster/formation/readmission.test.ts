@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { readdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { test, type TestContext } from "node:test";
-import { ForeignDataError } from "../claim.ts";
+import { ForeignDataError } from "../data-ownership.ts";
 import { readmit } from "./readmission.ts";
 import { memberPath, readMember, writeFormation, writeMember } from "./records.ts";
 import { formCluster } from "./form-cluster.ts";

@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { z } from "zod";
 import { syncDirectories } from "../../common/files.ts";
 import { fileError } from "../../etcd/errors.ts";
-import { ForeignDataError } from "../claim.ts";
+import { ForeignDataError } from "../data-ownership.ts";
 import { formationPath, memberPath, readMember } from "./records.ts";
 
 /** Optional path of the admission file, which contains JSON: `{"admitted_at": "2026-11-21T08:00:00.000Z"}`. */

@@ -14,7 +14,7 @@ import {
   writeFormation,
   writeMember,
 } from "./records.ts";
-import { ForeignDataError } from "../claim.ts";
+import { ForeignDataError } from "../data-ownership.ts";
 import { createTestConfig, createFakeWal, createTestDirectory } from "./testing/forming-node.ts";
 
 const names = { cluster: "test", nodeId: "node-1", system: "coordinator" };

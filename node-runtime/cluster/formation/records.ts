@@ -9,7 +9,7 @@ import { z } from "zod";
 import { writeJsonDurably } from "../durable-file.ts";
 import { fileError } from "../../etcd/errors.ts";
 import { type EtcdStart, logDirectory } from "../../etcd/plan.ts";
-import { ForeignDataError } from "../claim.ts";
+import { ForeignDataError } from "../data-ownership.ts";
 
 /** Identifies the owner of a record. */
 export interface RecordIdentity {

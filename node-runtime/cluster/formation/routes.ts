@@ -7,7 +7,7 @@ import type { FastifyInstance } from "fastify";
 import type { ZodTypeProvider } from "fastify-type-provider-zod";
 import { ApiProblem, problemResponses } from "../../http/problem.ts";
 import { type Member, type MemberList, getMemberName, formatEtcdId } from "../membership/members.ts";
-import type { PeerAuthenticator } from "../peer-auth/peer-gate.ts";
+import type { PeerAuthenticator } from "../peer-auth/peer-authenticator.ts";
 import {
   type Formation,
   formationResponse,

@@ -7,7 +7,12 @@ import { serializeIntent, type LeadershipIntent } from "../events/elections.ts";
 import { leadershipIntentKey } from "../keys.ts";
 import type { MemberClients } from "./member-clients.ts";
 import { type Member, getMemberName, createNoLeaderError, createNotAMemberError } from "./members.ts";
-import { findBestSuccessor, type MemberReport, type MemberStatusPoll, type MemberStatusPoller } from "./roll-call.ts";
+import {
+  findBestSuccessor,
+  type MemberReport,
+  type MemberStatusPoll,
+  type MemberStatusPoller,
+} from "./member-status-poll.ts";
 
 interface LeadershipTransfererOptions {
   nodeId: string;

@@ -15,7 +15,7 @@ import {
 import { type Member, type MemberList, findMemberByNodeId, getMemberName } from "./members.ts";
 import type { MemberRemover } from "./membership.ts";
 import { evaluateMembershipChange } from "./quorum.ts";
-import { type MemberStatusPoller, toVoters } from "./roll-call.ts";
+import { type MemberStatusPoller, toVoters } from "./member-status-poll.ts";
 
 export interface NewNode {
   readonly nodeId: string;

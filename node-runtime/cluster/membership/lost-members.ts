@@ -12,7 +12,7 @@ import type { EventLog } from "../events/event-log.ts";
 import { rejoinsPrefix } from "../keys.ts";
 import { type Member, type MemberList, getMemberName, requireAllowed, formatEtcdId } from "./members.ts";
 import { evaluateMembershipChange, type Voter } from "./quorum.ts";
-import type { MemberStatusPoll, MemberStatusPoller } from "./roll-call.ts";
+import type { MemberStatusPoll, MemberStatusPoller } from "./member-status-poll.ts";
 
 export interface LostMembersOptions {
   nodeId: string;

@@ -1,6 +1,6 @@
 /** The membership changes behind the API routes. Any node can serve them. */
 import { ApiProblem } from "../../http/problem.ts";
-import type { PresencePublisher } from "../presence/keeper.ts";
+import type { PresencePublisher } from "../presence/publisher.ts";
 import type { AdmissionRecord } from "../presence/records.ts";
 import {
   disarmOrphanedAlarms,
@@ -22,7 +22,7 @@ import {
   requireAllowed,
 } from "./members.ts";
 import { evaluateMembershipChange } from "./quorum.ts";
-import type { MemberReport, MemberStatusPoller } from "./roll-call.ts";
+import type { MemberReport, MemberStatusPoller } from "./member-status-poll.ts";
 
 interface MemberRemoverOptions {
   nodeId: string;

@@ -10,7 +10,7 @@ import {
   type Voter,
   votersAfter,
 } from "./quorum.ts";
-import { type MemberReport, type MemberStatusPoll, toVoters } from "./roll-call.ts";
+import { type MemberReport, type MemberStatusPoll, toVoters } from "./member-status-poll.ts";
 
 const voters = (...healthy: boolean[]): Voter[] =>
   healthy.map((is, index) => ({ id: `node-${index + 1}`, healthy: is }));

@@ -3,7 +3,7 @@ import type { HealthCheck } from "../../common/health-check.ts";
 import { hasAlarm } from "../../store/etcd/alarms.ts";
 import type { RaftStatus } from "../cluster.ts";
 import { getMemberName } from "./members.ts";
-import type { MemberReport, MemberStatusPoll } from "./roll-call.ts";
+import type { MemberReport, MemberStatusPoll } from "./member-status-poll.ts";
 
 export interface Voter {
   readonly id: string;

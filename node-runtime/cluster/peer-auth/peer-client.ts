@@ -6,9 +6,9 @@ import type { z } from "zod";
 import { appendPath, describeConnectionError, parseJson, readLimited } from "../../common/calls.ts";
 import type { LiveConfig } from "../../config/live-config.ts";
 import type { CertificateSet } from "../../tls/certificates.ts";
-import { PeerCircuitBreakers, circuitBreakersEnabled } from "../breakers.ts";
+import { PeerCircuitBreakers, circuitBreakersEnabled } from "../circuit-breakers.ts";
 import { computeClockReading, type ClockReading } from "./clock-reading.ts";
-import { responseSignatureHeader } from "./peer-gate.ts";
+import { responseSignatureHeader } from "./peer-authenticator.ts";
 import { type PeerTls, readPeerTls } from "./peer-tls.ts";
 import { computeDigest, type PeerSigner } from "./signer.ts";
 

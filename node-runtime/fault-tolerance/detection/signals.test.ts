@@ -3,7 +3,7 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test, type TestContext } from "node:test";
-import type { MemberReport, MemberStatusPoll } from "../../cluster/membership/roll-call.ts";
+import type { MemberReport, MemberStatusPoll } from "../../cluster/membership/member-status-poll.ts";
 import type { LoadSample } from "../../load/sampler.ts";
 import type { StoreStatus } from "../../store/store.ts";
 import { quietLoad } from "../testing/load.ts";

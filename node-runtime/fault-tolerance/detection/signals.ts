@@ -1,5 +1,5 @@
 /** Samples all signals while predictive detection is enabled, and keeps one window of samples. */
-import type { MemberStatusPoll } from "../../cluster/membership/roll-call.ts";
+import type { MemberStatusPoll } from "../../cluster/membership/member-status-poll.ts";
 import type { LoopDelay } from "../../common/event-loop.ts";
 import { RingBuffer } from "../../common/series.ts";
 import type { LoadSample, LoadSampler } from "../../load/sampler.ts";

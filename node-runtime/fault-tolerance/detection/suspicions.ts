@@ -1,5 +1,5 @@
 /** Estimates whether peers have failed, from the heartbeats that this node already receives. Sends no requests. */
-import type { MemberStatusPoll } from "../../cluster/membership/roll-call.ts";
+import type { MemberStatusPoll } from "../../cluster/membership/member-status-poll.ts";
 import type { Suspicion } from "../types.ts";
 
 /**

@@ -2,7 +2,7 @@
 import type { Logger } from "pino";
 import { type BudgetStore, type DisruptionBudget, evaluateQuorumSafety } from "../../cluster/disruption-budget.ts";
 import { quorumSize } from "../../cluster/membership/quorum.ts";
-import type { MemberStatusPoll } from "../../cluster/membership/roll-call.ts";
+import type { MemberStatusPoll } from "../../cluster/membership/member-status-poll.ts";
 import { RefusedError } from "./reconciler.ts";
 import { type ClusterFacts, healthyVoters, getVoters } from "./state/cluster-facts.ts";
 import { type Candidate, getActionKind } from "./types.ts";

@@ -4,7 +4,7 @@ import { setImmediate as nextTurn } from "node:timers/promises";
 import { readNodeConfig } from "@quorumkit/schema";
 import { type BudgetStore, DisruptionBudget } from "../../cluster/disruption-budget.ts";
 import { computeQuorum } from "../../cluster/membership/quorum.ts";
-import type { MemberStatusPoll } from "../../cluster/membership/roll-call.ts";
+import type { MemberStatusPoll } from "../../cluster/membership/member-status-poll.ts";
 import { HealingMeter } from "../../metrics/healing-meter.ts";
 import { Metrics } from "../../metrics/metrics.ts";
 import { faultToleranceSettings } from "../settings.ts";

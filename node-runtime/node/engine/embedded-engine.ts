@@ -9,7 +9,7 @@ import { assertNoOtherEngineData } from "../../cluster/formation/records.ts";
 import { embeddedSource } from "../../backup/writer/embedded-source.ts";
 import { openEmbeddedStore } from "../../store/embedded/embedded-store.ts";
 import type { Store } from "../../store/store.ts";
-import { claimData } from "../../cluster/claim.ts";
+import { claimData } from "../../cluster/data-ownership.ts";
 import type { Engine } from "./engine.ts";
 
 interface EmbeddedEngineOptions {

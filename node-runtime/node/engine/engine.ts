@@ -2,7 +2,7 @@
 import type { EtcdCluster } from "../../cluster/etcd-cluster.ts";
 import type { StateSource } from "../../backup/types.ts";
 import type { Store } from "../../store/store.ts";
-import type { EtcdMaintenance } from "../../cluster/engine-care.ts";
+import type { EtcdMaintenance } from "../../cluster/etcd-maintenance.ts";
 
 export interface Engine {
   readonly store: Store;

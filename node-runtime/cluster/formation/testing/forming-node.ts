@@ -13,7 +13,7 @@ import { freePorts } from "../../../../test/support/ports.ts";
 import type { EtcdStart } from "../../../etcd/plan.ts";
 import { trackRoutes, registerErrorHandlers } from "../../../http/error-handlers.ts";
 import { PeerClient, PeerRefusedError } from "../../peer-auth/peer-client.ts";
-import { PeerAuthenticator } from "../../peer-auth/peer-gate.ts";
+import { PeerAuthenticator } from "../../peer-auth/peer-authenticator.ts";
 import type { PeerTls } from "../../peer-auth/peer-tls.ts";
 import { PeerSigner } from "../../peer-auth/signer.ts";
 import { formCluster } from "../form-cluster.ts";

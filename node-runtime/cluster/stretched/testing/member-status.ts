@@ -1,7 +1,7 @@
 /** Member status polls for tests. */
 import type { Member } from "../../membership/members.ts";
 import { computeQuorum } from "../../membership/quorum.ts";
-import { type MemberReport, type MemberStatusPoll, toVoters } from "../../membership/roll-call.ts";
+import { type MemberReport, type MemberStatusPoll, toVoters } from "../../membership/member-status-poll.ts";
 
 /** Creates a voter whose member id equals its node id. */
 export function createMember(id: string): Member {

@@ -5,7 +5,12 @@ import { freeSpace } from "../../../cluster/free-space.ts";
 import { createClientOpener } from "../../../cluster/membership/member-clients.ts";
 import { readPeerTls } from "../../../cluster/peer-auth/peer-tls.ts";
 import { otherMembers, planEtcd } from "../../../etcd/plan.ts";
-import { getErrorDetail, type NodeApiClient, type NodeApiRequest, type NodeTarget } from "../../../cluster/ask.ts";
+import {
+  getErrorDetail,
+  type NodeApiClient,
+  type NodeApiRequest,
+  type NodeTarget,
+} from "../../../cluster/node-api-client.ts";
 
 /** An action failed. The message describes the fix. */
 export class ActionError extends Error {

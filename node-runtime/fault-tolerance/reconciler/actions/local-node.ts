@@ -9,7 +9,7 @@ import { formationPath, memberPath } from "../../../cluster/formation/records.ts
 import { exists } from "../../../common/files.ts";
 import { identifyProcess, type ProcessIdentity, signalAndWait } from "../../../process/process-identity.ts";
 import { lockDirectory } from "../../../store/embedded/lock.ts";
-import type { NodeApiClient } from "../../../cluster/ask.ts";
+import type { NodeApiClient } from "../../../cluster/node-api-client.ts";
 import { removeNode, waitUntilReady } from "./cluster-calls.ts";
 
 export interface LocalNode {

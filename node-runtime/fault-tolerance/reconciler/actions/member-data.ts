@@ -5,7 +5,7 @@ import { BackupError } from "../../../backup/errors.ts";
 import { type DataPaths, getDataPaths, findLeftovers } from "../../../backup/restore/data-paths.ts";
 import { requireStopped } from "../../../backup/restore/guard.ts";
 import { finishSwitch, planSwitch, scheduleSwitch, createWorkPaths } from "../../../backup/restore/switch.ts";
-import { ForeignDataError } from "../../../cluster/claim.ts";
+import { ForeignDataError } from "../../../cluster/data-ownership.ts";
 import { type LocalData, readLocalData, restoredPrefix } from "../../../cluster/formation/records.ts";
 import { checkLog } from "../../../etcd/log/check.ts";
 import { type LogPosition, readLogPosition } from "../../../etcd/log/position.ts";

@@ -2,7 +2,7 @@
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 import type { Cluster } from "../../../cluster/cluster.ts";
-import type { EtcdMaintenance } from "../../../cluster/engine-care.ts";
+import type { EtcdMaintenance } from "../../../cluster/etcd-maintenance.ts";
 import type { Store } from "../../../store/store.ts";
 import type { SupervisedEngine } from "../../../workloads/workload.ts";
 import { type BuiltInAction, type Candidate, isBuiltIn, restartAction } from "../types.ts";

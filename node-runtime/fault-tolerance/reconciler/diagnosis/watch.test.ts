@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Metrics } from "../../../metrics/metrics.ts";
 import type { Cluster } from "../../../cluster/cluster.ts";
-import type { MemberReport, MemberStatusPoll } from "../../../cluster/membership/roll-call.ts";
+import type { MemberReport, MemberStatusPoll } from "../../../cluster/membership/member-status-poll.ts";
 import { computeQuorum } from "../../../cluster/membership/quorum.ts";
 import { ConditionMonitor } from "./watch.ts";
 

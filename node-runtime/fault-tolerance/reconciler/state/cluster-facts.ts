@@ -2,7 +2,7 @@
 import type { Cluster } from "../../../cluster/cluster.ts";
 import { getMemberName } from "../../../cluster/membership/members.ts";
 import { quorumSize, type Quorum } from "../../../cluster/membership/quorum.ts";
-import type { MemberStatusPoll } from "../../../cluster/membership/roll-call.ts";
+import type { MemberStatusPoll } from "../../../cluster/membership/member-status-poll.ts";
 
 /** The result of a node's status request. */
 export type Contact =

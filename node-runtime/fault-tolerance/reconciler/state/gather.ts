@@ -16,7 +16,7 @@ import {
   type RequestOutcome,
   type NodeApiRequest,
   type NodeTarget,
-} from "../../../cluster/ask.ts";
+} from "../../../cluster/node-api-client.ts";
 import { gatherLocal } from "./local.ts";
 
 // The response fields that recovery reads. A node of a different release may omit some of them.

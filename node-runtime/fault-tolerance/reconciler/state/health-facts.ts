@@ -1,5 +1,5 @@
 /** Reads the inputs of self-healing and computes the node's health score. */
-import type { EtcdMaintenance } from "../../../cluster/engine-care.ts";
+import type { EtcdMaintenance } from "../../../cluster/etcd-maintenance.ts";
 import { withTimeout } from "../../../common/phases.ts";
 import type { P2pView } from "../../../p2p/view.ts";
 import type { Store, StoreStatus } from "../../../store/store.ts";

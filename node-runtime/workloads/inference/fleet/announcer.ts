@@ -1,7 +1,7 @@
 /** Announces this node's backends in the store, under a lease that expires when the node goes down. */
 import type { Logger } from "pino";
 import { z } from "zod";
-import { RenewableLease } from "../../../cluster/kept-lease.ts";
+import { RenewableLease } from "../../../cluster/renewable-lease.ts";
 import { parseJson } from "../../../common/calls.ts";
 import { Loop } from "../../../common/loop.ts";
 import type { LeaseId, Operation, Store } from "../../../store/store.ts";

@@ -6,7 +6,7 @@ import fastify, { LogController, type FastifyInstance, type FastifyServerOptions
 import { serializerCompiler, validatorCompiler } from "fastify-type-provider-zod";
 import { readNodeConfig, type NodeConfig } from "@quorumkit/schema";
 import { AuditLog } from "../../../http/audit-log.ts";
-import { PeerAuthenticator } from "../../../cluster/peer-auth/peer-gate.ts";
+import { PeerAuthenticator } from "../../../cluster/peer-auth/peer-authenticator.ts";
 import { PeerSigner } from "../../../cluster/peer-auth/signer.ts";
 import { Guard } from "../../../http/access/guard.ts";
 import { Quotas } from "../../../http/access/quotas.ts";

@@ -2,9 +2,9 @@
 import { ConstantBackoff, handleAll, retry } from "cockatiel";
 import type { Logger } from "pino";
 import { type DisruptionBudget, type DisruptionHold, evaluateQuorumSafety } from "../disruption-budget.ts";
-import type { EtcdMaintenance } from "../engine-care.ts";
+import type { EtcdMaintenance } from "../etcd-maintenance.ts";
 import type { Store } from "../../store/store.ts";
-import type { MemberStatusPoll } from "../membership/roll-call.ts";
+import type { MemberStatusPoll } from "../membership/member-status-poll.ts";
 
 export interface RestartPermit {
   /** Transfers leadership first. Resolves when etcd responds again. */

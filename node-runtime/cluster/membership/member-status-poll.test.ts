@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { StatusResponse } from "../../store/etcd/generated/messages.ts";
-import { MemberStatusPoller } from "./roll-call.ts";
+import { MemberStatusPoller } from "./member-status-poll.ts";
 
 const member = (id: string) => ({
   ...{ id, nodeId: `node-${id}`, started: true, learner: false, peerUrls: [], clientUrls: [] },

@@ -3,7 +3,7 @@ import { type NodeConfig, tlsPortOf } from "@quorumkit/schema";
 import type { Logger } from "pino";
 import { Loop } from "../../common/loop.ts";
 import type { Store } from "../../store/store.ts";
-import { RenewableLease } from "../kept-lease.ts";
+import { RenewableLease } from "../renewable-lease.ts";
 import { nodesPrefix } from "../keys.ts";
 import type { PresenceRecord } from "./records.ts";
 

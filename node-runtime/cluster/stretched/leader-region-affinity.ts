@@ -1,6 +1,6 @@
 /** Keeps the leader in the configured region. A leader elsewhere transfers leadership once that region is stable. */
 import type { DisruptionRecord } from "../disruption-budget.ts";
-import type { MemberStatusPoll } from "../membership/roll-call.ts";
+import type { MemberStatusPoll } from "../membership/member-status-poll.ts";
 import type { NodeEntry } from "../presence/node-table.ts";
 
 /** Longer than the gap between two members in a rolling update, so that a rollout keeps the leader that it chose. */

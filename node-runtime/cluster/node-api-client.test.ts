@@ -3,7 +3,7 @@ import { once } from "node:events";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { test } from "node:test";
-import { NodeApiClient } from "./ask.ts";
+import { NodeApiClient } from "./node-api-client.ts";
 
 test("preserves the path prefix of a node's address", async (t) => {
   const paths: unknown[] = [];

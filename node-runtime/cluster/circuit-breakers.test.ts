@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
-import { PeerCircuitBreakers } from "./breakers.ts";
+import { PeerCircuitBreakers } from "./circuit-breakers.ts";
 
 class Unreachable extends Error {}
 class CircuitOpen extends Error {}

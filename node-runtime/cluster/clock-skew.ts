@@ -5,7 +5,7 @@ import { z } from "zod";
 import type { HealthCheck } from "../common/health-check.ts";
 import { Loop } from "../common/loop.ts";
 import type { Retrier } from "../common/retrier.ts";
-import type { PeerCircuitBreakers } from "./breakers.ts";
+import type { PeerCircuitBreakers } from "./circuit-breakers.ts";
 import { formationPaths } from "./formation/formation.ts";
 import type { ClockReading } from "./peer-auth/clock-reading.ts";
 import { type PeerClient, PeerRefusedError, PeerUnreachableError } from "./peer-auth/peer-client.ts";

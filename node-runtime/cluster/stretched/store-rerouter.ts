@@ -5,7 +5,7 @@
  */
 import type { MemberView } from "../../store/etcd/monitor.ts";
 import type { Member } from "../membership/members.ts";
-import type { MemberStatusPoll } from "../membership/roll-call.ts";
+import type { MemberStatusPoll } from "../membership/member-status-poll.ts";
 
 /** Long enough that an ordinary election does not trigger rerouting. */
 export const leaderlessMilliseconds = 5_000;

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { MemberView } from "../store/etcd/monitor.ts";
-import { HistoryCompactor } from "./history-limit.ts";
+import { HistoryCompactor } from "./history-compactor.ts";
 
 /** A fake etcd in which every revision takes `each` bytes and live data is never freed. */
 function createFakeEtcd(

@@ -14,7 +14,7 @@ import {
 } from "./next-step.ts";
 import type { PeerCertificates } from "./peer-certificates.ts";
 import { getCredentialPath, SharedSecret } from "./shared-secret.ts";
-import type { RestartPermit } from "./turn.ts";
+import type { RestartPermit } from "./restart-permit.ts";
 
 /** All credentials that a node shares with its peers, and their rotation state. */
 export class NodeCredentials {

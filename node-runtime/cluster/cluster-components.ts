@@ -2,7 +2,7 @@
 import type { Logger } from "pino";
 import type { MemberMonitor } from "../store/etcd/monitor.ts";
 import type { Store } from "../store/store.ts";
-import { ClockSkewMonitor, type QueryPeerClock } from "./clock.ts";
+import { ClockSkewMonitor, type QueryPeerClock } from "./clock-skew.ts";
 import { type EtcdAdmin, MemberDirectory } from "./membership/etcd-admin.ts";
 import { EventRecorder, EventLog } from "./events/event-log.ts";
 import { ElectionRecorder } from "./events/elections.ts";
@@ -16,10 +16,10 @@ import { LeadershipTransferer } from "./membership/leadership.ts";
 import { MemberClients } from "./membership/member-clients.ts";
 import { Membership, MemberRemover } from "./membership/membership.ts";
 import { formatEtcdId } from "./membership/members.ts";
-import { type MemberStatusPoll, MemberStatusPoller } from "./membership/roll-call.ts";
+import { type MemberStatusPoll, MemberStatusPoller } from "./membership/member-status-poll.ts";
 import { PrefixMirror } from "./prefix-mirror.ts";
 import { NodeFailureCounter } from "./presence/node-table.ts";
-import { PresencePublisher } from "./presence/keeper.ts";
+import { PresencePublisher } from "./presence/publisher.ts";
 import { admissionRecord, presenceRecord, parseRecord, type PresenceRecord } from "./presence/records.ts";
 
 export interface EtcdClusterOptions {

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import type { DisruptionRecord } from "../disruption-budget.ts";
 import type { NodeEntry } from "../presence/node-table.ts";
 import type { PresenceRecord } from "../presence/records.ts";
-import { stabilizationMilliseconds as calm, LeaderRegionAffinity } from "./leader-home.ts";
+import { stabilizationMilliseconds as calm, LeaderRegionAffinity } from "./leader-region-affinity.ts";
 import { createPoll, createMember } from "./testing/member-status.ts";
 
 const recoveryMilliseconds = 300_000;

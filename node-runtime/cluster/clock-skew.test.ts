@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
 import fc from "fast-check";
-import { PeerCircuitBreakers } from "./breakers.ts";
+import { PeerCircuitBreakers } from "./circuit-breakers.ts";
 import {
   createTestConfig,
   allocateEndpoints,
@@ -13,7 +13,7 @@ import {
 import { PeerClient, PeerUnreachableError } from "./peer-auth/peer-client.ts";
 import { PeerSigner } from "./peer-auth/signer.ts";
 import { until } from "./testing/etcd-members.ts";
-import { type QueryPeerClock, createClockQuery, ClockSkewMonitor } from "./clock.ts";
+import { type QueryPeerClock, createClockQuery, ClockSkewMonitor } from "./clock-skew.ts";
 import { computeClockReading } from "./peer-auth/clock-reading.ts";
 
 test("the error of a reading is at most half the round-trip time, however asymmetric the delays are", () => {

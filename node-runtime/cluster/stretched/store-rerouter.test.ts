@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { StoreRerouter, leaderlessMilliseconds } from "./detour.ts";
+import { StoreRerouter, leaderlessMilliseconds } from "./store-rerouter.ts";
 import { createPoll } from "./testing/member-status.ts";
 
 function setUp() {

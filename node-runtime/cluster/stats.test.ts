@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { computeSingleNodeStats, registerClusterGauges } from "./figures.ts";
+import { computeSingleNodeStats, registerClusterGauges } from "./stats.ts";
 import type { ClusterStats } from "./cluster.ts";
 import { Metrics } from "../metrics/metrics.ts";
 

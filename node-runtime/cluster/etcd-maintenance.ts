@@ -9,9 +9,9 @@ import type { MemberMonitor } from "../store/etcd/monitor.ts";
 import type { Compare, Operation } from "../store/store.ts";
 import type { BudgetStore } from "./disruption-budget.ts";
 import { defragmentTimeoutMilliseconds, freeSpace } from "./free-space.ts";
-import type { HistoryCompactor } from "./history-limit.ts";
+import type { HistoryCompactor } from "./history-compactor.ts";
 import { getMemberName } from "./membership/members.ts";
-import type { MemberStatusPoll } from "./membership/roll-call.ts";
+import type { MemberStatusPoll } from "./membership/member-status-poll.ts";
 
 type BudgetClient = Pick<EtcdClient, "range" | "txn" | "leaseGrant" | "leaseRevoke">;
 

@@ -7,7 +7,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import type { Store } from "../../store/store.ts";
 import { parseIntent } from "../events/elections.ts";
 import { leadershipIntentKey } from "../keys.ts";
-import type { MemberStatusPoll } from "../membership/roll-call.ts";
+import type { MemberStatusPoll } from "../membership/member-status-poll.ts";
 import { PrefixMirror } from "../prefix-mirror.ts";
 
 /** Allowance for node and disk latency, on top of the network's. */

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
 import type { NodeEntry } from "../presence/node-table.ts";
 import type { RotatableCredential, CredentialSet } from "./next-step.ts";
-import { CredentialRotator, NodeCredentials } from "./hand-over.ts";
+import { CredentialRotator, NodeCredentials } from "./credential-rotator.ts";
 
 const log = { info: () => undefined, warn: () => undefined };
 const old: CredentialSet = { accepts: ["old"], shows: "old" };

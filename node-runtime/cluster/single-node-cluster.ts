@@ -10,12 +10,12 @@ import type { Store, StoreStatus } from "../store/store.ts";
 import type { Cluster, ClusterStats, RaftStatus } from "./cluster.ts";
 import type { ClusterEvent, NumberedEvent } from "./events/event.ts";
 import { EventLog, type EventQuery } from "./events/event-log.ts";
-import { computeSingleNodeStats } from "./figures.ts";
+import { computeSingleNodeStats } from "./stats.ts";
 import type { IntegrityReport } from "./integrity.ts";
 import type { Member } from "./membership/members.ts";
 import type { MembershipChanges } from "./membership/membership.ts";
-import type { MemberReport, MemberStatusPoll } from "./membership/roll-call.ts";
-import { createPresenceRecord } from "./presence/keeper.ts";
+import type { MemberReport, MemberStatusPoll } from "./membership/member-status-poll.ts";
+import { createPresenceRecord } from "./presence/publisher.ts";
 import type { NodeEntry } from "./presence/node-table.ts";
 import { quorumCheck } from "./membership/quorum.ts";
 

@@ -3,7 +3,7 @@ import { nodeMetrics } from "@quorumkit/schema";
 import type { Metrics, Unlabelled } from "../metrics/metrics.ts";
 import type { ClusterStats, RaftStatus } from "./cluster.ts";
 import { getMemberName } from "./membership/members.ts";
-import type { MemberStatusPoll } from "./membership/roll-call.ts";
+import type { MemberStatusPoll } from "./membership/member-status-poll.ts";
 import type { NodeEntry } from "./presence/node-table.ts";
 
 interface ClusterGaugeSources {
