@@ -2,7 +2,7 @@
 import type { Logger } from "pino";
 import { z } from "zod";
 import type { ClusterEvent } from "../cluster/events/event.ts";
-import { parseJson } from "../common/calls.ts";
+import { parseJson } from "../common/http-client-helpers.ts";
 import type { Entry, Store } from "../store/store.ts";
 import type { Coverage } from "./writer/delta-recorder.ts";
 import { isInFuture } from "./repository/timelines.ts";

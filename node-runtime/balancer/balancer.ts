@@ -4,7 +4,7 @@ import { nodeConfigSchema, parseDuration } from "@quorumkit/schema";
 import { getRouteClasses } from "@quorumkit/schema/internal/workloads.ts";
 import type { Logger } from "pino";
 import { Loop } from "../common/loop.ts";
-import { Mutex } from "../common/turns.ts";
+import { Mutex } from "../common/mutex.ts";
 import { readText, describeError } from "../config/file.ts";
 import { ConfigError, createFileProblem } from "../config/problems.ts";
 import type { StabilityCheck } from "../config/watch.ts";

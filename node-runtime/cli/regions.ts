@@ -2,7 +2,7 @@
 import { readFile } from "node:fs/promises";
 import { z } from "zod";
 import { clockLeewayMilliseconds } from "../cluster/peer-auth/signer.ts";
-import { parseJson } from "../common/calls.ts";
+import { parseJson } from "../common/http-client-helpers.ts";
 import { CallError, RegionHttpClient } from "../regions/calls.ts";
 import {
   comparePositions,

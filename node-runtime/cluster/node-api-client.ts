@@ -7,7 +7,7 @@ import { readCredentials, readJoinToken } from "../config/credentials.ts";
 import { getPeerApiUrl, readPeerTls } from "./peer-auth/peer-tls.ts";
 import { computeDigest, PeerSigner } from "./peer-auth/signer.ts";
 import { formatUrl } from "../etcd/plan.ts";
-import { appendPath, describeConnectionError, parseJson, readLimited } from "../common/calls.ts";
+import { appendPath, describeConnectionError, parseJson, readLimited } from "../common/http-client-helpers.ts";
 import { planListeners } from "../http/listeners.ts";
 
 export interface NodeTarget {

@@ -1,6 +1,6 @@
 /** The node's current config. Hot options can be reloaded at runtime; a reload is all-or-nothing. */
 import { listChanges, nodeConfigSchema, type Change, type NodeConfig } from "@quorumkit/schema";
-import { Mutex } from "../common/turns.ts";
+import { Mutex } from "../common/mutex.ts";
 import type { Credentials } from "./credentials.ts";
 import type { LoadedConfig } from "./load.ts";
 import { ConfigError, describeLocated, createFileProblem } from "./problems.ts";

@@ -8,7 +8,7 @@ import { createServer as createSecureServer } from "node:https";
 import type { AddressInfo } from "node:net";
 import { nodeMetrics, type NodeConfig } from "@quorumkit/schema";
 import { resolveListenHost } from "../common/networks.ts";
-import type { HostAllowlist } from "../common/own-names.ts";
+import type { HostAllowlist } from "../common/host-allowlist.ts";
 import { GracefulShutdown } from "../common/graceful-shutdown.ts";
 import type { CertificateFiles } from "../tls/certificates.ts";
 import { reloadCertificatesOnChange, getSecureContextOptions } from "../tls/server-options.ts";

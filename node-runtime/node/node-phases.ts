@@ -2,7 +2,7 @@
 import { engineOfNode, isLoopback, parseDuration } from "@quorumkit/schema";
 import { getDataPaths, findData } from "../backup/restore/data-paths.ts";
 import { markIfEmpty } from "../backup/restore/empty-store.ts";
-import { createHostAllowlist } from "../common/own-names.ts";
+import { createHostAllowlist } from "../common/host-allowlist.ts";
 import type { StartPhase } from "../common/phases.ts";
 import type { Engine } from "./engine/engine.ts";
 import { prepareDataDirectory, restoreAtStart } from "./engine/restore-at-start.ts";

@@ -2,7 +2,7 @@
 import { rootCertificates } from "node:tls";
 import { Agent, request } from "undici";
 import type { z } from "zod";
-import { appendPath, describeConnectionError, parseJson } from "../common/calls.ts";
+import { appendPath, describeConnectionError, parseJson } from "../common/http-client-helpers.ts";
 import { raceAbort } from "../common/race-abort.ts";
 
 /** `status` is undefined if there was no response. */

@@ -1,6 +1,6 @@
 /** Tracks a region's role on one node: the region's state, the witnesses' record, and the lease. */
 import { takeOverMilliseconds } from "@quorumkit/schema";
-import { Mutex } from "../common/turns.ts";
+import { Mutex } from "../common/mutex.ts";
 import { ApiProblem } from "../http/problem.ts";
 import type { WriteOutcome } from "../store/errors.ts";
 import type { Store } from "../store/store.ts";

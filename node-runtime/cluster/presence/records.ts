@@ -1,6 +1,6 @@
 /** Schemas of the per-node JSON records in the store. */
 import { z } from "zod";
-import { parseJson } from "../../common/calls.ts";
+import { parseJson } from "../../common/http-client-helpers.ts";
 
 /** `cluster/nodes/<node id>`: exists while the node is up. */
 export const presenceRecord = z.object({

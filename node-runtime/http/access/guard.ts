@@ -9,7 +9,7 @@ import { ApiProblem } from "../problem.ts";
 import { BucketTable, toRateLimitKey } from "./rate-limits.ts";
 import { readCredential, type Principal, keyHeaders, Keyring } from "./keyring.ts";
 import { createNetworkCheck, isLoopbackAddress, isLoopbackHost, type NetworkCheck } from "../../common/networks.ts";
-import { type HostAllowlist, createHostAllowlist } from "../../common/own-names.ts";
+import { type HostAllowlist, createHostAllowlist } from "../../common/host-allowlist.ts";
 import { grants, getRequiredPermission, type Access } from "./permissions.ts";
 import { TokenAuthenticator } from "./tokens/authenticator.ts";
 import { ProviderUnavailableError, TokenRefusedError } from "./tokens/token.ts";

@@ -2,7 +2,7 @@
 import type { Logger } from "pino";
 import { z } from "zod";
 import { RenewableLease } from "../../../cluster/renewable-lease.ts";
-import { parseJson } from "../../../common/calls.ts";
+import { parseJson } from "../../../common/http-client-helpers.ts";
 import { Loop } from "../../../common/loop.ts";
 import type { LeaseId, Operation, Store } from "../../../store/store.ts";
 import type { AnnouncedBackend } from "../types.ts";

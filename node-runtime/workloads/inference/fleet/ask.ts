@@ -1,6 +1,6 @@
 /** Queries a model server for its health and its models. */
 import { z } from "zod";
-import { describeConnectionError, readLimited } from "../../../common/calls.ts";
+import { describeConnectionError, readLimited } from "../../../common/http-client-helpers.ts";
 import { modelKey, withTag } from "../model-name.ts";
 import type { BackendClient } from "../proxy/backend-client.ts";
 import type { ModelCopy } from "../types.ts";

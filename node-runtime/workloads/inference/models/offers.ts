@@ -4,7 +4,7 @@ import { join } from "node:path";
 import type { FastifyInstance } from "fastify";
 import type { ZodTypeProvider } from "fastify-type-provider-zod";
 import { z } from "zod";
-import { readLimited } from "../../../common/calls.ts";
+import { readLimited } from "../../../common/http-client-helpers.ts";
 import { exists } from "../../../common/files.ts";
 import { ApiProblem, problemResponses } from "../../../http/problem.ts";
 import { withTag } from "../model-name.ts";

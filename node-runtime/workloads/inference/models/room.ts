@@ -4,7 +4,7 @@ import { dirname } from "node:path";
 import type { Logger } from "pino";
 import { z } from "zod";
 import { PrefixMirror } from "../../../cluster/prefix-mirror.ts";
-import { parseJson } from "../../../common/calls.ts";
+import { parseJson } from "../../../common/http-client-helpers.ts";
 import type { Store } from "../../../store/store.ts";
 import type { BackendId } from "../types.ts";
 import type { LocalBackend } from "./fleet-watch.ts";

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setImmediate as nextRound } from "node:timers/promises";
-import { Mutex } from "./turns.ts";
+import { Mutex } from "./mutex.ts";
 
 test("waits for the previous work, even if it fails", async () => {
   const mutex = new Mutex();

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { readNodeConfig } from "@quorumkit/schema";
-import { createHostAllowlist } from "./own-names.ts";
+import { createHostAllowlist } from "./host-allowlist.ts";
 
 test("a node on any loopback address accepts only its own host names", () => {
   for (const host of ["127.0.0.1", "localhost", "::1"]) {
