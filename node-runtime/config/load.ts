@@ -2,7 +2,7 @@
 import { configChecksum, isMap, layer, type NodeConfig, readNodeConfig } from "@quorumkit/schema";
 import { type Credentials, readCredentials, readJoinToken } from "./credentials.ts";
 import { type EnvironmentOverlay, readEnvironment } from "./environment.ts";
-import { findExposedSecrets } from "./exposed.ts";
+import { findExposedSecrets } from "./exposed-secrets.ts";
 import { type ConfigFile, readConfigFile } from "./file.ts";
 import { ConfigError, createFileProblem, type LocatedProblem } from "./problems.ts";
 import { applyOverlay } from "./token-overrides.ts";
