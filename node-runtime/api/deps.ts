@@ -2,7 +2,7 @@
 import type { Logger } from "pino";
 import type { ConfigFiles } from "../config/load.ts";
 import type { LiveConfig } from "../config/live-config.ts";
-import type { ConditionMonitor } from "../fault-tolerance/reconciler/diagnosis/watch.ts";
+import type { ConditionMonitor } from "../fault-tolerance/reconciler/diagnosis/condition-monitor.ts";
 import type { FaultTolerance } from "../fault-tolerance/fault-tolerance.ts";
 import type { LoadSampler } from "../load/sampler.ts";
 import type { RequestMeter } from "../metrics/request-meter.ts";

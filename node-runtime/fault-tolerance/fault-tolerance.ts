@@ -14,11 +14,11 @@ import type { HealingResult } from "./reconciler/types.ts";
 import { CheckpointFile } from "./learning.ts";
 import { pointInterval } from "./performance.ts";
 import { DetectionReporter, createEventEmitter, faultToleranceMetrics, type EmitEvent } from "./reports.ts";
-import { PeriodicTask } from "./rounds.ts";
+import { PeriodicTask } from "./periodic-task.ts";
 import { faultToleranceSettings, type FaultToleranceSettings } from "./settings.ts";
 import { Overrides } from "./switch.ts";
 import { type FaultToleranceSources, signalNames } from "./types.ts";
-import { PassiveMonitors } from "./watches.ts";
+import { PassiveMonitors } from "./monitors.ts";
 
 type TaskName = "healing" | "learning" | "redundancy" | "tracking" | "adaptation" | "checkpoint";
 

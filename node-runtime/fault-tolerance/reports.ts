@@ -15,7 +15,7 @@ import type { PredictionOutcome, PredictionRound } from "./detection/predictor.t
 import { actionKinds, type RejectionReason } from "./reconciler/types.ts";
 import { type Feature, features } from "./settings.ts";
 import { type DetectionView, type DetectorName, type EnqueueEvent, signalNames } from "./types.ts";
-import type { RedundancyStatus } from "./watches.ts";
+import type { RedundancyStatus } from "./monitors.ts";
 
 type FaultToleranceEvent = Extract<
   ClusterEvent,

@@ -34,7 +34,7 @@ import { Metrics } from "../metrics/metrics.ts";
 import { RequestMeter } from "../metrics/request-meter.ts";
 import type { MetricsServer } from "../metrics/server.ts";
 import { createPeerToPeer, restartPeerToPeer } from "../p2p/phase.ts";
-import { ConditionMonitor } from "../fault-tolerance/reconciler/diagnosis/watch.ts";
+import { ConditionMonitor } from "../fault-tolerance/reconciler/diagnosis/condition-monitor.ts";
 import { DeferredStore } from "../store/late-store.ts";
 import { restrictWrites } from "../store/restricted-store.ts";
 import { CertificateSet } from "../tls/certificates.ts";

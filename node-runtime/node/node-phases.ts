@@ -9,7 +9,7 @@ import { prepareDataDirectory, restoreAtStart } from "./engine/restore-at-start.
 import type { FaultTolerance } from "../fault-tolerance/fault-tolerance.ts";
 import { startMetricsServer } from "../metrics/server.ts";
 import { p2pPhase } from "../p2p/phase.ts";
-import type { ConditionMonitor } from "../fault-tolerance/reconciler/diagnosis/watch.ts";
+import type { ConditionMonitor } from "../fault-tolerance/reconciler/diagnosis/condition-monitor.ts";
 import type { Regions } from "../regions/index.ts";
 import { startApi } from "./api.ts";
 import type { NodeComponents } from "./assemble.ts";

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { MemberStatusPoll } from "../cluster/membership/member-status-poll.ts";
-import { countCopies, wantedCopies } from "./watches.ts";
+import { countCopies, wantedCopies } from "./monitors.ts";
 
 function call(...voters: readonly boolean[]): Pick<MemberStatusPoll, "reports"> {
   const reports = voters.map((healthy) => ({ member: { learner: false }, healthy }));

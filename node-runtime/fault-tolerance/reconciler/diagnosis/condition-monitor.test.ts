@@ -4,7 +4,7 @@ import { Metrics } from "../../../metrics/metrics.ts";
 import type { Cluster } from "../../../cluster/cluster.ts";
 import type { MemberReport, MemberStatusPoll } from "../../../cluster/membership/member-status-poll.ts";
 import { computeQuorum } from "../../../cluster/membership/quorum.ts";
-import { ConditionMonitor } from "./watch.ts";
+import { ConditionMonitor } from "./condition-monitor.ts";
 
 type ClusterStub = Pick<Cluster, "engine" | "raftStatus" | "nodes" | "integrity" | "pollMembers">;
 
