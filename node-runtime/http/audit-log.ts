@@ -4,7 +4,7 @@ import type { FastifyContextConfig, FastifyRequest } from "fastify";
 import type { Logger } from "pino";
 import { LineFile } from "../common/line-file.ts";
 import { describeError } from "../config/file.ts";
-import { type AuditRecord, AuditLimiter } from "./audit-tally.ts";
+import { type AuditRecord, AuditLimiter } from "./audit-limiter.ts";
 
 /** How often the aggregated counts are written. */
 const periodMilliseconds = 60_000;

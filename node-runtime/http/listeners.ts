@@ -8,7 +8,7 @@ import type { FastifyInstance, FastifyServerFactory } from "fastify";
 import { resolveListenHost, listensOnLoopback } from "../common/networks.ts";
 import type { CertificateFiles } from "../tls/certificates.ts";
 import { reloadCertificatesOnChange, getSecureContextOptions } from "../tls/server-options.ts";
-import { reservedConnections } from "./connections.ts";
+import { reservedConnections } from "./connection-limiter.ts";
 
 /** Ports that override those in the config. 0 selects a free port. */
 export interface PortOverrides {

@@ -3,7 +3,7 @@ import { randomUUID } from "node:crypto";
 import type { IncomingMessage } from "node:http";
 import type { FastifyBaseLogger } from "fastify";
 import type { Bindings, ChildLoggerOptions } from "pino";
-import type { PrincipalLimits } from "./access/holder-limits.ts";
+import type { PrincipalLimits } from "./access/principal-limits.ts";
 import type { CredentialKind, QuotaKind } from "./access/keyring.ts";
 import type { Access } from "./access/permissions.ts";
 

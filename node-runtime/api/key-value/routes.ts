@@ -4,7 +4,7 @@ import type { FastifyInstance, FastifyReply, FastifyRequest } from "fastify";
 import type { ZodTypeProvider } from "fastify-type-provider-zod";
 import { z } from "zod";
 import { liveSettings } from "../../workloads/live-settings.ts";
-import { requireKeyAccess } from "../../http/access/holder-limits.ts";
+import { requireKeyAccess } from "../../http/access/principal-limits.ts";
 import { decodeJsonText } from "../../http/json-body.ts";
 import { ApiProblem, problemResponses } from "../../http/problem.ts";
 import { sendJson } from "../../http/send-json.ts";

@@ -9,7 +9,7 @@ import { z } from "zod";
 import { onTerminate } from "../../http/access/open-requests.ts";
 import { toProblem } from "../../http/error-handlers.ts";
 import { ApiProblem, problemResponses, problemDocument } from "../../http/problem.ts";
-import { requireKeyAccess } from "../../http/access/holder-limits.ts";
+import { requireKeyAccess } from "../../http/access/principal-limits.ts";
 import { requestIdHeader } from "../../http/request.ts";
 import type { WatchBatch } from "../../store/store.ts";
 import { type AppDeps, getClientStore } from "../deps.ts";

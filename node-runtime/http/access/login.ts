@@ -8,7 +8,7 @@ import { ApiProblem } from "../problem.ts";
 import { KnownAddresses } from "./known-addresses.ts";
 import { LoginLimits, tooManyLogins } from "./login-limits.ts";
 import { toRateLimitKey } from "./rate-limits.ts";
-import { type LoginToken, signToken } from "./tokens/own.ts";
+import { type LoginToken, signToken } from "./tokens/login-token.ts";
 
 export interface PasswordCheckRequest {
   id: number;

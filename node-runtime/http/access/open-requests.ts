@@ -7,7 +7,7 @@ import type { FastifyReply, FastifyRequest } from "fastify";
 import { InFlightList } from "../../common/in-flight.ts";
 import { ApiProblem } from "../problem.ts";
 import type { Guard } from "./guard.ts";
-import { getPrincipalLimits } from "./holder-limits.ts";
+import { getPrincipalLimits } from "./principal-limits.ts";
 import type { Principal } from "./keyring.ts";
 
 const sweepIntervalMs = 1_000;

@@ -1,7 +1,7 @@
 /** Enforces the limits of an API key on inference requests. */
 import { type Quota, quotaExceeded, type Quotas } from "../../http/access/quotas.ts";
 import { ApiProblem } from "../../http/problem.ts";
-import type { PrincipalLimits } from "../../http/access/holder-limits.ts";
+import type { PrincipalLimits } from "../../http/access/principal-limits.ts";
 import { withTag } from "./model-name.ts";
 import type { InferenceSettings } from "./settings.ts";
 import type { Fleet, ModelCopy, Priority } from "./types.ts";

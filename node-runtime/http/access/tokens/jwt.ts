@@ -2,7 +2,7 @@
 import { createSecretKey, type KeyObject } from "node:crypto";
 import type { NodeConfig } from "@quorumkit/schema";
 import type { errors as JoseErrors, JWTPayload, JWTVerifyGetKey } from "jose";
-import { getCurrentRoles, type User } from "./own.ts";
+import { getCurrentRoles, type User } from "./login-token.ts";
 import {
   clockToleranceSeconds,
   maxTokenCacheMs,

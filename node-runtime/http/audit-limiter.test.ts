@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { AuditLimiter } from "./audit-tally.ts";
+import { AuditLimiter } from "./audit-limiter.ts";
 
 test("counts clients beyond the group limit anonymously, without losing any", () => {
   const limiter = new AuditLimiter(2);
