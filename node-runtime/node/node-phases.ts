@@ -13,7 +13,7 @@ import type { ConditionMonitor } from "../fault-tolerance/reconciler/diagnosis/c
 import type { Regions } from "../regions/index.ts";
 import { startApi } from "./api.ts";
 import type { NodeComponents } from "./assemble.ts";
-import { retryTransient } from "./patience.ts";
+import { retryTransient } from "./retry-transient.ts";
 import { securityPhase } from "./security-phase.ts";
 
 /** Starts after the store opens and stops before it closes. */

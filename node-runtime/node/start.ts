@@ -5,7 +5,7 @@ import { evaluateLiveness } from "../api/health-evaluation.ts";
 import type { LiveConfig } from "../config/live-config.ts";
 import { type LoadedConfig, loadCredentialFiles } from "../config/load.ts";
 import { assemble, type StartOptions } from "./assemble.ts";
-import { livenessWatchdog } from "./hopeless.ts";
+import { livenessWatchdog } from "./liveness-watchdog.ts";
 import { createPhases } from "./node-phases.ts";
 import { startPhases } from "../common/phases.ts";
 

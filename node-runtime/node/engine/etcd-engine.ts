@@ -25,7 +25,7 @@ import { EtcdClient, type EtcdTls } from "../../store/etcd/client.ts";
 import { openEtcdStore } from "../../store/etcd/etcd-store.ts";
 import { type MemberMonitor, startMemberMonitor } from "../../store/etcd/monitor.ts";
 import type { NodeComponents } from "../assemble.ts";
-import { retryTransient } from "../patience.ts";
+import { retryTransient } from "../retry-transient.ts";
 import type { Engine } from "./engine.ts";
 import { startMember, waitUntilVoting } from "./start-member.ts";
 import { startStretched, type EtcdConnection } from "./stretched.ts";

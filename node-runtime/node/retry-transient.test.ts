@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { NoQuorumError, StoreLockedError, StoreUnavailableError } from "../store/errors.ts";
-import { retryTransient } from "./patience.ts";
+import { retryTransient } from "./retry-transient.ts";
 
 /** Records the reported wait reasons for work that fails with each of these errors and then succeeds. */
 function starting(failures: readonly Error[]) {

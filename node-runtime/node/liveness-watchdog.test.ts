@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { livenessWatchdog } from "./hopeless.ts";
+import { livenessWatchdog } from "./liveness-watchdog.ts";
 
 const healthy = { alive: true, status: "healthy", reasons: [] } as const;
 const dead = { alive: false, status: "unhealthy", reasons: ["the store is damaged"] } as const;
