@@ -6,8 +6,8 @@ import type { ZodTypeProvider } from "fastify-type-provider-zod";
 import { z } from "zod";
 import { onTerminate, terminateRequest } from "../http/access/open-requests.ts";
 import { ApiProblem, problemResponses } from "../http/problem.ts";
-import { digestReplicatedKeys } from "../regions/copied.ts";
-import { streamReplication } from "../regions/feed.ts";
+import { digestReplicatedKeys } from "../regions/replicated-keys.ts";
+import { streamReplication } from "../regions/replication-stream.ts";
 import {
   digestSchema,
   type StreamLine,
@@ -17,10 +17,10 @@ import {
   regionsPath,
   unreplicatedWritesSchema,
   regionStatusSchema,
-} from "../regions/forms.ts";
+} from "../regions/schemas.ts";
 import type { Regions } from "../regions/index.ts";
 import { runFailoverDrill, failOver, type ProgressReporter, switchOver } from "../regions/procedures.ts";
-import { clearUnreplicated, listUnreplicated } from "../regions/set-aside.ts";
+import { clearUnreplicated, listUnreplicated } from "../regions/unreplicated-writes.ts";
 import { readState } from "../regions/state.ts";
 import { type AppDeps, getCluster } from "./deps.ts";
 import { evaluateReadiness } from "./health-evaluation.ts";

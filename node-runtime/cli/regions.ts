@@ -3,7 +3,7 @@ import { readFile } from "node:fs/promises";
 import { z } from "zod";
 import { clockLeewayMilliseconds } from "../cluster/peer-auth/signer.ts";
 import { parseJson } from "../common/http-client-helpers.ts";
-import { CallError, RegionHttpClient } from "../regions/calls.ts";
+import { CallError, RegionHttpClient } from "../regions/http-client.ts";
 import {
   comparePositions,
   type Outcome,
@@ -11,8 +11,8 @@ import {
   overviewSchema,
   regionsPath,
   unreplicatedWritesSchema,
-} from "../regions/forms.ts";
-import { runProcedure } from "../regions/others.ts";
+} from "../regions/schemas.ts";
+import { runProcedure } from "../regions/remote-regions.ts";
 import {
   CommandError,
   count,

@@ -4,8 +4,8 @@
  */
 import { RevisionCompactedError } from "../store/errors.ts";
 import type { Store, WatchEvent } from "../store/store.ts";
-import { isReplicated } from "./copied.ts";
-import { type Position, positionSchema, sameSource } from "./forms.ts";
+import { isReplicated } from "./replicated-keys.ts";
+import { type Position, positionSchema, sameSource } from "./schemas.ts";
 import { type VersionedState, stateKey } from "./state.ts";
 
 /** Revisions are those of this region's own store. Changes between the two bounds may or may not have been replicated. */

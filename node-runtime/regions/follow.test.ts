@@ -4,12 +4,12 @@ import { test, type TestContext } from "node:test";
 import { pino } from "pino";
 import type { Store } from "../store/store.ts";
 import { openTestStore } from "../workloads/tasks/testing/nodes.ts";
-import { replicatedPages } from "./copied.ts";
-import { ReplicaWriter } from "./copy.ts";
-import { streamReplication } from "./feed.ts";
+import { replicatedPages } from "./replicated-keys.ts";
+import { ReplicaWriter } from "./replica-writer.ts";
+import { streamReplication } from "./replication-stream.ts";
 import { follow } from "./follow.ts";
-import { type StreamLine, streamLineSchema } from "./forms.ts";
-import { listUnreplicated } from "./set-aside.ts";
+import { type StreamLine, streamLineSchema } from "./schemas.ts";
+import { listUnreplicated } from "./unreplicated-writes.ts";
 import { readState, stopWrites } from "./state.ts";
 
 const getState = async (store: Store) => (await readState(store)).state;

@@ -1,12 +1,12 @@
 /** A standby's end of the replication stream. */
 import type { Logger } from "pino";
 import type { Store } from "../store/store.ts";
-import { CallError } from "./calls.ts";
-import { replicatedPrefixes, isEmpty, pagesBetween } from "./copied.ts";
-import { ReplicaWriter } from "./copy.ts";
+import { CallError } from "./http-client.ts";
+import { replicatedPrefixes, isEmpty, pagesBetween } from "./replicated-keys.ts";
+import { ReplicaWriter } from "./replica-writer.ts";
 import { type Divergence, findDivergence } from "./divergence.ts";
-import type { Change, StreamLine, Position } from "./forms.ts";
-import { recountUnreplicated, saveUnreplicated, type UnreplicatedWrite } from "./set-aside.ts";
+import type { Change, StreamLine, Position } from "./schemas.ts";
+import { recountUnreplicated, saveUnreplicated, type UnreplicatedWrite } from "./unreplicated-writes.ts";
 import type { VersionedState } from "./state.ts";
 
 type Head = Extract<StreamLine, { type: "head" }>;

@@ -9,10 +9,10 @@ import { type Metrics, oncePerScrape, type Unlabelled } from "../metrics/metrics
 import type { Store } from "../store/store.ts";
 import { readPem } from "../tls/material.ts";
 import { liveSettings } from "../workloads/live-settings.ts";
-import { RegionHttpClient } from "./calls.ts";
+import { RegionHttpClient } from "./http-client.ts";
 import { fencedStore } from "./fenced-store.ts";
-import type { Overview } from "./forms.ts";
-import { createRemoteRegions } from "./others.ts";
+import type { Overview } from "./schemas.ts";
+import { createRemoteRegions } from "./remote-regions.ts";
 import { startProbes } from "./probes.ts";
 import { runFailoverDrill } from "./procedures.ts";
 import { Region } from "./region.ts";

@@ -1,12 +1,12 @@
 /** Operator procedures: switchover, failover and drill. If interrupted at any point, each converges to exactly one primary. */
 import { setTimeout as delay } from "node:timers/promises";
 import { formatDuration, takeOverMilliseconds } from "@quorumkit/schema";
-import { digestReplicatedKeys } from "./copied.ts";
-import { comparePositions, type Drill, type Outcome, type RegionStatus, sameSource } from "./forms.ts";
+import { digestReplicatedKeys } from "./replicated-keys.ts";
+import { comparePositions, type Drill, type Outcome, type RegionStatus, sameSource } from "./schemas.ts";
 import type { Region } from "./region.ts";
-import { isPromotionPending, isOwnRecord, type LeaseView } from "./standing.ts";
+import { isPromotionPending, isOwnRecord, type LeaseView } from "./role-tracker.ts";
 import { type VersionedState, stopWrites, writeState } from "./state.ts";
-import { estimateLoss, nextRecord, findPromotionBlocker } from "./succession.ts";
+import { estimateLoss, nextRecord, findPromotionBlocker } from "./promotion.ts";
 
 /** Reports a step to the caller. */
 export type ProgressReporter = (step: string) => void;

@@ -5,14 +5,14 @@
 import type { Logger } from "pino";
 import { Loop } from "../common/loop.ts";
 import type { Store } from "../store/store.ts";
-import { ReplicaWriter } from "./copy.ts";
+import { ReplicaWriter } from "./replica-writer.ts";
 import { follow } from "./follow.ts";
-import type { Drill, PrimaryRecord, RegionStatus } from "./forms.ts";
+import type { Drill, PrimaryRecord, RegionStatus } from "./schemas.ts";
 import type { Instant } from "./lease.ts";
-import type { RemoteRegions } from "./others.ts";
-import { readUnreplicatedCount } from "./set-aside.ts";
+import type { RemoteRegions } from "./remote-regions.ts";
+import { readUnreplicatedCount } from "./unreplicated-writes.ts";
 import type { RegionSettings } from "./settings.ts";
-import { isPromotionPending, isOwnRecord, type LeaseView, RoleTracker } from "./standing.ts";
+import { isPromotionPending, isOwnRecord, type LeaseView, RoleTracker } from "./role-tracker.ts";
 import {
   type VersionedState,
   putHeartbeat,
@@ -23,7 +23,7 @@ import {
   writeFenced,
   writeState,
 } from "./state.ts";
-import { nextRecord, findPromotionBlocker } from "./succession.ts";
+import { nextRecord, findPromotionBlocker } from "./promotion.ts";
 import type { Witnesses } from "./witnesses.ts";
 
 export interface RegionDeps {

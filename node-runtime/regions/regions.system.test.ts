@@ -6,7 +6,7 @@ import { freePorts } from "../../test/support/ports.ts";
 import { until } from "../../test/support/until.ts";
 import { main } from "../cli/main.ts";
 import { startTestNode, temporaryDirectory, type TestNode } from "../node/testing/in-process-node.ts";
-import type { RegionStatus } from "./forms.ts";
+import type { RegionStatus } from "./schemas.ts";
 
 const token = "the-token-that-these-regions-share-0123";
 const headers = { authorization: `Bearer ${token}` };

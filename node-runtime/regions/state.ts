@@ -2,7 +2,7 @@
 import { randomBytes } from "node:crypto";
 import { z } from "zod";
 import type { Compare, Operation, Store } from "../store/store.ts";
-import { type Position, positionSchema } from "./forms.ts";
+import { type Position, positionSchema } from "./schemas.ts";
 
 export const stateKey = "regions/state";
 /** The primary writes the time here every second, so that lag can be measured even without other writes. */

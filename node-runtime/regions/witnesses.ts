@@ -3,8 +3,8 @@
  * API.
  */
 import { z } from "zod";
-import { CallError, type RegionHttpClient } from "./calls.ts";
-import { type Drill, drillSchema, type PrimaryRecord, primaryRecordSchema } from "./forms.ts";
+import { CallError, type RegionHttpClient } from "./http-client.ts";
+import { type Drill, drillSchema, type PrimaryRecord, primaryRecordSchema } from "./schemas.ts";
 
 /** A value and its key's revision; null and 0 if the key does not exist. */
 export interface Witnessed<Value> {

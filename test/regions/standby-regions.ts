@@ -7,7 +7,7 @@ import { once } from "node:events";
 import { open, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { stringify } from "yaml";
-import type { RegionStatus } from "../../node-runtime/regions/forms.ts";
+import type { RegionStatus } from "../../node-runtime/regions/schemas.ts";
 import { type Host, Network, listHostPids } from "../faults/network.ts";
 import { requestJson } from "../support/ask.ts";
 import { createTestCa, writeCertificate } from "../support/certificates.ts";

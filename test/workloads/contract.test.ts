@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { describe, test, type TestContext } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 import { hasReplicatedData, type WorkloadDefinition, workloads } from "@quorumkit/schema/internal/workloads.ts";
-import type { RegionStatus } from "../../node-runtime/regions/forms.ts";
+import type { RegionStatus } from "../../node-runtime/regions/schemas.ts";
 import { createBackupFolder, expectRestore, runProcess } from "../backups/restore-support.ts";
 import { requestJson } from "../support/ask.ts";
 import { createNodeSetup, type NodeSetup, type SpawnedNode, spawnNode } from "../support/running-cluster.ts";

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { Position, RegionStatus } from "./forms.ts";
-import { nextRecord, findPromotionBlocker } from "./succession.ts";
+import type { Position, RegionStatus } from "./schemas.ts";
+import { nextRecord, findPromotionBlocker } from "./promotion.ts";
 
 const record = { epoch: 3, region: "east", life: "e", shift: 5_000, revision: 90, beat: 100_000, lease_ms: 15_000 };
 const position = (revision: number, more = {}): Position => ({

@@ -1,6 +1,6 @@
 /** Decides which region may become the primary, and with which record. Pure. */
 import { formatDuration } from "@quorumkit/schema";
-import { comparePositions, type Position, type PrimaryRecord, type RegionStatus } from "./forms.ts";
+import { comparePositions, type Position, type PrimaryRecord, type RegionStatus } from "./schemas.ts";
 import type { RegionSettings } from "./settings.ts";
 
 /** More revisions than a primary commits between its last renewal and its failure. */

@@ -5,7 +5,7 @@ import { ApiProblem } from "../http/problem.ts";
 import type { WriteOutcome } from "../store/errors.ts";
 import type { Store } from "../store/store.ts";
 import type { Fence } from "./fenced-store.ts";
-import type { PrimaryRecord } from "./forms.ts";
+import type { PrimaryRecord } from "./schemas.ts";
 import { type Instant, Lease } from "./lease.ts";
 import type { RegionSettings } from "./settings.ts";
 import { type VersionedState, readState, stateKey } from "./state.ts";

@@ -3,8 +3,8 @@
  * do not fit into one transaction are staged first, and are committed when the region's state records them.
  */
 import type { Operation, Store } from "../store/store.ts";
-import { pagesWithPrefix } from "./copied.ts";
-import type { Change } from "./forms.ts";
+import { pagesWithPrefix } from "./replicated-keys.ts";
+import type { Change } from "./schemas.ts";
 import { type VersionedState, type RegionState, writeFenced, writeState } from "./state.ts";
 
 /** `regions/staged/<number>`: chunks of one string that has a list of changes on each line. */

@@ -6,8 +6,8 @@ import { setTimeout as delay } from "node:timers/promises";
 import { RevisionCompactedError } from "../store/errors.ts";
 import type { Store, WatchBatch } from "../store/store.ts";
 import { getEventKey, getEventRevision } from "../store/watcher.ts";
-import { replicatedPages, isReplicated } from "./copied.ts";
-import { type Change, type StreamLine, type Position, sameSource } from "./forms.ts";
+import { replicatedPages, isReplicated } from "./replicated-keys.ts";
+import { type Change, type StreamLine, type Position, sameSource } from "./schemas.ts";
 import { heartbeatKey, type VersionedState, stateKey, withLatestHeartbeat } from "./state.ts";
 
 /** Pause between two lines, so that the writes in between are sent and committed as one batch. */

@@ -1,6 +1,6 @@
 /** Client for the APIs of the other regions. */
 import type { z } from "zod";
-import { CallError, type RegionHttpClient } from "./calls.ts";
+import { CallError, type RegionHttpClient } from "./http-client.ts";
 import {
   digestSchema,
   type StreamLine,
@@ -11,7 +11,7 @@ import {
   regionsPath,
   type RegionStatus,
   regionStatusSchema,
-} from "./forms.ts";
+} from "./schemas.ts";
 import type { RegionSettings } from "./settings.ts";
 
 /** The primary sends a line every second, so a stream that is idle for this long is dead even if TCP is still connected. */

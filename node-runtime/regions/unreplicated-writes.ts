@@ -3,9 +3,9 @@ import { createHash } from "node:crypto";
 import type { z } from "zod";
 import { getPrefixEnd } from "../store/keys.ts";
 import type { Store } from "../store/store.ts";
-import { isClientWrite, pagesWithPrefix } from "./copied.ts";
-import type { ReplicaWriter } from "./copy.ts";
-import type { Change, unreplicatedWritesSchema } from "./forms.ts";
+import { isClientWrite, pagesWithPrefix } from "./replicated-keys.ts";
+import type { ReplicaWriter } from "./replica-writer.ts";
+import type { Change, unreplicatedWritesSchema } from "./schemas.ts";
 
 const root = "regions/set-aside/";
 /**
