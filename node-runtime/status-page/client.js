@@ -1,7 +1,7 @@
 /** The API client. The credential stays in this object, never in a URL, a cookie or browser storage. */
 
 /**
- * @import { ClusterEvents, Conditions, Config, Health, Integrity, Load, Nodes, Ready, Replication, Status, Version } from "./answers.d.ts"
+ * @import { ClusterEvents, Conditions, Config, Health, Integrity, Load, Nodes, Ready, Replication, Status, Version } from "./responses.d.ts"
  */
 
 /** The node did not respond, or the response did not come from the node. */

@@ -4,7 +4,7 @@ import { formatDetail, formatName, formatNumber } from "./format.js";
 
 /**
  * @import { Client, ApiResult } from "./client.js"
- * @import { ClusterEvents, Conditions, Integrity, Replication } from "./answers.d.ts"
+ * @import { ClusterEvents, Conditions, Integrity, Replication } from "./responses.d.ts"
  */
 
 /** An integrity check reads the entire state of every member. */

@@ -5,7 +5,7 @@ import { formatNumber } from "./format.js";
 import { chartWindow } from "./scale.js";
 
 /**
- * @import { Column, Load } from "./answers.d.ts"
+ * @import { Column, Load } from "./responses.d.ts"
  * @import { ChartSpec } from "./chart.js"
  */
 

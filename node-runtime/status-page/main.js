@@ -11,7 +11,7 @@ import { workloadPanels } from "./workloads/index.js";
 
 /**
  * @import { ApiResult } from "./client.js"
- * @import { Config, Health, Nodes, Ready, Status, Version } from "./answers.d.ts"
+ * @import { Config, Health, Nodes, Ready, Status, Version } from "./responses.d.ts"
  */
 
 const client = new Client();

@@ -1,5 +1,5 @@
 /** API responses for a fake fleet of model servers of any size. */
-import type { Backend, InferenceStats, Model } from "../../node-runtime/status-page/answers.d.ts";
+import type { Backend, InferenceStats, Model } from "../../node-runtime/status-page/responses.d.ts";
 import type { StubResponses } from "./stub-node.ts";
 
 const families = [

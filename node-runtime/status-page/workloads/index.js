@@ -3,7 +3,7 @@ import { inferencePanel } from "./inference/panel.js";
 import { tasksPanel } from "./tasks/panel.js";
 
 /**
- * @import { Health, Ready } from "../answers.d.ts"
+ * @import { Health, Ready } from "../responses.d.ts"
  * @import { ApiResult, Client } from "../client.js"
  */
 

@@ -2,7 +2,7 @@
 import { age, byId, element, render, setText, table } from "../../dom.js";
 import { formatClock, formatName, formatNumber, formatDuration, shortId } from "../../format.js";
 
-/** @import { Health, Operations, Task, Tasks, TasksActivity } from "../../answers.d.ts" */
+/** @import { Health, Operations, Task, Tasks, TasksActivity } from "../../responses.d.ts" */
 /** @import { ApiResult } from "../../client.js" */
 
 const rows = 12;
