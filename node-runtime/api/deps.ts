@@ -8,7 +8,7 @@ import type { LoadSampler } from "../load/sampler.ts";
 import type { RequestMeter } from "../metrics/request-meter.ts";
 import type { EventLoopMonitor } from "../common/event-loop.ts";
 import type { NodeState } from "./node-state.ts";
-import type { DeferredStore } from "../store/late-store.ts";
+import type { DeferredStore } from "../store/deferred-store.ts";
 import type { EngineSupervisor } from "../process/engine-supervisor.ts";
 import type { Workload } from "../workloads/workload.ts";
 import type { AuditLog } from "../http/audit-log.ts";

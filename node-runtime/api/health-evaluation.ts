@@ -10,7 +10,7 @@ import type { StoreStatus } from "../store/store.ts";
 import type { HealthCheck } from "../common/health-check.ts";
 import { stuckMilliseconds, type EventLoopMonitor } from "../common/event-loop.ts";
 import type { CertificateSet } from "../tls/certificates.ts";
-import type { DeferredStore } from "../store/late-store.ts";
+import type { DeferredStore } from "../store/deferred-store.ts";
 import { withTimeout } from "../common/phases.ts";
 import type { NodeState } from "./node-state.ts";
 

@@ -35,7 +35,7 @@ import { RequestMeter } from "../metrics/request-meter.ts";
 import type { MetricsServer } from "../metrics/server.ts";
 import { createPeerToPeer, restartPeerToPeer } from "../p2p/phase.ts";
 import { ConditionMonitor } from "../fault-tolerance/reconciler/diagnosis/condition-monitor.ts";
-import { DeferredStore } from "../store/late-store.ts";
+import { DeferredStore } from "../store/deferred-store.ts";
 import { restrictWrites } from "../store/restricted-store.ts";
 import { CertificateSet } from "../tls/certificates.ts";
 import type { RunningApi } from "./api.ts";

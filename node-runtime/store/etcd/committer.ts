@@ -17,7 +17,7 @@ import {
 } from "./batch.ts";
 import type { EtcdClient } from "./client.ts";
 import { classifyFailure, toStoreError, createUnavailableError } from "./failures.ts";
-import { BatchLinger } from "./gathering.ts";
+import { BatchLinger } from "./batch-linger.ts";
 import type { Leadership } from "./health.ts";
 
 /** Concurrent etcd transactions. In measurements, fewer left the disks idle and more led to small batches. */

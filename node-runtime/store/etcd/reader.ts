@@ -7,9 +7,9 @@ import type { EtcdClient } from "./client.ts";
 import { absentKey, toEntry, toRangeEntries, toRangeRequest } from "./convert.ts";
 import { toReadError, createUnavailableError } from "./failures.ts";
 import type { ChangeFeed } from "./feed.ts";
-import { BatchLinger } from "./gathering.ts";
+import { BatchLinger } from "./batch-linger.ts";
 import type { Leadership } from "./health.ts";
-import { RangePager } from "./pages.ts";
+import { RangePager } from "./range-pager.ts";
 import type { RangeRequest, RangeResponse } from "./generated/messages.ts";
 
 /** Concurrent barrier requests to etcd. With one, all reads that arrive meanwhile share the next request. */

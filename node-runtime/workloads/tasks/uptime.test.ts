@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { describe, it, type TestContext } from "node:test";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { NoQuorumError } from "../../store/errors.ts";
-import { DeferredStore } from "../../store/late-store.ts";
+import { DeferredStore } from "../../store/deferred-store.ts";
 import type { StoreStatus } from "../../store/store.ts";
 import type { SubmissionBody } from "./task-service.ts";
 import { createNode, openTestStore } from "./testing/nodes.ts";

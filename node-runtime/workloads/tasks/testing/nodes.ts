@@ -7,7 +7,7 @@ import { readNodeConfig, type NodeConfig } from "@quorumkit/schema";
 import { pino } from "pino";
 import { Metrics } from "../../../metrics/metrics.ts";
 import { openEmbeddedStore } from "../../../store/embedded/embedded-store.ts";
-import { DeferredStore } from "../../../store/late-store.ts";
+import { DeferredStore } from "../../../store/deferred-store.ts";
 import type { Entry, ReadOptions, Store } from "../../../store/store.ts";
 import { createTasksWorkload, type TasksWorkload } from "../index.ts";
 import { ledgerPrefix } from "../layout.ts";

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
-import { BatchLinger } from "./gathering.ts";
+import { BatchLinger } from "./batch-linger.ts";
 
 function start(t: TestContext) {
   t.mock.timers.enable({ apis: ["setTimeout", "Date"] });

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import type { KeyInterval } from "../keys.ts";
 import type { RangeShape } from "../store.ts";
 import { Cache } from "./cache.ts";
-import { RangePager } from "./pages.ts";
+import { RangePager } from "./range-pager.ts";
 
 const all = { start: "t/", end: "t0" };
 const formatKey = (index: number): string => `t/${String(index).padStart(6, "0")}`;
