@@ -10,7 +10,7 @@ import { recordingLog, temporaryDirectory, testConfig } from "../../node-runtime
 import { getAddress, runTestPeer, testToken, type TestPeer } from "../../node-runtime/p2p/testing/peers.ts";
 import type { Store } from "../../node-runtime/store/store.ts";
 import { ClusterFleet, type LiveFleet } from "../../node-runtime/workloads/inference/fleet/fleet.ts";
-import { jsonFetcher } from "../../node-runtime/workloads/inference/fleet/ask.ts";
+import { jsonFetcher } from "../../node-runtime/workloads/inference/fleet/health-checks.ts";
 import { BackendClient } from "../../node-runtime/workloads/inference/proxy/backend-client.ts";
 import { createModelManager, type ModelManager } from "../../node-runtime/workloads/inference/models/index.ts";
 import { inferenceSettings } from "../../node-runtime/workloads/inference/settings.ts";

@@ -1,7 +1,7 @@
 /** Health checks and activity report of the inference workload. */
 import type { HealthCheck } from "../../common/health-check.ts";
 import type { ProcessState } from "../../process/supervisor.ts";
-import type { RecentStats } from "./figures.ts";
+import type { RecentStats } from "./stats.ts";
 import type { Backend, Fleet, Scheduler } from "./types.ts";
 
 export interface InferenceHealthDeps {

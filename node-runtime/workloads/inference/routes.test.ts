@@ -8,7 +8,7 @@ import { StoreUnavailableError } from "../../store/errors.ts";
 import { createFleet, openTestStore, startStubOllama, testSettings } from "./fleet/testing/fixtures.ts";
 import { RequestScheduler } from "./scheduling/scheduler.ts";
 import { request } from "./scheduling/testing/scheduler.ts";
-import { RequestStats } from "./figures.ts";
+import { RequestStats } from "./stats.ts";
 import { backendsResponse, explainResponse, inferenceRoutes, modelsResponse, statsResponse } from "./routes.ts";
 
 async function createApp(test: TestContext) {

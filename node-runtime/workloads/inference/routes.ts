@@ -10,7 +10,7 @@ import { invalidFields } from "../../http/error-handlers.ts";
 import { ApiProblem, problemResponses } from "../../http/problem.ts";
 import { sendJson } from "../../http/send-json.ts";
 import { type ModelFilter, getModelFilter, requireAllowed, visibleModels } from "./access.ts";
-import type { RequestStats, RecentStats } from "./figures.ts";
+import type { RequestStats, RecentStats } from "./stats.ts";
 import type { LiveFleet } from "./fleet/fleet.ts";
 import type { LiveBackend } from "./fleet/live-backend.ts";
 import { modelKey } from "./model-name.ts";

@@ -6,8 +6,8 @@ import { parseJson } from "../../../common/http-client-helpers.ts";
 import { allowSlowBody } from "../../../http/error-handlers.ts";
 import { checkDepth } from "../../../http/json-body.ts";
 import { ApiProblem } from "../../../http/problem.ts";
-import type { TimeoutSweeper, TimedRequest } from "../proxy/watch.ts";
-import { scanJson } from "./skim.ts";
+import type { TimeoutSweeper, TimedRequest } from "../proxy/timeout-sweeper.ts";
+import { scanJson } from "./json-scan.ts";
 
 /** A fully received body. */
 export class ReceivedBody {

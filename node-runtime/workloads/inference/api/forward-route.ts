@@ -13,7 +13,7 @@ import {
   type BackendRequest,
 } from "../proxy/backend-client.ts";
 import { loadHeader } from "../proxy/failure.ts";
-import { Passthrough } from "../proxy/passage.ts";
+import { Passthrough } from "../proxy/passthrough.ts";
 import { ReceivedBody, acceptRawBodies, acceptStreamBodies } from "./body.ts";
 import type { InferenceApiDeps } from "./index.ts";
 import { inferenceProblem } from "../problems.ts";

@@ -6,7 +6,7 @@ import type { LiveFleet } from "../fleet/fleet.ts";
 import type { InferenceMetrics } from "../metrics.ts";
 import type { BackendClient } from "../proxy/backend-client.ts";
 import type { RelayDeps } from "../proxy/request.ts";
-import { TimeoutSweeper } from "../proxy/watch.ts";
+import { TimeoutSweeper } from "../proxy/timeout-sweeper.ts";
 import type { InferenceSettings } from "../settings.ts";
 import type { BackendId, Fleet, Scheduler } from "../types.ts";
 import { forwardRoute, uploadRoute } from "./forward-route.ts";

@@ -7,7 +7,7 @@ import { withTag } from "../model-name.ts";
 import type { BufferedResponse } from "../proxy/attempt.ts";
 import type { BackendRequest } from "../proxy/backend-client.ts";
 import type { Backend } from "../types.ts";
-import { tryCallBackend, applyToAll } from "./answers.ts";
+import { tryCallBackend, applyToAll } from "./backend-calls.ts";
 import { parseBody, type Fields } from "./body.ts";
 import {
   backendForCreate,
@@ -22,7 +22,7 @@ import {
 import { checkFields, fieldTables, type FieldTable } from "./fields.ts";
 import { requireModel } from "./model-requests.ts";
 import type { InferenceApiDeps } from "./index.ts";
-import { proxyChange, confirmModel } from "./pass-change.ts";
+import { proxyChange, confirmModel } from "./proxy-change.ts";
 import { unknownModel } from "./route-options.ts";
 import { inferenceProblem } from "../problems.ts";
 

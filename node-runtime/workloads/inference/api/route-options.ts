@@ -9,7 +9,7 @@ import type { ApiStyle } from "../proxy/style.ts";
 import { nearestModels, NoBackendError, SchedulingError, UnknownModelError } from "../scheduling/errors.ts";
 import type { Fleet } from "../types.ts";
 import type { InferenceApiDeps } from "./index.ts";
-import { handlePreflight, requireOrigin, setCorsHeaders } from "./origins.ts";
+import { handlePreflight, requireOrigin, setCorsHeaders } from "./cors.ts";
 import { inferenceProblem } from "../problems.ts";
 
 type ModelPermission = "data:inference" | "data:read" | "cluster:models";

@@ -4,7 +4,7 @@ import { ApiProblem } from "../../../http/problem.ts";
 import { sendJson } from "../../../http/send-json.ts";
 import { type ModelFilter, getModelFilter, visibleModels } from "../access.ts";
 import { modelKey } from "../model-name.ts";
-import { responseHeaders } from "../proxy/answer.ts";
+import { responseHeaders } from "../proxy/response.ts";
 import { ollamaStyle, openAiStyle } from "../proxy/style.ts";
 import type { Fleet, ModelCopy } from "../types.ts";
 import { blobRoutes } from "./blobs.ts";

@@ -6,7 +6,7 @@ import { modelKey, parseModelName, withTag } from "../model-name.ts";
 import { hashString, rendezvous, serverHash } from "../scheduling/score.ts";
 import type { InferenceSettings } from "../settings.ts";
 import type { Backend, Fleet } from "../types.ts";
-import { type BackendCallDeps, hasBlob } from "./answers.ts";
+import { type BackendCallDeps, hasBlob } from "./backend-calls.ts";
 import type { Fields } from "./body.ts";
 import { invalidField } from "./fields.ts";
 import { inferenceProblem } from "../problems.ts";

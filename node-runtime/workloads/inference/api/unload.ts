@@ -3,7 +3,7 @@ import { modelKey } from "../model-name.ts";
 import type { BufferedResponse } from "../proxy/attempt.ts";
 import type { ModelRequest } from "../proxy/request.ts";
 import type { Backend, Fleet } from "../types.ts";
-import { type BackendCallDeps, applyToAll } from "./answers.ts";
+import { type BackendCallDeps, applyToAll } from "./backend-calls.ts";
 import type { Fields } from "./body.ts";
 import { inferenceProblem } from "../problems.ts";
 

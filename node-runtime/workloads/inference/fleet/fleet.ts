@@ -7,12 +7,12 @@ import { modelKey } from "../model-name.ts";
 import type { InferenceSettings } from "../settings.ts";
 import type { AnnouncedBackend, Backend, BackendId, Fleet, ModelCopy, Outcome, Runner } from "../types.ts";
 import { Announcer } from "./announcer.ts";
-import { fetchBackendStatus, checkVersion, type FetchJson, BreakerProber } from "./ask.ts";
+import { fetchBackendStatus, checkVersion, type FetchJson, BreakerProber } from "./health-checks.ts";
 import { type CatalogEntry, buildCatalog } from "./catalog.ts";
 import { BackendDirectory, DrainRegistry, mergeBackends } from "./directory.ts";
 import { registerFleetMetrics } from "../metrics.ts";
 import { LiveBackend, type BackendEvents } from "./live-backend.ts";
-import { LocalBackends } from "./own-backends.ts";
+import { LocalBackends } from "./local-backends.ts";
 
 const probeTimeoutMilliseconds = 5_000;
 /** Interval for checking the config for changes and pruning lost backends. */

@@ -7,8 +7,8 @@ import type { InferenceSettings } from "../settings.ts";
 import type { AnnouncedBackend, Backend, BackendId, ModelCopy, Outcome, Runner } from "../types.ts";
 import { CircuitBreaker, type BreakerState, DecayingAverage } from "./breaker.ts";
 import { ModelFailures } from "./model-failures.ts";
-import { type ModelLoad, LoadedModels } from "./model-memory.ts";
-import { StallDetector } from "./silence.ts";
+import { type ModelLoad, LoadedModels } from "./loaded-models.ts";
+import { StallDetector } from "./stall-detector.ts";
 
 /** How long a busy backend is skipped. */
 const busyPauseMilliseconds = 100;

@@ -7,7 +7,7 @@ import type { P2pView } from "../../../p2p/view.ts";
 import type { BackendClient } from "../proxy/backend-client.ts";
 import { hasBlob, type Layer, parseLayers, installBlob, installManifest, removeLink } from "./files.ts";
 import { fetchManifest, type FetchedManifest } from "./offers.ts";
-import { freeBytes, reservedBytes } from "./room.ts";
+import { freeBytes, reservedBytes } from "./disk-space.ts";
 
 // A marker file next to the blocks lists the blocks of a transfer in progress. Leftovers of a failed transfer are kept for
 // the next attempt, and removed once the model is no longer wanted.

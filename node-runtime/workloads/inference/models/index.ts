@@ -9,12 +9,12 @@ import type { BackendClient } from "../proxy/backend-client.ts";
 import type { InferenceSettings } from "../settings.ts";
 import type { Fleet } from "../types.ts";
 import { BlockOffers } from "./offers.ts";
-import { ModelReplicator, type ModelReplicatorOptions } from "./copy-keeper.ts";
+import { ModelReplicator, type ModelReplicatorOptions } from "./replicator.ts";
 import { registerCopyMetrics } from "../metrics.ts";
 import { listLocalBackends } from "./fleet-watch.ts";
 import { ModelOperations } from "./operations.ts";
 import { Preloader } from "./preloader.ts";
-import { DiskSpaceTracker } from "./room.ts";
+import { DiskSpaceTracker } from "./disk-space.ts";
 import { Tombstones } from "./tombstones.ts";
 
 export interface ModelManagerOptions extends Pick<

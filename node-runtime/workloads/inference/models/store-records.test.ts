@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { pino } from "pino";
 import { openTestStore } from "../../tasks/testing/nodes.ts";
-import { reservedBytes, DiskSpaceTracker } from "./room.ts";
+import { reservedBytes, DiskSpaceTracker } from "./disk-space.ts";
 import { fakeCopy } from "./testing/fake-fleet.ts";
 import { Tombstones } from "./tombstones.ts";
 

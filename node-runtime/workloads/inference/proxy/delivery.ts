@@ -1,6 +1,6 @@
 /** Delivers one attempt's response to the client: a stream record by record, any other response buffered. */
 import type { ServerResponse } from "node:http";
-import { writeChunk } from "./answer.ts";
+import { writeChunk } from "./response.ts";
 import { type Attempt, ResponseBuffer } from "./attempt.ts";
 import { Base64VectorEncoder } from "./embeddings.ts";
 import { responseFailure, type Failure, nodeFailure, classifyOllamaError } from "./failure.ts";

@@ -11,14 +11,14 @@ import type { InFlightEntry } from "../../../common/in-flight.ts";
 import { placementProblem } from "../api/route-options.ts";
 import type { RetryReason } from "../metrics.ts";
 import type { Backend, BackendId, Outcome, Placement, PlacementRequest, Priority } from "../types.ts";
-import { responseHeaders, beginResponse } from "./answer.ts";
+import { responseHeaders, beginResponse } from "./response.ts";
 import { type ResponseListener, pingBackend, PlacedAttempt } from "./attempt.ts";
 import type { BackendRequest } from "./backend-client.ts";
 import { ErrorDelivery, StreamDelivery, BufferedDelivery } from "./delivery.ts";
 import { connectionFailure, interruptedMessage, type Failure, finalProblem, loadHeader } from "./failure.ts";
 import type { ModelRequest, RelayDeps } from "./request.ts";
 import { TokenMeter } from "./tokens.ts";
-import type { TimedRequest } from "./watch.ts";
+import type { TimedRequest } from "./timeout-sweeper.ts";
 
 const neutral: Outcome = { kind: "neutral" };
 const pingTimeoutMilliseconds = 5_000;

@@ -6,7 +6,7 @@ import type { InferenceSettings } from "../settings.ts";
 import type { BackendId, Fleet, Priority, Runner, Scheduler } from "../types.ts";
 import type { BackendClient } from "./backend-client.ts";
 import type { ApiStyle } from "./style.ts";
-import type { TimeoutSweeper } from "./watch.ts";
+import type { TimeoutSweeper } from "./timeout-sweeper.ts";
 
 export interface RelayDeps {
   scheduler: Scheduler;

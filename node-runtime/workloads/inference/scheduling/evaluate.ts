@@ -2,7 +2,7 @@
 import type { LiveBackend } from "../fleet/live-backend.ts";
 import type { InferenceSettings } from "../settings.ts";
 import { waitReason, type Exclusion, type SchedulingQuery, rejectionReason, lastResortReason } from "./exclusions.ts";
-import type { AffinityCache } from "./prefix-memory.ts";
+import type { AffinityCache } from "./affinity-cache.ts";
 import { computeCapacity, hashString, loadCost, rendezvous, computeScore, withinSlack } from "./score.ts";
 
 /** A model load that may evict another model counts as this many requests. */

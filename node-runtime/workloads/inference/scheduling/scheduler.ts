@@ -21,7 +21,7 @@ import {
 } from "./errors.ts";
 import { evaluate, Evaluation } from "./evaluate.ts";
 import type { SchedulingQuery } from "./exclusions.ts";
-import { AffinityCache } from "./prefix-memory.ts";
+import { AffinityCache } from "./affinity-cache.ts";
 import { RequestQueue, type ServeResult } from "./queue.ts";
 
 const rateSeconds = 10;

@@ -3,7 +3,7 @@ import { describe, it } from "node:test";
 import fc from "fast-check";
 import { liveBackend, modelCopy, runner, testSettings } from "../fleet/testing/fixtures.ts";
 import { affinityBonus, computeCapacity, loadCost, loadedBonus, rendezvous, computeScore } from "./score.ts";
-import { AffinityCache } from "./prefix-memory.ts";
+import { AffinityCache } from "./affinity-cache.ts";
 import { evaluate, Evaluation } from "./evaluate.ts";
 
 const model = "llama3:latest";

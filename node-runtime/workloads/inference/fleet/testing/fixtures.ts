@@ -15,7 +15,7 @@ import type { Store } from "../../../../store/store.ts";
 import { inferenceSettings, type InferenceSettings } from "../../settings.ts";
 import type { AnnouncedBackend, ModelCopy, Runner } from "../../types.ts";
 import { BackendClient } from "../../proxy/backend-client.ts";
-import { type FetchJson, jsonFetcher } from "../ask.ts";
+import { type FetchJson, jsonFetcher } from "../health-checks.ts";
 import { ClusterFleet, type FleetOptions, type LiveFleet } from "../fleet.ts";
 import { LiveBackend, type BackendEvents } from "../live-backend.ts";
 

@@ -1,9 +1,9 @@
 /** Streams a backend's response to a model change. The response ends once this node has seen the change. */
 import type { FastifyReply, FastifyRequest } from "fastify";
-import { responseHeaders } from "../proxy/answer.ts";
+import { responseHeaders } from "../proxy/response.ts";
 import type { BackendRequest } from "../proxy/backend-client.ts";
 import { interruptedMessage, finalProblem } from "../proxy/failure.ts";
-import { Passthrough } from "../proxy/passage.ts";
+import { Passthrough } from "../proxy/passthrough.ts";
 import { ollamaStyle } from "../proxy/style.ts";
 import type { Backend, Fleet } from "../types.ts";
 import type { InferenceApiDeps } from "./index.ts";

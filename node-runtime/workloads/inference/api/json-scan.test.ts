@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
-import { scanJson } from "./skim.ts";
+import { scanJson } from "./json-scan.ts";
 
 test("counts top-level members, ignoring string contents and nested values", () => {
   const tricky = fc.string({ unit: fc.constantFrom('"', "\\", ":", "{", "}", "é") });

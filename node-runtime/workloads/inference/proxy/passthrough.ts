@@ -3,7 +3,7 @@ import type { IncomingHttpHeaders, ServerResponse } from "node:http";
 import type { FastifyReply } from "fastify";
 import { onTerminate } from "../../../http/access/open-requests.ts";
 import type { Backend, Outcome } from "../types.ts";
-import { beginResponse, writeChunk } from "./answer.ts";
+import { beginResponse, writeChunk } from "./response.ts";
 import { type ResponseListener, ResponseBuffer, PlainAttempt } from "./attempt.ts";
 import type { BackendClient, BackendRequest } from "./backend-client.ts";
 import { responseFailure, connectionFailure, interruptedMessage, type Failure, nodeFailure } from "./failure.ts";

@@ -10,8 +10,8 @@ import { openTestStore } from "../../tasks/testing/nodes.ts";
 import { BackendClient } from "../proxy/backend-client.ts";
 import type { ModelCopy } from "../types.ts";
 import { BlockOffers } from "./offers.ts";
-import { ModelReplicator } from "./copy-keeper.ts";
-import { DiskSpaceTracker } from "./room.ts";
+import { ModelReplicator } from "./replicator.ts";
+import { DiskSpaceTracker } from "./disk-space.ts";
 import { fakeBackend, fakeCopy, TestFleet, testSettings } from "./testing/fake-fleet.ts";
 import { Tombstones } from "./tombstones.ts";
 

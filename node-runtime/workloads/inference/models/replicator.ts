@@ -13,7 +13,7 @@ import { FleetLoop, type LocalBackend, BackoffTable } from "./fleet-watch.ts";
 import type { CopyMetrics } from "../metrics.ts";
 import { ModelOperations } from "./operations.ts";
 import { planCopies, type PlannedCopy, type CopyPlan } from "./plan.ts";
-import type { DiskSpaceTracker } from "./room.ts";
+import type { DiskSpaceTracker } from "./disk-space.ts";
 import type { Tombstones } from "./tombstones.ts";
 
 export interface ModelReplicatorOptions {

@@ -3,7 +3,7 @@ import { isLoopback } from "@quorumkit/schema";
 import { Loop } from "../../../common/loop.ts";
 import type { BackendSettings, InferenceSettings } from "../settings.ts";
 import type { AnnouncedBackend, ModelCopy } from "../types.ts";
-import { fetchBackendStatus, type FetchJson, describeFailure } from "./ask.ts";
+import { fetchBackendStatus, type FetchJson, describeFailure } from "./health-checks.ts";
 
 const pollTimeoutMilliseconds = 5_000;
 

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { chatPrefix } from "../api/model-requests.ts";
-import { AffinityCache } from "./prefix-memory.ts";
+import { AffinityCache } from "./affinity-cache.ts";
 
 test("a conversation expires, and is tracked separately for each model", () => {
   const cache = new AffinityCache();

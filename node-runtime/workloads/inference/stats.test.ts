@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Metrics } from "../../metrics/metrics.ts";
 import { InferenceMetrics } from "./metrics.ts";
-import { RequestStats, trackRequests } from "./figures.ts";
+import { RequestStats, trackRequests } from "./stats.ts";
 
 void test("stats cover the last minute", () => {
   let now = 1_700_000_000_000;

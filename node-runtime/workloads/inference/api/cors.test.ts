@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { requireOrigin } from "./origins.ts";
+import { requireOrigin } from "./cors.ts";
 
 const checkOrigin = (origin: string | undefined, holder: string | null = null) => {
   requireOrigin({ headers: { host: "models.example.com", ...(origin === undefined ? {} : { origin }) }, holder }, []);
