@@ -5,7 +5,7 @@
  */
 import { ApiProblem } from "../../http/problem.ts";
 import type { Store } from "../../store/store.ts";
-import { followUpRead } from "./following-reads.ts";
+import { followUpRead } from "./follow-up-reads.ts";
 import { getTaskIdFromKey, type LocatedTask, queueOrder, queuePrefix, typeQueuePrefix } from "./layout.ts";
 import { maintenanceProblem, notInMaintenance, type MaintenanceMode } from "./maintenance.ts";
 import type { TaskMetrics } from "./metrics.ts";
@@ -13,7 +13,7 @@ import type { TaskSettings } from "./settings.ts";
 import type { TaskReader } from "./task-reader.ts";
 import type { TransitionWriter } from "./transition-writer.ts";
 import { claim, passDeadline, release } from "./transitions.ts";
-import { WaiterRegistry } from "./waiting-line.ts";
+import { WaiterRegistry } from "./waiter-registry.ts";
 
 interface ClaimRequest {
   readonly workerId: string;

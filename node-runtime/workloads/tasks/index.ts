@@ -11,7 +11,7 @@ import { LogTrimmer, OperationsLog } from "./operations-log.ts";
 import { MaintenanceMode } from "./maintenance.ts";
 import { registerGauges, TaskMetrics } from "./metrics.ts";
 import { operationRoutes } from "./operation-routes.ts";
-import { enforceAllowedTypes } from "./own-types.ts";
+import { enforceAllowedTypes } from "./allowed-types.ts";
 import { QueueWatch } from "./queue-watch.ts";
 import { taskSettings } from "./settings.ts";
 import { Sweeper } from "./sweeper.ts";

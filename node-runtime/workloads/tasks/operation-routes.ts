@@ -7,8 +7,8 @@ import { sendJson } from "../../http/send-json.ts";
 import type { HealthCheck } from "../../common/health-check.ts";
 import type { MaintenanceState } from "./maintenance.ts";
 import type { OperationsQuery } from "./operations-log.ts";
-import { getAllowedTypes } from "./own-types.ts";
-import { getActor, claimResponse, pageQuery, reasonBody, type TaskRouteDeps, time } from "./route-parts.ts";
+import { getAllowedTypes } from "./allowed-types.ts";
+import { getActor, claimResponse, pageQuery, reasonBody, type TaskRouteDeps, time } from "./route-common.ts";
 import { actions, operationBody, formatTime, taskStatuses } from "./task.ts";
 
 export const maintenanceResponse = z.object({

@@ -5,7 +5,7 @@
 import { ApiProblem } from "../../http/problem.ts";
 import type { Store } from "../../store/store.ts";
 import type { ChangeOperation, Committer } from "./committer.ts";
-import { followUpRead, readKeysByRange } from "./following-reads.ts";
+import { followUpRead, readKeysByRange } from "./follow-up-reads.ts";
 import { ledgerKey, logPrefix } from "./layout.ts";
 import {
   chunkBound,

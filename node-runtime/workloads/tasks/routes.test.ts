@@ -6,7 +6,7 @@ import { z } from "zod";
 import { trackRoutes, registerErrorHandlers } from "../../http/error-handlers.ts";
 import { acceptJson } from "../../http/json-body.ts";
 import { maintenanceResponse, ongoingOperationsResponse, operationsResponse } from "./operation-routes.ts";
-import { taskResponse } from "./route-parts.ts";
+import { taskResponse } from "./route-common.ts";
 import { listResponse, statsResponse } from "./task-routes.ts";
 import { createNode, openTestStore } from "./testing/nodes.ts";
 import { heartbeatResponse } from "./worker-routes.ts";

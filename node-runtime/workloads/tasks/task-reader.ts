@@ -2,7 +2,7 @@
 import { jsonNull } from "../../common/json-text.ts";
 import { ApiProblem } from "../../http/problem.ts";
 import type { Entry, ReadOptions, Store } from "../../store/store.ts";
-import { followUpRead, readKeysByRange } from "./following-reads.ts";
+import { followUpRead, readKeysByRange } from "./follow-up-reads.ts";
 import {
   claimKey,
   claimPrefix,

@@ -17,10 +17,10 @@ import {
   taskParams,
   time,
   typeName,
-} from "./route-parts.ts";
+} from "./route-common.ts";
 import { statsBody } from "./health.ts";
 import { idempotencyHeaders, withIdempotencyHeader } from "./idempotency-key.ts";
-import { resolveRequestedTypes } from "./own-types.ts";
+import { resolveRequestedTypes } from "./allowed-types.ts";
 import type { SubmissionBody } from "./task-service.ts";
 import { actions, taskBody, taskStatuses } from "./task.ts";
 import type { TaskQuery } from "./task-reader.ts";

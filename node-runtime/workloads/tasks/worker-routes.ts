@@ -5,8 +5,8 @@ import { z } from "zod";
 import { buildJsonArray, jsonNull, buildJsonObject } from "../../common/json-text.ts";
 import { ApiProblem, problemResponses } from "../../http/problem.ts";
 import { sendJson } from "../../http/send-json.ts";
-import { claimResponse, json, type TaskRouteDeps, taskResponse, taskParams, typeName } from "./route-parts.ts";
-import { resolveRequestedTypes } from "./own-types.ts";
+import { claimResponse, json, type TaskRouteDeps, taskResponse, taskParams, typeName } from "./route-common.ts";
+import { resolveRequestedTypes } from "./allowed-types.ts";
 import { claimBody, taskBody } from "./task.ts";
 
 const claimRequest = z.strictObject({
