@@ -2,7 +2,7 @@
 import { isSystemName, mapAt } from "@quorumkit/schema";
 import { type KubernetesObject, listKubernetesObjects, describeObject } from "../kubernetes/object.ts";
 import { type Resource, stringAt, stringMapAt, type Values } from "../resource.ts";
-import { type DiscoveredConfig, secretOptions, withoutUnknown } from "./found.ts";
+import { type DiscoveredConfig, secretOptions, withoutUnknown } from "./node-configs.ts";
 import { type InvalidConfigFile, findPodConfigs, readConfigText } from "./pods.ts";
 
 /** The configs found in the objects, and the files that are not valid configs. */

@@ -12,7 +12,7 @@ import {
   type KubernetesObject,
 } from "../kubernetes/object.ts";
 import { listAt, stringAt, stringMapAt, type Values } from "../resource.ts";
-import { type ConfigPart, type DiscoveredConfig, secretOptions, withoutUnknown } from "./found.ts";
+import { type ConfigPart, type DiscoveredConfig, secretOptions, withoutUnknown } from "./node-configs.ts";
 
 /** A file that cannot be parsed as a config. */
 export interface InvalidConfigFile {

@@ -13,7 +13,7 @@ import {
   type ClusterSpec,
   type NodeConfig,
 } from "@quorumkit/schema";
-import { getResourceConfig, type DiscoveredConfig, validateConfig, findSourcePart } from "../configs/found.ts";
+import { getResourceConfig, type DiscoveredConfig, validateConfig, findSourcePart } from "../configs/node-configs.ts";
 import { findKubernetesConfigs } from "../configs/kubernetes.ts";
 import { isKitObject, findMemberSets, listKubernetesObjects, getReplicas } from "../kubernetes/object.ts";
 import type { Finding } from "../policy.ts";

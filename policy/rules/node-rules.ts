@@ -3,7 +3,7 @@
  * stale. Pure.
  */
 import { clusterSpecModel, describeProblem, isLoopback, nodeConfigModel, type Problem } from "@quorumkit/schema";
-import { getResourceConfig, type DiscoveredConfig, validateConfig, findSourcePart } from "../configs/found.ts";
+import { getResourceConfig, type DiscoveredConfig, validateConfig, findSourcePart } from "../configs/node-configs.ts";
 import { findKubernetesConfigs } from "../configs/kubernetes.ts";
 import type { Finding, Policy } from "../policy.ts";
 import { at, listAt, type Resource, unknownValue } from "../resource.ts";
