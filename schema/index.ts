@@ -10,7 +10,7 @@ export {
   scalesGateways,
   withPresets,
 } from "./cluster-spec.ts";
-export { chosenValues, engineOfNode, p2pRuns, quotaOf, usesP2p } from "./chosen.ts";
+export { chosenValues, engineOfNode, p2pRuns, quotaOf, usesP2p } from "./implicit-values.ts";
 export {
   configChecksum,
   type NodeConfig,
@@ -35,13 +35,13 @@ export { hostAndPortPattern, hostPattern } from "./kit/address.ts";
 export { canonicalJson, checksumOf } from "./kit/canonical.ts";
 export { type Change, listChanges, strongestApply, withoutHotOptions, withoutSecrets } from "./kit/changes.ts";
 export { formatDuration, parseDuration } from "./kit/duration.ts";
-export { describeJsonFault } from "./kit/json-fault.ts";
+export { describeJsonFault } from "./kit/json-syntax-error.ts";
 export { type LocatedDocument, readLocated } from "./kit/locate.ts";
 export { decodeText, dialectOf, type Location, type SyntaxProblem } from "./kit/read-yaml.ts";
 export { valueAt } from "./kit/problems.ts";
 export { documentText, writeYaml } from "./kit/write-yaml.ts";
 export { fromPulumiTime } from "./kit/yaml-scalars.ts";
-export { withoutPlannedDefaults } from "./kit/limits.ts";
+export { withoutPlannedDefaults } from "./kit/inactive-options.ts";
 export { isMap, layer, mapAt, without } from "./kit/maps.ts";
 export { camelCase, fromWire, snakeCase, toWire, wirePath } from "./kit/naming.ts";
 export { defaultTlsPort, tlsPortOf } from "./concerns/api.ts";
@@ -68,7 +68,7 @@ export { listPaths } from "./kit/paths.ts";
 export { describeProblem, hidden, nearest, type Problem, show } from "./kit/problems.ts";
 export { shellQuote } from "./kit/shell.ts";
 export { parseSize } from "./kit/size.ts";
-export { coresOf, isTime } from "./kit/text.ts";
+export { coresOf, isTime } from "./kit/string-formats.ts";
 export { type Model, validate, validateWire, type Validation } from "./kit/validate.ts";
 export {
   defaultOf,

@@ -1,6 +1,6 @@
 /** The node config: the file that `quorumkit-node start --config` reads, generated from a cluster spec or written by hand. */
 import { z } from "zod";
-import { chosenValues } from "./chosen.ts";
+import { chosenValues } from "./implicit-values.ts";
 import { cluster } from "./concerns/cluster.ts";
 import { multiRegion } from "./concerns/multi-region.ts";
 import { node } from "./concerns/node.ts";
@@ -10,10 +10,10 @@ import { checksumOf } from "./kit/canonical.ts";
 import { registerImplicitValues, withoutHotOptions } from "./kit/changes.ts";
 import { type Model, readWire, validateOver, type Validation } from "./kit/validate.ts";
 import { isMap, layer } from "./kit/maps.ts";
-import { parsePartially } from "./kit/sound-part.ts";
-import { skipInactiveOptions, withInactiveWarnings } from "./kit/limits.ts";
+import { parsePartially } from "./kit/partial-parse.ts";
+import { skipInactiveOptions, withInactiveWarnings } from "./kit/inactive-options.ts";
 import { isSystemName, systemNames, systemPresets } from "./presets/systems.ts";
-import { capRequestsToLimits } from "./requests.ts";
+import { capRequestsToLimits } from "./resource-requests.ts";
 import { nodeRules } from "./rules/all.ts";
 import { sharedSections } from "./sections.ts";
 

@@ -4,7 +4,7 @@ import { host } from "../kit/address.ts";
 import { duration } from "../kit/duration.ts";
 import { option, section } from "../kit/option.ts";
 import { size } from "../kit/size.ts";
-import { cidr, port } from "../kit/text.ts";
+import { cidr, port } from "../kit/string-formats.ts";
 import { tls } from "./tls.ts";
 
 /** The HTTPS port if TLS is on and `tls_port` is not set. */

@@ -3,7 +3,7 @@ import { z } from "zod";
 import { httpUrl } from "../kit/address.ts";
 import { duration } from "../kit/duration.ts";
 import { option, section } from "../kit/option.ts";
-import { absolutePath } from "../kit/text.ts";
+import { absolutePath } from "../kit/string-formats.ts";
 
 const claim = () =>
   z.string().regex(/^[A-Za-z0-9_./:-]{1,128}$/, "the name of a claim: up to 128 letters, digits and _ . / : -");

@@ -4,7 +4,7 @@ import { httpUrl } from "../kit/address.ts";
 import { ageRecipient } from "../kit/age-recipient.ts";
 import { duration } from "../kit/duration.ts";
 import { option, section, serviceTargets } from "../kit/option.ts";
-import { absolutePath, bucketName, cron } from "../kit/text.ts";
+import { absolutePath, bucketName, cron } from "../kit/string-formats.ts";
 
 const storage = section(
   { title: "Backup storage", description: "Where backups go." },

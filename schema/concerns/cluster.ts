@@ -2,7 +2,7 @@
 import { z } from "zod";
 import { host, httpUrl } from "../kit/address.ts";
 import { option, section } from "../kit/option.ts";
-import { absolutePath, dnsLabel, port, token } from "../kit/text.ts";
+import { absolutePath, dnsLabel, port, token } from "../kit/string-formats.ts";
 import { defaultEnginePorts } from "./consensus.ts";
 
 const peer = section(

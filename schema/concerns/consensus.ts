@@ -4,7 +4,7 @@ import { etcdUrl } from "../kit/address.ts";
 import { duration } from "../kit/duration.ts";
 import { option, section, serviceTargets } from "../kit/option.ts";
 import { size } from "../kit/size.ts";
-import { absolutePath, port } from "../kit/text.ts";
+import { absolutePath, port } from "../kit/string-formats.ts";
 import { tls } from "./tls.ts";
 
 /** The default ports of a managed etcd. */

@@ -2,7 +2,7 @@
 import { z } from "zod";
 import { duration } from "../kit/duration.ts";
 import { option, section } from "../kit/option.ts";
-import { cron } from "../kit/text.ts";
+import { cron } from "../kit/string-formats.ts";
 
 /** The `regions.disaster_recovery` section of a spec, and `multi_region.disaster_recovery` of a node config. */
 export const disasterRecovery = section(

@@ -3,8 +3,8 @@ import { z } from "zod";
 import { host, imageName } from "../kit/address.ts";
 import { duration } from "../kit/duration.ts";
 import { option, section } from "../kit/option.ts";
-import { absolutePath, cidr, dnsLabel, labelValue, objectName, port } from "../kit/text.ts";
-import { keepData, startTimeout } from "./target-waiting.ts";
+import { absolutePath, cidr, dnsLabel, labelValue, objectName, port } from "../kit/string-formats.ts";
+import { keepData, startTimeout } from "./target-lifecycle.ts";
 
 /**
  * Returns a shared name that is in the certificates of all nodes of one domain. etcd uses it to recognize peers at any

@@ -4,7 +4,7 @@ import { host, imageName } from "../kit/address.ts";
 import { duration } from "../kit/duration.ts";
 import { option, section, serviceTargets } from "../kit/option.ts";
 import { size } from "../kit/size.ts";
-import { absolutePath, cidr, port } from "../kit/text.ts";
+import { absolutePath, cidr, port } from "../kit/string-formats.ts";
 import { tls } from "./tls.ts";
 
 const hot = "hot" as const;

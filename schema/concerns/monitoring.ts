@@ -4,7 +4,7 @@ import { host, httpUrl } from "../kit/address.ts";
 import { duration } from "../kit/duration.ts";
 import { option, section, serviceTargets } from "../kit/option.ts";
 import { size } from "../kit/size.ts";
-import { absolutePath, port } from "../kit/text.ts";
+import { absolutePath, port } from "../kit/string-formats.ts";
 
 const tracing = section(
   { title: "Tracing", description: "Traces of requests over OTLP.", planned: true },

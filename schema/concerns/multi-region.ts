@@ -2,7 +2,7 @@
 import { z } from "zod";
 import { httpUrl } from "../kit/address.ts";
 import { option, section } from "../kit/option.ts";
-import { absolutePath, dnsLabel, token } from "../kit/text.ts";
+import { absolutePath, dnsLabel, token } from "../kit/string-formats.ts";
 import { disasterRecovery } from "./disaster-recovery.ts";
 
 export const regionModes = ["stretched", "standby"] as const;

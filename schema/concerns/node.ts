@@ -2,7 +2,7 @@
 import { z } from "zod";
 import { host } from "../kit/address.ts";
 import { option, section } from "../kit/option.ts";
-import { dnsLabel, labelValue } from "../kit/text.ts";
+import { dnsLabel, labelValue } from "../kit/string-formats.ts";
 
 /** The name of a region, zone or rack: `us-west-2`, `us-west-2a`, `East US`, `rack-1`. */
 export const topologyName = () =>

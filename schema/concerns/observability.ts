@@ -3,7 +3,7 @@ import { z } from "zod";
 import { host, httpUrl, imageName } from "../kit/address.ts";
 import { duration } from "../kit/duration.ts";
 import { option, section, serviceTargets, type TargetKind } from "../kit/option.ts";
-import { dnsLabel, port } from "../kit/text.ts";
+import { dnsLabel, port } from "../kit/string-formats.ts";
 
 const hot = "hot" as const;
 

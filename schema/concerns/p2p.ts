@@ -5,7 +5,7 @@
 import { z } from "zod";
 import { portPattern } from "../kit/address.ts";
 import { option, section } from "../kit/option.ts";
-import { absolutePath, multiaddr, port } from "../kit/text.ts";
+import { absolutePath, multiaddr, port } from "../kit/string-formats.ts";
 import { tls } from "./tls.ts";
 
 /** A local IP address and a TCP port. UDP is not supported. */

@@ -2,7 +2,7 @@
 import { z } from "zod";
 import { duration } from "../kit/duration.ts";
 import { option, section } from "../kit/option.ts";
-import { dnsLabel } from "../kit/text.ts";
+import { dnsLabel } from "../kit/string-formats.ts";
 
 const domainName = () =>
   z

@@ -4,7 +4,7 @@ import { host, httpUrl } from "../kit/address.ts";
 import { duration } from "../kit/duration.ts";
 import { option, section } from "../kit/option.ts";
 import { size } from "../kit/size.ts";
-import { bucketName, cidr, dnsLabel, token } from "../kit/text.ts";
+import { bucketName, cidr, dnsLabel, token } from "../kit/string-formats.ts";
 import { disasterRecovery } from "./disaster-recovery.ts";
 import { regionModes } from "./multi-region.ts";
 import { topologyName } from "./node.ts";

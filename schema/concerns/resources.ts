@@ -3,7 +3,7 @@ import { z } from "zod";
 import { duration } from "../kit/duration.ts";
 import { option, section } from "../kit/option.ts";
 import { size } from "../kit/size.ts";
-import { cpuQuantity } from "../kit/text.ts";
+import { cpuQuantity } from "../kit/string-formats.ts";
 
 const memorySize = () => size({ min: "128Mi", max: "64Ti" });
 

@@ -1,7 +1,7 @@
 /** Options for bootstrapping a new cluster from a backup. */
 import { z } from "zod";
 import { option, section } from "../kit/option.ts";
-import { time, timeOrLatest } from "../kit/text.ts";
+import { time, timeOrLatest } from "../kit/string-formats.ts";
 
 /** Prefix of the readiness reason of a member whose restore has failed. The provider stops waiting when it sees it. */
 export const restoreFailure = "restore failed: ";

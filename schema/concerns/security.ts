@@ -2,7 +2,7 @@
 import { z } from "zod";
 import { host } from "../kit/address.ts";
 import { option, section } from "../kit/option.ts";
-import { absolutePath, cidr, time, token } from "../kit/text.ts";
+import { absolutePath, cidr, time, token } from "../kit/string-formats.ts";
 import { authentication } from "./authentication.ts";
 
 const name = () =>

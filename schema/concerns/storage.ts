@@ -3,7 +3,7 @@ import { z } from "zod";
 import { duration } from "../kit/duration.ts";
 import { option, section } from "../kit/option.ts";
 import { size } from "../kit/size.ts";
-import { absolutePath } from "../kit/text.ts";
+import { absolutePath } from "../kit/string-formats.ts";
 
 const database = section(
   { title: "Database", description: "The SQLite database of the embedded engine." },

@@ -3,9 +3,9 @@ import { z } from "zod";
 import { host, imageName } from "../kit/address.ts";
 import { duration } from "../kit/duration.ts";
 import { option, section, targetKinds } from "../kit/option.ts";
-import { absolutePath, cidr, port } from "../kit/text.ts";
+import { absolutePath, cidr, port } from "../kit/string-formats.ts";
 import { kubernetes } from "./kubernetes.ts";
-import { keepData, startTimeout, stopTimeout } from "./target-waiting.ts";
+import { keepData, startTimeout, stopTimeout } from "./target-lifecycle.ts";
 
 const account = () =>
   z

@@ -1,7 +1,7 @@
 /** A reusable TLS section, used for the API, node-to-node traffic and external etcd endpoints. */
 import { z } from "zod";
 import { option, type OptionDetails, section, type SectionDetails } from "../kit/option.ts";
-import { absolutePath } from "../kit/text.ts";
+import { absolutePath } from "../kit/string-formats.ts";
 
 interface TlsSectionOptions extends SectionDetails {
   /** The default for whether the peer must present a certificate. */

@@ -3,7 +3,7 @@
  * package schema.
  */
 import { z } from "zod";
-import { describeOption } from "../kit/limits.ts";
+import { describeOption } from "../kit/inactive-options.ts";
 import { targetKinds } from "../kit/option.ts";
 import {
   listOptions,

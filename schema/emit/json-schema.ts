@@ -1,7 +1,7 @@
 /** Generates the model's JSON Schema with snake_case names, for editors and non-TypeScript tools. */
 import { z } from "zod";
 import { durationBounds, durationPattern } from "../kit/duration.ts";
-import { describeOption } from "../kit/limits.ts";
+import { describeOption } from "../kit/inactive-options.ts";
 import { snakeCase } from "../kit/naming.ts";
 import { sizeBounds, sizePattern } from "../kit/size.ts";
 import { optionDetails, sectionDetails } from "../kit/walk.ts";

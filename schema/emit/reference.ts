@@ -1,6 +1,6 @@
 /** Generates docs/reference: one page per section of the model, and the pages for rules, presets and environment variables. */
 import { z } from "zod";
-import { describeOption } from "../kit/limits.ts";
+import { describeOption } from "../kit/inactive-options.ts";
 import { snakeCase, wirePath } from "../kit/naming.ts";
 import {
   defaultOf,

@@ -4,7 +4,7 @@ import { durationPattern } from "./duration.ts";
 import { camelCase, snakeCase, toWire } from "./naming.ts";
 import { sizePattern } from "./size.ts";
 import { defaultOf, findDetails, listOptions, schemaAt, unionBranch, unwrap, getShape } from "./walk.ts";
-import { describeExpected, isMalformed } from "./wanted.ts";
+import { describeExpected, isMalformed } from "./expected.ts";
 
 type Path = readonly (string | number)[];
 

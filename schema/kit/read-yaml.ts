@@ -1,6 +1,6 @@
 /** Parses handwritten YAML and JSON. Errors report a location and never the content, which may be a secret. */
 import { type Document, type ErrorCode, isScalar, LineCounter, parseAllDocuments, visit } from "yaml";
-import { findJsonSyntaxError } from "./json-fault.ts";
+import { findJsonSyntaxError } from "./json-syntax-error.ts";
 import { pulumiScalar } from "./yaml-scalars.ts";
 
 /** A one-based position in a text. */

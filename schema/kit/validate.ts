@@ -5,7 +5,7 @@ import { canonicalJson } from "./canonical.ts";
 import { isMap, layer } from "./maps.ts";
 import { camelCase, fromArgs, fromWire, wirePath } from "./naming.ts";
 import { describeIssues, hidden, isSecret, unknownKey, valueAt, type Problem } from "./problems.ts";
-import { type PartialParse, parsePartially, readIfReliable } from "./sound-part.ts";
+import { type PartialParse, parsePartially, readIfReliable } from "./partial-parse.ts";
 import { findVariablePaths, variableProblem } from "./variables.ts";
 import { schemaAt } from "./walk.ts";
 

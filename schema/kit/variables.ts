@@ -1,7 +1,7 @@
 /** Rejects `${NAME}` in files. Variables are never substituted, so the literal text would become the secret or path. */
 import type { z } from "zod";
 import { hidden, isSecret, leafName, type Problem, show, redactedValue, toFilePath } from "./problems.ts";
-import { isPath } from "./text.ts";
+import { isPath } from "./string-formats.ts";
 import { findDetails, schemaAt } from "./walk.ts";
 
 type Path = readonly (string | number)[];

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { p2pRuns } from "../chosen.ts";
+import { p2pRuns } from "../implicit-values.ts";
 import { readNodeConfig } from "../node-config.ts";
 import { isSystemName, systemNames, systemPresets, systems } from "./systems.ts";
 

@@ -2,7 +2,7 @@
 import type { z } from "zod";
 import type { autoscaling } from "../concerns/autoscaling.ts";
 import { parseSize } from "../kit/size.ts";
-import { coresOf } from "../kit/text.ts";
+import { coresOf } from "../kit/string-formats.ts";
 import type { Rule } from "./rule.ts";
 
 interface Scope {

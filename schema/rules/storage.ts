@@ -6,7 +6,7 @@ import type { replication } from "../concerns/replication.ts";
 import type { resources } from "../concerns/resources.ts";
 import type { storage } from "../concerns/storage.ts";
 import { parseSize } from "../kit/size.ts";
-import { capRequestsToLimits } from "../requests.ts";
+import { capRequestsToLimits } from "../resource-requests.ts";
 import type { Rule, Violation } from "./rule.ts";
 
 interface Scope {

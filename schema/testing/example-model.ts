@@ -3,7 +3,7 @@ import { z } from "zod";
 import { duration } from "../kit/duration.ts";
 import { option, section } from "../kit/option.ts";
 import { size } from "../kit/size.ts";
-import { dnsLabel } from "../kit/text.ts";
+import { dnsLabel } from "../kit/string-formats.ts";
 import type { Model } from "../kit/validate.ts";
 
 const details = { description: "An option.", apply: "rolling" } as const;

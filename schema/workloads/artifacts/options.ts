@@ -4,7 +4,7 @@ import { httpUrl } from "../../kit/address.ts";
 import { duration } from "../../kit/duration.ts";
 import { option, section } from "../../kit/option.ts";
 import { size } from "../../kit/size.ts";
-import { absolutePath, bucketName, dnsLabel } from "../../kit/text.ts";
+import { absolutePath, bucketName, dnsLabel } from "../../kit/string-formats.ts";
 
 const placementOption = (subject: string) =>
   option(z.enum(["anywhere", "on_premises", "cloud", "nearest_cluster", "specific_region"]).default("anywhere"), {

@@ -1,4 +1,4 @@
-import { capRequestsToLimits } from "../../requests.ts";
+import { capRequestsToLimits } from "../../resource-requests.ts";
 import type { TypedWorkload } from "../definition.ts";
 import { ollama } from "./engine.ts";
 import { genAiMetrics, inferenceMetrics } from "./metrics.ts";

@@ -6,7 +6,7 @@ import { z } from "zod";
 import { imageName } from "../../kit/address.ts";
 import { option, section } from "../../kit/option.ts";
 import { size } from "../../kit/size.ts";
-import { cpuQuantity, objectName } from "../../kit/text.ts";
+import { cpuQuantity, objectName } from "../../kit/string-formats.ts";
 import { type EngineDeployment, isDeployed } from "../engine.ts";
 import type { SystemName } from "../index.ts";
 

@@ -7,7 +7,7 @@ import { httpUrl, registryHost } from "../../kit/address.ts";
 import { duration } from "../../kit/duration.ts";
 import { option, section } from "../../kit/option.ts";
 import { size } from "../../kit/size.ts";
-import { absolutePath, dnsLabel, port } from "../../kit/text.ts";
+import { absolutePath, dnsLabel, port } from "../../kit/string-formats.ts";
 
 /** An Ollama model name, for example `llama3.2:1b` or `hf.co/owner/model:Q4_K_M`. */
 const modelName = () =>

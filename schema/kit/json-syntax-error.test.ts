@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
-import { describeJsonFault, findJsonSyntaxError } from "./json-fault.ts";
+import { describeJsonFault, findJsonSyntaxError } from "./json-syntax-error.ts";
 
 test("consumes all valid JSON", () => {
   fc.assert(

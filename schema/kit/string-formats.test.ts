@@ -4,7 +4,7 @@ import { clusterSpecSchema, readClusterSpec } from "../cluster-spec.ts";
 import { readNodeConfig } from "../node-config.ts";
 import { layer } from "./maps.ts";
 import { describeProblem } from "./problems.ts";
-import { cpuQuantity, cron, isTime } from "./text.ts";
+import { cpuQuantity, cron, isTime } from "./string-formats.ts";
 import { listOptions } from "./walk.ts";
 
 const read = (config: Record<string, unknown>) =>

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { chosenValues } from "./chosen.ts";
+import { chosenValues } from "./implicit-values.ts";
 import { listChanges } from "./kit/changes.ts";
 import { layer } from "./kit/maps.ts";
 import { toWire } from "./kit/naming.ts";

@@ -1,6 +1,6 @@
 /** As on Kubernetes, limits may be set without requests. A default request never exceeds its limit. */
 import { parseSize } from "./kit/size.ts";
-import { coresOf } from "./kit/text.ts";
+import { coresOf } from "./kit/string-formats.ts";
 
 type Amounts = Record<"cpu" | "memory", string>;
 
