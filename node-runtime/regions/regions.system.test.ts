@@ -1,7 +1,7 @@
 /** Tests operator actions and data loss with single-node regions and one witness, all in this process. */
 import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
-import { requestJson } from "../../test/support/ask.ts";
+import { requestJson } from "../../test/support/json-request.ts";
 import { freePorts } from "../../test/support/ports.ts";
 import { until } from "../../test/support/until.ts";
 import { main } from "../cli/main.ts";

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
 import { readClusterSpec } from "@quorumkit/schema";
-import { requestJson } from "../support/ask.ts";
+import { requestJson } from "../support/json-request.ts";
 import { startBalancer } from "../support/balancer.ts";
 import { freePorts } from "../support/ports.ts";
 import { createNodeSetup, RunningCluster, spawnNode } from "../support/running-cluster.ts";

@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { generateX25519Identity, identityToRecipient } from "age-encryption";
 import { createNodeSetup, spawnNode, type NodeSetup } from "../support/running-cluster.ts";
-import { requestJson } from "../support/ask.ts";
+import { requestJson } from "../support/json-request.ts";
 import { startS3Server } from "../support/versitygw.ts";
 import { password, expectRestore, runProcess } from "./restore-support.ts";
 import { folderFor } from "../support/temporary.ts";

@@ -12,7 +12,7 @@ import { drillResult } from "../../node-runtime/backup/status.ts";
 import { runScheduledDrill } from "../../node-runtime/backup/restore/scheduled-drill.ts";
 import { throwawayConfig } from "../../node-runtime/backup/restore/throwaway-node.ts";
 import { testConfig } from "../../node-runtime/node/testing/in-process-node.ts";
-import { requestJson } from "../support/ask.ts";
+import { requestJson } from "../support/json-request.ts";
 import {
   createNodeSetup,
   nodeCommand,

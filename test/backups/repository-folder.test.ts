@@ -16,7 +16,7 @@ import {
   createImage,
   testWriter,
 } from "../../node-runtime/backup/repository/testing/fixtures.ts";
-import { requestJson } from "../support/ask.ts";
+import { requestJson } from "../support/json-request.ts";
 import { createNodeSetup, spawnNode } from "../support/running-cluster.ts";
 import { folderFor, temporaryFolder } from "../support/temporary.ts";
 import { until } from "../support/until.ts";

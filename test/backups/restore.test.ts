@@ -6,7 +6,7 @@ import { test, type TestContext } from "node:test";
 import { createNodeSetup, RunningCluster, spawnNode } from "../support/running-cluster.ts";
 import { freePorts } from "../support/ports.ts";
 import { until } from "../support/until.ts";
-import { requestJson } from "../support/ask.ts";
+import { requestJson } from "../support/json-request.ts";
 import {
   backUpSingleNode,
   backUpMap,

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { EventEmitter, once } from "node:events";
 import { Agent } from "node:http";
-import { requestJson } from "../support/ask.ts";
+import { requestJson } from "../support/json-request.ts";
 import { until } from "../support/until.ts";
 import { type GrowthNode, repeat, sample } from "./growth-node.ts";
 

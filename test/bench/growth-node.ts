@@ -1,7 +1,7 @@
 /** A node of the growth benchmark: starts it, sends it requests and reads its CPU time. */
 import { readdir, readFile } from "node:fs/promises";
 import { setTimeout as delay } from "node:timers/promises";
-import { requestJson, type JsonRequestOptions } from "../support/ask.ts";
+import { requestJson, type JsonRequestOptions } from "../support/json-request.ts";
 import { createCluster, createNodeSetup, type NodeSetup, spawnNode } from "../support/running-cluster.ts";
 import { getProcessTree } from "./inference/processes.ts";
 import { sampleValue } from "./measure.ts";

@@ -22,7 +22,7 @@ import { describeInference } from "./inference/describe.ts";
 import { measureInference } from "./inference/inference.ts";
 import { targetNames } from "./inference/targets.ts";
 import { describeKubernetes, measureKubernetes } from "./kubernetes.ts";
-import { describeSingleNode, measureSingleNode } from "./lone-node.ts";
+import { describeSingleNode, measureSingleNode } from "./single-node.ts";
 
 const { values } = parseArgs({
   options: {

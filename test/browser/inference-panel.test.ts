@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import type { Browser, Page } from "playwright-core";
 import { openPage, startBrowser } from "./browser.ts";
-import { createResponses, busy, createFleet, idle } from "./inference-answers.ts";
+import { createResponses, busy, createFleet, idle } from "./inference-responses.ts";
 import { startStubNode } from "./stub-node.ts";
 
 let browser: Browser;

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
-import { type JsonResponse, requestJson } from "../support/ask.ts";
+import { type JsonResponse, requestJson } from "../support/json-request.ts";
 import { freeze } from "../support/freeze.ts";
 import { createNodeSetup, RunningCluster, spawnNode } from "../support/running-cluster.ts";
 import { until } from "../support/until.ts";

@@ -1,7 +1,7 @@
 /** The store of a node stays within its limit, on both engines. */
 import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
-import { requestJson } from "../support/ask.ts";
+import { requestJson } from "../support/json-request.ts";
 import { createNodeSetup, RunningCluster, spawnNode } from "../support/running-cluster.ts";
 import { until } from "../support/until.ts";
 

@@ -14,7 +14,7 @@ import { createNodeClient, type NodeClient } from "../support/node-client.ts";
 import { temporaryFolder } from "../support/temporary.ts";
 import { root } from "../support/toolchain.ts";
 import { until } from "../support/until.ts";
-import { createCertificate, getServedName } from "./shown-certificate.ts";
+import { createCertificate, getServedName } from "./served-certificate.ts";
 
 const compose = process.env["QUORUMKIT_DOCKER_COMPOSE"] ?? "docker-compose";
 const token = "an-admin-token-that-is-long-enough-for-it";

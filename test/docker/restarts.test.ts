@@ -11,7 +11,7 @@ import { temporaryFolder } from "../support/temporary.ts";
 import { readValue, underLoad } from "../support/under-load.ts";
 import { timed, until } from "../support/until.ts";
 import { ComposeStack } from "./compose-stack.ts";
-import { createCertificate, getServedName } from "./shown-certificate.ts";
+import { createCertificate, getServedName } from "./served-certificate.ts";
 
 const resources = new AsyncDisposableStack();
 const folder = resources.use(temporaryFolder()).path;

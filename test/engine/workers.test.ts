@@ -10,7 +10,7 @@ import { test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 import { promisify } from "node:util";
 import { call, startTestNode } from "../../node-runtime/node/testing/in-process-node.ts";
-import { requestJson } from "../support/ask.ts";
+import { requestJson } from "../support/json-request.ts";
 import { createNodeSetup, spawnNode } from "../support/running-cluster.ts";
 import { until } from "../support/until.ts";
 import { folderFor } from "../support/temporary.ts";

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { setTimeout as delay } from "node:timers/promises";
 import { test } from "node:test";
 import { until } from "../support/until.ts";
-import { FaultyCluster } from "./unwell-cluster.ts";
+import { FaultyCluster } from "./faulty-cluster.ts";
 
 const completed = "Healing attempt completed";
 

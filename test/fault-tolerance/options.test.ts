@@ -14,7 +14,7 @@ import {
   typeOf,
 } from "@quorumkit/schema";
 import { stringify } from "yaml";
-import { requestJson } from "../support/ask.ts";
+import { requestJson } from "../support/json-request.ts";
 import { createNodeSetup, spawnNode, type NodeSetup, type SpawnedNode } from "../support/running-cluster.ts";
 import { until } from "../support/until.ts";
 

@@ -1,7 +1,7 @@
 /** Key-value API clients that send one request at a time and record each in the history. */
 import { Agent } from "node:http";
 import { setTimeout as delay } from "node:timers/promises";
-import { requestJson, TimeoutError, type JsonResponse } from "../support/ask.ts";
+import { requestJson, TimeoutError, type JsonResponse } from "../support/json-request.ts";
 import { credentials, type Member } from "./configs.ts";
 import type { History, Operation, Outcome, ObservedValue } from "./history.ts";
 import type { Random } from "../support/random.ts";

@@ -7,7 +7,7 @@ import { stringify } from "yaml";
 import { nodeCommand } from "../support/runtime.ts";
 import { ensureEtcd } from "../support/toolchain.ts";
 import { until } from "../support/until.ts";
-import { requestJson } from "../support/ask.ts";
+import { requestJson } from "../support/json-request.ts";
 import { createTestCa, writeCertificate } from "../support/certificates.ts";
 import { buildNodeConfig, credentials, joinToken, layoutNodes, type Member, type Sections } from "./configs.ts";
 import { mountDisk, unmountDisk } from "../support/disk.ts";

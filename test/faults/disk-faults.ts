@@ -1,7 +1,7 @@
 /** Full and slow disks. */
 import { fillDisk, slowSyncs } from "../support/disk.ts";
 import { until } from "../support/until.ts";
-import { requestJson } from "../support/ask.ts";
+import { requestJson } from "../support/json-request.ts";
 import { type VictimSelector, type Fault, follower, leader } from "./faults.ts";
 import { credentials, type Member } from "./configs.ts";
 

@@ -3,7 +3,7 @@
  * and eight gateways. Three members and four gateways are killed at once, then a fourth member, which breaks the quorum;
  * then all are restarted. Responses are counted by node role.
  */
-import { requestJson } from "../support/ask.ts";
+import { requestJson } from "../support/json-request.ts";
 import { until } from "../support/until.ts";
 import { Cluster } from "./cluster.ts";
 import { credentials, type Member } from "./configs.ts";

@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { run } from "../support/command.ts";
 import { until } from "../support/until.ts";
-import { requestJson } from "../support/ask.ts";
+import { requestJson } from "../support/json-request.ts";
 import { Cluster } from "./cluster.ts";
 import { credentials, type Member } from "./configs.ts";
 import type { Random } from "../support/random.ts";

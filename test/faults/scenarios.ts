@@ -1,11 +1,11 @@
 /** Every scenario of `npm run test:system -- faults`. */
 import type { Consistency } from "./clients.ts";
 import type { ClusterOptions } from "./cluster.ts";
-import * as damage from "./damage-faults.ts";
+import * as damage from "./corruption-faults.ts";
 import * as disks from "./disk-faults.ts";
 import * as faults from "./faults.ts";
 import type { Fault } from "./faults.ts";
-import * as machines from "./machine-faults.ts";
+import * as machines from "./host-faults.ts";
 import * as workloads from "./workloads.ts";
 import type { Workload } from "./workloads.ts";
 

@@ -9,7 +9,7 @@ import type { Changes } from "../support/pulumi-project.ts";
 import { timed, until } from "../support/until.ts";
 import { startS3Server, type S3Server } from "../support/versitygw.ts";
 import { clusterName, KubernetesStack, memberNames } from "./kubernetes-stack.ts";
-import { findReachable } from "./strangers.ts";
+import { findReachable } from "./probe-pods.ts";
 
 const resources = new AsyncDisposableStack();
 let kubernetes: Kubernetes;

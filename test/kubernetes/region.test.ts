@@ -6,7 +6,7 @@ import { startKubernetes, type Kubernetes } from "../support/kubernetes/cluster.
 import { until } from "../support/until.ts";
 import { type S3Server, startS3Server } from "../support/versitygw.ts";
 import type { KubernetesStack } from "./kubernetes-stack.ts";
-import { type DnsServer, startDnsServer } from "./names.ts";
+import { type DnsServer, startDnsServer } from "./dns.ts";
 import { createRegionClient, openRegion, type RegionName, secret } from "./regions.ts";
 
 const resources = new AsyncDisposableStack();

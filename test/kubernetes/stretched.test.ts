@@ -4,7 +4,7 @@ import { after, before, test } from "node:test";
 import { startKubernetes, type Kubernetes } from "../support/kubernetes/cluster.ts";
 import { until } from "../support/until.ts";
 import type { KubernetesStack } from "./kubernetes-stack.ts";
-import { type DnsServer, startDnsServer } from "./names.ts";
+import { type DnsServer, startDnsServer } from "./dns.ts";
 import { createRegionClient, openRegion, getOutput, type RegionName } from "./regions.ts";
 
 const resources = new AsyncDisposableStack();

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { test, type TestContext } from "node:test";
 import { until } from "../support/until.ts";
 import { readEcho, expectProblem, sendJson, sendRaw, StubNode } from "./stub-node.ts";
-import { waitForLog, createTempDirectory, startBalancer } from "./balanced.ts";
+import { waitForLog, createTempDirectory, startBalancer } from "./running-balancer.ts";
 
 const calm = { health_check: { interval: "10m", timeout: "10s" } };
 const unlimited = { ...calm, rate_limits: { enabled: false } };

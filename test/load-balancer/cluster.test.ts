@@ -2,10 +2,10 @@
 import assert from "node:assert/strict";
 import { Agent } from "node:http";
 import { test, type TestContext } from "node:test";
-import { requestJson } from "../support/ask.ts";
+import { requestJson } from "../support/json-request.ts";
 import { RunningCluster } from "../support/running-cluster.ts";
 import { until } from "../support/until.ts";
-import { startBalancer, type RunningBalancer } from "./balanced.ts";
+import { startBalancer, type RunningBalancer } from "./running-balancer.ts";
 
 /** Time within which writes must reach a newly elected leader, in ms. */
 const maxRerouteDelay = 2_000;

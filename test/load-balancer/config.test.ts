@@ -15,7 +15,7 @@ import { renderUpstreams } from "../../node-runtime/balancer/upstreams.ts";
 import { writeTestCertificate, type TestCertificate } from "../../node-runtime/tls/testing/certificates.ts";
 import { loadBalancer } from "../../schema/concerns/load-balancer.ts";
 import { arbitraryFor } from "../../schema/testing/arbitrary.ts";
-import { createTempDirectory, createSpec } from "./balanced.ts";
+import { createTempDirectory, createSpec } from "./running-balancer.ts";
 
 const run = promisify(execFile);
 

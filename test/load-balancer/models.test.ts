@@ -6,7 +6,7 @@ import type { AddressInfo } from "node:net";
 import { test, type TestContext } from "node:test";
 import { until } from "../support/until.ts";
 import { readEcho, sendJson, StubNode } from "./stub-node.ts";
-import { startBalancer, type RunningBalancer } from "./balanced.ts";
+import { startBalancer, type RunningBalancer } from "./running-balancer.ts";
 
 /** Only the first health check runs, so only nginx notices what a test does to a node. */
 const singleCheck = { health_check: { interval: "10m", timeout: "10s" }, rate_limits: { enabled: false } };

@@ -6,7 +6,7 @@ import { test, type TestContext } from "node:test";
 import { loadBalancerMetrics } from "@quorumkit/schema";
 import { parse, stringify } from "yaml";
 import { until } from "../support/until.ts";
-import { launchBalancer, waitForLog, startBalancer, type RunningBalancer } from "./balanced.ts";
+import { launchBalancer, waitForLog, startBalancer, type RunningBalancer } from "./running-balancer.ts";
 import { StubNode, sendJson } from "./stub-node.ts";
 
 const calm = { health_check: { interval: "250ms", timeout: "250ms" }, rate_limits: { enabled: false } };

@@ -7,7 +7,7 @@ import { test, type TestContext } from "node:test";
 import { regionChecks } from "@quorumkit/schema";
 import { threeRegions } from "../../schema/rules/region-examples.ts";
 import { until } from "../support/until.ts";
-import { startBalancer } from "./balanced.ts";
+import { startBalancer } from "./running-balancer.ts";
 import { sendJson, sendRaw, StubNode } from "./stub-node.ts";
 
 /** Starts two identical nodes behind the load balancer of `west`. `asked` counts the requests that reached them. */

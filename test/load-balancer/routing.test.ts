@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { until } from "../support/until.ts";
 import { readEcho, expectProblem, StubNode } from "./stub-node.ts";
-import { startBalancer, type RunningBalancer } from "./balanced.ts";
+import { startBalancer, type RunningBalancer } from "./running-balancer.ts";
 
 const quick = { health_check: { interval: "250ms", timeout: "250ms" }, rate_limits: { enabled: false } };
 /** Only the first health check runs, so only nginx notices what a test does to a node. */

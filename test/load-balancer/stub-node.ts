@@ -5,7 +5,7 @@ import { createServer, type IncomingMessage, type RequestListener, type Server, 
 import { createServer as createSecureServer } from "node:https";
 import { type AddressInfo, connect } from "node:net";
 import type { TestContext } from "node:test";
-import type { Backend } from "./balanced.ts";
+import type { Backend } from "./running-balancer.ts";
 
 interface ReceivedRequest {
   node: string;

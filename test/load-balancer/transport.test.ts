@@ -11,7 +11,7 @@ import { promisify } from "node:util";
 import { writeTestCertificate } from "../../node-runtime/tls/testing/certificates.ts";
 import { until } from "../support/until.ts";
 import { readEcho, expectProblem, StubNode } from "./stub-node.ts";
-import { waitForLog, createTempDirectory, startBalancer } from "./balanced.ts";
+import { waitForLog, createTempDirectory, startBalancer } from "./running-balancer.ts";
 
 const calm = { health_check: { interval: "10m", timeout: "10s" }, rate_limits: { enabled: false } };
 

@@ -5,7 +5,7 @@ import { mkdir, rmdir, writeFile } from "node:fs/promises";
 import { readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { Agent } from "node:http";
-import { requestJson } from "../support/ask.ts";
+import { requestJson } from "../support/json-request.ts";
 import { Random } from "../support/random.ts";
 import { type NodeSetup, nodeEnvironment } from "../support/running-cluster.ts";
 import type { RecordedSample } from "./recording.ts";

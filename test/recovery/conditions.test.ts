@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { readdir, stat } from "node:fs/promises";
 import { join } from "node:path";
 import { test, type TestContext } from "node:test";
-import { corruptFile, findingNames, RecoveryCluster } from "./place.ts";
+import { corruptFile, findingNames, RecoveryCluster } from "./recovery-cluster.ts";
 import { until } from "../support/until.ts";
 
 /** Logs the duration of a step. */

@@ -5,11 +5,11 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
-import { requestJson } from "../support/ask.ts";
+import { requestJson } from "../support/json-request.ts";
 import { Cluster } from "../faults/cluster.ts";
 import { credentials } from "../faults/configs.ts";
 import { nodeCommand, nodeEnvironment } from "../support/running-cluster.ts";
-import { findingNames, type Diagnosis } from "./place.ts";
+import { findingNames, type Diagnosis } from "./recovery-cluster.ts";
 
 test("a partitioned member and its stale term are reported; it is left untouched, and recovers with the network", async (t) => {
   if (process.getuid?.() !== 0) {

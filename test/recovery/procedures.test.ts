@@ -8,7 +8,7 @@ import { fileURLToPath } from "node:url";
 import { parse, stringify } from "yaml";
 import { nodeEnvironment } from "../support/running-cluster.ts";
 import { commandPath } from "../support/runtime.ts";
-import { corruptFile, RecoveryCluster } from "./place.ts";
+import { corruptFile, RecoveryCluster } from "./recovery-cluster.ts";
 import { tryRun } from "../support/command.ts";
 
 const folder = fileURLToPath(new URL("../../docs/runbooks/procedures", import.meta.url));

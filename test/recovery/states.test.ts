@@ -6,7 +6,7 @@ import { test } from "node:test";
 import { raiseAlarm } from "../../node-runtime/cluster/testing/raise-alarm.ts";
 import { slowSyncs } from "../support/disk.ts";
 import { until } from "../support/until.ts";
-import { findingNames, RecoveryCluster, type Diagnosis } from "./place.ts";
+import { findingNames, RecoveryCluster, type Diagnosis } from "./recovery-cluster.ts";
 
 function getActionResult({ findings }: Diagnosis, condition: string) {
   return findings.find((finding) => finding.condition === condition)?.done;

@@ -9,7 +9,7 @@ import { join } from "node:path";
 import { stringify } from "yaml";
 import type { RegionStatus } from "../../node-runtime/regions/schemas.ts";
 import { type Host, Network, listHostPids } from "../faults/network.ts";
-import { requestJson } from "../support/ask.ts";
+import { requestJson } from "../support/json-request.ts";
 import { createTestCa, writeCertificate } from "../support/certificates.ts";
 import { nodeCommand, runtimeDirectory } from "../support/runtime.ts";
 import { ensureEtcd, root } from "../support/toolchain.ts";

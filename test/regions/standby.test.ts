@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { after, before, test, type TestContext } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 import { regionChecks } from "@quorumkit/schema";
-import { requestJson } from "../support/ask.ts";
+import { requestJson } from "../support/json-request.ts";
 import { until } from "../support/until.ts";
 import { headers, type RegionName, regionNames, StandbyRegions } from "./standby-regions.ts";
 

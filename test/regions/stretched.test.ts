@@ -7,9 +7,9 @@ import { test, type TestContext } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 import { Cluster, type ClusterOptions } from "../faults/cluster.ts";
 import { credentials, type Member } from "../faults/configs.ts";
-import { requestJson } from "../support/ask.ts";
+import { requestJson } from "../support/json-request.ts";
 import { timed, until } from "../support/until.ts";
-import { NetworkLatency } from "./stretched-distance.ts";
+import { NetworkLatency } from "./stretched-latency.ts";
 import { NumberedWrites, type Write } from "./stretched-writes.ts";
 
 /** Members are assigned round-robin, which gives 1-1-1, 2-2-1 and 3-2-2. The leader is kept in the first region. */

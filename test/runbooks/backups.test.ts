@@ -11,7 +11,7 @@ import { tryRun } from "../support/command.ts";
 import { nodeCommand, nodeEnvironment } from "../support/running-cluster.ts";
 import { folderFor } from "../support/temporary.ts";
 import { until } from "../support/until.ts";
-import { RunbookRunner } from "./place.ts";
+import { RunbookRunner } from "./runbook-runner.ts";
 
 test("backups", async (t) => {
   const folder = folderFor(t);

@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { folderFor } from "../support/temporary.ts";
 import { readPage } from "./page.ts";
-import { RunbookRunner } from "./place.ts";
+import { RunbookRunner } from "./runbook-runner.ts";
 
 /** Runbooks that are not followed in their scenario, by reason. */
 const notFollowed: Readonly<Record<string, readonly string[]>> = {

@@ -4,7 +4,7 @@ import { GatewayClient } from "../inference/gateway.ts";
 import type { MockBehaviour } from "../support/mock-ollama/behaviour.ts";
 import { MockOllama } from "../support/mock-ollama/server.ts";
 import { readPage } from "./page.ts";
-import { RunbookRunner } from "./place.ts";
+import { RunbookRunner } from "./runbook-runner.ts";
 
 const tiny = { name: "tiny:latest" };
 const rare = { name: "rare:latest" };

@@ -7,7 +7,7 @@ import { issueCertificate } from "../../components/provider/security/ca.ts";
 import { stepClock, type Undo } from "../faults/clock-step.ts";
 import { mountDisk, unmountDisk } from "../support/disk.ts";
 import { until } from "../support/until.ts";
-import { RunbookRunner } from "./place.ts";
+import { RunbookRunner } from "./runbook-runner.ts";
 
 interface Claimed {
   tasks: { id: string; claim: { fencing_token: number } }[];

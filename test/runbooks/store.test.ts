@@ -8,7 +8,7 @@ import { raiseAlarm } from "../../node-runtime/cluster/testing/raise-alarm.ts";
 import { run } from "../support/command.ts";
 import { nodeCommand, nodeEnvironment } from "../support/running-cluster.ts";
 import { until } from "../support/until.ts";
-import { RunbookRunner } from "./place.ts";
+import { RunbookRunner } from "./runbook-runner.ts";
 
 test("consensus", async (t) => {
   const runner = await RunbookRunner.start(t, {

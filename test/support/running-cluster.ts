@@ -9,7 +9,7 @@ import { join } from "node:path";
 import { createInterface } from "node:readline";
 import type { TestContext } from "node:test";
 import { stringify } from "yaml";
-import { type JsonResponse, requestJson, type JsonRequestOptions } from "./ask.ts";
+import { type JsonResponse, requestJson, type JsonRequestOptions } from "./json-request.ts";
 import { freePorts } from "./ports.ts";
 import { nodeCommand } from "./runtime.ts";
 import { until } from "./until.ts";

@@ -1,6 +1,6 @@
 /** A light, steady load on a cluster: tasks with every possible outcome, keys and watches. */
 import { setTimeout as delay } from "node:timers/promises";
-import { requestJson, type JsonResponse } from "./ask.ts";
+import { requestJson, type JsonResponse } from "./json-request.ts";
 
 /** Between a client's rounds, in ms, to leave CPU for other work. */
 const pause = 60;

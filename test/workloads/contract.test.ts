@@ -8,7 +8,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { hasReplicatedData, type WorkloadDefinition, workloads } from "@quorumkit/schema/internal/workloads.ts";
 import type { RegionStatus } from "../../node-runtime/regions/schemas.ts";
 import { createBackupFolder, expectRestore, runProcess } from "../backups/restore-support.ts";
-import { requestJson } from "../support/ask.ts";
+import { requestJson } from "../support/json-request.ts";
 import { createNodeSetup, type NodeSetup, type SpawnedNode, spawnNode } from "../support/running-cluster.ts";
 import { until } from "../support/until.ts";
 import { type Client, type Item, items, type WorkloadFixture } from "./fixture.ts";

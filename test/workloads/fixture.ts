@@ -1,6 +1,6 @@
 /** What a workload contributes to the contract tests, as `fixture` in `node-runtime/workloads/<name>/testing/contract.ts`. */
 import type { TestContext } from "node:test";
-import type { JsonResponse, JsonRequestOptions } from "../support/ask.ts";
+import type { JsonResponse, JsonRequestOptions } from "../support/json-request.ts";
 
 /** Sends an authenticated request to one node. */
 export type Client = (path: string, question?: JsonRequestOptions) => Promise<JsonResponse>;

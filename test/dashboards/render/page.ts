@@ -2,7 +2,7 @@
 import type { GridPos } from "@grafana/grafana-foundation-sdk/dashboard";
 import { formatClock } from "./axis.ts";
 import type { DashboardData, PanelData } from "./data.ts";
-import { bars, gauge, stat } from "./figures.ts";
+import { bars, gauge, stat } from "./stats.ts";
 import { states } from "./states.ts";
 import { table } from "./table.ts";
 import { escape } from "./text.ts";

@@ -2,7 +2,7 @@
 import { formatClock, timeTicks } from "./axis.ts";
 import { resolveDisplay } from "./colors.ts";
 import type { PanelData, TimeRange } from "./data.ts";
-import { noData } from "./figures.ts";
+import { noData } from "./stats.ts";
 import { escape } from "./text.ts";
 
 const left = 76;

@@ -3,7 +3,7 @@ import type { FieldConfig, Panel } from "@grafana/grafana-foundation-sdk/dashboa
 import type { Options as TableOptions } from "@grafana/grafana-foundation-sdk/table";
 import { resolveDisplay } from "./colors.ts";
 import type { PanelData } from "./data.ts";
-import { noData } from "./figures.ts";
+import { noData } from "./stats.ts";
 import { format } from "./format.ts";
 import { escape } from "./text.ts";
 

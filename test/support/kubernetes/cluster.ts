@@ -18,7 +18,7 @@ import { removeCgroup, startFirewall, startKubelet, type WorkerSetup } from "./w
 import { startControlPlane, type ClusterContext } from "./control-plane.ts";
 import { copyStore, provideImageStore, preloadedImages, type PreloadedImage } from "./image-store.ts";
 import { startLoadBalancers } from "./load-balancer.ts";
-import { SimulatedHost, tail } from "./machine.ts";
+import { SimulatedHost, tail } from "./simulated-host.ts";
 import { ensureCrds, ensureKubernetes, type CrdProject } from "../../../toolchain/testing/kubernetes.mjs";
 import { startProvisioner } from "./storage.ts";
 

@@ -4,7 +4,7 @@ import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
 import { run } from "../command.ts";
 import { until } from "../until.ts";
-import { type SimulatedHost, tail } from "./machine.ts";
+import { type SimulatedHost, tail } from "./simulated-host.ts";
 
 /** The image of toolchain/testing/go/pod: the sandbox (pause) image of every pod, which tests can also run directly. */
 export const podImage = "docker.io/quorumkit-test/pod:1";

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { until } from "../until.ts";
 import type { Addresses } from "./network.ts";
 import { kubeconfigText, type Certificates } from "./certificates.ts";
-import { tail, type SimulatedHost, type HostProgram } from "./machine.ts";
+import { tail, type SimulatedHost, type HostProgram } from "./simulated-host.ts";
 import type { KubernetesPrograms } from "../../../toolchain/testing/kubernetes.mjs";
 
 /** In ms. Allows for a busy host. */

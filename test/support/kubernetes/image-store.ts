@@ -14,7 +14,7 @@ import { imageKinds, observabilityImages, provideImages, type ImageKind } from "
 import { temporaryFolder } from "../temporary.ts";
 import { cacheDirectory, contentKey, publishDirectory, withLock } from "../toolchain.ts";
 import { importImages, podImage, startContainerd, writeProgramImage } from "./containerd.ts";
-import { SimulatedHost } from "./machine.ts";
+import { SimulatedHost } from "./simulated-host.ts";
 
 /** An image that can be preloaded, in addition to the test pod image. */
 export type PreloadedImage = ImageTarget | ImageKind;

@@ -13,7 +13,7 @@ import {
 } from "@kubernetes/client-node";
 import { join } from "node:path";
 import type { Addresses } from "./network.ts";
-import type { SimulatedHost } from "./machine.ts";
+import type { SimulatedHost } from "./simulated-host.ts";
 import { watchObjects } from "./watch.ts";
 import type { WorkerSetup } from "./worker.ts";
 

@@ -9,7 +9,7 @@ import { rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { tryRun, run } from "../command.ts";
-import type { SimulatedHost } from "./machine.ts";
+import type { SimulatedHost } from "./simulated-host.ts";
 
 /** How many clusters may run at once on the real host. */
 const maxClusters = 8;

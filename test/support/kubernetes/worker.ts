@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { until } from "../until.ts";
 import { containerdSocket } from "./containerd.ts";
 import { type ClusterContext, writeKubeconfig } from "./control-plane.ts";
-import type { SimulatedHost } from "./machine.ts";
+import type { SimulatedHost } from "./simulated-host.ts";
 
 export interface WorkerSetup {
   machine: SimulatedHost;

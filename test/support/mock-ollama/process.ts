@@ -4,7 +4,7 @@ import { once } from "node:events";
 import { createInterface } from "node:readline";
 import { fileURLToPath } from "node:url";
 import type { MockBehaviour } from "./behaviour.ts";
-import type { Counts } from "./record.ts";
+import type { Counts } from "./recorder.ts";
 
 export interface MockProcess {
   process: ChildProcess;

@@ -2,10 +2,10 @@
 import { once } from "node:events";
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";
-import { ResponseWriter, type GenerationRequest } from "./answering.ts";
-import { errorBody, openaiModels, processes, show, tags, computeVector, type ResponseFormat } from "./answers.ts";
+import { ResponseWriter, type GenerationRequest } from "./response-writer.ts";
+import { errorBody, openaiModels, processes, show, tags, computeVector, type ResponseFormat } from "./responses.ts";
 import { defaultBehaviour, FaultChooser, secretMessage, type MockBehaviour, type MockModel } from "./behaviour.ts";
-import { Recorder } from "./record.ts";
+import { Recorder } from "./recorder.ts";
 
 type Body = Readonly<Record<string, unknown>>;
 

@@ -8,7 +8,7 @@ import { webUiUsers, formatWebUiUsers } from "../../components/services/load-bal
 import { writeTestCertificate } from "../../node-runtime/tls/testing/certificates.ts";
 import { freePorts } from "../support/ports.ts";
 import { until } from "../support/until.ts";
-import { launchBalancer, createTempDirectory, createSpec, startBalancer } from "./balanced.ts";
+import { launchBalancer, createTempDirectory, createSpec, startBalancer } from "./running-balancer.ts";
 import { readEcho, StubNode } from "./stub-node.ts";
 
 const calm = { health_check: { interval: "10m", timeout: "10s" }, rate_limits: { enabled: false } };

@@ -1,8 +1,8 @@
 /** Writes one model response, at the configured pace and with the chosen fault. */
 import type { ServerResponse } from "node:http";
-import { errorBody, prepareResponse, tokenChunk, type PreparedResponse, type ResponseFormat } from "./answers.ts";
+import { errorBody, prepareResponse, tokenChunk, type PreparedResponse, type ResponseFormat } from "./responses.ts";
 import { secretMessage, type MockBehaviour, type Fault } from "./behaviour.ts";
-import type { Recorder } from "./record.ts";
+import type { Recorder } from "./recorder.ts";
 
 /** The request parameters that the mock uses. */
 export interface GenerationRequest {

@@ -5,7 +5,7 @@
 import { open, readdir, readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { until } from "../support/until.ts";
-import { requestJson } from "../support/ask.ts";
+import { requestJson } from "../support/json-request.ts";
 import { anyMember, type Fault } from "./faults.ts";
 import type { Cluster } from "./cluster.ts";
 import { credentials, type Member } from "./configs.ts";

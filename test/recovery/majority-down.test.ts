@@ -1,9 +1,9 @@
 /** An unreachable majority may return, so nothing is restarted, replaced or removed in the meantime. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { quickHealing } from "../fault-tolerance/unwell-cluster.ts";
+import { quickHealing } from "../fault-tolerance/faulty-cluster.ts";
 import { until } from "../support/until.ts";
-import { RecoveryCluster } from "./place.ts";
+import { RecoveryCluster } from "./recovery-cluster.ts";
 
 /** Returns the voters' etcd member IDs. A replaced member has a new ID. */
 async function getVoters(running: RecoveryCluster, nodeId: string): Promise<string[]> {

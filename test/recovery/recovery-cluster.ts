@@ -4,7 +4,7 @@ import { spawn } from "node:child_process";
 import { open, readdir, readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import type { TestContext } from "node:test";
-import { requestJson, type JsonResponse, type JsonRequestOptions } from "../support/ask.ts";
+import { requestJson, type JsonResponse, type JsonRequestOptions } from "../support/json-request.ts";
 import {
   type LocalCluster,
   createCluster,

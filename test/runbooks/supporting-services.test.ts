@@ -6,7 +6,7 @@ import { type AddressInfo } from "node:net";
 import { test } from "node:test";
 import { issueCertificate } from "../../components/provider/security/ca.ts";
 import type { RunningProgram } from "../support/prometheus.ts";
-import { RunbookRunner } from "./place.ts";
+import { RunbookRunner } from "./runbook-runner.ts";
 
 test("supporting services", async (t) => {
   let receiverStatus = 404;
