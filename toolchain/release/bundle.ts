@@ -9,7 +9,7 @@ import process from "node:process";
 import { build, type Plugin } from "esbuild";
 import { leanImports, readWithLeanImports } from "./lean-imports.ts";
 import { copyNativeAddons, findNativeAddons, relocateNativeAddons } from "./native-addons.ts";
-import { preserveImportMeta, bundlePreamble } from "./places-in-bundle.ts";
+import { preserveImportMeta, bundlePreamble } from "./import-meta.ts";
 
 const root = join(import.meta.dirname, "..", "..");
 const source = join(root, "node-runtime");

@@ -10,7 +10,7 @@ import { bundleRuntime } from "../bundle.ts";
 import { writeImageParts } from "../image-parts.ts";
 import { buildLibraries } from "./library.ts";
 import { publishedManifest, writeLegacyPackages, writeJson } from "./manifest.ts";
-import { copyToKit, kit, root } from "./places.ts";
+import { copyToKit, kit, root } from "./paths.ts";
 import { buildPrograms } from "./programs.ts";
 
 async function buildKit(): Promise<void> {

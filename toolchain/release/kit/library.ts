@@ -7,7 +7,7 @@ import { globSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:f
 import { join, posix, sep } from "node:path";
 import { build, type Plugin } from "esbuild";
 import { publishedManifest } from "./manifest.ts";
-import { copyToKit, entries, kit, kubernetesClient, libraries, root } from "./places.ts";
+import { copyToKit, entries, kit, kubernetesClient, libraries, root } from "./paths.ts";
 import { finalizeTypes, resolveTypesSpecifier } from "./types.ts";
 
 /** Writes the JavaScript and declaration files of all libraries. */

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { version } from "../../../components/version.ts";
 import { publishedManifest } from "./manifest.ts";
-import { libraries, root } from "./places.ts";
+import { libraries, root } from "./paths.ts";
 
 type Ranges = Readonly<Record<string, string>>;
 

@@ -1,7 +1,7 @@
 /** Generates the published package.json, and shims for the former `@quorumkit/*` package names. */
 import { cpSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { kit, libraries, root } from "./places.ts";
+import { kit, libraries, root } from "./paths.ts";
 
 /** npm warns about scripts in an installed package. */
 const repositoryOnlyFields = ["private", "workspaces", "scripts", "devDependencies", "allowScripts"];

@@ -2,8 +2,8 @@
 import { chmodSync } from "node:fs";
 import { join, posix } from "node:path";
 import { build, type Plugin } from "esbuild";
-import { preserveImportMeta, bundlePreamble } from "../places-in-bundle.ts";
-import { copyToKit, kit, kubernetesClient, root } from "./places.ts";
+import { preserveImportMeta, bundlePreamble } from "../import-meta.ts";
+import { copyToKit, kit, kubernetesClient, root } from "./paths.ts";
 
 /** Maps each entry point to the files that are copied unchanged with it. */
 const programs = {

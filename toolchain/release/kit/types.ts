@@ -4,7 +4,7 @@
  */
 import { existsSync, globSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join, posix, relative, sep } from "node:path";
-import { kit, root } from "./places.ts";
+import { kit, root } from "./paths.ts";
 
 const grafana = "@grafana/grafana-foundation-sdk";
 

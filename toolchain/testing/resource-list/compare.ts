@@ -1,5 +1,5 @@
 /** Checks that components still have their recorded resources. Pure. */
-import type { ResourceIdentity } from "./look.ts";
+import type { ResourceIdentity } from "./identities.ts";
 
 /** Resource identities by variant. */
 export type ResourceList = Readonly<Record<string, readonly string[]>>;

@@ -2,7 +2,7 @@
 import { readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { formatList, parseList, type ResourceList } from "./compare.ts";
-import { collectIdentities, type ResourceIdentity } from "./look.ts";
+import { collectIdentities, type ResourceIdentity } from "./identities.ts";
 import { variants } from "./variants.ts";
 
 const file = join(import.meta.dirname, "resources.txt");

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import * as pulumi from "@pulumi/pulumi";
 import { compare, formatList, parseList, writeCommand } from "./compare.ts";
-import { collectIdentities } from "./look.ts";
+import { collectIdentities } from "./identities.ts";
 import { collectAllVariants, readList, writeList } from "./files.ts";
 import { componentName } from "./variants.ts";
 
