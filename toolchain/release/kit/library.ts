@@ -3,7 +3,7 @@
  * and Node.js version. ES modules can import the same names.
  */
 import { execFileSync } from "node:child_process";
-import { globSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, globSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join, posix, sep } from "node:path";
 import { build, type Plugin } from "esbuild";
 import { publishedManifest } from "./manifest.ts";
@@ -34,8 +34,11 @@ function checkDependencies(): void {
     { cwd: kit },
   )) {
     if (file === kubernetesClient.file) continue;
-    for (const [, module = ""] of readFileSync(join(kit, file), "utf8").matchAll(/\brequire\("([^."][^"]*)"\)/g)) {
-      if (!known.some((name) => module.startsWith(name))) throw new Error(`${file} imports ${module}: no dependency`);
+    for (const [, module = ""] of readFileSync(join(kit, file), "utf8").matchAll(/\brequire\("([^"]+)"\)/g)) {
+      const isShipped = module.startsWith(".")
+        ? existsSync(join(kit, file, "..", module))
+        : known.some((name) => module.startsWith(name));
+      if (!isShipped) throw new Error(`${file} imports ${module}, which is neither in the package nor a dependency`);
     }
   }
 }
@@ -58,6 +61,10 @@ function compile(): void {
       rewriteRelativeImportExtensions: true,
       rootDir: root,
       outDir: kit,
+      // The compiler does not emit a file that it reaches only through node_modules.
+      paths: Object.fromEntries(
+        Object.keys(libraries).map((name) => [`@quorumkit/${name}/internal/*`, [join(root, name, "*")]]),
+      ),
       typeRoots: [join(root, "node_modules", "@types")],
     },
     files: entries.map((name) => join(root, name, "index.ts")),
