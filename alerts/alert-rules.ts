@@ -45,10 +45,8 @@ export const alertGroups = {
 /** The name of a group of alerts. */
 export type AlertGroup = keyof typeof alertGroups;
 
-/** The alert keys of a group. */
 export type KeysOf<Group extends AlertGroup> = keyof ReturnType<(typeof alertGroups)[Group]>;
 
-/** The keys of all alerts. */
 export type KnownAlertKey = { [Group in AlertGroup]: KeysOf<Group> }[AlertGroup];
 
 /** The name of an alert, which is also the name of its runbook. */
@@ -93,7 +91,6 @@ export function getAlertDefinitions(input: AlertInput): Record<AlertGroup, Alert
   return Object.fromEntries(groups) as Record<AlertGroup, AlertDefinitions>;
 }
 
-/** Returns the labels and links shared by all alerts of a group. */
 export function getAlertMetadata(input: AlertInput, group: string): Surroundings {
   const { system, cluster, regions, runbooks = runbookBase, dashboards = {} } = input;
   return {

@@ -73,7 +73,6 @@ export function increaseFromZero(metric: string, matchers: Matchers, window: str
   return `(${now} unless ${now} offset ${window} or increase(${select(metric, matchers, window)}))`;
 }
 
-/** The per-second rate of a counter, summed by cluster. */
 export function clusterRate(selector: string): string {
   return `sum by (cluster) (rate(${selector}))`;
 }

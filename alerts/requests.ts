@@ -3,7 +3,6 @@ import { parseDuration, requestSeconds, type SystemName } from "@quorumkit/schem
 import { getUntimedRoutes, uncountedRoutes } from "@quorumkit/schema/internal/workloads.ts";
 import type { Matcher, Matchers } from "./promql.ts";
 
-/** Client requests to a node. */
 export const clientRequests: Matchers = { route: { matchesNot: uncountedRoutes } };
 
 /** Matches the requests whose latency depends only on the node. */
@@ -14,7 +13,6 @@ export function timedRequests(system: SystemName): Matchers {
 /** Status codes that count as server errors. 501 does not: the client requested a feature that the system lacks. */
 export const serverErrorStatus: Matcher = { matches: "50[02-9]|5[1-9]." };
 
-/** Client requests to the load balancer. */
 export const balancedRequests: Matchers = { kind: { not: "health" } };
 
 /** Requests that count for latency. Writes do not, because a write may be a long poll. */

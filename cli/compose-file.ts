@@ -167,7 +167,6 @@ function formatReport({ directory, files, commands, before, notes }: Report): st
   ].join("\n");
 }
 
-/** Joins commands with `&&`, so that each runs only if the previous command succeeded. */
 function chainCommands(commands: readonly string[]): string[] {
   return commands.map((command, index) => (index === commands.length - 1 ? command : `${command} &&`));
 }

@@ -7,7 +7,6 @@ export function parseStackName(text: string): string {
   return text;
 }
 
-/** Adds `--stack` to a command that operates on one stack. */
 export function withStack(command: Command): Command {
   return command.option(
     "--stack <stack>",
@@ -22,7 +21,6 @@ export function parseDirectoryName(text: string): string {
   return text;
 }
 
-/** Formats the examples at the end of a help text. */
 export function examples(lines: readonly string[]): string {
   return `\nExamples:\n${lines.map((line) => `  $ npx quorumkit ${line}`).join("\n")}\n`;
 }
@@ -46,7 +44,6 @@ export function count(number: number, noun: string): string {
   return `${number} ${noun}${number === 1 ? "" : "s"}`;
 }
 
-/** Applies a `node:util` text style. */
 export type Style = (format: Parameters<typeof styleText>[0], text: string) => string;
 
 export interface CliContext {

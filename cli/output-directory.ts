@@ -70,7 +70,6 @@ async function inspectDirectory(path: string, purpose: DirectoryPurpose): Promis
   return { path, purpose, before: known.files };
 }
 
-/** Creates a directory that only its owner can enter. */
 async function createPrivateDirectory(path: string): Promise<void> {
   await mkdir(path, { recursive: true, mode: 0o700 });
   await chmod(path, 0o700);

@@ -67,7 +67,6 @@ function formatChoices(title: string, meanings: Readonly<Record<string, string>>
   return `\n${title}:\n${lines.join("\n")}`;
 }
 
-/** Adds `render` and `compose-file`. */
 function addOutputCommands(program: Command, context: CliContext): void {
   const render = program.command("render");
   withStack(render)

@@ -36,7 +36,6 @@ import {
 } from "@quorumkit/components/internal/plan/stack-file/shared-spec.ts";
 import { count, type CliContext } from "./options.ts";
 
-/** Returns a stack file's display path, its text, and the shared spec that it references. */
 export function openStack(stack: string, { directory }: Pick<CliContext, "directory">): StackSource & { path: string } {
   const file = stackFile(stack, directory);
   const path = relative(directory, file);
@@ -98,10 +97,8 @@ interface StackReadResult {
   plan: TargetPlan | undefined;
 }
 
-/** A stack file and the shared spec that it references. */
 export interface StackSource {
   text: string;
-  /** The project name. */
   project?: string | undefined;
   shared?: SharedFile | undefined;
 }
@@ -250,7 +247,6 @@ function withPlaceholders(cluster: unknown): { value: unknown; encrypted: string
   return { value, encrypted };
 }
 
-/** Whether `path` equals one of the given paths or is nested under it. */
 function isWithinPaths(path: string, prefixes: readonly string[]): boolean {
   return prefixes.some((prefix) => path === prefix || path.startsWith(`${prefix}.`) || path.startsWith(`${prefix}[`));
 }

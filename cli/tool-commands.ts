@@ -98,7 +98,6 @@ function withConfirmation(command: Command): Command {
     );
 }
 
-/** Formats a command as the user would type it. */
 function formatCommand(command: string, stack: string): string {
   return `npx quorumkit ${command}${stack === "dev" ? "" : ` --stack ${stack}`}`;
 }
@@ -135,7 +134,6 @@ async function script<Name extends keyof Scripts>(name: Name): Promise<Scripts[N
   return loadScript(name);
 }
 
-/** Adds a suggested fix to any error. */
 async function withErrorHints<Result>(work: () => Promise<Result>): Promise<Result> {
   try {
     return await work();

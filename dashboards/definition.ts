@@ -33,7 +33,6 @@ export interface Query {
   legend: string;
 }
 
-/** The text and color displayed for a value. */
 export interface ValueMapping {
   text: string;
   color: Color;
@@ -128,7 +127,6 @@ export interface DashboardDefinition {
 /** `observability.alerts` of a spec. */
 export type AlertSettings = ClusterSpec["observability"]["alerts"];
 
-/** The input for dashboard definitions. */
 export interface DashboardContext {
   system: SystemName;
   metrics: SystemMetrics;

@@ -2,7 +2,6 @@
 import { getWorkload, type SystemName, workloads } from "./workloads/index.ts";
 import type { RouteClass, RouteTable } from "./workloads/routes.ts";
 
-/** The route tables that apply on every system. */
 export const globalRouteTables: readonly RouteTable[] = workloads.flatMap(({ routes }) => routes?.globalTable ?? []);
 
 /** Returns the route table of a system's own workload. */

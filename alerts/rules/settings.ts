@@ -34,7 +34,6 @@ interface ExpiryAlertOptions {
   when?: boolean;
 }
 
-/** Returns a warning and a critical alert for a certificate's expiry. */
 export function expiryAlerts(expiry: ExpiryAlertOptions): Record<"warning" | "critical", AlertDefinition> {
   const { ends, warning, summary, description, when = true } = expiry;
   const secondsLeft = (fraction: number) => decimal((parseDuration(warning) * fraction) / 1_000);

@@ -2,7 +2,6 @@
 import { count } from "../options.ts";
 import type { RequiredPort } from "./requirements.ts";
 
-/** The result of one check. */
 export interface Finding {
   /** What was checked, for example `Pulumi`. */
   name: string;
@@ -57,7 +56,6 @@ export function checkLogin({ backend, keepsKeys, passphrase }: PulumiLogin, star
   return [login, { name, state: "missing", found: "nothing says what secrets are encrypted with", fix }];
 }
 
-/** A port and its current listener. */
 export interface ProbedPort extends RequiredPort {
   /** The error code from binding it. Undefined if it can be bound. */
   code: string | undefined;

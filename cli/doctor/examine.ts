@@ -49,7 +49,6 @@ export interface ExaminedStack {
   now: number;
 }
 
-/** Runs all checks in sequence. */
 export async function* examine(stack: ExaminedStack): AsyncGenerator<Finding> {
   const { plan } = stack;
   const env = await withInstalledTools(stack.env);

@@ -107,7 +107,6 @@ export function getHostCapacity(): Capacity {
   return { cores: availableParallelism(), memory: totalmem() };
 }
 
-/** Information that a Docker engine reports. */
 export interface DockerEngine {
   version: string;
   api: string;

@@ -86,7 +86,6 @@ export async function readStackAtCommit(git: Git, commit: string, file: string):
   };
 }
 
-/** The location of a project's stack files. */
 export interface ProjectLayout {
   project: string;
   stackDirectory: string;
@@ -146,7 +145,6 @@ export function findAffectedStacks(
   };
 }
 
-/** Finds the files that a stack file references and the change deletes. */
 export function findDeletedReferences(changed: readonly string[], stack: StackFile, project: string): string[] {
   const referenced = getReferencedFiles(stack, project);
   return changed.filter((path) => referenced.has(path) && !existsSync(path)).map((path) => relative(project, path));

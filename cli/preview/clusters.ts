@@ -3,12 +3,10 @@ import type { Apply } from "@quorumkit/schema";
 import { quorumSize } from "@quorumkit/components/internal/plan/clustered.ts";
 import { unknownFindings, type Finding, type OptionChange } from "./report.ts";
 
-/** A changed option of one node. */
 export interface NodeOption extends Omit<OptionChange, "nodes"> {
   apply: Apply;
 }
 
-/** The effect of a change on a node. */
 export interface NodeChange {
   id: string;
   /** Whether it is a voting member. Gateways are not. */
@@ -29,7 +27,6 @@ export interface ClusterChange {
   simultaneous?: boolean;
 }
 
-/** The result of evaluating one or more clusters. */
 export interface ClusterEvaluation {
   findings: Finding[];
   options: OptionChange[];
@@ -43,7 +40,6 @@ const addressOptions = ["api.port", "api.tls_port", "api.tls.enabled", "node.add
 /** On Kubernetes, Services and network policies repeat these. */
 const routedOptions = [...addressOptions, "consensus.peer_port"];
 
-/** Evaluates all clusters of a stack. */
 export function evaluateClusters(clusters: readonly ClusterChange[]): ClusterEvaluation {
   const options = clusters.flatMap(({ nodes }) => mergeOptions(nodes));
   const moved = [...new Set(options.map(({ option }) => option).filter((name) => addressOptions.includes(name)))];

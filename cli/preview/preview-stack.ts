@@ -24,9 +24,7 @@ import {
 /** Settings shared by the previews of all stacks. */
 export interface PreviewContext {
   pulumi: Pulumi;
-  /** Name of the Pulumi project. */
   project: string;
-  /** The state backend. */
   backend: string | undefined;
   /** Whether to probe the nodes. */
   look: boolean;
@@ -74,7 +72,6 @@ function getBasis(look: boolean): Basis {
   return look ? "nodes" : "state";
 }
 
-/** Builds a preview for a failed engine run. */
 async function describeFailure(
   run: EngineRun,
   { file, baseline, look }: { file: StackFile; baseline: Baseline; look: boolean },
@@ -105,7 +102,6 @@ function describeNew(stack: string, plan: TargetPlan | undefined): StackPreview 
   return minimalPreview(stack, { verdict: "unknown", reason, basis: "files" });
 }
 
-/** Checks whether a stack matches its declaration. */
 export async function detectDrift(
   { stack, text, project: name }: StackFile,
   context: PreviewContext,
@@ -158,7 +154,6 @@ export function describeWithoutFile(stack: string): StackPreview {
   return minimalPreview(stack, { verdict: "unknown", reason, basis: "files" });
 }
 
-/** Reads the files of the named stacks. */
 export function readStackFiles(stacks: readonly string[], project: string): StackFile[] {
   return stacks.map((stack) => {
     const path = stackFile(stack, project);

@@ -30,7 +30,6 @@ export const verdictTitles: Readonly<Record<Verdict, string>> = {
 /** The source of a verdict: probed nodes, the recorded state only, or the stack files only. */
 export type Basis = "nodes" | "state" | "files";
 
-/** A node option whose value changes. */
 export interface OptionChange {
   /** In stack file notation: `api.port`. */
   option: string;
@@ -43,7 +42,6 @@ export interface OptionChange {
   nodes: string[];
 }
 
-/** Counts of changed resources of one kind. */
 export interface ResourceCount {
   /** `docker:Container`, `quorumkit:NodeProcess`. */
   kind: string;
@@ -79,7 +77,6 @@ export interface StackPreview {
 
 const noChanges = { added: [], changed: [], removed: [] };
 
-/** Creates a preview that contains only a verdict. */
 export function minimalPreview(
   stack: string,
   outcome: Pick<StackPreview, "verdict" | "reason" | "basis">,
@@ -116,12 +113,10 @@ export function summarize(findings: readonly Finding[]): Finding {
   return { verdict, reason: [...new Set(relevant.map(({ reason }) => reason))].filter(Boolean).join(" ") };
 }
 
-/** Returns an `unknown` finding for each reason. */
 export function unknownFindings(reasons: readonly string[]): Finding[] {
   return reasons.map((reason) => ({ verdict: "unknown", reason }));
 }
 
-/** The commits that a preview covers. */
 export interface Commits {
   /** The requested commit: the tip of the branch. Empty outside git. */
   head: string;
@@ -175,7 +170,7 @@ export function worstVerdict(stacks: readonly Pick<StackPreview, "verdict">[]): 
   return verdicts.find((verdict) => stacks.some((stack) => stack.verdict === verdict)) ?? "nothing";
 }
 
-/** Sorts stacks by verdict, worst first, and then by name. */
+/** Worst first, then by name. */
 export function sortByVerdict<Stack extends Pick<StackPreview, "stack" | "verdict">>(
   stacks: readonly Stack[],
 ): Stack[] {

@@ -10,7 +10,6 @@ import { queryPulumi, type Pulumi, quietEnvironment } from "./engine/pulumi.ts";
 import { describeDeleted, type PreviewContext, readStackFiles } from "./preview-stack.ts";
 import type { StackPreview } from "./report.ts";
 
-/** Finds the project that contains a directory. */
 export function openProject(directory: string): Project {
   const project = findProject(directory);
   if (project !== undefined) return project;
@@ -24,7 +23,6 @@ export async function getScope({ stack = [], key }: Selection, { name = "", dire
   return [project, stack.toSorted().join(","), key].filter(Boolean).join(" ");
 }
 
-/** The options that select stacks. */
 export interface Selection {
   stack?: readonly string[];
   since?: string;

@@ -11,7 +11,6 @@ import { poll } from "@quorumkit/components/internal/provider/core/requests.ts";
 import type { Platform, WaitOptions } from "./platform.ts";
 import type { DeployedCluster } from "./stack-state.ts";
 
-/** A cluster and the means to operate it. */
 export interface ClusterHandle extends WaitOptions {
   deployed: DeployedCluster;
   platform: Platform;

@@ -21,7 +21,6 @@ import {
 } from "./members.ts";
 
 export interface Operator {
-  /** Reports progress. */
   log: (line: string) => void;
   /** Shows the plan. Throws unless the operator agrees. */
   confirm: (plan: readonly string[]) => Promise<void>;

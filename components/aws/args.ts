@@ -17,7 +17,6 @@ export function createProblem(path: string, message: string, want: string): Prob
   return { severity: "error", path, message, want, rule: "aws" };
 }
 
-/** The validation rules for a component's args. */
 export interface ArgsModel<Args> {
   schema: z.ZodType<Args>;
   /** The args that may be Outputs, by path (`*` for an index), each with a placeholder to validate instead. */

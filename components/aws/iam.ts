@@ -17,7 +17,6 @@ export function toPolicyDocument(statements: readonly Statement[]): pulumi.Outpu
   });
 }
 
-/** Returns a trust policy that lets an AWS service assume a role. */
 export function createServiceTrustPolicy(service: string): pulumi.Output<string> {
   return toPolicyDocument([{ Principal: { Service: `${service}.amazonaws.com` }, Action: ["sts:AssumeRole"] }]);
 }

@@ -14,7 +14,6 @@ export interface BackupPlacement {
   path?: string;
 }
 
-/** Whether backups are encrypted with a generated password. */
 export function generatesBackupPassword({ backup }: Pick<ClusterSpec, "backup">): boolean {
   return backup.enabled && backup.storage.encryption && backup.storage.passwordFile === undefined;
 }

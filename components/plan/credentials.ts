@@ -26,7 +26,6 @@ export function withAdminToken(config: NodeConfig, file: string | undefined, lis
   };
 }
 
-/** The subject and host names of a certificate issued by the kit's CA. */
 export interface CertificateSubject {
   id: string;
   hosts: string[];
@@ -46,7 +45,6 @@ export function clientNames({ loadBalancer, security }: ClusterSpec, published?:
   );
 }
 
-/** Returns the subject of the load balancer's server certificate. */
 export function balancerSubject(names: readonly string[]): CertificateSubject {
   return { id: balancerName, hosts: [...loopbackNames, ...names], use: "server" };
 }

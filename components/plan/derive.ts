@@ -90,7 +90,6 @@ export const targetOptions = [
 /** Sections that are derived per node. All others are copied from the spec. */
 const nodeSpecificSections = new Set(["system", "node", "cluster", "multiRegion"]);
 
-/** Derives a node's config. Other nodes of the cluster become its peers. */
 export function deriveNodeConfig(
   spec: ClusterSpec,
   identity: NodeIdentity,

@@ -7,7 +7,6 @@ import { generatedBackupPassword, type Parent } from "./children.ts";
 import { BootstrapCheck, type MemberStorage } from "./host/backup.ts";
 import type { RandomToken } from "./host/keys.ts";
 
-/** The component whose cluster is checked. */
 export interface BackupsParent extends Parent<"backup-password"> {
   plan: pulumi.Output<{ spec: ClusterSpec; plan: Plan }>;
   /** Decided from the args, before Outputs are known. */

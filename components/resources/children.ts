@@ -63,7 +63,6 @@ export function createToken(
   return new RandomToken(`${parent.name}-${child}`, override(parent, child, args, []), options);
 }
 
-/** Issues the node-to-node certificates. */
 export function issueCertificates(
   parent: Parent<"certificates">,
   args: ClusterCertificatesArgs,

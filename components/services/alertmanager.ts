@@ -131,7 +131,6 @@ function requireField(value: string | undefined, { name, type }: Receiver, field
   return value;
 }
 
-/** The content of alertmanager.yml, and whether it contains receiver secrets. */
 interface AlertmanagerConfig {
   text: string;
   secret: boolean;

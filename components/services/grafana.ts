@@ -24,7 +24,6 @@ exec "$@"
 
 const alertmanagerUid = "quorumkit-alertmanager";
 
-/** Grafana's data sources. */
 interface GrafanaSources {
   /** URL at which Grafana reaches Prometheus: `http://prometheus:9090`. */
   prometheusUrl: string;

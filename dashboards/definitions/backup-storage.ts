@@ -6,7 +6,6 @@ import { badFrom, neutral, yesOrNo } from "../kit/thresholds.ts";
 const noBackup = "there was no backup yet";
 const noDrill = "there was no drill yet";
 
-/** Backup sizes, durations, counts and failures. */
 export function storageRow({ metrics: { node }, select: { nodes, chosen } }: DashboardContext): Row {
   // Every node reports the cluster-wide value.
   const byKind = (metric: string) => [{ expression: maximum(nodes(metric), "kind"), legend: "{{kind}}" }];
@@ -69,7 +68,6 @@ export function storageRow({ metrics: { node }, select: { nodes, chosen } }: Das
   };
 }
 
-/** Results of restore drills. */
 export function drillRow({ metrics: { node }, select: { nodes } }: DashboardContext): Row {
   const last = maximum(nodes(node.drillLastRun));
   return {

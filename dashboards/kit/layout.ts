@@ -4,7 +4,6 @@ import type { PanelDefinition, Row } from "../definition.ts";
 
 const columns = 24;
 
-/** Default sizes by panel kind. */
 const defaults: Readonly<Record<PanelDefinition["kind"], { width: number; height: number }>> = {
   "time-series": { width: 8, height: 8 },
   stat: { width: 4, height: 4 },

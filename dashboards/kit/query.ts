@@ -4,7 +4,6 @@ import { jobs, nodeJobs, type SystemName } from "@quorumkit/schema";
 /** A PromQL operator followed by its value: `=ready`, `=~5..`, `!=idle`. */
 export type Matcher = `=${string}` | `!=${string}` | `!~${string}`;
 
-/** Matchers by label name. */
 export type Matchers = Readonly<Record<string, Matcher>>;
 
 /** Selects a metric's series, filtered by the dashboard variables and the given matchers. */
@@ -95,7 +94,6 @@ export function quantile(
   return `histogram_quantile(${fraction}, ${buckets})`;
 }
 
-/** Returns the mean of a histogram. */
 export function mean(metric: string, series: (metric: string) => string, ...by: readonly string[]): string {
   const part = (suffix: string): string => sum(rate(series(`${metric}_${suffix}`)), ...by);
   return `${part("sum")} / ${part("count")}`;

@@ -39,7 +39,6 @@ export function neutral(color: Color = "blue"): Threshold[] {
   return [{ from: null, color }];
 }
 
-/** Value mappings for 0 and 1. */
 export function yesOrNo(no: ValueMapping, yes: ValueMapping): Record<string, ValueMapping> {
   return { "0": no, "1": yes };
 }

@@ -54,7 +54,6 @@ type VisualizationBuilder =
   | StateTimelineBuilder
   | TableBuilder;
 
-/** Returns a builder with the options for the panel's kind. */
 export function visualization(definition: PanelDefinition): VisualizationBuilder {
   switch (definition.kind) {
     case "time-series":

@@ -228,7 +228,6 @@ async function forwardToWriter<Body>(
   }
 }
 
-/** Converts the other node's error to this node's error response. */
 function toForwardingProblem(maker: string, error: unknown, extra: object): unknown {
   const members = { leader: maker, ...extra };
   if (error instanceof PeerRefusedError && isProblemCode(error.code)) {

@@ -35,7 +35,6 @@ interface NodeIdentity {
   startedAt: Date;
 }
 
-/** The node's workload, or the reason why it is unavailable. */
 export type WorkloadSlot =
   | { available: true; workload: Workload; engine: EngineSupervisor | undefined }
   | {
@@ -60,7 +59,6 @@ export interface AppDeps {
   term: () => number;
   store: DeferredStore;
   slot: WorkloadSlot;
-  /** The OpenAPI tags of all workloads. */
   workloadTags: readonly { name: string; description: string }[];
   meter: RequestMeter;
   load: LoadSampler;
@@ -88,14 +86,13 @@ export interface AppDeps {
   now: () => number;
 }
 
-/** Returns the store that serves client requests. */
 export function getClientStore({ regions, store }: Pick<AppDeps, "regions" | "store">): Store {
   return regions?.store ?? store;
 }
 
 const singleNodeClusters = new WeakMap<AppDeps["identity"], Cluster>();
 
-/** Returns the node's cluster. @throws ApiProblem `not-ready` if the node has not joined it yet */
+/** @throws ApiProblem `not-ready` if the node has not joined its cluster yet */
 export function getCluster(deps: AppDeps): Cluster {
   if (deps.cluster !== undefined) {
     const { current } = deps.cluster;

@@ -67,7 +67,6 @@ export class NodeState {
     this.#engineFailure = reason;
   }
 
-  /** Records the current startup step. */
   starting(step: string): void {
     this.#step = step;
     this.#waiting = [];

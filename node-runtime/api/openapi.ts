@@ -40,7 +40,7 @@ function getSecurity({ url, method, config, preValidation }: RouteOptions, gate:
   ];
 }
 
-/** Registers the plugin and the route that serves the document. Must run before the routes that it describes. */
+/** Must run before the routes that the document describes. */
 export async function registerOpenApi(
   app: FastifyInstance,
   { identity, config, formation, workloadTags }: AppDeps,

@@ -39,7 +39,6 @@ export const memberResponse = z.object({
   client_urls: z.array(z.string()),
 });
 
-/** Combines the members with their entries in the node table. */
 export function toMemberResponses(cluster: Cluster, members: readonly Member[]): z.input<typeof memberResponse>[] {
   const byMember = new Map(cluster.nodes().map((entry) => [entry.member?.id, entry]));
   return members.map((member) => {

@@ -41,7 +41,6 @@ interface BackupServiceOptions {
   now: () => number;
 }
 
-/** The stored backups, as listed by the backup node. */
 interface BackupOverview extends BackupListing {
   readonly place: string;
   readonly encrypted: boolean;

@@ -52,7 +52,6 @@ export interface ChangeBatch {
   readonly texts: readonly string[];
 }
 
-/** The source of images and changes: a node's open store. */
 export interface StateSource {
   /** @throws StoreError */
   image(): Promise<StateImage>;
@@ -63,7 +62,6 @@ export interface StateSource {
   changes(fromRevision: number, signal: AbortSignal): AsyncIterable<ChangeBatch>;
 }
 
-/** Identifies the cluster that a state belongs to. */
 export interface StateOwner {
   /** cluster.name */
   readonly cluster: string;
@@ -81,7 +79,7 @@ export interface Timeline {
   readonly ancestors: readonly string[];
 }
 
-/** An object with compressed and encrypted content. */
+/** An object whose content is compressed and encrypted. */
 export interface StoredBlob {
   readonly name: string;
   /** The size and SHA-256 of the object as it is stored. */
@@ -170,7 +168,6 @@ export interface LocationOwner extends StateOwner {
   readonly at: Date;
 }
 
-/** Selects the state to restore. */
 export interface RestoreRequest {
   /** Id of a full backup, or `latest`. Only `latest` includes the changes after the full backup. */
   readonly backupId: string;
@@ -186,7 +183,6 @@ export interface RestoreRequest {
   readonly copied?: boolean | undefined;
 }
 
-/** Stores and reads the backups at one location. */
 export interface BackupRepository {
   /** Stores a full backup; it is listed once it is complete. @throws BackupError */
   writeFull(image: StateImage, writer: BackupWriter, links?: FullBackupLinks): Promise<BackupRecord>;

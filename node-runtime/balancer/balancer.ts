@@ -42,7 +42,6 @@ export class Balancer {
   /** Set if nginx must reload even though its config is unchanged. */
   #forceReload = false;
   readonly #reloadMutex = new Mutex();
-  /** Serializes writes to nginx's files. */
   readonly #writeMutex = new Mutex();
 
   /**

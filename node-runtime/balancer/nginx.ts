@@ -8,7 +8,6 @@ import type { Logger } from "pino";
 import { resolveListenHost } from "../common/networks.ts";
 import { describeError } from "../config/file.ts";
 
-/** A parsed line of nginx's error log. */
 interface ErrorRecord {
   level: "info" | "warn" | "error" | "fatal";
   message: string;

@@ -17,7 +17,6 @@ interface NodeMonitorOptions {
   config: BalancerConfig;
   tls: NodeTls;
   log: Logger;
-  /** Called after each check. */
   onCheck: (node: string, outcome: CheckResult["outcome"]) => void;
   /** Called after each check that changes {@link NodeMonitor.routing}. */
   onChange: () => void;
@@ -42,7 +41,6 @@ export class NodeMonitor {
     this.#checker = new NodeChecker(parseDuration(options.config.healthCheck.timeout), options.tls);
   }
 
-  /** The routing derived from the latest checks. */
   get routing(): Routing {
     return this.#routing;
   }

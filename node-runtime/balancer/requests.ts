@@ -46,7 +46,6 @@ export function parseRequestLine(line: string, classes: ReadonlyMap<string, Rout
 }
 
 interface MeterSources {
-  /** The IDs of all nodes, and the current routing. */
   nodes: () => readonly string[];
   routing: () => Routing;
   /** Whether there is a client-facing certificate, and when it expires. */

@@ -20,7 +20,6 @@ export interface NodeState {
   successes: number;
   /** The latest ready result; undefined while the node is down. */
   answer: Extract<CheckResult, { outcome: "ready" }> | undefined;
-  /** Why the node is down. */
   reason: string;
 }
 

@@ -16,13 +16,11 @@ const methods: Readonly<Record<Strategy, string | undefined>> = {
   consistent_hash: "hash $balance_key consistent;",
 };
 
-/** The maximum number of nodes tried for one request. */
 const maxTries = 3;
 
 /** nginx does not allow backup servers with these strategies. */
 const hashStrategies: ReadonlySet<Strategy> = new Set(["ip_hash", "consistent_hash"]);
 
-/** Returns the content of upstreams.conf. */
 export function renderUpstreams({ ready, leader }: Routing, settings: Settings): string {
   const leaders = ready.filter(({ id }) => id === leader);
   const followers = ready.filter(({ id }) => id !== leader);

@@ -64,7 +64,6 @@ export async function backupsCommand(options: BackupsCommand, output: Output): P
   printResult(output, { ok: true, ...list }, describeBackups(list, Date.now(), output));
 }
 
-/** Whether the node is unreachable or responds with 503. */
 function isNodeUnavailable(error: CommandError): boolean {
   const { url, problem } = error.document as { url?: string; problem?: { status?: number } };
   return url !== undefined || problem?.status === 503;
@@ -75,7 +74,6 @@ export function isConflict({ document }: CommandError): boolean {
   return (document as { problem?: { timeline_conflict?: boolean } }).problem?.timeline_conflict === true;
 }
 
-/** Formats one line per backup, followed by the problems and a summary. */
 function describeBackups(list: BackupList, now: number, output: Pick<Output, "style">): string {
   return [
     ...describeStored(list, now, output),

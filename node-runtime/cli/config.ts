@@ -60,7 +60,6 @@ export async function checkCommand(files: { current: string; new: string }, outp
   printResult(output, { ok: true, apply, changes }, describeChanges(changes, output));
 }
 
-/** Formats one line per change and a summary line. */
 function describeChanges(changes: readonly Change[], output: Output): string {
   const strongest = strongestApply(changes);
   if (strongest === undefined) return "nothing changes";
@@ -91,7 +90,7 @@ export async function reloadCommand({ config: files }: { config: readonly string
   printResult(output, { ok: true, ...response }, text);
 }
 
-/** Asks the node to reload. @throws CommandError */
+/** @throws CommandError */
 async function reloadNode(config: NodeConfig, files: ConfigFiles): Promise<ReloadResponse> {
   const body = await requireFromNode(config, { method: "POST", path: "/api/v1/config/reload" });
   const response = body as unknown as ReloadResponse;

@@ -25,7 +25,6 @@ const identity = [
   "open backup.storage from here with a private key (backup.storage.recovery_recipients), without the password",
 ] as const;
 
-/** Adds the options that select the source of backups. */
 function withSource(command: Command): Command {
   return command
     .option("--from <place>", "a folder or s3://bucket/prefix with backups, in place of backup.storage")
@@ -94,7 +93,6 @@ const copied = [
   "the place is a copy whose files arrive in any order: take the newest state that is whole, and name what is passed over",
 ] as const;
 
-/** Adds `restore-data` and `drill`. */
 export function addRestoreCommands(program: Command, output: Output): void {
   const restore = addCommand(program, "restore-data", {
     description:
@@ -186,7 +184,6 @@ export function addSpaceCommand(program: Command, output: Output): void {
   );
 }
 
-/** Adds `recover` and its emergency subcommands. */
 export function addRecoveryCommands(program: Command, output: Output): void {
   // With positional options, each subcommand can have its own --config.
   program.enablePositionalOptions();

@@ -47,7 +47,6 @@ export function configOption(description: string): Option {
     .makeOptionMandatory();
 }
 
-/** Collects the values of a repeated option. */
 export function collectValues(file: string, before: readonly string[] | undefined): readonly string[] {
   return [...(before ?? []), file];
 }
@@ -60,7 +59,6 @@ export function parseHttpOrigin(text: string): string {
   return url.origin;
 }
 
-/** Parses a non-negative integer. */
 export function parseWholeNumber(text: string): number {
   if (!/^\d+$/.test(text)) throw new InvalidArgumentError("It must be a whole number.");
   return Number(text);
@@ -83,7 +81,6 @@ export function addCommand(
 /** Help text for `--config` if the config of any node works. */
 export const anyNodeConfigHelp = "the config file of a node of the cluster, which also says where it listens";
 
-/** Formats the examples at the end of a help text. */
 export function examples(lines: readonly string[]): string {
   return `\nExamples:\n${lines.map((line) => `  $ ${programName} ${line}`).join("\n")}`;
 }

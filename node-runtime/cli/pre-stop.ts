@@ -77,7 +77,6 @@ export interface PreStopOptions {
 
 /** If the node responds more slowly than this, the hook stops delaying its shutdown. */
 const requestTimeoutMilliseconds = 3_000;
-/** Timeout for a leadership transfer. */
 const transferMilliseconds = 15_000;
 const pauseMilliseconds = 500;
 /** The node's stop announcement expires after 30 s. */
@@ -173,7 +172,6 @@ async function delayStop(node: LocalNodeClient, deadline: number, log: (text: st
   return false;
 }
 
-/** The node that is about to stop. */
 class LocalNodeClient {
   readonly #config: NodeConfig;
   readonly #client: NodeApiClient;

@@ -16,7 +16,6 @@ import { programName } from "./options.ts";
 import { CommandError, count, exitCode, type Output, printResult } from "../command/output.ts";
 import { claimPrefix } from "../workloads/tasks/layout.ts";
 
-/** Converts a BackupError into a CommandError. */
 export async function withCommandErrors<Result>(work: () => Promise<Result>): Promise<Result> {
   try {
     return await work();

@@ -90,7 +90,7 @@ const lowMemoryMalloc = { MALLOC_ARENA_MAX: "1", MALLOC_MMAP_THRESHOLD_: String(
 /** Finds the system in YAML or JSON. A parser would slow down every start, because the process is replaced afterwards. */
 const systemLine = /^[\s{]*["']?system["']?\s*:\s*["']?([\w-]+)/gm;
 
-/** Returns the process settings for a node, given the contents of its config files. */
+/** @param configs the contents of the node's config files */
 export function getProcessSettings(configs: readonly string[]): {
   flags: string[];
   environment: Record<string, string>;

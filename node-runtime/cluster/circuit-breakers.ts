@@ -22,7 +22,6 @@ const failuresToOpen = 3;
 interface PeerCircuitBreakersOptions {
   /** Returns true if the error means that the node is unreachable. */
   isFailure: (error: unknown) => boolean;
-  /** Creates the error for a call that an open circuit rejects. */
   createOpenCircuitError: (nodeId: string, cause: Error) => Error;
   /** `fault_tolerance.circuit_breaker_enabled`, read on every call. */
   enabled: () => boolean;

@@ -12,7 +12,6 @@ import { type PeerClient, PeerRefusedError, PeerUnreachableError } from "./peer-
 import { clockLeewayMilliseconds } from "./peer-auth/signer.ts";
 import { resolveNodeApiUrl } from "./peer-auth/peer-tls.ts";
 
-/** A node that is up. */
 interface ClockPeer {
   nodeId: string;
   /** The API address that the node advertises. */

@@ -32,12 +32,10 @@ export interface EtcdClusterOptions {
   kind: "member" | "gateway" | "external";
   /** Client of the local member, or of the members that a gateway uses. The caller must close it. */
   client: EtcdAdmin;
-  /** Opens a client for one member. */
   openClient: (clientUrls: readonly string[]) => EtcdAdmin;
   monitor: MemberMonitor;
   store: Store;
   logger: Logger;
-  /** Returns this node's current presence record. */
   getPresence: () => PresenceRecord;
   /** Returns the configured node at a peer address (`host:port`). Used for members that have not started. */
   peerAt: (address: string) => string | undefined;

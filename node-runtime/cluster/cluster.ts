@@ -66,7 +66,6 @@ export interface Cluster {
   stats(): ClusterStats;
   /** Publishes this node's presence record immediately. */
   refreshPresence(): void;
-  /** The `quorum` health check. */
   quorumCheck(): HealthCheck;
   /** Milliseconds by which this node's clock is ahead of cluster time; 0 while it is in sync. */
   clockOffset(): number;

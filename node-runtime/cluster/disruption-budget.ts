@@ -91,7 +91,6 @@ interface HoldOptions {
   rest: number;
 }
 
-/** An acquired disruption budget. */
 export class DisruptionHold {
   readonly #options: HoldOptions;
 

@@ -4,7 +4,6 @@ import { dirname } from "node:path";
 import { replaceFile } from "../common/files.ts";
 import { fileError } from "../etcd/errors.ts";
 
-/** Writes a value as JSON with {@link writeTextDurably}. */
 export function writeJsonDurably(path: string, value: unknown): Promise<void> {
   return writeTextDurably(path, `${JSON.stringify(value, null, 2)}\n`);
 }

@@ -9,7 +9,6 @@ import { buildNodeTable, type NodeEntry } from "./presence/node-table.ts";
 import { quorumCheck } from "./membership/quorum.ts";
 import { createClusterComponents, type ClusterComponents, type EtcdClusterOptions } from "./cluster-components.ts";
 
-/** Timeout for the leadership transfer during shutdown. */
 const leadershipTransferTimeoutMilliseconds = 5_000;
 
 /** Timeout for reading the peers' clocks during startup. */

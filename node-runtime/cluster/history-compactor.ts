@@ -74,7 +74,6 @@ export class HistoryCompactor {
     });
   }
 
-  /** Compacts if usage is above the threshold or many keys were deleted. */
   async check(): Promise<void> {
     const { monitor } = this.#options;
     let view = monitor.current;

@@ -90,7 +90,6 @@ export class IntegrityChecker {
     for (const { memberID } of misplaced) await client.disarmAlarm(memberID, "CORRUPT");
   }
 
-  /** Logs the divergence and records one event for it. */
   #report({ differing, revision, checkedAt, reason }: IntegrityReport): void {
     const { logger, chronicle, nodeId } = this.#options;
     logger.error({ nodes: differing, revision }, `the members hold different states: ${reason ?? ""}`);

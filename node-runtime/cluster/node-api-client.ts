@@ -71,7 +71,10 @@ export class NodeApiClient {
     return new NodeApiClient([target], { peers: agent, self: agent }, signer, adminToken);
   }
 
-  /** Creates a client for the local node and its peers. @throws the same errors as {@link ownerFlags} */
+  /**
+   * Creates a client for the local node and its peers.
+   * @throws the same errors as {@link forNode}
+   */
   static async forCluster(config: NodeConfig): Promise<NodeApiClient> {
     const own = await NodeApiClient.forNode(config);
     const { ca, cert, key, minVersion } = await readPeerTls(config);
@@ -169,7 +172,6 @@ export class NodeApiClient {
   }
 }
 
-/** Returns the error message from a node's response. */
 export function getErrorDetail({ status, body }: { status: number; body: Readonly<Record<string, unknown>> }): string {
   return typeof body["detail"] === "string" ? body["detail"] : `it answers ${status}`;
 }
@@ -208,7 +210,6 @@ function canConnect(host: string, port: number): Promise<boolean> {
   });
 }
 
-/** Returns the URL at which this host reaches its own node. */
 function getLocalUrl(config: NodeConfig): string {
   const plan = planListeners(config, {}).find(({ kind }) => kind !== "redirect");
   const { host } = config.api;

@@ -71,7 +71,7 @@ interface ClusterStatsInput {
   integrityOk: boolean;
 }
 
-/** Computes the stats for metrics. Pure. */
+/** Pure. */
 export function computeClusterStats(sources: ClusterStatsInput): ClusterStats {
   const { standing, nodes, selfId, call } = sources;
   const up = nodes.filter(({ status }) => status === "ready" || status === "not-ready" || status === "learner");

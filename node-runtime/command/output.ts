@@ -34,7 +34,6 @@ export function printResult(output: Output, document: Readonly<Record<string, un
   output.out(output.json ? JSON.stringify(document) : text);
 }
 
-/** Formats one line per problem. */
 export function formatProblems(output: Output, problems: readonly LocatedProblem[]): string {
   return problems
     .map((problem) => {

@@ -72,7 +72,6 @@ export class EventLoopMonitor {
   }
 }
 
-/** Returns the delay of a loop iteration that took this long. */
 function computeDelay(milliseconds: number): number {
   return Math.max(0, milliseconds - resolutionMilliseconds);
 }

@@ -34,7 +34,7 @@ export async function readLimited(
   return Buffer.concat(parts).toString("utf8");
 }
 
-/** Parses JSON. Returns undefined if the text is not valid JSON. */
+/** Returns undefined if the text is not valid JSON. */
 export function parseJson(text: string): unknown {
   try {
     return JSON.parse(text) as unknown;

@@ -4,7 +4,6 @@
  * promoted too (measured on reads: 4 KB per request instead of 0.2, and 60 % of a core for GC marking).
  */
 
-/** A node of the linked list. */
 export interface InFlightEntry<Item> {
   readonly item: Item;
   /** @internal Both links are cleared on removal, so that a removed entry retains no other entries. */

@@ -6,7 +6,7 @@ import { isLoopback } from "@quorumkit/schema";
 /** Returns whether an address is in one of the networks. An undefined check means that no networks are configured. */
 export type NetworkCheck = (address: string) => boolean;
 
-/** Creates a membership check for a list of CIDR networks. */
+/** @param networks in CIDR notation */
 export function createNetworkCheck(networks: readonly string[]): NetworkCheck {
   const list = new BlockList();
   for (const network of networks) {

@@ -6,7 +6,6 @@ export class SlidingWindowCounter {
   #sum = 0;
   #second = 0;
 
-  /** @param seconds the window length */
   constructor(seconds: number) {
     this.#seconds = seconds;
     this.#counts = Array.from({ length: seconds }, () => 0);

@@ -6,7 +6,6 @@ import { ConfigError, createFileProblem, type LocatedProblem } from "./problems.
 
 export type ApiKey = NodeConfig["security"]["apiKeys"][number];
 
-/** All credentials that grant access to the API. */
 export interface Credentials {
   /** Bearer token with all permissions, if configured. */
   adminToken: string | undefined;

@@ -8,7 +8,6 @@ import { ConfigError, createFileProblem, type LocatedProblem } from "./problems.
 import { applyOverlay } from "./token-overrides.ts";
 import { findUnsupportedSettings } from "./unsupported.ts";
 
-/** A validated config with its credentials. */
 export interface LoadedConfig {
   config: NodeConfig;
   credentials: Credentials;

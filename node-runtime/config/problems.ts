@@ -25,7 +25,6 @@ export function describeLocated(problem: LocatedProblem): string {
   return `${problem.where}: ${option}${describeProblem(problem)}`;
 }
 
-/** Creates a problem that concerns the whole file. */
 export function createFileProblem(where: string, message: string, want: string): LocatedProblem {
   return { severity: "error", path: "", message, want, rule: "file", where };
 }

@@ -75,7 +75,6 @@ export async function resetComponent(
   return { outcome: "written", changes };
 }
 
-/** Returns the defaults for the node's system. */
 function getDefaults(config: NodeConfig): NodeConfig {
   const { value } = readNodeConfig({ system: config.system, node: { id: config.node.id } });
   if (value === undefined) throw new Error(`the defaults of system ${config.system} are not valid`);

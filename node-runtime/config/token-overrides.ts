@@ -12,7 +12,6 @@ const tokens = [
   { section: "cluster", inline: "join_token", file: "join_token_file" },
 ] as const;
 
-/** Merges the environment overrides into the value of the config files. */
 export async function applyOverlay(
   files: unknown,
   overlay: EnvironmentOverlay,

@@ -26,7 +26,6 @@ const harmlessMessages = [
   /failed to update storage version: .*missing term information/,
 ];
 
-/** Relays the output of one etcd process to the node's log. */
 export class LogRelay {
   readonly #log: Logger;
   #inStack = false;

@@ -34,7 +34,6 @@ export class EtcdError extends Error {
   }
 }
 
-/** Converts a file system error into an EtcdError. */
 export function fileError(error: unknown, path: string, option: string): EtcdError {
   const { code, message } = error as NodeJS.ErrnoException;
   if (code === "ENOSPC" || code === "EDQUOT") {

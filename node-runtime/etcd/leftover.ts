@@ -16,7 +16,7 @@ export function getPidFile(dataDirectory: string): string {
   return join(dataDirectory, "etcd.pid");
 }
 
-/** Writes the PID file. @throws EtcdError if the write fails */
+/** @throws EtcdError if the PID file cannot be written */
 export async function recordProcess({ dataDirectory }: EtcdPaths, pid: number): Promise<void> {
   const file = getPidFile(dataDirectory);
   await writePidFile(file, pid).catch((error: unknown) => {

@@ -199,7 +199,6 @@ const defragThresholdRatio = 0.1;
 const maximumTransactionOperations = 128;
 const maximumRequestBytes = 1.5 * 1024 * 1024;
 
-/** Host-specific inputs to the config file. */
 export interface EtcdHostInfo {
   /** The resolved IP address of the plan's listenHost, because etcd does not bind host names. */
   listenAddress?: string;
@@ -275,7 +274,7 @@ function transportSecurity({ certFile, keyFile, caFile }: EtcdPlanTls, host: str
   return { ...files, "client-cert-auth": true, ...(host === undefined ? {} : { "allowed-hostname": [host] }) };
 }
 
-/** Durations in the file are in nanoseconds unless they are in milliseconds. */
+/** Durations in etcd's config file are in nanoseconds, except for the settings that take milliseconds. */
 function nanoseconds(milliseconds: number): number {
   return milliseconds * 1e6;
 }

@@ -97,7 +97,6 @@ function formatWithinBounds(milliseconds: number, { shortest, longest }: Adaptat
   return formatDuration(Math.min(Math.floor(longest), Math.max(Math.ceil(shortest), rounded)));
 }
 
-/** Applies tuned values to a config. */
 export function withAdapted(config: NodeConfig, values: ReadonlyMap<AdaptableName, string>): NodeConfig {
   let { faultTolerance } = config;
   for (const [name, value] of values) faultTolerance = adaptableOptions[name].write(faultTolerance, value);

@@ -19,7 +19,6 @@ function wantedGateways(shares: readonly number[], members: number): number {
   return Math.min(maxGateways, Math.max(0, Math.ceil(used / targetCpuRatio) - members));
 }
 
-/** The actual and desired number of copies of a component. */
 export interface RedundancyStatus {
   /** `state` is the voters' copies of the state. `gateways` and `models` are reported by their own managers. */
   readonly component: "state";

@@ -16,7 +16,6 @@ interface PerformancePoint {
   readonly loopDelay: number;
 }
 
-/** A finished healing attempt. */
 interface TrackedHealing {
   readonly at: number;
   readonly target: string;

@@ -51,7 +51,6 @@ interface DetectionReportOptions {
 const detectors: readonly DetectorName[] = ["statistical", "trend", "pattern"];
 const outcomes: readonly PredictionOutcome["kind"][] = ["confirmed", "false-alarm", "missed"];
 
-/** Reports predictive detection as metrics, events and logs. */
 export class DetectionReporter {
   readonly #options: DetectionReportOptions;
   readonly #predictions: TypedCounter<"signal" | "detector">;

@@ -81,7 +81,6 @@ export interface DetectionView {
 /** Records a cluster event. Never throws. */
 export type EnqueueEvent = (event: ClusterEvent) => void;
 
-/** The storage engine. */
 interface Engine {
   readonly cluster?: EtcdCluster;
   readonly care?: EtcdMaintenance | undefined;

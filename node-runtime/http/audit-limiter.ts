@@ -18,7 +18,6 @@ export interface AuditRecord {
 interface Group {
   /** The group's latest record. */
   record: AuditRecord;
-  /** The number of lines written. */
   lines: number;
   /** The number of requests that got no line. */
   counted: number;

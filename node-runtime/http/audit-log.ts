@@ -45,7 +45,6 @@ export class AuditLog {
   /** The path is kept for reopening the file. */
   #file: { lines: LineFile; path: string } | undefined;
   #failing = false;
-  /** The number of lines that similar requests get per period. */
   readonly #limiters: Readonly<Record<AuditCategory, AuditLimiter>> = {
     "admin request": new AuditLimiter(100),
     "data request": new AuditLimiter(10),

@@ -54,7 +54,6 @@ function toPathPattern(url: string): RegExp {
   return new RegExp(`^${source}$`);
 }
 
-/** An invalid field of a request. */
 interface FieldError {
   /** `body`, `query`, `path` or `headers`. */
   in: string;
@@ -133,7 +132,6 @@ function fromValidation(error: {
   return invalidFields(errors);
 }
 
-/** Returns a 400 problem that lists each invalid field. */
 export function invalidFields(errors: readonly FieldError[]): ApiProblem {
   const detail = errors
     .map((item) => `${item.in}${item.field === "" ? "" : ` ${item.field}`}: ${item.message}`)
@@ -192,7 +190,6 @@ const unloggedCodes: ReadonlySet<string> = new Set<ProblemCode>([
   "no-primary",
 ]);
 
-/** Sets the handlers for errors, unknown paths and wrong methods. */
 export function registerErrorHandlers(app: FastifyInstance): void {
   app.setErrorHandler((error, request, reply) => {
     const problem = error instanceof errorCodes.FST_ERR_CTP_BODY_TOO_LARGE ? tooLarge(request) : toProblem(error);

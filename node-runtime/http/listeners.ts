@@ -26,7 +26,6 @@ interface ListenerPlan {
 
 const defaultTlsPort = 8443;
 
-/** Returns the listeners that the config requires. */
 export function planListeners({ api }: NodeConfig, ports: PortOverrides): ListenerPlan[] {
   const plain = { host: api.host, port: ports.api ?? api.port };
   if (!api.tls.enabled) return [{ kind: "http", ...plain }];
@@ -35,7 +34,6 @@ export function planListeners({ api }: NodeConfig, ports: PortOverrides): Listen
   return [secure, { kind: api.plainHttp === "serve" ? "http" : "redirect", ...plain }];
 }
 
-/** Whether the API is reachable only from this host. */
 export function boundToLoopback({ api }: NodeConfig): boolean {
   return listensOnLoopback(api.host);
 }

@@ -92,7 +92,6 @@ export function createProblemFactory<Code extends string>(
   return (code, detail, extras) => new ApiProblem({ code, ...types[code] }, detail, extras);
 }
 
-/** Returns the RFC 9457 document for a problem. */
 export function problemDocument(problem: ApiProblem, instance: string): Record<string, unknown> {
   return {
     type: `urn:quorumkit:problem:${problem.code}`,

@@ -52,7 +52,6 @@ export class TrustedProxies {
     void this.refresh();
   }
 
-  /** Whether an address currently belongs to a trusted proxy. */
   trusts(address: string): boolean {
     return this.#trusted(address);
   }

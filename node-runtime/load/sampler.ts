@@ -142,7 +142,6 @@ export class LoadSampler {
   }
 }
 
-/** Creates and starts a sampler for this process. */
 export function startLoadSampler(
   sources: Pick<LoadSources, "commits" | "activity" | "loopDelay" | "now">,
 ): LoadSampler {

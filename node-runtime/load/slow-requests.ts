@@ -34,7 +34,6 @@ export class SlowRequestLog {
   }
 }
 
-/** Creates a log whose threshold tracks `monitoring.slow_request_time`. */
 export function createSlowRequestLog(live: LiveConfig): SlowRequestLog {
   const threshold = (): number => parseDuration(live.current.monitoring.slowRequestTime);
   const slow = new SlowRequestLog(threshold());

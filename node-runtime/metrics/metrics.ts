@@ -13,8 +13,6 @@ import {
 } from "@quorumkit/schema";
 import { collectDefaultMetrics, Counter, Gauge, Histogram, Registry } from "prom-client";
 
-// Extracts metric families from the Prometheus text format.
-
 export interface MetricFamily {
   name: string;
   help: string;
@@ -50,13 +48,11 @@ type Series<Label extends string, Rest extends unknown[]> = [Label] extends [nev
   ? Rest
   : [labels: Labels<Label>, ...rest: Rest];
 
-/** One series of a counter. */
 export interface CounterSeries {
   /** @param value default 1 */
   inc: (value?: number) => void;
 }
 
-/** One series of a histogram. */
 export interface HistogramSeries {
   observe: (value: number) => void;
 }
@@ -71,7 +67,6 @@ export interface TypedGauge<Label extends string> {
   set: (...values: Series<Label, [value: number]>) => void;
   /** Removes all series. A gauge without labels becomes 0. */
   reset: () => void;
-  /** Removes one series. */
   remove: (...values: Series<Label, []>) => void;
 }
 
@@ -94,13 +89,11 @@ type RegisteredDefinition =
   | Members<typeof nodeMetrics | typeof p2pMetrics | typeof loadBalancerMetrics | typeof genAiMetrics>
   | { [Name in keyof Workloads]: Members<Workloads[Name]> }[keyof Workloads];
 
-/** Declarations of one type. */
 export type DefinitionOf<Type extends MetricDefinition["type"]> = Extract<RegisteredDefinition, { type: Type }>;
 
 /** A metric's label names; `never` if it has no labels. */
 export type LabelOf<Definition extends { labels: readonly string[] }> = Definition["labels"][number];
 
-/** Declarations of one type without labels. */
 export type Unlabelled<Type extends MetricDefinition["type"]> = Extract<DefinitionOf<Type>, { labels: readonly [] }>;
 
 /** Externally defined metric names, which get no system prefix. */
@@ -122,7 +115,6 @@ export class Metrics {
     this.#prefix = prefix;
   }
 
-  /** The Content-Type for the output of `text`. */
   get contentType(): string {
     return this.#registry.contentType;
   }
@@ -153,7 +145,6 @@ export class Metrics {
     return instrument;
   }
 
-  /** Creates a histogram with the declared buckets. */
   histogram<Definition extends DefinitionOf<"histogram">>(definition: Definition): TypedHistogram<LabelOf<Definition>> {
     const histogram = new Histogram({ ...this.#options(definition), buckets: [...definition.buckets] });
     return histogram as TypedHistogram<string> as TypedHistogram<LabelOf<Definition>>;

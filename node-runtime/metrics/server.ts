@@ -42,7 +42,6 @@ const faultToleranceMetrics = Object.values(nodeMetrics).filter(({ name }) => na
 /** How long a scrape in flight may delay shutdown. */
 const drainMilliseconds = 2_000;
 
-/** Starts listening. */
 export async function startMetricsServer(
   metrics: Metrics,
   { host, port, tls, hostAllowlist, externalMetrics }: MetricsServerOptions,

@@ -14,7 +14,6 @@ export interface RunningApi {
   port: number | undefined;
   tlsPort: number | undefined;
   hasConnections: () => Promise<boolean>;
-  /** Drains every listener. */
   drain: GracefulShutdown["drain"];
 }
 

@@ -62,7 +62,6 @@ function faultTolerancePhase(tolerance: FaultTolerance): StartPhase {
   };
 }
 
-/** Runs the condition monitor. */
 function recoveryPhase(monitor: ConditionMonitor): StartPhase {
   return {
     name: "recovery",
@@ -258,7 +257,6 @@ const listenProblems: Readonly<Record<string, readonly [code: string, reason: st
   EADDRNOTAVAIL: ["address-unavailable", "this machine has no such address"],
 };
 
-/** Adds the listener's description to a listen error. */
 async function withListenContext<Result>(label: string, work: Promise<Result>): Promise<Result> {
   try {
     return await work;

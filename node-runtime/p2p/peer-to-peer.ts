@@ -45,7 +45,6 @@ export type P2pEvent =
 interface PeerToPeerOptions {
   /** Returns all settings except the membership. Called at each worker start. @throws Error with the reason */
   settings: () => Promise<Omit<WorkerSettings, "members">> | Omit<WorkerSettings, "members">;
-  /** Returns this node's current load. */
   localLoad: () => LoadRecord | Promise<LoadRecord>;
   metrics: P2pMetrics | undefined;
   healing?: HealingTracker;

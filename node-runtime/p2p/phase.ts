@@ -111,7 +111,6 @@ export function p2pPhase(p2p: P2pView): StartPhase {
   };
 }
 
-/** Builds this node's load record from the latest sample. */
 function localLoad(sources: PeerToPeerSources): LoadRecord {
   const sample = sources.load.samples().at(-1);
   return {

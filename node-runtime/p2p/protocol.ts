@@ -48,7 +48,6 @@ export interface WorkerSettings {
   timings: WorkerTimings;
 }
 
-/** Identifies a block and its possible providers. */
 export interface FetchRequest {
   /** SHA-256 as 64 lowercase hex digits. */
   digest: string;
@@ -66,7 +65,6 @@ export interface FetchedBlock {
   sources: readonly string[];
 }
 
-/** The worker's calls, with their argument and result types. */
 export interface WorkerCalls {
   report: { argument: null; answer: WorkerReport };
   fetch: { argument: FetchRequest; answer: FetchedBlock };
@@ -74,7 +72,6 @@ export interface WorkerCalls {
 
 export type CallName = keyof WorkerCalls;
 
-/** A call message, discriminated by name. */
 export type CallMessage = {
   [Name in CallName]: { kind: "call"; id: number; name: Name; argument: WorkerCalls[Name]["argument"] };
 }[CallName];
@@ -110,7 +107,6 @@ export type FromWorker =
   | { kind: "failure"; id: number; code: P2pErrorCode; message: string }
   | { kind: "log"; level: "debug" | "info" | "warn"; message: string; fields: Readonly<Record<string, unknown>> };
 
-/** An open connection. */
 export interface ConnectionReport {
   peerId: string;
   nodeId: string | null;
@@ -125,7 +121,6 @@ export interface ConnectionReport {
 
 export type TargetSource = "bootstrap" | "cluster-peers" | "members" | "discovery";
 
-/** A dial target and its state. */
 export interface TargetReport {
   source: TargetSource;
   addresses: readonly string[];

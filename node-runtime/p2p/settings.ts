@@ -18,7 +18,6 @@ export interface SettingOverrides {
   timings?: Partial<WorkerTimings>;
 }
 
-/** Returns all settings except the membership. */
 export function workerSettings(
   config: NodeConfig,
   joinToken: string | undefined,
@@ -44,7 +43,6 @@ export function workerSettings(
   };
 }
 
-/** Converts `cluster.peers` to dial targets. */
 export function knownNodes(peers: NodeConfig["cluster"]["peers"]): KnownNode[] {
   return peers.map(({ id, host, p2pPort }) => ({ nodeId: id, address: tcpMultiaddr(host, p2pPort) }));
 }

@@ -30,7 +30,6 @@ export interface P2pView {
   status(): Promise<P2pStatus>;
   /** Returns the open connections; empty while the worker is not running. */
   peers(): Promise<readonly ConnectionReport[]>;
-  /** Returns all dial targets and their state. */
   targets(): Promise<readonly TargetReport[]>;
   /** Returns the latest load of each reachable peer, by node ID. */
   peersLoad(): ReadonlyMap<string, LoadRecord>;

@@ -7,7 +7,6 @@ interface PendingCall {
   reject: (error: Error) => void;
 }
 
-/** Tracks pending calls to the worker. */
 export class WorkerRpc {
   readonly #send: (message: ToWorker) => boolean;
   readonly #pending = new Map<number, PendingCall>();
@@ -45,7 +44,6 @@ export class WorkerRpc {
     }
   }
 
-  /** Settles the pending call that a message belongs to. */
   settle(message: Extract<FromWorker, { kind: "answer" | "failure" }>): void {
     const pending = this.#pending.get(message.id);
     if (message.kind === "answer") pending?.resolve(message.answer);

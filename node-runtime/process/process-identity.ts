@@ -6,7 +6,6 @@ import { promisify } from "node:util";
 import { z } from "zod";
 import { parseJson } from "../common/http-client-helpers.ts";
 
-/** A running process. */
 export interface ProcessIdentity {
   pid: number;
   /** Start time, including the boot ID. No two processes share both PID and start time. */

@@ -34,7 +34,6 @@ export class Lease {
     return true;
   }
 
-  /** Records that this node has written the record. */
   recordWrite(revision: number, sentAt: Instant, receivedAt: Instant): void {
     this.#lastRead = { revision, asked: sentAt, answered: receivedAt };
     this.#writtenAfter = sentAt;

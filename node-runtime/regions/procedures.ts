@@ -8,7 +8,6 @@ import { isPromotionPending, isOwnRecord, type LeaseView } from "./role-tracker.
 import { type VersionedState, stopWrites, writeState } from "./state.ts";
 import { estimateLoss, nextRecord, findPromotionBlocker } from "./promotion.ts";
 
-/** Reports a step to the caller. */
 export type ProgressReporter = (step: string) => void;
 
 const pollMilliseconds = 100;

@@ -48,7 +48,6 @@ export const drillSchema = z.object({
 });
 export type Drill = z.output<typeof drillSchema>;
 
-/** The status that a region reports. */
 export const regionStatusSchema = z.object({
   region: z.string(),
   role: z.enum(["primary", "leaving", "standby"]),
@@ -135,7 +134,7 @@ export const unreplicatedWritesSchema = z.object({
     z.object({
       epoch: z.int().describe("Of the primary that answered it"),
       key: z.string().describe("kv/KEY, or a key of the workload"),
-      // Nodes of earlier versions don't send it, and their lists may contain guesses.
+      // Nodes of earlier versions omit this field, and their lists may contain uncertain entries.
       uncertain: z
         .boolean()
         .default(true)

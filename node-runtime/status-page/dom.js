@@ -76,7 +76,6 @@ export function age(time) {
   return created;
 }
 
-/** Refreshes every {@link age} element. */
 export function updateAges() {
   for (const found of document.querySelectorAll("time[data-age]")) {
     setText(found, formatAgo(Date.now() - Date.parse(found.getAttribute("datetime") ?? "")));

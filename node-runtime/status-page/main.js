@@ -125,7 +125,6 @@ function showAll(ready) {
   showCredentialForm();
 }
 
-/** Removes everything that required a credential from the page. */
 function clearProtectedData() {
   const nothing = { health: undefined, status: undefined, nodes: undefined, version: undefined, config: undefined };
   Object.assign(latest, nothing, { origin: "" });

@@ -64,7 +64,6 @@ export class RevisionCompactedError extends StoreError {
   }
 }
 
-/** The requested revision is higher than the store's current revision. */
 export class RevisionInFutureError extends StoreError {
   readonly code = "revision_in_future";
 

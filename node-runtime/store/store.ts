@@ -230,7 +230,6 @@ export interface StoreLimits {
 export interface Store {
   readonly limits: StoreLimits;
 
-  /** Returns the entry of a key, or null. */
   get(key: string, options?: ReadOptions): Promise<Entry | null>;
 
   /** Returns the entries of a prefix or interval, all at one revision. */

@@ -38,13 +38,11 @@ export class Watcher<Output = WatchEvent> {
     this.reported = first - 1;
   }
 
-  /** Queues a progress notification. */
   pushProgress(revision: number): void {
     this.#getBatch(revision);
     this.#markReported(revision);
   }
 
-  /** Returns the next pending batch, or undefined if there is none. */
   take(): WatchBatch<Output> | undefined {
     const batch = this.#pending.shift();
     this.#pendingRevisions = this.#pending.length;

@@ -146,7 +146,6 @@ export class CertificateSet {
     return files;
   }
 
-  /** Returns the files for a purpose, or undefined if none were opened. */
   get(use: string): CertificateFiles | undefined {
     return this.#files.get(use);
   }
@@ -155,7 +154,6 @@ export class CertificateSet {
     return [...this.#files.values()];
   }
 
-  /** Rereads all files. */
   async check(): Promise<void> {
     await Promise.all(this.all.map((files) => files.check()));
   }

@@ -11,7 +11,6 @@ export interface CertificatePaths {
   caFile?: string | undefined;
 }
 
-/** The contents of the files. */
 export interface CertificateMaterial {
   cert: Buffer;
   key: Buffer;
@@ -120,7 +119,6 @@ function checkKey(label: string, pem: Buffer, certificate: X509Certificate): voi
 
 // Pure functions that identify CAs by a fingerprint that stays the same if a CA is renewed with the same key.
 
-/** Returns the distinct CA fingerprints of a bundle. */
 export function getCaFingerprints(bundle: Buffer): string[] {
   return [...new Set(parseChain("the authorities", bundle).map(computeCaFingerprint))];
 }

@@ -4,7 +4,6 @@ import type { NodeConfig } from "@quorumkit/schema";
 import type { CertificateFiles } from "./certificates.ts";
 import type { CertificateMaterial } from "./material.ts";
 
-/** Builds the options from api.tls, security.tls and the given certificates. */
 export function getSecureContextOptions(
   { api, security }: NodeConfig,
   material: CertificateMaterial,

@@ -55,7 +55,6 @@ export interface SupervisedEngine {
   isUnresponsive(): boolean;
 }
 
-/** A workload that runs in the node. */
 export interface Workload {
   /** `tasks`, `inference`, `vectors` or `artifacts`. */
   readonly name: string;

@@ -5,7 +5,6 @@ import { type Resource, stringAt, stringMapAt, type Values } from "../resource.t
 import { type DiscoveredConfig, secretOptions, withoutUnknown } from "./node-configs.ts";
 import { type InvalidConfigFile, findPodConfigs, readConfigText } from "./pods.ts";
 
-/** The configs found in the objects, and the files that are not valid configs. */
 interface KubernetesConfigs {
   configs: DiscoveredConfig[];
   bad: InvalidConfigFile[];

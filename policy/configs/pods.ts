@@ -14,13 +14,11 @@ import {
 import { listAt, stringAt, stringMapAt, type Values } from "../resource.ts";
 import { type ConfigPart, type DiscoveredConfig, secretOptions, withoutUnknown } from "./node-configs.ts";
 
-/** A file that cannot be parsed as a config. */
 export interface InvalidConfigFile {
   urn: string;
   message: string;
 }
 
-/** The pods' configs, and the files that are not valid configs. */
 interface PodConfigs {
   configs: DiscoveredConfig[];
   bad: InvalidConfigFile[];

@@ -77,7 +77,6 @@ export function findMemberSets(
   return objects.filter(isMemberSet).map((set) => ({ set, members: getReplicas(set) }));
 }
 
-/** Returns whether a StatefulSet's pods are the members of a quorumkit cluster. */
 export function isMemberSet(object: KubernetesObject): boolean {
   return (
     object.kind === "StatefulSet" && isKitObject(object) && object.labels["app.kubernetes.io/component"] === "node"

@@ -15,7 +15,6 @@ import {
   type KubernetesObject,
 } from "./object.ts";
 
-/** A PodDisruptionBudget must preserve the quorum. */
 const disruptionBudget: Policy = {
   name: "disruption-budget-keeps-the-quorum",
   description:
@@ -62,7 +61,6 @@ function checkDisruptionBudgets(
     }));
 }
 
-/** Returns the number of members that a budget keeps available. */
 function countMinAvailable(spec: unknown, members: number): number {
   const minAvailable = at(spec, "minAvailable");
   const maxUnavailable = at(spec, "maxUnavailable");
@@ -119,7 +117,6 @@ const rollingUpdate: Policy = {
 
 const disposableClustersOption = "clusters_that_may_lose_their_data";
 
-/** The members' data must outlive their StatefulSet. */
 const retainedVolumes: Policy = {
   name: "members-keep-their-volumes",
   description:

@@ -205,7 +205,6 @@ function collectStringsAt(value: unknown, [name, ...rest]: readonly string[]): s
     : collectStringsAt(below[snakeCase(name)], rest);
 }
 
-/** Traffic that no network policy allows must be denied. */
 export const deniedByDefault: Policy = {
   name: "network-denied-by-default",
   description:

@@ -29,7 +29,6 @@ const availableFields: readonly string[] = [
   ...Object.keys(nodeConfigSchema.shape).filter((name) => Object.hasOwn(clusterSpecSchema.shape, name)),
 ];
 
-/** Returns whether resources reveal every field that a rule reads. */
 export function canEvaluateFromResources({ reads }: ClusterRule): boolean {
   return reads.every((path) => availableFields.includes(path.split(".")[0] ?? ""));
 }
@@ -39,7 +38,6 @@ const rules = new Map(clusterSpecModel.rules.filter(canEvaluateFromResources).ma
 /** Rules that also apply to individual nodes. */
 const nodeRuleIds = new Set<string>(nodeConfigModel.rules.map(({ id }) => id));
 
-/** A cluster as derived from its resources. */
 interface DiscoveredCluster {
   members: number;
   gateways: number;

@@ -211,7 +211,6 @@ const monitoring = section(
   },
 );
 
-/** The `target.kubernetes` section. */
 export const kubernetes = section(
   { title: "Kubernetes", description: "A cluster with everything around it on Kubernetes 1.31 or later." },
   {

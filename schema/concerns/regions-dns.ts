@@ -13,7 +13,6 @@ const domainName = () =>
       "a domain name in lower case, without a dot at its end",
     );
 
-/** The `regions.dns` section. */
 export const regionsDns = section(
   {
     title: "Shared name of the regions",

@@ -59,7 +59,6 @@ function rangeText(option: OptionNode): string {
   return range.min === undefined ? `at most ${range.max ?? ""}` : `at least ${range.min}`;
 }
 
-/** Returns the page of cross-field rules. */
 export function rulesPage(rules: readonly Pick<Rule<never>, "id" | "severity" | "description">[]): string {
   const rows = rules.map((rule) => [`\`${rule.id}\``, rule.severity, rule.description].map(escapeCell));
   return `${notice}# Rules\n\nAn error refuses the spec; a warning is printed and the plan goes on. A rule about a planned option refuses only where that option is set, and warns of nothing.\n\n${table(["Rule", "Severity", "Meaning"], rows)}`;
@@ -78,7 +77,6 @@ export function environmentPage(options: readonly OptionNode[]): string {
   return `${notice}# Environment variables\n\nA variable takes precedence over the config file. For the admin token and the join token this includes the other form: \`QUORUMKIT_ADMIN_TOKEN\` overrides \`security.admin_token_file\`, with a warning if the tokens differ.\n\n${table(["Variable", "Option", "Type", "Meaning"], rows)}`;
 }
 
-/** Returns the page that lists the values of each preset. */
 export function presetsPage(
   groups: readonly { title: string; presets: readonly (readonly [string, unknown])[] }[],
 ): string {

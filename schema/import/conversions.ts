@@ -63,13 +63,11 @@ export function fromBoolean(whenTrue: unknown, whenFalse: unknown): Conversion {
   };
 }
 
-/** Wraps a string in a list. */
 export const toList: Conversion = {
   wants: "a text",
   convert: (value) => (typeof value === "string" ? [value] : undefined),
 };
 
-/** Converts a list to its length. */
 export const length: Conversion = {
   wants: "a list",
   convert: (value) => (Array.isArray(value) ? value.length : undefined),

@@ -196,7 +196,6 @@ const monitor: Entry[] = [
   ),
 ];
 
-/** The mapping tables of all classes. */
 export const sdkEntries: readonly Entry[] = [
   ...balancing,
   ...scaling,

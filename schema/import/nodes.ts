@@ -14,7 +14,6 @@ interface CommonValue {
   to: string;
   /** The ruling for the note if the nodes differ. */
   ruling: string;
-  /** Converts the value. */
   write?: (value: unknown) => unknown;
 }
 

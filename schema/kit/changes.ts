@@ -21,7 +21,6 @@ type ImplicitValues<Value> = Readonly<Record<string, (config: Value) => unknown>
 
 const implicitValuesBySchema = new WeakMap<z.core.$ZodType, ImplicitValues<never>>();
 
-/** Registers a schema's implicit values for {@link listChanges}. */
 export function registerImplicitValues<Schema extends z.ZodType>(
   schema: Schema,
   values: ImplicitValues<z.output<Schema>>,

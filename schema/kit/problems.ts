@@ -85,7 +85,6 @@ function exampleAt(schema: z.core.$ZodType, path: Path, input: unknown): unknown
   return Object.values(exampleAt(schema, path.slice(0, -1), input) ?? {})[0];
 }
 
-/** Returns the problem for an invalid map key. */
 function invalidKey(schema: z.core.$ZodType, path: Path, input: unknown, issue: z.core.$ZodIssue): Problem {
   const mapPath = path.slice(0, -1);
   const map = innerAt(schema, mapPath, input);

@@ -18,7 +18,6 @@ const unitBytes = {
   TiB: 2 ** 40,
 } as const;
 
-/** A number followed by a unit. */
 export const sizePattern = /^\d+(?:\.\d+)?(?:B|[KMGT]B|[KMGT]iB?)$/;
 
 /** The bounds of each size option, by zod schema. */

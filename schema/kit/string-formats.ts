@@ -10,7 +10,6 @@ export const dnsLabel = () =>
     .max(63)
     .regex(/^[a-z0-9](?:[a-z0-9-]*[a-z0-9])?$/, "a DNS label: lower-case letters, digits and inner hyphens");
 
-/** A TCP or UDP port. */
 export const port = () => z.int().min(1).max(65535);
 
 const paths = z.registry();
@@ -109,7 +108,6 @@ export const token = (minLength: number) =>
 export const cidr = () =>
   z.union([z.cidrv4(), z.cidrv6()], "a network (/32 for one address), for example 10.0.0.0/8 or 10.0.0.7/32");
 
-/** An S3 bucket name. */
 export const bucketName = () =>
   z
     .string()

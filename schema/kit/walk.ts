@@ -4,10 +4,8 @@ import { durationBounds } from "./duration.ts";
 import type { OptionDetails, SectionDetails } from "./option.ts";
 import { sizeBounds } from "./size.ts";
 
-/** Option metadata by zod schema. */
 export const optionDetails = z.registry<OptionDetails>();
 
-/** Section metadata by zod object schema. */
 export const sectionDetails = z.registry<SectionDetails>();
 
 /** Path segment for any list index. */

@@ -4,7 +4,6 @@ import type { MetricDefinition } from "./definition.ts";
 /** Buckets for the duration of detection and decision rounds. */
 const roundSeconds = [0.0001, 0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.5, 1] as const;
 
-/** Buckets for the duration of self-healing. */
 const healingSeconds = [0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30, 60, 300] as const;
 
 /** Part of the node metrics. */

@@ -14,7 +14,6 @@ interface Scope {
 const base = "consensus";
 const nodeCounts = ["members", "gateways"];
 
-/** Returns the engine if it can be determined. */
 function knownEngine(scope: Scope): "embedded" | "etcd" | undefined {
   return scope.members === undefined
     ? scope.consensus.engine

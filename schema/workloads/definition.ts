@@ -54,7 +54,6 @@ interface WorkloadShape {
   engine?: { kind: string };
 }
 
-/** The complete definition of a workload. */
 export interface WorkloadDefinition extends WorkloadShape {
   /** How backups, restores and standby regions treat its keys and files. */
   data: WorkloadData;

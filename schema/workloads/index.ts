@@ -28,16 +28,13 @@ export type Engine = EngineSpec<EngineKind>;
 /** A registered workload as shared code sees it. */
 export type Workload = WorkloadDefinition & { name: WorkloadName; system: { name: SystemName }; engine?: Engine };
 
-/** All workloads. */
 export const workloads: readonly Workload[] = registry;
 
-/** The engines of all workloads. */
 export const engines: readonly Engine[] = workloads.flatMap(({ engine }) => engine ?? []);
 
 /** The keyspaces of all workloads. They do not overlap, so a key belongs to at most one. */
 export const keyspaces: readonly Keyspace[] = workloads.flatMap(({ data }) => data.keyspaces);
 
-/** Returns the workload that a system runs. */
 export function getWorkload(system: SystemName): Workload {
   const workload = workloads.find((candidate) => candidate.system.name === system);
   if (workload === undefined) throw new Error(`No workload is registered for system ${system}.`);

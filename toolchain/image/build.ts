@@ -63,7 +63,6 @@ export async function hasImage(name: string, host?: string): Promise<boolean | u
   return code === 0 ? true : /no such image/i.test(stderr) ? false : undefined;
 }
 
-/** Returns the id, size and layers of a local image. */
 export async function inspectImage(name: string, host?: string): Promise<BuiltImage> {
   const { code, stdout, stderr } = await docker(["image", "inspect", name], host);
   if (code !== 0) throw new Problem(`Looking at ${name}`, stderr.trim(), ["build it: npx quorumkit images"]);
@@ -72,7 +71,6 @@ export async function inspectImage(name: string, host?: string): Promise<BuiltIm
   return { name, id: image.Id, size: image.Size, layers: image.RootFS.Layers };
 }
 
-/** Copies a file out of an image. */
 export async function copyFromImage(name: string, path: string, to: string, host?: string): Promise<void> {
   const { stdout: container } = await dockerOrThrow(["create", "--network", "none", name], host);
   try {

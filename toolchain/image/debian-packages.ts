@@ -2,7 +2,6 @@
 import { existsSync, readdirSync, readFileSync, realpathSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
 
-/** An installed package. */
 export interface DebianPackage {
   name: string;
   version: string;

@@ -6,7 +6,6 @@ import { existsSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { pathToFileURL } from "node:url";
 
-/** The loadable scripts, by file name. */
 export interface Scripts {
   "backend.mjs": typeof import("./backend.mjs");
   "cache.mjs": typeof import("./cache.mjs");

@@ -6,7 +6,6 @@ import type { Verdict } from "../report.ts";
 import type { EngineRun } from "./pulumi.ts";
 import { describeStep, isKitResource } from "./steps.ts";
 
-/** The reason that there is no result. */
 export interface Failure {
   verdict: Verdict;
   reason: string;

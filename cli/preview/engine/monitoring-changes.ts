@@ -8,7 +8,6 @@ interface MonitoringChanges {
   dashboards: NamedChanges;
 }
 
-/** Returns the names of added, changed and removed alerts and dashboards. */
 export function findMonitoringChanges(steps: readonly Pick<Step, "old" | "new" | "becomes">[]): MonitoringChanges {
   const changed = steps.filter(({ becomes }) => becomes !== "same");
   const [before, after] = [
@@ -19,7 +18,6 @@ export function findMonitoringChanges(steps: readonly Pick<Step, "old" | "new" |
   return { alerts: compare("alert"), dashboards: compare("dashboard") };
 }
 
-/** Diffs two maps by key. */
 export function compareNamed(before: ReadonlyMap<string, string>, after: ReadonlyMap<string, string>): NamedChanges {
   const select = (names: Iterable<string>, accept: (name: string) => boolean) => [...names].filter(accept).sort();
   return {

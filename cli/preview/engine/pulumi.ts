@@ -8,7 +8,6 @@ import { stateOnlyVariable } from "@quorumkit/components/internal/provider/core/
 import { capture } from "@quorumkit/toolchain/installer/scripts.ts";
 import { parseJson } from "@quorumkit/schema/internal/kit/json.ts";
 
-/** The Pulumi CLI and the project that it runs in. */
 export interface Pulumi {
   cli: string;
   env: NodeJS.ProcessEnv;
@@ -16,7 +15,6 @@ export interface Pulumi {
   project: string;
 }
 
-/** The result of one engine run. */
 export interface EngineRun {
   /** Whether the run succeeded and all of its events were read. */
   complete: boolean;

@@ -9,7 +9,6 @@ type Metadata = NonNullable<EngineEvent["resourcePreEvent"]>["metadata"];
 /** `other` is an engine operation that this release does not recognize. */
 export type StepAction = "same" | "create" | "import" | "update" | "replace" | "delete" | "other";
 
-/** The planned action for one resource. */
 export interface Step {
   urn: string;
   /** The parent's URN, or empty. */
@@ -133,7 +132,6 @@ export function describeStep({ type, name }: Pick<Step, "type" | "name">): strin
   return `${typeToKind(type)} ${name}`;
 }
 
-/** Counts changed resources by kind. */
 export function countResources(steps: readonly Step[]): ResourceCount[] {
   const counts = new Map<string, ResourceCount>();
   for (const { type, becomes } of steps.filter(isCustomResource)) {

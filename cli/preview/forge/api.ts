@@ -8,7 +8,6 @@ export class ForgeApiError extends Error {}
 export interface Api {
   /** Retries until there is a response. Only for calls that are safe to repeat. */
   request: (method: "GET" | "POST", path: string, body?: object) => Promise<unknown>;
-  /** Reads all pages of a list. */
   readAll: (path: string) => Promise<unknown[]>;
   /**
    * Returns undefined if the outcome is unknown or the target no longer exists. It has already backed off in that case, and

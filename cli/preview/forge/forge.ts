@@ -56,7 +56,6 @@ export interface CiRun {
 
 export type State = "pending" | "success" | "failure";
 
-/** A commit status. */
 export interface Status {
   name: string;
   state: State;
@@ -87,14 +86,12 @@ export function readVariable(env: NodeJS.ProcessEnv, name: string, hint: string)
   return value;
 }
 
-/** Reads a required numeric variable. */
 export function readNumber(env: NodeJS.ProcessEnv, name: string, hint: string): number {
   const value = readVariable(env, name, hint);
   if (!/^\d{1,15}$/.test(value)) throw new Error(`${name} is no number: ${hint}`);
   return Number(value);
 }
 
-/** Reads a required URL variable. */
 export function readUrl(env: NodeJS.ProcessEnv, name: string, hint: string): string {
   const value = readVariable(env, name, hint);
   if (!/^https?:/.test(value) || !URL.canParse(value)) throw new Error(`${name} is no address: ${hint}`);

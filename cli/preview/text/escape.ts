@@ -33,7 +33,6 @@ function truncate(text: string, maxLength: number): string {
     : `${text.slice(0, Math.max(0, maxLength - 1)).replace(/[\ud800-\udbff]$/, "")}…`;
 }
 
-/** Formats text as inline Markdown code. */
 export function code(text: string, maxLength?: number): string {
   const shown = sanitize(text, maxLength) || " ";
   const fence = "`".repeat(longestFence(shown) + 1);
@@ -75,7 +74,6 @@ function escapeWord(text: string, first: boolean): string {
   return safe || inner === "" ? text : `${before}${code(inner)}${after}`;
 }
 
-/** Formats lines as a Markdown code block. */
 export function codeBlock(text: string, maxLength = Infinity): string {
   const shown = truncate(sanitizeLines(text).join("\n"), maxLength);
   const fence = "`".repeat(Math.max(3, longestFence(shown) + 1));

@@ -56,7 +56,6 @@ export function abortedPreview(commits: Commits): { title: string; text: string 
   return { title: verdictTitles.failed, text };
 }
 
-/** Renders the issue about drifted stacks. */
 export function driftMarkdown(drift: Drift, { limit, at }: { limit: number; at: Date }): string {
   const withStatus = (status: StackDrift["answer"]) => drift.stacks.filter((stack) => stack.answer === status);
   const unchecked = withStatus("unseen").map(({ stack, reason }) => `${codeName(stack)}: ${prose(reason)}`);

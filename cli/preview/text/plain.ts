@@ -119,7 +119,6 @@ function indent(lines: readonly string[]): string[] {
   return lines.map((line) => (line === "" ? "" : `  ${line}`));
 }
 
-/** Joins paragraphs with an empty line. */
 function join(paragraphs: readonly (readonly string[])[]): string {
   return `${paragraphs
     .filter((lines) => lines.length > 0)

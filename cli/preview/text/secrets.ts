@@ -28,7 +28,6 @@ export function maskPreview(preview: StackPreview, secrets: readonly string[]): 
   };
 }
 
-/** Like `maskPreview`, for a drift report. */
 export function maskDrift(drift: StackDrift, secrets: readonly string[]): StackDrift {
   const mask = (text: string): string => maskSecrets(text, secrets);
   const differences = drift.differences.map((each) => ({

@@ -18,7 +18,6 @@ import { tags } from "../tags.ts";
 import { getBucketArn, replicationStatements, type BucketLocation, tlsOnlyStatements } from "./permissions.ts";
 import type { ChildName } from "./spec.ts";
 
-/** Explains how to move to a different name or region. */
 const bucketMigrationHint =
   "A bucket keeps its name and region: make a second one, let the cluster back up there, and give up the first when its backups are old enough.";
 

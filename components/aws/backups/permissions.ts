@@ -35,7 +35,10 @@ export function readStatements(store: BucketLocation, keyPrefix: string): Statem
   ];
 }
 
-/** What nodes call beside that (node-runtime/storage/s3/). DeleteObject only hides a version. */
+/**
+ * Returns the permissions that nodes need in addition to `readStatements` (node-runtime/storage/s3/).
+ * DeleteObject only hides a version.
+ */
 export function writeStatements(store: BucketLocation, keyPrefix: string): Statement[] {
   return [
     {

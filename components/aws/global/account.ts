@@ -4,9 +4,7 @@ import { join } from "node:path";
 import type { Problem } from "@quorumkit/schema";
 import { createProblem } from "../args.ts";
 
-/** The environment that a Pulumi program runs in. */
 export interface ProgramContext {
-  /** The stack config. */
   config: Readonly<Record<string, string>>;
   env: Readonly<Record<string, string | undefined>>;
   home: string;

@@ -14,7 +14,6 @@ export interface GlobalPlan {
   places: Record<string, string>;
 }
 
-/** A spec and the problems found in it so far. */
 interface PlanContext {
   spec: ClusterSpec;
   problems: Problem[];
@@ -57,7 +56,6 @@ function validateAwsRegion({ problems }: PlanContext, path: string, awsRegionNam
   return awsRegionName;
 }
 
-/** Returns the AWS name of a region that is on AWS. */
 function getAwsRegion(context: PlanContext, region: Region): string {
   return validateAwsRegion(
     context,

@@ -17,7 +17,6 @@ export function reveal(value: unknown): unknown {
   return mapLeaves(value, (leaf) => (isObject(leaf) && hidden.has(leaf) ? hidden.get(leaf) : leaf));
 }
 
-/** Whether any nested value was wrapped by {@link hide}. */
 export function containsHidden(value: unknown): boolean {
   let found = false;
   mapLeaves(value, (leaf) => {

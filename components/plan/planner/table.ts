@@ -4,7 +4,6 @@ import type { LossPlan } from "./planner.ts";
 
 const order: readonly Loss["kind"][] = ["member", "gateway", "witness", "machine", "zone", "region", "other"];
 
-/** Returns the table's lines, followed by the notes. */
 export function describeLosses({ losses, notes }: LossPlan): string[] {
   const rows = order.flatMap((kind) => {
     const all = losses.filter((loss) => loss.kind === kind);

@@ -85,7 +85,6 @@ export function hasEncrypted(value: unknown): boolean {
   return listLeaves(value).some(({ leaf }) => isEncrypted(leaf));
 }
 
-/** Returns a function that looks up an option's schema by its path in the file. */
 export function createOptionLookup(wire: unknown): (path: Path) => ReturnType<typeof schemaAt> {
   const named = fromWire(clusterSpecSchema, wire).value;
   return (path) =>

@@ -17,7 +17,6 @@ import {
   mapConfigLeaves,
 } from "./config.ts";
 
-/** The config that Pulumi passes to the program. */
 export interface RuntimeConfig {
   /** Decrypted, as returned by `pulumi.runtime.allConfig()`. */
   config: Readonly<Record<string, string>>;
@@ -76,7 +75,6 @@ export function hideInCluster(wire: unknown, file: ParsedStack, runtime: Runtime
   });
 }
 
-/** Marks the secrets in a stack's overrides. */
 export function hideInOverrides<Overrides>(overrides: Overrides, file: ParsedStack, runtime: RuntimeConfig): Overrides {
   const secrecyAt = createSecrecyClassifier(overridesKey, file, runtime);
   return mapOverrides(overrides, (value, { path }) => (secrecyAt(path) === "plain" ? value : hide(value)));

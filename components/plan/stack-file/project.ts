@@ -18,13 +18,11 @@ export function readTextFile(path: string): string {
   return text;
 }
 
-/** Returns a short reason for a read error. */
 export function whyUnreadable(error: unknown): string {
   const { code = "", message } = error as NodeJS.ErrnoException;
   return reasons[code] ?? message;
 }
 
-/** A Pulumi project. */
 export interface Project {
   name: string | undefined;
   /** The provider plugins that the project declares. */
@@ -35,7 +33,6 @@ export interface Project {
   extension: string;
 }
 
-/** The fields that are read from the project file. */
 interface ProjectFile {
   name?: unknown;
   stackConfigDir?: unknown;
@@ -78,7 +75,6 @@ export function listStacks(from: string): string[] {
     .sort();
 }
 
-/** The path of a stack's file. */
 export function stackFile(stack: string, from: string): string {
   const { stackDirectory = from, extension = ".yaml" } = findProject(from) ?? {};
   return join(stackDirectory, `Pulumi.${stack}${extension}`);

@@ -24,7 +24,6 @@ type Inputs = z.output<typeof inputSchema>;
 
 const { standard, byState, parseInputs } = createHandlerBase(inputSchema, []);
 
-/** The handler's dependencies, which tests replace. */
 export interface BootstrapCheckDeps {
   inspectMembers: (storage: MemberStorage, signal: AbortSignal) => Promise<MembersState>;
   readBackups: (query: BackupsQuery, signal: AbortSignal) => Promise<BackupsFinding>;

@@ -6,7 +6,6 @@ import type { ClusterNode, ClusterView, NodeApi } from "./node-api.ts";
 
 const restoreGraceMilliseconds = 2_000;
 
-/** The result of probing a node. */
 export interface MemberStatus {
   node: ClusterNode;
   answer: ReadyResponse | undefined;

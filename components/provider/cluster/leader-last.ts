@@ -31,7 +31,6 @@ export interface LeaderApi extends NodeApi {
 
 const transferTimeoutMs = 30_000;
 
-/** Creates the API client for nodes that share a join token. */
 export const leaderApi: ConnectNodes<LeaderApi> = (cluster, joinToken, previousToken) => {
   const sendSigned = createSignedSender(cluster, joinToken, previousToken);
   return {
@@ -81,7 +80,6 @@ interface RunningNode {
   address?: string;
 }
 
-/** The handler's dependencies, which tests replace. */
 export interface LeaderLastDeps {
   connect: ConnectNodes<LeaderApi>;
   /** Returns undefined if the node does not exist. */

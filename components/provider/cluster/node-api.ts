@@ -62,7 +62,6 @@ function createSenderForToken(cluster: string, joinToken: string): SendRequest {
   };
 }
 
-/** Returns the detail of a node's error response, if it has one. */
 export function getErrorDetail(body: unknown): string | undefined {
   return isMap(body) && typeof body["detail"] === "string" ? body["detail"] : undefined;
 }
@@ -94,16 +93,13 @@ function signRequest({ cluster, issuer, method, path, body, joinToken }: Signing
     .sign(Buffer.from(joinToken));
 }
 
-/** A node, as an input of the resource. */
 export interface ClusterNode {
   id: string;
-  /** The node's API address. */
   address: string;
   /** Checksum of the config that the node must run. */
   checksum: string;
 }
 
-/** The cluster as one of its nodes sees it. */
 export interface ClusterView {
   clusterId: string;
   leader: string | undefined;
@@ -131,7 +127,6 @@ const timeoutsMs = { question: 3_000, removal: 30_000 };
 /** Connects to the nodes that share a join token. Nodes may still have `previousToken`. */
 export type ConnectNodes<Api> = (cluster: string, joinToken: string, previousToken?: string) => Api;
 
-/** Creates the API client for nodes that share a join token. */
 export const nodeApi: ConnectNodes<NodeApi> = (cluster, joinToken, previousToken) => {
   const sendSigned = createSignedSender(cluster, joinToken, previousToken);
   return {

@@ -5,7 +5,6 @@ import { poll } from "../core/requests.ts";
 import { isReady, isView, type MemberStatus } from "./formation.ts";
 import type { ClusterNode, NodeApi } from "./node-api.ts";
 
-/** A voting member and its observed readiness. */
 export interface Voter {
   id: string;
   ready: boolean;
@@ -49,7 +48,6 @@ interface PreparedRemovals {
   ids: string[];
 }
 
-/** The removals, and the member statuses that they were planned from. */
 interface RemovalsWithStatuses {
   sightings: readonly MemberStatus[];
   removals: PreparedRemovals;
@@ -97,7 +95,6 @@ export function planMemberRemovals(
   return { through: through.node, ids: [...learners, ...removals.order] };
 }
 
-/** Explains why none of the remaining members can handle the request. */
 function explainNoUsableMember(staying: readonly MemberStatus[]): string {
   const names = staying.map(({ node }) => node.id).join(", ");
   const ready = staying.find(isReady);
@@ -106,7 +103,6 @@ function explainNoUsableMember(staying: readonly MemberStatus[]): string {
   return `none of the members that stay (${names}) says who is in the cluster; ${ready.node.id}: ${reason}`;
 }
 
-/** Removes the members and logs each removal. */
 export async function removeMembers(
   api: NodeApi,
   { through, ids }: PreparedRemovals,

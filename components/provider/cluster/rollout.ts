@@ -6,7 +6,6 @@ import { isReady, isView, findAgreedLeader, probeMembers, type MemberStatus } fr
 import type { LeaderApi } from "./leader-last.ts";
 import type { ClusterNode, NodeApi } from "./node-api.ts";
 
-/** A member's observed state and its part in the rollout. */
 export interface RolloutMember {
   id: string;
   ready: boolean;
@@ -79,11 +78,9 @@ export function describeRollout(ids: readonly string[], memberCount: number): st
     : `rolls ${ids.join(", ")} one at a time; a member that does not roll leads meanwhile`;
 }
 
-/** The members involved in a rollout. */
 export interface RolloutRequest {
   /** The current nodes, in restart order. */
   nodes: readonly ClusterNode[];
-  /** IDs of the members to restart. */
   rolling: readonly string[];
   /** IDs of members that the same update removes later. They count towards the quorum until then. */
   leaving?: readonly string[];
@@ -93,13 +90,11 @@ export interface RolloutRequest {
   unreadyFirst?: boolean;
 }
 
-/** The observed member statuses and the resulting action. */
 interface RolloutPlan {
   plan: RolloutAction;
   sightings: MemberStatus[];
 }
 
-/** Timeout, logger and abort signal. */
 export interface WaitOptions extends Pick<Context, "log" | "signal"> {
   /** How long to wait for members to be ready and for a new leader, in milliseconds. */
   patience: number;
@@ -177,7 +172,6 @@ export async function warnIfRepair({ kind }: RolloutAction, { log }: Pick<WaitOp
   await log("warning", "no member is ready, so there is no leader to wait for: the update goes on, to bring them back");
 }
 
-/** Checks that the rollout is safe, then applies its plan. */
 export async function prepareRollout(api: LeaderApi, request: RolloutRequest, options: WaitOptions): Promise<void> {
   await applyRolloutPlan(api, await requireSafeRollout(api, request, options), request, options);
 }

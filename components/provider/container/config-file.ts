@@ -235,7 +235,6 @@ function describeEffect({ apply }: Change, hot: boolean): string {
   return apply === "hot" ? "taken over by the new container" : "replaces the container";
 }
 
-/** Returns the path that records the owner of a config file. */
 function getOwnerPath(path: string): string {
   return getOwnerDirectory(dirname(path));
 }

@@ -21,7 +21,6 @@ interface CopyLocation extends MountedDirectory {
   copies?: Readonly<Record<string, string>> | undefined;
 }
 
-/** A file that differs from its copy. */
 interface ChangedFile {
   file: Buffer;
   /** Undefined if there is no copy yet. */

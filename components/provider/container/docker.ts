@@ -1,7 +1,6 @@
 /** Uses the Docker CLI for operations that @pulumi/docker lacks: reloads, logs and starting a stopped container. */
 import { execFile } from "node:child_process";
 
-/** A container on a Docker host. */
 export interface ContainerRef {
   dockerHost: string;
   container: string;
@@ -41,7 +40,6 @@ export async function containerHealth(ref: ContainerRef): Promise<ContainerHealt
   return state === undefined ? undefined : parseHealth(state);
 }
 
-/** Parses a container's `.State` as returned by Docker. */
 export function parseHealth(text: string): ContainerHealth {
   const {
     Status: status,
@@ -55,7 +53,6 @@ export function parseHealth(text: string): ContainerHealth {
   return { status, exitCode, health: health?.Status ?? "none", said: health?.Log?.at(-1)?.Output.trim() ?? "" };
 }
 
-/** Creates the error for a managed container that no longer exists. */
 export function createContainerRemovedError({ dockerHost, container }: ContainerRef): Error {
   return new Error(
     `container ${container} does not exist on ${dockerHost}: somebody removed it\nFix: pulumi up --refresh`,
@@ -70,12 +67,10 @@ export async function reloadContainer(ref: ContainerRef): Promise<void> {
   await runDockerOrThrow(ref, ["exec", ref.container, "sh", "-c", "kill -HUP 1"]);
 }
 
-/** Starts an existing, stopped container. */
 export async function startContainer(ref: ContainerRef): Promise<void> {
   await runDockerOrThrow(ref, ["start", ref.container]);
 }
 
-/** Returns the last lines of a container's log. */
 export async function containerLogs(ref: ContainerRef, lines: number): Promise<string> {
   const { stdout, stderr } = await runDocker(ref.dockerHost, ["logs", "--tail", String(lines), ref.container]);
   return [stdout, stderr]

@@ -6,7 +6,6 @@ export const rejectionNotePrefix = "as it is now this will be refused: ";
 /** Property values from the engine, with secrets unwrapped. */
 export type Properties = Record<string, unknown>;
 
-/** A property with an invalid value. */
 export interface CheckFailure {
   /** Pulumi shows it only if it is a top-level input, so the reason for a nested input must name its subject. */
   property: string;
@@ -21,14 +20,12 @@ export interface PropertyChange {
   input: boolean;
 }
 
-/** The changes that an update would make. */
 export interface DiffResult {
   changes: PropertyChange[];
   /** One line per planned action, shown under the resource in the preview. */
   notes: string[];
 }
 
-/** The context of a handler call. */
 export interface Context {
   urn: string;
   /** Logs a line under the resource, in both previews and updates. */

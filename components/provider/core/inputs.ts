@@ -88,7 +88,6 @@ export function diffValues(path: string, before: unknown, after: unknown): Prope
   return canonicalJson(before) === canonicalJson(after) ? [] : [{ path, kind: "update", input: true }];
 }
 
-/** A duration string. */
 export const durationInput = z.string().regex(durationPattern, "must be a duration, for example 30s");
 
 export const absolutePathInput = z.string().startsWith("/", "must be an absolute path");

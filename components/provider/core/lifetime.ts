@@ -63,7 +63,6 @@ function isConnectionRefused(address: string): Promise<boolean> {
 
 type Severity = "info" | "warning";
 
-/** Logs a line under the resource `urn`. */
 export type Log = (urn: string, severity: Severity, message: string) => Promise<void>;
 
 /** Connects to the engine at the address that it passed to the plugin. Without an address, logs go to stderr. */

@@ -31,7 +31,6 @@ export async function claimDirectory(directory: string, urn: string): Promise<st
   return token;
 }
 
-/** Returns a new ownership record and the token for the resource's state. */
 export function createOwnerRecord(urn: string): { text: string; token: string } {
   const owner: OwnerRecord = { urn, token: randomUUID(), since: new Date().toISOString() };
   return { text: `${JSON.stringify(owner)}\n`, token: owner.token };

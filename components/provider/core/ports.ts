@@ -17,7 +17,6 @@ export function tryToBind(host: string, port: number): Promise<string | undefine
   });
 }
 
-/** Throws if {@link findPortProblems} finds any problem. */
 export async function requireFreePorts(endpoints: readonly Endpoint[]): Promise<void> {
   const problems = await findPortProblems(endpoints);
   if (problems.length > 0) throw new Error(problems.join("\n"));

@@ -16,7 +16,6 @@ export interface Unwrapped {
   unknowns: Set<string>;
 }
 
-/** Unwraps properties and records which are secret or unknown. */
 export function unwrap(values: Readonly<Record<string, unknown>>): Unwrapped {
   const secrets = new Set<string>();
   const unknowns = new Set<string>();
@@ -53,7 +52,6 @@ export function wrap(properties: Properties, secrets: Iterable<string>): Record<
   );
 }
 
-/** Returns every string nested in a value. */
 export function collectStrings(value: unknown): string[] {
   if (typeof value === "string") return [value];
   return typeof value === "object" && value !== null ? Object.values(value).flatMap(collectStrings) : [];

@@ -209,7 +209,6 @@ function describeConnectionError(
   return `${option}: no Docker engine answers at ${host}: ${connectionError.replace(/[^.?!]$/, "$&.")} ${remedy}`;
 }
 
-/** Explains why a host file or directory is not available to a container. */
 export function findPathProblem({ path, container, copied }: Inputs["hostPaths"][number]): string | undefined {
   try {
     accessSync(path, copied === true ? constants.R_OK : constants.F_OK);
@@ -238,7 +237,6 @@ function describeMissingImage(host: string, name: string, option: string, reason
   );
 }
 
-/** Finds containers that publish the same host port. */
 function findDuplicatePorts(ports: readonly RequestedPort[]): CheckFailure[] {
   return ports.flatMap((later, index): CheckFailure[] => {
     const earlier = ports.slice(0, index).find((other) => portsConflict(other, later));

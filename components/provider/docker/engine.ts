@@ -31,7 +31,6 @@ export interface Engine {
 /** In milliseconds. Allows for a 1 GB image over a slow connection. */
 const pullTimeout = 20 * 60_000;
 
-/** The implementation that uses the docker command. */
 export const engine: Engine = {
   async checkConnection(dockerHost) {
     try {
@@ -103,7 +102,6 @@ export function parseContainers(text: string): ExistingContainer[] {
   );
 }
 
-/** The fields of the output that are used. */
 interface InspectOutput {
   Name: string;
   State: { Running: boolean };

@@ -9,7 +9,6 @@ import type { CheckFailure } from "../core/handler.ts";
 import type { Engine, ExistingContainer } from "./engine.ts";
 import { isSameEndpoint } from "./provider-endpoint.ts";
 
-/** The Docker host inputs that carry these options. */
 interface FixedInputs {
   dockerHost: string;
   /** The option that sets it, by its config-file name. */

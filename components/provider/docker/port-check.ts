@@ -36,7 +36,6 @@ function readIfAllowed(path: string): Promise<string> {
   return readFile(path, "utf8").catch(() => "");
 }
 
-/** A host port to publish for a container. */
 export interface RequestedPort {
   address: string;
   port: number;

@@ -42,7 +42,10 @@ export async function findEndpointMismatch(
   return `${subject} leads to ${actual}, while ${option} is ${dockerHost}. Set both to the same engine`;
 }
 
-/** What the Docker provider speaks at most that is built where none can be downloaded (toolchain/installer/go/provider-docker). */
+/**
+ * The newest API version (1.x) supported by the Docker provider that is built if none can be downloaded
+ * (toolchain/installer/go/provider-docker).
+ */
 const builtPluginApiMinor = 41;
 
 /**

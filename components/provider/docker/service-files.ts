@@ -53,7 +53,6 @@ interface ContainerReloader {
   reload: (ref: ContainerRef) => Promise<void>;
 }
 
-/** The implementation that uses the docker command. */
 export const containers: ContainerReloader = { state: containerState, reload: reloadContainer };
 
 /** Only the container's account needs the files, and only for reading. */

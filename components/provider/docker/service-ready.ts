@@ -31,7 +31,6 @@ interface ContainerOperations {
   logs: (ref: ContainerRef, lines: number) => Promise<string>;
 }
 
-/** The implementation that uses the docker command. */
 export const containers: ContainerOperations = { health: containerHealth, start: startContainer, logs: containerLogs };
 
 const { standard, byState, parseInputs, diffInputs } = createHandlerBase(

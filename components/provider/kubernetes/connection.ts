@@ -52,7 +52,6 @@ function createDialer(config: KubeConfig): (target: PodPort, stream: Duplex) => 
   };
 }
 
-/** Extracts the message from a WebSocket error event. */
 function getErrorMessage(error: unknown): string {
   const { message } = error as { message?: unknown };
   return typeof message === "string" && message !== "" ? message : "the API refused it";
@@ -87,7 +86,6 @@ export interface KubernetesClient extends KubernetesRequests {
 /** Creates a client without contacting the cluster. Errors name the option and the fix. */
 export type ConnectKubernetes = (connection: Connection) => Promise<KubernetesClient>;
 
-/** Reads the kubeconfig. */
 export const connectKubernetes: ConnectKubernetes = async ({ kubeconfig, context }) => {
   const config = await loadConfig(kubeconfig);
   const chosen = chooseContext(config, context);

@@ -3,7 +3,6 @@ import { z } from "zod";
 import { quorumSize } from "../../plan/clustered.ts";
 import { isReady, isView, type MemberStatus } from "../cluster/formation.ts";
 
-/** The members in other regions. */
 export const remoteMembersInput = z
   .array(z.object({ id: z.string().min(1), host: z.string().min(1), ports: z.array(z.int()) }))
   .min(1)
@@ -17,7 +16,7 @@ export function isWaitingForMembers({ node, answer }: MemberStatus): boolean {
   return answer.waitingForMembers || answer.reasons.some((reason) => reason.includes("knows of no leader"));
 }
 
-/** Returns a line with both endpoints and the ports: for the members that the node names, otherwise for all. */
+/** Returns a line with the hosts and ports of the members that the node waits for, or of all remote members if it names none. */
 export function describeWaiting({ node, answer }: MemberStatus, remoteMembers: RemoteMembers): string {
   const reasons = answer?.reasons ?? [];
   const named = remoteMembers.filter(({ id }) => reasons.some((reason) => reason.startsWith(`waits for ${id}:`)));

@@ -65,7 +65,6 @@ async function readVersion({ get }: KubernetesRequests, signal: AbortSignal | un
   return /\d+\.\d+(?:\.\d+)?/.exec(gitVersion)?.[0] ?? gitVersion;
 }
 
-/** The API version and scope of each kind. */
 const kinds = {
   StorageClass: { apiVersion: "storage.k8s.io/v1", namespaced: false },
   RuntimeClass: { apiVersion: "node.k8s.io/v1", namespaced: false },
@@ -80,7 +79,6 @@ const kinds = {
   ConfigMap: { apiVersion: "v1", namespaced: true },
 } as const;
 
-/** The kinds that can be looked up. */
 export const lookupKinds = Object.keys(kinds) as [keyof typeof kinds, ...(keyof typeof kinds)[]];
 
 export interface ObjectLookup {
@@ -108,7 +106,6 @@ const object = z
   }));
 const list = z.object({ items: z.array(object) });
 
-/** The fields that are read from any object. */
 export type FoundObject = z.output<typeof object>;
 
 /** Returns undefined if the object does not exist. */

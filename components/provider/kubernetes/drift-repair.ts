@@ -28,7 +28,6 @@ const { standard, byState, parseInputs, diffInputs } = createHandlerBase(inputSc
 /** `baselines` has the objects whose reference differs from `objects`: those that were repaired or refreshed since. */
 const stateSchema = z.object({ objects: z.array(z.string()).default([]), baselines: z.array(z.string()).default([]) });
 
-/** An object that Pulumi manages. */
 interface TrackedObject {
   /** The object according to Pulumi in this run. */
   output: ApiObject;

@@ -72,7 +72,6 @@ type Inputs = z.output<typeof inputSchema>;
 const recordedNodesSchema = inputSchema.pick({ nodes: true });
 const recordedAdmissionsSchema = z.object({ admissions: z.record(z.string(), z.string()) });
 
-/** The handler's dependencies, which tests replace. */
 interface MembersBeforeDeps {
   connect: ConnectKubernetes;
   withNodes: WithNodes;

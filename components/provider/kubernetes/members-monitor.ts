@@ -45,7 +45,6 @@ interface MonitorOptions {
   uid: string | undefined;
   /** Node IDs are also the pod names. */
   nodes: readonly ClusterNode[];
-  /** Members in other regions. */
   elsewhere?: RemoteMembers | undefined;
   rolls: string | undefined;
   pace: MonitorTimings;
@@ -65,7 +64,6 @@ export interface MonitorTimings {
   failing: number;
 }
 
-/** The result of one poll. */
 export interface MembersReport {
   /** The cluster ID, empty for a single node; undefined while any condition is unmet. */
   clusterId: string | undefined;
@@ -90,7 +88,6 @@ export class ForeignClusterError extends Error {
   override readonly name = "ForeignClusterError";
 }
 
-/** A pod's state from earlier polls. */
 interface PodHistory {
   uid: string;
   restarts: number;

@@ -30,7 +30,6 @@ const inputSchema = z.object({
   elsewhere: remoteMembersInput,
   /** The required value of the pods' `quorumkit.io/checksum` annotation. */
   rolls: z.string().optional(),
-  /** The volumes of each member. */
   volumes: z.array(volumeInput).default([]),
   /** Signs requests to the nodes; it is never sent. */
   joinToken: z.string().min(1),
@@ -49,7 +48,6 @@ const { standard, byState, parseInputs, diffInputs } = createHandlerBase(
   comparedInputs,
 );
 
-/** The handler's dependencies, which tests replace. */
 export interface MembersReadyDeps {
   connect: ConnectKubernetes;
   withNodes: WithNodes;
@@ -57,7 +55,6 @@ export interface MembersReadyDeps {
   pace: MonitorTimings;
 }
 
-/** The timings that the plugin uses. */
 export const pace: MonitorTimings = { look: 1_000, report: 10_000, stuck: 60_000, nudge: 5_000, failing: 60_000 };
 
 export function membersReady({ connect, withNodes, api, pace }: MembersReadyDeps): Handler {

@@ -8,7 +8,6 @@ export const memberInput = z.object({
   id: z.string().min(1),
   /** The API port in the pod. */
   port: z.int().min(1).max(65_535),
-  /** Whether the API uses TLS. */
   secure: z.boolean(),
   /** Checksum of the config that the member must run, if relevant. */
   checksum: z.string().default(""),
@@ -24,7 +23,6 @@ export type WithNodes = <Result>(
   work: (nodes: ClusterNode[]) => Promise<Result>,
 ) => Promise<Result>;
 
-/** Reaches nodes through port-forwards. */
 export const withForwards: WithNodes = async (kubernetes, namespace, members, work) => {
   const forwards = await Promise.all(
     members.map(({ id, port }) => openForward(kubernetes, { namespace, pod: id, port })),

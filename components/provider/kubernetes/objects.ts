@@ -117,7 +117,6 @@ export const nudgeAnnotation = "quorumkit.io/config-nudge";
 /** The pod label with the StatefulSet revision that the pod was created from. */
 const revisionLabel = "controller-revision-hash";
 
-/** Returns the path of an object in the core API. */
 export function corePath(namespace: string, kind: string, name: string): string {
   return `/api/v1/namespaces/${encodeURIComponent(namespace)}/${kind}/${encodeURIComponent(name)}`;
 }
@@ -160,7 +159,6 @@ export async function readNotReadySince(
   return ready === undefined || ready.status === "True" ? undefined : ready.lastTransitionTime;
 }
 
-/** Returns the latest warning event for an object, if any. */
 export async function readLatestWarning(
   { get }: KubernetesRequests,
   namespace: string,

@@ -4,7 +4,6 @@
  */
 import { quorumSize } from "../../plan/clustered.ts";
 
-/** The observed state of a member's pod. */
 export interface MemberPod {
   id: string;
   /** The pod exists, is not terminating, and was created from an outdated spec. */

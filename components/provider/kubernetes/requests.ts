@@ -26,7 +26,6 @@ export interface KubernetesRequests {
 /** The API rejected a request. */
 export class KubernetesError extends Error {
   override readonly name = "KubernetesError";
-  /** The HTTP status code. */
   readonly status: number;
 
   constructor(status: number, message: string) {
@@ -153,7 +152,6 @@ export function createRequests(
   };
 }
 
-/** Returns the human-readable message of an API response. */
 function getApiMessage({ status, text }: ApiResponse): string {
   // A proxy may respond with an HTML page.
   const { message } = mapAt(parseJson(text));

@@ -33,7 +33,6 @@ const claimSchema = z.object({
 
 const storageClassSchema = z.object({ allowVolumeExpansion: z.boolean().default(false) });
 
-/** An existing claim and its desired spec. */
 interface Claim {
   name: string;
   path: string;

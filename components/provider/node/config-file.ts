@@ -22,7 +22,6 @@ export function parseConfig(content: string | undefined): NodeConfig | undefined
   return readNodeConfig(readLocated(content ?? "").value).value;
 }
 
-/** Splits a config into the plain and secret parts that resources carry. */
 export function toConfigParts(config: NodeConfig): ConfigParts {
   return splitSecrets(toWire(nodeConfigSchema, config) as Record<string, unknown>);
 }

@@ -55,7 +55,6 @@ export function withOnChange(diff: Handler["diff"]): Handler["diff"] {
   };
 }
 
-/** Returns the diff entries for `onChange`. */
 export function listOnChange(news: Properties): PropertyChange[] {
   return Object.keys(news[onChangeProperty] ?? {}).map((option) => {
     return { path: `${onChangeProperty}[${JSON.stringify(option)}]`, kind: "add", input: true };

@@ -120,7 +120,6 @@ export async function reloadAndWait({
   return `node ${wanted.node.id} refused to reload its config: ${getReloadError(response)}`;
 }
 
-/** Returns the reason why a node rejected its last reload. */
 export function getReloadError(response: ReadyResponse | undefined): string {
   if (response === undefined) return "it does not answer";
   return response.lastReload?.error ?? "its log says why";

@@ -52,7 +52,6 @@ export interface ObservedNode {
 /** Steps run in order. */
 export type ReconcileStep = "write-files" | "write-config" | "start" | "reload" | "restart";
 
-/** The steps to take, and why. */
 export interface ReconcilePlan {
   steps: ReconcileStep[];
   /** Options that differ from the running (or recorded) config, with secrets hidden. */

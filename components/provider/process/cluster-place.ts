@@ -27,9 +27,9 @@ interface FoundPlacement {
 }
 
 /**
- * Finds the existing directory for a new resource's cluster, or picks a free one. `wanted` is the default directory; the
- * project's other directories are around it, grouped by stack. `isTaken` is true for those of the program's other
- * components.
+ * Finds the existing directory for a new resource's cluster, or picks a free one. `wanted` is the default directory.
+ * The project's directories are grouped by stack, and those of all stacks are searched. `isTaken` is true for the
+ * directories of the program's other components.
  */
 async function findPlacement(
   wanted: string,

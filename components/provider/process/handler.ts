@@ -137,7 +137,6 @@ export function nodeProcess(): Handler {
   };
 }
 
-/** Returns the version of the runtime that the node would start from. */
 function getRuntimeVersion(news: Properties) {
   return Promise.resolve({ runtimeVersion: locateRuntime(parseInputs(news).runtime).version });
 }

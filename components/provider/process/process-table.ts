@@ -28,7 +28,6 @@ export async function findNodes(configFile: string): Promise<ProcessEntry[]> {
   return (await listProcesses()).filter((entry) => names.includes(resolveConfigFile(entry) ?? ""));
 }
 
-/** Lists the config files of all running nodes. */
 export async function listConfigFiles(): Promise<string[]> {
   return [...new Set((await listProcesses()).flatMap((entry) => resolveConfigFile(entry) ?? []))];
 }
@@ -152,7 +151,6 @@ export function parsePs(output: string): ProcessEntry[] {
   });
 }
 
-/** An observation with the details that are needed to act on it. */
 export interface ProcessObservation extends ObservedNode {
   /** Processes that use the config file. There are several only if a second one was started by hand. */
   processes: ProcessIdentity[];

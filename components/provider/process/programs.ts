@@ -102,7 +102,6 @@ function cancelled(signal: AbortSignal): Promise<never> {
 
 /** The node runtime that a process is started from. */
 export interface Runtime {
-  /** Path of the Node.js binary. */
   node: string;
   /** The package directory. */
   directory: string;

@@ -56,12 +56,10 @@ const outputSchema = z.object({
 
 type Outputs = z.output<typeof outputSchema>;
 
-/** The actions needed so that every node has a valid certificate. */
 interface IssuancePlan {
   renewAuthority: boolean;
   /** Nodes that get a certificate, and why. */
   issue: { node: Inputs["nodes"][number]; cause: "new" | "hosts" | "renewal" }[];
-  /** Nodes whose certificate is dropped. */
   drop: string[];
 }
 

@@ -120,7 +120,6 @@ export function nodeUnit(): Handler {
   };
 }
 
-/** Returns the checksum of the runtime that the node would be started from. */
 async function getRuntimeOutputs(news: Properties) {
   const { checksum, remove } = await createBundle(locateRuntime(parseInputs(news).runtime));
   await remove();

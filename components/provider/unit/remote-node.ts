@@ -157,7 +157,6 @@ export async function hasFailed(target: SshTarget, unit: string): Promise<boolea
   return /^ActiveState=failed$/m.test(stdout) || Number(restarts ?? 0) >= maxRestarts;
 }
 
-/** Returns the last lines of a unit's journal. */
 export async function readJournal(target: SshTarget, unit: string): Promise<string> {
   const { stdout } = await runRemote(target, `journalctl -u ${shellQuote(unit)} -n 25 --no-pager -o cat`);
   return stdout.trim();

@@ -80,7 +80,6 @@ export function limitArgs(limits: pulumi.Output<PlannedService["limits"]>, posit
   return { cpuShares, cpuSet, memory, memorySwap };
 }
 
-/** Returns the health check and stop args. */
 export function healthArgs(healthCheck: pulumi.Output<PlannedService["healthCheck"]>, timeout: pulumi.Output<string>) {
   const stopTimeout = timeout.apply(toSeconds);
   return {

@@ -13,7 +13,6 @@ import { version } from "../../version.ts";
 
 const program = "pulumi-resource-quorumkit";
 
-/** Path of the provider in this package. */
 export const provider = join(import.meta.dirname, "../..", "provider", program);
 
 /**

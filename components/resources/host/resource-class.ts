@@ -2,7 +2,6 @@
 import * as pulumi from "@pulumi/pulumi";
 import { ensureProviderInstalled } from "./provider-plugin.ts";
 
-/** A resource of the kit's provider. */
 export class KitResource extends pulumi.CustomResource {
   constructor(type: string, name: string, props: pulumi.Inputs, opts?: pulumi.CustomResourceOptions) {
     // Without an engine, as in unit tests, no provider is needed.
@@ -26,7 +25,6 @@ export type Get<Resource, Args> = (
   opts?: pulumi.CustomResourceOptions,
 ) => Resource;
 
-/** Creates the static method `get` of a class. */
 export function createGetter<Resource extends pulumi.CustomResource, Args>(
   type: new (name: string, args: Args, opts?: pulumi.CustomResourceOptions) => Resource,
 ): Get<Resource, Args> {

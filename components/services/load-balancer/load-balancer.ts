@@ -15,7 +15,6 @@ export function getRoleWeight({ loadBalancer }: Spec, role: BalancedNode["role"]
 
 type ConfigSpec = Pick<ClusterSpec, "name" | "system" | "loadBalancer" | "monitoring" | "api">;
 
-/** File names of the issued certificate and its key. */
 const issuedFiles = { certFile: "server.crt", keyFile: "server.key" };
 
 /** How long in-flight requests may take when the load balancer stops. */
@@ -167,7 +166,6 @@ function withIssuedCertificate(spec: ClusterSpec, { nginxDirectory }: BalancerLa
   return { ...spec, loadBalancer: { ...loadBalancer, tls: { ...loadBalancer.tls, certFile, keyFile } } };
 }
 
-/** Returns the host files that the spec refers to. */
 function userFiles({ loadBalancer: { tls, access } }: ClusterSpec): string[] {
   const certificates = tls.enabled || tls.certFile !== undefined ? [tls.certFile, tls.keyFile, tls.caFile] : [];
   const named = [...certificates, access.adminPasswordFile].filter((path) => path !== undefined);

@@ -40,7 +40,6 @@ const accessLogFields: Readonly<Record<string, string>> = {
 /** The space-separated record for the balancer: kind, route, status, seconds, limits, and each node's status. */
 const requestsFormat = "$request_kind $request_route $status $request_time $limit_req_status,$limit_conn_status";
 
-/** The syslog tag that precedes the record. */
 const requestsTag = "quorumkit_request";
 
 /** Returns directives for the http block. */

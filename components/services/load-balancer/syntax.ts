@@ -22,7 +22,6 @@ export function quotePath(option: string, path: string): string {
   return quote(path);
 }
 
-/** Formats a spec duration in milliseconds. */
 export function milliseconds(duration: string): string {
   return `${Math.max(1, Math.round(parseDuration(duration)))}ms`;
 }
@@ -32,7 +31,6 @@ export function seconds(duration: string): string {
   return `${Math.max(1, Math.ceil(parseDuration(duration) / 1_000))}s`;
 }
 
-/** Formats a spec size in bytes. */
 export function bytes(size: string): string {
   return String(Math.ceil(parseSize(size)));
 }

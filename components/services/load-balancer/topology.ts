@@ -1,7 +1,6 @@
 /** The upstream nodes of a load balancer, and its own addresses and directories. Pure. */
 import type { WebUi } from "./web-uis.ts";
 
-/** An upstream node. */
 export interface BalancedNode {
   id: string;
   host: string;
@@ -28,7 +27,6 @@ export interface BalancerLayout {
   metrics: { address: string; port: number };
   /** Loopback UDP port on which the balancer is notified of each completed request. */
   requestsPort: number;
-  /** The nginx binary. */
   program: string;
   /** Web UIs of other services that it proxies to other hosts. Default: none. */
   pages: readonly WebUi[];

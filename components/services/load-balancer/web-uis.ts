@@ -9,7 +9,6 @@ import { problemLocations } from "./problems.ts";
 import { tlsLines } from "./servers.ts";
 import { block, quotePath } from "./syntax.ts";
 
-/** A proxied web UI. */
 export interface WebUi {
   /** The service that serves it. */
   name: "prometheus" | "alertmanager" | "grafana";

@@ -166,7 +166,6 @@ function findPublishedAddress(
   return undefined;
 }
 
-/** A service shape and the services that it starts after. */
 export interface OrderedShape extends ServiceShape {
   after: readonly string[];
 }

@@ -77,7 +77,6 @@ function getProxiedPages(spec: ClusterSpec): WebUi[] {
     }));
 }
 
-/** Plans the monitoring services that the spec enables. */
 function planMonitoring(spec: ClusterSpec, { nodes }: Plan): PlannedService[] {
   const present = getEnabledServices(spec);
   const { keepData } = spec.target.compose;

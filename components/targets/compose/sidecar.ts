@@ -6,12 +6,10 @@ import type { PlannedService, ServiceGpus, ServiceVolume } from "../../plan/serv
 import { findSidecar, type PlannedVolume, planVolume, sidecarName } from "../../plan/sidecar.ts";
 import { nodeAccount, nodeTmpfs } from "../../resources/containers.ts";
 
-/** The Docker volume of a node for a declared volume. */
 export function nodeVolume(nodeId: string, { name, path, keep }: PlannedVolume): ServiceVolume {
   return { name: `${nodeId}-${name}`, path, keep };
 }
 
-/** The service of a node's sidecar, if it has one. */
 export function planSidecarService(spec: ClusterSpec, { id, role, config }: PlannedNode): PlannedService | undefined {
   const sidecar = findSidecar(spec, role);
   if (sidecar === undefined) return undefined;

@@ -35,7 +35,6 @@ export interface ObjectOptions {
   /** Default: `<cluster>-<key>`. */
   name?: string;
   component?: PodComponent;
-  /** Additional labels. */
   labels?: Readonly<Record<string, string>>;
   annotations?: Readonly<Record<string, string>>;
   /** Keys of the objects that it depends on, in addition to the namespace. */
@@ -72,7 +71,6 @@ export function planObject(
   };
 }
 
-/** The pod component of each node role. */
 export const componentByRole = { member: "node", gateway: "gateway" } as const satisfies Record<
   PlannedNode["role"],
   PodComponent
@@ -82,7 +80,6 @@ export function getNodesByRole({ plan }: Layout, role: PlannedNode["role"]): Pla
   return plan.nodes.filter((node) => node.role === role);
 }
 
-/** Returns the node components that a cluster has. */
 export function nodeComponents(layout: Layout): ("node" | "gateway")[] {
   return getNodesByRole(layout, "gateway").length > 0 ? ["node", "gateway"] : ["node"];
 }

@@ -17,7 +17,6 @@ export interface LateValues {
   values: Readonly<Record<string, pulumi.Output<unknown>>>;
 }
 
-/** Replaces the Outputs in overrides with placeholders. */
 export function extractLateValues(overrides: Readonly<Record<string, Override>>): LateValues {
   const values: Record<string, pulumi.Output<unknown>> = {};
   const plain = mapOverrides({ ...overrides }, (value, { compared }) => {

@@ -44,7 +44,6 @@ export interface Children extends Partial<ContainerChildren> {
   unit?: NodeUnit;
 }
 
-/** The resources of a node in a container. */
 interface ContainerChildren {
   host: DockerHost;
   provider: docker.Provider;
@@ -201,7 +200,6 @@ function checkContainerHost(context: SingleNodeContext, place: ClusterPlace): Ho
   });
 }
 
-/** Creates the container and its supporting resources. */
 function createContainer(
   context: SingleNodeContext,
   nodeConfig: Config,

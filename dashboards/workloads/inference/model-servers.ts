@@ -73,7 +73,6 @@ export function serversRow({ metrics: { inference }, select: { nodes, chosen } }
   };
 }
 
-/** Actual and desired model replicas, and their transfers. */
 export function replicasRow({ metrics: { inference }, select: { nodes, chosen } }: DashboardContext): Row {
   const copies = maximum(nodes(inference.modelCopies), "model");
   const wanted = maximum(nodes(inference.modelCopiesWanted), "model");

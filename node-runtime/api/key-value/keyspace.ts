@@ -6,12 +6,10 @@ import type { Compare, Consistency, Entry, Store, WatchEvent } from "../../store
 
 export const keyspacePrefix = "kv/";
 
-/** A condition on the key that a write changes. */
 export type Condition =
   /** The key is at exactly this revision. 0 means that it does not exist. */
   { kind: "revision"; revision: number } | { kind: "exists" } | { kind: "absent" };
 
-/** The result of a conditional write whose condition failed. */
 interface ConditionFailure {
   /** 0 if the key does not exist. */
   currentRevision: number;

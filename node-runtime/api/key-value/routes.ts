@@ -229,7 +229,7 @@ function toEtag(revision: number): string {
   return `"${revision}"`;
 }
 
-/** Returns the condition of a write, if any. @throws ApiProblem if a header is invalid or there are several conditions */
+/** @throws ApiProblem if a header is invalid or there are several conditions */
 function parseCondition(headers: ConditionHeaders, compareRevision: number | undefined): Condition | undefined {
   const match = headers["if-match"];
   const noneMatch = headers["if-none-match"];

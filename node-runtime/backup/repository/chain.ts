@@ -40,7 +40,6 @@ export function lastBackup({ full, deltas }: Chain): BackupRecord {
   return deltas.at(-1) ?? full;
 }
 
-/** Drops the deltas that are not needed for a revision. */
 export function chainUpTo({ full, deltas }: Chain, revision: number): Chain {
   if (revision <= full.toRevision) return { full, deltas: [] };
   const last = deltas.findIndex(({ toRevision }) => toRevision >= revision);

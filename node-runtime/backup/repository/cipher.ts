@@ -10,7 +10,6 @@ export function isEncrypted(start: Uint8Array): boolean {
   return Buffer.from(start.subarray(0, ageHeader.length)).toString("latin1") === ageHeader;
 }
 
-/** Encrypts and decrypts for one repository. */
 export interface Cipher {
   encrypt(plain: AsyncIterable<Uint8Array>): AsyncIterable<Uint8Array>;
   /** @throws Error from age, during iteration */

@@ -133,7 +133,6 @@ function firstLine(error: unknown): string {
   return error instanceof Error ? (error.message.split("\n", 1)[0] ?? "") : String(error);
 }
 
-/** Counts and hashes the bytes of a stream. */
 class Meter {
   readonly #hash = createHash("sha256");
   bytes = 0;

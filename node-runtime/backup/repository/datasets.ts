@@ -41,7 +41,6 @@ interface SnapshotRequest {
   readonly now: () => number;
 }
 
-/** Stores the datasets of this node. */
 export class DatasetWriter {
   readonly #source: RepositoryContext;
   readonly #local: DatasetDirectories;

@@ -140,7 +140,6 @@ export async function* toLines(blocks: AsyncIterable<Uint8Array>, digest?: Hash)
 const newline = 0x0a;
 const decoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 
-/** Groups entries into pages of limited size. */
 export async function* toPages(
   entries: AsyncIterable<StateEntry> | Iterable<StateEntry>,
 ): AsyncGenerator<readonly StateEntry[]> {

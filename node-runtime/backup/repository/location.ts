@@ -13,7 +13,6 @@ export const backupStoreOwner: StoreOwner = {
   failureKind: (error) => (error instanceof BackupError ? error.code.replace(/^backup-/, "") : undefined),
 };
 
-/** A repository's object store and cipher. */
 export interface RepositoryContext {
   readonly place: ObjectStore;
   readonly cipher: Cipher;

@@ -145,7 +145,6 @@ async function openKey(store: ObjectStore, settings: RepositorySettings): Promis
   return key;
 }
 
-/** Handles a location that has no key. */
 async function initializeKey(store: ObjectStore, password: string, create: boolean): Promise<string> {
   const newest = await newestRecord(store);
   // Creating a new key next to backups whose key was lost would hide the loss.

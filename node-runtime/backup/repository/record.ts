@@ -189,7 +189,6 @@ export function parseRecordId(id: string): RecordId | undefined {
   return { kind: kind === "full" ? "full" : "delta", toTime, toRevision: Number(revision) };
 }
 
-/** Returns the names of a backup's two objects. */
 export function objectNames(id: string): { readonly content: string; readonly record: string } {
   const folder = id.startsWith("delta-") ? "delta" : "full";
   return { content: `${folder}/${id}.data`, record: `${folder}/${id}.json` };

@@ -177,7 +177,6 @@ export class ObjectStoreRepository implements BackupRepository {
   }
 }
 
-/** Yields the blocks and feeds each of them to the digest. */
 async function* digestedBlocks(changes: DeltaContent["changes"], digest: Hash): AsyncGenerator<Uint8Array> {
   for (const { blocks } of changes) {
     for (const block of blocks) {

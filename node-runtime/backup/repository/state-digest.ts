@@ -21,7 +21,6 @@ export class StateDigest {
   #previous: string | undefined;
   #items = 0;
 
-  /** Number of entries added so far. */
   get items(): number {
     return this.#items;
   }

@@ -105,7 +105,6 @@ export async function requireFreeSpace(directory: string, neededBytes: number, o
   );
 }
 
-/** Returns the directory, or its nearest existing ancestor. */
 export async function nearestExisting(directory: string): Promise<string> {
   let existing = directory;
   while (!(await exists(existing)) && dirname(existing) !== existing) existing = dirname(existing);

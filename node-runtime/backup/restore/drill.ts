@@ -47,7 +47,6 @@ interface DrillOptions {
   readonly now?: () => number;
 }
 
-/** The drill's result and what it restored. */
 export interface DrillReport {
   readonly result: DrillResult;
   /** Null if the drill ended before that step. */

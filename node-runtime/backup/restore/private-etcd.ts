@@ -92,7 +92,6 @@ export async function startPrivateEtcd(options: PrivateEtcdOptions): Promise<Pri
   };
 }
 
-/** Writes an etcd snapshot to a new file. */
 export function writeSnapshot(client: EtcdClient, path: string): Promise<void> {
   return pipeline(snapshotChunks(client), createWriteStream(path, { flags: "wx", mode: 0o600, flush: true }));
 }

@@ -29,7 +29,6 @@ import { discardWork, finishSwitch, planSwitch, switchData, createWorkPaths, typ
 /** More revisions than a cluster creates between a backup and its loss. */
 export const revisionGap = 1_000_000_000;
 
-/** Describes a restore point for messages. */
 export function describePoint({ full, deltas }: RestorePoint): string {
   const changes = deltas.length === 1 ? "1 backup of changes" : `${deltas.length} backups of changes`;
   return deltas.length === 0 ? full.id : `${full.id} and ${changes}`;

@@ -155,7 +155,6 @@ export async function planSwitch(
   return { note: { at, moves, remove: [work.directory] }, replaced: hasOldData ? replaced : null };
 }
 
-/** Removes partially built data. */
 export async function discardWork({ directory, walDirectory }: WorkPaths): Promise<void> {
   await rm(directory, { recursive: true, force: true });
   if (walDirectory !== undefined) await rm(walDirectory, { recursive: true, force: true });

@@ -6,7 +6,6 @@ import { EncodedChanges } from "../repository/lines.ts";
 import type { BackupRecord, BackupRepository, BackupWriter, DeltaContent, ChangeBatch, StateSource } from "../types.ts";
 import { withRetries, type RetryPolicy } from "./failures.ts";
 
-/** The end of the stored backup chain. */
 export interface ChainEnd extends Coverage {
   /** Id of the last backup. */
   readonly backup: string;

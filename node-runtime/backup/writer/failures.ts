@@ -77,7 +77,6 @@ function getErrorCode(error: unknown): string | undefined {
 
 const backoffLimits = { initialDelay: 30_000, maxDelay: 600_000 };
 
-/** Delays the next attempt of scheduled work after a failure. */
 export class ScheduleBackoff {
   #backoff: ReturnType<ExponentialBackoff<unknown>["next"]> | undefined;
   #notBefore = 0;

@@ -24,7 +24,7 @@ interface SchedulerOptions extends Omit<SessionOptions, "repository" | "config" 
   log: Logger;
 }
 
-/** How often duty and schedules are looked at. */
+/** How often the scheduler checks whether this is the backup node and whether work is due. */
 const lookMilliseconds = 1_000;
 
 /** Errors that indicate that the backups at a location were written with a different key, or without one. */

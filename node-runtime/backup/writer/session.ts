@@ -31,7 +31,6 @@ export interface SessionOptions extends DrillSchedulerOptions {
 /** Keeps unresponsive storage from blocking shutdown. */
 const closeTimeoutMilliseconds = 5_000;
 
-/** A full backup in progress. */
 export interface RunningBackup {
   readonly since: Date;
   readonly entries: number;
@@ -218,7 +217,6 @@ export class BackupSession {
     return record;
   }
 
-  /** Starts or stops the delta recorder as needed. */
   #reconcileRecorder(): void {
     const wanted = this.#options.config().backup.delta.enabled && !this.#needsFull && !this.#stopped();
     if (wanted === (this.#recorder !== undefined) || (this.#needsFull && this.#recorder !== undefined)) return;

@@ -108,7 +108,6 @@ function requireAddress(address: string): void {
   throw new CommandError(`--nodes ${address}: is no host:port or URL, for example 10.0.0.1:8080`, exitCode.usage);
 }
 
-/** Converts an observation to its JSON form. */
 export function toMonitorDocument(snapshot: Observation): Record<string, unknown> {
   const { facts, loads, findings, pending, backups } = snapshot;
   const lags = computeLags(snapshot);
@@ -166,7 +165,6 @@ export function toMonitorDocument(snapshot: Observation): Record<string, unknown
 const fileName = "monitor.jsonl";
 /** Size at which the file is rotated. */
 const maximumBytes = 10 * 1024 * 1024;
-/** Number of rotated files to keep. */
 const retainedFiles = 10;
 
 /** Writes observations as JSON lines, with size-based rotation. */

@@ -84,7 +84,6 @@ export function width(text: string): number {
   return stripVTControlCharacters(text).length;
 }
 
-/** Wraps a sentence to the width and indents each line. */
 export function wrap(sentence: string, columns: number, indent: number): string[] {
   const lines: string[] = [];
   let line = "";

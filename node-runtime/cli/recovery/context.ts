@@ -15,7 +15,7 @@ export interface CommonOptions {
   yes?: boolean;
 }
 
-/** Runs work with the node that the config files describe. @throws ConfigError */
+/** @throws ConfigError */
 export async function withLocalNode<Value>(
   { config: files }: CommonOptions,
   output: Output,

@@ -123,7 +123,6 @@ async function resolveSplitBrain(
   printResult(output, { ...document, changed: true, moved_to: movedTo ?? null, state }, text);
 }
 
-/** Options for recovering a cluster from its last surviving member. */
 export interface ForceSingleOptions extends CommonOptions {
   force: boolean;
   /** The cluster name, which the operator must type to confirm --force. */

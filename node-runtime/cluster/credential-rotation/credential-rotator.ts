@@ -80,7 +80,6 @@ interface CredentialRotatorOptions {
   nodeId: string;
   keys: NodeCredentials;
   nodes: () => readonly NodeEntry[];
-  /** Called after each step. */
   onStep: () => Promise<void>;
   /**
    * Requests permission to restart the local etcd.

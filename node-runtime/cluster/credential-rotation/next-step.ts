@@ -22,7 +22,6 @@ type RotationStep =
   /** Other nodes must advance first. */
   | { readonly kind: "wait"; readonly for: readonly string[] };
 
-/** Returns the node's next step from its current credentials towards the desired ones. */
 export function computeNextStep(
   own: CredentialSet,
   wanted: CredentialSet,

@@ -22,7 +22,6 @@ export async function readStoredCredential<Schema extends z.ZodType>(
 
 export interface SharedSecretOptions {
   name: string;
-  /** Path of the file that stores it. */
   path: string;
   /** The configured secret, if any. */
   secret: string | undefined;

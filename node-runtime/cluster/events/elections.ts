@@ -16,7 +16,6 @@ interface LeaderState {
   readonly lostAt: number | null;
 }
 
-/** An election whose outcome this node observed. */
 export interface ObservedElection {
   readonly term: number;
   readonly leaderId: string;

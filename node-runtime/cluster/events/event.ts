@@ -152,7 +152,6 @@ export const eventTypes = [
   "fault-tolerance-switched",
 ] as const satisfies readonly EventType[];
 
-/** An event with its sequence number in the log. */
 export interface NumberedEvent {
   readonly sequence: number;
   readonly event: ClusterEvent;

@@ -115,7 +115,6 @@ export class RosterReconciler {
     });
   }
 
-  /** Triggers a check soon. */
   wake(): void {
     this.#loop.wake();
   }

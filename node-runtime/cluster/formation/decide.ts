@@ -19,7 +19,6 @@ import {
 /** A node's formation state. `founding`: it has recorded its intent to bootstrap but has not started etcd. */
 export type FormationState = "fresh" | "founding" | "member" | "removed" | "unknown";
 
-/** The status that a peer reports. */
 export interface PeerReport {
   nodeId: string;
   cluster: string;
@@ -38,7 +37,6 @@ export type PeerOutcome =
   | { kind: "unreachable"; detail: string }
   | { kind: "refused"; code: string; detail: string };
 
-/** The result of querying one configured peer. */
 export interface PeerResponse {
   id: string;
   apiUrl: string;
@@ -194,7 +192,6 @@ function findRunningPeers(view: FormationView, responses: readonly PeerResponse[
   );
 }
 
-/** Returns the reasons why a peer's response blocks progress, if any. */
 function getWaitReasons(
   view: FormationView,
   { id, outcome }: PeerResponse,

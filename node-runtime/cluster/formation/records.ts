@@ -11,7 +11,6 @@ import { fileError } from "../../etcd/errors.ts";
 import { type EtcdStart, logDirectory } from "../../etcd/plan.ts";
 import { ForeignDataError } from "../data-ownership.ts";
 
-/** Identifies the owner of a record. */
 export interface RecordIdentity {
   cluster: string;
   nodeId: string;

@@ -19,7 +19,6 @@ import {
 } from "./formation.ts";
 import { formationProtocol, getFormationView } from "./view.ts";
 
-/** The membership operations that a join needs. */
 export interface MembershipPort {
   /**
    * Returns the member list that a quorum agrees on.

@@ -12,7 +12,6 @@ export interface ConfiguredMember {
   peerUrl: string;
 }
 
-/** The settings that a node uses to find its cluster. */
 export interface FormationView {
   nodeId: string;
   cluster: string;

@@ -125,7 +125,6 @@ export class MemberDirectory {
     }
   }
 
-  /** Updates the cache from the list in another response. */
   update(response: MemberListResponse): MemberList {
     this.#current = membersOf(response, this.#options.nodeAt);
     return this.#current;

@@ -112,7 +112,6 @@ interface LearnerPromoterOptions {
   removal: MemberRemover;
   isCoordinator: () => boolean;
   logger: Pick<Logger, "info" | "warn">;
-  /** Called after each change. */
   onChange: () => void;
   /** Interval between checks. Default 5 s without a learner, 500 ms with one. */
   intervalMilliseconds?: { idle: number; learning: number };
@@ -133,7 +132,6 @@ export class LearnerPromoter {
     });
   }
 
-  /** Triggers a check now. */
   wake(): void {
     this.#loop.wake();
   }

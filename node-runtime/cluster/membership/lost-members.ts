@@ -48,10 +48,7 @@ export class LostMembers {
     this.#options = options;
   }
 
-  /**
-   * Removes the member of a node that has lost its data.
-   * @throws ApiProblem `not-leader`, `node-id-taken`, `quorum-would-be-lost`, `no-quorum`; nothing has changed in that case
-   */
+  /** @throws ApiProblem `not-leader`, `node-id-taken`, `quorum-would-be-lost`, `no-quorum`; nothing has then changed */
   async remove(nodeId: string, member: Member): Promise<MemberList> {
     const { isLeader, rollCaller, client, directory, logger, onChange } = this.#options;
     if (!isLeader()) throw new ApiProblem("not-leader", "only the leader replaces a member that has lost its data");

@@ -5,10 +5,7 @@ import type { EtcdAdmin } from "./etcd-admin.ts";
 import { getMemberName, type Member } from "./members.ts";
 
 interface MemberClientsOptions {
-  /**
-   * Opens a client for one member.
-   * @see createClientFactory
-   */
+  /** @see createClientOpener */
   open: (clientUrls: readonly string[]) => EtcdAdmin;
   /** Default one minute. */
   idleMilliseconds?: number;
@@ -44,7 +41,6 @@ export class MemberClients {
     this.#options = options;
   }
 
-  /** Number of open clients. */
   get size(): number {
     return this.#cache.size;
   }

@@ -66,7 +66,6 @@ function compareByNodeId(left: Member, right: Member): number {
   return left.nodeId < right.nodeId ? -1 : left.nodeId > right.nodeId ? 1 : 0;
 }
 
-/** Maps rejection reasons to API problem codes. */
 const problemCodes = {
   "unknown-member": "not-a-member",
   "last-member": "quorum-would-be-lost",

@@ -42,7 +42,6 @@ interface RemovalResult {
   readonly warnings: readonly string[];
 }
 
-/** Removes members from the cluster, for remove-node and leave. */
 export class MemberRemover {
   readonly #options: MemberRemoverOptions;
 
@@ -167,7 +166,6 @@ interface MembershipOptions {
   leadership: LeadershipTransferer;
   removal: MemberRemover;
   admissions: Admissions;
-  /** Called after each change. */
   onChange: () => void;
 }
 

@@ -28,7 +28,6 @@ export type QuorumVerdict =
       readonly detail: string;
     };
 
-/** Returns the number of voters that form a majority. */
 export function quorumSize(voters: number): number {
   return Math.floor(voters / 2) + 1;
 }
@@ -68,7 +67,6 @@ export function computeQuorum(voters: readonly Voter[]): Quorum {
   return { voters: voters.length, healthy, needed, ok: healthy >= needed, spare: Math.max(0, healthy - needed) };
 }
 
-/** Returns the voters as they would be after a change. */
 export function votersAfter(voters: readonly Voter[], change: MembershipChange): readonly Voter[] {
   return change.kind === "remove"
     ? voters.filter(({ id }) => id !== change.id)

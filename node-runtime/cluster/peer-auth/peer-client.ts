@@ -162,7 +162,6 @@ export async function openPeerClient(
   return client;
 }
 
-/** Creates the circuit breakers for calls to other nodes' APIs. */
 export function createApiCircuitBreakers(live: LiveConfig): PeerCircuitBreakers {
   return new PeerCircuitBreakers({
     isFailure: (error) => error instanceof PeerUnreachableError,

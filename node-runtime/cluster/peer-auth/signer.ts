@@ -71,7 +71,6 @@ export interface RequestParts {
   bodyDigest: string;
 }
 
-/** The sender of a verified request. */
 export interface VerifiedPeer {
   nodeId: string;
   /** The response echoes this id. */
@@ -88,7 +87,6 @@ interface VerifiedResponse {
 
 interface SignerOptions {
   nodeId: string;
-  /** Name of the cluster. */
   cluster: string;
   /** The join token. */
   token: string;

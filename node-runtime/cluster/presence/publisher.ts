@@ -10,7 +10,6 @@ import type { PresenceRecord } from "./records.ts";
 interface PresencePublisherOptions {
   store: Pick<Store, "grantLease" | "keepAliveLease" | "revokeLease" | "txn">;
   nodeId: string;
-  /** Returns the current record. */
   getPresence: () => PresenceRecord;
   log: Pick<Logger, "warn" | "info">;
   /** How long other nodes consider this one up after its last heartbeat. Default 10 s. */

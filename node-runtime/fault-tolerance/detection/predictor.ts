@@ -26,7 +26,6 @@ interface Alarm {
 const baselineWeight = 1 / 180;
 const unusualWeight = 1 / 1_800;
 
-/** The state of one signal: its points, baseline, current breach and alarm. */
 class SignalTrack {
   readonly signal: SignalName;
   #points: Point[] = [];
@@ -84,7 +83,6 @@ class SignalTrack {
     return undefined;
   }
 
-  /** Returns the input for the detectors. */
   series(): Series {
     return { signal: this.signal, points: this.#points, limit: this.limit, window: this.#window };
   }

@@ -38,10 +38,9 @@ interface PhiOptions {
   expectedMilliseconds: number;
 }
 
-/** Intervals that are remembered. */
 const remembered = 100;
 
-/** Spread that is assumed at least, as a share of the mean: a very regular node isn't suspected for one late beat. */
+/** The minimum spread as a fraction of the mean, so that one late heartbeat does not make a regular node suspect. */
 const leastSpread = 0.2;
 
 /** Beyond this, the probability is too small for a double. */
@@ -116,7 +115,6 @@ interface Peer {
   marks: Set<string>;
 }
 
-/** Extracts heartbeats from the latest member poll and the load gossip. */
 export function* getHeartbeats(
   poll: Pick<MemberStatusPoll, "reports" | "at"> | undefined,
   load: ReadonlyMap<string, { readonly at: number }>,

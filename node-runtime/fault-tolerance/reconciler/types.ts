@@ -41,7 +41,6 @@ export type ComponentState =
   | { readonly state: "rests" }
   | { readonly state: "silent"; readonly milliseconds: number };
 
-/** A snapshot of the node's state. */
 export interface HealthFacts {
   readonly at: number;
   /** Why the store rejects writes; null if it accepts them, undefined until it is open. */
@@ -78,7 +77,6 @@ interface ActionKind {
   readonly costs: "member" | "nothing";
 }
 
-/** The built-in actions. */
 export const actionKinds = {
   "restart-etcd": { target: "etcd", strategy: "service_restart", disruptive: true, costs: "member" },
   "restart-p2p": { target: "p2p", strategy: "service_restart", disruptive: false, costs: "nothing" },
@@ -93,7 +91,6 @@ export const actionKinds = {
 export type BuiltInAction = keyof typeof actionKinds;
 export type ActionName = BuiltInAction | `restart-${string}`;
 
-/** Returns the action that restarts a workload engine. */
 export function restartAction(engine: string): ActionName {
   return `restart-${engine.replaceAll("_", "-")}`;
 }

@@ -73,7 +73,6 @@ export class Keyring {
     return this.#entries.size === 0;
   }
 
-  /** Returns the digest under which a credential is indexed. */
   digest(credential: string): Buffer {
     return this.#keyed(sha256(credential));
   }

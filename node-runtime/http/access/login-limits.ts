@@ -44,7 +44,6 @@ function createAccountBuckets(nodes: number): AccountBuckets {
 
 interface Attempt {
   username: string;
-  /** The client's address. */
   address: string;
   isUser: boolean;
   /** Whether the user has logged in from this address before. Called only if needed. */

@@ -37,7 +37,6 @@ class PasswordThread {
   #idle: NodeJS.Timeout | undefined;
   #lastId = 0;
 
-  /** The number of checks in progress. */
   get pending(): number {
     return this.#waiting.size;
   }
@@ -86,14 +85,12 @@ class PasswordThread {
 interface LoginAttempt {
   username: string;
   password: string;
-  /** The client's address. */
   address: string;
 }
 
 interface LoginDeps {
   security: () => NodeConfig["security"];
   store: Pick<Store, "get" | "txn">;
-  /** Returns the number of nodes in the cluster. */
   nodes: () => number;
   now: () => number;
 }

@@ -32,7 +32,6 @@ export function onTerminate({ raw }: Pick<FastifyReply, "raw">, listener: (probl
   raw.once(terminateEvent, listener);
 }
 
-/** Notifies a route that it must end its open request. */
 export function terminateRequest({ raw }: Pick<FastifyReply, "raw">, problem: ApiProblem): void {
   raw.emit(terminateEvent, problem);
 }

@@ -133,7 +133,6 @@ export class Quotas {
     }
   }
 
-  /** Returns when today's quotas reset. */
   resetsAt(): Date {
     return new Date((Math.floor(this.#now() / dayMilliseconds) + 1) * dayMilliseconds);
   }
@@ -198,7 +197,6 @@ function mayBeAvailable({ used, credit }: LocalCounter, { limit }: Quota, amount
   return used + amount - credit <= limit;
 }
 
-/** Returns the error for a request whose API key has exhausted its quota. */
 export function quotaExceeded({ key, kind, limit }: Quota, resetsAt: Date, now: number): ApiProblem {
   const seconds = Math.ceil((resetsAt.getTime() - now) / 1000);
   return new ApiProblem(

@@ -207,7 +207,6 @@ function getTargetKey(source: TargetSource, { addresses, peerId, nodeId }: DialT
   return JSON.stringify([source, nodeId, peerId, ...addresses]);
 }
 
-/** Returns the peer ID at the end of an address, if any. */
 export function parsePeerId(address: string): string | null {
   return /\/p2p\/([^/]+)$/.exec(address)?.[1] ?? null;
 }

@@ -12,7 +12,6 @@ export function loadTopic(cluster: string): string {
   return `quorumkit/${cluster}/load/1`;
 }
 
-/** A libp2p host with the gossip service. */
 export type GossipHost = Libp2p<{ gossip: GossipSub }>;
 
 interface GossipOptions {

@@ -29,7 +29,6 @@ interface HelloParties {
   to: string;
 }
 
-/** Creates the key that signs proofs. */
 export function createHelloKey(joinToken: string): KeyObject {
   return createSecretKey(Buffer.from(joinToken, "utf8"));
 }

@@ -24,7 +24,6 @@ class StreamStalledError extends Error {
   }
 }
 
-/** Waits for one of several events of a stream. */
 function nextEvent(stream: Stream, names: readonly ("drain" | "message" | "end" | "close")[], limit: number) {
   const { promise, resolve, reject } = Promise.withResolvers<undefined>();
   const onEvent = (): void => {

@@ -52,7 +52,6 @@ export class Trust {
     return this.#members === undefined && this.#proven.has(peerId);
   }
 
-  /** Records that the peer has proven the join token. */
   markProven(peerId: string, nodeId: string): void {
     this.#proven.set(peerId, nodeId);
     this.#settle();

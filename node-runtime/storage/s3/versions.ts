@@ -6,7 +6,6 @@ import type { ObjectVersion, ObjectStore, StoredObject, StoreOwner } from "../ob
 
 const archiveClasses: ReadonlySet<string | undefined> = new Set(["GLACIER", "DEEP_ARCHIVE"]);
 
-/** A listed object or version. */
 export function storedObject(
   name: string,
   listed: { Size?: number | undefined; ETag?: string | undefined; StorageClass?: string | undefined },

@@ -59,7 +59,6 @@ async function getFileSize(path: string): Promise<number> {
   );
 }
 
-/** The single-host store; see `openEmbeddedStore`. */
 class EmbeddedStore implements Store {
   readonly limits = storeLimits;
   readonly #components: EmbeddedStoreComponents;
@@ -94,7 +93,6 @@ class EmbeddedStore implements Store {
     return this.#state.canShrink;
   }
 
-  /** Changes the database size limit. */
   setSizeLimit(bytes: number): void {
     this.#components.limit.bytes = bytes;
     this.#updateFullState();

@@ -42,7 +42,6 @@ function evaluateCompare(compare: Compare, entry: Entry | null): boolean {
   }
 }
 
-/** Returns whether all comparisons are true for the entries that `get` returns. */
 function evaluateCompares(compares: readonly Compare[], get: (key: string) => Entry | null): boolean {
   return compares.every((compare) => evaluateCompare(compare, get(compare.key)));
 }

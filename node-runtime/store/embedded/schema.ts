@@ -48,7 +48,6 @@ const busyMilliseconds = 5000;
 const sqliteCorrupt = 11;
 const sqliteNotADatabase = 26;
 
-/** Returns whether SQLite reported a corrupted file. */
 export function isCorruption(error: unknown): boolean {
   if (!(error instanceof Error) || !("errcode" in error) || typeof error.errcode !== "number") return false;
   const primaryCode = error.errcode & 0xff;

@@ -4,8 +4,6 @@ import { workerUrl } from "../../common/worker-url.ts";
 import { StoreCorruptError, StoreFormatError, StoreUnavailableError, type WriteOutcome } from "../errors.ts";
 import type { LeaseId, TxnRequest, TxnResult } from "../store.ts";
 
-// Messages between the store (main thread) and the write thread.
-
 /** One request within a group commit. */
 export type WriteRequest =
   | { readonly kind: "txn"; readonly request: TxnRequest }
@@ -116,7 +114,6 @@ interface WriteThreadEvents {
   died(reason: string): void;
 }
 
-/** The main thread's handle to the write thread. */
 export interface WriteThreadHandle {
   send(message: ToWorker): void;
   /** Waits for the thread to finish its pending work, close the file and exit. */

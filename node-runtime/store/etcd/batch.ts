@@ -185,7 +185,6 @@ class KeyCounts {
   }
 }
 
-/** The combined footprints of many transactions. */
 export class FootprintIndex {
   readonly #reads = new KeyCounts();
   readonly #writes = new KeyCounts();

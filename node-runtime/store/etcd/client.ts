@@ -49,7 +49,6 @@ const noLeaderRequired = false;
 
 export class EtcdClient {
   readonly #options: EtcdClientOptions;
-  /** The open streams. */
   readonly #streams = new Set<{ cancel(): void }>();
   /** By endpoint. Created on the first call and recreated after a connection ends. */
   readonly #connections = new Map<string, Connection>();
@@ -66,7 +65,6 @@ export class EtcdClient {
     this.#tls = options.tls;
   }
 
-  /** The current endpoint. */
   get endpoint(): string {
     return this.#endpoints[this.#current] ?? "";
   }

@@ -29,7 +29,6 @@ const resendMilliseconds = 20;
 /** Batches in flight during a leader change are aborted after this delay, because their responses were most likely lost. */
 const leaderChangeGraceMilliseconds = 300;
 
-/** A queued or in-flight client transaction. */
 interface PendingTxn {
   readonly request: TxnRequest;
   readonly bytes: number;

@@ -20,7 +20,6 @@ import type {
   ResponseOp,
 } from "./generated/messages.ts";
 
-/** Keys of a range or watch. */
 export interface KeyBytes {
   key: Buffer;
   range_end: Buffer;

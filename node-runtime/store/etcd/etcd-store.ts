@@ -62,7 +62,6 @@ interface EtcdStoreComponents {
   readonly requestTimeoutMilliseconds: number;
 }
 
-/** The multi-host store; see `openEtcdStore`. */
 export class EtcdStore implements Store {
   readonly limits = storeLimits;
   readonly #components: EtcdStoreComponents;

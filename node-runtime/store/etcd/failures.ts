@@ -75,7 +75,6 @@ export function toReadError(error: unknown): StoreError {
   return createUnavailableError(known.message, "not-applied", known.cause);
 }
 
-/** Returns a short failure code for the status. */
 export function getFailureCode(error: StoreError): string {
   const { cause } = error;
   if (cause instanceof EtcdCallError && cause.code === status.DATA_LOSS) return "corrupt_alarm";

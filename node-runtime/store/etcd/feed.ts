@@ -134,7 +134,6 @@ export class ChangeFeed {
     this.#listener = listener;
   }
 
-  /** Resolves when the feed has reached the revision. */
   async waitForRevision(revision: number): Promise<void> {
     if (revision <= this.#tail) return;
     if (this.#closed) throw new StoreClosedError();

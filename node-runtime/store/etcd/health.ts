@@ -90,7 +90,6 @@ interface StoreHealthOptions {
   readonly onHealthChange?: ((healthy: boolean, error: StoreFailure | null) => void) | undefined;
 }
 
-/** Tracks whether writes are accepted, and the last error. */
 export class StoreHealth {
   readonly latency = new LatencyRecorder();
   /** The latest revision acknowledged to a writer. */

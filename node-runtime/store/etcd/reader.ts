@@ -30,7 +30,6 @@ interface ReadBarrierOptions {
   readonly client: EtcdClient;
   readonly leadership: Leadership;
   readonly requestTimeoutMilliseconds: number;
-  /** Waits until a revision can be read. */
   readonly waitForRevision: (revision: number) => Promise<void>;
   readonly failed: (error: unknown) => void;
 }

@@ -6,7 +6,6 @@ import type { WatchRequest, WatchResponse } from "./generated/messages.ts";
 import { type RevisionEvents, RevisionJoiner } from "./revisions.ts";
 
 interface WatchCallEvents {
-  /** etcd has created the watch. */
   created?(): void;
   revisions(revisions: readonly RevisionEvents[]): void;
   /** Everything up to this revision has been delivered. */

@@ -132,7 +132,6 @@ export class WatchHub {
   /** Every revision up to this one has been delivered to the synced watches. */
   #tail: number;
   readonly #synced = new Set<Watcher>();
-  /** All watches being iterated. */
   readonly #iterated = new Set<Watcher>();
   readonly #progress: NodeJS.Timeout;
   #closed = false;

@@ -34,7 +34,6 @@ function globToRegExp(glob: string): RegExp {
   return new RegExp(`^${source}$`, "is");
 }
 
-/** Returns the served build of each model that a key may see. */
 export function visibleModels(fleet: Pick<Fleet, "models" | "served">, mayUse: ModelFilter): ModelCopy[] {
   return fleet
     .models()
@@ -88,7 +87,6 @@ export function requireTextSize(body: Buffer, value: unknown, { maxPromptBytes }
   );
 }
 
-/** Returns the total size of all text in a request. */
 export function textBytes(value: unknown): number {
   let bytes = 0;
   const rest: unknown[] = [value];

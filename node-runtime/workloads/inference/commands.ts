@@ -62,7 +62,6 @@ export type ListedBackend = z.infer<typeof backend>;
 
 export type ListedModel = z.infer<typeof modelsResponse>["models"][number];
 
-/** Client for a running node's inference API. */
 class InferenceClient {
   readonly #config: NodeConfig;
 

@@ -57,7 +57,6 @@ function checkQueue(queued: number, limit: number): HealthCheck {
   return { name: "inference_queue", status: "degraded", reason, details };
 }
 
-/** Reports this node's current inference activity. */
 export function describeInference({
   fleet,
   scheduler,

@@ -57,7 +57,6 @@ export class RequestStats {
     this.#requests.add(this.#now());
   }
 
-  /** Counts output tokens. */
   recordTokens(count: number): void {
     this.#tokens.add(this.#now(), count);
   }

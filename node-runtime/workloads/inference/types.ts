@@ -3,7 +3,6 @@
 /** `<node id>/<name>` of a backend. */
 export type BackendId = string;
 
-/** A copy of a model on a backend. */
 export interface ModelCopy {
   /** Includes the tag: `llama3.2:latest`. */
   name: string;

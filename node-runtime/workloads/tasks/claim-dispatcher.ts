@@ -71,7 +71,6 @@ export class ClaimDispatcher {
     this.#deps = deps;
   }
 
-  /** Number of waiting requests. */
   get waiting(): number {
     return this.#waiters.all.size;
   }

@@ -93,7 +93,6 @@ export class Committer {
     return this.ledger.counts[status] + this.#waitingCounts[status];
   }
 
-  /** Reads the node's ledger. */
   async open(): Promise<void> {
     this.#cached = await this.#readLedger();
   }
@@ -285,7 +284,6 @@ function batchTransaction(
   };
 }
 
-/** Returns the keys whose guards failed. */
 function failedGuards(guards: readonly Guard[], entries: ReadonlyMap<string, Entry>): Set<string> {
   return new Set(
     guards

@@ -81,7 +81,6 @@ export function parseDueKeyTime(kind: DueKind, key: string): number {
   return Number(key.slice(start, start + timeDigits));
 }
 
-/** Returns the task id in a key of any index. */
 export function getTaskIdFromKey(key: string): string {
   return key.slice(-identifierLength);
 }

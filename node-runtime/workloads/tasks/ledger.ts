@@ -77,7 +77,6 @@ export function sumLedgers(ledgers: Iterable<Ledger>): Ledger {
   return { counts, totals, log };
 }
 
-/** Returns the number of records that a log retains. */
 export function keptRecords(log: LogPosition): number {
   return log.written - log.firstKept;
 }

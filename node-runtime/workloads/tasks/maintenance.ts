@@ -14,7 +14,6 @@ import { taskProblem } from "./problems.ts";
 export interface MaintenanceState {
   readonly since: number;
   readonly actor: string;
-  /** A human-readable explanation. */
   readonly reason: string | null;
 }
 
@@ -75,7 +74,6 @@ export class MaintenanceMode {
   }
 }
 
-/** Creates the error for a submission or claim during maintenance. */
 export function maintenanceProblem(subject: string, state: MaintenanceState | null, retryAfter: number): ApiProblem {
   const since = state === null ? "" : ` since ${new Date(state.since).toISOString()}`;
   const reasonSuffix = state?.reason === null || state === null ? "" : ` (${state.reason})`;

@@ -198,7 +198,6 @@ interface TrimPoint {
   readonly trimmedThrough: number;
 }
 
-/** Returns the number of records above the limit. */
 export function excessRecords({ log }: Ledger, maximum: number): number {
   return keptRecords(log) - maximum;
 }

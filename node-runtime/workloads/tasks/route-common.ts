@@ -21,9 +21,7 @@ export interface TaskRouteDeps {
   operations: OperationsLog;
   settings: () => TaskSettings;
   now: () => number;
-  /** The health checks of the workload. */
   health: () => Promise<HealthCheck[]>;
-  /** The workload's activity report. */
   activity: () => Promise<Record<string, unknown>>;
 }
 
@@ -46,7 +44,6 @@ export const taskParams = z.object({
   id: z.string().regex(new RegExp(identifierPattern), "must be the id of a task, a UUID of version 7"),
 });
 
-/** Pagination parameters of list routes. */
 export const pageQuery = z.strictObject({
   limit: z.coerce.number().int().min(1).max(1_000).default(100),
   cursor: z.string().max(512).describe("`next_cursor` of the page before").optional(),

@@ -147,7 +147,6 @@ export class Sweeper {
     return this.#nextDue();
   }
 
-  /** Returns the number of finished tasks above the limit. */
   #countExcessTasks({ counts }: Ledger): number {
     return counts.completed + counts.failed + counts.cancelled - this.#deps.settings().retention.maxFinishedTasks;
   }

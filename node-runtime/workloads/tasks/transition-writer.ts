@@ -12,7 +12,6 @@ type WriteOutcome =
 interface WriteOptions {
   /** The actor for the operations log. */
   readonly actor: string;
-  /** Additional guards. */
   readonly guards?: readonly Guard[];
 }
 

@@ -1,11 +1,12 @@
 /**
- * The state machine of a task, pure: what each action makes of it, or the problem why it can't.
+ * The state machine of a task. Each action returns the new state, or throws a problem that explains why it is not allowed.
+ * Pure.
  *
- *     submit -> pending -> running -> completed
- *                  ^  ^       |  \-> failed
- *                  |  +-release, expire
- *              scheduled <- fail       cancel: from pending, running, scheduled
- *                                      retry: from failed, cancelled, scheduled to pending
+ * - submit -> pending -> running -> completed or failed
+ * - release, expire: running -> pending
+ * - fail: running -> scheduled -> pending, if the task is retried
+ * - cancel: from pending, running or scheduled
+ * - retry: from failed, cancelled or scheduled to pending
  */
 import { jsonNull, type JsonText } from "../../common/json-text.ts";
 import { ApiProblem } from "../../http/problem.ts";
@@ -189,7 +190,6 @@ export function cancel(state: TaskState, reason: string | undefined, now: number
   return { action: "cancel", after, ...(reason === undefined ? {} : { reason }) };
 }
 
-/** Returns the backoff after the given number of attempts. */
 function retryDelay(attempts: number, retrying: RetrySettings): number {
   return Math.min(retrying.maxDelay, Math.round(retrying.delay * retrying.backoff ** Math.max(0, attempts - 1)));
 }

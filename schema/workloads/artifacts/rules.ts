@@ -3,7 +3,6 @@ import type { ClusterSpec } from "../../cluster-spec.ts";
 import type { Rule } from "../../rules/rule.ts";
 import type { SharedConfig } from "../../sections.ts";
 
-/** Rules for cluster specs and node configs. */
 export const rules: readonly Rule<SharedConfig>[] = [
   {
     id: "artifact-bucket-is-named",
@@ -77,7 +76,6 @@ export const rules: readonly Rule<SharedConfig>[] = [
   },
 ];
 
-/** Rules for cluster specs only. */
 export const clusterRules: readonly Rule<ClusterSpec>[] = [
   {
     id: "artifact-copies-within-members",

@@ -4,7 +4,6 @@ import type { MetricDefinition } from "../../metrics/definition.ts";
 /** Buckets for response latency. Loading a large model takes minutes. */
 const responseSeconds = [0.01, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30, 60, 120, 300, 600] as const;
 
-/** Buckets for the time per token. */
 const tokenSeconds = [0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5] as const;
 
 /** Buckets for the latency that the gateway itself adds. */

@@ -4,7 +4,6 @@ import { parseDuration } from "../../kit/duration.ts";
 import type { Rule, Violation } from "../../rules/rule.ts";
 import type { SharedConfig } from "../../sections.ts";
 
-/** Rules for cluster specs and node configs. */
 export const rules: readonly Rule<SharedConfig>[] = [
   {
     id: "managed-model-server-is-local",
@@ -79,7 +78,6 @@ function localBackendViolation(index: number, port: number): Violation {
   };
 }
 
-/** Rules for cluster specs only. */
 export const clusterRules: readonly Rule<ClusterSpec>[] = [
   {
     id: "model-servers-are-for-inference",

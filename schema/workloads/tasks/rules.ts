@@ -4,7 +4,6 @@ import { parseSize } from "../../kit/size.ts";
 import type { Rule } from "../../rules/rule.ts";
 import type { SharedConfig } from "../../sections.ts";
 
-/** Rules for cluster specs and node configs. */
 export const rules: readonly Rule<SharedConfig>[] = [
   {
     id: "task-priorities-in-order",

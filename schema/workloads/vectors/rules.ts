@@ -4,7 +4,6 @@ import { parseSize } from "../../kit/size.ts";
 import type { Rule } from "../../rules/rule.ts";
 import type { SharedConfig } from "../../sections.ts";
 
-/** Rules for cluster specs and node configs. */
 export const rules: readonly Rule<SharedConfig>[] = [
   {
     id: "vector-caches-fit",
@@ -80,7 +79,6 @@ export const rules: readonly Rule<SharedConfig>[] = [
   },
 ];
 
-/** Rules for cluster specs only. */
 export const clusterRules: readonly Rule<ClusterSpec>[] = [
   {
     id: "vector-copies-within-members",

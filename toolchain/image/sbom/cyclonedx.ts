@@ -23,7 +23,6 @@ interface Dependency {
   dependsOn: string[];
 }
 
-/** Components and their dependency graph. */
 export interface Inventory {
   components: Component[];
   dependencies: Dependency[];

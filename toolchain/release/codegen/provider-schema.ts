@@ -186,7 +186,6 @@ function sortByKey<Value>(values: Readonly<Record<string, Value>>): Record<strin
   return Object.fromEntries(Object.entries(values).sort(([a], [b]) => (a < b ? -1 : 1)));
 }
 
-/** Returns the schema as JSON. */
 export function generateProviderSchema(): string {
   const reader = new SchemaReader(
     globSync(["resources/host/*.ts", "plan/service.ts"], { cwd: components }).map((file) => join(components, file)),

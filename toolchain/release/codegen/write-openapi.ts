@@ -7,7 +7,6 @@ import pino from "pino";
 import { assemble } from "@quorumkit/node-runtime/internal/node/assemble.ts";
 import { buildApp } from "@quorumkit/node-runtime/internal/api/app.ts";
 
-/** The systems whose workload declares an OpenAPI document. */
 export const describedSystems: readonly SystemName[] = systemNames.filter(
   (system) => getWorkload(system).routes?.openApiFile !== undefined,
 );

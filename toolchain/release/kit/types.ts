@@ -51,7 +51,6 @@ function markReachable(file: string, used: Set<string>): void {
   for (const target of listRelativeImports(file, readFileSync(file, "utf8"))) markReachable(target, used);
 }
 
-/** Lists the declaration files that a file imports by relative path. */
 function listRelativeImports(file: string, text: string): string[] {
   const names = [...text.matchAll(imports)].map(([, , , name = ""]) => name).filter((name) => name.startsWith("."));
   return names.map((name) => {

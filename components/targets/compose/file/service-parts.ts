@@ -4,7 +4,6 @@ import type { PlannedService } from "../../../plan/service.ts";
 import { confinement, dockerSettings } from "../../../resources/containers.ts";
 import type { YamlValue } from "./output-files.ts";
 
-/** Name of the network in the file. */
 export const network = "cluster";
 
 /** Far more processes and threads than any service needs, and far fewer than would harm the host. */

@@ -78,7 +78,6 @@ function dashboardKey({ name }: ServiceFile): string {
 /** Prometheus's volume size, and the share for series. The rest is for the WAL and compaction. */
 const prometheusVolume = { size: "10Gi", series: "8GB" };
 
-/** Plans the bundled services that the spec enables. */
 export function planBundled(layout: Layout): PlannedObject[] {
   if (layout.monitoring !== "bundled") return [];
   const spec = getMonitoredSpec(layout);

@@ -12,7 +12,6 @@ import { getMonitoredSpec } from "./bundled.ts";
 import { publicPorts } from "./public-service.ts";
 import { regionFlows, witnessClientFlows } from "./region-flows.ts";
 
-/** One side of a flow. */
 export type FlowPeer =
   /** The cluster's pods with these components, or all its pods if the list is empty. */
   | { pods: readonly PodComponent[] }
@@ -31,7 +30,6 @@ interface FlowPort {
   protocol?: "TCP" | "UDP";
 }
 
-/** An allowed network flow. */
 export interface Flow {
   /** Used in the names of its policies. */
   name: string;

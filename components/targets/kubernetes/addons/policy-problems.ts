@@ -126,7 +126,6 @@ function isInCidr(cidr: string, address: string): boolean {
   return blocks.check(address, name);
 }
 
-/** A connection that the cluster depends on. */
 interface RequiredConnection extends Connection {
   /** Describes what breaks without it, for the error message. */
   need: string;

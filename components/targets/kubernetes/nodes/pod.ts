@@ -17,7 +17,6 @@ type Toleration = ClusterSpec["target"]["kubernetes"]["scheduling"]["tolerations
 /** Label on both members and gateways, because Service selectors cannot match one of several values. */
 const nodeLabel = { "quorumkit.io/node": "true" } as const;
 
-/** Selects all of a cluster's members and gateways. */
 export function nodeSelector(spec: Pick<ClusterSpec, "name">): Record<string, string> {
   return { ...selectorLabels(spec), ...nodeLabel };
 }

@@ -115,7 +115,6 @@ function mountProblems({ target }: ClusterSpec): Problem[] {
   });
 }
 
-/** Whether one directory equals or contains the other. */
 function overlaps(a: string, b: string): boolean {
   return isWithin(a, b) || isWithin(b, a);
 }

@@ -8,7 +8,6 @@ import { containerSecurity, toQuantity, toSeconds, escapeExpansion } from "../co
 
 const startupPeriodSeconds = 5;
 
-/** What the sidecar adds to a pod. */
 interface SidecarPodParts {
   containers: types.input.core.v1.Container[];
   volumes: types.input.core.v1.Volume[];

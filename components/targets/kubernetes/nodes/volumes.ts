@@ -17,7 +17,6 @@ export interface MountedVolume {
   readOnly: boolean;
 }
 
-/** Name of a single member's backup volume. */
 export const backupsVolume = "backups";
 
 /** Only a single member backs up to a volume. Several members need a bucket (problems.ts). */

@@ -119,7 +119,6 @@ export async function freeEngineSpace(config: NodeConfig, onProgress: (text: str
   }
 }
 
-/** Returns a function that opens clients with the node's certificates. */
 async function createClientFactory(config: NodeConfig): Promise<ReturnType<typeof createClientOpener>> {
   const { ca: [ca] = [], cert, key } = await readPeerTls(config);
   const tls =

@@ -18,7 +18,6 @@ export interface LocalNode {
   asker: NodeApiClient;
   /** The command that starts a node, up to but excluding `start`. */
   program: readonly string[];
-  /** Prints a progress message for each step. */
   report: (text: string) => void;
   now: () => number;
 }

@@ -58,7 +58,6 @@ export class ConditionMonitor {
     this.#findings = [];
   }
 
-  /** Runs one check. */
   async round(): Promise<void> {
     const { cluster: getCluster, nodeId, now, quotaBytes, log } = this.#options;
     const cluster = getCluster();

@@ -10,7 +10,6 @@ import {
   getVoters,
 } from "../state/cluster-facts.ts";
 
-/** Derives the local node's symptoms from this host's disk and processes. */
 export function localSymptoms(facts: ClusterFacts): Symptom[] {
   const { local } = facts;
   if (local === null || local.removed || !local.hasData) return [];

@@ -139,7 +139,6 @@ export function findCandidates(facts: HealthFacts, health: HealthScore, settings
   return usable.filter(({ action }, index) => usable.findIndex((other) => other.action === action) === index);
 }
 
-/** Whether an action can have an effect on this node. */
 function applies(action: ActionName, facts: HealthFacts): boolean {
   switch (action) {
     case "move-leadership":

@@ -15,7 +15,6 @@ export type Contact =
    */
   | { readonly kind: "silent"; readonly way: "nothing-listens" | "no-way" | "hangs"; readonly detail: string };
 
-/** A Raft member as observed by one node. */
 export interface ObservedMember {
   readonly nodeId: string;
   /** Its etcd responded to the observing node. */
@@ -89,7 +88,6 @@ export interface LocalFacts {
   readonly process: { readonly pid: number } | null;
   /** The data directory contains the data of a member or a single node. */
   readonly hasData: boolean;
-  /** The node was removed from its cluster. */
   readonly removed: boolean;
   /** The node exited without a graceful shutdown. Meaningless while it is running. */
   readonly crashed: boolean;
@@ -126,7 +124,6 @@ export function respondingNodes(facts: ClusterFacts): readonly NodeFacts[] {
   return facts.nodes.filter(({ contact }) => contact.kind === "answers");
 }
 
-/** Returns a responding node that knows the leader, if any. */
 export function findNodeWithLeader(facts: ClusterFacts): NodeFacts | undefined {
   return respondingNodes(facts).find(({ leader }) => leader !== null);
 }
@@ -226,7 +223,6 @@ function inferContact(reachable: boolean, present: boolean): Contact {
       };
 }
 
-/** The groups of nodes in a split brain. */
 export interface SplitBrainSides {
   readonly all: readonly (readonly string[])[];
   /** The side with more than half of the configured nodes, if any. */

@@ -12,7 +12,6 @@ import {
   type VerifiedToken,
 } from "./token.ts";
 
-/** The token's principal, or the reason for its rejection. */
 type TokenResult = Principal | TokenRefusedError;
 
 /** An LRU cache of recent results. Keys are digests; the tokens are not stored. */
@@ -20,7 +19,6 @@ export class TokenCache {
   readonly #limit: number;
   readonly #entries = new Map<string, { finding: TokenResult; until: number }>();
 
-  /** @param limit the maximum number of entries */
   constructor(limit = 4_096) {
     this.#limit = limit;
   }
@@ -71,7 +69,6 @@ export class TokenAuthenticator {
     });
   }
 
-  /** Whether no token provider is configured. */
   get isEmpty(): boolean {
     return this.#providers.length === 0;
   }

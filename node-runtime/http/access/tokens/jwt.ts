@@ -87,7 +87,6 @@ export function remoteJwks(url: string): JWTVerifyGetKey {
   };
 }
 
-/** One entry of `security.auth.providers` of type jwt. */
 export type JwtProviderConfig = Extract<NodeConfig["security"]["auth"]["providers"][number], { type: "jwt" }>;
 
 /** @param publicKeys the keys from the providers' key files, by path @param users the users that may currently log in */

@@ -15,8 +15,6 @@ import {
   type VerifiedToken,
 } from "./token.ts";
 
-// Limits for requests to an identity provider.
-
 const fetchTimeoutMs = 5_000;
 const maxResponseBytes = 256 * 1024;
 

@@ -15,7 +15,6 @@ export interface VerifiedToken {
 /** Verifies tokens for one entry of `security.auth.providers`. */
 export interface TokenProvider {
   readonly type: "jwt" | "oauth2";
-  /** Whether a token has a format that this provider handles. */
   handles: (token: string) => boolean;
   /** @throws TokenRefusedError, ProviderUnavailableError */
   verify: (token: string) => Promise<VerifiedToken>;
@@ -38,7 +37,6 @@ export class ProviderUnavailableError extends Error {
   override readonly name = "ProviderUnavailableError";
 }
 
-/** Whether a credential has the form of a JWT: three base64url segments. */
 export function looksLikeJwt(credential: string): boolean {
   return /^[A-Za-z0-9_-]+\.[A-Za-z0-9_-]+\.[A-Za-z0-9_-]+$/.test(credential);
 }
@@ -67,7 +65,6 @@ function ownValueAt(value: unknown, path: readonly string[]): unknown {
   );
 }
 
-/** Returns the first candidate that is a non-empty string. */
 export function pickSubject(...candidates: readonly unknown[]): string {
   const found = candidates.find((candidate): candidate is string => typeof candidate === "string" && candidate !== "");
   return found ?? "(no subject)";

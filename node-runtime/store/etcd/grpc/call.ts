@@ -13,7 +13,6 @@ import { type Method, noBytes, Reader, Writer } from "./wire.ts";
 /** Each message is prefixed by a compression flag (etcd compresses only on request) and its length. */
 const prefixBytes = 5;
 
-/** The method to call and the connection to use. */
 export interface CallTarget<Request, Response> {
   readonly connection: Connection;
   readonly method: Method<Request, Response>;
@@ -50,7 +49,6 @@ class Call<Request, Response> implements ConnectionCall {
     return this.#listener === undefined;
   }
 
-  /** Registers the call with its connection. */
   start(): void {
     this.#target.connection.add(this);
   }

@@ -133,7 +133,6 @@ export class Writer {
   }
 }
 
-/** An RPC method with its request encoder and response decoder. */
 export interface Method<Request, Response> {
   readonly name: string;
   readonly path: string;

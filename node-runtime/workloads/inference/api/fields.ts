@@ -210,7 +210,6 @@ function requireExactCase(name: string, table: FieldTable, path: string): void {
     throw invalidField(`${path}${name}`, `must be written ${folded}`);
 }
 
-/** Creates a 400 error for a field. */
 export function invalidField(field: string, message: string): ApiProblem {
   return new ApiProblem("invalid-request", `body ${field}: ${message}`, { members: { field } });
 }

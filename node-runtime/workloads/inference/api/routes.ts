@@ -80,7 +80,6 @@ function getOwner(name: string): string {
   return name.split("/").at(-2) ?? "library";
 }
 
-/** Returns a fastify plugin. */
 export function ollamaRoutes(deps: InferenceApiDeps) {
   return async (app: FastifyInstance): Promise<void> => {
     registerApiHooks(app, ollamaStyle, deps);

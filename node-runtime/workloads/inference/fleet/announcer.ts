@@ -41,7 +41,6 @@ const announcementSchema = z.object({
 
 type AnnouncementRecord = z.output<typeof announcementSchema>;
 
-/** An announced backend, and whether its node is shutting down gracefully. */
 export interface Announcement {
   backend: AnnouncedBackend;
   leaving: boolean;

@@ -63,7 +63,6 @@ export class CircuitBreaker {
     if (this.#state === "open") this.#openUntil = Math.min(this.#openUntil, now);
   }
 
-  /** Closes the breaker, for example when breakers are disabled. */
   close(): void {
     this.#state = "closed";
     this.#probing = false;

@@ -91,7 +91,6 @@ export async function checkVersion(fetchJson: FetchJson, url: string, signal: Ab
   if (!response.success) throw new WrongAnswerError("/api/version is not answered as Ollama does");
 }
 
-/** Sends health checks through the backend client. */
 export function jsonFetcher(client: BackendClient): FetchJson {
   return async (url, path, signal) => {
     const { statusCode, body } = await client.request(url, { method: "GET", path, signal });
@@ -109,7 +108,6 @@ export function jsonFetcher(client: BackendClient): FetchJson {
   };
 }
 
-/** Describes why a health check failed, in one sentence. */
 export function describeFailure(error: unknown, timedOut: boolean): string {
   if (timedOut) return "it did not answer in time";
   if (error instanceof WrongAnswerError) return error.message;

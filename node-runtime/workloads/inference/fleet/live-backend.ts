@@ -19,7 +19,6 @@ const loadReportTtlMilliseconds = 5_000;
 /** Minimum slow-start factor, so that a recovered backend gets some requests. */
 const minWarmth = 0.1;
 
-/** Events that a backend reports to the fleet. */
 export interface BackendEvents {
   /** Its breaker opened, closed, or can be probed. */
   breakerChanged: (backend: LiveBackend) => void;
@@ -31,7 +30,6 @@ export interface BackendEvents {
   slotFreed: (backend: LiveBackend) => void;
 }
 
-/** A request in flight on a backend. */
 export interface ActiveRequest {
   readonly runner: Runner;
   readonly beganAt: number;
@@ -209,7 +207,6 @@ export class LiveBackend implements Backend {
     return this.askedForProbes && this.#breaker.state(now) === "half-open" && this.#settings().breaker.enabled;
   }
 
-  /** Whether the breaker lets a request through. */
   admits(now: number): boolean {
     const state = this.#breaker.state(now);
     if (state === "closed" || !this.#settings().breaker.enabled) return true;
@@ -335,7 +332,6 @@ export class LiveBackend implements Backend {
     return this.#settings().breaker.enabled && this.#breaker.beginProbe(this.#now());
   }
 
-  /** Records the result of the probe. */
   endProbe(succeeded: boolean): void {
     const now = this.#now();
     if (succeeded) {

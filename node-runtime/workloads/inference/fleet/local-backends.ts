@@ -25,7 +25,6 @@ interface BackendPollerOptions {
   onLoads: (models: readonly string[]) => void;
 }
 
-/** Polls a local backend for its health and its models. */
 class BackendPoller {
   settings: BackendSettings;
   state: PolledState = { version: null, healthy: false, reason: "it has not been asked yet", models: [] };
@@ -174,7 +173,6 @@ export class LocalBackends {
     return this.#backends.get(name)?.poll();
   }
 
-  /** Resolves when every backend has been polled. */
   async pollAll(): Promise<void> {
     await Promise.all([...this.#backends.values()].map((backend) => backend.poll()));
   }

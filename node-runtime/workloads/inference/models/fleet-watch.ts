@@ -71,7 +71,6 @@ export class FleetLoop {
   }
 }
 
-/** The properties of a local backend that replication needs. */
 export interface LocalBackend {
   id: BackendId;
   name: string;

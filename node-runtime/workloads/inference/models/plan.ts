@@ -15,7 +15,6 @@ import type { LocalBackend } from "./fleet-watch.ts";
 //   from 8 GiB, so that loading and unloading a model does not move copies.
 // 5. Rendezvous hashing of model and backend, so that adding or removing a backend moves as few copies as possible.
 
-/** A backend as a candidate for one model. */
 export interface CandidateBackend {
   id: BackendId;
   nodeId: string;

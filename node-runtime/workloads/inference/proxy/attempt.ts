@@ -39,7 +39,6 @@ export abstract class Attempt<Self> implements Dispatcher.DispatchHandler {
     return this.#controller !== undefined;
   }
 
-  /** Stops reading until {@link resume}. */
   pause(): void {
     this.#controller?.pause();
   }
@@ -95,7 +94,6 @@ export abstract class Attempt<Self> implements Dispatcher.DispatchHandler {
   }
 }
 
-/** An attempt without extra state. */
 export class PlainAttempt extends Attempt<PlainAttempt> {
   protected override get self(): this {
     return this;

@@ -12,9 +12,6 @@ import type { Backend } from "../types.ts";
 import type { Attempt } from "./attempt.ts";
 import { loadHeader } from "./failure.ts";
 
-// Connections to model servers and to the nodes that forward requests to them.
-
-/** The connection pools for a URL. */
 interface Destination {
   /** Keep-alive connections, for proxied requests. */
   pool: Pool;
@@ -150,7 +147,6 @@ export function bodilessRequest(method: "GET" | "HEAD", path: string, requestId:
 /** The ID of the client's request, for the logs of both nodes. */
 export const forwardedRequestIdHeader = "x-quorumkit-request-id";
 
-/** The model of a forwarded request. */
 export const forwardedModelHeader = "x-quorumkit-model";
 export const forwardedOptionsHeader = "x-quorumkit-load-options";
 

@@ -99,7 +99,6 @@ export function explainDecision(input: DecisionInput): Decision {
   return new DecisionRecord().write(input).read();
 }
 
-/** The latest 1,000 decisions. */
 export class DecisionLog {
   readonly #ring = new RingBuffer<DecisionRecord>(maxDecisions);
 

@@ -16,7 +16,6 @@ export abstract class SchedulingError extends Error {
   }
 }
 
-/** An existing model, with the backends that have it. */
 interface SimilarModel {
   name: string;
   backends: readonly BackendId[];

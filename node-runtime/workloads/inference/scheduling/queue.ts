@@ -30,7 +30,6 @@ export class RequestQueue<Item extends QueueItem> {
     return this.#entries.size;
   }
 
-  /** Returns whether any request is queued for this model. */
   hasModel(model: string): boolean {
     if (this.#entries.size === 0) return false;
     for (const lane of this.#lanes.values()) if (lane.has(model)) return true;

@@ -36,7 +36,6 @@ interface SchedulerOptions {
   now: () => number;
 }
 
-/** The scheduler, with the extra members that the workload needs. */
 export interface StoppableScheduler extends Scheduler {
   /** Requests in the last minute that were rescheduled after a backend failed them. */
   readonly recentRetries: number;
