@@ -32,7 +32,7 @@ const type = "quorumkit:aws:BackupBucket";
  * });
  * ```
  *
- * Cost: each backup in both buckets, for `lockDays` longer than the cluster keeps it, and its way between the regions.
+ * Cost: storage in both buckets, for `lockDays` longer than the cluster retains a backup, and cross-region transfer.
  */
 export class BackupBucket extends pulumi.ComponentResource {
   static override readonly isInstance = createInstanceCheck<BackupBucket>(type);

@@ -39,7 +39,7 @@ const replacementTriggers = [
  * });
  * ```
  *
- * Cost: the cluster, three NAT gateways with their addresses and traffic, and the machines with their disks.
+ * Cost: the cluster, three NAT gateways with their addresses and traffic, and the instances with their disks.
  */
 export class EksCluster extends pulumi.ComponentResource {
   static override readonly isInstance = createInstanceCheck<EksCluster>(type);

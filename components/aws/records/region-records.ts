@@ -32,7 +32,7 @@ const type = "quorumkit:aws:RegionRecords";
  * });
  * ```
  *
- * Cost: a health check for each region, the queries, and the zone where one is made.
+ * Cost: a health check for each region, the queries, and the hosted zone if this component creates one.
  */
 export class RegionRecords extends pulumi.ComponentResource {
   static override readonly isInstance = createInstanceCheck<RegionRecords>(type);

@@ -6,7 +6,7 @@
  * const network = createNetwork({ component, name, overrides, place, host, plan });
  * const cluster = { component, name, overrides, host, network, cluster: spec.name, place, startTimeout };
  * const { nodes } = createNodes({ ...cluster, nodes: [...], joinToken });
- * const { ready } = createService({ ...cluster, shape: shapeOf(planned), service, dependsOn: nodes.map((node) => node.ready) });
+ * const { ready } = createService({ ...cluster, shape: getServiceShape(planned), service, dependsOn: nodes.map((node) => node.ready) });
  * ```
  */
 export { createHost, createNetwork, getDockerName, getImageId, checkHost } from "./host.ts";

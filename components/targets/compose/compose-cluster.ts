@@ -38,7 +38,7 @@ const type = "quorumkit:compose:ComposeCluster";
  * export const address = orders.address;
  * ```
  *
- * Cost: containers of the machine that runs Pulumi; nothing is rented.
+ * Cost: no cloud resources. The containers run on the host that runs Pulumi.
  */
 export class ComposeCluster extends ClusterComponent {
   static override readonly isInstance = createInstanceCheck<ComposeCluster>(type);

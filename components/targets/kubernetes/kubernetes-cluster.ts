@@ -55,8 +55,8 @@ const type = "quorumkit:kubernetes:KubernetesCluster";
  * export const address = orders.address;
  * ```
  *
- * A provider that is given has to lead to the same Kubernetes cluster as `target.kubernetes.kubeconfig` and `context`, by
- * which the kit reaches the nodes; without one it is made of these.
+ * A provider that you pass must point to the same Kubernetes cluster as `target.kubernetes.kubeconfig` and `context`, which
+ * quorumkit uses to reach the nodes. If you pass none, one is created from these options.
  *
  * Cost: what the pods request (`resources.requests` for each node), a volume for each member, and the address of the
  * LoadBalancer service.

@@ -33,7 +33,7 @@ const type = "quorumkit:local-cluster:LocalCluster";
  * export const addresses = orders.addresses;
  * ```
  *
- * Cost: processes of the machine that runs Pulumi; nothing is rented.
+ * Cost: no cloud resources. The processes run on the host that runs Pulumi.
  */
 export class LocalCluster extends ClusterComponent {
   static override readonly isInstance = createInstanceCheck<LocalCluster>(type);

@@ -39,7 +39,7 @@ const type = "quorumkit:single-node:SingleNode";
  * export const address = orders.address;
  * ```
  *
- * Cost: a process, container or unit on a machine that you have; nothing is rented.
+ * Cost: no cloud resources. The process, container or systemd unit runs on your own host.
  */
 export class SingleNode extends ClusterComponent {
   static override readonly isInstance = createInstanceCheck<SingleNode>(type);
