@@ -90,7 +90,7 @@ async function execute(
     });
     return { ended: classifyResponse(operation, response), late: false };
   } catch (error) {
-    if (error instanceof UnexpectedAnswer) throw error;
+    if (error instanceof UnexpectedResponse) throw error;
     return { ended: classifyError(operation, error), late: error instanceof TimeoutError };
   }
 }
@@ -114,8 +114,8 @@ function toRequest(operation: Operation, consistency: Consistency): { path: stri
 }
 
 /** A response that no fault explains. */
-class UnexpectedAnswer extends Error {
-  override readonly name = "UnexpectedAnswer";
+class UnexpectedResponse extends Error {
+  override readonly name = "UnexpectedResponse";
 }
 
 interface ResponseBody {
@@ -136,7 +136,7 @@ function classifyResponse(operation: Operation, { status, body }: JsonResponse):
   if (code === "not-found" && operation.kind === "delete") return { outcome: "ok", applied: false };
   if (code === "compare-failed") return { outcome: "ok", applied: false };
   if (status < 500 && status !== 429) {
-    throw new UnexpectedAnswer(`${operation.kind} ${operation.key}: ${status} ${JSON.stringify(body)}`);
+    throw new UnexpectedResponse(`${operation.kind} ${operation.key}: ${status} ${JSON.stringify(body)}`);
   }
   const reason = `${operation.kind === "read" ? "read" : "write"}: ${status} ${code}`;
   const harmless = operation.kind === "read" || outcome === "not-applied" || status === 429;

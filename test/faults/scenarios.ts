@@ -1,11 +1,11 @@
 /** Every scenario of `npm run test:system -- faults`. */
 import type { Consistency } from "./clients.ts";
 import type { ClusterOptions } from "./cluster.ts";
-import * as damage from "./corruption-faults.ts";
+import * as corruption from "./corruption-faults.ts";
 import * as disks from "./disk-faults.ts";
 import * as faults from "./faults.ts";
 import type { Fault } from "./faults.ts";
-import * as machines from "./host-faults.ts";
+import * as hosts from "./host-faults.ts";
 import * as workloads from "./workloads.ts";
 import type { Workload } from "./workloads.ts";
 
@@ -74,21 +74,14 @@ export const scenarios: readonly Scenario[] = [
     name: "three members with damaged files",
     workload: workloads.creation,
     clients: 6,
-    faults: [damage.corruptedDatabase, damage.alteredRecords, damage.corruptedWal],
+    faults: [corruption.corruptedDatabase, corruption.alteredRecords, corruption.corruptedWal],
   },
   {
     ...defaults,
     name: "three members on sick machines",
     workload: workloads.registers,
     cluster: { memoryGroups: true },
-    faults: [
-      machines.clockAhead,
-      machines.clockBack,
-      machines.memoryPressure,
-      machines.outOfMemory,
-      machines.stalls,
-      machines.flapping,
-    ],
+    faults: [hosts.clockAhead, hosts.clockBack, hosts.memoryPressure, hosts.outOfMemory, hosts.stalls, hosts.flapping],
   },
   {
     ...defaults,
@@ -100,14 +93,14 @@ export const scenarios: readonly Scenario[] = [
     faults: [
       disks.fullDiskOfLeader,
       disks.slowDiskOfLeader,
-      damage.corruptedDatabase,
-      damage.alteredRecords,
-      damage.corruptedWal,
-      machines.clockAhead,
-      machines.clockBack,
-      machines.outOfMemory,
-      machines.stalls,
-      machines.flapping,
+      corruption.corruptedDatabase,
+      corruption.alteredRecords,
+      corruption.corruptedWal,
+      hosts.clockAhead,
+      hosts.clockBack,
+      hosts.outOfMemory,
+      hosts.stalls,
+      hosts.flapping,
     ],
   },
   {

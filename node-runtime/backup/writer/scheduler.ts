@@ -25,7 +25,7 @@ interface SchedulerOptions extends Omit<SessionOptions, "repository" | "config" 
 }
 
 /** How often the scheduler checks whether this is the backup node and whether work is due. */
-const lookMilliseconds = 1_000;
+const pollMilliseconds = 1_000;
 
 /** Errors that indicate that the backups at a location were written with a different key, or without one. */
 const foreignKeyCodes: readonly BackupErrorCode[] = ["backup-wrong-key", "backup-config", "backup-damaged"];
@@ -48,7 +48,7 @@ export class BackupScheduler {
       round: async () => {
         const session = await this.#reconcile();
         session?.tick();
-        return config().backup.enabled ? lookMilliseconds : Infinity;
+        return config().backup.enabled ? pollMilliseconds : Infinity;
       },
       onError: (error) => {
         // If the storage cannot be opened or listed, no backup can be created.

@@ -118,7 +118,7 @@ describe("embedded store under faults", () => {
     }
   });
 
-  inDirectory("writes that the disk refuses fail, reads go on, and writing recovers", async (directory) => {
+  inDirectory("writes fail if the disk rejects them, reads continue, and writing recovers", async (directory) => {
     await withWriter(directory, async (writer) => {
       const limit = (bytes: string): void => {
         const { status, error } = spawnSync("prlimit", [
@@ -140,25 +140,22 @@ describe("embedded store under faults", () => {
     });
   });
 
-  inDirectory(
-    "a directory in use is refused with the holder named, from within and from outside",
-    async (directory) => {
-      await withWriter(directory, async (writer) => {
-        await assert.rejects(openEmbeddedStore({ directory }), (error: unknown) => {
-          assert.ok(error instanceof StoreLockedError);
-          assert.equal(error.holderProcessId, writer.child.pid);
-          assert.match(error.message, new RegExp(`${directory} is in use by process ${String(writer.child.pid)}`));
-          return true;
-        });
+  inDirectory("rejects a directory that this or another process uses, and names the holder", async (directory) => {
+    await withWriter(directory, async (writer) => {
+      await assert.rejects(openEmbeddedStore({ directory }), (error: unknown) => {
+        assert.ok(error instanceof StoreLockedError);
+        assert.equal(error.holderProcessId, writer.child.pid);
+        assert.match(error.message, new RegExp(`${directory} is in use by process ${String(writer.child.pid)}`));
+        return true;
       });
-      const store = await openEmbeddedStore({ directory });
-      await assert.rejects(openEmbeddedStore({ directory }), StoreLockedError);
-      await assert.rejects(openEmbeddedStore({ directory }), StoreLockedError);
-      await put(store, "a", "1");
-      await store.close();
-      await (await openEmbeddedStore({ directory })).close();
-    },
-  );
+    });
+    const store = await openEmbeddedStore({ directory });
+    await assert.rejects(openEmbeddedStore({ directory }), StoreLockedError);
+    await assert.rejects(openEmbeddedStore({ directory }), StoreLockedError);
+    await put(store, "a", "1");
+    await store.close();
+    await (await openEmbeddedStore({ directory })).close();
+  });
 
   inDirectory("a write thread that dies leaves its writes unknown, and is replaced", async (directory) => {
     const threads: Worker[] = [];
@@ -203,7 +200,7 @@ describe("embedded store under faults", () => {
     }
   });
 
-  inDirectory("damaged files are refused, and left as they are", async (directory) => {
+  inDirectory("rejects corrupted files and leaves them unchanged", async (directory) => {
     const file = await createStore(directory);
     const handle = await open(file, "r+");
     const { size } = await stat(file);
@@ -214,14 +211,14 @@ describe("embedded store under faults", () => {
     await assert.rejects(openEmbeddedStore({ directory }), StoreCorruptError);
   });
 
-  inDirectory("a log without its database is refused, not dropped", async (directory) => {
+  inDirectory("rejects a log without its database instead of deleting it", async (directory) => {
     const file = join(directory, "store.sqlite");
     await writeFile(`${file}-wal`, "the log of a file that somebody removed");
     await assert.rejects(openEmbeddedStore({ directory }), StoreCorruptError);
     assert.ok((await stat(`${file}-wal`)).size > 0);
   });
 
-  inDirectory("newer formats and other databases are refused", async (directory) => {
+  inDirectory("rejects newer formats and foreign databases", async (directory) => {
     const file = await createStore(directory);
     const database = new DatabaseSync(file);
     database.exec("INSERT INTO schema_version VALUES (99, '')");

@@ -30,7 +30,7 @@ export function describeConcurrency(open: OpenStore): void {
       assert.equal(counter.version, workers * rounds);
     });
 
-    withStore(open, "of concurrent claims exactly one succeeds", async (store) => {
+    withStore(open, "exactly one of several concurrent claims succeeds", async (store) => {
       const claims = await Promise.all(
         Array.from({ length: 50 }, (_, index) =>
           store.txn({
@@ -80,7 +80,7 @@ export function describeConcurrency(open: OpenStore): void {
       },
     );
 
-    withStore(open, "a refused write among concurrent ones is refused alone", async (store) => {
+    withStore(open, "rejects an invalid write without affecting concurrent writes", async (store) => {
       const outcomes = await Promise.allSettled(
         Array.from({ length: 40 }, (_, index) =>
           put(store, `k${index}`, "", index % 4 === 0 ? "999999999" : undefined),

@@ -59,7 +59,7 @@ async function outlivesTtl(store: Store): Promise<boolean> {
 
 export function describeLeases(open: OpenStore): void {
   describe("leases", () => {
-    withStore(open, "grants what was asked for, or more, and changes no revision", async (store) => {
+    withStore(open, "grants at least the requested TTL, without changing the revision", async (store) => {
       const base = await currentRevision(store);
       const first = await store.grantLease(longTtl);
       const second = await store.grantLease(longTtl);
@@ -89,20 +89,24 @@ export function describeLeases(open: OpenStore): void {
       await rejectsWith("lease_not_found", put(store, "d", "1", id));
     });
 
-    withStore(open, "a put without the lease detaches the key, one with another moves it", async (store) => {
-      const [first, second] = [await store.grantLease(longTtl), await store.grantLease(longTtl)];
-      await put(store, "kept", "1", first.id);
-      await put(store, "moved", "1", first.id);
-      await put(store, "kept", "2");
-      await put(store, "moved", "2", second.id);
-      await store.revokeLease(first.id);
-      assert.deepEqual(await listKeys(store), ["kept", "moved"]);
-      assert.equal((await store.get("kept"))?.lease, null);
-      await store.revokeLease(second.id);
-      assert.deepEqual(await listKeys(store), ["kept"]);
-    });
+    withStore(
+      open,
+      "a put without a lease detaches the key, and a put with a different lease moves it",
+      async (store) => {
+        const [first, second] = [await store.grantLease(longTtl), await store.grantLease(longTtl)];
+        await put(store, "kept", "1", first.id);
+        await put(store, "moved", "1", first.id);
+        await put(store, "kept", "2");
+        await put(store, "moved", "2", second.id);
+        await store.revokeLease(first.id);
+        assert.deepEqual(await listKeys(store), ["kept", "moved"]);
+        assert.equal((await store.get("kept"))?.lease, null);
+        await store.revokeLease(second.id);
+        assert.deepEqual(await listKeys(store), ["kept"]);
+      },
+    );
 
-    withStore(open, "a lease that is not kept alive ends, and watches see its keys go", async (store) => {
+    withStore(open, "a lease expires without keepalives, and watches see its keys deleted", async (store) => {
       const { id, revision, earliestEnd } = await putWithShortLease(store, "a");
       const watch = await startWatch(store, { key: "a", fromRevision: revision + 1 });
       const batch = await watch.nextEvents();
@@ -116,12 +120,12 @@ export function describeLeases(open: OpenStore): void {
       await watch.close();
     });
 
-    withStore(open, "a lease that is kept alive outlives its time", async (store) => {
+    withStore(open, "keepalives extend a lease beyond its TTL", async (store) => {
       let outlived = false;
       while (!outlived) outlived = await outlivesTtl(store);
     });
 
-    withStore(open, "leases survive a reopen and still end", async (store, underTest) => {
+    withStore(open, "leases survive a reopen and still expire", async (store, underTest) => {
       const lasting = await store.grantLease(longTtl);
       await put(store, "lasting", "1", lasting.id);
       const { revision } = await putWithShortLease(store, "ending");

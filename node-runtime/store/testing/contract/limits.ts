@@ -5,7 +5,7 @@ import { currentRevision, put, rejectsWith, withStore, type OpenStore } from "./
 
 export function describeLimits(open: OpenStore): void {
   describe("limits and bad requests", () => {
-    withStore(open, "keys and values up to their limits, in UTF-8 bytes", async (store) => {
+    withStore(open, "accepts keys and values up to their limits in UTF-8 bytes", async (store) => {
       const { maximumKeyBytes, maximumValueBytes } = store.limits;
       const base = await currentRevision(store);
       const largest = "é".repeat(maximumKeyBytes / 2);
@@ -31,7 +31,7 @@ export function describeLimits(open: OpenStore): void {
       assert.equal(await currentRevision(store), base + 2);
     });
 
-    withStore(open, "as many operations as allowed and not one more", async (store) => {
+    withStore(open, "enforces the maximum number of operations", async (store) => {
       const { maximumOperations } = store.limits;
       const puts = (count: number): Operation[] =>
         Array.from({ length: count }, (_, index) => ({ operation: "put", key: `k${index}`, value: "" }));
@@ -45,7 +45,7 @@ export function describeLimits(open: OpenStore): void {
       assert.equal(await currentRevision(store), revision);
     });
 
-    withStore(open, "one change of a key in each list", async (store) => {
+    withStore(open, "allows one change per key in each branch of a transaction", async (store) => {
       const putKey = { operation: "put", key: "a", value: "1" } as const;
       const deletions: Operation[] = [
         { operation: "delete", key: "a" },
@@ -63,7 +63,7 @@ export function describeLimits(open: OpenStore): void {
       assert.equal(succeeded, true);
     });
 
-    withStore(open, "malformed requests are named and change nothing", async (store) => {
+    withStore(open, "rejects malformed requests with a reason and changes nothing", async (store) => {
       const base = await currentRevision(store);
       const bad: [Promise<unknown>, RegExp][] = [
         [put(store, "", "1"), /then\[0\]\.key/],

@@ -181,7 +181,7 @@ async function runScript(store: Store, steps: readonly Step[]): Promise<void> {
 
 export function describeModel(open: OpenStore): void {
   describe("model", () => {
-    withStore(open, "random operations, watches and compactions do what a plain map does", async (store) => {
+    withStore(open, "random operations, watches and compactions match an in-memory model", async (store) => {
       // A failure prints its seed and path. Pass them to fc.assert to reproduce it.
       await fc.assert(
         fc.asyncProperty(script, (steps) => runScript(store, steps)),

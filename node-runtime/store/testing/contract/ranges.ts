@@ -38,7 +38,7 @@ async function fill(store: Store, names: readonly string[]): Promise<void> {
 
 export function describeRanges(open: OpenStore, openEmpty: OpenStore): void {
   describe("ranges", () => {
-    withStore(open, "orders keys by UTF-8 bytes, both ways", async (store) => {
+    withStore(open, "orders keys by UTF-8 bytes, ascending and descending", async (store) => {
       await fill(store, unusualKeys);
       assert.deepEqual(await keys(store, { prefix: "" }), unusualKeys);
       assert.deepEqual(await keys(store, { start: "" }), unusualKeys);
@@ -56,7 +56,7 @@ export function describeRanges(open: OpenStore, openEmpty: OpenStore): void {
       }
     });
 
-    withStore(open, "takes intervals with the start in and the end out", async (store) => {
+    withStore(open, "includes the start of an interval and excludes its end", async (store) => {
       await fill(store, unusualKeys);
       for (const [from, start] of unusualKeys.entries()) {
         assert.deepEqual(await keys(store, { start }), unusualKeys.slice(from));
@@ -66,7 +66,7 @@ export function describeRanges(open: OpenStore, openEmpty: OpenStore): void {
       }
     });
 
-    withStore(open, "limits, and tells whether there is more", async (store) => {
+    withStore(open, "applies a limit and reports whether more keys exist", async (store) => {
       const names = ["a/1", "a/2", "a/3", "b"];
       await fill(store, names);
       for (let limit = 1; limit <= 4; limit += 1) {
@@ -85,7 +85,7 @@ export function describeRanges(open: OpenStore, openEmpty: OpenStore): void {
       }
     });
 
-    withStore(open, "gives keys without values, with everything else", async (store) => {
+    withStore(open, "returns keys and metadata without values", async (store) => {
       const base = await currentRevision(store);
       await put(store, "a", "1");
       const expected = { entries: [entry("a", "", base + 1, base + 1, 1)], more: false, revision: base + 1 };
@@ -94,7 +94,7 @@ export function describeRanges(open: OpenStore, openEmpty: OpenStore): void {
       assert.deepEqual(await store.range({ prefix: "z" }), { entries: [], more: false, revision: base + 1 });
     });
 
-    withStore(open, "a range delete takes exactly the interval", async (store) => {
+    withStore(open, "a range delete removes exactly the interval", async (store) => {
       await fill(store, unusualKeys);
       const [result] = await run(store, { operation: "deleteRange", start: "a", end: "\u{10000}" });
       const left = unusualKeys.filter((_, index) => index < 7 || index >= unusualKeys.indexOf("\u{10000}"));

@@ -21,7 +21,7 @@ export function describeTransactions(open: OpenStore): void {
       assert.deepEqual(await store.get("b", { consistency: "stale" }), entry("b", "2", base + 2, base + 2, 1));
     });
 
-    withStore(open, "a deleted key starts over", async (store) => {
+    withStore(open, "a recreated key has a new version history", async (store) => {
       const base = await currentRevision(store);
       await put(store, "a", "1");
       await put(store, "a", "2");
@@ -31,7 +31,7 @@ export function describeTransactions(open: OpenStore): void {
       assert.deepEqual(await store.get("a"), entry("a", "3", base + 4, base + 4, 1));
     });
 
-    withStore(open, "what changes nothing leaves the revision alone", async (store) => {
+    withStore(open, "a request that changes nothing keeps the revision", async (store) => {
       const { revision } = await put(store, "a", "1");
       assert.equal((await remove(store, "missing")).revision, revision);
       assert.equal((await store.txn({ then: [{ operation: "get", key: "a" }] })).revision, revision);
@@ -71,7 +71,7 @@ export function describeTransactions(open: OpenStore): void {
       });
     });
 
-    withStore(open, "deletes tell what they deleted", async (store) => {
+    withStore(open, "deletes report what they deleted", async (store) => {
       const base = await currentRevision(store);
       for (const key of ["a/1", "a/2", "b"]) await put(store, key, key);
       assert.deepEqual(await run(store, { operation: "deleteRange", prefix: "a/", previous: true }), [
@@ -112,7 +112,7 @@ export function describeTransactions(open: OpenStore): void {
       }
     });
 
-    withStore(open, "needs all compares to hold, and does `else` otherwise", async (store) => {
+    withStore(open, "runs `else` unless all comparisons succeed", async (store) => {
       const missing: Compare = { key: "a", target: "version", operator: "=", value: 0 };
       const present: Compare = { key: "a", target: "version", operator: ">", value: 0 };
       const result = await store.txn({
@@ -150,7 +150,7 @@ export function describeTransactions(open: OpenStore): void {
       assert.equal((await put(reopened, "d", "4")).revision, before.revision + 1);
     });
 
-    withStore(open, "a closed store refuses everything", async (store) => {
+    withStore(open, "a closed store rejects every request", async (store) => {
       await store.close();
       await store.close();
       await rejectsWith("store_closed", store.get("a"));

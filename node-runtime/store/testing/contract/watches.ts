@@ -34,7 +34,7 @@ async function putMany(store: Store, count: number): Promise<void> {
 
 export function describeWatches(open: OpenStore): void {
   describe("watches", () => {
-    withStore(open, "gives one batch for each revision that touches the selection", async (store) => {
+    withStore(open, "emits one batch for each revision that affects the selection", async (store) => {
       const base = await currentRevision(store);
       const watch = await startWatch(store, { prefix: "a/", previousValue: true });
       await put(store, "a/1", "x");
@@ -83,7 +83,7 @@ export function describeWatches(open: OpenStore): void {
       }
     });
 
-    withStore(open, "replays from an old revision and goes on live, without gap or repetition", async (store) => {
+    withStore(open, "replays from an old revision and continues live, without gaps or duplicates", async (store) => {
       const base = await currentRevision(store);
       await putMany(store, 300);
       const watch = await startWatch(store, { prefix: "many/", fromRevision: base + 51 });
@@ -97,7 +97,7 @@ export function describeWatches(open: OpenStore): void {
       await watch.close();
     });
 
-    withStore(open, "says first where it begins, whatever is at hand already", async (store) => {
+    withStore(open, "reports its start revision first, even if events are pending", async (store) => {
       const base = await currentRevision(store);
       await putMany(store, 3);
       const reader = new WatchReader(store, { prefix: "", fromRevision: base + 2 });
@@ -129,14 +129,14 @@ export function describeWatches(open: OpenStore): void {
       await watch.close();
     });
 
-    withStore(open, "reports progress past what it does not select", async (store) => {
+    withStore(open, "reports progress past unselected changes", async (store) => {
       const watch = await startWatch(store, { key: "quiet" });
       const { revision } = await put(store, "other", "1");
       assert.deepEqual(await watch.readThrough(revision), []);
       await watch.close();
     });
 
-    withStore(open, "ends when aborted, and at once if it was before", async (store) => {
+    withStore(open, "ends when aborted, and immediately if the signal was already aborted", async (store) => {
       const watch = await startWatch(store, { prefix: "" });
       const waiting = watch.readThrough(Number.MAX_SAFE_INTEGER);
       await watch.close();
@@ -152,7 +152,7 @@ export function describeWatches(open: OpenStore): void {
       assert.equal((await failed).code, "store_closed");
     });
 
-    withStore(open, "goes on from a revision after a reopen", async (store, underTest) => {
+    withStore(open, "resumes from a revision after a reopen", async (store, underTest) => {
       const base = await currentRevision(store);
       await put(store, "a", "1");
       await remove(store, "a");
@@ -192,7 +192,7 @@ export function describeWatches(open: OpenStore): void {
       }
     });
 
-    withStore(open, "refuses revisions that are compacted or in the future", async (store) => {
+    withStore(open, "rejects compacted and future revisions", async (store) => {
       const base = await currentRevision(store);
       await putMany(store, 3);
       await store.compact(base + 2);

@@ -1,5 +1,5 @@
 /** Backend calls with buffered responses, which the gateway reads or combines itself. */
-import { callBackend, AskError, type BufferedResponse } from "../proxy/attempt.ts";
+import { callBackend, BackendRequestError, type BufferedResponse } from "../proxy/attempt.ts";
 import { type BackendRequest, bodilessRequest } from "../proxy/backend-client.ts";
 import type { Backend, BackendId } from "../types.ts";
 import type { InferenceApiDeps } from "./index.ts";
@@ -19,7 +19,7 @@ export async function tryCallBackend(
     if (response.status < 500) return response;
     cause = `answered ${response.status}: ${response.body.toString().slice(0, 500)}`;
   } catch (error) {
-    if (!(error instanceof AskError)) throw error;
+    if (!(error instanceof BackendRequestError)) throw error;
     cause = error.message;
   }
   log.warn({ backend: backend.id, request: outgoing.requestId, cause }, "a request to a model server failed");

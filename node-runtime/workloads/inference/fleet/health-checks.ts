@@ -19,8 +19,8 @@ interface BackendStatus {
 }
 
 /** The server responded, but not like Ollama. */
-class WrongAnswerError extends Error {
-  override readonly name = "WrongAnswerError";
+class UnexpectedResponseError extends Error {
+  override readonly name = "UnexpectedResponseError";
 }
 
 const versionResponse = z.object({ version: z.string() });
@@ -50,7 +50,7 @@ const processesResponse = z.object({
     .nullable(),
 });
 
-/** Fetches the version, the models and which of them are loaded. @throws WrongAnswerError, or the error of `fetchJson` */
+/** Fetches the version, the models and which of them are loaded. @throws UnexpectedResponseError, or the error of `fetchJson` */
 export async function fetchBackendStatus(
   fetchJson: FetchJson,
   url: string,
@@ -58,7 +58,7 @@ export async function fetchBackendStatus(
 ): Promise<BackendStatus> {
   const get = async <Schema extends z.ZodType>(path: string, schema: Schema): Promise<z.output<Schema>> => {
     const response = schema.safeParse(await fetchJson(url, path, signal));
-    if (!response.success) throw new WrongAnswerError(`${path} is not answered as Ollama does`);
+    if (!response.success) throw new UnexpectedResponseError(`${path} is not answered as Ollama does`);
     return response.data;
   };
   const [{ version }, tags, processes] = await Promise.all([
@@ -88,7 +88,7 @@ export async function fetchBackendStatus(
 /** Checks only that the backend is up. @throws the same errors as {@link fetchBackendStatus} */
 export async function checkVersion(fetchJson: FetchJson, url: string, signal: AbortSignal): Promise<void> {
   const response = versionResponse.safeParse(await fetchJson(url, "/api/version", signal));
-  if (!response.success) throw new WrongAnswerError("/api/version is not answered as Ollama does");
+  if (!response.success) throw new UnexpectedResponseError("/api/version is not answered as Ollama does");
 }
 
 export function jsonFetcher(client: BackendClient): FetchJson {
@@ -97,20 +97,20 @@ export function jsonFetcher(client: BackendClient): FetchJson {
     const text = await readLimited(
       body as AsyncIterable<Buffer>,
       maxResponseBytes,
-      () => new WrongAnswerError("its answer is larger than any Ollama's"),
+      () => new UnexpectedResponseError("its answer is larger than any Ollama's"),
     );
-    if (statusCode !== 200) throw new WrongAnswerError(`${path} is answered with ${statusCode}`);
+    if (statusCode !== 200) throw new UnexpectedResponseError(`${path} is answered with ${statusCode}`);
     try {
       return JSON.parse(text) as unknown;
     } catch {
-      throw new WrongAnswerError(`${path} is answered with something else than JSON`);
+      throw new UnexpectedResponseError(`${path} is answered with something else than JSON`);
     }
   };
 }
 
 export function describeFailure(error: unknown, timedOut: boolean): string {
   if (timedOut) return "it did not answer in time";
-  if (error instanceof WrongAnswerError) return error.message;
+  if (error instanceof UnexpectedResponseError) return error.message;
   return describeConnectionError(error) ?? "it can't be reached";
 }
 

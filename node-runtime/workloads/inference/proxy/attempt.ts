@@ -154,8 +154,8 @@ export class PlacedAttempt extends Attempt<PlacedAttempt> {
 }
 
 /** The backend did not respond. The message is meant for the log. */
-export class AskError extends Error {
-  override readonly name = "AskError";
+export class BackendRequestError extends Error {
+  override readonly name = "BackendRequestError";
 }
 
 export interface BufferedResponse {
@@ -170,12 +170,12 @@ const callTimeoutMilliseconds = 30_000;
 /** Checks that a backend is up. @throws the same errors as {@link callBackend} */
 export async function pingBackend(client: BackendClient, backend: Backend, signal: AbortSignal): Promise<void> {
   const { status } = await callBackend(client, backend, bodilessRequest("GET", "/api/version", "probe"), { signal });
-  if (status !== 200) throw new AskError(`${backend.id} answered ${status}`);
+  if (status !== 200) throw new BackendRequestError(`${backend.id} answered ${status}`);
 }
 
 /**
  * Calls a backend and buffers the response, for results that the gateway reads or combines itself. @param throughNode always
- * route through the backend's node @throws AskError, or the abort reason of `signal`
+ * route through the backend's node @throws BackendRequestError, or the abort reason of `signal`
  */
 export function callBackend(
   client: BackendClient,
@@ -195,7 +195,7 @@ export function callBackend(
     const failWith = (reason: string): void => {
       attempt.cancel();
       end(() => {
-        reject(new AskError(`${backend.id}: ${reason}`));
+        reject(new BackendRequestError(`${backend.id}: ${reason}`));
       });
     };
     const attempt = new PlainAttempt({
@@ -223,7 +223,7 @@ export function callBackend(
     const onAbort = (): void => {
       attempt.cancel();
       end(() => {
-        reject(signal?.reason instanceof Error ? signal.reason : new AskError(`${backend.id}: cancelled`));
+        reject(signal?.reason instanceof Error ? signal.reason : new BackendRequestError(`${backend.id}: cancelled`));
       });
     };
     const timer = setTimeout(() => {

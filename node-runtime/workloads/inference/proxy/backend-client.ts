@@ -154,8 +154,8 @@ export const forwardedOptionsHeader = "x-quorumkit-load-options";
 export const forwardBase = "/api/v1/inference/backends";
 
 /** A backend is only reachable through its node, and this node cannot sign requests to other nodes. */
-class NoWayError extends Error {
-  override readonly name = "NoWayError";
+class NoRouteError extends Error {
+  override readonly name = "NoRouteError";
 }
 
 /** A request that the node sends on its own behalf, such as a health check or an automatic pull. */
@@ -187,7 +187,7 @@ export class BackendClient {
 
   /** Sends a signed GET to another node's API. The caller must consume the body. @throws undici's errors */
   async getFromNode(nodeUrl: string, path: string, signal: AbortSignal): Promise<Dispatcher.ResponseData> {
-    if (this.#peers === undefined) throw new NoWayError(`this node has no join token, so it cannot call ${nodeUrl}`);
+    if (this.#peers === undefined) throw new NoRouteError(`this node has no join token, so it cannot call ${nodeUrl}`);
     const authorization = await this.#peers.authorize({ method: "GET", path, bodyDigest: computeDigest("") });
     const { control, basePath } = await this.#pools.peer(nodeUrl);
     return control.request({ method: "GET", path: basePath + path, signal, headers: { authorization } });
@@ -230,7 +230,7 @@ export class BackendClient {
 
   async #forward(backend: Backend, request: BackendRequest, attempt: SentAttempt): Promise<void> {
     if (this.#peers === undefined) {
-      throw new NoWayError(`${backend.id} is reached through its node, and this node has no join token`);
+      throw new NoRouteError(`${backend.id} is reached through its node, and this node has no join token`);
     }
     const { body, method } = request;
     // A blob's content is not signed. Its digest is in the path, and the model server verifies it.
