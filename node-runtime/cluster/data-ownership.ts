@@ -50,8 +50,7 @@ const ownerKey = "node/owner";
 const termKey = "node/term";
 
 /**
- * Rejects another node's data and increments the term, since a single node elects itself on every start. Later releases with
- * etcd report the Raft term instead.
+ * Rejects another node's data and increments the term, since a single node elects itself on every start.
  * @returns the term
  * @throws ForeignDataError
  */
