@@ -11,6 +11,27 @@ export interface MetricDefinition {
   buckets?: readonly number[];
 }
 
+/** Names and labels keep their literal types, so that the compiler rejects undeclared metrics and labels. */
+function metricFactory<Type extends "counter" | "gauge">(type: Type) {
+  return <Name extends string, const Labels extends readonly string[] = readonly []>(
+    name: Name,
+    help: string,
+    labels?: Labels,
+  ) => ({ name, type, help, labels: (labels ?? []) as Labels }) as const;
+}
+
+export const counter = metricFactory("counter");
+
+export const gauge = metricFactory("gauge");
+
+export function histogram<
+  Name extends string,
+  const Labels extends readonly string[],
+  const Buckets extends readonly number[],
+>(name: Name, help: string, labels: Labels, buckets: Buckets) {
+  return { name, type: "histogram", help, labels, buckets } as const;
+}
+
 /** Histogram buckets for API request latency, in seconds. */
 export const requestSeconds = [0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10] as const;
 

@@ -1,34 +1,19 @@
 /** The node's process metrics that rules and dashboards use. prom-client exports these and more. */
-import type { MetricDefinition } from "./definition.ts";
+import { counter, gauge } from "./definition.ts";
 
 /** These have the standard Prometheus client names and no system prefix. */
 export const processMetrics = {
-  residentMemory: {
-    name: "process_resident_memory_bytes",
-    type: "gauge",
-    help: "Memory of the process.",
-    labels: [],
-  },
-  cpuSeconds: { name: "process_cpu_seconds_total", type: "counter", help: "Processor time.", labels: [] },
-  openFiles: { name: "process_open_fds", type: "gauge", help: "Open files.", labels: [] },
-  maximumFiles: { name: "process_max_fds", type: "gauge", help: "Files that may be open.", labels: [] },
-  startTime: {
-    name: "process_start_time_seconds",
-    type: "gauge",
-    help: "When the process started, in seconds since the epoch.",
-    labels: [],
-  },
-  eventLoopLag: {
-    name: "nodejs_eventloop_lag_p99_seconds",
-    type: "gauge",
-    help: "99th percentile of the delay of the event loop.",
-    labels: [],
-  },
-  heapUsed: { name: "nodejs_heap_size_used_bytes", type: "gauge", help: "Heap in use.", labels: [] },
+  residentMemory: gauge("process_resident_memory_bytes", "Memory of the process."),
+  cpuSeconds: counter("process_cpu_seconds_total", "Processor time."),
+  openFiles: gauge("process_open_fds", "Open files."),
+  maximumFiles: gauge("process_max_fds", "Files that may be open."),
+  startTime: gauge("process_start_time_seconds", "When the process started, in seconds since the epoch."),
+  eventLoopLag: gauge("nodejs_eventloop_lag_p99_seconds", "99th percentile of the delay of the event loop."),
+  heapUsed: gauge("nodejs_heap_size_used_bytes", "Heap in use."),
   garbageCollection: {
     name: "nodejs_gc_duration_seconds",
     type: "histogram",
     help: "Time of a garbage collection.",
     labels: ["kind"],
   },
-} as const satisfies Record<string, MetricDefinition>;
+} as const;

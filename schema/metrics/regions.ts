@@ -1,20 +1,16 @@
 /** Metrics of a cluster with standby regions. Other clusters do not export them. */
-import type { MetricDefinition } from "./definition.ts";
-
-const gauge = <const Name extends string>(name: Name, help: string) =>
-  ({ name, type: "gauge", help, labels: [] }) as const;
+import { gauge } from "./definition.ts";
 
 /** Part of the node metrics. */
 export const regionMetrics = {
   regionPrimary: gauge("region_primary", "1 while this node's region takes writes, else 0."),
   regionEpoch: gauge("region_epoch", "Number of the latest primary that this node knows of; each switch adds one."),
   regionWitnessed: gauge("region_witnessed", "1 while the witnesses answer this node, else 0."),
-  regionWitnessUp: {
-    name: "region_witness_up",
-    type: "gauge",
-    help: "1 if this node's latest probe read the primary's lease through this witness (its URL), else 0.",
-    labels: ["witness"],
-  },
+  regionWitnessUp: gauge(
+    "region_witness_up",
+    "1 if this node's latest probe read the primary's lease through this witness (its URL), else 0.",
+    ["witness"],
+  ),
   regionPrimaries: gauge(
     "region_primaries",
     "Number of regions that accept writes, among this node's own and those that responded to its latest probe.",
@@ -50,4 +46,4 @@ export const regionMetrics = {
     "region_drill_recovery_point_seconds",
     "RPO that the latest drill measured; absent where it measured none.",
   ),
-} as const satisfies Record<string, MetricDefinition>;
+} as const;

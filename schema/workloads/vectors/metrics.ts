@@ -1,13 +1,7 @@
 /** Metrics of the `vectors` workload. */
-import { requestSeconds, type MetricDefinition } from "../../metrics/definition.ts";
+import { histogram, requestSeconds } from "../../metrics/definition.ts";
 
 /** All metrics of the workload. */
 export const vectorMetrics = {
-  searchDuration: {
-    name: "search_duration_seconds",
-    type: "histogram",
-    help: "Time of a search.",
-    labels: [],
-    buckets: requestSeconds,
-  },
-} as const satisfies Record<string, MetricDefinition>;
+  searchDuration: histogram("search_duration_seconds", "Time of a search.", [], requestSeconds),
+} as const;
