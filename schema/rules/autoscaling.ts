@@ -1,33 +1,23 @@
 /** Validation rules for autoscaling. */
-import type { z } from "zod";
-import type { autoscaling } from "../concerns/autoscaling.ts";
+import type { ClusterSpec } from "../cluster-spec.ts";
 import { parseSize } from "../kit/size.ts";
 import { coresOf } from "../kit/string-formats.ts";
-import type { Rule } from "./rule.ts";
-
-interface Scope {
-  autoscaling: z.output<typeof autoscaling>;
-}
+import { type Rule, violationIf } from "./rule.ts";
 
 const base = "autoscaling";
 
-/** These apply only to cluster specs. */
-export const autoscalingRules: readonly Rule<Scope>[] = [
+export const autoscalingRules: readonly Rule<ClusterSpec>[] = [
   {
     id: "min-gateways-at-most-max",
     severity: "error",
     description: "There are no more gateways at least than at most.",
     reads: [`${base}.minGateways`, `${base}.maxGateways`],
     check: ({ autoscaling: { minGateways, maxGateways } }) =>
-      minGateways <= maxGateways
-        ? []
-        : [
-            {
-              path: `${base}.minGateways`,
-              message: "min_gateways must be at most max_gateways",
-              want: `at most the ${maxGateways} of autoscaling.max_gateways`,
-            },
-          ],
+      violationIf(minGateways > maxGateways, {
+        path: `${base}.minGateways`,
+        message: "min_gateways must be at most max_gateways",
+        want: `at most the ${maxGateways} of autoscaling.max_gateways`,
+      }),
     counterexample: { autoscaling: { min_gateways: 11 } },
   },
   {
@@ -40,15 +30,11 @@ export const autoscalingRules: readonly Rule<Scope>[] = [
         if (down.action !== "scale_down") return [];
         const ups = policies.filter(({ action, metric }) => action === "scale_up" && metric === down.metric);
         const lowest = Math.min(...ups.map(({ threshold }) => threshold));
-        return down.threshold < lowest
-          ? []
-          : [
-              {
-                path: `${base}.policies.${index}.threshold`,
-                message: "scale_down must start below scale_up of the same metric",
-                want: `below ${lowest}`,
-              },
-            ];
+        return violationIf(down.threshold >= lowest, {
+          path: `${base}.policies.${index}.threshold`,
+          message: "scale_down must start below scale_up of the same metric",
+          want: `below ${lowest}`,
+        });
       }),
     counterexample: {
       autoscaling: {
@@ -65,25 +51,15 @@ export const autoscalingRules: readonly Rule<Scope>[] = [
     description: "The lower bound of CPU, memory and storage is no higher than the upper.",
     reads: [`${base}.vertical`],
     check: ({ autoscaling: { vertical } }) =>
-      [
-        { name: "cpu", fits: coresOf(vertical.cpu.min) <= coresOf(vertical.cpu.max), max: vertical.cpu.max },
-        {
-          name: "memory",
-          fits: parseSize(vertical.memory.min) <= parseSize(vertical.memory.max),
-          max: vertical.memory.max,
-        },
-        {
-          name: "storage",
-          fits: parseSize(vertical.storage.min) <= parseSize(vertical.storage.max),
-          max: vertical.storage.max,
-        },
-      ]
-        .filter(({ fits }) => !fits)
-        .map(({ name, max }) => ({
+      (["cpu", "memory", "storage"] as const).flatMap((name) => {
+        const { min, max } = vertical[name];
+        const parse = name === "cpu" ? coresOf : parseSize;
+        return violationIf(parse(min) > parse(max), {
           path: `${base}.vertical.${name}.min`,
           message: "min must be at most max",
           want: `at most the ${max} of autoscaling.vertical.${name}.max`,
-        })),
+        });
+      }),
     counterexample: { autoscaling: { vertical: { memory: { min: "128Gi" } } } },
   },
   {
@@ -92,15 +68,11 @@ export const autoscalingRules: readonly Rule<Scope>[] = [
     description: "Both kinds of autoscaling go by the same CPU and memory use, so each undoes what the other did.",
     reads: [`${base}.enabled`, `${base}.vertical.mode`],
     check: ({ autoscaling: { enabled, vertical } }) =>
-      enabled && vertical.mode === "auto"
-        ? [
-            {
-              path: `${base}.vertical.mode`,
-              message: "horizontal and vertical autoscaling both go by CPU and memory use and undo each other's work",
-              want: "recommend or off",
-            },
-          ]
-        : [],
+      violationIf(enabled && vertical.mode === "auto", {
+        path: `${base}.vertical.mode`,
+        message: "horizontal and vertical autoscaling both go by CPU and memory use and undo each other's work",
+        want: "recommend or off",
+      }),
     counterexample: { autoscaling: { enabled: true, vertical: { mode: "auto" } } },
   },
 ];

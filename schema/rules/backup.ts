@@ -1,14 +1,10 @@
 /** Validation rules for backups. */
-import type { z } from "zod";
-import type { backup } from "../concerns/backup.ts";
-import type { storage } from "../concerns/storage.ts";
 import { parseDuration } from "../kit/duration.ts";
 import type { Region } from "../regions.ts";
-import type { Rule } from "./rule.ts";
+import type { SharedConfig } from "../sections.ts";
+import { type Rule, violationIf } from "./rule.ts";
 
-interface Scope {
-  backup: z.output<typeof backup>;
-  storage: z.output<typeof storage>;
+interface Scope extends SharedConfig {
   /** Only a cluster spec has this section. */
   regions?: { mode?: string | undefined; list: readonly Region[] };
 }
@@ -28,15 +24,11 @@ export const backupRules: readonly Rule<Scope>[] = [
     description: "Backups to S3 name their bucket, unless every region has its own.",
     reads: ["backup.enabled", "backup.storage.type", "backup.storage.bucket"],
     check: ({ backup: { enabled, storage }, regions }) =>
-      enabled && storage.type === "s3" && storage.bucket === undefined && !regionsHaveOwnBuckets(regions)
-        ? [
-            {
-              path: "backup.storage.bucket",
-              message: "backup.storage.type s3 needs backup.storage.bucket",
-              want: "the name of a bucket, or type: filesystem",
-            },
-          ]
-        : [],
+      violationIf(enabled && storage.type === "s3" && storage.bucket === undefined && !regionsHaveOwnBuckets(regions), {
+        path: "backup.storage.bucket",
+        message: "backup.storage.type s3 needs backup.storage.bucket",
+        want: "the name of a bucket, or type: filesystem",
+      }),
     counterexample: { backup: { enabled: true, storage: { type: "s3" } } },
   },
   {
@@ -63,15 +55,11 @@ export const backupRules: readonly Rule<Scope>[] = [
     description: "session_token has an effect only together with access_key_id and secret_access_key.",
     reads: ["backup.storage.accessKeyId", "backup.storage.sessionToken"],
     check: ({ backup: { storage } }) =>
-      storage.sessionToken !== undefined && storage.accessKeyId === undefined
-        ? [
-            {
-              path: "backup.storage.sessionToken",
-              message: "backup.storage.session_token has no effect without backup.storage.access_key_id",
-              want: "all three values of the temporary credentials, or none of them",
-            },
-          ]
-        : [],
+      violationIf(storage.sessionToken !== undefined && storage.accessKeyId === undefined, {
+        path: "backup.storage.sessionToken",
+        message: "backup.storage.session_token has no effect without backup.storage.access_key_id",
+        want: "all three values of the temporary credentials, or none of them",
+      }),
     counterexample: { backup: { storage: { session_token: "example" } } },
   },
   {
@@ -97,15 +85,11 @@ export const backupRules: readonly Rule<Scope>[] = [
     description: "Backed-up changes build on a full backup, so backup.retention ends them as well.",
     reads: ["backup.enabled", "backup.retention", "backup.delta"],
     check: ({ backup: { enabled, retention, delta } }) =>
-      enabled && delta.enabled && parseDuration(delta.retention) > parseDuration(retention)
-        ? [
-            {
-              path: "backup.delta.retention",
-              message: `backup.delta.retention (${delta.retention}) is longer than backup.retention (${retention}), after which the full backups beneath the changes are removed`,
-              want: `at most ${retention}, or a longer backup.retention`,
-            },
-          ]
-        : [],
+      violationIf(enabled && delta.enabled && parseDuration(delta.retention) > parseDuration(retention), {
+        path: "backup.delta.retention",
+        message: `backup.delta.retention (${delta.retention}) is longer than backup.retention (${retention}), after which the full backups beneath the changes are removed`,
+        want: `at most ${retention}, or a longer backup.retention`,
+      }),
     counterexample: { backup: { enabled: true, delta: { retention: "60d" } } },
   },
   {

@@ -1,12 +1,11 @@
 /** Validation rules for members and the consensus engine. */
-import type { z } from "zod";
-import { engineOf, type consensus } from "../concerns/consensus.ts";
+import { engineOf } from "../concerns/consensus.ts";
 import { formatDuration, parseDuration } from "../kit/duration.ts";
-import type { Rule, Violation } from "./rule.ts";
+import type { SharedConfig } from "../sections.ts";
+import { type Rule, violationIf } from "./rule.ts";
 
 /** A node config has no node counts, so checks that need them apply only to the cluster spec. */
-interface Scope {
-  consensus: z.output<typeof consensus>;
+export interface SharedScope extends SharedConfig {
   members?: number;
   gateways?: number;
 }
@@ -14,13 +13,13 @@ interface Scope {
 const base = "consensus";
 const nodeCounts = ["members", "gateways"];
 
-function knownEngine(scope: Scope): "embedded" | "etcd" | undefined {
+export function knownEngine(scope: SharedScope): "embedded" | "etcd" | undefined {
   return scope.members === undefined
     ? scope.consensus.engine
     : engineOf(scope.consensus, scope.members, scope.gateways);
 }
 
-export const consensusRules: readonly Rule<Scope>[] = [
+export const consensusRules: readonly Rule<SharedScope>[] = [
   {
     id: "election-timeout-at-least-five-heartbeats",
     severity: "error",
@@ -79,15 +78,11 @@ export const consensusRules: readonly Rule<Scope>[] = [
     description: "The embedded engine serves one member and no gateways; more nodes need etcd.",
     reads: [`${base}.engine`, ...nodeCounts],
     check: ({ consensus: { engine }, members = 1, gateways = 0 }) =>
-      engine !== "embedded" || members + gateways <= 1
-        ? []
-        : [
-            {
-              path: `${base}.engine`,
-              message: `engine embedded keeps the state in one node, but there are ${members} members and ${gateways} gateways`,
-              want: "etcd, or one member and no gateways",
-            },
-          ],
+      violationIf(engine === "embedded" && members + gateways > 1, {
+        path: `${base}.engine`,
+        message: `engine embedded keeps the state in one node, but there are ${members} members and ${gateways} gateways`,
+        want: "etcd, or one member and no gateways",
+      }),
     counterexample: { members: 3, consensus: { engine: "embedded" } },
   },
   {
@@ -96,9 +91,11 @@ export const consensusRules: readonly Rule<Scope>[] = [
     description: "Only etcd can be external.",
     reads: [`${base}.engine`, `${base}.mode`],
     check: ({ consensus: { engine, mode } }) =>
-      mode === "external" && engine === "embedded"
-        ? [{ path: `${base}.engine`, message: "the embedded engine can't be external", want: "etcd, or mode: managed" }]
-        : [],
+      violationIf(mode === "external" && engine === "embedded", {
+        path: `${base}.engine`,
+        message: "the embedded engine can't be external",
+        want: "etcd, or mode: managed",
+      }),
     counterexample: {
       consensus: { engine: "embedded", mode: "external", endpoints: ["http://127.0.0.1:2379"] },
     },
@@ -131,16 +128,12 @@ export const consensusRules: readonly Rule<Scope>[] = [
         const message = "consensus.tls is for external endpoints; a managed etcd uses p2p.tls";
         return [{ path: `${base}.tls.enabled`, message, want: "false" }];
       }
-      return endpoints.flatMap((url, position): Violation[] =>
-        url.startsWith("https:") === tls.enabled
-          ? []
-          : [
-              {
-                path: `${base}.endpoints.${position}`,
-                message: `consensus.tls.enabled is ${tls.enabled}, but the endpoint ${tls.enabled ? "isn't https" : "is https"}`,
-                want: `${tls.enabled ? "https" : "http"}://…, or consensus.tls.enabled: ${!tls.enabled}`,
-              },
-            ],
+      return endpoints.flatMap((url, position) =>
+        violationIf(url.startsWith("https:") !== tls.enabled, {
+          path: `${base}.endpoints.${position}`,
+          message: `consensus.tls.enabled is ${tls.enabled}, but the endpoint ${tls.enabled ? "isn't https" : "is https"}`,
+          want: `${tls.enabled ? "https" : "http"}://…, or consensus.tls.enabled: ${!tls.enabled}`,
+        }),
       );
     },
     counterexample: { consensus: { mode: "external", endpoints: ["https://127.0.0.1:2379"] } },
@@ -170,15 +163,11 @@ export const consensusRules: readonly Rule<Scope>[] = [
     description: "max_log_size is at least snapshot_threshold: entries are kept until a snapshot has them.",
     reads: [`${base}.maxLogSize`, `${base}.snapshotThreshold`],
     check: ({ consensus: { maxLogSize, snapshotThreshold } }) =>
-      maxLogSize >= snapshotThreshold
-        ? []
-        : [
-            {
-              path: `${base}.maxLogSize`,
-              message: `consensus.max_log_size ${maxLogSize} must be at least consensus.snapshot_threshold ${snapshotThreshold}`,
-              want: `at least ${snapshotThreshold}, or a lower snapshot_threshold`,
-            },
-          ],
+      violationIf(maxLogSize < snapshotThreshold, {
+        path: `${base}.maxLogSize`,
+        message: `consensus.max_log_size ${maxLogSize} must be at least consensus.snapshot_threshold ${snapshotThreshold}`,
+        want: `at least ${snapshotThreshold}, or a lower snapshot_threshold`,
+      }),
     counterexample: { consensus: { snapshot_threshold: 20_000 } },
   },
 ];

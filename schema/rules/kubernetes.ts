@@ -3,7 +3,7 @@ import type { ClusterSpec } from "../cluster-spec.ts";
 import { leastStopSeconds, stopPhasesSeconds } from "../concerns/kubernetes.ts";
 import { formatDuration, parseDuration } from "../kit/duration.ts";
 import { clientTlsOf } from "../reach.ts";
-import type { Rule } from "./rule.ts";
+import { type Rule, violationIf } from "./rule.ts";
 
 const base = "target.kubernetes";
 
@@ -33,15 +33,11 @@ export const kubernetesRules: readonly Rule<ClusterSpec>[] = [
     description: "Where limit_cpu holds members to a CPU limit, election_timeout is at least 1s.",
     reads: ["target.kind", `${base}.limitCpu`, "consensus.electionTimeout"],
     check: ({ consensus: { electionTimeout }, target: { kind, kubernetes } }) =>
-      kind !== "kubernetes" || !kubernetes.limitCpu || parseDuration(electionTimeout) >= 1_000
-        ? []
-        : [
-            {
-              path: `${base}.limitCpu`,
-              message: `members that have used up their CPU limit send heartbeats late, and consensus.election_timeout is ${electionTimeout}: the leader may change under load`,
-              want: "false, or an election_timeout of at least 1s",
-            },
-          ],
+      violationIf(kind === "kubernetes" && kubernetes.limitCpu && parseDuration(electionTimeout) < 1_000, {
+        path: `${base}.limitCpu`,
+        message: `members that have used up their CPU limit send heartbeats late, and consensus.election_timeout is ${electionTimeout}: the leader may change under load`,
+        want: "false, or an election_timeout of at least 1s",
+      }),
     counterexample: {
       consensus: { election_timeout: "500ms", heartbeat_interval: "50ms" },
       target: { kind: "kubernetes", kubernetes: { limit_cpu: true } },
@@ -53,18 +49,17 @@ export const kubernetesRules: readonly Rule<ClusterSpec>[] = [
     description: "What an Ingress or an HTTPRoute shows with TLS has no address of its own without it.",
     reads: ["api", "target", "loadBalancer.enabled", "loadBalancer.serviceType", "loadBalancer.tls.enabled"],
     check: (spec) =>
-      spec.target.kind !== "kubernetes" ||
-      spec.target.kubernetes.ingress.kind === "none" ||
-      spec.loadBalancer.serviceType !== "LoadBalancer" ||
-      spec[clientTlsOf(spec)].tls.enabled
-        ? []
-        : [
-            {
-              path: "loadBalancer.serviceType",
-              message: `beside the ${spec.target.kubernetes.ingress.kind}, a Service of type LoadBalancer takes credentials over plain HTTP`,
-              want: "ClusterIP",
-            },
-          ],
+      violationIf(
+        spec.target.kind === "kubernetes" &&
+          spec.target.kubernetes.ingress.kind !== "none" &&
+          spec.loadBalancer.serviceType === "LoadBalancer" &&
+          !spec[clientTlsOf(spec)].tls.enabled,
+        {
+          path: "loadBalancer.serviceType",
+          message: `beside the ${spec.target.kubernetes.ingress.kind}, a Service of type LoadBalancer takes credentials over plain HTTP`,
+          want: "ClusterIP",
+        },
+      ),
     counterexample: {
       target: { kind: "kubernetes", kubernetes: { ingress: { kind: "ingress", host: "a.example.com" } } },
     },

@@ -1,17 +1,11 @@
 /** Validation rules for the load balancer. */
-import type { z } from "zod";
-import type { loadBalancer } from "../concerns/load-balancer.ts";
+import type { ClusterSpec } from "../cluster-spec.ts";
 import { parseDuration } from "../kit/duration.ts";
-import type { Rule } from "./rule.ts";
-
-interface Scope {
-  loadBalancer: z.output<typeof loadBalancer>;
-}
+import { type Rule, violationIf } from "./rule.ts";
 
 const base = "loadBalancer";
 
-/** These apply only to cluster specs. */
-export const loadBalancerRules: readonly Rule<Scope>[] = [
+export const loadBalancerRules: readonly Rule<ClusterSpec>[] = [
   {
     id: "load-balancer-tls-needs-certificate",
     severity: "error",
@@ -33,9 +27,11 @@ export const loadBalancerRules: readonly Rule<Scope>[] = [
     description: "HTTP and HTTPS have a port each.",
     reads: [`${base}.httpPort`, `${base}.httpsPort`],
     check: ({ loadBalancer: { httpPort, httpsPort } }) =>
-      httpPort === httpsPort
-        ? [{ path: `${base}.httpsPort`, message: "http_port and https_port are the same", want: "two different ports" }]
-        : [],
+      violationIf(httpPort === httpsPort, {
+        path: `${base}.httpsPort`,
+        message: "http_port and https_port are the same",
+        want: "two different ports",
+      }),
     counterexample: { load_balancer: { https_port: 80 } },
   },
   {
@@ -44,15 +40,11 @@ export const loadBalancerRules: readonly Rule<Scope>[] = [
     description: "A health check is over before the next one starts.",
     reads: [`${base}.healthCheck`],
     check: ({ loadBalancer: { healthCheck } }) =>
-      parseDuration(healthCheck.timeout) <= parseDuration(healthCheck.interval)
-        ? []
-        : [
-            {
-              path: `${base}.healthCheck.timeout`,
-              message: "timeout must be at most interval",
-              want: `at most the ${healthCheck.interval} of load_balancer.health_check.interval`,
-            },
-          ],
+      violationIf(parseDuration(healthCheck.timeout) > parseDuration(healthCheck.interval), {
+        path: `${base}.healthCheck.timeout`,
+        message: "timeout must be at most interval",
+        want: `at most the ${healthCheck.interval} of load_balancer.health_check.interval`,
+      }),
     counterexample: { load_balancer: { health_check: { timeout: "2s" } } },
   },
   {
@@ -61,15 +53,11 @@ export const loadBalancerRules: readonly Rule<Scope>[] = [
     description: "The adaptive strategy falls back to another strategy.",
     reads: [`${base}.adaptive`],
     check: ({ loadBalancer: { adaptive } }) =>
-      adaptive.primary === adaptive.fallback
-        ? [
-            {
-              path: `${base}.adaptive.fallback`,
-              message: "fallback is the same as primary, so it changes nothing",
-              want: "another strategy",
-            },
-          ]
-        : [],
+      violationIf(adaptive.primary === adaptive.fallback, {
+        path: `${base}.adaptive.fallback`,
+        message: "fallback is the same as primary, so it changes nothing",
+        want: "another strategy",
+      }),
     counterexample: { target: { kind: "compose" }, load_balancer: { adaptive: { primary: "least_connections" } } },
   },
   {
@@ -78,15 +66,11 @@ export const loadBalancerRules: readonly Rule<Scope>[] = [
     description: "An answer isn't dropped from the cache before its time.",
     reads: [`${base}.cache`],
     check: ({ loadBalancer: { cache } }) =>
-      parseDuration(cache.inactive) >= parseDuration(cache.ttl)
-        ? []
-        : [
-            {
-              path: `${base}.cache.inactive`,
-              message: "inactive should be at least ttl, or answers are dropped before their time",
-              want: `at least the ${cache.ttl} of load_balancer.cache.ttl`,
-            },
-          ],
+      violationIf(parseDuration(cache.inactive) < parseDuration(cache.ttl), {
+        path: `${base}.cache.inactive`,
+        message: "inactive should be at least ttl, or answers are dropped before their time",
+        want: `at least the ${cache.ttl} of load_balancer.cache.ttl`,
+      }),
     counterexample: { load_balancer: { cache: { inactive: "1m" } } },
   },
   {
@@ -95,15 +79,11 @@ export const loadBalancerRules: readonly Rule<Scope>[] = [
     description: "Passwords of basic auth go over TLS.",
     reads: [`${base}.access.adminPasswordFile`, `${base}.tls.enabled`],
     check: ({ loadBalancer: { access, tls } }) =>
-      access.adminPasswordFile !== undefined && !tls.enabled
-        ? [
-            {
-              path: `${base}.access.adminPasswordFile`,
-              message: "without TLS the admin password can be read on the way",
-              want: "load_balancer.tls.enabled: true",
-            },
-          ]
-        : [],
+      violationIf(access.adminPasswordFile !== undefined && !tls.enabled, {
+        path: `${base}.access.adminPasswordFile`,
+        message: "without TLS the admin password can be read on the way",
+        want: "load_balancer.tls.enabled: true",
+      }),
     counterexample: { load_balancer: { access: { admin_password_file: "/etc/nginx/.htpasswd" } } },
   },
 ];

@@ -1,6 +1,6 @@
 /** Validation rules for the multi-region section of a node config. */
 import type { NodeConfig } from "../node-config.ts";
-import type { Rule } from "./rule.ts";
+import { type Rule, violationIf } from "./rule.ts";
 
 const secret = "TPnJZ0k3v8Qy1mXc5RfW7sLbHd2aGe4u";
 const security = { admin_token: secret };
@@ -44,12 +44,16 @@ export const multiRegionRules: readonly Rule<NodeConfig>[] = [
       if (multiRegion?.mode !== "standby") return [];
       const message = "the witnesses say who the primary is, and without them no region takes writes";
       return [
-        ...(multiRegion.witnesses.length === 0
-          ? [{ path: "multiRegion.witnesses", message, want: "the address of the API of each" }]
-          : []),
-        ...(multiRegion.witnessToken === undefined
-          ? [{ path: "multiRegion.witnessToken", message, want: "their admin token" }]
-          : []),
+        ...violationIf(multiRegion.witnesses.length === 0, {
+          path: "multiRegion.witnesses",
+          message,
+          want: "the address of the API of each",
+        }),
+        ...violationIf(multiRegion.witnessToken === undefined, {
+          path: "multiRegion.witnessToken",
+          message,
+          want: "their admin token",
+        }),
       ];
     },
     counterexample: { security, multi_region: { ...standby, witnesses: [] } },
@@ -60,15 +64,11 @@ export const multiRegionRules: readonly Rule<NodeConfig>[] = [
     description: "In mode standby regions call each other with the admin token.",
     reads: ["multiRegion", "security.adminToken", "security.adminTokenFile"],
     check: ({ multiRegion, security: { adminToken, adminTokenFile } }) =>
-      multiRegion?.mode === "standby" && adminToken === undefined && adminTokenFile === undefined
-        ? [
-            {
-              path: "security.adminTokenFile",
-              message: "regions call each other with the admin token, which is the same in all of them",
-              want: "security.admin_token_file, security.admin_token or QUORUMKIT_ADMIN_TOKEN",
-            },
-          ]
-        : [],
+      violationIf(multiRegion?.mode === "standby" && adminToken === undefined && adminTokenFile === undefined, {
+        path: "security.adminTokenFile",
+        message: "regions call each other with the admin token, which is the same in all of them",
+        want: "security.admin_token_file, security.admin_token or QUORUMKIT_ADMIN_TOKEN",
+      }),
     counterexample: { multi_region: standby },
   },
 ];

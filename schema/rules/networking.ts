@@ -1,18 +1,12 @@
 /** Validation rules for a node's ports, certificates and addresses. */
 import { tlsPortOf } from "../concerns/api.ts";
-import { defaultEnginePorts, engineOf } from "../concerns/consensus.ts";
+import { defaultEnginePorts } from "../concerns/consensus.ts";
 import { listenPort } from "../concerns/p2p.ts";
 import { parseDuration } from "../kit/duration.ts";
 import { camelCase, wirePath } from "../kit/naming.ts";
-import type { SharedConfig } from "../sections.ts";
 import { type Engine, engines } from "../workloads/index.ts";
-import type { Rule, Violation } from "./rule.ts";
-
-interface Scope extends SharedConfig {
-  /** Absent in a node config. */
-  members?: number;
-  gateways?: number;
-}
+import { knownEngine, type SharedScope } from "./consensus.ts";
+import { type Rule, type Violation, violationIf } from "./rule.ts";
 
 interface PortUse {
   path: string;
@@ -22,7 +16,7 @@ interface PortUse {
 const enginePortOption = ({ options }: Engine): string => `${camelCase(options.settings)}.port`;
 
 /** Lists a node's listening ports. p2p counts unless it is explicitly off, because adding nodes enables it automatically. */
-function listPorts(scope: Scope): PortUse[] {
+function listPorts(scope: SharedScope): PortUse[] {
   const { api, p2p, consensus, monitoring } = scope;
   const ports: PortUse[] = [];
   const tlsPort = tlsPortOf(api);
@@ -33,8 +27,7 @@ function listPorts(scope: Scope): PortUse[] {
     ports.push({ path: "p2p.listenAddr", port: listenPort(p2p.listenAddr) });
     if (p2p.discovery.port !== undefined) ports.push({ path: "p2p.discovery.port", port: p2p.discovery.port });
   }
-  const engine = scope.members === undefined ? consensus.engine : engineOf(consensus, scope.members, scope.gateways);
-  if (engine === "etcd" && consensus.mode === "managed") {
+  if (knownEngine(scope) === "etcd" && consensus.mode === "managed") {
     ports.push({ path: "consensus.clientPort", port: consensus.clientPort ?? defaultEnginePorts.client });
     ports.push({ path: "consensus.peerPort", port: consensus.peerPort ?? defaultEnginePorts.peer });
   }
@@ -55,7 +48,7 @@ function findHostnameInIpAddr(address: string): string | undefined {
   return protocol?.startsWith("ip") === true && name !== undefined && !isAddress.test(name) ? name : undefined;
 }
 
-export const networkingRules: readonly Rule<Scope>[] = [
+export const networkingRules: readonly Rule<SharedScope>[] = [
   {
     id: "ports-differ",
     severity: "error",
@@ -134,15 +127,11 @@ export const networkingRules: readonly Rule<Scope>[] = [
     description: "An API that asks its clients for certificates needs the authorities that sign them.",
     reads: ["api.tls"],
     check: ({ api: { tls } }) =>
-      tls.enabled && tls.verifyPeer && tls.caFile === undefined
-        ? [
-            {
-              path: "api.tls.caFile",
-              message: "api.tls.verify_peer refuses every client while api.tls.ca_file is missing",
-              want: "the path of a PEM file, or api.tls.verify_peer: false",
-            },
-          ]
-        : [],
+      violationIf(tls.enabled && tls.verifyPeer && tls.caFile === undefined, {
+        path: "api.tls.caFile",
+        message: "api.tls.verify_peer refuses every client while api.tls.ca_file is missing",
+        want: "the path of a PEM file, or api.tls.verify_peer: false",
+      }),
     counterexample: {
       api: { tls: { enabled: true, cert_file: "/etc/ssl/node.crt", key_file: "/etc/ssl/node.key", verify_peer: true } },
     },
@@ -187,16 +176,12 @@ export const networkingRules: readonly Rule<Scope>[] = [
     description: "A bootstrap peer is given with its peer id; whoever answers at the address is asked otherwise.",
     reads: ["p2p.bootstrapPeers"],
     check: ({ p2p }) =>
-      p2p.bootstrapPeers.flatMap((address, position): Violation[] =>
-        address.includes("/p2p/")
-          ? []
-          : [
-              {
-                path: `p2p.bootstrapPeers.${position}`,
-                message: "a bootstrap peer without /p2p/<id> can be anyone who answers at its address",
-                want: `${address}/p2p/<id>`,
-              },
-            ],
+      p2p.bootstrapPeers.flatMap((address, position) =>
+        violationIf(!address.includes("/p2p/"), {
+          path: `p2p.bootstrapPeers.${position}`,
+          message: "a bootstrap peer without /p2p/<id> can be anyone who answers at its address",
+          want: `${address}/p2p/<id>`,
+        }),
       ),
     counterexample: { p2p: { bootstrap_peers: ["/dns4/node-1/tcp/4001"] } },
   },
@@ -206,15 +191,11 @@ export const networkingRules: readonly Rule<Scope>[] = [
     description: "idle_timeout of the connection pool is at most max_lifetime, or it has no effect.",
     reads: ["network.connectionPool"],
     check: ({ network: { connectionPool: pool } }) =>
-      parseDuration(pool.idleTimeout) <= parseDuration(pool.maxLifetime)
-        ? []
-        : [
-            {
-              path: "network.connectionPool.idleTimeout",
-              message: `idle_timeout ${pool.idleTimeout} has no effect: connections are replaced after max_lifetime ${pool.maxLifetime}`,
-              want: `at most ${pool.maxLifetime}`,
-            },
-          ],
+      violationIf(parseDuration(pool.idleTimeout) > parseDuration(pool.maxLifetime), {
+        path: "network.connectionPool.idleTimeout",
+        message: `idle_timeout ${pool.idleTimeout} has no effect: connections are replaced after max_lifetime ${pool.maxLifetime}`,
+        want: `at most ${pool.maxLifetime}`,
+      }),
     counterexample: { network: { connection_pool: { idle_timeout: "2h" } } },
   },
 ];

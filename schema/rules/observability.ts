@@ -1,16 +1,10 @@
 /** Validation rules for the monitoring services. */
-import type { z } from "zod";
-import type { observability } from "../concerns/observability.ts";
+import type { ClusterSpec } from "../cluster-spec.ts";
 import type { Rule } from "./rule.ts";
-
-interface Scope {
-  observability: z.output<typeof observability>;
-}
 
 const receivers = "observability.alertmanager.receivers";
 
-/** These apply only to cluster specs. */
-export const observabilityRules: readonly Rule<Scope>[] = [
+export const observabilityRules: readonly Rule<ClusterSpec>[] = [
   {
     id: "receiver-has-its-destination",
     severity: "error",

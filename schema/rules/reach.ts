@@ -3,7 +3,7 @@ import type { ClusterSpec } from "../cluster-spec.ts";
 import { isLoopback } from "../concerns/loopback.ts";
 import type { NodeConfig } from "../node-config.ts";
 import { clientTlsOf, secureDefaults, reachOf } from "../reach.ts";
-import type { Rule } from "./rule.ts";
+import { type Rule, violationIf } from "./rule.ts";
 import { hasCredential } from "./security.ts";
 
 /** A node config has its listen address, but reveals a proxy in front of it only if it declares one. */
@@ -34,17 +34,13 @@ export const exposureRules: readonly Rule<Scope>[] = [
     description: "An API that others than this machine reach asks for credentials.",
     reads,
     check: (scope) =>
-      isExposed(scope) && !scope.security.auth.enabled
-        ? [
-            {
-              path: "security.auth.enabled",
-              message:
-                "anybody who reaches the API may read and write all data" +
-                (scope.target === undefined && !hasCredential(scope.security) ? "; its admin paths are closed" : ""),
-              want: "true, or an API that only this machine reaches",
-            },
-          ]
-        : [],
+      violationIf(isExposed(scope) && !scope.security.auth.enabled, {
+        path: "security.auth.enabled",
+        message:
+          "anybody who reaches the API may read and write all data" +
+          (scope.target === undefined && !hasCredential(scope.security) ? "; its admin paths are closed" : ""),
+        want: "true, or an API that only this machine reaches",
+      }),
     counterexample: { api: { host: "0.0.0.0" }, security: { auth: { enabled: false } } },
   },
   {
@@ -69,15 +65,11 @@ export const nodeExposureRules: readonly Rule<NodeConfig>[] = [
     description: "Where authentication is on, there is some credential to get in with.",
     reads: ["security"],
     check: ({ security: value }) =>
-      value.auth.enabled && !hasCredential(value)
-        ? [
-            {
-              path: "security.auth.enabled",
-              message: "authentication is on, but nobody can get in",
-              want: "a jwt or oauth2 provider, an API key or an admin token; or false",
-            },
-          ]
-        : [],
+      violationIf(value.auth.enabled && !hasCredential(value), {
+        path: "security.auth.enabled",
+        message: "authentication is on, but nobody can get in",
+        want: "a jwt or oauth2 provider, an API key or an admin token; or false",
+      }),
     counterexample: { security: { auth: { enabled: true } } },
   },
 ];

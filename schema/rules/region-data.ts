@@ -4,7 +4,7 @@ import { firstPrimaryOf, type Region, regionsWithData } from "../regions.ts";
 import { regionsHaveOwnBuckets } from "./backup.ts";
 import { threeRegions } from "./region-examples.ts";
 import { inEachRegion, withMode } from "./region-modes.ts";
-import type { Rule } from "./rule.ts";
+import { type Rule, violationIf } from "./rule.ts";
 
 const describeJurisdictions = ({ name, jurisdictions }: Region) =>
   `${name} (${jurisdictions.length === 0 ? "no law named" : jurisdictions.join(", ")})`;
@@ -23,15 +23,11 @@ export const regionDataRules: readonly Rule<ClusterSpec>[] = [
     description: "Mode standby has backups: a copy follows every mistake within seconds.",
     reads: ["backup.enabled"],
     check: ({ regions, backup }) =>
-      regions.mode === "standby" && !backup.enabled
-        ? [
-            {
-              path: "backup.enabled",
-              message: "mode standby needs backups: what is deleted by mistake is gone from every copy within seconds",
-              want: "true, with a bucket for each region in regions.list[].backups.bucket",
-            },
-          ]
-        : [],
+      violationIf(regions.mode === "standby" && !backup.enabled, {
+        path: "backup.enabled",
+        message: "mode standby needs backups: what is deleted by mistake is gone from every copy within seconds",
+        want: "true, with a bucket for each region in regions.list[].backups.bucket",
+      }),
     counterexample: threeRegions("standby", [], { backup: { enabled: false } }),
   }),
   withMode({

@@ -5,7 +5,7 @@ import { failoverTimesOf, inSeconds } from "../failover.ts";
 import { formatDuration, parseDuration } from "../kit/duration.ts";
 import { type Region, regionsWithData, timingOf, witnessesOf } from "../regions.ts";
 import { threeRegions } from "./region-examples.ts";
-import type { Rule, Violation } from "./rule.ts";
+import { type Rule, type Violation, violationIf } from "./rule.ts";
 
 /** Returns an error rule that applies only to specs with a mode. */
 export function withMode(rule: Omit<Rule<ClusterSpec>, "severity">): Rule<ClusterSpec> {
@@ -37,15 +37,11 @@ const topologyRules: readonly Rule<ClusterSpec>[] = [
     description: "With a mode each region is made on Kubernetes.",
     reads: ["target.kind"],
     check: ({ target: { kind } }) =>
-      kind === "kubernetes"
-        ? []
-        : [
-            {
-              path: "target.kind",
-              message: `regions.mode makes regions on Kubernetes, and ${kind} is one machine`,
-              want: "kubernetes, or no regions.mode",
-            },
-          ],
+      violationIf(kind !== "kubernetes", {
+        path: "target.kind",
+        message: `regions.mode makes regions on Kubernetes, and ${kind} is one machine`,
+        want: "kubernetes, or no regions.mode",
+      }),
     counterexample: threeRegions("standby", [], { target: { kind: "compose" } }),
   }),
   withMode({
@@ -53,15 +49,11 @@ const topologyRules: readonly Rule<ClusterSpec>[] = [
     description: "The region that a stack makes is in the list.",
     reads: ["regions.here", "regions.list"],
     check: ({ regions: { here, list } }) =>
-      here === undefined || list.some(({ name }) => name === here)
-        ? []
-        : [
-            {
-              path: "regions.here",
-              message: `there is no region ${JSON.stringify(here)} in regions.list`,
-              want: `one of ${joinNames(list)}; or none, for the global stack`,
-            },
-          ],
+      violationIf(here !== undefined && !list.some(({ name }) => name === here), {
+        path: "regions.here",
+        message: `there is no region ${JSON.stringify(here)} in regions.list`,
+        want: `one of ${joinNames(list)}; or none, for the global stack`,
+      }),
     counterexample: threeRegions("standby", [], { regions: { here: "north" } }),
   }),
   withMode({
@@ -81,9 +73,11 @@ const topologyRules: readonly Rule<ClusterSpec>[] = [
       if (withData < 2) {
         return [{ path, message: "no region could take over", want: "at least one region with role: secondary" }];
       }
-      return regions.list.length - withData > 3
-        ? [{ path, message: "only three places have a witness", want: "at most three with role: witness" }]
-        : [];
+      return violationIf(regions.list.length - withData > 3, {
+        path,
+        message: "only three places have a witness",
+        want: "at most three with role: witness",
+      });
     },
     counterexample: threeRegions("standby", [{}, { role: "witness" }, { role: "witness" }]),
   }),
@@ -226,15 +220,14 @@ const timingRules: readonly Rule<ClusterSpec>[] = [
     reads: ["regions.list", "regions.disasterRecovery.lease"],
     check: (spec) => {
       const { election } = timingOf(spec);
-      return spec.regions.mode === "standby" && parseDuration(spec.regions.disasterRecovery.lease) < 3 * election
-        ? [
-            {
-              path: "regions.disasterRecovery.lease",
-              message: `an election among the witnesses takes up to ${inSeconds(2 * election)}, and the primary would stop writes in each`,
-              want: `at least ${formatDuration(3 * election)}`,
-            },
-          ]
-        : [];
+      return violationIf(
+        spec.regions.mode === "standby" && parseDuration(spec.regions.disasterRecovery.lease) < 3 * election,
+        {
+          path: "regions.disasterRecovery.lease",
+          message: `an election among the witnesses takes up to ${inSeconds(2 * election)}, and the primary would stop writes in each`,
+          want: `at least ${formatDuration(3 * election)}`,
+        },
+      );
     },
     counterexample: threeRegions("standby", [], { regions: { disaster_recovery: { lease: "5s" } } }),
   }),

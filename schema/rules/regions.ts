@@ -1,18 +1,9 @@
 /** Validation rules for regions and for options that refer to them. */
-import type { z } from "zod";
-import type { loadBalancer } from "../concerns/load-balancer.ts";
-import type { regions } from "../concerns/regions.ts";
-import type { replication } from "../concerns/replication.ts";
+import type { ClusterSpec } from "../cluster-spec.ts";
 import { parseDuration } from "../kit/duration.ts";
 import { valueAt } from "../kit/problems.ts";
 import { workloads } from "../workloads/index.ts";
-import type { Rule } from "./rule.ts";
-
-interface Scope {
-  regions: z.output<typeof regions>;
-  replication: z.output<typeof replication>;
-  loadBalancer: z.output<typeof loadBalancer>;
-}
+import { type Rule, violationIf } from "./rule.ts";
 
 /** Paths of the options that hold lists of region names. */
 const regionOptions = [
@@ -20,8 +11,7 @@ const regionOptions = [
   ...workloads.flatMap((workload) => workload.regionOptions ?? []),
 ];
 
-/** These apply only to cluster specs. */
-export const regionsRules: readonly Rule<Scope>[] = [
+export const regionsRules: readonly Rule<ClusterSpec>[] = [
   {
     id: "unique-regions",
     severity: "error",
@@ -29,15 +19,11 @@ export const regionsRules: readonly Rule<Scope>[] = [
     reads: ["regions.list"],
     check: ({ regions: { list } }) =>
       list.flatMap(({ name }, index) =>
-        list.findIndex((region) => region.name === name) === index
-          ? []
-          : [
-              {
-                path: `regions.list.${index}.name`,
-                message: `there are two regions named ${JSON.stringify(name)}`,
-                want: "a name of its own",
-              },
-            ],
+        violationIf(list.findIndex((region) => region.name === name) !== index, {
+          path: `regions.list.${index}.name`,
+          message: `there are two regions named ${JSON.stringify(name)}`,
+          want: "a name of its own",
+        }),
       ),
     counterexample: { regions: { list: [{ name: "us-east-1", role: "primary" }, { name: "us-east-1" }] } },
   },
@@ -48,15 +34,11 @@ export const regionsRules: readonly Rule<Scope>[] = [
     reads: ["regions.list"],
     check: ({ regions: { list } }) => {
       const primaries = list.filter(({ role }) => role === "primary").length;
-      return list.length === 0 || primaries === 1
-        ? []
-        : [
-            {
-              path: "regions.list",
-              message: `exactly one region must be the primary, not ${primaries === 0 ? "none" : String(primaries)}`,
-              want: "one region with role: primary",
-            },
-          ];
+      return violationIf(list.length > 0 && primaries !== 1, {
+        path: "regions.list",
+        message: `exactly one region must be the primary, not ${primaries === 0 ? "none" : String(primaries)}`,
+        want: "one region with role: primary",
+      });
     },
     counterexample: { regions: { list: [{ name: "us-east-1" }, { name: "eu-west-1" }] } },
   },
@@ -71,15 +53,11 @@ export const regionsRules: readonly Rule<Scope>[] = [
         ? []
         : regionOptions.flatMap((path) =>
             (valueAt(spec, path.split(".")) as string[]).flatMap((name, index) =>
-              known.includes(name)
-                ? []
-                : [
-                    {
-                      path: `${path}.${index}`,
-                      message: `there is no region ${JSON.stringify(name)} in regions.list`,
-                      want: `one of ${known.join(", ")}`,
-                    },
-                  ],
+              violationIf(!known.includes(name), {
+                path: `${path}.${index}`,
+                message: `there is no region ${JSON.stringify(name)} in regions.list`,
+                want: `one of ${known.join(", ")}`,
+              }),
             ),
           );
     },
@@ -105,15 +83,11 @@ export const regionsRules: readonly Rule<Scope>[] = [
         ];
       }
       return list.flatMap((region, index) =>
-        region.location === undefined
-          ? [
-              {
-                path: `regions.list.${index}.location`,
-                message: "geographic balancing needs to know where the region is",
-                want: "latitude and longitude",
-              },
-            ]
-          : [],
+        violationIf(region.location === undefined, {
+          path: `regions.list.${index}.location`,
+          message: "geographic balancing needs to know where the region is",
+          want: "latitude and longitude",
+        }),
       );
     },
     counterexample: { load_balancer: { geographic: { enabled: true } } },
@@ -124,15 +98,14 @@ export const regionsRules: readonly Rule<Scope>[] = [
     description: "Regions that are reached over the internet show each other certificates.",
     reads: ["regions.list", "regions.connectivity"],
     check: ({ regions: { list, connectivity } }) =>
-      !connectivity.mutualTls && !connectivity.vpnTunnels && list.some(({ exposure }) => exposure === "public")
-        ? [
-            {
-              path: "regions.connectivity.mutualTls",
-              message: "without it anybody on the internet can pose as a region",
-              want: "true, or VPN tunnels, or private exposure of every region",
-            },
-          ]
-        : [],
+      violationIf(
+        !connectivity.mutualTls && !connectivity.vpnTunnels && list.some(({ exposure }) => exposure === "public"),
+        {
+          path: "regions.connectivity.mutualTls",
+          message: "without it anybody on the internet can pose as a region",
+          want: "true, or VPN tunnels, or private exposure of every region",
+        },
+      ),
     counterexample: {
       regions: {
         list: [{ name: "us-east-1", role: "primary", exposure: "public" }],
@@ -146,15 +119,11 @@ export const regionsRules: readonly Rule<Scope>[] = [
     description: "An alert about replication lag comes before more is at stake than rpo_target allows.",
     reads: ["regions.disasterRecovery"],
     check: ({ regions: { disasterRecovery } }) =>
-      parseDuration(disasterRecovery.replicationLagThreshold) <= parseDuration(disasterRecovery.rpoTarget)
-        ? []
-        : [
-            {
-              path: "regions.disasterRecovery.replicationLagThreshold",
-              message: "replication_lag_threshold must be at most rpo_target",
-              want: `at most the ${disasterRecovery.rpoTarget} of regions.disaster_recovery.rpo_target`,
-            },
-          ],
+      violationIf(parseDuration(disasterRecovery.replicationLagThreshold) > parseDuration(disasterRecovery.rpoTarget), {
+        path: "regions.disasterRecovery.replicationLagThreshold",
+        message: "replication_lag_threshold must be at most rpo_target",
+        want: `at most the ${disasterRecovery.rpoTarget} of regions.disaster_recovery.rpo_target`,
+      }),
     counterexample: { regions: { disaster_recovery: { replication_lag_threshold: "10m" } } },
   },
   {
@@ -163,15 +132,14 @@ export const regionsRules: readonly Rule<Scope>[] = [
     description: "Changes are sent to other regions often enough to keep rpo_target.",
     reads: ["regions.disasterRecovery.rpoTarget", "replication.crossRegion"],
     check: ({ regions: { disasterRecovery }, replication: { crossRegion } }) =>
-      crossRegion.enabled && parseDuration(crossRegion.syncInterval) > parseDuration(disasterRecovery.rpoTarget)
-        ? [
-            {
-              path: "replication.crossRegion.syncInterval",
-              message: "changes are sent to other regions less often than rpo_target allows",
-              want: `at most the ${disasterRecovery.rpoTarget} of regions.disaster_recovery.rpo_target`,
-            },
-          ]
-        : [],
+      violationIf(
+        crossRegion.enabled && parseDuration(crossRegion.syncInterval) > parseDuration(disasterRecovery.rpoTarget),
+        {
+          path: "replication.crossRegion.syncInterval",
+          message: "changes are sent to other regions less often than rpo_target allows",
+          want: `at most the ${disasterRecovery.rpoTarget} of regions.disaster_recovery.rpo_target`,
+        },
+      ),
     counterexample: {
       replication: { cross_region: { enabled: true, regions: ["us-west-2", "us-east-1"], sync_interval: "10m" } },
     },

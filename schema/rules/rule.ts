@@ -10,6 +10,11 @@ export interface Violation {
   want: string;
 }
 
+/** Returns the violation if `violated` is true, and otherwise none. */
+export function violationIf(violated: boolean, violation: Violation): Violation[] {
+  return violated ? [violation] : [];
+}
+
 /** A rule over the fields of `Value`. It may apply to both the cluster spec and the node config. */
 export interface Rule<Value> {
   /** A stable kebab-case ID: `election-timeout-at-least-five-heartbeats`. */

@@ -1,14 +1,9 @@
 /** Validation rules for credentials and roles. */
-import type { z } from "zod";
-import type { security } from "../concerns/security.ts";
-import type { Rule, Violation } from "./rule.ts";
+import type { SharedConfig } from "../sections.ts";
+import { type Rule, type Violation, violationIf } from "./rule.ts";
 import { tokenRules } from "./tokens.ts";
 
-type Security = z.output<typeof security>;
-
-interface Scope {
-  security: Security;
-}
+type Security = SharedConfig["security"];
 
 /** Secrets from published deployment guides. The other secrets in those guides start with `your-`. */
 const publishedSecrets = new Set(["sk-prod-cluster-admin-abc123", "sk-prod-api-service-def456"]);
@@ -46,24 +41,21 @@ function listSecrets({ adminToken, apiKeys, auth }: Security): { path: string; s
   ];
 }
 
-function duplicates(path: string, key: string, names: readonly string[]): Violation[] {
+function duplicates<Key extends string>(path: string, key: Key, items: readonly Record<Key, string>[]): Violation[] {
+  const names = items.map((item) => item[key]);
   return names.flatMap((name, index) =>
-    names.indexOf(name) === index
-      ? []
-      : [
-          {
-            path: `${path}.${index}.${key}`,
-            message: `${JSON.stringify(name)} is there twice`,
-            want: "a name of its own",
-          },
-        ],
+    violationIf(names.indexOf(name) !== index, {
+      path: `${path}.${index}.${key}`,
+      message: `${JSON.stringify(name)} is there twice`,
+      want: "a name of its own",
+    }),
   );
 }
 
 const formatRoles = (names: readonly string[]) =>
   names.length === 0 ? "none, since there are no roles" : names.join(", ");
 
-export const securityRules: readonly Rule<Scope>[] = [
+export const securityRules: readonly Rule<SharedConfig>[] = [
   ...tokenRules,
   {
     id: "no-published-secrets",
@@ -90,15 +82,11 @@ export const securityRules: readonly Rule<Scope>[] = [
     description: "The admin token is given as itself or as a file, not both.",
     reads: ["security.adminToken", "security.adminTokenFile"],
     check: ({ security: { adminToken, adminTokenFile } }) =>
-      adminToken !== undefined && adminTokenFile !== undefined
-        ? [
-            {
-              path: "security.adminTokenFile",
-              message: "admin_token and admin_token_file exclude each other",
-              want: "one of the two",
-            },
-          ]
-        : [],
+      violationIf(adminToken !== undefined && adminTokenFile !== undefined, {
+        path: "security.adminTokenFile",
+        message: "admin_token and admin_token_file exclude each other",
+        want: "one of the two",
+      }),
     counterexample: { security: { admin_token: "T6b1uJ0aVq8Zc3Xe", admin_token_file: "/etc/quorumkit/admin-token" } },
   },
   {
@@ -108,16 +96,11 @@ export const securityRules: readonly Rule<Scope>[] = [
     reads: ["security.apiKeys"],
     check: ({ security: { apiKeys } }) =>
       apiKeys.flatMap(({ key, keyHash }, index) =>
-        (key === undefined) === (keyHash === undefined)
-          ? [
-              {
-                path: `security.apiKeys.${index}.key`,
-                message:
-                  key === undefined ? "there is neither key nor key_hash" : "key and key_hash exclude each other",
-                want: "one of the two",
-              },
-            ]
-          : [],
+        violationIf((key === undefined) === (keyHash === undefined), {
+          path: `security.apiKeys.${index}.key`,
+          message: key === undefined ? "there is neither key nor key_hash" : "key and key_hash exclude each other",
+          want: "one of the two",
+        }),
       ),
     counterexample: { security: { api_keys: [{ name: "API Service", permissions: ["admin"] }] } },
   },
@@ -127,15 +110,15 @@ export const securityRules: readonly Rule<Scope>[] = [
     description: "Keys are kept to types of tasks and prefixes of keys only where the data is not open to everybody.",
     reads: ["security.apiKeys", "security.auth.enabled"],
     check: ({ security: { apiKeys, auth } }) =>
-      !auth.enabled && apiKeys.some(({ taskTypes, keyValuePrefixes }) => taskTypes.length + keyValuePrefixes.length > 0)
-        ? [
-            {
-              path: "security.auth.enabled",
-              message: "task_types and key_value_prefixes of API keys have no effect: without any key all data is open",
-              want: "true",
-            },
-          ]
-        : [],
+      violationIf(
+        !auth.enabled &&
+          apiKeys.some(({ taskTypes, keyValuePrefixes }) => taskTypes.length + keyValuePrefixes.length > 0),
+        {
+          path: "security.auth.enabled",
+          message: "task_types and key_value_prefixes of API keys have no effect: without any key all data is open",
+          want: "true",
+        },
+      ),
     counterexample: {
       security: {
         api_keys: [{ key: "T6b1uJ0aVq8Zc3Xe", name: "Builder", permissions: ["worker"], task_types: ["build"] }],
@@ -179,21 +162,9 @@ export const securityRules: readonly Rule<Scope>[] = [
     description: "No two users, API keys or roles have the same name.",
     reads: ["security.users", "security.apiKeys", "security.rbac.roles"],
     check: ({ security: { users, apiKeys, rbac } }) => [
-      ...duplicates(
-        "security.users",
-        "username",
-        users.map(({ username }) => username),
-      ),
-      ...duplicates(
-        "security.apiKeys",
-        "name",
-        apiKeys.map(({ name }) => name),
-      ),
-      ...duplicates(
-        "security.rbac.roles",
-        "name",
-        rbac.roles.map(({ name }) => name),
-      ),
+      ...duplicates("security.users", "username", users),
+      ...duplicates("security.apiKeys", "name", apiKeys),
+      ...duplicates("security.rbac.roles", "name", rbac.roles),
     ],
     counterexample: {
       security: {
@@ -236,15 +207,15 @@ export const securityRules: readonly Rule<Scope>[] = [
     description: "Users log in for a token, which a JWT provider signs with its secret.",
     reads: ["security.users", "security.auth.providers"],
     check: ({ security: { users, auth } }) =>
-      users.length > 0 && !auth.providers.some((provider) => provider.type === "jwt" && provider.algorithm === "HS256")
-        ? [
-            {
-              path: "security.users",
-              message: "users can't log in without a jwt provider of HS256, which signs their tokens",
-              want: "no users, or a provider of type jwt with a secret",
-            },
-          ]
-        : [],
+      violationIf(
+        users.length > 0 &&
+          !auth.providers.some((provider) => provider.type === "jwt" && provider.algorithm === "HS256"),
+        {
+          path: "security.users",
+          message: "users can't log in without a jwt provider of HS256, which signs their tokens",
+          want: "no users, or a provider of type jwt with a secret",
+        },
+      ),
     counterexample: { security: { users: [{ username: "admin", password_hash: sampleHash, roles: ["admin"] }] } },
   },
 ];

@@ -1,27 +1,12 @@
 /** Validation rules for storage, replication and resources. */
-import type { z } from "zod";
-import { engineOf, type consensus } from "../concerns/consensus.ts";
-import type { faultTolerance } from "../concerns/fault-tolerance.ts";
-import type { replication } from "../concerns/replication.ts";
-import type { resources } from "../concerns/resources.ts";
-import type { storage } from "../concerns/storage.ts";
+import { engineOf } from "../concerns/consensus.ts";
 import { parseSize } from "../kit/size.ts";
 import { capRequestsToLimits } from "../resource-requests.ts";
-import type { Rule, Violation } from "./rule.ts";
-
-interface Scope {
-  consensus: z.output<typeof consensus>;
-  faultTolerance: z.output<typeof faultTolerance>;
-  replication: z.output<typeof replication>;
-  resources: z.output<typeof resources>;
-  storage: z.output<typeof storage>;
-  /** Absent in a node config. */
-  members?: number;
-  gateways?: number;
-}
+import type { SharedScope } from "./consensus.ts";
+import { type Rule, type Violation, violationIf } from "./rule.ts";
 
 /** Returns the number of replicas that a synchronous write waits for. */
-export function getMinReplicas({ minReplicas }: Scope["replication"], members: number): number {
+export function getMinReplicas({ minReplicas }: SharedScope["replication"], members: number): number {
   return minReplicas ?? Math.min(2, members);
 }
 
@@ -30,22 +15,18 @@ function isInside(path: string, directory: string): boolean {
   return withSlash(path).startsWith(withSlash(directory));
 }
 
-export const storageRules: readonly Rule<Scope>[] = [
+export const storageRules: readonly Rule<SharedScope>[] = [
   {
     id: "acknowledged-writes-reach-the-disk",
     severity: "error",
     description: "database.synchronous is FULL or EXTRA, so that an acknowledged write survives a power cut.",
     reads: ["storage.database.synchronous"],
     check: ({ storage: { database } }) =>
-      database.synchronous === "NORMAL"
-        ? [
-            {
-              path: "storage.database.synchronous",
-              message: "synchronous NORMAL loses acknowledged writes when the machine fails",
-              want: "FULL or EXTRA",
-            },
-          ]
-        : [],
+      violationIf(database.synchronous === "NORMAL", {
+        path: "storage.database.synchronous",
+        message: "synchronous NORMAL loses acknowledged writes when the machine fails",
+        want: "FULL or EXTRA",
+      }),
     counterexample: { storage: { database: { synchronous: "NORMAL" } } },
   },
   {
@@ -88,15 +69,11 @@ export const storageRules: readonly Rule<Scope>[] = [
       "storage.max_size is at most resources.requests.storage, or the disk is full before the limit is reached.",
     reads: ["storage.maxSize", "resources.requests.storage"],
     check: ({ storage: { maxSize }, resources: { requests } }) =>
-      parseSize(maxSize) <= parseSize(requests.storage)
-        ? []
-        : [
-            {
-              path: "storage.maxSize",
-              message: `storage.max_size ${maxSize} is more than the volume of resources.requests.storage ${requests.storage}`,
-              want: `at most ${requests.storage}, or a larger volume`,
-            },
-          ],
+      violationIf(parseSize(maxSize) > parseSize(requests.storage), {
+        path: "storage.maxSize",
+        message: `storage.max_size ${maxSize} is more than the volume of resources.requests.storage ${requests.storage}`,
+        want: `at most ${requests.storage}, or a larger volume`,
+      }),
     counterexample: { resources: { requests: { storage: "20Gi" } } },
   },
   {
@@ -139,15 +116,11 @@ export const storageRules: readonly Rule<Scope>[] = [
     description: "In mode async a failing node takes along what it had acknowledged and not yet copied.",
     reads: ["replication.mode"],
     check: ({ replication: { mode } }) =>
-      mode === "async"
-        ? [
-            {
-              path: "replication.mode",
-              message: "in mode async a failing node loses the data that it acknowledged and had not yet copied",
-              want: "sync, unless the data can be made again",
-            },
-          ]
-        : [],
+      violationIf(mode === "async", {
+        path: "replication.mode",
+        message: "in mode async a failing node loses the data that it acknowledged and had not yet copied",
+        want: "sync, unless the data can be made again",
+      }),
     counterexample: { replication: { mode: "async" } },
   },
   {
@@ -156,15 +129,11 @@ export const storageRules: readonly Rule<Scope>[] = [
     description: "Cross-region replication names at least two different regions.",
     reads: ["replication.crossRegion"],
     check: ({ replication: { crossRegion } }) =>
-      crossRegion.enabled && new Set(crossRegion.regions).size < 2
-        ? [
-            {
-              path: "replication.crossRegion.regions",
-              message: "cross-region replication needs at least two different regions",
-              want: "two or more regions, or cross_region.enabled: false",
-            },
-          ]
-        : [],
+      violationIf(crossRegion.enabled && new Set(crossRegion.regions).size < 2, {
+        path: "replication.crossRegion.regions",
+        message: "cross-region replication needs at least two different regions",
+        want: "two or more regions, or cross_region.enabled: false",
+      }),
     counterexample: { replication: { cross_region: { enabled: true, regions: ["us-west-2"] } } },
   },
   {
@@ -191,15 +160,11 @@ export const storageRules: readonly Rule<Scope>[] = [
     description: "storage.database.memory_limit is less than resources.limits.memory, at which the node is killed.",
     reads: ["storage.database.memoryLimit", "resources.limits.memory"],
     check: ({ storage: { database }, resources: { limits } }) =>
-      parseSize(database.memoryLimit) < parseSize(limits.memory)
-        ? []
-        : [
-            {
-              path: "storage.database.memoryLimit",
-              message: `storage.database.memory_limit ${database.memoryLimit} must be less than resources.limits.memory ${limits.memory}`,
-              want: `less than ${limits.memory}, or a higher limit`,
-            },
-          ],
+      violationIf(parseSize(database.memoryLimit) >= parseSize(limits.memory), {
+        path: "storage.database.memoryLimit",
+        message: `storage.database.memory_limit ${database.memoryLimit} must be less than resources.limits.memory ${limits.memory}`,
+        want: `less than ${limits.memory}, or a higher limit`,
+      }),
     counterexample: { storage: { database: { memory_limit: "16GB" } } },
   },
 ];

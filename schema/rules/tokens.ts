@@ -1,13 +1,8 @@
 /** Validation rules for token providers. */
-import type { z } from "zod";
-import type { security } from "../concerns/security.ts";
-import type { Rule } from "./rule.ts";
+import type { SharedConfig } from "../sections.ts";
+import { type Rule, violationIf } from "./rule.ts";
 
-interface Scope {
-  security: z.output<typeof security>;
-}
-
-export const tokenRules: readonly Rule<Scope>[] = [
+export const tokenRules: readonly Rule<SharedConfig>[] = [
   {
     id: "jwt-provider-needs-a-public-key",
     severity: "error",
@@ -36,15 +31,11 @@ export const tokenRules: readonly Rule<Scope>[] = [
     reads: ["security.auth.providers"],
     check: ({ security: { auth } }) =>
       auth.providers.flatMap((provider, index) =>
-        provider.type === "jwt" && provider.algorithm === "HS256" && provider.secret === undefined
-          ? [
-              {
-                path: `security.auth.providers.${index}.secret`,
-                message: "a jwt provider needs a secret to check signatures with",
-                want: "a random secret of at least 32 bytes",
-              },
-            ]
-          : [],
+        violationIf(provider.type === "jwt" && provider.algorithm === "HS256" && provider.secret === undefined, {
+          path: `security.auth.providers.${index}.secret`,
+          message: "a jwt provider needs a secret to check signatures with",
+          want: "a random secret of at least 32 bytes",
+        }),
       ),
     counterexample: { security: { auth: { providers: [{ type: "jwt" }] } } },
   },
@@ -56,17 +47,16 @@ export const tokenRules: readonly Rule<Scope>[] = [
     reads: ["security.auth.providers"],
     check: ({ security: { auth } }) =>
       auth.providers.flatMap((provider, index) =>
-        provider.type === "jwt" &&
-        provider.secret !== undefined &&
-        new TextEncoder().encode(provider.secret).length < 32
-          ? [
-              {
-                path: `security.auth.providers.${index}.secret`,
-                message: "the secret of a jwt provider must have at least 32 bytes",
-                want: "a random secret of at least 32 bytes",
-              },
-            ]
-          : [],
+        violationIf(
+          provider.type === "jwt" &&
+            provider.secret !== undefined &&
+            new TextEncoder().encode(provider.secret).length < 32,
+          {
+            path: `security.auth.providers.${index}.secret`,
+            message: "the secret of a jwt provider must have at least 32 bytes",
+            want: "a random secret of at least 32 bytes",
+          },
+        ),
       ),
     counterexample: { security: { auth: { providers: [{ type: "jwt", secret: "too-short" }] } } },
   },
@@ -78,17 +68,16 @@ export const tokenRules: readonly Rule<Scope>[] = [
     reads: ["security.auth.providers"],
     check: ({ security: { auth } }) =>
       auth.providers.flatMap((provider, index) =>
-        provider.type === "jwt" &&
-        (provider.jwksUrl ?? provider.publicKeyFile) !== undefined &&
-        (provider.audience ?? provider.issuer) === undefined
-          ? [
-              {
-                path: `security.auth.providers.${index}.audience`,
-                message: "tokens that were made for other services, and signed with the same keys, open this API",
-                want: "the audience that tokens for this cluster name, or at least their issuer",
-              },
-            ]
-          : [],
+        violationIf(
+          provider.type === "jwt" &&
+            (provider.jwksUrl ?? provider.publicKeyFile) !== undefined &&
+            (provider.audience ?? provider.issuer) === undefined,
+          {
+            path: `security.auth.providers.${index}.audience`,
+            message: "tokens that were made for other services, and signed with the same keys, open this API",
+            want: "the audience that tokens for this cluster name, or at least their issuer",
+          },
+        ),
       ),
     counterexample: {
       security: {

@@ -1,6 +1,6 @@
 /** Validation rules for the `artifacts` workload. */
 import type { ClusterSpec } from "../../cluster-spec.ts";
-import type { Rule } from "../../rules/rule.ts";
+import { type Rule, violationIf } from "../../rules/rule.ts";
 import type { SharedConfig } from "../../sections.ts";
 
 export const rules: readonly Rule<SharedConfig>[] = [
@@ -10,15 +10,11 @@ export const rules: readonly Rule<SharedConfig>[] = [
     description: "Backend s3 names its bucket.",
     reads: ["artifacts.storage"],
     check: ({ artifacts: { storage } }) =>
-      storage.backend === "s3" && storage.s3.bucket === undefined
-        ? [
-            {
-              path: "artifacts.storage.s3.bucket",
-              message: "backend s3 needs the name of a bucket",
-              want: "a bucket, or artifacts.storage.backend: filesystem",
-            },
-          ]
-        : [],
+      violationIf(storage.backend === "s3" && storage.s3.bucket === undefined, {
+        path: "artifacts.storage.s3.bucket",
+        message: "backend s3 needs the name of a bucket",
+        want: "a bucket, or artifacts.storage.backend: filesystem",
+      }),
     counterexample: { artifacts: { storage: { backend: "s3" } } },
   },
   {
@@ -27,15 +23,11 @@ export const rules: readonly Rule<SharedConfig>[] = [
     description: "An access key has its secret, and the other way round.",
     reads: ["artifacts.storage.s3"],
     check: ({ artifacts: { storage } }) =>
-      (storage.s3.accessKeyId === undefined) === (storage.s3.secretAccessKey === undefined)
-        ? []
-        : [
-            {
-              path: `artifacts.storage.s3.${storage.s3.accessKeyId === undefined ? "accessKeyId" : "secretAccessKey"}`,
-              message: "access_key_id and secret_access_key belong together",
-              want: "both or neither",
-            },
-          ],
+      violationIf((storage.s3.accessKeyId === undefined) !== (storage.s3.secretAccessKey === undefined), {
+        path: `artifacts.storage.s3.${storage.s3.accessKeyId === undefined ? "accessKeyId" : "secretAccessKey"}`,
+        message: "access_key_id and secret_access_key belong together",
+        want: "both or neither",
+      }),
     counterexample: { artifacts: { storage: { s3: { access_key_id: "AKIAEXAMPLE" } } } },
   },
   {
@@ -45,15 +37,11 @@ export const rules: readonly Rule<SharedConfig>[] = [
     reads: ["artifacts.placement"],
     check: ({ artifacts: { placement } }) => {
       const { specificRegions, ...classes } = placement;
-      return specificRegions.length === 0 && Object.values(classes).includes("specific_region")
-        ? [
-            {
-              path: "artifacts.placement.specificRegions",
-              message: "a placement is specific_region, but no region is named",
-              want: "at least one region",
-            },
-          ]
-        : [];
+      return violationIf(specificRegions.length === 0 && Object.values(classes).includes("specific_region"), {
+        path: "artifacts.placement.specificRegions",
+        message: "a placement is specific_region, but no region is named",
+        want: "at least one region",
+      });
     },
     counterexample: { artifacts: { placement: { compliance_data: "specific_region" } } },
   },
@@ -63,15 +51,11 @@ export const rules: readonly Rule<SharedConfig>[] = [
     description: "With consistency all, one node that is down stops writes to the blocks it holds.",
     reads: ["artifacts.consistencyLevel"],
     check: ({ artifacts: { consistencyLevel } }) =>
-      consistencyLevel === "all"
-        ? [
-            {
-              path: "artifacts.consistencyLevel",
-              message: "one node that is down stops writes to the blocks it holds",
-              want: "quorum",
-            },
-          ]
-        : [],
+      violationIf(consistencyLevel === "all", {
+        path: "artifacts.consistencyLevel",
+        message: "one node that is down stops writes to the blocks it holds",
+        want: "quorum",
+      }),
     counterexample: { artifacts: { consistency_level: "all" } },
   },
 ];
@@ -83,18 +67,17 @@ export const clusterRules: readonly Rule<ClusterSpec>[] = [
     description: "Every copy of a block is on another member. A bucket makes its own copies.",
     reads: ["system", "members", "artifacts.replicationFactor", "artifacts.storage.backend"],
     check: ({ system, members, artifacts: { replicationFactor, storage } }) =>
-      system === "maif" &&
-      storage.backend === "filesystem" &&
-      replicationFactor !== undefined &&
-      replicationFactor > members
-        ? [
-            {
-              path: "artifacts.replicationFactor",
-              message: "there are fewer members than copies of a block",
-              want: `at most ${members}, the number of members`,
-            },
-          ]
-        : [],
+      violationIf(
+        system === "maif" &&
+          storage.backend === "filesystem" &&
+          replicationFactor !== undefined &&
+          replicationFactor > members,
+        {
+          path: "artifacts.replicationFactor",
+          message: "there are fewer members than copies of a block",
+          want: `at most ${members}, the number of members`,
+        },
+      ),
     counterexample: { system: "maif", artifacts: { replication_factor: 3 } },
   },
   {

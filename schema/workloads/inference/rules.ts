@@ -1,7 +1,7 @@
 /** Validation rules for the `inference` workload. */
 import type { ClusterSpec } from "../../cluster-spec.ts";
 import { parseDuration } from "../../kit/duration.ts";
-import type { Rule, Violation } from "../../rules/rule.ts";
+import { type Rule, violationIf } from "../../rules/rule.ts";
 import type { SharedConfig } from "../../sections.ts";
 
 export const rules: readonly Rule<SharedConfig>[] = [
@@ -13,16 +13,13 @@ export const rules: readonly Rule<SharedConfig>[] = [
     check: ({ inference: { backends, modelServer } }) =>
       !modelServer.managed
         ? []
-        : backends.flatMap(({ name, url }, index) => {
-            const isLocalUrl = url === `http://127.0.0.1:${modelServer.port}`;
-            return name === "local"
-              ? isLocalUrl
-                ? []
-                : [localBackendViolation(index, modelServer.port)]
-              : isLocalUrl
-                ? [localBackendViolation(index, modelServer.port)]
-                : [];
-          }),
+        : backends.flatMap(({ name, url }, index) =>
+            violationIf((name === "local") !== (url === `http://127.0.0.1:${modelServer.port}`), {
+              path: `inference.backends.${index}.url`,
+              message: "the model server that the node starts is the backend local, and no other one",
+              want: `{name: local, url: http://127.0.0.1:${modelServer.port}}`,
+            }),
+          ),
     counterexample: { inference: { model_server: { managed: true, port: 11500 } } },
   },
   {
@@ -32,15 +29,11 @@ export const rules: readonly Rule<SharedConfig>[] = [
     reads: ["inference.backends"],
     check: ({ inference: { backends } }) =>
       backends.flatMap(({ name }, index) =>
-        backends.findIndex((backend) => backend.name === name) === index
-          ? []
-          : [
-              {
-                path: `inference.backends.${index}.name`,
-                message: `there are two model servers named ${JSON.stringify(name)}`,
-                want: "a name of its own",
-              },
-            ],
+        violationIf(backends.findIndex((backend) => backend.name === name) !== index, {
+          path: `inference.backends.${index}.name`,
+          message: `there are two model servers named ${JSON.stringify(name)}`,
+          want: "a name of its own",
+        }),
       ),
     counterexample: {
       inference: {
@@ -57,26 +50,14 @@ export const rules: readonly Rule<SharedConfig>[] = [
     description: "The time limit for the first part of an answer is no longer than that of the whole.",
     reads: ["inference.firstTokenTimeout", "inference.requestTimeout"],
     check: ({ inference: { firstTokenTimeout, requestTimeout } }) =>
-      parseDuration(firstTokenTimeout) <= parseDuration(requestTimeout)
-        ? []
-        : [
-            {
-              path: "inference.firstTokenTimeout",
-              message: "first_token_timeout must be at most request_timeout",
-              want: `at most the ${requestTimeout} of inference.request_timeout`,
-            },
-          ],
+      violationIf(parseDuration(firstTokenTimeout) > parseDuration(requestTimeout), {
+        path: "inference.firstTokenTimeout",
+        message: "first_token_timeout must be at most request_timeout",
+        want: `at most the ${requestTimeout} of inference.request_timeout`,
+      }),
     counterexample: { inference: { first_token_timeout: "15m" } },
   },
 ];
-
-function localBackendViolation(index: number, port: number): Violation {
-  return {
-    path: `inference.backends.${index}.url`,
-    message: "the model server that the node starts is the backend local, and no other one",
-    want: `{name: local, url: http://127.0.0.1:${port}}`,
-  };
-}
 
 export const clusterRules: readonly Rule<ClusterSpec>[] = [
   {
@@ -85,15 +66,11 @@ export const clusterRules: readonly Rule<ClusterSpec>[] = [
     description: "Model servers stand beside nodes of the workload inference alone.",
     reads: ["system", "modelServers.placement"],
     check: ({ system, modelServers: { placement } }) =>
-      system !== "ollamamax" && placement === "beside"
-        ? [
-            {
-              path: "modelServers.placement",
-              message: `nodes of system ${system} use no model server`,
-              want: "auto, or system: ollamamax",
-            },
-          ]
-        : [],
+      violationIf(system !== "ollamamax" && placement === "beside", {
+        path: "modelServers.placement",
+        message: `nodes of system ${system} use no model server`,
+        want: "auto, or system: ollamamax",
+      }),
     counterexample: { system: "coordinator", model_servers: { placement: "beside" } },
   },
 ];

@@ -1,7 +1,7 @@
 /** Validation rules for the `tasks` workload. */
 import { parseDuration } from "../../kit/duration.ts";
 import { parseSize } from "../../kit/size.ts";
-import type { Rule } from "../../rules/rule.ts";
+import { type Rule, violationIf } from "../../rules/rule.ts";
 import type { SharedConfig } from "../../sections.ts";
 
 export const rules: readonly Rule<SharedConfig>[] = [
@@ -11,15 +11,11 @@ export const rules: readonly Rule<SharedConfig>[] = [
     description: "The default priority lies between the lowest and the highest.",
     reads: ["tasks.priorities"],
     check: ({ tasks: { priorities } }) =>
-      priorities.lowest <= priorities.default && priorities.default <= priorities.highest
-        ? []
-        : [
-            {
-              path: "tasks.priorities.default",
-              message: "the default priority must lie between the lowest and the highest",
-              want: `between ${priorities.lowest} and ${priorities.highest}`,
-            },
-          ],
+      violationIf(priorities.default < priorities.lowest || priorities.default > priorities.highest, {
+        path: "tasks.priorities.default",
+        message: "the default priority must lie between the lowest and the highest",
+        want: `between ${priorities.lowest} and ${priorities.highest}`,
+      }),
     counterexample: { tasks: { priorities: { default: 10 } } },
   },
   {
@@ -28,15 +24,11 @@ export const rules: readonly Rule<SharedConfig>[] = [
     description: "The first wait between attempts is no longer than the longest.",
     reads: ["tasks.retry"],
     check: ({ tasks: { retry } }) =>
-      parseDuration(retry.delay) <= parseDuration(retry.maxDelay)
-        ? []
-        : [
-            {
-              path: "tasks.retry.delay",
-              message: "delay must be at most max_delay",
-              want: `at most the ${retry.maxDelay} of tasks.retry.max_delay`,
-            },
-          ],
+      violationIf(parseDuration(retry.delay) > parseDuration(retry.maxDelay), {
+        path: "tasks.retry.delay",
+        message: "delay must be at most max_delay",
+        want: `at most the ${retry.maxDelay} of tasks.retry.max_delay`,
+      }),
     counterexample: { tasks: { retry: { delay: "10m" } } },
   },
   {
@@ -45,15 +37,11 @@ export const rules: readonly Rule<SharedConfig>[] = [
     description: "Lost claims are looked for at least as often as they can get lost.",
     reads: ["tasks.sweepInterval", "tasks.heartbeatTimeout"],
     check: ({ tasks: { sweepInterval, heartbeatTimeout } }) =>
-      parseDuration(sweepInterval) <= parseDuration(heartbeatTimeout)
-        ? []
-        : [
-            {
-              path: "tasks.sweepInterval",
-              message: "sweep_interval should be at most heartbeat_timeout",
-              want: `at most the ${heartbeatTimeout} of tasks.heartbeat_timeout`,
-            },
-          ],
+      violationIf(parseDuration(sweepInterval) > parseDuration(heartbeatTimeout), {
+        path: "tasks.sweepInterval",
+        message: "sweep_interval should be at most heartbeat_timeout",
+        want: `at most the ${heartbeatTimeout} of tasks.heartbeat_timeout`,
+      }),
     counterexample: { tasks: { sweep_interval: "1m" } },
   },
   {
