@@ -1,10 +1,9 @@
 /** Applies a format's mapping table to a config file. Every key is mapped, dropped with a reason, or reported as an error. */
 import { isMap } from "../kit/maps.ts";
 import { clusterSpecSchema } from "../cluster-spec.ts";
-import { camelCase } from "../kit/naming.ts";
+import { camelCase, formatPath } from "../kit/naming.ts";
 import { hidden, isSecret, nearest, show } from "../kit/problems.ts";
 import { schemaAt } from "../kit/walk.ts";
-import { formatPath } from "../kit/naming.ts";
 import { parsePath, type Draft } from "./draft.ts";
 import type { Entry, Format } from "./types.ts";
 
@@ -52,8 +51,7 @@ function findChild(tree: MappingTree, name: string): MappingTree | undefined {
 }
 
 function count(tree: MappingTree, value: unknown): number {
-  const values = tree.entries.some((entry) => entry.action !== "key");
-  if (values) return 1;
+  if (tree.entries.some((entry) => entry.action !== "key")) return 1;
   const item = tree.children.get("[]");
   if (Array.isArray(value))
     return item === undefined ? 0 : value.reduce<number>((sum, each) => sum + count(item, each), 0);

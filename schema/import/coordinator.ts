@@ -2,8 +2,9 @@
 import { valueAt } from "../kit/problems.ts";
 import { parseSize } from "../kit/size.ts";
 import { bytes, logLevel, mebibytes, megabytes, milliseconds, seconds, sqliteFile } from "./conversions.ts";
+import type { Draft } from "./draft.ts";
 import { addressReason, countPeers, identityReason, importCommonValue } from "./nodes.ts";
-import { dropped, handled, option, type Format, type ImportDraft } from "./types.ts";
+import { dropped, handled, option, type Format } from "./types.ts";
 
 const unit = "coordinator.shared_timeouts_units";
 const inMilliseconds = { conversion: milliseconds, reason: "milliseconds, written as a duration" };
@@ -81,7 +82,7 @@ export const coordinator: Format = {
   },
 };
 
-function finishMembers(draft: ImportDraft): void {
+function finishMembers(draft: Draft): void {
   const redundancy = draft.readBoolean("enable_redundancy");
   const { alone: isSingleNode } = countPeers(draft, ["peers"], redundancy);
   if (redundancy !== undefined) {
@@ -101,7 +102,7 @@ function finishMembers(draft: ImportDraft): void {
 }
 
 /** All nodes in a recovery config are members. */
-function finishNodes(draft: ImportDraft): void {
+function finishNodes(draft: Draft): void {
   const nodes = valueAt(draft.source, ["nodes"]);
   if (!Array.isArray(nodes) || nodes.length === 0) return;
   draft.set("members", nodes.length, ["nodes"]);
@@ -115,7 +116,7 @@ function finishNodes(draft: ImportDraft): void {
 }
 
 /** The memory request must not exceed the limit. */
-function finishMemory(draft: ImportDraft): void {
+function finishMemory(draft: Draft): void {
   const limit = draft.get("resources.limits.memory");
   if (typeof limit !== "string" || parseSize(limit) >= parseSize(defaultMemoryRequest)) return;
   draft.set("resources.requests.memory", limit, ["max_memory_mb"]);

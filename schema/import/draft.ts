@@ -1,6 +1,6 @@
 /** A spec under construction. Values are set by path, and the origin of each is recorded. */
 import { show, valueAt } from "../kit/problems.ts";
-import type { ImportNote, ImportProblem, Mapping, ImportDraft } from "./types.ts";
+import type { ImportNote, ImportProblem, Mapping } from "./types.ts";
 
 /** `regions.list[0].name` -> `regions`, `list`, 0, `name`. */
 export function parsePath(path: string): (string | number)[] {
@@ -11,7 +11,8 @@ export function parsePath(path: string): (string | number)[] {
     .map((part) => (/^\[\d+\]$/.test(part) ? Number(part.slice(1, -1)) : part));
 }
 
-export class Draft implements ImportDraft {
+export class Draft {
+  /** The parsed file. */
   readonly source: unknown;
   readonly spec: Record<string, unknown> = {};
   notes: ImportNote[] = [];
@@ -22,6 +23,7 @@ export class Draft implements ImportDraft {
     this.source = source;
   }
 
+  /** Sets an option and records the source paths in the file. */
   set(to: string, value: unknown, from: readonly string[] = []): void {
     const path = parsePath(to);
     let target: Record<string | number, unknown> = this.spec;
@@ -36,10 +38,17 @@ export class Draft implements ImportDraft {
     for (const each of from) this.mappings.push({ from: each, to });
   }
 
+  /** Sets an option that is not in the file, and notes why. */
+  add(to: string, value: unknown, reason: string, ruling: string): void {
+    this.set(to, value);
+    this.note({ kind: "added", from: "", to, reason, ruling });
+  }
+
   get(to: string): unknown {
     return valueAt(this.spec, parsePath(to));
   }
 
+  /** Removes an option, its notes, and any sections that become empty. */
   unset(to: string): void {
     this.mappings = this.mappings.filter((mapping) => mapping.to !== to);
     this.notes = this.notes.filter((note) => note.to !== to);
@@ -51,6 +60,7 @@ export class Draft implements ImportDraft {
     }
   }
 
+  /** Returns the boolean at a path in the file, or undefined if it is absent. Any other type is reported as a problem. */
   readBoolean(path: string): boolean | undefined {
     const value = valueAt(this.source, parsePath(path));
     if (typeof value === "boolean" || value === undefined || value === null) return value ?? undefined;

@@ -1,11 +1,11 @@
 /** Imports the Grape vector database's YAML config files: the node, TLS, role, API key and tuning files of guide 004. */
 import { addressHost, addressPort, mebibytes, milliseconds, seconds, fromBoolean } from "./conversions.ts";
+import type { Draft } from "./draft.ts";
 import { addressReason, countPeers, identityReason } from "./nodes.ts";
-import { dropped, handled, option, options, type Format, type ImportDraft } from "./types.ts";
+import { dropped, handled, option, options, type Format } from "./types.ts";
 
 const inMilliseconds = { conversion: milliseconds, reason: "milliseconds, written as a duration" };
 const inMebibytes = { conversion: mebibytes, reason: "MiB, written as a size" };
-const copy = (from: string, to: string) => option(from, to);
 
 export const grape: Format = {
   name: "grape",
@@ -19,62 +19,62 @@ export const grape: Format = {
       reason: "the port alone; etcd's peers listen on the address of the API",
       ruling: "grape.peer_ports",
     }),
-    copy("node.data_dir", "storage.data_dir"),
+    option("node.data_dir", "storage.data_dir"),
     option("cluster.election_timeout_ms", "consensus.election_timeout", inMilliseconds),
     option("cluster.heartbeat_interval_ms", "consensus.heartbeat_interval", inMilliseconds),
-    copy("cluster.enable_tls", "p2p.tls.enabled"),
+    option("cluster.enable_tls", "p2p.tls.enabled"),
     ...options("cluster.tls_config", ["cert_file", "key_file", "ca_file", "verify_peer"], "p2p.tls"),
-    copy("database.vector_dimension", "vectors.dimension"),
-    copy("database.max_documents", "vectors.max_documents"),
+    option("database.vector_dimension", "vectors.dimension"),
+    option("database.max_documents", "vectors.max_documents"),
     option("database.cache_size_mb", "vectors.cache.size", inMebibytes),
     option("database.vector_cache_mb", "vectors.cache.vectors", inMebibytes),
     option("database.metadata_cache_mb", "vectors.cache.metadata", inMebibytes),
     option("database.query_cache_mb", "vectors.cache.queries", inMebibytes),
-    copy("database.enable_compression", "vectors.compression"),
-    copy("database.batch_size", "vectors.writes.batch_size"),
+    option("database.enable_compression", "vectors.compression"),
+    option("database.batch_size", "vectors.writes.batch_size"),
     option("database.write_buffer_size_mb", "vectors.writes.buffer_size", inMebibytes),
-    copy("database.max_concurrent_writes", "vectors.writes.max_concurrent"),
-    copy("database.shard_count", "vectors.shards.count"),
+    option("database.max_concurrent_writes", "vectors.writes.max_concurrent"),
+    option("database.shard_count", "vectors.shards.count"),
     option("database.shard_size_limit_mb", "vectors.shards.size_limit", inMebibytes),
-    copy("database.enable_shard_compression", "vectors.shards.compression"),
+    option("database.enable_shard_compression", "vectors.shards.compression"),
     dropped("database.shard_assignments", "grape.shard_numbers", "shards are spread evenly, never assigned by hand"),
-    copy("database.replication_factor", "vectors.replication_factor"),
+    option("database.replication_factor", "vectors.replication_factor"),
     option("database.async_replication", "replication.mode", {
       conversion: fromBoolean("async", "sync"),
       reason: "a mode with two words",
       ruling: "grape.async_vs_acid",
     }),
     option("database.replication_timeout_ms", "replication.timeout", inMilliseconds),
-    copy("index.type", "vectors.index.type"),
-    copy("index.hnsw_m", "vectors.index.hnsw.m"),
-    copy("index.hnsw_ef_construction", "vectors.index.hnsw.ef_construction"),
-    copy("index.hnsw_ef_search", "vectors.index.hnsw.ef_search"),
-    copy("index.rebuild_threshold", "vectors.index.rebuild_threshold"),
-    copy("index.construction_threads", "vectors.index.construction_threads"),
-    copy("index.pq_segments", "vectors.index.pq_segments"),
+    option("index.type", "vectors.index.type"),
+    option("index.hnsw_m", "vectors.index.hnsw.m"),
+    option("index.hnsw_ef_construction", "vectors.index.hnsw.ef_construction"),
+    option("index.hnsw_ef_search", "vectors.index.hnsw.ef_search"),
+    option("index.rebuild_threshold", "vectors.index.rebuild_threshold"),
+    option("index.construction_threads", "vectors.index.construction_threads"),
+    option("index.pq_segments", "vectors.index.pq_segments"),
     dropped("index.enable_graph_pruning", "import.graph-pruning", "the index prunes its graph by itself"),
-    copy("performance.num_threads", "vectors.search.threads"),
-    copy("performance.max_batch_size", "vectors.writes.max_batch_size"),
+    option("performance.num_threads", "vectors.search.threads"),
+    option("performance.max_batch_size", "vectors.writes.max_batch_size"),
     option("performance.query_timeout_ms", "vectors.search.timeout", inMilliseconds),
-    copy("performance.enable_query_cache", "vectors.cache.query_results"),
+    option("performance.enable_query_cache", "vectors.cache.query_results"),
     option("performance.cache_ttl_seconds", "vectors.cache.query_ttl", {
       conversion: seconds,
       reason: "seconds, written as a duration",
     }),
-    copy("monitoring.enable_metrics", "monitoring.enabled"),
-    copy("monitoring.enable_tracing", "monitoring.tracing.enabled"),
+    option("monitoring.enable_metrics", "monitoring.enabled"),
+    option("monitoring.enable_tracing", "monitoring.tracing.enabled"),
     ...options("monitoring", ["metrics_port", "log_level"]),
-    copy("security.enable_auth", "security.auth.enabled"),
-    copy("security.api_keys_file", "security.api_keys_file"),
-    copy("security.enable_tls", "api.tls.enabled"),
-    copy("security.cert_file", "api.tls.cert_file"),
-    copy("security.key_file", "api.tls.key_file"),
+    option("security.enable_auth", "security.auth.enabled"),
+    option("security.api_keys_file", "security.api_keys_file"),
+    option("security.enable_tls", "api.tls.enabled"),
+    option("security.cert_file", "api.tls.cert_file"),
+    option("security.key_file", "api.tls.key_file"),
     ...options("rbac.roles[]", ["name", "permissions"], "security.rbac.roles[]"),
     ...options("rbac.users[]", ["username", "password_hash", "roles"], "security.users[]"),
     ...options("api_keys[]", ["key", "name", "permissions", "expires_at"], "security.api_keys[]"),
     ...options("api_keys[].rate_limits", ["requests_per_second", "burst_size"], "security.api_keys[].rate_limits"),
     ...options("api_keys[].quotas", ["documents_per_day", "searches_per_day"], "security.api_keys[].quotas"),
-    copy("api_keys[].ip_whitelist", "security.api_keys[].ip_allowlist"),
+    option("api_keys[].ip_whitelist", "security.api_keys[].ip_allowlist"),
     ...handled("cluster.enabled"),
     dropped("cluster.peers[].id", "import.node-addresses", addressReason),
     dropped("cluster.peers[].address", "grape.peer_ports", addressReason),
@@ -88,7 +88,7 @@ export const grape: Format = {
   },
 };
 
-function finishMembers(draft: ImportDraft): void {
+function finishMembers(draft: Draft): void {
   const enabled = draft.readBoolean("cluster.enabled");
   const { alone } = countPeers(draft, ["cluster", "peers"], enabled);
   if (enabled !== undefined) {
@@ -101,7 +101,7 @@ function finishMembers(draft: ImportDraft): void {
   draft.note({ kind: "dropped", from: "node.raft_address", reason, ruling: "import.members" });
 }
 
-function finishQuantization(draft: ImportDraft): void {
+function finishQuantization(draft: Draft): void {
   const names = ["binary", "product"] as const;
   const given = names.flatMap((name) => {
     const from = `index.enable_${name}_quantization`;
@@ -130,7 +130,7 @@ function finishQuantization(draft: ImportDraft): void {
 }
 
 /** Parallel construction is expressed by having more than one thread. */
-function finishConstruction(draft: ImportDraft): void {
+function finishConstruction(draft: Draft): void {
   const from = "index.enable_parallel_construction";
   const parallel = draft.readBoolean(from);
   if (parallel === undefined) return;

@@ -41,7 +41,9 @@ export function importConfig(text: string, options: ImportOptions = {}): Importe
   applyTable(format, draft);
   format.finish?.(draft);
   completeMembers(draft, content, options.members);
-  completeName(draft, options.name ?? format.name);
+  if (draft.get("name") === undefined) {
+    draft.add("name", options.name ?? format.name, "the file doesn't name the cluster", "import.cluster-name");
+  }
   const problems = [...draft.problems, ...validate(draft)];
   const valid = !problems.some(({ severity }) => severity === "error");
   const { notes, mappings } = draft;
@@ -72,8 +74,7 @@ function detectFormat(config: Record<string, unknown>, requested: ImportFormat |
 
 function completeMembers(draft: Draft, { replicas }: FileContent, requested: number | undefined): void {
   const add = (value: unknown, reason: string) => {
-    draft.set("members", value);
-    draft.note({ kind: "added", from: "", to: "members", reason, ruling: "import.members" });
+    draft.add("members", value, reason, "import.members");
   };
   if (draft.get("members") === undefined && replicas !== undefined) add(replicas, "the replicas of the StatefulSet");
   const known = draft.get("members");
@@ -84,13 +85,6 @@ function completeMembers(draft: Draft, { replicas }: FileContent, requested: num
   }
   const message = `the file has ${JSON.stringify(known)} members, not ${requested}`;
   draft.problem({ path: "members", message, got: requested, want: "the number in the file, or none", rule: "members" });
-}
-
-function completeName(draft: Draft, name: string): void {
-  if (draft.get("name") !== undefined) return;
-  draft.set("name", name);
-  const reason = "the file doesn't name the cluster";
-  draft.note({ kind: "added", from: "", to: "name", reason, ruling: "import.cluster-name" });
 }
 
 /** Validates the spec and maps problems back to paths in the file. Skips values that already have an error. */

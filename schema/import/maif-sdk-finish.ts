@@ -1,23 +1,15 @@
 /** Mappings that depend on several keys of guide 002's classes (maif-sdk.ts). */
 import { valueAt } from "../kit/problems.ts";
-import type { ImportDraft } from "./types.ts";
+import type { Draft } from "./draft.ts";
 
 /** Runs after the mapping tables. */
-export function finishSdk(draft: ImportDraft): void {
+export function finishSdk(draft: Draft): void {
   if (valueAt(draft.source, ["auto_scaler"]) !== undefined) {
-    draft.set("autoscaling.enabled", true);
-    draft.note({
-      kind: "added",
-      from: "",
-      to: "autoscaling.enabled",
-      reason: "an AutoScaler that is started scales; here it scales gateways, never members",
-      ruling: "ollamamax.hpa_even_members",
-    });
+    const reason = "an AutoScaler that is started scales; here it scales gateways, never members";
+    draft.add("autoscaling.enabled", true, reason, "ollamamax.hpa_even_members");
   }
   if (draft.get("backup.schedule") !== undefined) {
-    draft.set("backup.enabled", true);
-    const reason = "a schedule means that backups are made";
-    draft.note({ kind: "added", from: "", to: "backup.enabled", reason, ruling: "maif.backup_mix" });
+    draft.add("backup.enabled", true, "a schedule means that backups are made", "maif.backup_mix");
   }
   finishBackupLocations(draft);
   finishReplicatedRegions(draft);
@@ -27,7 +19,7 @@ export function finishSdk(draft: ImportDraft): void {
 }
 
 /** A spec has one backup location, so the first is used. */
-function finishBackupLocations(draft: ImportDraft): void {
+function finishBackupLocations(draft: Draft): void {
   const locations = valueAt(draft.source, ["disaster_recovery_manager", "backup_locations"]);
   if (!Array.isArray(locations) || locations.length === 0) return;
   const from = "disaster_recovery_manager.backup_locations";
@@ -48,7 +40,7 @@ function finishBackupLocations(draft: ImportDraft): void {
   });
 }
 
-function finishReplicatedRegions(draft: ImportDraft): void {
+function finishReplicatedRegions(draft: Draft): void {
   const base = "disaster_recovery_manager.replication";
   const primary = valueAt(draft.source, base.split(".").concat("primary_region"));
   const secondaries = valueAt(draft.source, base.split(".").concat("secondary_regions"));
@@ -73,13 +65,13 @@ function finishReplicatedRegions(draft: ImportDraft): void {
   draft.note({ kind: "converted", from: base, to: "regions.list", reason });
 }
 
-function regionCount(draft: ImportDraft): number {
+function regionCount(draft: Draft): number {
   const list = draft.get("regions.list");
   return Array.isArray(list) ? list.length : 0;
 }
 
 /** deploy_to_cloud gives every cloud a cluster of the same size. */
-function finishCloudSize(draft: ImportDraft): void {
+function finishCloudSize(draft: Draft): void {
   const size = valueAt(draft.source, ["multi_cloud_deployer", "cluster_size"]);
   if (size === undefined) return;
   const from = "multi_cloud_deployer.cluster_size";
@@ -88,7 +80,7 @@ function finishCloudSize(draft: ImportDraft): void {
 }
 
 /** `aws_us_east_1` means provider aws and region us-east-1. */
-function finishLocations(draft: ImportDraft): void {
+function finishLocations(draft: Draft): void {
   const clusters = valueAt(draft.source, ["hybrid_cloud_manager", "clusters"]);
   if (typeof clusters !== "object" || clusters === null) return;
   Object.entries(clusters).forEach(([name, cluster]: [string, unknown], index) => {
@@ -116,11 +108,10 @@ function finishLocations(draft: ImportDraft): void {
 }
 
 /** A spec needs a primary region, but classes that list equal regions do not name one. */
-function finishPrimaryRegion(draft: ImportDraft): void {
+function finishPrimaryRegion(draft: Draft): void {
   const count = regionCount(draft);
   const roles = Array.from({ length: count }, (_, index) => draft.get(`regions.list[${index}].role`));
   if (count === 0 || roles.includes("primary")) return;
-  draft.set("regions.list[0].role", "primary");
   const reason = "the file names no primary region, and a spec has one: the first";
-  draft.note({ kind: "added", from: "", to: "regions.list[0].role", reason, ruling: "import.primary-region" });
+  draft.add("regions.list[0].role", "primary", reason, "import.primary-region");
 }

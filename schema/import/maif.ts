@@ -4,10 +4,11 @@
  */
 import { valueAt } from "../kit/problems.ts";
 import { enumMapping } from "./conversions.ts";
+import type { Draft } from "./draft.ts";
 import { finishSdk } from "./maif-sdk-finish.ts";
 import { sdkEntries } from "./maif-sdk.ts";
 import { addressReason, identityReason, importCommonValue } from "./nodes.ts";
-import { dropped, handled, option, type Format, type ImportDraft } from "./types.ts";
+import { dropped, handled, option, type Format } from "./types.ts";
 
 export const maif: Format = {
   name: "maif",
@@ -46,7 +47,7 @@ export const maif: Format = {
 const roles = ["primary", "secondary", "cache"] as const;
 
 /** Primaries and secondaries hold state, so they are members; caches are gateways. */
-function finishNodes(draft: ImportDraft): void {
+function finishNodes(draft: Draft): void {
   const nodes = valueAt(draft.source, ["nodes"]);
   if (!Array.isArray(nodes) || nodes.length === 0) return;
   const members: number[] = [];

@@ -1,6 +1,6 @@
 /** Helpers shared by the formats, which turn per-node files and node lists into one cluster spec. */
 import { valueAt } from "../kit/problems.ts";
-import type { ImportDraft } from "./types.ts";
+import type { Draft } from "./draft.ts";
 
 /** Why node IDs and names are dropped. */
 export const identityReason = "one spec describes the whole cluster; nodes are named after it, one by one";
@@ -19,7 +19,7 @@ interface CommonValue {
 
 /** Imports a value only if it is the same on all `nodes`, because a spec has no per-node values. */
 export function importCommonValue(
-  draft: ImportDraft,
+  draft: Draft,
   nodes: readonly unknown[],
   { path, to, ruling, write = (value) => value }: CommonValue,
 ): void {
@@ -37,11 +37,7 @@ export function importCommonValue(
 }
 
 /** Sets `members` to the number of peers plus this node, or to 1 if `enabled` is false. */
-export function countPeers(
-  draft: ImportDraft,
-  path: readonly string[],
-  enabled: boolean | undefined,
-): { alone: boolean } {
+export function countPeers(draft: Draft, path: readonly string[], enabled: boolean | undefined): { alone: boolean } {
   const peers = valueAt(draft.source, path);
   const from = path.join(".");
   if (!Array.isArray(peers) || peers.length === 0) return { alone: true };

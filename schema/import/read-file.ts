@@ -13,14 +13,14 @@ export interface FileContent {
   notes: ImportNote[];
 }
 
-/** Deployment files that contain no node config, with the keys that identify them. */
-const deploymentFiles: readonly { kind: string; keys: readonly string[] }[] = [
-  { kind: "a Docker Compose file", keys: ["services"] },
-  { kind: "a Prometheus config", keys: ["scrape_configs"] },
-  { kind: "a file of alert rules", keys: ["groups"] },
-  { kind: "a Grafana dashboard", keys: ["dashboard"] },
-  { kind: "a set of Kubernetes probes", keys: ["livenessProbe"] },
-  { kind: "a set of Kubernetes probes", keys: ["readinessProbe"] },
+/** Deployment files that contain no node config, with a key that identifies them. */
+const deploymentFiles: readonly { kind: string; key: string }[] = [
+  { kind: "a Docker Compose file", key: "services" },
+  { kind: "a Prometheus config", key: "scrape_configs" },
+  { kind: "a file of alert rules", key: "groups" },
+  { kind: "a Grafana dashboard", key: "dashboard" },
+  { kind: "a set of Kubernetes probes", key: "livenessProbe" },
+  { kind: "a set of Kubernetes probes", key: "readinessProbe" },
 ];
 
 /** Duplicate keys are errors. */
@@ -43,7 +43,7 @@ function readValues(values: readonly unknown[]): FileContent {
   if (values.some(isKubernetesObject)) return readManifest(values);
   if (others.length > 0) return fail(`the file holds ${values.length} documents`, "one config in a file");
   if (!isMap(first)) return fail("the file holds no section", "a map of options, in YAML or JSON");
-  const deployment = deploymentFiles.find(({ keys }) => keys.every((key) => Object.hasOwn(first, key)));
+  const deployment = deploymentFiles.find(({ key }) => Object.hasOwn(first, key));
   return deployment === undefined ? { config: first, problems: [], notes: [] } : rejectDeploymentFile(deployment.kind);
 }
 

@@ -1,5 +1,6 @@
 /** Types for config imports: the formats' mapping tables and the results. */
 import type { Problem } from "../kit/problems.ts";
+import type { Draft } from "./draft.ts";
 
 /** The supported formats: the config files of the four guides, named after their systems. */
 export const importFormats = ["ollamamax", "coordinator", "grape", "maif"] as const;
@@ -78,29 +79,13 @@ export interface Entry {
   group?: { from: string; to: string };
 }
 
-/** The operations available to a format's `finish`. */
-export interface ImportDraft {
-  /** The parsed file. */
-  readonly source: unknown;
-  /** Sets an option and records the source paths in the file. An added value has none. */
-  set: (to: string, value: unknown, from?: readonly string[]) => void;
-  /** Returns the current value of an option. */
-  get: (to: string) => unknown;
-  /** Removes an option, its notes, and any sections that become empty. */
-  unset: (to: string) => void;
-  /** Returns the boolean at a path in the file, or undefined if it is absent. Any other type is reported as a problem. */
-  readBoolean: (path: string) => boolean | undefined;
-  note: (note: ImportNote) => void;
-  problem: (problem: Omit<ImportProblem, "severity">) => void;
-}
-
 export interface Format {
   name: ImportFormat;
   entries: readonly Entry[];
   /** Nests a fragment at its position in a complete file. Other input is returned unchanged. */
   wrapFragment?: (source: Record<string, unknown>) => { source: Record<string, unknown>; note?: ImportNote };
   /** Applies mappings that depend on several keys. */
-  finish?: (draft: ImportDraft) => void;
+  finish?: (draft: Draft) => void;
 }
 
 /** Maps a key to an option, by default of the same name. */
