@@ -5,7 +5,6 @@ import { option, section } from "../kit/option.ts";
 import { size } from "../kit/size.ts";
 import { cpuQuantity } from "../kit/string-formats.ts";
 
-const hot = "hot" as const;
 const percent = () => z.int().min(1).max(100);
 
 const direction = (title: string, values: { window: string; pods: number }) =>
@@ -14,16 +13,16 @@ const direction = (title: string, values: { window: string; pods: number }) =>
     {
       stabilization: option(duration({ min: "0s", max: "1h" }).default(values.window), {
         description: "How long the need must last before a step.",
-        apply: hot,
+        apply: "hot",
       }),
       pods: option(z.int().min(1).max(50).default(values.pods), {
         description: "Gateways in one step.",
         unit: "nodes",
-        apply: hot,
+        apply: "hot",
       }),
       period: option(duration({ min: "1s", max: "30m" }).default("60s"), {
         description: "Time between two steps.",
-        apply: hot,
+        apply: "hot",
       }),
     },
   );
@@ -35,34 +34,34 @@ const policy = section(
       z.string().regex(/^[a-z][a-z0-9_-]{0,62}$/, "a lower-case name: a letter, then up to 62 letters, digits and _ -"),
       {
         description: "Name of the policy.",
-        apply: hot,
+        apply: "hot",
         example: "cpu_scaling",
       },
     ),
     metric: option(z.enum(["cpu_utilization", "memory_utilization"]), {
       description: "What is measured, as the mean of all gateways.",
-      apply: hot,
+      apply: "hot",
       example: "cpu_utilization",
     }),
     threshold: option(percent(), {
       description: "Value above which (scale_up) or below which (scale_down) the step is taken.",
       unit: "percent",
-      apply: hot,
+      apply: "hot",
       example: 80,
     }),
     action: option(z.enum(["scale_up", "scale_down"]), {
       description: "Direction of the step.",
-      apply: hot,
+      apply: "hot",
       example: "scale_up",
     }),
     adjustment: option(z.int().min(1).max(50).default(1), {
       description: "Gateways added or taken away; the direction is that of the action.",
       unit: "nodes",
-      apply: hot,
+      apply: "hot",
     }),
     duration: option(duration({ min: "0s", max: "24h" }).default("0s"), {
       description: "How long the threshold must be passed.",
-      apply: hot,
+      apply: "hot",
     }),
   },
 );
@@ -71,15 +70,15 @@ const scalingFactor = (defaultValue: number) =>
   option(z.number().min(1.01).max(10).default(defaultValue), {
     description: "Factor of one step up.",
     planned: true,
-    apply: hot,
+    apply: "hot",
   });
 const utilization = (defaultValue: number, description: string) =>
-  option(percent().default(defaultValue), { description, unit: "percent", apply: hot });
+  option(percent().default(defaultValue), { description, unit: "percent", apply: "hot" });
 const targetUtilization = (defaultValue: number) =>
   option(percent().default(defaultValue), {
     description: "Use that the request is fitted to.",
     unit: "percent",
-    apply: hot,
+    apply: "hot",
     planned: true,
   });
 
@@ -91,16 +90,16 @@ const vertical = section(
   {
     mode: option(z.enum(["off", "recommend", "auto"]).default("off"), {
       description: "Nothing; only recommends; or applies, one node at a time, the leader last.",
-      apply: hot,
+      apply: "hot",
     }),
     interval: option(duration({ min: "1m", max: "24h" }).default("5m"), {
       description: "Time between two adjustments.",
-      apply: hot,
+      apply: "hot",
       planned: true,
     }),
     safetyMargin: option(z.number().min(0).max(1).default(0.2), {
       description: "Share that is added to what a node was seen to need.",
-      apply: hot,
+      apply: "hot",
       planned: true,
     }),
     cpu: section(
@@ -109,12 +108,12 @@ const vertical = section(
         min: option(cpuQuantity().default("1"), {
           description: "At least.",
           unit: "cores",
-          apply: hot,
+          apply: "hot",
         }),
         max: option(cpuQuantity().default("16"), {
           description: "At most.",
           unit: "cores",
-          apply: hot,
+          apply: "hot",
         }),
         targetUtilization: targetUtilization(70),
         scalingFactor: scalingFactor(1.5),
@@ -125,11 +124,11 @@ const vertical = section(
       {
         min: option(size({ min: "64Mi", max: "16Ti" }).default("4Gi"), {
           description: "At least.",
-          apply: hot,
+          apply: "hot",
         }),
         max: option(size({ min: "64Mi", max: "16Ti" }).default("64Gi"), {
           description: "At most.",
-          apply: hot,
+          apply: "hot",
         }),
         targetUtilization: targetUtilization(80),
         scalingFactor: scalingFactor(1.3),
@@ -144,11 +143,11 @@ const vertical = section(
       {
         min: option(size({ min: "1Gi", max: "1024Ti" }).default("100Gi"), {
           description: "At least.",
-          apply: hot,
+          apply: "hot",
         }),
         max: option(size({ min: "1Gi", max: "1024Ti" }).default("10Ti"), {
           description: "At most.",
-          apply: hot,
+          apply: "hot",
         }),
         growthThreshold: utilization(85, "Use from which the volume grows."),
         scalingFactor: scalingFactor(2),
@@ -167,17 +166,17 @@ export const autoscaling = section(
   {
     enabled: option(z.boolean().default(false), {
       description: "Scales gateways by load.",
-      apply: hot,
+      apply: "hot",
     }),
     minGateways: option(z.int().min(0).max(100).default(3), {
       description: "Gateways at least.",
       unit: "nodes",
-      apply: hot,
+      apply: "hot",
     }),
     maxGateways: option(z.int().min(1).max(100).default(10), {
       description: "Gateways at most.",
       unit: "nodes",
-      apply: hot,
+      apply: "hot",
     }),
     targetCpuUtilization: utilization(70, "CPU use, of what is requested, that the number of gateways is fitted to."),
     targetMemoryUtilization: utilization(
@@ -189,7 +188,7 @@ export const autoscaling = section(
     policies: option(z.array(policy).max(32).default([]), {
       description:
         "Steps beside the targets, for targets that know them. A Kubernetes HPA takes the targets and the steps above alone.",
-      apply: hot,
+      apply: "hot",
       planned: true,
     }),
     vertical: vertical.prefault({}),

@@ -7,14 +7,13 @@ import { size } from "../kit/size.ts";
 import { absolutePath, cidr, port } from "../kit/string-formats.ts";
 import { tls } from "./tls.ts";
 
-const hot = "hot" as const;
 const weight = (role: string) =>
   option(z.int().min(1).max(100).default(1), {
     description: `Share of the requests that a ${role} gets, next to the other role's.`,
-    apply: hot,
+    apply: "hot",
   });
 const timeout = (defaultValue: string, description: string) =>
-  option(duration({ min: "100ms", max: "24h" }).default(defaultValue), { description, apply: hot });
+  option(duration({ min: "100ms", max: "24h" }).default(defaultValue), { description, apply: "hot" });
 const rate = (title: string, rates: { requests: number; burst: number }) =>
   section(
     { title, description: "How fast one client may send; what is beyond gets 429." },
@@ -22,12 +21,12 @@ const rate = (title: string, rates: { requests: number; burst: number }) =>
       requestsPerSecond: option(z.int().min(1).max(1_000_000).default(rates.requests), {
         description: "Requests a second in the long run.",
         unit: "requests per second",
-        apply: hot,
+        apply: "hot",
       }),
       burst: option(z.int().min(0).max(1_000_000).default(rates.burst), {
         description: "Requests beyond that which are taken at once.",
         unit: "requests",
-        apply: hot,
+        apply: "hot",
       }),
     },
   );
@@ -41,26 +40,26 @@ const healthCheck = section(
     // An interval of 5 s or more would detect a leader change far too late.
     interval: option(duration({ min: "50ms", max: "10m" }).default("500ms"), {
       description: "How often every node is asked whether it is ready, and whether it leads.",
-      apply: hot,
+      apply: "hot",
     }),
     timeout: timeout("500ms", "How long a node may take to answer."),
     failureThreshold: option(z.int().min(1).max(100).default(3), {
       description: "Failures in a row after which a node gets no requests (max_fails).",
       unit: "failures",
-      apply: hot,
+      apply: "hot",
     }),
     recoveryThreshold: option(z.int().min(1).max(100).default(2), {
       description: "Successes in a row after which it gets requests again.",
       unit: "successes",
-      apply: hot,
+      apply: "hot",
     }),
     failTimeout: option(duration({ min: "1s", max: "1h" }).default("30s"), {
       description: "How long failures are counted, and how long a failed node is left alone (fail_timeout).",
-      apply: hot,
+      apply: "hot",
     }),
     logRequests: option(z.boolean().default(false), {
       description: "Writes health checks to the access log.",
-      apply: hot,
+      apply: "hot",
     }),
   },
 );
@@ -74,15 +73,15 @@ const adaptive = section(
   {
     primary: option(z.enum(["latency_aware", "least_connections", "round_robin"]).default("latency_aware"), {
       description: "Strategy in normal times.",
-      apply: hot,
+      apply: "hot",
     }),
     fallback: option(z.enum(["least_connections", "round_robin"]).default("least_connections"), {
       description: "Strategy while the latency is above switch_threshold.",
-      apply: hot,
+      apply: "hot",
     }),
     switchThreshold: option(duration({ min: "1ms", max: "1m" }).default("100ms"), {
       description: "Latency (p95 of a node) from which the fallback is used.",
-      apply: hot,
+      apply: "hot",
     }),
   },
 );
@@ -101,10 +100,10 @@ const timeouts = section(
 const rateLimits = section(
   { title: "Rate limits", description: "Limits for each client address, and for each credential." },
   {
-    enabled: option(z.boolean().default(true), { description: "Turns the limits on.", apply: hot }),
+    enabled: option(z.boolean().default(true), { description: "Turns the limits on.", apply: "hot" }),
     zoneSize: option(size({ min: "1Mi", max: "1Gi" }).default("10Mi"), {
       description: "Memory for client addresses; 1 MiB holds about 16,000.",
-      apply: hot,
+      apply: "hot",
     }),
     api: rate("Limit of the API", {
       requests: 100,
@@ -127,23 +126,23 @@ const connections = section(
     perWorker: option(z.int().min(64).max(1_000_000).default(1_024), {
       description: "Connections of one worker process (worker_connections).",
       unit: "connections",
-      apply: hot,
+      apply: "hot",
     }),
     keepAlive: option(z.int().min(0).max(10_000).default(64), {
       description: "Idle connections to nodes that are kept open.",
       unit: "connections",
-      apply: hot,
+      apply: "hot",
     }),
     perClient: option(z.int().min(0).max(100_000).default(256), {
       description: "Connections of one client address at most; 0 is no limit.",
       unit: "connections",
-      apply: hot,
+      apply: "hot",
     }),
     perNode: option(z.int().min(0).max(100_000).default(200), {
       description:
         "Connections to one node at most: as many for reads, for writes, and for requests that another node has failed; 0 is no limit.",
       unit: "connections",
-      apply: hot,
+      apply: "hot",
     }),
   },
 );
@@ -157,27 +156,27 @@ const cache = section(
   {
     enabled: option(z.boolean().default(false), {
       description: "Turns the cache on. An answer may be as old as ttl, whatever was written since.",
-      apply: hot,
+      apply: "hot",
     }),
     path: option(absolutePath().default("/var/cache/nginx"), {
       description: "Directory of the cache.",
-      apply: hot,
+      apply: "hot",
     }),
     ttl: option(duration({ min: "1s", max: "24h" }).default("5m"), {
       description: "How long an answer is used.",
-      apply: hot,
+      apply: "hot",
     }),
     maxSize: option(size({ min: "1Mi", max: "1Ti" }).default("1Gi"), {
       description: "Room on disk.",
-      apply: hot,
+      apply: "hot",
     }),
     inactive: option(duration({ min: "1s", max: "30d" }).default("60m"), {
       description: "An answer that nobody asked for in this time is dropped.",
-      apply: hot,
+      apply: "hot",
     }),
     zoneSize: option(size({ min: "1Mi", max: "1Gi" }).default("10Mi"), {
       description: "Memory for the keys.",
-      apply: hot,
+      apply: "hot",
     }),
   },
 );
@@ -187,19 +186,19 @@ const access = section(
   {
     adminNetworks: option(z.array(cidr()).max(256).default([]), {
       description: "Networks that may reach admin paths. Empty: every network; a credential is needed in any case.",
-      apply: hot,
+      apply: "hot",
       example: ["10.0.0.0/8"],
     }),
     adminPasswordFile: option(absolutePath().optional(), {
       description:
         "File made by htpasswd; with it admin paths ask for a password (basic auth) before the node asks for its credential.",
-      apply: hot,
+      apply: "hot",
       reads: "file",
       example: "/etc/nginx/.htpasswd",
     }),
     metricsNetworks: option(z.array(cidr()).max(256).default([]), {
       description: "Networks that may read /metrics. Empty: none, the balancer doesn't serve it.",
-      apply: hot,
+      apply: "hot",
       example: ["172.20.0.0/16"],
     }),
   },
@@ -214,27 +213,27 @@ const geographic = section(
   {
     enabled: option(z.boolean().default(false), {
       description: "Turns it on; regions need a location.",
-      apply: hot,
+      apply: "hot",
     }),
     latencyOptimization: option(z.boolean().default(true), {
       description: "Takes measured latency into account beside distance.",
-      apply: hot,
+      apply: "hot",
     }),
     primary: option(z.enum(["closest_region", "least_loaded_region"]).default("closest_region"), {
       description: "Which region is taken.",
-      apply: hot,
+      apply: "hot",
     }),
     fallback: option(z.enum(["closest_region", "least_loaded_region"]).default("least_loaded_region"), {
       description: "Which is taken while that one is down or full.",
-      apply: hot,
+      apply: "hot",
     }),
     dataLocality: option(z.boolean().default(true), {
       description: "Prefers a region that holds the data asked for.",
-      apply: hot,
+      apply: "hot",
     }),
     complianceAware: option(z.boolean().default(true), {
       description: "Never takes a region outside the client's jurisdictions (regions.list[].jurisdictions).",
-      apply: hot,
+      apply: "hot",
     }),
   },
 );
@@ -245,12 +244,12 @@ export const loadBalancer = section(
   {
     enabled: option(z.boolean().default(true), {
       description: "Puts a load balancer in front of the nodes.",
-      apply: hot,
+      apply: "hot",
       decides: serviceTargets,
     }),
     serviceType: option(z.enum(["ClusterIP", "NodePort", "LoadBalancer"]).default("LoadBalancer"), {
       description: "Type of the Kubernetes Service that clients use.",
-      apply: hot,
+      apply: "hot",
     }),
     image: option(imageName().default("quorumkit/load-balancer:0.1.0"), {
       description: "Image of the load balancer; it has to be on the host or in a registry that the host can reach.",
@@ -263,43 +262,43 @@ export const loadBalancer = section(
       {
         description:
           "How requests are spread. `adaptive` is `least_connections`, with reads going to the gateways where there are some.",
-        apply: hot,
+        apply: "hot",
       },
     ),
     hashKey: option(z.enum(["path", "client", "credential"]).default("path"), {
       description: "What `consistent_hash` goes by: the path, the client's address, or its credential.",
-      apply: hot,
+      apply: "hot",
     }),
     memberWeight: weight("member"),
     gatewayWeight: weight("gateway"),
     serverName: option(host().optional(), {
       description: "Host name that clients use. Without it any is accepted.",
-      apply: hot,
+      apply: "hot",
       example: "grape-cluster.local",
     }),
     trustedProxies: option(z.array(cidr()).max(256).default([]), {
       description:
         "Networks of proxies in front of the load balancer, whose X-Forwarded-For is believed: of a cloud's load balancer or a CDN. Without them all of their clients share one rate limit.",
-      apply: hot,
+      apply: "hot",
       example: ["10.0.0.0/8"],
     }),
     httpPort: option(port().default(80), { description: "Port for HTTP.", apply: "rolling" }),
     httpsPort: option(port().default(443), { description: "Port for HTTPS.", apply: "rolling" }),
     http2: option(z.boolean().default(true), {
       description: "Speaks HTTP/2 with clients, over TLS.",
-      apply: hot,
+      apply: "hot",
     }),
     maxBodySize: option(size({ min: "1Ki", max: "1Ti" }).default("100Mi"), {
       description: "Largest request body (client_max_body_size).",
-      apply: hot,
+      apply: "hot",
     }),
     requestBuffering: option(z.boolean().default(true), {
       description: "Reads a request whole before a node gets it; answers are never buffered for streams.",
-      apply: hot,
+      apply: "hot",
     }),
     securityHeaders: option(z.boolean().default(true), {
       description: "Adds X-Frame-Options: DENY and X-Content-Type-Options: nosniff.",
-      apply: hot,
+      apply: "hot",
     }),
     healthCheck: healthCheck.prefault({}),
     adaptive: adaptive.prefault({}),
@@ -314,7 +313,7 @@ export const loadBalancer = section(
     }).prefault({}),
     redirectHttp: option(z.boolean().default(true), {
       description: "Redirects HTTP to HTTPS, where TLS is on.",
-      apply: hot,
+      apply: "hot",
     }),
     cache: cache.prefault({}),
     access: access.prefault({}),

@@ -5,10 +5,8 @@ import { duration } from "../kit/duration.ts";
 import { option, section, serviceTargets, type TargetKind } from "../kit/option.ts";
 import { dnsLabel, port } from "../kit/string-formats.ts";
 
-const hot = "hot" as const;
-
 const enabled = (defaultValue: boolean, description: string, decides: readonly TargetKind[] = serviceTargets) =>
-  option(z.boolean().default(defaultValue), { description, apply: hot, decides });
+  option(z.boolean().default(defaultValue), { description, apply: "hot", decides });
 const image = (defaultValue: string, service: string) =>
   option(imageName().default(defaultValue), {
     description: `Image of ${service}; it has to be on the host or in a registry that the host can reach.`,
@@ -17,9 +15,9 @@ const image = (defaultValue: string, service: string) =>
 const uiPort = (defaultValue: number, service: string) =>
   option(port().default(defaultValue), { description: `Port of the host for ${service}.`, apply: "rolling" });
 const fraction = (defaultValue: number, description: string) =>
-  option(z.number().min(0.01).max(1).default(defaultValue), { description, apply: hot });
+  option(z.number().min(0.01).max(1).default(defaultValue), { description, apply: "hot" });
 const limit = (defaultValue: string, description: string) =>
-  option(duration({ min: "1ms", max: "365d" }).default(defaultValue), { description, apply: hot });
+  option(duration({ min: "1ms", max: "365d" }).default(defaultValue), { description, apply: "hot" });
 
 const prometheus = section(
   {
@@ -54,7 +52,7 @@ const thresholds = section(
     leaderChanges: option(z.int().min(1).max(1_000).default(3), {
       description: "Changes of the leader within an hour from which it is flapping.",
       unit: "changes",
-      apply: hot,
+      apply: "hot",
     }),
   },
 );
@@ -68,15 +66,15 @@ const objectives = section(
   {
     availability: option(z.number().min(0.5).max(0.99999).default(0.999), {
       description: "Share of requests that must not fail (5xx), over 30 days.",
-      apply: hot,
+      apply: "hot",
     }),
     latency: option(duration({ min: "1ms", max: "10s" }).default("250ms"), {
       description: "Time within which a request counts as fast; one of the histogram's bounds is taken.",
-      apply: hot,
+      apply: "hot",
     }),
     fast: option(z.number().min(0.5).max(0.99999).default(0.99), {
       description: "Share of requests that must be fast, over 30 days.",
-      apply: hot,
+      apply: "hot",
     }),
   },
 );
@@ -91,7 +89,7 @@ const receiver = section(
   {
     name: option(dnsLabel(), {
       description: "Name of the receiver.",
-      apply: hot,
+      apply: "hot",
       example: "on-call",
     }),
     severities: option(
@@ -101,31 +99,31 @@ const receiver = section(
         .default(["critical", "warning"]),
       {
         description: "Which alerts it gets.",
-        apply: hot,
+        apply: "hot",
       },
     ),
     type: option(z.enum(["webhook", "slack", "pagerduty"]).default("webhook"), {
       description: "How it is told: webhook and slack need url, pagerduty needs key.",
-      apply: hot,
+      apply: "hot",
     }),
     url: option(httpUrl({ query: true, password: true }).optional(), {
       description: "Where alerts are posted; whoever knows it can post there.",
-      apply: hot,
+      apply: "hot",
       secret: true,
     }),
     key: option(z.string().min(1).optional(), {
       description: "Routing key of PagerDuty.",
-      apply: hot,
+      apply: "hot",
       secret: true,
     }),
     channel: option(z.string().min(1).optional(), {
       description: "Channel of Slack; the one of the url where none is given.",
-      apply: hot,
+      apply: "hot",
       example: "#operations",
     }),
     sendResolved: option(z.boolean().default(true), {
       description: "Also tells when an alert is over.",
-      apply: hot,
+      apply: "hot",
     }),
   },
 );
@@ -150,33 +148,33 @@ const alertmanager = section(
         .default(["cluster", "alertname"]),
       {
         description: "Alerts that have these labels and their severity in common are told of together.",
-        apply: hot,
+        apply: "hot",
       },
     ),
     groupWait: option(duration({ min: "0s", max: "1h" }).default("30s"), {
       description: "How long a new group is held, so that what fires together is told together.",
-      apply: hot,
+      apply: "hot",
     }),
     groupInterval: option(duration({ min: "1s", max: "24h" }).default("5m"), {
       description: "How long until a group that has changed is told of again.",
-      apply: hot,
+      apply: "hot",
     }),
     repeatInterval: option(duration({ min: "1m", max: "30d" }).default("4h"), {
       description: "How long until a group that goes on is told of again.",
-      apply: hot,
+      apply: "hot",
     }),
     inhibition: option(z.boolean().default(true), {
       description:
         "A critical alert keeps warnings about the same thing back, a cluster without quorum those of its nodes.",
-      apply: hot,
+      apply: "hot",
     }),
     receivers: option(z.array(receiver).max(32).default([]), {
       description: "Where alerts are sent. Without any they are only seen in Alertmanager.",
-      apply: hot,
+      apply: "hot",
     }),
     watchdogUrl: option(httpUrl({ query: true, password: true }).optional(), {
       description: "A dead man's switch: it is called all the time, and has to raise the alarm when it is not.",
-      apply: hot,
+      apply: "hot",
       secret: true,
     }),
   },

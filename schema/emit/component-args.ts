@@ -57,7 +57,7 @@ function isRequired(field: z.core.$ZodType): boolean {
 function typeText(field: z.core.$ZodType, path: readonly string[], plain: boolean): string {
   const inner = unwrap(field);
   const input = (text: string) => (plain ? text : `Input<${text}>`);
-  if (inner instanceof z.ZodObject) return plain ? interfaceName(path) : input(interfaceName(path));
+  if (inner instanceof z.ZodObject) return input(interfaceName(path));
   if (inner instanceof z.ZodArray)
     return input(`${parenthesized(typeText(inner.def.element, [...path, "[]"], plain))}[]`);
   if (inner instanceof z.ZodRecord)

@@ -2,6 +2,7 @@
 import { z } from "zod";
 import { durationBounds, durationPattern } from "../kit/duration.ts";
 import { describeOption } from "../kit/inactive-options.ts";
+import { isMap } from "../kit/maps.ts";
 import { snakeCase } from "../kit/naming.ts";
 import { sizeBounds, sizePattern } from "../kit/size.ts";
 import { optionDetails, sectionDetails } from "../kit/walk.ts";
@@ -73,7 +74,7 @@ function toSnakeCaseSchema(value: unknown): unknown {
   if (typeof value !== "object" || value === null) return value;
   const result: JsonSchema = {};
   for (const [key, item] of Object.entries(value)) {
-    if (key === "default" && isEmptyMap(item)) continue;
+    if (key === "default" && isMap(item) && Object.keys(item).length === 0) continue;
     if (key === "properties") {
       result.properties = Object.fromEntries(
         Object.entries(item as JsonSchema).map(([name, field]) => [snakeCase(name), toSnakeCaseSchema(field)]),
@@ -85,10 +86,6 @@ function toSnakeCaseSchema(value: unknown): unknown {
     } else result[key] = toSnakeCaseSchema(item);
   }
   return result;
-}
-
-function isEmptyMap(value: unknown): boolean {
-  return typeof value === "object" && value !== null && !Array.isArray(value) && Object.keys(value).length === 0;
 }
 
 /** Returns the JSON Schema of a `Pulumi.<stack>.yaml`: the cluster under its config key, with secrets optionally encrypted. */

@@ -3,7 +3,7 @@ import { z } from "zod";
 import { canonicalJson } from "./canonical.ts";
 import { wirePath } from "./naming.ts";
 import { applyOrder, type Apply } from "./option.ts";
-import { hidden, isSecret } from "./problems.ts";
+import { hidden, isSecret, valueAt } from "./problems.ts";
 import { findDetails, listOptions, unionBranch, unwrap, getShape } from "./walk.ts";
 
 /** A changed option. */
@@ -35,7 +35,7 @@ export function registerImplicitValues<Schema extends z.ZodType>(
 export function listChanges(schema: z.core.$ZodType, before: unknown, after: unknown): Change[] {
   const unchanged = Object.entries(implicitValuesBySchema.get(schema) ?? {}).flatMap(([option, getImplicit]) => {
     const path = option.split(".");
-    const [was, is] = [before, after].map((config) => path.reduce(getField, config) ?? getImplicit(config as never));
+    const [was, is] = [before, after].map((config) => valueAt(config, path) ?? getImplicit(config as never));
     return isEqual(was, is) ? [wirePath(path)] : [];
   });
   return compare(schema, [], before, after).filter(({ path }) => !unchanged.includes(path));
@@ -55,16 +55,12 @@ function compare(schema: z.core.$ZodType, path: readonly string[], before: unkno
   const inner = unionBranch(unwrap(schema), after);
   if (inner instanceof z.ZodObject) {
     return Object.entries(getShape(inner)).flatMap(([name, field]) =>
-      compare(field, [...path, name], getField(before, name), getField(after, name)),
+      compare(field, [...path, name], valueAt(before, [name]), valueAt(after, [name])),
     );
   }
   const applies = listOptions(schema).map((option) => option.details.apply);
   const apply = applyOrder.findLast((candidate) => applies.includes(candidate)) ?? "rolling";
   return [{ path: wirePath(path), apply, ...formatValues(before, after, isSecret(schema)) }];
-}
-
-function getField(value: unknown, name: string): unknown {
-  return typeof value === "object" && value !== null ? (value as Record<string, unknown>)[name] : undefined;
 }
 
 function isEqual(before: unknown, after: unknown): boolean {

@@ -26,15 +26,11 @@ export function findJsonSyntaxError(text: string): JsonSyntaxError {
   const open: ("{" | "[")[] = [];
   let expected: Expected = "value";
   let position = 0;
-  const afterValue = (): Expected => {
-    const inside = open.at(-1);
-    return inside === undefined ? "the end" : inside === "{" ? ", or }" : ", or ]";
-  };
   while (position < text.length) {
     token.lastIndex = position;
     const found = token.exec(text)?.[0];
     if (found === undefined) break;
-    const next = nextState(found, expected, open, afterValue);
+    const next = nextState(found, expected, open);
     if (next === undefined) break;
     expected = next;
     position += found.length;
@@ -42,12 +38,12 @@ export function findJsonSyntaxError(text: string): JsonSyntaxError {
   return { position, expected };
 }
 
-function nextState(
-  found: string,
-  expected: Expected,
-  open: ("{" | "[")[],
-  afterValue: () => Expected,
-): Expected | undefined {
+function afterValue(open: readonly ("{" | "[")[]): Expected {
+  const inside = open.at(-1);
+  return inside === undefined ? "the end" : inside === "{" ? ", or }" : ", or ]";
+}
+
+function nextState(found: string, expected: Expected, open: ("{" | "[")[]): Expected | undefined {
   const [first = ""] = found;
   if ("\t\n\r ".includes(first)) return expected;
   const takesValue = expected === "value" || expected === "value or ]";
@@ -62,7 +58,7 @@ function nextState(
       const allowed = first === "}" ? ["key or }", ", or }"] : ["value or ]", ", or ]"];
       if (!allowed.includes(expected)) return undefined;
       open.pop();
-      return afterValue();
+      return afterValue(open);
     }
     case ",":
       if (expected === ", or }") return "key";
@@ -71,8 +67,8 @@ function nextState(
       return expected === ":" ? "value" : undefined;
     case '"':
       if (expected === "key" || expected === "key or }") return ":";
-      return takesValue ? afterValue() : undefined;
+      return takesValue ? afterValue(open) : undefined;
     default:
-      return takesValue ? afterValue() : undefined;
+      return takesValue ? afterValue(open) : undefined;
   }
 }
